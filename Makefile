@@ -89,16 +89,16 @@ campaign: ## new seeds on all cores for FOR=1h, on from where the last call stop
 	out/sim campaign out/campaign.json --for $(FOR)
 
 .PHONY: mutants
-mutants: ## break each rule on purpose; the table of docs/mutants.md
-	$(SIM) mutants --format markdown --into docs/mutants.md
+mutants: ## break each rule on purpose; the table of docs/dev/mutants.md
+	$(SIM) mutants --format markdown --into docs/dev/mutants.md
 
 .PHONY: mutants-sandbox
-mutants-sandbox: ## the same in the sandbox, for the second table of docs/mutants.md; a quarter of an hour
-	$(SIM) mutants --engine sandbox --for 3m --format markdown --into docs/mutants.md
+mutants-sandbox: ## the same in the sandbox, for the second table of docs/dev/mutants.md; a quarter of an hour
+	$(SIM) mutants --engine sandbox --for 3m --format markdown --into docs/dev/mutants.md
 
 .PHONY: mutation-test
 PACKAGES ?= ./cmd/internal/cluster/... ./cmd/internal/disk ./cmd/internal/executor/... ./cmd/internal/host ./cmd/internal/observe
-mutation-test: ## make a hundred small mistakes in PACKAGES and tell which no test notices; see CONTRIBUTING.md
+mutation-test: ## make a hundred small mistakes in PACKAGES and tell which no test notices; see docs/dev/contributing.md
 	go run ./cmd/internal/lab/mutation -n 100 $(PACKAGES)
 
 .PHONY: install-test

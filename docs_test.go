@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// TestEveryRuleIsHeld checks that what docs/protocol.md names exists: each test, script
+// TestEveryRuleIsHeld checks that what docs/dev/protocol.md names exists: each test, script
 // and scenario, and that each rule names at least one.
 func TestEveryRuleIsHeld(t *testing.T) {
-	text, err := os.ReadFile("docs/protocol.md")
+	text, err := os.ReadFile("docs/dev/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}

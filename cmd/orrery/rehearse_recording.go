@@ -8,7 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,7 +18,7 @@ import (
 // readRecording returns what became of all due times since the recording of a server begins, and when that is. Of
 // several servers it reads the one that was recorded first: all apply the same entries.
 func readRecording(file string) (h rehearse.History, begins time.Time, err error) {
-	parts, err := flight.Load([]string{file})
+	parts, err := recording.Load([]string{file})
 	if err != nil {
 		return h, begins, err
 	}
@@ -32,11 +32,11 @@ func readRecording(file string) (h rehearse.History, begins time.Time, err error
 		return h, begins, orrery.Invalidf("%s: expected the recording of a server", file)
 	}
 	r := recordedRuns{open: map[uint64]*recordedRun{}, seen: map[uint64]bool{}}
-	for _, life := range flight.Lives(parts) {
+	for _, life := range recording.Lives(parts) {
 		if life.Member != server {
 			continue
 		}
-		_, err := life.Replay(flight.Options{Each: func(s flight.Step) bool {
+		_, err := life.Replay(recording.Options{Each: func(s recording.Step) bool {
 			for _, told := range s.Told {
 				if e, is := told.(*orrerypb.Event); is && s.Actor == actors.StoreName {
 					r.add(e)
@@ -44,7 +44,7 @@ func readRecording(file string) (h rehearse.History, begins time.Time, err error
 			}
 			return true
 		}})
-		if err != nil && err != flight.ErrNoCheckpoint {
+		if err != nil && err != recording.ErrNoCheckpoint {
 			return h, begins, fmt.Errorf("%s: %w", file, err)
 		}
 	}

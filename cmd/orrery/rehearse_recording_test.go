@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight/flighttest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -21,9 +21,9 @@ func TestARecordingHasEachDueTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	recording, result := flighttest.Record(t, s, "test")
+	saved, result := recordingtest.Record(t, s, "test")
 	file := filepath.Join(t.TempDir(), "day.recording")
-	if err := os.WriteFile(file, recording, 0o600); err != nil {
+	if err := os.WriteFile(file, saved, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	h, begins, err := readRecording(file)

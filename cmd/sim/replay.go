@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight/hindsight"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording/merge"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -70,7 +70,7 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	if err != nil {
 		return err
 	}
-	r := hindsight.Read(lives, flight.Options{Release: usage.Release(version), Knobs: f.knobs}, nil, func() bool { return cmd.Context().Err() == nil })
+	r := merge.Read(lives, recording.Options{Release: usage.Release(version), Knobs: f.knobs}, nil, func() bool { return cmd.Context().Err() == nil })
 	if cmd.Context().Err() != nil {
 		return stopped{0, 0}
 	}
@@ -99,7 +99,7 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 }
 
 // tellLives prints how each life was replayed. The error means that none was.
-func tellLives(cmd *cobra.Command, r *hindsight.Run) (differs bool, err error) {
+func tellLives(cmd *cobra.Command, r *merge.Run) (differs bool, err error) {
 	var refused []error
 	for _, l := range r.Lives {
 		if l.Err != nil {
@@ -133,13 +133,13 @@ func (f *replayFlags) write(w io.Writer, s *scenario.Scenario) error {
 }
 
 // lives reads the recorded runs of agents from the files, limited to --member if given.
-func (f *replayFlags) lives(files []string) (lives []*flight.Life, err error) {
-	parts, err := flight.Load(files)
+func (f *replayFlags) lives(files []string) (lives []*recording.Life, err error) {
+	parts, err := recording.Load(files)
 	if err != nil {
 		return nil, err
 	}
 	members := map[string]bool{}
-	for _, l := range flight.Lives(parts) {
+	for _, l := range recording.Lives(parts) {
 		members[l.Member] = true
 		if f.member == "" || l.Member == f.member {
 			lives = append(lives, l)
@@ -152,13 +152,13 @@ func (f *replayFlags) lives(files []string) (lives []*flight.Life, err error) {
 }
 
 // lifeName returns a member and the start time of its agent.
-func lifeName(l *flight.Life) string {
+func lifeName(l *recording.Life) string {
 	return fmt.Sprintf("%s, started %s", l.Member, moment(time.Unix(int64(l.Incarnation), 0)))
 }
 
 func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000Z") }
 
-func tellOutcome(w io.Writer, life string, out *flight.Outcome) {
+func tellOutcome(w io.Writer, life string, out *recording.Outcome) {
 	span := fmt.Sprintf("%s to %s", moment(out.From), moment(out.To))
 	switch d := out.Difference; {
 	case d != nil:

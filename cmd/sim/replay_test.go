@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight/flighttest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 )
 
@@ -14,9 +14,9 @@ import (
 func recorded(t *testing.T, text string) string {
 	t.Helper()
 	s := parse(t, "recorded", []byte(text))
-	recording, _ := flighttest.Record(t, s, usage.Release(version))
+	saved, _ := recordingtest.Record(t, s, usage.Release(version))
 	file := filepath.Join(t.TempDir(), "incident.recording")
-	if err := os.WriteFile(file, recording, 0o600); err != nil {
+	if err := os.WriteFile(file, saved, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return file
@@ -63,7 +63,7 @@ func TestWhatARecordingCannotDoIsSaid(t *testing.T) {
 
 // TestRecordingsOfFormerReleases are shown, and their replay names the release that can.
 func TestRecordingsOfFormerReleases(t *testing.T) {
-	const file = "../internal/flight/testdata/48d6b2b.recording"
+	const file = "../internal/recording/testdata/48d6b2b.recording"
 	got := call(t, "", "trace", file, "--job", "report", "--kind", "emit")
 	if got.code != 0 || strings.Count(got.out, "AttemptEnded") != 9 || !strings.Contains(got.out, "ExitCode=3") || strings.Count(got.err, "recorded by release 48d6b2b") != 1 {
 		t.Errorf("sim trace: exit code %d\n%s%s", got.code, got.out, got.err)

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/store"
@@ -27,12 +27,12 @@ func isRecording(path string) bool {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.IsDir() {
-		_, err := flight.Load([]string{path})
+		_, err := recording.Load([]string{path})
 		return err == nil
 	}
-	begin := make([]byte, len(flight.Word))
+	begin := make([]byte, len(recording.Word))
 	_, err = io.ReadFull(f, begin)
-	return err == nil && string(begin) == flight.Word
+	return err == nil && string(begin) == recording.Word
 }
 
 // showRecording prints the records of all members as one trace, with their clocks as times of
@@ -41,7 +41,7 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 	if f.cause > 0 || f.effects > 0 {
 		return fmt.Errorf("--cause and --effects do not work with a recording, where each member counts its own steps; use --member, --job, --from and --to")
 	}
-	parts, err := flight.Load([]string{path})
+	parts, err := recording.Load([]string{path})
 	if err != nil {
 		return err
 	}
@@ -59,8 +59,8 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 	var limits []string
 	var shown uint64 // index of the log
 	var sources []iter.Seq[sim.Record]
-	for _, l := range flight.Lives(parts) {
-		sources = append(sources, recordsOf(l, day, &shown, func(out *flight.Outcome, err error) { limits = append(limits, limitsOf(l, out, err)...) }))
+	for _, l := range recording.Lives(parts) {
+		sources = append(sources, recordsOf(l, day, &shown, func(out *recording.Outcome, err error) { limits = append(limits, limitsOf(l, out, err)...) }))
 	}
 	for r := range merged(sources) {
 		if v.see(r); v.past || cmd.Context().Err() != nil {
@@ -80,9 +80,9 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 
 // recordsOf replays a recorded agent and yields its records. The effects of a log entry are
 // printed once, for the first server that applies an entry beyond those shown.
-func recordsOf(l *flight.Life, day time.Time, shown *uint64, ended func(*flight.Outcome, error)) iter.Seq[sim.Record] {
+func recordsOf(l *recording.Life, day time.Time, shown *uint64, ended func(*recording.Outcome, error)) iter.Seq[sim.Record] {
 	return func(yield func(sim.Record) bool) {
-		ended(l.Replay(flight.Options{Release: usage.Release(version), Tell: true, Each: func(s flight.Step) bool {
+		ended(l.Replay(recording.Options{Release: usage.Release(version), Tell: true, Each: func(s recording.Step) bool {
 			r := sim.Record{Step: s.N, Cause: s.Cause, At: s.At.Sub(day), Kind: sim.Delivered, Member: l.Member, Actor: s.Actor, What: s.Name, Data: s.Message}
 			if !yield(r) {
 				return false
@@ -97,7 +97,7 @@ func recordsOf(l *flight.Life, day time.Time, shown *uint64, ended func(*flight.
 				if _, ok := event.(actors.StateHash); ok {
 					continue
 				}
-				r.Cause, r.Kind, r.What, r.Data = s.N, sim.Emitted, flight.NameOf(event), event
+				r.Cause, r.Kind, r.What, r.Data = s.N, sim.Emitted, recording.NameOf(event), event
 				if !yield(r) {
 					return false
 				}
@@ -108,7 +108,7 @@ func recordsOf(l *flight.Life, day time.Time, shown *uint64, ended func(*flight.
 }
 
 // limitsOf says what is not shown of a recorded agent.
-func limitsOf(l *flight.Life, out *flight.Outcome, err error) (limits []string) {
+func limitsOf(l *recording.Life, out *recording.Outcome, err error) (limits []string) {
 	if err != nil {
 		return []string{lifeName(l) + ": " + err.Error()}
 	}

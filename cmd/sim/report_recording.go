@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight/hindsight"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording/merge"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/report"
@@ -20,12 +20,12 @@ func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 	if cmd.Flags().Changed("seed") || cmd.Flags().Changed("engine") {
 		return errors.New("--seed and --engine need a scenario: a recording has no other runs")
 	}
-	parts, err := flight.Load(files)
+	parts, err := recording.Load(files)
 	if err != nil {
 		return err
 	}
 	trace := report.NewRecorder()
-	r := hindsight.Read(flight.Lives(parts), flight.Options{Release: usage.Release(version), Tell: true}, trace.Take, func() bool { return cmd.Context().Err() == nil })
+	r := merge.Read(recording.Lives(parts), recording.Options{Release: usage.Release(version), Tell: true}, trace.Take, func() bool { return cmd.Context().Err() == nil })
 	if cmd.Context().Err() != nil {
 		return stopped{0, 1}
 	}
@@ -49,7 +49,7 @@ func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 }
 
 // titleOf names the file, or the members if there are several.
-func titleOf(r *hindsight.Run, files []string) string {
+func titleOf(r *merge.Run, files []string) string {
 	if info, err := os.Stat(files[0]); len(files) == 1 && err == nil && !info.IsDir() {
 		return filepath.Base(files[0])
 	}

@@ -26,11 +26,11 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/disk"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
 	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
@@ -60,9 +60,9 @@ type member struct {
 	dir       *disk.Dir
 	memo      *memo
 	trust     *trust.Trust
-	state     *store.State     // servers only, as are raft and notifier
-	recording *flight.Ring     // nil: recording is off
-	recorder  *flight.Recorder // likewise
+	state     *store.State        // servers only, as are raft and notifier
+	recording *recording.Ring     // nil: recording is off
+	recorder  *recording.Recorder // likewise
 	host      *host.Host
 	gossip    *gossip.Gossip
 	transport *transport.Transport

@@ -10,8 +10,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
 	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -23,12 +23,12 @@ func (m *member) openRecording(cfg *host.Config) {
 		_ = os.RemoveAll(dir) // after recording was disabled, remove the old data
 		return
 	}
-	ring, err := flight.OpenRing(dir, m.cfg.Recording)
+	ring, err := recording.OpenRing(dir, m.cfg.Recording)
 	if err != nil {
 		m.log.Warn("recording is disabled", "error", err)
 		return
 	}
-	recorder := flight.New(flight.Config{Member: m.name, Incarnation: m.incarnation, Release: m.opts.Version, Sink: ring})
+	recorder := recording.New(recording.Config{Member: m.name, Incarnation: m.incarnation, Release: m.opts.Version, Sink: ring})
 	m.recording, m.recorder = ring, recorder
 	cfg.Actors = recorder.Actors
 	cfg.Failed = func(err error) {

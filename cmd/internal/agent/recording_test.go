@@ -12,8 +12,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
 	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -42,7 +42,7 @@ func TestAMemberIsRecorded(t *testing.T) {
 	if err := (backend{m}).SaveRecording(t.Context(), &saved, false); err != nil {
 		t.Fatal(err)
 	}
-	parts, err := flight.Parse(saved.Bytes())
+	parts, err := recording.Parse(saved.Bytes())
 	if err != nil || len(parts) == 0 || parts[0].Header.Member != "n1" || parts[0].Header.Incarnation != 7 || parts[0].Header.Release != "test" {
 		t.Errorf("it is recorded as %+v, %v", parts, err)
 	}

@@ -19,9 +19,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
@@ -134,13 +134,13 @@ func read(t *testing.T, path string) string {
 // replays fails the test if the agent's recording does not lead to the same decisions.
 func (r *running) replays(headers ...string) {
 	r.t.Helper()
-	_, recording := r.ask("GET", "/v1/members/n1/recording/file", nil, headers...)
-	parts, err := flight.Parse([]byte(recording))
+	_, saved := r.ask("GET", "/v1/members/n1/recording/file", nil, headers...)
+	parts, err := recording.Parse([]byte(saved))
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	for _, l := range flight.Lives(parts) {
-		if out, err := l.Replay(flight.Options{}); err != nil || out.Difference != nil || out.Cut > 0 || out.Steps < 1000 {
+	for _, l := range recording.Lives(parts) {
+		if out, err := l.Replay(recording.Options{}); err != nil || out.Difference != nil || out.Cut > 0 || out.Steps < 1000 {
 			r.t.Errorf("the recording does not replay: %v, %+v", err, out)
 		}
 	}

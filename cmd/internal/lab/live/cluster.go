@@ -23,7 +23,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 )
 
 // Options describe a cluster. Zero values mean the agent's defaults.
@@ -443,7 +443,7 @@ func (c *Cluster) KeepRecordings(folder string) (path string, err error) {
 
 func (c *Cluster) saveRecordings(to io.Writer) error {
 	for _, m := range c.members {
-		parts, err := flight.Load([]string{m.Recording()})
+		parts, err := recording.Load([]string{m.Recording()})
 		if err != nil {
 			continue // it never ran, or its disk is gone
 		}

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight"
-	"github.com/orrery-scheduler/orrery/cmd/internal/flight/hindsight"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/engine"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording/merge"
 	"github.com/orrery-scheduler/orrery/scenarios"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -47,12 +47,12 @@ func TestWhatRealMembersDecidedIsDecidedAgain(t *testing.T) {
 	lives, steps := 0, 0
 	for _, m := range c.Members() {
 		m.Kill()
-		parts, err := flight.Load([]string{m.Recording()})
+		parts, err := recording.Load([]string{m.Recording()})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, l := range flight.Lives(parts) {
-			out, err := l.Replay(flight.Options{})
+		for _, l := range recording.Lives(parts) {
+			out, err := l.Replay(recording.Options{})
 			if err != nil {
 				t.Fatalf("%s: %v", m.Name, err)
 			}
@@ -92,11 +92,11 @@ func TestRecordingsAreJudgedLikeTheirCluster(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			parts, err := flight.Load(folders)
+			parts, err := recording.Load(folders)
 			if err != nil {
 				t.Fatal(err)
 			}
-			recorded := hindsight.Read(flight.Lives(parts), flight.Options{}, nil, func() bool { return true }).Judge()
+			recorded := merge.Read(recording.Lives(parts), recording.Options{}, nil, func() bool { return true }).Judge()
 			judged := 0
 			for _, v := range recorded.Verdicts {
 				i := slices.IndexFunc(seen.Verdicts, func(other promise.Verdict) bool { return other.Promise == v.Promise })

@@ -1,0 +1,13 @@
+package recording
+
+// Plain returns all that a part says, unpacked.
+func (p *Part) Plain() (all []byte, err error) {
+	for _, f := range p.frames {
+		body, err := f.body()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, body...)
+	}
+	return all, nil
+}

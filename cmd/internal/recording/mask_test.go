@@ -1,0 +1,117 @@
+package recording
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestMaskKeepsLengthAndForm(t *testing.T) {
+	for text, want := range map[string]string{
+		`backup --all /srv/db1`:                 `xxxxxx --xxx /xxx/xx1`,
+		`https://example.com:8443/a?b=%2f`:      `https://xxxxxxx.xxx:1111/x?x=%2f`,
+		`["Authorization: Bearer abc", "a\nb"]`: `["xxxxxxxxxxxxx: xxxxxx xxx", "x\nx"]`,
+		`PASS={{secret "db"}} run`:              `xxxx={{secret "db"}} xxx`,
+		`secret://db`:                           `secret://db`,
+		`{"id": 7, "ok": true}`:                 `{"xx": 1, "xx": true}`,
+		`{{if eq .JobName "db1"}}a{{end}}`:      `{{if eq .JobName "xx1"}}x{{end}}`,
+		"naïve":                                 "xxxxxx",
+	} {
+		b := []byte(text)
+		mask(b)
+		if string(b) != want {
+			t.Errorf("%s is masked as %s, want %s", text, b, want)
+		}
+	}
+}
+
+func TestMaskFindsWhatJobsDo(t *testing.T) {
+	command := func(config map[string]string, url, output, sealed string) *orrerypb.Entry {
+		job := &orrerypb.Job{
+			Name: "backup", ExecutorConfig: config, Metadata: map[string]string{"team": "a", "password": output}, Labels: map[string]string{"token": output}, Processors: map[string]*orrerypb.Processor{"syslog": {Config: map[string]string{"to": url}}},
+			Notify: &orrerypb.Notify{After: &orrerypb.Webhook{Url: url, Headers: map[string]string{"X": url}}},
+		}
+		done := &orrerypb.FinishItem{Result: &orrerypb.Result{Output: []byte(output), Reason: "exit"}}
+		return &orrerypb.Entry{Commands: []*orrerypb.Command{
+			{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job}}},
+			{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{done}}}},
+			{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{Name: "db", Sealed: []byte(sealed)}}},
+		}}
+	}
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(command(map[string]string{"command": "rm 7", "timeout": "30s"}, "http://a/b", "gone", "k3y"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	maskProto(b, (*orrerypb.Entry)(nil).ProtoReflect().Descriptor())
+	got, want := new(orrerypb.Entry), command(map[string]string{"command": "xx 1", "timeout": "30s"}, "http://x/x", "xxxx", "x1x")
+	if err := proto.Unmarshal(b, got); err != nil {
+		t.Fatal(err)
+	}
+	if !proto.Equal(got, want) {
+		t.Errorf("masked: %v\nwant: %v", got, want)
+	}
+}
+
+// TestMaskFindsWhatActorsHold, in the place where it was written.
+func TestMaskFindsWhatActorsHold(t *testing.T) {
+	job := func(command, to string) orrery.Job {
+		return orrery.Job{
+			Name: "backup", ExecutorConfig: map[string]string{"command": command, "timeout": "30s"}, Metadata: map[string]string{"a": "b", "password": command}, Labels: map[string]string{"timeout": "b", "token": command},
+			Processors: map[string]map[string]string{"syslog": {"address": to}}, Notify: orrery.Notify{After: orrery.Webhook{URL: to}},
+		}
+	}
+	for _, c := range []struct{ plain, masked any }{
+		{job("rm 7", "tcp://a:2"), job("xx 1", "tcp://x:1")},
+		{orrery.Result{Reason: "exit", Output: []byte("gone")}, orrery.Result{Reason: "exit", Output: []byte("xxxx")}},
+		{actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("k3y")}}, actors.SecretsRead{Ref: 7, Sealed: map[string][]byte{"db": []byte("x1x")}}},
+	} {
+		w := writer{}
+		w.value(reflect.ValueOf(c.plain))
+		got := reflect.New(reflect.TypeOf(c.plain)).Elem()
+		(&reader{in: w.out, masks: true}).value(positionOf(got), reflect.Value{})
+		(&reader{in: w.out}).value(positionOf(got), got)
+		if diff := cmp.Diff(c.masked, got.Interface()); diff != "" || w.err != nil {
+			t.Errorf("%T, %v (-want +got):\n%s", c.plain, w.err, diff)
+		}
+	}
+}
+
+// TestAMaskedJobIsAsValid: members refuse in a replay what they accepted if it is not.
+func TestAMaskedJobIsAsValid(t *testing.T) {
+	for executor, config := range map[string]map[string]string{
+		orrery.ExecutorShell:    {"command": "echo 'it is'", "env": "A=1,B=2", "payload": "aGVsbG8=", "mem_limit": "64MB"},
+		orrery.ExecutorHTTP:     {"url": "http://127.0.0.1:65000/a", "headers": `["A: b"]`, "expectCode": "2xx", "expectBody": `^(?i)ok\d+$`},
+		orrery.ExecutorGRPC:     {"url": "127.0.0.1:9000/a.B/C", "body": `{"ok": true, "n": null}`, "expectCode": "OK,5"},
+		orrery.ExecutorNATS:     {"url": "nats://n1:4222,tls://n2", "subject": "a.b", "jetStream": "true"},
+		orrery.ExecutorRabbitMQ: {"url": `amqps://u:{{secret "mq"}}@mq:5671/`, "queue.name": "q", "message.delivery_mode": "2"},
+		orrery.ExecutorKafka:    {"brokerAddress": "k1:9092,k2:9092", "topic": "t", "saslUsername": "u", "saslPassword": "p", "saslMechanism": "sha512"},
+	} {
+		job := orrery.Job{
+			Name: "a", Schedule: "@daily", Executor: executor, ExecutorConfig: config,
+			Processors: map[string]map[string]string{"syslog": {"address": "tls://logs:6514", "facility": "local0", "forward": "true"}},
+			Notify:     orrery.Notify{After: orrery.Webhook{URL: "http://127.0.0.1:19000/{{.JobName}}", Payload: `{"at": {{json (.StartTime.Format "15:04")}}}`}},
+		}
+		if err := job.Validate(orrery.ClusterConfig{}); err != nil {
+			t.Fatalf("%s: %v", executor, err)
+		}
+		b, err := proto.Marshal(wire.FromJob(job))
+		if err != nil {
+			t.Fatal(err)
+		}
+		maskProto(b, (*orrerypb.Job)(nil).ProtoReflect().Descriptor())
+		masked := new(orrerypb.Job)
+		if err := proto.Unmarshal(b, masked); err != nil {
+			t.Fatal(err)
+		}
+		if err := wire.ToJob(masked).Validate(orrery.ClusterConfig{}); err != nil {
+			t.Errorf("%s, masked: %v", executor, err)
+		}
+	}
+}

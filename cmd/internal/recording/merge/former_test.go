@@ -1,0 +1,154 @@
+package merge
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// told reads recordings as a later release does, and returns the trace.
+func told(t *testing.T, parts []*recording.Part) (r *Run, trace []sim.Record) {
+	t.Helper()
+	r = Read(recording.Lives(parts), recording.Options{Release: "a later one", Tell: true}, func(r sim.Record) { trace = append(trace, r) }, func() bool { return true })
+	for _, l := range r.Lives {
+		if l.Err != nil || l.Outcome.Told == nil || l.Outcome.Cut > 0 {
+			t.Fatalf("%s: %v, %+v", l.Member, l.Err, l.Outcome)
+		}
+	}
+	return r, trace
+}
+
+// TestRecordingsOfFormerReleasesAreRead: a recording is data of its user. These were saved by the
+// programs of the release that names the file: the leader of three servers was killed, and its agent
+// started again.
+func TestRecordingsOfFormerReleasesAreRead(t *testing.T) {
+	parts, err := recording.Load([]string{"../testdata/48d6b2b.recording"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, trace := told(t, parts)
+	judged := r.Judge()
+	for _, v := range judged.Verdicts {
+		if !v.Kept() {
+			t.Errorf("%s was broken: %v", v.Promise, v.Evidence)
+		}
+	}
+	ran := map[string]int{}
+	for _, p := range judged.History.Processes {
+		ran[fmt.Sprintf("%s: exit %d", p.Job, p.Result.ExitCode)]++
+	}
+	for _, record := range trace {
+		switch e := record.Data.(type) {
+		case *orrerypb.Event:
+			ran[e.GetKind()]++
+		case actors.AttemptBegun:
+			ran[e.Job+" begun"]++
+		case actors.AttemptEnded:
+			ran[e.Job+" ended"]++
+		}
+	}
+	var broke []string
+	for _, f := range judged.History.Faults {
+		broke = append(broke, f.Text)
+	}
+	if len(judged.History.Leaders) != 2 || !slices.Equal(broke, []string{"crash s2"}) {
+		t.Errorf("%+v led, and %q broke", judged.History.Leaders, broke)
+	}
+	if got := fmt.Sprint(ran); got != wantOfFormer {
+		t.Errorf("it has\n%s\nwant\n%s", got, wantOfFormer)
+	}
+}
+
+// TestARecordingIsToldInNamesThatAScenarioHas: jobs are pinned to an address, or named like a verb or in
+// other letters than the language knows.
+func TestARecordingIsToldInNamesThatAScenarioHas(t *testing.T) {
+	parts, err := recording.Load([]string{"../testdata/48d6b2b.recording"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, _ := told(t, parts)
+	text := string(scenario.Print(r.Scenario()))
+	s, err := scenario.Parse("recorded", []byte(text))
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	for _, want := range []string{
+		"rpc_addr=127.0.0.1_27203\n", " on rpc_addr=127.0.0.1_27203", " on Role=worker:1", "role=worker\n", "job a-crash ", "job _bung ", "crash is a-crash, übung is _bung",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in\n%s", want, text)
+		}
+	}
+	run, err := sim.Run(s, 1, sim.Options{})
+	if err != nil || !run.Kept {
+		t.Fatalf("it runs with %v, %+v\n%s", err, run.Verdicts, text)
+	}
+	for _, p := range run.History.Processes {
+		if p.Job == "a-crash" && p.Member != "m3" || p.Job == "_bung" && p.Member != "m4" {
+			t.Errorf("%s runs on %s", p.Job, p.Member)
+		}
+	}
+}
+
+const wantOfFormer = "map[attempt_assigned:40 attempt_ended:40 backoff_set:5 backup begun:8 backup ended:8 backup: exit 0:8 crash begun:6 crash ended:6 crash: exit 0:6 " +
+	"decided:27 execution_closed:35 execution_created:36 execution_ready:12 import begun:6 import ended:6 import: exit 0:6 job_put:6 outbox_added:8 outbox_settled:8 " +
+	"publish begun:9 publish ended:9 publish: exit 0:9 report begun:9 report ended:9 report: exit 3:9 version_raised:1 übung begun:2 übung ended:2 übung: exit 0:2]"
+
+// What the leader of a single server had proposed was not recorded, so that is said, and the rest is shown.
+func TestWhatAFormerReleaseDidNotRecord(t *testing.T) {
+	parts, err := recording.Load([]string{"../testdata/48d6b2b-single.recording"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, trace := told(t, parts)
+	if got := r.Lives[0].Outcome.Missing; !strings.Contains(got, "use the sim of that release") || r.Steps < 700 || len(trace) < r.Steps {
+		t.Errorf("%d steps, %d records; missing: %q", r.Steps, len(trace), got)
+	}
+	if judged := r.Judge(); !judged.Kept {
+		t.Errorf("what nobody knows was judged: %+v", judged.Verdicts)
+	}
+}
+
+// TestWhatIsRecordedCanBeTold: of what this release records the next one, with other messages and
+// decisions, tells all events, processes and messages between members.
+func TestWhatIsRecordedCanBeTold(t *testing.T) {
+	parts, _ := relive(t)
+	count := func(trace []sim.Record) map[string]int {
+		n := map[string]int{}
+		for _, r := range trace {
+			text := ""
+			if r.Kind == sim.Arrived {
+				r.Actor = "" // from whom follows from the size of a message
+			}
+			if r.Kind == sim.Sent && r.What == "ClientReply" {
+				continue // to a client, of which only that is known
+			}
+			switch e := r.Data.(type) {
+			case *orrerypb.Event, actors.AttemptBegun, actors.AttemptEnded, actors.Probe:
+				text = fmt.Sprintf("%+v", e)
+			}
+			n[fmt.Sprint(r.Kind, " ", r.Member, " ", r.Actor, " ", r.What, " ", text)]++
+		}
+		return n
+	}
+	var repeated []sim.Record
+	Read(recording.Lives(parts), recording.Options{}, func(r sim.Record) { repeated = append(repeated, r) }, func() bool { return true })
+	_, trace := told(t, parts)
+	got, want := count(trace), count(repeated)
+	for _, what := range slices.Sorted(maps.Keys(want)) {
+		if got[what] != want[what] {
+			t.Errorf("%s: %d times, want %d", what, got[what], want[what])
+		}
+	}
+	if len(got) != len(want) || len(got) < 100 {
+		t.Errorf("%d different records, want %d", len(got), len(want))
+	}
+}

@@ -1,0 +1,127 @@
+package merge
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording/recordingtest"
+	"github.com/orrery-scheduler/orrery/scenarios"
+	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// record runs a scenario, and returns what its members recorded.
+func record(t testing.TB, s *scenario.Scenario) ([]*recording.Part, *sim.Result) {
+	t.Helper()
+	saved, r := recordingtest.Record(t, s, "")
+	parts, err := recording.Parse(saved)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parts, r
+}
+
+func load(t testing.TB, name string) *scenario.Scenario {
+	t.Helper()
+	text, err := scenarios.Files.ReadFile(name + ".scenario")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := scenario.Parse(name, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func read(t testing.TB, parts []*recording.Part) *Run {
+	t.Helper()
+	r := Read(recording.Lives(parts), recording.Options{}, nil, func() bool { return true })
+	for _, l := range r.Lives {
+		if l.Err != nil || l.Outcome.Difference != nil {
+			t.Fatalf("%s does not replay: %v %+v", l.Member, l.Err, l.Outcome)
+		}
+	}
+	return r
+}
+
+func verdict(r *sim.Result, name string) promise.Verdict {
+	i := slices.IndexFunc(r.Verdicts, func(v promise.Verdict) bool { return v.Promise == name })
+	if i < 0 {
+		return promise.Verdict{}
+	}
+	return r.Verdicts[i]
+}
+
+// TestRecordingsAreJudgedLikeTheRun: what a run kept, its recordings keep, also when their
+// beginning was removed, or the end of what the servers wrote.
+func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes its time, in one goroutine")
+	}
+	for _, name := range []string{"leader-failover", "retry", "chain", "partition"} {
+		t.Run(name, func(t *testing.T) {
+			parts, run := record(t, load(t, name))
+			whole := read(t, parts).Judge()
+			if whole.History == nil {
+				t.Fatal("nobody can look at what was judged")
+			}
+			late := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool { return p.Header.At.Sub(run.History.Start) < run.Virtual/3 })
+			cut := read(t, late).Judge()
+			torn := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool {
+				return p.Header.Server && p.Header.At.Sub(run.History.Start) > run.Virtual/2
+			})
+			for _, v := range read(t, torn).Judge().Verdicts {
+				if !v.Kept() {
+					t.Errorf("%s, without the end of the log: %v", v.Promise, v.Evidence)
+				}
+			}
+			for _, v := range whole.Verdicts {
+				inRun, inPart := verdict(run, v.Promise), verdict(cut, v.Promise)
+				t.Logf("%-24s run %5d, recording %5d, its end %5d %s", v.Promise, inRun.Judged, v.Judged, inPart.Judged, strings.Join(v.Notes, "; "))
+				if !v.Kept() || !inPart.Kept() {
+					t.Errorf("%s: %v, and from its end %v", v.Promise, v.Evidence, inPart.Evidence)
+				}
+				if unseen[v.Promise] == "" && inRun.Judged > 0 && v.Judged == 0 {
+					t.Errorf("%s had %d to judge in the run, and nothing here", v.Promise, inRun.Judged)
+				}
+			}
+		})
+	}
+}
+
+// TestAFailureIsFoundAgain: what broke in a recorded run breaks in the scenario written from it,
+// and without the broken rule nothing does.
+func TestAFailureIsFoundAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes its time, in one goroutine")
+	}
+	parts, run := record(t, load(t, "must-fail/forget-due"))
+	if run.History == nil || !run.MustFail {
+		t.Fatal("the run was to fail")
+	}
+	r := read(t, parts)
+	if judged := r.Judge(); verdict(judged, "every-due-decided-once").Kept() {
+		t.Errorf("the recording shows no missing decision: %+v", judged.Verdicts)
+	}
+	text := scenario.Print(r.Scenario())
+	s, err := scenario.Parse("recorded", text)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	again, err := sim.Run(s, 1, sim.Options{})
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	if verdict(again, "every-due-decided-once").Kept() {
+		t.Errorf("the scenario breaks nothing:\n%s", text)
+	}
+	s.Knobs = nil
+	if again, err = sim.Run(s, 1, sim.Options{}); err != nil || !again.Kept {
+		t.Errorf("it breaks without the knob too: %v\n%s", err, text)
+	}
+	t.Logf("\n%s", text)
+}

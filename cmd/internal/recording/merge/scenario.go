@@ -1,0 +1,269 @@
+package merge
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
+)
+
+// settling is how long before the recorded run its scenario begins, so that there is a leader and
+// the jobs are written.
+const settling = 15 * time.Second
+
+// setUp is how long after the beginning of a log the jobs of a new cluster are written.
+const setUp = 30 * time.Second
+
+// network is usual within one region.
+var network = scenario.Network{Latency: scenario.Range{Lo: time.Millisecond, Hi: 5 * time.Millisecond}}
+
+// Scenario returns a scenario like the recorded run, for the model: the same members, jobs,
+// requests and faults, at the same times.
+func (r *Run) Scenario() *scenario.Scenario {
+	h, _ := r.History()
+	w := &writer{history: h, begun: h.Opening.At, members: map[string]scenario.Target{}, jobs: map[string]bool{}, seen: map[string]*behavior{}}
+	if len(h.Opening.Jobs) > 0 {
+		w.begun -= settling
+	}
+	if len(h.Commits) == 0 && len(r.Lives) > 0 {
+		w.begun = r.Lives[0].from
+	}
+	w.begun = w.begun.Truncate(time.Millisecond)
+	w.s = &scenario.Scenario{
+		About: "A run like the recorded one. The members were " + w.name(h) + ".",
+		Seeds: scenario.Seeds{First: 1, Last: 50}, Starts: h.Start.Add(w.begun), Network: network, Zone: h.Config.Zone,
+		Lasts: max(setUp, (r.end()-w.begun).Truncate(time.Second)+time.Second),
+	}
+	w.cluster()
+	w.observe()
+	for _, view := range h.Opening.Jobs {
+		def := wire.ToJob(view.GetRecord().GetJob())
+		def.Disabled = view.GetState().GetDisabled() || view.GetState().GetOver()
+		w.s.Jobs = append(w.s.Jobs, w.job(def))
+		w.jobs[def.Name] = true
+	}
+	for i := range h.Commits {
+		w.commit(&h.Commits[i])
+	}
+	w.tags()
+	w.faults()
+	w.speak()
+	for _, name := range r.knobs() {
+		w.s.Knobs = append(w.s.Knobs, scenario.Knob{Name: name})
+	}
+	return w.s
+}
+
+// knobs returns the rules that were broken on purpose while it was recorded.
+func (r *Run) knobs() []string {
+	all := map[string]bool{}
+	for _, l := range r.Lives {
+		for _, name := range l.Parts[0].Header.Knobs {
+			all[name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// writer turns a history into a scenario.
+type writer struct {
+	s       *scenario.Scenario
+	history *promise.History
+	begun   time.Duration
+	members map[string]scenario.Target // the names of the scenario
+	jobs    map[string]bool            // that exist
+	seen    map[string]*behavior       // by job
+}
+
+// behavior is what the processes of a job did.
+type behavior struct {
+	takes         scenario.Range
+	ended, failed int
+}
+
+// name gives the members the names of a scenario, and tells them.
+func (w *writer) name(h *promise.History) string {
+	var told []string
+	for i, m := range h.Members {
+		name := fmt.Sprintf("m%d", i+1)
+		w.members[m.Name] = scenario.Target(name)
+		told = append(told, fmt.Sprintf("%s (%s)", m.Name, name))
+	}
+	return strings.Join(told, ", ")
+}
+
+func (w *writer) cluster() {
+	for _, m := range w.history.Members {
+		name := string(w.members[m.Name])
+		if m.Server {
+			w.s.Members.Servers++
+		} else {
+			w.s.Members.Agents++
+		}
+		if m.Slots > 0 {
+			w.s.Slots = append(w.s.Slots, scenario.Slots{Member: name, N: m.Slots})
+		}
+	}
+	usual, c := orrery.ClusterConfig{}.WithDefaults(), w.history.Config.WithDefaults()
+	set := func(to *time.Duration, value, usual time.Duration) {
+		if value != usual {
+			*to = value
+		}
+	}
+	set(&w.s.Cluster.LostAfter, c.LostAfter, usual.LostAfter)
+	set(&w.s.Cluster.MisfireAfter, c.MisfireAfter, usual.MisfireAfter)
+	set(&w.s.Cluster.Heartbeat, c.HeartbeatEvery, usual.HeartbeatEvery)
+	set(&w.s.Cluster.MaxClockSkew, c.MaxClockSkew, usual.MaxClockSkew)
+}
+
+// tags adds the tags that jobs ask for. Members have many others, such as their addresses.
+func (w *writer) tags() {
+	asked := map[string]bool{}
+	ask := func(j scenario.Job) {
+		for _, place := range j.On {
+			asked[place.Key] = true
+		}
+	}
+	for _, j := range w.s.Jobs {
+		ask(j)
+	}
+	for _, step := range w.s.Steps {
+		ask(step.Put)
+	}
+	for _, m := range w.history.Members {
+		for _, key := range slices.Sorted(maps.Keys(asked)) {
+			if value, has := m.Tags[key]; has {
+				w.s.Tags = append(w.s.Tags, scenario.Tag{Member: string(w.members[m.Name]), Key: key, Value: value})
+			}
+		}
+	}
+}
+
+// observe reads how long the processes of each job took, and how many failed.
+func (w *writer) observe() {
+	for i := range w.history.Processes {
+		p := &w.history.Processes[i]
+		if p.Ended < 0 || p.PowerLost {
+			continue
+		}
+		took := (p.Ended - p.Started).Truncate(time.Millisecond)
+		b := w.seen[p.Job]
+		if b == nil {
+			b = &behavior{takes: scenario.Exactly(took)}
+			w.seen[p.Job] = b
+		}
+		b.takes = scenario.Range{Lo: min(b.takes.Lo, took), Hi: max(b.takes.Hi, took)}
+		b.ended++
+		if !p.Result.Succeeded && p.Result.Reason == orrery.ReasonExit {
+			b.failed++
+		}
+	}
+}
+
+func (w *writer) job(def orrery.Job) scenario.Job {
+	j := script.JobLike(def, w.history.Config, w.s.Starts)
+	j.On = places(def)
+	if b := w.seen[def.Name]; b != nil {
+		j.Takes = b.takes
+		j.Fails = scenario.Always / scenario.Chance(b.ended) * scenario.Chance(b.failed)
+		if b.failed == b.ended {
+			j.Fails = scenario.Always
+		}
+	}
+	return j
+}
+
+// at returns the time in the scenario at which something happens once.
+func (w *writer) at(t time.Duration) scenario.When {
+	return scenario.When{Kind: scenario.At, Span: scenario.Exactly(max(0, (t - w.begun).Truncate(time.Millisecond)))}
+}
+
+// commit adds what users asked for.
+func (w *writer) commit(c *promise.Commit) {
+	for i, command := range c.Entry.GetCommands() {
+		if i >= len(c.Answers) || !c.Answers[i].GetChanged() {
+			continue
+		}
+		step := scenario.Step{When: w.at(c.At)}
+		switch body := command.GetBody().(type) {
+		case *orrerypb.Command_PutJob:
+			w.put(c, step, wire.ToJob(body.PutJob.GetJob()))
+			continue
+		case *orrerypb.Command_WriteJobs:
+			for _, put := range body.WriteJobs.GetPuts() {
+				w.put(c, step, wire.ToJob(put.GetJob()))
+			}
+			for _, d := range body.WriteJobs.GetDeletes() {
+				if w.jobs[d.GetName()] {
+					gone := step
+					gone.Verb, gone.Job = scenario.StepDelete, d.GetName()
+					w.s.Steps = append(w.s.Steps, gone)
+				}
+			}
+			continue
+		case *orrerypb.Command_DeleteJob:
+			step.Verb, step.Job = scenario.StepDelete, body.DeleteJob.GetName()
+		case *orrerypb.Command_SetEnabled:
+			step.Verb, step.Job = scenario.StepToggle, body.SetEnabled.GetName()
+		case *orrerypb.Command_Trigger:
+			step.Verb, step.Job = scenario.StepRun, body.Trigger.GetManual().GetJob()
+		case *orrerypb.Command_SetPaused:
+			if step.Verb = scenario.StepResumeScheduler; body.SetPaused.GetPaused() {
+				step.Verb = scenario.StepPauseScheduler
+			}
+			if body.SetPaused.GetWrites() {
+				continue
+			}
+			w.s.Steps = append(w.s.Steps, step)
+			continue
+		}
+		if step.Job != "" && w.jobs[step.Job] {
+			w.s.Steps = append(w.s.Steps, step)
+		}
+	}
+}
+
+// put adds a job, or the step that writes it.
+func (w *writer) put(c *promise.Commit, step scenario.Step, def orrery.Job) {
+	if !w.jobs[def.Name] && len(w.history.Opening.Jobs) == 0 && c.At < w.history.Opening.At+setUp {
+		w.s.Jobs = append(w.s.Jobs, w.job(def))
+	} else {
+		step.Verb, step.Job, step.Put = scenario.StepPut, def.Name, w.job(def)
+		w.s.Steps = append(w.s.Steps, step)
+	}
+	w.jobs[def.Name] = true
+}
+
+// faults adds what broke. Who led then is called the leader, as another member may lead in the
+// scenario.
+func (w *writer) faults() {
+	for _, f := range w.history.Faults {
+		if f.From < w.begun {
+			continue
+		}
+		line := scenario.Fault{When: w.at(f.From), Verb: scenario.Verb(f.Verb)}
+		if f.To > f.From {
+			line.For = scenario.Exactly(max(time.Millisecond, (f.To - f.From).Truncate(time.Millisecond)))
+		}
+		if line.Verb != scenario.TransferLeader {
+			line.Targets = []scenario.Target{w.members[f.Members[0]]}
+			if slices.ContainsFunc(w.history.Leaders, func(l promise.Leadership) bool {
+				return l.Member == f.Members[0] && l.From <= f.From && f.From <= l.To+frozen
+			}) {
+				line.Targets[0] = scenario.Leader
+			}
+		}
+		if line.Verb == scenario.Partition {
+			line.Cut, line.Others = scenario.CutBoth, []scenario.Target{scenario.Rest}
+		}
+		w.s.Faults = append(w.s.Faults, line)
+	}
+}

@@ -1,0 +1,498 @@
+package recording
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Sink stores what a recorder writes.
+type Sink interface {
+	// Part begins a new part of the recording. It can be replayed without earlier parts, which
+	// may be deleted, oldest first.
+	Part() error
+
+	// Write receives complete frames. It may be slow, and is never called concurrently.
+	io.Writer
+}
+
+// Config identifies the recorded life.
+type Config struct {
+	Member      string
+	Incarnation uint64
+	Release     string
+	Knobs       []string // rules of the state broken by a simulation
+	Sink        Sink
+}
+
+// Recorder records one life of a member's actors.
+type Recorder struct {
+	cfg   Config
+	ports actors.Ports
+	steps atomic.Uint64 // numbers the messages of all actors
+
+	begun  chan struct{} // closed when all actors exist
+	actors []*recorded
+	cuts   [16]atomic.Uint64 // by actor: the current checkpoint contains its state after this step
+
+	tape  tape
+	round sync.Mutex // one checkpoint at a time
+
+	// Actors may wait for this, so it must not be held while waiting for an actor.
+	writing sync.Mutex
+	spare   []byte
+	packed  []byte // memory for frames, as is framed
+	framed  []byte
+	part    uint64 // 0: none yet
+	holding bool   // steps wait for the next part
+	failed  error  // of the sink; recording has stopped
+}
+
+// tape contains recorded steps that are not written yet.
+type tape struct {
+	mu      sync.Mutex
+	out     []byte
+	step    uint64
+	now     int64
+	boot    int64
+	dropped bool // out of space: further steps are useless until the next checkpoint
+}
+
+// maxTape bounds the data that waits for a slow sink: some seconds of a busy member.
+const maxTape = 16 << 20
+
+// New returns a recorder for one life, which begins with Actors.
+func New(cfg Config) *Recorder { return &Recorder{cfg: cfg, begun: make(chan struct{})} }
+
+// Actors returns the actors of a member, as [actors.Ports.Actors] does, with recording.
+func (r *Recorder) Actors(p actors.Ports) []actors.Named {
+	r.ports = p
+	all := p.Actors()
+	for i, plain := range all {
+		index, ok := indexOf(plain.Name)
+		if !ok {
+			panic("recording: no number for actor " + plain.Name)
+		}
+		a := &recorded{recorder: r, witness: witness{index: index}}
+		r.actors = append(r.actors, a)
+		all[i].New = func(env actors.Env) actors.Actor {
+			a.env = env
+			a.mu.Lock()
+			a.actor = a.witnessed(p).Actors()[i].New(&a.witness)
+			a.mu.Unlock()
+			if i == len(all)-1 {
+				r.begin()
+			}
+			return a
+		}
+	}
+	return all
+}
+
+// recorded is an actor with recording.
+type recorded struct {
+	recorder *Recorder
+	actor    actors.Actor
+	witness
+
+	mu      sync.Mutex // held while it handles a message, and while it is saved
+	content writer     // of the current message
+	origin  origin
+}
+
+// origin says where the current message came from.
+type origin struct {
+	inside bool // from an actor of the member, or a timer
+	letter actors.Letter
+}
+
+// Receive handles and records one message.
+func (a *recorded) Receive(msg any) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.begin(a.recorder.steps.Add(1))
+	msg = a.opened(msg)
+	if !a.origin.inside || a.origin.letter.From == a.index {
+		a.Now() // for readers of the recording: time has passed since the last step
+	}
+	defer a.end()
+	a.actor.Receive(msg)
+}
+
+// opened returns the message itself. It records what a replay cannot reconstruct.
+func (a *recorded) opened(msg any) any {
+	a.origin = origin{}
+	a.content.out = a.content.out[:0]
+	if letter, ok := msg.(actors.Letter); ok {
+		a.origin.inside, a.origin.letter = true, letter
+		letter.Message, msg = nil, letter.Message
+		if letter.Step > a.recorder.cuts[letter.From].Load() {
+			return msg
+		}
+	}
+	switch m := msg.(type) {
+	case store.Committed:
+		m.Local = nil // the same once more
+		a.write(m)
+		return msg
+	case store.Restore:
+		from := m.From
+		m.From = nil
+		a.write(m)
+		m.From = io.TeeReader(from, &restoring{recorder: a.recorder, step: a.step})
+		return m
+	}
+	a.write(msg)
+	return msg
+}
+
+func (a *recorded) write(msg any) {
+	a.content.message(msg)
+	if a.content.err != nil { // a type missing from actors.Kinds: the step cannot be replayed
+		a.content = writer{out: a.content.out[:0]}
+	}
+	clear(a.content.seen)
+}
+
+// Bits for the optional fields of a step.
+const (
+	hasLetter = 1 << iota
+	hasContent
+	hasOwn // in recordings of a former release, which left out the entries that the member had proposed
+	hasNow
+	hasBoot
+	hasYes
+	hasServers
+	hasPanic
+)
+
+// end writes the step to the tape. If the actor panics, the step is saved to disk first.
+func (a *recorded) end() {
+	bug := recover()
+	t := &a.recorder.tape
+	t.mu.Lock()
+	t.add(a, bug)
+	t.mu.Unlock()
+	if bug != nil {
+		a.recorder.Flush() // the panic is more important than this error
+		panic(bug)
+	}
+}
+
+func (t *tape) add(a *recorded, bug any) {
+	if len(t.out) > maxTape {
+		t.dropped = true
+	}
+	if t.dropped {
+		return
+	}
+	has, o := 0, &a.origin
+	for _, field := range [...]struct {
+		has bool
+		bit int
+	}{
+		{o.inside, hasLetter}, {len(a.content.out) > 0, hasContent}, {!a.now.IsZero(), hasNow}, {a.hasBoot, hasBoot},
+		{len(a.yes) > 0, hasYes}, {len(a.servers) > 0, hasServers}, {bug != nil, hasPanic},
+	} {
+		if field.has {
+			has |= field.bit
+		}
+	}
+	out := append(t.out, a.index, byte(has))
+	out = binary.AppendVarint(out, int64(a.step-t.step))
+	t.step = a.step
+	if o.inside {
+		out = append(appendNumber(out, a.step-o.letter.Step), o.letter.From)
+		out = appendNumber(out, uint64(o.letter.Nth))
+	}
+	if has&hasNow != 0 {
+		now := a.now.UnixNano()
+		out = binary.AppendVarint(out, now-t.now)
+		t.now = now
+	}
+	if a.hasBoot {
+		out = binary.AppendVarint(out, int64(a.boot)-t.boot)
+		t.boot = int64(a.boot)
+	}
+	if has&hasYes != 0 {
+		out = appendNumber(out, uint64(len(a.yes)))
+		for _, n := range a.yes {
+			out = appendNumber(out, n)
+		}
+	}
+	if has&hasServers != 0 {
+		out = appendNumber(out, uint64(len(a.servers)))
+		for _, names := range a.servers {
+			out = appendNumber(out, uint64(len(names)))
+			for _, name := range names {
+				out = appendText(out, name)
+			}
+		}
+	}
+	if bug != nil {
+		out = appendText(out, fmt.Sprint(bug))
+	}
+	out = append(appendNumber(out, uint64(len(a.said.bytes))), a.said.bytes...)
+	if has&hasContent != 0 {
+		out = append(appendNumber(out, uint64(len(a.content.out))), a.content.out...)
+	}
+	t.out = out
+}
+
+func appendNumber(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }
+
+func appendText(b []byte, s string) []byte { return append(appendNumber(b, uint64(len(s))), s...) }
+
+// take empties the tape.
+func (t *tape) take(spare []byte) (out []byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	out = t.out
+	t.out, t.step, t.now, t.boot = spare[:0], 0, 0, 0
+	return out
+}
+
+// forget discards the waiting data and accepts no more.
+func (t *tape) forget() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.out, t.dropped = nil, true
+}
+
+// lost reports whether steps are being dropped.
+func (t *tape) lost() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.dropped
+}
+
+// drops sets whether steps are dropped, and returns the previous value.
+func (t *tape) drops(now bool) (before bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	before, t.dropped = t.dropped, now
+	return before
+}
+
+// Pending returns the number of bytes to flush.
+func (r *Recorder) Pending() int {
+	r.tape.mu.Lock()
+	defer r.tape.mu.Unlock()
+	return len(r.tape.out)
+}
+
+// Flush writes the recorded data to the sink.
+func (r *Recorder) Flush() error {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	return r.flush()
+}
+
+func (r *Recorder) flush() error {
+	if r.part == 0 || r.holding || r.failed != nil {
+		return r.failed
+	}
+	out := r.tape.take(r.spare)
+	r.spare = out
+	if len(out) == 0 {
+		return nil
+	}
+	return r.frame(frameSteps, out)
+}
+
+func (r *Recorder) frame(kind byte, body []byte) error {
+	if r.failed == nil {
+		if n := s2.MaxEncodedLen(len(body)); cap(r.packed) < n {
+			r.packed = make([]byte, n)
+		}
+		r.framed = appendFrame(r.framed[:0], kind, body, r.packed[:cap(r.packed)])
+		_, r.failed = r.cfg.Sink.Write(r.framed)
+		if cap(r.packed) > maxSpare {
+			r.packed, r.framed = nil, nil
+		}
+	}
+	return r.failed
+}
+
+// maxSpare is how much memory is kept for the next frame: more than a busy second needs.
+const maxSpare = 1 << 20
+
+// begin writes the first part with the initial actors.
+func (r *Recorder) begin() {
+	if err := r.Checkpoint(); err != nil {
+		r.writing.Lock()
+		r.failed = err
+		r.writing.Unlock()
+	}
+	close(r.begun)
+}
+
+// ErrBusy means that no checkpoint is possible now, because the log is reading a snapshot of
+// the state.
+var ErrBusy = errors.New("no checkpoint while the log reads a snapshot")
+
+// pieceSize is how much of the state is read between two messages to the Store: about a
+// millisecond's work.
+const pieceSize = 256 << 10
+
+// Checkpoint begins a new part of the recording with the current state of all actors. They
+// continue to work; each one waits while it is saved.
+func (r *Recorder) Checkpoint() error {
+	r.round.Lock()
+	defer r.round.Unlock()
+	if err := r.hold(); err != nil {
+		return err
+	}
+	dropped := r.tape.drops(false)
+	known, state, err := r.photograph()
+	if err != nil {
+		r.tape.drops(dropped)
+		r.writing.Lock()
+		defer r.writing.Unlock()
+		r.holding = false
+		return err
+	}
+	if state != nil {
+		defer state.Close()
+	}
+	if err := r.nextPart(known); err != nil {
+		return err
+	}
+	if err := r.writeState(state); err != nil {
+		return err
+	}
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	r.frame(frameComplete, nil)
+	return r.frame(frameLayout, kinds().says)
+}
+
+// hold writes the remaining data. Later steps belong to the next part.
+func (r *Recorder) hold() error {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	err := r.flush()
+	r.holding = true
+	return err
+}
+
+func (r *Recorder) nextPart(known [][]byte) error {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	r.holding = false
+	r.part++
+	if r.failed = r.cfg.Sink.Part(); r.failed == nil {
+		_, r.failed = r.cfg.Sink.Write(r.header())
+	}
+	for _, k := range known {
+		r.frame(frameActor, k)
+	}
+	return r.failed
+}
+
+func (r *Recorder) header() []byte {
+	h := Header{
+		Release: r.cfg.Release, Layout: Layout(), Zones: orrery.ZoneRelease(),
+		Member: r.cfg.Member, Incarnation: r.cfg.Incarnation, Part: r.part, Server: r.ports.Server, Knobs: r.cfg.Knobs,
+		At: r.actors[0].env.Now(),
+	}
+	h.Local = h.At.Location() == time.Local
+	if r.ports.State != nil {
+		h.Offers = r.ports.State.Offers()
+	}
+	return h.encode()
+}
+
+// photograph saves each actor, and opens a snapshot of the Store's state. On failure nothing
+// changes.
+func (r *Recorder) photograph() (known [][]byte, state *store.Snapshot, err error) {
+	var before [len(r.cuts)]uint64
+	for i := range r.cuts {
+		before[i] = r.cuts[i].Load()
+		r.cuts[i].Store(math.MaxUint64) // steps in the meantime are recorded with their content
+	}
+	for _, a := range r.actors {
+		a.mu.Lock()
+		w := writer{out: append(appendNumber(nil, r.steps.Load()), a.index)}
+		w.value(reflect.ValueOf(a.actor))
+		if err = w.err; err == nil {
+			r.cuts[a.index].Store(r.steps.Load())
+			if names[a.index] == actors.StoreName {
+				state = r.ports.State.Snapshot()
+			}
+		}
+		a.mu.Unlock()
+		if err != nil {
+			break
+		}
+		known = append(known, w.out)
+	}
+	if err == nil {
+		return known, state, nil
+	}
+	if state != nil {
+		state.Close()
+	}
+	for i := range r.cuts {
+		r.cuts[i].Store(before[i])
+	}
+	if errors.Is(err, errSnapshot) {
+		err = ErrBusy
+	}
+	return nil, nil, err
+}
+
+// writeState writes the pieces of a snapshot, each between two messages to the Store.
+func (r *Recorder) writeState(state *store.Snapshot) error {
+	if state == nil {
+		return nil
+	}
+	keeper := r.actorOf(actors.StoreName)
+	for {
+		keeper.mu.Lock()
+		piece, last := state.Next(pieceSize)
+		keeper.mu.Unlock()
+		r.writing.Lock()
+		err := r.frame(frameState, piece)
+		r.writing.Unlock()
+		if err != nil || last {
+			return err
+		}
+	}
+}
+
+func (r *Recorder) actorOf(name string) *recorded {
+	for _, a := range r.actors {
+		if names[a.index] == name {
+			return a
+		}
+	}
+	return nil
+}
+
+// restoring records a state that the log passes to the Store while it is being read.
+type restoring struct {
+	recorder *Recorder
+	step     uint64
+}
+
+func (s *restoring) Write(piece []byte) (int, error) {
+	s.recorder.writing.Lock()
+	defer s.recorder.writing.Unlock()
+	if s.recorder.part > 0 {
+		s.recorder.frame(frameRestored, append(appendNumber(nil, s.step), piece...)) // a recording that fails is no reason for the member to
+	}
+	return len(piece), nil
+}

@@ -1,0 +1,165 @@
+package recording
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// part is one as a recorder would write it, of about size bytes.
+func part(n uint64, size int) []byte {
+	return append(Header{Member: "a", Part: n}.encode(), appendFrame(nil, frameComplete, random(size), nil)...)
+}
+
+// random are bytes that do not pack.
+func random(n int) []byte {
+	b := make([]byte, n)
+	for i, x := 0, uint64(1); i < n; i++ {
+		x = x*6364136223846793005 + 1442695040888963407
+		b[i] = byte(x >> 56)
+	}
+	return b
+}
+
+func TestTheRingKeepsTheLast(t *testing.T) {
+	dir := t.TempDir()
+	for life := range uint64(2) { // the second finds what the first has left
+		r, err := OpenRing(dir, 10_000)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range uint64(5) {
+			if err := r.Part(); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := r.Write(part(5*life+n+1, 3000)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := r.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	parts, err := Load([]string{dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var kept []uint64
+	for _, p := range parts {
+		kept = append(kept, p.Header.Part)
+	}
+	if len(kept) != 3 || kept[0] != 8 || kept[2] != 10 {
+		t.Errorf("parts %v are kept, want 8 to 10", kept)
+	}
+}
+
+func TestWhatDoesNotFitEndsTheRecording(t *testing.T) {
+	r, err := OpenRing(t.TempDir(), 2000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if err := r.Part(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.Write(part(1, 3000)); err == nil || !strings.Contains(err.Error(), "does not fit into 2000 bytes") {
+		t.Errorf("error %v", err)
+	}
+}
+
+// A crash may end a file anywhere: what is before stays good, and so do files behind it.
+func TestATornEndIsLeftOut(t *testing.T) {
+	whole := append(part(1, 100), appendFrame(nil, frameSteps, random(100), nil)...)
+	first := len(part(1, 100))
+	for cut := len(Header{Member: "a", Part: 1}.encode()); cut <= len(whole); cut += 7 {
+		parts, err := Parse(append(bytes.Clone(whole[:cut]), part(2, 50)...))
+		if err != nil || len(parts) != 2 {
+			t.Fatalf("cut at %d: %d parts, %v", cut, len(parts), err)
+		}
+		want := 0
+		if cut >= first {
+			want++
+		}
+		if cut == len(whole) {
+			want++
+		}
+		if got := len(parts[0].frames); got != want {
+			t.Errorf("cut at %d: %d frames, want %d", cut, got, want)
+		}
+	}
+}
+
+// A disk may change a byte anywhere. The rest of its part is left out, and no other.
+func TestDamageIsLeftOut(t *testing.T) {
+	first := part(1, 40)
+	begins := len(Header{Member: "a", Part: 1}.encode())
+	for at := begins; at < len(first); at++ {
+		damaged := bytes.Clone(first)
+		damaged[at] ^= 0x10
+		parts, err := Parse(append(damaged, part(2, 40)...))
+		if err != nil || len(parts) != 2 || len(parts[0].frames) != 0 || parts[0].Complete || len(parts[1].frames) != 1 || !parts[1].Complete {
+			t.Fatalf("byte %d of %d: %+v, %v", at-begins, len(first)-begins, parts, err)
+		}
+	}
+}
+
+// An agent that ended before it wrote anything leaves an empty file beside the others.
+func TestAnEmptyFileIsNoDamage(t *testing.T) {
+	dir := t.TempDir()
+	for name, content := range map[string][]byte{"1": nil, "2": part(1, 40), "3": []byte("\n")} {
+		if err := os.WriteFile(filepath.Join(dir, name+extension), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if parts, err := Load([]string{dir}); err != nil || len(parts) != 1 {
+		t.Errorf("%d parts, %v", len(parts), err)
+	}
+	if _, err := Load([]string{t.TempDir()}); err == nil || !strings.Contains(err.Error(), "there is no recording in this folder") {
+		t.Errorf("an empty folder: %v", err)
+	}
+}
+
+func TestWhatIsNoRecordingIsRefused(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "f")
+	for text, want := range map[string]string{
+		"":                         "nothing was recorded",
+		"name: backup\n":           `not a recording: it does not begin with "orrery-recording "`,
+		"orrery-recording 7 {}\n":  `a recording of format "7"; this release reads format 2`,
+		"orrery-recording 2 {":     "a recording that ends in its first line",
+		"orrery-recording 2 {x}\n": "the first line of the recording: invalid character 'x'",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Load([]string{file}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: error %v, want %q", text, err, want)
+		}
+	}
+	parts, err := Parse(Header{Layout: "other", Release: "1.2.3"}.encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts[0].Complete = true
+	if _, err := Lives(parts)[0].Replay(Options{Release: "1.2.3"}); err == nil || !strings.Contains(err.Error(), "another build of release 1.2.3") {
+		t.Errorf("another layout: %v", err)
+	}
+	if _, err := Lives(parts)[0].Replay(Options{Release: "1.3.0"}); err == nil || !strings.Contains(err.Error(), "recorded by release 1.2.3, and this is 1.3.0") {
+		t.Errorf("another release: %v", err)
+	}
+}
+
+// A recorder whose disk takes nothing any more holds no memory.
+func TestARecorderThatFailsLetsGo(t *testing.T) {
+	r, err := OpenRing(t.TempDir(), 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorder := New(Config{Sink: r})
+	close(recorder.begun)
+	recorder.part, recorder.tape.out = 1, make([]byte, 1000) // and no file is open
+	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.tape.lost() {
+		t.Errorf("error %v, %d bytes wait", err, recorder.Pending())
+	}
+}
