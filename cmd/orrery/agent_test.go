@@ -1,10 +1,17 @@
 package main
 
 import (
+	"context"
+	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
 // TestAnAgentKeepsItsSecretsToItself: what it starts does not find them in the environment, and
@@ -37,5 +44,85 @@ func TestTheLogHasItsFormatAndLevel(t *testing.T) {
 		if got := out.String(); strings.Count(got, "\n") != 2 || strings.Contains(got, "second") || !strings.HasSuffix(got, want+"\n") {
 			t.Errorf("%s: %s", format, got)
 		}
+	}
+}
+
+// TestReloadReportsTheOutcome of an agent that has left its cluster, and so needs no supervisor.
+func TestReloadReportsTheOutcome(t *testing.T) {
+	dir, err := os.MkdirTemp("", "reload") // the path of a socket is short
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "0s"); code != exitUnavailable || !strings.Contains(stderr, "no agent answers") {
+		t.Errorf("without an agent: %d, %s", code, stderr)
+	}
+
+	good := "insecure: true\nhttp-addr: 127.0.0.1:0\ndata-dir: " + dir + "\n"
+	write("member.json", `{"name": "n1", "left": "2026-01-01T00:00:00Z"}`)
+	write("orrery.yml", good)
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error)
+	go func() {
+		ended <- runAgent(ctx, func() (config.Config, []string, error) { return config.Load(config.Source{Folders: []string{dir}}) }, io.Discard)
+	}()
+	reload := func(want int, says string) {
+		t.Helper()
+		if stdout, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "2m"); code != want || !strings.Contains(stdout+stderr, says) {
+			t.Errorf("exit code %d: %s%s; want %d and %q", code, stdout, stderr, want, says)
+		}
+	}
+	reload(exitOK, "reloaded")
+	write("orrery.yml", good+"log-level: loud\n")
+	reload(exitUsage, "orrery.yml:4:12")
+	write("orrery.yml", good+"log-level: debug\n")
+	reload(exitOK, "changed: log-level")
+	if stop(); <-ended != nil {
+		t.Error("the agent failed")
+	}
+}
+
+func TestATokenIsAddedToAFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "tokens")
+	for _, name := range []string{"ops", "ci"} {
+		if _, stderr, code := run(t, "", "token", "create", name, "--file", file); code != exitOK {
+			t.Fatal(stderr)
+		}
+		text, _ := os.ReadFile(file)
+		if err := os.WriteFile(file, []byte(strings.TrimSpace(string(text))), 0o600); err != nil { // as some editors save it
+			t.Fatal(err)
+		}
+	}
+	if tokens, err := (config.Config{APITokenFile: file}).Tokens(); err != nil || len(tokens) != 2 || !strings.HasPrefix(tokens[1], "ci:read:") {
+		t.Errorf("%q, %v", tokens, err)
+	}
+}
+
+// TestAHangupDuringTheStart neither ends the agent nor is forgotten. The agent has left its cluster, so it runs no jobs.
+func TestAHangupDuringTheStart(t *testing.T) {
+	hangups(t.Context()) // without the agent's own, the signal would end this process
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	dir, loaded := t.TempDir(), 0
+	if err := os.WriteFile(filepath.Join(dir, "member.json"), []byte(`{"name": "n1", "left": "2026-01-01T00:00:00Z"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	load := func() (config.Config, []string, error) {
+		if loaded++; loaded == 1 {
+			if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
+				t.Error(err)
+			}
+		} else {
+			stop()
+		}
+		return config.Config{DataDir: dir, NodeName: "n1", HTTPAddr: "127.0.0.1:0", Insecure: true}, nil, nil
+	}
+	if err := runAgent(ctx, load, io.Discard); err != nil || loaded != 2 {
+		t.Errorf("the configuration was read %d times, want 2: %v", loaded, err)
 	}
 }

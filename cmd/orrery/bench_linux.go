@@ -2,15 +2,20 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/bench"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
@@ -148,4 +153,193 @@ func runBench(cmd *cobra.Command, o bench.Options, s shape, chosen []bench.Measu
 		}
 	}
 	return nil
+}
+
+// chaosFlags has the flags of chaos that are not in bench.Options.
+type chaosFlags struct {
+	bench.Chaos
+	broken     map[string]*string // commands, by fault
+	heal       string
+	containers string
+	to         connection
+	settings   []string
+	compare    string
+	yes        bool
+	dryRun     bool
+	shape      shape
+}
+
+func chaosCommand() *cobra.Command {
+	var o bench.Options
+	c := chaosFlags{broken: map[string]*string{}}
+	cmd := &cobra.Command{
+		Use:   "chaos",
+		Short: "Break members of a cluster and see which runs are lost, doubled or late",
+		Long: "Break one member of a cluster at a time while jobs run, and report which due times were lost or\n" +
+			"doubled and how late the others were. It works on a running cluster, of Orrery or of Dkron, with\n" +
+			"commands that you give or on containers; otherwise it starts a cluster on loopback.\n\n" +
+			"It shows what it is going to do first, and asks for confirmation on a terminal. It refuses a cluster\n" +
+			"without a majority and never breaks a member that the majority needs. When it ends, also by Ctrl-C,\n" +
+			"it heals what it broke and deletes its jobs. If it is killed, its jobs expire by themselves, and its\n" +
+			"last line says how to heal the member.",
+		Example: "  orrery bench chaos\n" +
+			"  orrery bench chaos --addr http://s1:8080 --kill 'ssh {{.Member}} sudo systemctl kill -s KILL orrery' \\\n" +
+			"      --heal 'ssh {{.Member}} sudo systemctl start orrery'\n" +
+			"  orrery bench chaos --addr http://127.0.0.1:8080 --sink 172.17.0.1:0 --containers 'orrery-{{.Member}}-1' -o json > before.json\n" +
+			"  orrery bench chaos --addr http://dkron:8080 --kill … --heal … --compare before.json",
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runChaos(cmd, o, c) },
+	}
+	c.to.flags(cmd)
+	f := cmd.Flags()
+	_ = f.MarkHidden("patience")
+	f.Lookup("addr").Usage = "API URL of the running cluster to break (default: start one)"
+	for fault, about := range map[string]string{
+		bench.Kill: "kills a member's agent", bench.Pause: "freezes it", bench.Cut: "cuts it off from the others", bench.Slow: "makes it or its links slow",
+	} {
+		c.broken[fault] = f.String(fault, "", "command that "+about+"; {{.Member}} is the member's name")
+	}
+	f.StringVar(&c.heal, "heal", "", "command that undoes the fault {{.Fault}}")
+	f.StringVar(&c.containers, "containers", "", "break containers by docker instead of commands: name of a member's container, with {{.Member}}")
+	f.StringSliceVar(&c.Members, "members", nil, "break only these (default: every member that the majority can spare)")
+	f.DurationVar(&c.For, "duration", 5*time.Minute, "total duration")
+	f.DurationVar(&c.Down, "for", 10*time.Second, "how long each member stays broken")
+	f.DurationVar(&c.Every, "every", 15*time.Second, "pause between a recovery and the next fault")
+	f.IntVar(&c.Rate, "rate", 10, "executions due per second")
+	f.Uint64Var(&c.Seed, "seed", 1, "seed of the choice of members and faults")
+	f.StringVar(&o.Sink, "sink", "", "host:port to listen on for the jobs' calls; members must reach it (default: the address that faces --addr)")
+	f.StringVar(&c.compare, "compare", "", "show the results next to those of an earlier run, a file written with -o json")
+	f.BoolVar(&c.dryRun, "dry-run", false, "only show what would be done")
+	f.BoolVarP(&c.yes, "yes", "y", false, "do not ask for confirmation")
+	f.IntVar(&o.Servers, "servers", 3, "number of servers to start")
+	f.StringVar(&o.Dir, "dir", "", "folder for the cluster's data (default: the system's temporary folder)")
+	f.StringArrayVar(&c.settings, "set", nil, "key=value for the members' configuration; repeatable")
+	c.shape.flags(cmd, false)
+	return cmd
+}
+
+// breaker returns what breaks the members of a running cluster, or nil for a cluster that chaos starts.
+func (c chaosFlags) breaker(remote bool) (bench.Breaker, error) {
+	commands := map[string]string{}
+	for fault, command := range c.broken {
+		if *command != "" {
+			commands[fault] = *command
+		}
+	}
+	own := len(commands) > 0 || c.heal != ""
+	switch {
+	case !remote && (own || c.containers != ""):
+		return nil, usagef("--kill, --pause, --cut, --slow, --heal, --containers: expected --addr with the API of the cluster to break")
+	case !remote:
+		return nil, nil
+	case own && c.containers != "":
+		return nil, usagef("--containers: expected no commands with it")
+	case c.containers != "":
+		return bench.Containers(c.containers)
+	case len(commands) == 0:
+		return nil, usagef("--addr: expected a way to break its members, too: --kill 'COMMAND {{.Member}}' and --heal, or --containers")
+	}
+	return bench.Commands(commands, c.heal)
+}
+
+func runChaos(cmd *cobra.Command, o bench.Options, c chaosFlags) (err error) {
+	switch {
+	case c.shape.format != "table" && c.shape.format != "json":
+		return usagef("--output %q: expected table or json", c.shape.format)
+	case c.Rate < 1 || c.Rate > 1000:
+		return usagef("--rate %d: expected 1 to 1000", c.Rate)
+	case c.Down < time.Second || c.Every < time.Second || c.For < c.Down+c.Every:
+		return usagef("--for and --every: expected at least 1s each, and together no more than --duration")
+	}
+	former, err := readFormer(c.compare)
+	if err != nil {
+		return err
+	}
+	if c.Breaker, err = c.breaker(c.to.cfg.Address != ""); err != nil {
+		return err
+	}
+	if c.to.cfg.Address != "" {
+		c.to.cfg.CAFile = cmp.Or(c.to.cfg.CAFile, text.Unquoted(os.Getenv("ORRERY_CA_FILE")))
+		if o.TLS, err = client.TLS(c.to.cfg); err != nil {
+			return err
+		}
+	}
+	if o.Settings, err = settingsOf(c.settings); err != nil {
+		return err
+	}
+	o.Token, o.Addr, o.Clients, o.Links = tokenOr(c.to.cfg.Token), addressOf(c.to.cfg.Address), 8, true
+	if o.Program, err = os.Executable(); err != nil {
+		return err
+	}
+	if o.Addr == "" && o.Sink == "" {
+		o.Sink = "127.0.0.1:0"
+	}
+	o.Say = func(format string, args ...any) {
+		fmt.Fprintf(cmd.ErrOrStderr(), time.Now().Format(time.TimeOnly)+" "+format+"\n", args...)
+	}
+	ctx, done := untilHealed(cmd.Context(), o.Say)
+	defer done()
+	c.Agree = func(plan string) error { return c.agree(cmd, plan) }
+	result, failed := bench.New(o).Chaos(ctx, c.Chaos)
+	if errors.Is(failed, errDryRun) {
+		return nil
+	}
+	if len(result.Rows) == 0 {
+		return failed
+	}
+	result.Former = former
+	if c.shape.format == "json" {
+		err = writeJSON(cmd.OutOrStdout(), result)
+	} else {
+		err = result.WriteText(cmd.OutOrStdout())
+	}
+	return errors.Join(failed, err)
+}
+
+var errDryRun = errors.New("nothing was done")
+
+// agree shows the plan and asks for confirmation.
+func (c chaosFlags) agree(cmd *cobra.Command, plan string) error {
+	fmt.Fprintln(cmd.ErrOrStderr(), plan)
+	if c.dryRun {
+		return errDryRun
+	}
+	return agree(cmd, c.yes || c.to.cfg.Address == "", "Break it?")
+}
+
+// untilHealed returns a context that ends with the first signal that would end the process. Until done is
+// called, neither signals nor a closed pipe end the process, because that would leave the cluster broken.
+func untilHealed(ctx context.Context, say func(format string, args ...any)) (_ context.Context, done func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE)
+	go func() {
+		for s := range signals {
+			if s != syscall.SIGPIPE {
+				cancel()
+				say("%v: stopping once everything is healed and the jobs are deleted", s)
+			}
+		}
+	}()
+	return ctx, func() {
+		signal.Stop(signals)
+		close(signals)
+		cancel()
+	}
+}
+
+func readFormer(path string) (*bench.Result, error) {
+	if path == "" {
+		return nil, nil
+	}
+	saved, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var former bench.Result
+	if err := json.Unmarshal(saved, &former); err != nil || former.Measurement != "chaos" {
+		return nil, usagef("--compare %s: expected the output of an earlier run with -o json", path)
+	}
+	former.Former = nil
+	return &former, nil
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 )
 
 // TestCommandsOfTheDocsExist: whatever a page has somebody type is a command, with flags that it has.
@@ -53,3 +55,5 @@ func TestCommandsOfTheDocsExist(t *testing.T) {
 func takes(cmd *cobra.Command) bool {
 	return !cmd.HasSubCommands() || strings.Contains(cmd.Use, " [")
 }
+
+func TestCommandsOfTheFirstReleaseAreThere(t *testing.T) { released.Commands(t, rootCommand()) }

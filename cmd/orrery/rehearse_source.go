@@ -18,10 +18,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -332,4 +335,108 @@ func eachMatch(jobs []rehearse.Job, flag, example string, given []string, do fun
 		}
 	}
 	return nil
+}
+
+// readRecording returns what became of all due times since the recording of a server begins, and when that is. Of
+// several servers it reads the one that was recorded first: all apply the same entries.
+func readRecording(file string) (h rehearse.History, begins time.Time, err error) {
+	parts, err := recording.Load([]string{file})
+	if err != nil {
+		return h, begins, err
+	}
+	server := ""
+	for _, p := range parts {
+		if p.Header.Server && p.Complete && (server == "" || p.Header.At.Before(begins)) {
+			server, begins = p.Header.Member, p.Header.At
+		}
+	}
+	if server == "" {
+		return h, begins, orrery.Invalidf("%s: expected the recording of a server", file)
+	}
+	r := recordedRuns{open: map[uint64]*recordedRun{}, seen: map[uint64]bool{}}
+	for _, life := range recording.Lives(parts) {
+		if life.Member != server {
+			continue
+		}
+		_, err := life.Replay(recording.Options{Each: func(s recording.Step) bool {
+			for _, told := range s.Told {
+				if e, is := told.(*orrerypb.Event); is && s.Actor == actors.StoreName {
+					r.add(e)
+				}
+			}
+			return true
+		}})
+		if err != nil && err != recording.ErrNoCheckpoint {
+			return h, begins, fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return r.history(), begins, nil
+}
+
+// recordedRuns collects executions from the events of a server. After a restart it may tell of some again.
+type recordedRuns struct {
+	rehearse.History
+	open map[uint64]*recordedRun
+	seen map[uint64]bool
+}
+
+type recordedRun struct {
+	rehearse.Past
+	assigned map[uint32]time.Time // the latest attempt of each slot
+}
+
+func (r *recordedRuns) add(e *orrerypb.Event) {
+	id, at := e.GetExecution(), wire.Time(e.GetAtNs())
+	run := r.open[id]
+	switch e.GetKind() {
+	case store.EventExecutionCreated:
+		if !r.seen[id] {
+			r.seen[id] = true
+			r.open[id] = &recordedRun{Past: rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs())}, assigned: map[uint32]time.Time{}}
+			if orrery.CauseKind(e.GetCause()) == orrery.CauseBackfill {
+				r.open[id].Due = time.Time{}
+			}
+		}
+	case store.EventAttemptAssigned:
+		if run != nil {
+			run.assigned[e.GetAttempt().GetSlot()] = at
+			if run.Begun.IsZero() {
+				run.Begun = at
+			}
+		}
+	case store.EventAttemptEnded:
+		if outcome := orrery.Outcome(e.GetOutcome()); run != nil && (outcome == orrery.OutcomeSucceeded || outcome == orrery.OutcomeFailed) {
+			r.Ran(e.GetUid(), at, at.Sub(run.assigned[e.GetAttempt().GetSlot()]), outcome == orrery.OutcomeFailed)
+		}
+	case store.EventAttemptWithdrawn:
+		if run != nil && e.GetAttempt().GetN() == 1 {
+			run.Begun = time.Time{}
+		}
+	case store.EventSkipped, store.EventExecutionClosed:
+		if run == nil && e.GetSkippedToNs() != 0 && !r.seen[id] { // a gap of due times
+			r.seen[id] = true
+			run = &recordedRun{Past: rehearse.Past{Job: e.GetJob(), Due: wire.Time(e.GetDueNs()), To: wire.Time(e.GetSkippedToNs())}}
+		}
+		if run != nil {
+			run.Reason = orrery.Reason(e.GetReason())
+			r.end(run)
+		}
+		delete(r.open, id)
+	}
+}
+
+// end adds a run to the past, if it was due.
+func (r *recordedRuns) end(run *recordedRun) {
+	if !run.Due.IsZero() {
+		r.Past = append(r.Past, run.Past)
+	}
+}
+
+func (r *recordedRuns) history() rehearse.History {
+	for _, run := range r.open {
+		if !run.Begun.IsZero() {
+			r.end(run)
+		}
+	}
+	return r.History
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/search"
+	"github.com/orrery-scheduler/orrery/sim/shrink"
 )
 
 type runFlags struct {
@@ -227,4 +231,207 @@ func (o *outcome) again(stop func() bool) (string, error) {
 		where += "; the first records that differ:\n" + at
 	}
 	return where, nil
+}
+
+// sweep is a list of scenarios with the seeds for each.
+type sweep struct {
+	scenarios []*scenario.Scenario
+	seeds     sweepFlag
+	endless   bool // never run out of seeds
+	cover     bool // record reactions
+	way       way
+}
+
+// count returns the number of runs, or 0 if it is endless.
+func (s sweep) count() int {
+	if s.endless {
+		return 0
+	}
+	all := 0
+	for _, one := range s.scenarios {
+		_, n := s.seeds.of(one.Seeds)
+		all += int(n)
+	}
+	return all
+}
+
+// jobs yields the runs: one seed of each scenario, then the next seed of each, so that
+// all get a turn when time is short.
+func (s sweep) jobs() iter.Seq[job] {
+	return func(yield func(job) bool) {
+		for i, left := uint64(0), true; left; i++ {
+			left = false
+			for _, one := range s.scenarios {
+				first, n := s.seeds.of(one.Seeds)
+				if i >= n && !s.endless {
+					continue
+				}
+				left = true
+				if !yield(job{scenario: one, seed: first + i, cover: s.cover, way: s.way}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// visit runs a job of a sweep. A bug in the simulator is recorded like any failure, so
+// that the remaining seeds still run. Large parts of the result are dropped, as it may
+// wait for earlier runs.
+func visit(ctx context.Context, j job) (o *outcome) {
+	defer func() {
+		if bug := recover(); bug != nil {
+			o = &outcome{job: j, bug: fmt.Sprint(bug)}
+		}
+	}()
+	o = j.do(ctx)
+	if o.result != nil {
+		o.result.History, o.result.Records = nil, nil
+	}
+	return o
+}
+
+// ahead is how many later jobs, times those that run at once, may start while an earlier one still runs. A
+// higher value keeps processors busy, a lower one saves memory.
+const ahead = 4
+
+// perform runs the jobs concurrently, at most atOnce at a time, and yields their results
+// in the order of the jobs. It takes a job only when it can start it, so jobs may be
+// endless. When ctx ends, it yields the results of the jobs that had started, complete or
+// not.
+func perform[J, O any](ctx context.Context, atOnce int, jobs iter.Seq[J], do func(context.Context, J) O) iter.Seq[O] {
+	return func(yield func(O) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		p := pool[J, O]{do: do, begun: make(chan chan O, ahead*atOnce), running: make(chan struct{}, atOnce)}
+		go p.begin(ctx, jobs)
+		for done := range p.begun {
+			if !yield(<-done) {
+				return
+			}
+		}
+	}
+}
+
+// pool holds the goroutines of one call of perform.
+type pool[J, O any] struct {
+	do      func(context.Context, J) O
+	begun   chan chan O   // will receive the result of each job, in order
+	running chan struct{} // holds one for each job that runs
+}
+
+// begin starts the jobs in order, each when fewer than allowed run. It closes begun after the last
+// job, or when ctx ends.
+func (p *pool[J, O]) begin(ctx context.Context, jobs iter.Seq[J]) {
+	defer close(p.begun)
+	for j := range jobs {
+		done := make(chan O, 1)
+		select {
+		case p.running <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		select {
+		case p.begun <- done:
+		case <-ctx.Done():
+			return
+		}
+		go func() {
+			done <- p.do(ctx, j)
+			<-p.running
+		}()
+	}
+}
+
+type randomFlags struct {
+	exploreFlags
+	from    uint64
+	shrinks time.Duration
+}
+
+func randomCommand() *cobra.Command {
+	var f randomFlags
+	cmd := &cobra.Command{
+		Use:   "random",
+		Short: "Run random scenarios of the whole language",
+		Long: "random draws one scenario after the other: members, jobs with all their options, clients, steps and\n" +
+			"faults. It says how many ran and for how long, and shrinks and prints the first scenario of each kind of\n" +
+			"failure. Equal numbers give equal scenarios.",
+		Example: "  sim random --for 1h\n  sim random --for 10m --from 5000 --first",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
+	}
+	cmd.Flags().DurationVar(&f.lasts, "for", 10*time.Minute, "how long to draw")
+	cmd.Flags().Uint64Var(&f.from, "from", 1, "the number of the first scenario")
+	cmd.Flags().Var(&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: as many as fit into --for)")
+	cmd.Flags().DurationVar(&f.shrinks, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none")
+	f.addJobs(cmd, "runs")
+	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
+	cmd.MarkFlagsMutuallyExclusive("from", "seeds")
+	cmd.Flags().StringVar(&f.out, "out", "", "folder for files that reproduce failures")
+	f.addFormat(cmd, "text, or json (one line per kind of failure, and a summary)", "text", "json")
+	f.engine.add(cmd)
+	return cmd
+}
+
+func (f *randomFlags) run(cmd *cobra.Command) error {
+	if f.lasts <= 0 || f.shrinks < 0 {
+		return errors.New("--for and --shrink: want durations such as 10m")
+	}
+	if err := f.workFlags.check(); err != nil {
+		return err
+	}
+	w, err := f.engine.open(cmd.Context(), nil, cmd.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	ctx, cancel := f.bound(cmd.Context())
+	defer cancel()
+	x := newExploration(&f.exploreFlags, w, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	err = x.runAll(ctx, func(yield func(job) bool) {
+		first, count := f.from, uint64(math.MaxUint64)
+		if f.seeds.set() {
+			first, count = f.seeds.of(scenario.Seeds{First: f.from, Last: f.from})
+		}
+		for n := first; n-first < count; n++ {
+			s := search.Random(n, func(s *scenario.Scenario) error { return errors.Join(sim.Check(s), w.fits(s)) })
+			if !yield(job{scenario: s, seed: n, way: w}) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, found := range x.findings.all {
+		if f.format == "text" && cmd.Context().Err() == nil {
+			fmt.Fprintf(cmd.OutOrStdout(), "\n%s\n", f.small(cmd.Context(), found))
+		}
+	}
+	x.end()
+	switch {
+	case cmd.Context().Err() != nil:
+		return stopped{x.runs, 0}
+	case len(x.findings.all) > 0:
+		return errBroken
+	}
+	return nil
+}
+
+// small returns the scenario of a failure, as small as it gets in the time allowed.
+func (f *randomFlags) small(ctx context.Context, found *finding) []byte {
+	whole := found.scenario.Clone()
+	whole.Seeds = scenario.Seeds{First: found.seed, Last: found.seed}
+	ctx, cancel := context.WithTimeout(ctx, f.shrinks)
+	defer cancel()
+	failed, err := seek(ctx, job{scenario: whole, way: found.way}, whole.Seeds, found.promise, f.jobs)
+	if err != nil {
+		return scenario.Print(whole)
+	}
+	j := &shrinkJudge{ctx: ctx, atOnce: f.jobs, way: found.way, breach: failed.breach, enough: dearer * failed.result.Steps}
+	small, err := shrink.Shrink(j.prepare(failed), j.judge, func(shrink.Step) {})
+	if err != nil || small == nil {
+		return scenario.Print(whole)
+	}
+	return j.finish(small, failed)
 }

@@ -1,10 +1,12 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
+	"mime/multipart"
 	"net/http"
 	"net/url"
 	"slices"
@@ -453,4 +455,32 @@ func (c *Client) Upcoming(ctx context.Context, q UpcomingQuery) (found api.Upcom
 	v := url.Values{"from": {q.From.UTC().Format(time.RFC3339)}, "to": {q.To.UTC().Format(time.RFC3339)}, "step": {q.Step.String()}}
 	set(v, "job", q.Job)
 	return found, c.get(ctx, "/v1/upcoming", v, &found)
+}
+
+// Restore creates or replaces jobs one by one, with their counters. A job that is refused does not affect
+// the others. Each line says what became of one.
+func (c *Client) Restore(ctx context.Context, jobs []api.Job) (lines []string, err error) {
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	file, err := form.CreateFormFile("file", "jobs.json")
+	if err == nil {
+		err = json.NewEncoder(file).Encode(jobs)
+	}
+	if err == nil {
+		err = form.Close()
+	}
+	if err != nil {
+		return nil, err
+	}
+	var text string
+	_, err = c.ask(ctx, call{
+		method: http.MethodPost, path: "/v1/restore", body: body.Bytes(), header: http.Header{"Content-Type": {form.FormDataContentType()}},
+	}, nil, &text)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal([]byte(text), &lines); err != nil {
+		return nil, orrery.Errorf(orrery.Unknown, "read the response from %s: %v", c.base, err)
+	}
+	return lines, nil
 }

@@ -20,8 +20,10 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -379,4 +381,45 @@ func (c *Client) local(ctx context.Context, path string, query url.Values, out a
 func (c *Client) get(ctx context.Context, path string, query url.Values, out any) error {
 	_, err := c.ask(ctx, call{method: http.MethodGet, path: path, query: query}, nil, out)
 	return err
+}
+
+// notices suppresses repeated messages, since a command may run for hours.
+type notices struct {
+	hear func(text string) // may be nil
+
+	mu   sync.Mutex
+	said map[string]bool
+}
+
+// maxSaid is the number of messages remembered. After that they may be repeated.
+const maxSaid = 1000
+
+func (n *notices) say(text string) {
+	if n.hear == nil {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.said[text] {
+		return
+	}
+	if len(n.said) >= maxSaid || n.said == nil {
+		n.said = map[string]bool{}
+	}
+	n.said[text] = true
+	n.hear(text)
+}
+
+// warning matches a Warning header: code, agent and quoted text.
+var warning = regexp.MustCompile(`^\d{3} \S+ (".*")$`)
+
+// warn reports the warnings of a response.
+func (n *notices) warn(answer *http.Response) {
+	for _, header := range answer.Header.Values("Warning") {
+		if found := warning.FindStringSubmatch(header); found != nil {
+			if text, err := strconv.Unquote(found[1]); err == nil {
+				n.say("warning: " + text)
+			}
+		}
+	}
 }

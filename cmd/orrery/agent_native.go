@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -17,8 +18,27 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
+
+// untilAsked returns a context that ends with SIGINT or SIGTERM. A second signal kills the process.
+func untilAsked() context.Context {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	return ctx
+}
+
+// hangups returns a channel that receives SIGHUP until ctx ends.
+func hangups(ctx context.Context) <-chan os.Signal {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	context.AfterFunc(ctx, func() { signal.Stop(signals) })
+	return signals
+}
+
+// sandboxed does nothing outside the sandbox.
+func sandboxed(ctx context.Context, _ *agent.Options) (context.Context, error) { return ctx, nil }
 
 // A signal has no answer, so a service manager cannot tell whether SIGHUP worked. The agent therefore also
 // listens on a socket in its data directory. Each connection is a reload, and gets its outcome as JSON.
