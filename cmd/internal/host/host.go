@@ -246,3 +246,76 @@ func (e *env) Chance(what string) bool {
 func (e *env) Knob(name string) bool {
 	return e.host.cfg.Knob != nil && e.host.cfg.Knob(name)
 }
+
+// deskName is the address for answers to callers that are not actors.
+const deskName = "desk"
+
+// desks contains the callers that wait for an actor's answer.
+type desks struct {
+	mu      sync.Mutex
+	last    uint64
+	waiting map[uint64]chan *orrerypb.Response
+}
+
+func (d *desks) open() (ref uint64, answer <-chan *orrerypb.Response) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.last++
+	c := make(chan *orrerypb.Response, 1)
+	d.waiting[d.last] = c
+	return d.last, c
+}
+
+func (d *desks) close(ref uint64) {
+	d.mu.Lock()
+	delete(d.waiting, ref)
+	d.mu.Unlock()
+}
+
+// answered gives an answer to whoever still waits for it.
+func (d *desks) answered(m actors.Answered) {
+	d.mu.Lock()
+	c := d.waiting[m.Ref]
+	delete(d.waiting, m.Ref)
+	d.mu.Unlock()
+	if c != nil {
+		c <- m.Response
+	}
+}
+
+// pool runs mailboxes on reused goroutines. Protoactor's own dispatcher starts a goroutine
+// whenever a message finds an idle actor, and a busy agent spent a tenth of its time growing
+// their stacks.
+type pool struct {
+	work chan func()   // to an idle goroutine
+	done chan struct{} // closed: idle goroutines end
+}
+
+var _ actor.Dispatcher = (*pool)(nil)
+
+func newPool() *pool { return &pool{work: make(chan func()), done: make(chan struct{})} }
+
+// Schedule runs f soon. There are never more goroutines than actors were busy at once.
+func (p *pool) Schedule(f func()) {
+	select {
+	case p.work <- f:
+	default:
+		go p.run(f)
+	}
+}
+
+func (p *pool) run(f func()) {
+	for {
+		f()
+		select {
+		case f = <-p.work:
+		case <-p.done:
+			return
+		}
+	}
+}
+
+// Throughput is how many messages an actor handles before others run: protoactor's default.
+func (p *pool) Throughput() int { return 300 }
+
+func (p *pool) close() { close(p.done) }

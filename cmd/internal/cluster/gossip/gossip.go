@@ -241,7 +241,7 @@ func (g *Gossip) config() (*serf.Config, error) {
 	// Otherwise serf's vote would shut down a member that restarted at another address, until
 	// the others notice that the old one is dead: see claim.
 	c.EnableNameConflictResolution = false
-	// serf's snapshot file panics if the disk fails at the wrong moment; remember.go replaces
+	// serf's snapshot file panics if the disk fails at the wrong moment; join.go replaces
 	// it.
 	c.SnapshotPath = ""
 	return c, nil

@@ -1,16 +1,21 @@
 package gossip
 
 import (
+	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-multierror"
+	"github.com/hashicorp/memberlist"
 
 	"github.com/orrery-scheduler/orrery/actors"
 )
@@ -324,4 +329,96 @@ func (g *Gossip) meet() {
 			return
 		}
 	}
+}
+
+// After a restart, a member also asks those that it knew before. So it finds the cluster even
+// if the configuration names no member that still exists.
+const (
+	maxRemembered      = 64
+	maxRememberedBytes = 16 << 10
+)
+
+// remembered reads the stored addresses of others. Invalid ones are skipped.
+func (g *Gossip) remembered() []string {
+	if g.cfg.Remember == "" {
+		return nil
+	}
+	f, err := os.Open(g.cfg.Remember)
+	if err != nil {
+		return nil // usually the first start; this is optional
+	}
+	defer f.Close()
+	var list []string
+	for lines := bufio.NewScanner(io.LimitReader(f, maxRememberedBytes)); lines.Scan() && len(list) < maxRemembered; {
+		if address, err := netip.ParseAddrPort(lines.Text()); err == nil {
+			list = append(list, address.String())
+		}
+	}
+	return list
+}
+
+// remember stores the addresses of the others. If all are gone, the last ones are kept.
+func (g *Gossip) remember(members []Info) {
+	var text bytes.Buffer
+	n := 0
+	for _, m := range members {
+		if m.Name != g.cfg.Name && m.Status == actors.MemberAlive && n < maxRemembered {
+			text.WriteString(m.Address + "\n")
+			n++
+		}
+	}
+	g.remembering.Lock() // so that it cannot follow forget
+	defer g.remembering.Unlock()
+	g.mu.Lock()
+	left := g.left
+	g.mu.Unlock()
+	if g.cfg.Remember == "" || n == 0 || left || slices.Equal(strings.Fields(text.String()), g.remembered()) {
+		return
+	}
+	next := g.cfg.Remember + ".next"
+	if os.WriteFile(next, text.Bytes(), 0o600) == nil { // this is optional
+		_ = os.Rename(next, g.cfg.Remember)
+	}
+}
+
+// forget deletes the stored addresses, so that a member that left does not return by itself.
+func (g *Gossip) forget() {
+	g.remembering.Lock()
+	defer g.remembering.Unlock()
+	_ = os.Remove(g.cfg.Remember)
+}
+
+// kin prevents two clusters that each have a state from merging, after a wrong address to join,
+// or if every server was told to start a cluster. Their logs look alike to raft, which would
+// continue with both as one, although their states differ. It is memberlist's delegate for the
+// member list that is exchanged when joining.
+type kin struct{ g *Gossip }
+
+const foreign = "is a server of another cluster"
+
+// errForeign is returned when joining another cluster.
+var errForeign = errors.New("it belongs to another cluster, and this server has its own with its own state: " +
+	"to join it, start with an empty data-dir")
+
+// NotifyMerge implements [memberlist.MergeDelegate]. Members that are gone do not count, nor this one's earlier life: the
+// others may list them for a day after a cluster was recovered without them.
+func (k kin) NotifyMerge(members []*memberlist.Node) error {
+	own := k.g.tags.get(tagCluster)
+	for _, m := range members {
+		gone := m.State == memberlist.StateDead || m.State == memberlist.StateLeft || m.Name == k.g.cfg.Name
+		if of := tagsIn(m.Meta)[tagCluster]; own != "" && of != "" && of != own && !gone {
+			return errors.New(m.Name + " " + foreign)
+		}
+	}
+	return nil
+}
+
+// ofForeign reports whether a join failed because of kin.
+func ofForeign(err error) bool { return strings.Contains(err.Error(), foreign) }
+
+// SetCluster sets the id of the cluster that this server's log belongs to. It will not join
+// any other. "" means none.
+func (g *Gossip) SetCluster(id string) {
+	g.tags.set(tagCluster, id)
+	wake(g.retag)
 }

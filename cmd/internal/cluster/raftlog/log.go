@@ -1,3 +1,27 @@
+// Package raftlog implements [store.Log], the replicated log of a server, with hashicorp/raft.
+//
+// It does not interpret entries, with two exceptions: a manual restore raises the state's
+// counters ([store.Raise]), and the recovery of a lost quorum applies the remaining log.
+//
+// # What it adds to hashicorp/raft
+//
+// Indexes have no gaps: raft's own entries are delivered as empty ones. So are entries that
+// were committed in another term than they were proposed in, as the port requires. Leadership
+// is announced when a barrier of this server is committed, in order with the entries. A quorum
+// check only counts answers to messages sent after it began; raft's VerifyLeader also accepts
+// older answers, which a leader that was suspended finds in its sockets. A server that
+// cannot write, or started without a log and has not caught up, takes no part in the majority.
+//
+// # When the quorum is lost
+//
+// If a majority of the servers is gone for good, stop the remaining ones. In the log folder of
+// each, create a file peers.json that names them:
+//
+//	[{"id": "node1", "address": "10.0.0.1:6868"}]
+//
+// Then start them. Each treats its whole log as committed, and the servers in the file as the
+// cluster, and then deletes the file. "id" is the member's name, "address" its RPC address.
+// This may apply entries that no majority had.
 package raftlog
 
 import (
@@ -5,11 +29,16 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/orrery-scheduler/orrery/actors"
@@ -414,4 +443,68 @@ func wake(c chan struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// repeatEvery limits repeated warnings: raft reports an unreachable server several times a
+// second.
+const repeatEvery = 10 * time.Second
+
+// logTo returns a logger for raft that writes to log.
+func logTo(log *slog.Logger) hclog.Logger {
+	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
+	l.RegisterSink(&sink{log: log, said: map[string]time.Time{}})
+	return l
+}
+
+// sink forwards raft's log. Its information and warnings are about routine events, such as
+// elections and servers that are behind, so they are logged as debug. The agent reports the
+// leader.
+type sink struct {
+	log *slog.Logger
+
+	mu   sync.Mutex
+	said map[string]time.Time // by text; raft has several dozen
+}
+
+// unreached are raft's errors about unreachable servers, which the transport and gossip already
+// report.
+var unreached = []string{
+	"failed to make requestVote RPC", "failed to appendEntries to", "failed to heartbeat to", "failed to pipeline appendEntries",
+	"failed to start pipeline replication to", "peer has newer term, stopping replication",
+}
+
+// isEnd recognizes a closed connection, as when this server or the other stops.
+func isEnd(arg any) bool {
+	err, is := arg.(error)
+	return is && (errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET))
+}
+
+// Accept implements [hclog.SinkAdapter].
+func (s *sink) Accept(_ string, level hclog.Level, text string, args ...any) {
+	to := slog.LevelDebug
+	if level >= hclog.Error && !slices.Contains(unreached, text) && !slices.ContainsFunc(args, isEnd) {
+		to = slog.LevelWarn
+	}
+	if !s.log.Enabled(context.Background(), to) || to == slog.LevelWarn && s.saidLately(text) {
+		return
+	}
+	for i, a := range args {
+		if f, ok := a.(hclog.Format); ok {
+			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
+		} else if s, ok := a.(fmt.Stringer); ok {
+			args[i] = s.String()
+		}
+	}
+	s.log.Log(context.Background(), to, text, args...)
+}
+
+func (s *sink) saidLately(text string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	if now.Sub(s.said[text]) < repeatEvery {
+		return true
+	}
+	s.said[text] = now
+	return false
 }

@@ -8,10 +8,12 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -158,4 +160,110 @@ func (t *Transport) Close() error {
 	t.grpc.Stop()
 	t.wg.Wait()
 	return err
+}
+
+// Reasons for dropping a frame.
+type dropped int
+
+const (
+	dropFull    dropped = iota // too many wait for that member
+	dropLate                   // it waited too long for a connection
+	dropStale                  // its receiver's incarnation is over
+	dropLost                   // the connection broke
+	dropInvalid                // invalid or too long
+	dropClosed                 // the transport was closed
+	dropForeign                // received, but undecodable or for another member
+	drops
+)
+
+var dropNames = [drops]string{"full", "late", "stale", "lost", "invalid", "closed", "foreign"}
+
+// counts are the counters of one life.
+type counts struct {
+	sent, received, refused atomic.Uint64
+	connected               atomic.Int64
+	dropped                 [drops]atomic.Uint64
+}
+
+func (c *counts) drop(why dropped) { c.dropped[why].Add(1) }
+
+// Stats are the transport's counters. All except the last three only grow.
+type Stats struct {
+	Sent, Received uint64            // frames
+	Dropped        map[string]uint64 // frames, by reason: full, late, stale, lost, invalid, closed, foreign
+	Refused        uint64            // rejected connections, and violations of the protocol on others
+
+	Connected   int // members with an open connection for frames
+	Queued      int // waiting frames
+	QueuedBytes int // their size
+}
+
+// Stats returns the current counters.
+func (t *Transport) Stats() Stats {
+	s := Stats{
+		Sent: t.counts.sent.Load(), Received: t.counts.received.Load(), Refused: t.counts.refused.Load(),
+		Dropped: make(map[string]uint64, drops), Connected: int(t.counts.connected.Load()),
+	}
+	for i, name := range dropNames {
+		s.Dropped[name] = t.counts.dropped[i].Load()
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.peers {
+		frames, bytes := p.queued()
+		s.Queued += frames
+		s.QueuedBytes += bytes
+	}
+	return s
+}
+
+// Fault breaks all traffic with a member for tests. It is queried continuously, so changes take
+// effect at once.
+type Fault interface {
+	// Drop cuts the member off: connections in both directions are closed, and refused while it
+	// returns true.
+	Drop(member string) bool
+
+	// Delay returns how long data for the member is delayed.
+	Delay(member string) time.Duration
+}
+
+// ended is an expired context, for queries that must not block.
+var ended = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
+
+var errCut = errors.New("cut off by a fault, on purpose")
+
+func (t *Transport) cut(peer string) bool { return t.cfg.Fault != nil && t.cfg.Fault.Drop(peer) }
+
+// Read returns no data while the member is cut off.
+func (c *conn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.t.cut(c.peer) {
+		return 0, errors.Join(errCut, c.Close())
+	}
+	return n, err
+}
+
+func (c *conn) Write(b []byte) (int, error) {
+	if c.own {
+		if err := c.t.cfg.Own(ended); err != nil { // another member has the name now
+			return 0, errors.Join(err, c.Close())
+		}
+	}
+	if c.t.cfg.Fault != nil {
+		if d := c.t.cfg.Fault.Delay(c.peer); d > 0 {
+			select {
+			case <-time.After(d):
+			case <-c.done:
+			}
+		}
+		if c.t.cut(c.peer) {
+			return 0, errors.Join(errCut, c.Close())
+		}
+	}
+	return c.Conn.Write(b)
 }

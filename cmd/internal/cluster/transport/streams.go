@@ -7,8 +7,33 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
+
+// Raft provides raft's connections with other members. It dials "name@host:port", with the name
+// of a member that is looked up and verified, or "host:port", where any member of the cluster
+// will do. Closing it refuses new connections; open ones end with the transport.
+func (t *Transport) Raft() raft.StreamLayer { return raftLayer{t, t.doors[raftProtocol]} }
+
+type raftLayer struct {
+	t *Transport
+	*door
+}
+
+func (l raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(l.t.ctx, timeout)
+	defer cancel()
+	if i := strings.LastIndexByte(string(address), '@'); i >= 0 {
+		return l.t.dial(ctx, string(address[i+1:]), string(address[:i]), raftProtocol)
+	}
+	if _, _, err := net.SplitHostPort(string(address)); err != nil {
+		return l.t.dialMember(ctx, string(address), raftProtocol)
+	}
+	return l.t.dial(ctx, string(address), "", raftProtocol)
+}
 
 // stopTimeout is how long HTTP handlers may take to stop.
 const stopTimeout = 2 * time.Second
@@ -85,3 +110,58 @@ func (t *Transport) RoundTripper(member string) http.RoundTripper {
 type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// door is a listener for connections that were accepted elsewhere.
+type door struct {
+	addr net.Addr
+	in   chan net.Conn
+
+	mu     sync.Mutex
+	closed bool
+}
+
+// doorstep is how many connections may wait. Accepting is fast, so more only accumulate if
+// nobody accepts.
+const doorstep = 64
+
+func newDoor(addr net.Addr) *door { return &door{addr: addr, in: make(chan net.Conn, doorstep)} }
+
+// give queues a connection, and reports whether there was room.
+func (d *door) give(c net.Conn) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed {
+		return false
+	}
+	select {
+	case d.in <- c:
+		return true
+	default:
+		return false
+	}
+}
+
+func (d *door) Accept() (net.Conn, error) {
+	c, ok := <-d.in
+	if !ok {
+		return nil, net.ErrClosed
+	}
+	return c, nil
+}
+
+func (d *door) Addr() net.Addr { return d.addr }
+
+// Close also closes the waiting connections.
+func (d *door) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closed {
+		return nil
+	}
+	d.closed = true
+	close(d.in)
+	for c := range d.in {
+		c.Close()
+	}
+	return nil
+}

@@ -9,6 +9,103 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// TestAServerKnowsWhenItHasCaughtUp: not without a majority, and not before it was given what
+// was written while it was down.
+func TestAServerKnowsWhenItHasCaughtUp(t *testing.T) {
+	t.Parallel()
+	c, b := begin(t, 3, 3, false, nil)
+	b.write("one")
+	last := c.servers[2]
+	last.crash()
+	b.all[2].entries = nil
+	lead := b.leader()
+	b.all[2] = b.all[lead] // write waits for all: the one that is down has what the leader has
+	b.write("two")
+	b.all[2] = &book{}
+	for _, s := range c.servers[:2] {
+		s.stop()
+	}
+
+	last.start()
+	if last.log.CaughtUp() {
+		t.Error("alone among three it says that it has caught up")
+	}
+	for _, s := range c.servers[:2] {
+		s.start()
+	}
+	c.reaches("that the last one has caught up", last.log.CaughtUp)
+	if !b.all[2].has("one") || !b.all[2].has("two") {
+		t.Errorf("it says that it has caught up, and has %v", b.all[2].entries)
+	}
+	c.reaches("that all have", func() bool { return c.servers[0].log.CaughtUp() && c.servers[1].log.CaughtUp() })
+}
+
+func TestAbreast(t *testing.T) {
+	for name, test := range map[string]struct {
+		do   func(*abreast)
+		want bool
+	}{
+		"nobody leads":                          {func(a *abreast) { a.pass(2, 9); a.look(9) }, false},
+		"a leader that does not know what was":  {func(a *abreast) { a.pass(2, 9); a.hear(3, 4); a.look(9) }, false},
+		"its first entry was applied":           {func(a *abreast) { a.pass(2, 9); a.hear(3, 4); a.pass(3, 10); a.look(10) }, true},
+		"its first entry is not applied yet":    {func(a *abreast) { a.pass(2, 9); a.hear(3, 4); a.pass(3, 10); a.look(9) }, false},
+		"a leader of long, and much is missing": {func(a *abreast) { a.hear(3, 90); a.pass(3, 10); a.look(89) }, false},
+		"a leader of long, and nothing is":      {func(a *abreast) { a.hear(3, 90); a.hear(3, 95); a.pass(3, 10); a.look(90) }, true},
+		"it stays so":                           {func(a *abreast) { a.hear(3, 9); a.pass(3, 9); a.look(9); a.hear(4, 20); a.look(9) }, true},
+	} {
+		var a abreast
+		if test.do(&a); a.yes != test.want {
+			t.Errorf("%s: %t", name, a.yes)
+		}
+	}
+}
+
+// TestWhatWasCommittedBeforeALifeIsPast: on a server that replays it, on one that is sent it
+// because it was away, and on one that leads alone; what is written later is news to all.
+func TestWhatWasCommittedBeforeALifeIsPast(t *testing.T) {
+	t.Parallel()
+	for name, servers := range map[string]int{"alone": 1, "of three": 3} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, servers, false, nil)
+			b := keepBooks(c)
+			for _, s := range c.servers {
+				s.start()
+			}
+			b.write("seen")
+			last := c.servers[servers-1]
+			last.stop()
+			if servers > 1 {
+				asked := map[uint64]bool{} // by term
+				c.reaches("that the others have what was missed", func() bool {
+					for i, k := range b.all[:2] {
+						if k.term != 0 && !asked[k.term] {
+							asked[k.term] = true
+							c.servers[i].log.Propose(1, k.term, []byte("missed"))
+						}
+					}
+					return b.all[0].has("missed") && b.all[1].has("missed")
+				})
+			}
+			*b.all[servers-1] = book{}
+			last.start()
+			c.reaches("that it knows what is past", func() bool { _, known := last.log.Past(); return known && b.all[servers-1].last() > 0 })
+			past, _ := last.log.Past()
+			b.write("news")
+			if now, _ := last.log.Past(); now != past {
+				t.Errorf("what is past ends at %d, and later at %d", past, now)
+			}
+			for _, e := range b.all[servers-1].entries {
+				switch data := string(e.Entry); {
+				case (data == "seen" || data == "missed") && e.Index > past:
+					t.Errorf("%q is entry %d and counts as news after %d", data, e.Index, past)
+				case data == "news" && e.Index <= past:
+					t.Errorf("%q is entry %d and counts as past up to %d", data, e.Index, past)
+				}
+			}
+		})
+	}
+}
+
 // A server votes once it has, as far as it said lately, nearly all of the log. Before that a leader that
 // falls silent could leave a majority that lacks what was committed.
 func TestAServerVotesOnceItHasCaughtUp(t *testing.T) {
