@@ -1,3 +1,14 @@
+// Package sim simulates a cluster in one goroutine, with a virtual clock, network, disks
+// and processes. The same seed gives the same run. The actors are those of production;
+// only what is behind their ports is simulated.
+//
+// In a loop, the world fires timers that are due, then delivers one message from a random
+// mailbox, and moves the clock to the next timer when nothing else is left. Each source
+// of randomness has its own stream, so that a new fault does not change the workload.
+// Everything that happens goes into a trace. Two runs with the same trace hash are
+// identical.
+//
+// The package opens no file, prints nothing and starts no goroutine; cmd/sim does.
 package sim
 
 import (
@@ -223,4 +234,147 @@ func (w *World) probe(name string) { w.probes[name]++ }
 func (w *World) close() {
 	w.cluster.Close()
 	w.replica.Close()
+}
+
+// concern is a source of random decisions with its own stream.
+type concern struct {
+	name   string
+	source *rand.PCG
+}
+
+// stream returns a new stream of random numbers for a concern. It depends only on the seed and the name.
+func (w *World) stream(name string) *rand.Rand {
+	c := concern{name, netsim.Source(w.seed, name)}
+	w.concerns = append(w.concerns, c)
+	return rand.New(c.source)
+}
+
+// chance returns the stream of a concern in its current position, for callers that do not keep it.
+func (w *World) chance(name string) *rand.Rand {
+	r, ok := w.streams[name]
+	if !ok {
+		r = w.stream(name)
+		w.streams[name] = r
+	}
+	return r
+}
+
+// buggify is rarely true, but often enough to occur in a run of minutes. In a swarm, the seed
+// decides how often for each choice: some never happen, some nearly always.
+func (w *World) buggify(what string) bool {
+	return netsim.PPM(w.chance("buggify/"+what), w.oftenPPM(what))
+}
+
+func (w *World) oftenPPM(what string) uint32 {
+	const usual = 50_000
+	if !w.swarming {
+		return usual
+	}
+	ppm, known := w.often[what]
+	if !known {
+		among := [...]uint32{0, 0, 10_000, usual, 300_000}
+		ppm = among[netsim.Below(w.stream("often/"+what), uint64(len(among)))]
+		w.often[what] = ppm
+	}
+	return ppm
+}
+
+// branchOff replaces all random streams, so that the run continues differently from here.
+func (w *World) branchOff(salt uint64) {
+	w.seed = netsim.Source(w.seed, "branch").Uint64() + salt
+	for _, c := range w.concerns {
+		*c.source = *netsim.Source(w.seed, c.name)
+	}
+}
+
+// timer is a scheduled call. It belongs to a lane or to the world itself.
+type timer struct {
+	at    time.Duration
+	seq   uint64 // orders timers with the same time
+	lane  *lane
+	fire  func()
+	cause uint64 // the step that set it
+}
+
+// stop cancels the timer. It stays in the queue until its time comes.
+func (t *timer) stop() { t.fire = nil }
+
+// queue is a binary heap of timers, ordered by (at, seq). Unlike container/heap, it needs
+// no interface call for each of the two dozen comparisons per timer.
+type queue struct {
+	timers []*timer
+	seq    uint64
+}
+
+func (q *queue) add(at time.Duration, lane *lane, fire func()) *timer {
+	q.seq++
+	t := &timer{at: at, seq: q.seq, lane: lane, fire: fire}
+	q.timers = append(q.timers, t)
+	q.up(len(q.timers) - 1)
+	return t
+}
+
+// retime reschedules the timers of a clock whose speed has changed.
+func (q *queue) retime(clock *machineClock, now time.Duration, pace func(left time.Duration) time.Duration) {
+	for _, t := range q.timers {
+		if t.lane != nil && t.lane.clock == clock && t.at > now {
+			t.at = now + pace(t.at-now)
+		}
+	}
+	for i := len(q.timers)/2 - 1; i >= 0; i-- {
+		q.down(i)
+	}
+}
+
+// head returns the earliest timer that was not stopped, or nil.
+func (q *queue) head() *timer {
+	for len(q.timers) > 0 {
+		if t := q.timers[0]; t.fire != nil {
+			return t
+		}
+		q.pop()
+	}
+	return nil
+}
+
+func (q *queue) pop() *timer {
+	t, last := q.timers[0], len(q.timers)-1
+	q.timers[0] = q.timers[last]
+	q.timers[last] = nil
+	q.timers = q.timers[:last]
+	q.down(0)
+	return t
+}
+
+func (q *queue) less(i, j int) bool {
+	a, b := q.timers[i], q.timers[j]
+	return a.at < b.at || a.at == b.at && a.seq < b.seq
+}
+
+func (q *queue) up(i int) {
+	for i > 0 {
+		parent := (i - 1) / 2
+		if !q.less(i, parent) {
+			return
+		}
+		q.timers[i], q.timers[parent] = q.timers[parent], q.timers[i]
+		i = parent
+	}
+}
+
+func (q *queue) down(i int) {
+	for {
+		child := 2*i + 1
+		if child >= len(q.timers) {
+			return
+		}
+		if child+1 < len(q.timers) && q.less(child+1, child) {
+			child++
+		}
+		if !q.less(child, i) {
+			return
+		}
+		q.timers[i], q.timers[child] = q.timers[child], q.timers[i]
+		i = child
+	}
 }

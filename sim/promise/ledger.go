@@ -1,6 +1,8 @@
 package promise
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -295,3 +297,139 @@ func tellsOf(item *orrerypb.FinishItem, ref *orrerypb.AttemptRef) bool {
 	otherID, otherFence := wire.ToAttempt(ref)
 	return id == otherID && fence == otherFence
 }
+
+// Opening is the state in which a history begins whose earlier log is not known. Executions that
+// existed then, and what follows from them, are not judged.
+type Opening struct {
+	At   time.Duration
+	Meta *orrerypb.StateMeta
+	Jobs []*orrerypb.JobView
+}
+
+// start returns when the log of the history begins.
+func (h *History) start() time.Duration {
+	if h.Opening == nil {
+		return 0
+	}
+	return h.Opening.At
+}
+
+// begin enters the jobs that existed when the history began.
+func (r *reader) begin(h *History) {
+	o := h.Opening
+	if o == nil {
+		return
+	}
+	r.at, r.term, r.stamp, r.seq = o.At, 0, h.stamp(o.At), 1
+	r.former, r.paused = orrery.ExecutionID(o.Meta.GetLastExecution()), o.Meta.GetPaused()
+	r.raised = uint64(o.Meta.GetVersion())
+	r.config = wire.ToConfig(o.Meta.GetConfig()).WithDefaults()
+	if r.paused {
+		r.pauses = append(r.pauses, pause{from: r.point})
+	}
+	for _, view := range o.Jobs {
+		r.known(view)
+	}
+}
+
+// known enters a job whose due times before its next one were decided earlier.
+func (r *reader) known(view *orrerypb.JobView) {
+	record, state := view.GetRecord(), view.GetState()
+	j := &job{
+		uid: orrery.UID(record.GetUid()), name: record.GetJob().GetName(), created: record.GetCreatedNs(),
+		open: int(state.GetOpen()), ended: orrery.Outcome(state.GetLastOutcome()),
+		trouble: orrery.News(state.GetTrouble()), missed: state.GetMissedNs(),
+	}
+	v := &version{point: r.point, job: j, number: record.GetVersion(), def: withCompat(wire.ToJob(record.GetJob()), r.config), config: r.config, toggle: true, next: state.GetNextNs()}
+	if v.next != 0 {
+		v.stamp = v.next - 1
+	}
+	v.def.Disabled = state.GetDisabled() || state.GetOver()
+	if state.GetOver() {
+		j.over = r.point
+	}
+	j.versions = []*version{v}
+	r.byUID[j.uid], r.jobs = j, append(r.jobs, j)
+	r.alive, r.open = r.alive+1, r.open+j.open
+	r.mostJobs = max(r.mostJobs, r.alive)
+	r.facts = append(r.facts, fact{point: r.point, written: v})
+}
+
+// begunBefore reports whether an execution, or the one that its chain began with, existed before
+// the history.
+func (r *reader) begunBefore(x *execution) bool {
+	return x.id <= r.former || x.root != 0 && x.root <= r.former
+}
+
+// begin enters the heads of the jobs that existed when the history began.
+func (w *revisions) begin() {
+	if w.Opening == nil {
+		return
+	}
+	for _, view := range w.Opening.Jobs {
+		s := view.GetState()
+		version := view.GetRecord().GetVersion()
+		w.jobs[orrery.UID(s.GetUid())] = &revised{version: version, under: version, disabled: s.GetDisabled(), head: s.GetNextNs(), latest: s.GetLastDecidedNs()}
+	}
+}
+
+// This file has the rules of compat: dkron that promises must know, as docs/dkron.md lists them.
+
+// followsDkron reports whether a job runs by Dkron's rules.
+func followsDkron(def orrery.Job, cfg orrery.ClusterConfig) bool {
+	return cmp.Or(def.Compat, cfg.Compat) == orrery.CompatDkron
+}
+
+// withCompat returns a definition with the defaults of the scheduler whose rules it follows.
+func withCompat(def orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
+	if !followsDkron(def, cfg) {
+		return def
+	}
+	def.History = cmp.Or(def.History, 100)
+	def.Retry.Node = cmp.Or(def.Retry.Node, orrery.RetrySame)
+	def.Retry.Backoff = cmp.Or(def.Retry.Backoff, orrery.Backoff{Initial: 500 * time.Millisecond, Max: 10 * time.Second, Jitter: -1})
+	def.DST = cmp.Or(def.DST, orrery.DST{Gap: orrery.GapSkip, Repeat: orrery.RepeatBoth})
+	if strings.HasPrefix(def.Schedule, "@") {
+		def.Timezone = ""
+	}
+	return def
+}
+
+// followsDkron reports whether the execution was fired under Dkron's rules.
+func (x *execution) followsDkron() bool {
+	return x.version != nil && followsDkron(x.version.def, x.version.config)
+}
+
+// tally returns what a closed execution adds to the counters of its job. Dkron counts attempts, not executions.
+func (x *execution) tally() (successes, errors uint64) {
+	if x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled {
+		return 0, 0
+	}
+	if !x.followsDkron() {
+		if x.outcome == orrery.OutcomeSucceeded {
+			return 1, 0
+		}
+		return 0, 1
+	}
+	for _, a := range x.attempts {
+		if a.outcome == orrery.OutcomeSucceeded && !a.lost.happened() {
+			successes++
+		} else {
+			errors++
+		}
+	}
+	if x.outcome != orrery.OutcomeSucceeded {
+		errors = max(errors, 1)
+	}
+	return successes, errors
+}
+
+// partial reports whether a closed execution has both successful and failed attempts that count. Dkron does not take
+// that for a success: no job runs after it, and an ephemeral job stays.
+func (x *execution) partial() bool {
+	successes, errors := x.tally()
+	return successes > 0 && errors > 0
+}
+
+// ignoresOverlap reports whether the execution starts whatever else runs, as Dkron's manual runs do.
+func (x *execution) ignoresOverlap() bool { return x.cause == orrery.CauseManual && x.followsDkron() }

@@ -1,6 +1,12 @@
 package scenario
 
-import "time"
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
 
 // Promise sets parameters of a promise, or is one of the scenario's own, called OwnPromises. There may be several of those.
 type Promise struct {
@@ -76,3 +82,144 @@ var promises = vocabulary[PromiseName]{
 
 // PromiseNames returns all promises. They are judged unless waived.
 func PromiseNames() []PromiseName { return append([]PromiseName(nil), promises.now...) }
+
+// Claim is what a scenario promises of its own jobs: etl starts within 3m. It is one of the conditions below, about what a run of
+// the job does.
+type Claim struct {
+	Verb   ClaimVerb
+	Kind   ClaimKind
+	Limit  time.Duration // ClaimWithin, ClaimEvery
+	Times  int           // ClaimAtLeast, ClaimAtMost, ClaimAtOnce; 0 means never, except for ClaimAtOnce
+	On     []Place       // ClaimOn: tags of the members, without numbers
+	Others []string      // ClaimBeside: jobs or families
+}
+
+// ClaimVerb is what a run of a job does.
+type ClaimVerb string
+
+// The verbs. A run is an execution with all its attempts. It ends with the last one, and fails if it ends without success.
+const (
+	Starts   ClaimVerb = "starts"
+	Ends     ClaimVerb = "ends"
+	Succeeds ClaimVerb = "succeeds"
+	Fails    ClaimVerb = "fails"
+	Runs     ClaimVerb = "runs"
+	Never    ClaimVerb = "never" // only with ClaimBeside
+)
+
+var claimVerbs = vocabulary[ClaimVerb]{kind: "verb", now: []ClaimVerb{Starts, Ends, Succeeds, Fails, Runs, Never}}
+
+// ClaimKind is a kind of condition.
+type ClaimKind string
+
+// The kinds of conditions.
+const (
+	ClaimWithin  ClaimKind = "within"   // each run does it within this time after it was due
+	ClaimEvery   ClaimKind = "every"    // there is never more time without it
+	ClaimAtLeast ClaimKind = "at least" // this many runs do it
+	ClaimAtMost  ClaimKind = "at most"  // no more runs do it
+	ClaimAtOnce  ClaimKind = "at once"  // no more runs have processes at the same time
+	ClaimOn      ClaimKind = "on"       // only on members with these tags
+	ClaimBeside  ClaimKind = "beside"   // never at the same time as the others
+)
+
+// claimForms lists which words can follow a verb, with an example for errors.
+var claimForms = map[ClaimVerb][]struct{ word, example string }{
+	Starts:   {{"within", "starts within 3m"}, {"every", "starts every 1h"}},
+	Ends:     {{"within", "ends within 10m"}, {"every", "ends every 1h"}},
+	Succeeds: {{"within", "succeeds within 10m"}, {"every", "succeeds every 1h"}, {"at", "succeeds at least 5 times"}},
+	Fails:    {{"at", "fails at most 2 times"}},
+	Runs:     {{"at", "runs at least 5 times, runs at most 2 at once"}, {"every", "runs every 1h"}, {"on", "runs on role=web"}},
+	Never:    {{"beside", "never beside backup"}, {"fails", "never fails"}},
+}
+
+// claimed reports whether a promise line is about a job. The name of a promise always means that promise; a word that is nearly one
+// does unless a verb follows.
+func claimed(l *line) bool {
+	next := l.ahead(1)
+	if next == "," || claimVerbs.has(next) {
+		return !promises.has(l.ahead(0))
+	}
+	_, almost := nearest(l.ahead(0), promises.now)
+	return next != "" && !almost
+}
+
+func readClaim(l *line) Promise {
+	p := Promise{Name: OwnPromises, Line: l.no}
+	p.Jobs = unique(l, list(l, func() string { return l.name("a job's name") }))
+	p.Claim.Verb = claimVerbs.read(l)
+	forms := claimForms[p.Claim.Verb]
+	word := l.word("what is promised")
+	if l.ok() && !slices.ContainsFunc(forms, func(f struct{ word, example string }) bool { return f.word == word }) {
+		examples := make([]string, len(forms))
+		for i, f := range forms {
+			examples[i] = f.example
+		}
+		l.failf("unexpected %s after %s (write %s)", quote(word), p.Claim.Verb, strings.Join(examples, ", or "))
+	}
+	p.Claim.readRest(l, word)
+	return p
+}
+
+// readRest reads a condition after its first word.
+func (c *Claim) readRest(l *line, word string) {
+	switch c.Kind = ClaimKind(word); word {
+	case "within", "every":
+		c.Limit = l.duration()
+	case "on":
+		c.On = []Place{l.tagPair()}
+		for l.more() {
+			c.On = append(c.On, l.tagPair())
+		}
+	case "beside":
+		c.Others = unique(l, list(l, func() string { return l.name("a job's name") }))
+	case "fails":
+		c.Verb, c.Kind = Fails, ClaimAtMost
+	case "at":
+		c.readNumber(l)
+	}
+}
+
+// readNumber reads the rest of: at least 5 times, at most 2 times, at most 2 at once.
+func (c *Claim) readNumber(l *line) {
+	lowest := 0
+	if c.Kind = ClaimAtMost; l.accept("least") {
+		c.Kind, lowest = ClaimAtLeast, 1
+	} else {
+		l.expect("most")
+	}
+	c.Times = l.count("a number of runs", lowest)
+	switch {
+	case c.Kind == ClaimAtMost && c.Verb == Runs && l.accept("at"):
+		l.expect("once")
+		if c.Kind = ClaimAtOnce; l.ok() && c.Times == 0 {
+			l.failf("at most 0 at once would mean that it never runs; write runs at most 0 times")
+		}
+	case !l.accept("time"):
+		l.expect("times")
+	}
+}
+
+// String writes c as a scenario does, without the jobs.
+func (c Claim) String() string {
+	verb := string(c.Verb) + " "
+	switch c.Kind {
+	case ClaimOn:
+		places := make([]string, len(c.On))
+		for i, p := range c.On {
+			places[i] = p.String()
+		}
+		return verb + "on " + strings.Join(places, " ")
+	case ClaimBeside:
+		return verb + "beside " + join(c.Others)
+	case ClaimAtOnce:
+		return verb + "at most " + strconv.Itoa(c.Times) + " at once"
+	case ClaimAtLeast, ClaimAtMost:
+		unit := "times"
+		if c.Times == 1 {
+			unit = "time"
+		}
+		return fmt.Sprintf("%s%s %d %s", verb, c.Kind, c.Times, unit)
+	}
+	return verb + string(c.Kind) + " " + formatDuration(c.Limit)
+}

@@ -120,3 +120,238 @@ func (m *mutator) end() time.Duration {
 	}
 	return m.s.Faults[i].When.Span.Lo
 }
+
+// This file changes the faults of a scenario.
+
+func (m *mutator) addFault() string { return m.insert(m.drawFault()) }
+
+// replayFault repeats a fault of the kept run at about the same time, for the same or other members.
+func (m *mutator) replayFault() string {
+	if len(m.entry.schedule) == 0 {
+		return ""
+	}
+	f := one(m, m.entry.schedule)
+	if f.Core {
+		return ""
+	}
+	m.near(&f.When)
+	if m.half() {
+		m.aim(&f)
+	}
+	return m.insert(f)
+}
+
+func (m *mutator) dropFault() string {
+	if len(m.s.Faults) == 0 {
+		return ""
+	}
+	i := m.below(len(m.s.Faults))
+	gone := m.s.Faults[i]
+	m.s.Faults = slices.Delete(m.s.Faults, i, i+1)
+	return scenario.Line(gone) + " dropped"
+}
+
+func (m *mutator) doubleFault() string {
+	f, ok := m.fault()
+	if !ok {
+		return ""
+	}
+	twin := *f
+	if m.half() {
+		twin.When = m.drawWhen(twin.Verb)
+	} else {
+		m.near(&twin.When)
+	}
+	return m.insert(twin)
+}
+
+// changeFault changes one fault.
+func (m *mutator) changeFault(how func(*scenario.Fault)) string {
+	f, ok := m.fault()
+	if !ok {
+		return ""
+	}
+	was := scenario.Line(*f)
+	how(f)
+	if is := scenario.Line(*f); is != was {
+		return was + " → " + is
+	}
+	return ""
+}
+
+func (m *mutator) moveFault() string {
+	return m.changeFault(func(f *scenario.Fault) { f.When = m.drawWhen(f.Verb) })
+}
+
+// shiftFault moves a fault slightly, because milliseconds often matter.
+func (m *mutator) shiftFault() string {
+	return m.changeFault(func(f *scenario.Fault) { m.near(&f.When) })
+}
+
+func (m *mutator) aimFault() string { return m.changeFault(m.aim) }
+
+// stretchFault changes how long a fault lasts or how hard it hits.
+func (m *mutator) stretchFault() string {
+	return m.changeFault(func(f *scenario.Fault) {
+		scenario.Strengthen(f, m.below)
+		if scenario.Lasts(f.Verb) {
+			f.For = m.drawFor()
+		}
+	})
+}
+
+// pinFaults replaces all lines by the concrete faults they caused, so that each can be moved separately.
+func (m *mutator) pinFaults() string {
+	n := len(m.entry.schedule)
+	if n == 0 || n > maxFaults {
+		return ""
+	}
+	m.s.Faults = slices.Clone(m.entry.schedule)
+	if m.half() {
+		m.shiftFault()
+	}
+	return fmt.Sprintf("faults pinned to the %d that struck", n)
+}
+
+// crossFaults takes some faults from another run of the same cluster.
+func (m *mutator) crossFaults() string {
+	other := one(m, m.others)
+	if other.Scenario.Members != m.s.Members || len(other.Scenario.Faults) == 0 {
+		return ""
+	}
+	taken := 0
+	for _, f := range other.Scenario.Faults {
+		if !f.Core && m.half() && m.insert(f) != "" {
+			taken++
+		}
+	}
+	if taken == 0 {
+		return ""
+	}
+	return fmt.Sprintf("faults of seed %d taken over", other.Seed)
+}
+
+// near moves a time slightly, or takes the previous or next event.
+func (m *mutator) near(w *scenario.When) {
+	by := one(m, []time.Duration{10 * time.Millisecond, 200 * time.Millisecond, 3 * time.Second})
+	switch w.Kind {
+	case scenario.At:
+		at := min(max(w.Span.Lo+m.some(-by, by), 0), m.end())
+		w.Span = scenario.Exactly(at)
+	case scenario.Upon:
+		w.Nth = max(w.Nth+m.below(5)-2, 1)
+	case scenario.About, scenario.Within:
+		w.Every = max(w.Every/2+m.some(0, w.Every), time.Second)
+	}
+}
+
+// aim changes the targets of a fault.
+func (m *mutator) aim(f *scenario.Fault) {
+	switch {
+	case scenario.HitsMembers(f.Verb):
+		f.Targets = []scenario.Target{m.drawTarget()}
+	case scenario.HitsLinks(f.Verb):
+		m.drawCut(f)
+	}
+}
+
+// This file changes what a cluster has to do.
+
+// changeJob changes one option of a job, within what a small cluster can handle; finding overload is not the goal.
+func (m *mutator) changeJob() string {
+	if len(m.s.Jobs) == 0 {
+		return ""
+	}
+	j := &m.s.Jobs[m.below(len(m.s.Jobs))]
+	return fmt.Sprintf("job %s %s", j.Name, one(m, jobChanges)(m, j))
+}
+
+// jobChanges change one option each and describe its new value.
+var jobChanges = []func(*mutator, *scenario.Job) string{
+	func(m *mutator, j *scenario.Job) string {
+		j.Takes = upTo(m.some(10*time.Millisecond, longest(*j)))
+		return "takes " + j.Takes.String()
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.FailsFirst, j.Fails = 0, one(m, []scenario.Chance{0, 100_000, 500_000, scenario.Always})
+		return "fails " + j.Fails.String()
+	},
+	func(m *mutator, j *scenario.Job) string {
+		// Without a time-out it would hang forever and the cluster would never be calm.
+		j.Hangs, j.Timeout, j.KillGrace = 200_000, m.some(time.Second, longest(*j)), time.Second
+		return "hangs"
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.Retries, j.Backoff = m.below(4), scenario.Backoff{Initial: m.some(100*time.Millisecond, 2*time.Second)}
+		return fmt.Sprintf("retries %d", j.Retries)
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.RetryOn = one(m, []scenario.RetryOn{scenario.RetryOnAny, scenario.RetryOnSame, scenario.RetryOnDifferent})
+		return "retry-on " + string(j.RetryOn)
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.Overlap, j.QueueLimit, j.MaxParallel = one(m, []scenario.Overlap{scenario.OverlapAllow, scenario.OverlapSkip, scenario.OverlapReplace}), 0, 0
+		j.QueueKeep = ""
+		return "overlap " + string(j.Overlap)
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.Misfire, j.MisfireMax, j.MisfireWindow = one(m, []scenario.Misfire{scenario.MisfireOnce, scenario.MisfireSkip, scenario.MisfireAll}), 0, 0
+		return "misfire " + string(j.Misfire)
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.Delivery = one(m, []scenario.Delivery{scenario.Exclusive, scenario.AtLeastOnce})
+		return "delivery " + string(j.Delivery)
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.OnLost = one(m, []scenario.OnLost{scenario.LostRetries, scenario.LostFails, scenario.LostWaits})
+		return "on-lost " + string(j.OnLost)
+	},
+	func(m *mutator, j *scenario.Job) string {
+		j.History = 1 + m.below(5)
+		return fmt.Sprintf("history %d", j.History)
+	},
+}
+
+// longest returns how long an attempt may take without overlapping with the next one.
+func longest(j scenario.Job) time.Duration {
+	if j.Schedule.Kind == scenario.Every {
+		return min(max(j.Schedule.Every, 20*time.Millisecond), 20*time.Second)
+	}
+	return 8 * time.Second
+}
+
+// wishes are the requests that can be added to clients. Pausing the scheduler is not among them.
+var wishes = []scenario.Op{
+	scenario.OpPut, scenario.OpGet, scenario.OpRun, scenario.OpToggle, scenario.OpDelete, scenario.OpCancel, scenario.OpList, scenario.OpEdit,
+}
+
+// changeClients changes the requests of a group of clients, or adds a group.
+func (m *mutator) changeClients() string {
+	var ops []scenario.Op
+	for range 1 + m.below(4) {
+		if op := one(m, wishes); !slices.Contains(ops, op) {
+			ops = append(ops, op)
+		}
+	}
+	c := scenario.Clients{N: 1 + m.below(3), Ops: ops, Rate: scenario.Rate{Count: 6 + m.below(55), Per: time.Minute}, Timeout: 5 * time.Second}
+	if n := len(m.s.Clients); n > 2 || n > 0 && m.half() {
+		m.s.Clients[m.below(n)] = c
+	} else {
+		m.s.Clients = append(m.s.Clients, c)
+	}
+	return fmt.Sprintf("clients %d %v", c.N, ops)
+}
+
+// addStep adds a request at a fixed time or event.
+func (m *mutator) addStep() string {
+	if len(m.s.Jobs) == 0 || len(m.s.Steps) >= maxSteps {
+		return ""
+	}
+	st := scenario.Step{
+		When: m.drawWhen(scenario.Crash),
+		Verb: one(m, []scenario.StepVerb{scenario.StepRun, scenario.StepToggle, scenario.StepDelete, scenario.StepCancel}),
+		Job:  one(m, one(m, m.s.Jobs).Names()),
+	}
+	m.s.Steps = append(m.s.Steps, st)
+	return fmt.Sprintf("%s %s added", st.Verb, st.Job)
+}

@@ -7,8 +7,10 @@
 package shrink
 
 import (
+	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -305,4 +307,102 @@ func backwards(gone []bool) []int {
 	}
 	slices.Reverse(left)
 	return left
+}
+
+// tidy prints and parses a scenario, and returns it with its text. It drops lines that have become invalid, such as a job
+// without its parent or a fault after the end. It returns false if no valid scenario remains.
+func tidy(s *scenario.Scenario) (*scenario.Scenario, string, bool) {
+	return tidyText(s.Name, scenario.Print(s))
+}
+
+// tidyText does the same for the text of a scenario.
+func tidyText(name string, text []byte) (*scenario.Scenario, string, bool) {
+	for {
+		parsed, err := scenario.Parse(name, text)
+		if err == nil {
+			return parsed, string(text), true
+		}
+		shorter, ok := dropLines(text, err)
+		if !ok {
+			return nil, "", false
+		}
+		text = shorter
+	}
+}
+
+// dropLines removes the lines with errors. It returns false if an error is about a required line, or about no line.
+func dropLines(text []byte, err error) ([]byte, bool) {
+	var wrong scenario.Errors
+	if !errors.As(err, &wrong) {
+		return nil, false
+	}
+	lines := bytes.SplitAfter(text, []byte("\n"))
+	for _, e := range wrong {
+		if e.Line < 1 || e.Line > len(lines) || isHead(string(lines[e.Line-1])) {
+			return nil, false
+		}
+		lines[e.Line-1] = nil
+	}
+	return bytes.Join(lines, nil), true
+}
+
+func isHead(line string) bool {
+	return strings.HasPrefix(line, "members") || strings.HasPrefix(line, "lasts") || strings.HasPrefix(line, "seeds")
+}
+
+// Lines counts the lines of a scenario without comments and blank lines.
+func Lines(s *scenario.Scenario) int {
+	n := 0
+	for line := range strings.Lines(string(scenario.Print(s))) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "#") {
+			n++
+		}
+	}
+	return n
+}
+
+// Parts is a scenario as lines that can be taken away, to see what a failure needs.
+type Parts struct {
+	name  string
+	lines []string
+	free  []int // positions of the lines that can be taken away
+}
+
+// bound are the first words of lines without which there is no run, or no question about it.
+var bound = []string{"members", "lasts", "seeds", "starts", "zone", "set", "engines", "promise", "waive", "expect", "must-break"}
+
+// PartsOf takes a scenario apart.
+func PartsOf(s *scenario.Scenario) Parts {
+	p := Parts{name: s.Name}
+	for line := range strings.Lines(string(scenario.Print(s))) {
+		words := strings.Fields(line)
+		if len(words) == 0 || strings.HasPrefix(line, "#") {
+			continue
+		}
+		if !slices.Contains(bound, words[0]) {
+			p.free = append(p.free, len(p.lines))
+		}
+		p.lines = append(p.lines, line)
+	}
+	return p
+}
+
+// Len returns the number of lines that can be taken away.
+func (p Parts) Len() int { return len(p.free) }
+
+// Line returns one of them, with single blanks.
+func (p Parts) Line(i int) string { return strings.Join(strings.Fields(p.lines[p.free[i]]), " ") }
+
+// Without returns the scenario without some of its lines, and without those that make no sense then, such as
+// the steps of a job. It returns false if no scenario remains.
+func (p Parts) Without(gone func(i int) bool) (*scenario.Scenario, bool) {
+	var text strings.Builder
+	for at, line := range p.lines {
+		if i, free := slices.BinarySearch(p.free, at); !free || !gone(i) {
+			text.WriteString(line)
+		}
+	}
+	s, _, ok := tidyText(p.name, []byte(text.String()))
+	return s, ok
 }

@@ -1,5 +1,23 @@
 package promise
 
+// oneLeaderPerTerm checks that no term has two leaders. Two servers may both believe they
+// lead, as a deposed leader may not know it yet, but never in the same term.
+func oneLeaderPerTerm(t *trial) {
+	first := map[uint64]Leadership{}
+	for _, l := range t.Leaders {
+		t.judged++
+		other, known := first[l.Term]
+		if !known {
+			first[l.Term] = l
+			continue
+		}
+		if other.Member != l.Member {
+			t.breach(l.From, "%s led in term %d from %s, and so did %s from %s",
+				l.Member, l.Term, moment(l.From), other.Member, moment(other.From))
+		}
+	}
+}
+
 // logMatching is the property of that name in the Raft paper: if two logs have an entry
 // with the same index and term, that entry and all before it are the same. It is enough to
 // compare each entry and the term of the previous one, because the previous entry is
@@ -52,4 +70,42 @@ func (t *trial) judgeEntries(a, b *Logged) {
 		t.breach(b.At, "before entry %d of term %d, there is term %d in the log of %s and term %d in that of %s",
 			a.Index, a.Term, a.PrevTerm, a.Member, b.PrevTerm, b.Member)
 	}
+}
+
+// replay is the member name used in the history for the replica that no fault affects.
+const replay = "replay"
+
+// statesAgree compares the state hashes of all servers with that of the replay at the
+// same index, or with the first one reported if there is none. Since a state that differs
+// keeps differing, only the first index of each divergence is evidence.
+func statesAgree(t *trial) {
+	expected := make(map[uint64]int, len(t.Commits)) // by index of the log, the position in the hashes
+	for i, s := range t.Hashes {
+		if known, ok := expected[s.Index]; !ok || s.Member == replay && t.Hashes[known].Member != replay {
+			expected[s.Index] = i
+		}
+	}
+	apart := map[string]bool{}
+	for i, s := range t.Hashes {
+		known := expected[s.Index]
+		if known == i {
+			continue
+		}
+		want := &t.Hashes[known]
+		t.judged++
+		differs := s.Hash != want.Hash
+		if differs && !apart[s.Member] {
+			t.breach(s.At, "%s has state %016x after %s %d, %s has %016x",
+				s.Member, s.Hash, wayTo(s), s.Index, want.Member, want.Hash)
+		}
+		apart[s.Member] = differs
+	}
+}
+
+// wayTo describes how a server reached its state.
+func wayTo(s StateHash) string {
+	if s.Restored {
+		return "restoring the snapshot at index"
+	}
+	return "index"
 }
