@@ -3,10 +3,21 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/hex"
+	"fmt"
+	"maps"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // caller is the identity and the rights of a client.
@@ -129,4 +140,281 @@ func hostOf(address string) string {
 		return host
 	}
 	return strings.Trim(address, "[]")
+}
+
+// Scope is a set of rights. Each scope includes those before it.
+type Scope uint8
+
+const (
+	ScopeNone  Scope = iota // available to everyone
+	ScopeRead               // see jobs, executions, members
+	ScopeRun                // run and cancel jobs
+	ScopeWrite              // change jobs
+	ScopeAdmin              // change the cluster
+)
+
+var scopeNames = []string{"none", "read", "run", "write", "admin"}
+
+func (s Scope) String() string { return scopeNames[s] }
+
+func parseScope(text string) (Scope, error) {
+	for i, name := range scopeNames {
+		if i > 0 && name == text {
+			return Scope(i), nil
+		}
+	}
+	return 0, orrery.Invalidf("scope %q: expected read, run, write or admin", text)
+}
+
+// digest is the hash of a token.
+type digest [sha256.Size]byte
+
+func digestOf(token string) digest { return sha256.Sum256([]byte(token)) }
+
+// Token is an accepted API token. Only its hash is stored.
+type Token struct {
+	Name  string
+	Scope Scope // the highest
+	hash  digest
+}
+
+// ParseToken reads name:scope+scope:sha256, with the hash of the token in hexadecimal.
+func ParseToken(text string) (Token, error) {
+	parts := strings.Split(text, ":")
+	if len(parts) != 3 || parts[0] == "" {
+		return Token{}, orrery.Invalidf("expected name:scopes:hash, the line that orrery token create prints below the token")
+	}
+	t := Token{Name: parts[0]}
+	for word := range strings.SplitSeq(parts[1], "+") {
+		scope, err := parseScope(word)
+		if err != nil {
+			return Token{}, orrery.Invalidf("api token %q: %v", t.Name, err)
+		}
+		t.Scope = max(t.Scope, scope)
+	}
+	hash, err := hex.DecodeString(parts[2])
+	if err != nil || len(hash) != len(t.hash) {
+		return Token{}, orrery.Invalidf("api token %q: its hash must be the SHA-256 of the token, 64 hexadecimal digits", t.Name)
+	}
+	t.hash = digest(hash)
+	if t.hash == digestOf("") {
+		return Token{}, orrery.Invalidf("api token %q: its hash is that of an empty text: expected a line printed by orrery token create", t.Name)
+	}
+	return t, nil
+}
+
+// TokenLine returns the configuration line for a token, as read by ParseToken.
+func TokenLine(name, scopes, token string) string {
+	return fmt.Sprintf("%s:%s:%x", name, scopes, digestOf(token))
+}
+
+// find compares with all tokens, so that its duration reveals nothing.
+func find(tokens []Token, presented digest) (found Token, ok bool) {
+	for _, t := range tokens {
+		if subtle.ConstantTimeCompare(presented[:], t.hash[:]) == 1 {
+			found, ok = t, true
+		}
+	}
+	return found, ok
+}
+
+// A scope is the owner of a job, such as a team or a repository. Applying a list never deletes jobs of
+// another scope; jobs without a scope form one, too.
+
+// scopeOf returns the scope of an existing job.
+func scopeOf(v *orrerypb.JobView) string { return v.GetRecord().GetJob().GetMetadata()[api.ScopeKey] }
+
+// belong sets the scope of a job in a list: that of its definition, else that of the list, else that of the
+// existing job.
+func belong(job *orrery.Job, there *orrerypb.JobView, scope string) error {
+	said, says := job.Metadata[api.ScopeKey]
+	is := scopeOf(there)
+	switch {
+	case says && scope != "" && said != scope:
+		return orrery.Invalidf("the job has scope %q, but the list has scope %q", said, scope)
+	case !says && scope != "" && is != "" && is != scope:
+		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, set metadata: {%s: %s} in its definition", is, api.ScopeKey, scope)
+	case !says && scope == "":
+		scope = is
+	}
+	if says || scope == "" {
+		return nil
+	}
+	job.Metadata = maps.Clone(job.Metadata)
+	if job.Metadata == nil {
+		job.Metadata = map[string]string{}
+	}
+	job.Metadata[api.ScopeKey] = scope
+	return nil
+}
+
+// checkScope refuses contradictory parameters. Pruning a scope has its own parameter because older servers,
+// which ignore scopes, would apply prune to all jobs.
+func checkScope(d api.Declaration) error {
+	switch {
+	case d.Prune && d.Scope != "":
+		return orrery.Invalidf("prune: only deletes jobs without a scope: use prune_scope to delete those of scope %q", d.Scope)
+	case d.PruneScope && d.Scope == "":
+		return orrery.Invalidf("prune_scope: scope is missing: expected the scope to prune")
+	case (d.Prune || d.PruneScope) && d.Jobs == nil:
+		return orrery.Invalidf("jobs: missing: prune would delete all jobs; expected the jobs to keep, or [] to delete all")
+	}
+	return nil
+}
+
+const (
+	// Each address may present this many wrong tokens at once, then one per second: enough for clients with
+	// an outdated token, but too few to guess one.
+	freeGuesses      = 20
+	guessesPerSecond = 1
+
+	// guessWait is the maximum time that a request waits for its token to be checked.
+	guessWait = 5 * time.Second
+)
+
+// guesses limits attempts to guess tokens. After too many wrong tokens, further ones from the same address
+// are delayed before they are checked, right or wrong, so a guess learns nothing sooner. Tokens that were
+// valid before from this address are not delayed.
+type guesses struct {
+	wrong *rates
+
+	mu    sync.Mutex
+	right map[proof]struct{} // at most maxClients
+}
+
+// proof is a token presented by an address.
+type proof struct {
+	from  string
+	token digest
+}
+
+func newGuesses() *guesses {
+	return &guesses{wrong: newRates(guessesPerSecond, freeGuesses), right: map[proof]struct{}{}}
+}
+
+// wait must be called before a token is checked.
+func (g *guesses) wait(c *call, token digest) error {
+	from := sourceOf(c.r)
+	limit := g.wrong.known(from)
+	if limit == nil || g.has(proof{from, token}) {
+		return nil
+	}
+	turn := limit.Reserve()
+	delay := turn.Delay()
+	if delay > guessWait {
+		turn.Cancel()
+		c.w.Header().Set("Retry-After", "5")
+		return denied(http.StatusTooManyRequests, "too many unknown tokens from %s", from)
+	}
+	select {
+	case <-time.After(delay):
+		return nil
+	case <-c.r.Context().Done():
+		return c.r.Context().Err()
+	}
+}
+
+func (g *guesses) has(p proof) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	_, ok := g.right[p]
+	return ok
+}
+
+// note must be called after a token is checked.
+func (g *guesses) note(r *http.Request, token digest, right bool) {
+	p := proof{sourceOf(r), token}
+	if !right {
+		g.wrong.of(p.from)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !right {
+		delete(g.right, p)
+		return
+	}
+	if len(g.right) >= maxClients {
+		clear(g.right)
+	}
+	g.right[p] = struct{}{}
+}
+
+// sourceOf returns the address of the client, or for IPv6 its network, since one machine has all of it.
+func sourceOf(r *http.Request) string {
+	host := hostOf(r.RemoteAddr)
+	ip, err := netip.ParseAddr(host)
+	if err != nil || ip.Unmap().Is4() {
+		return host
+	}
+	network, _ := ip.WithZone("").Prefix(64)
+	return network.String()
+}
+
+// underWay tracks the calls in progress, which end when the caller loses the right to make them.
+type underWay struct {
+	mu    sync.Mutex
+	calls map[*call]context.CancelFunc
+}
+
+// begin makes the call's context end when the caller loses its rights. The caller must call over at the
+// end.
+func (a *API) begin(c *call) (over func()) {
+	ctx, cancel := context.WithCancel(c.r.Context())
+	c.r = c.r.WithContext(ctx)
+	u := &a.underWay
+	u.mu.Lock()
+	u.calls[c] = cancel
+	u.mu.Unlock()
+	if !c.mayGoOn(*a.tokens.Load()) { // the tokens were replaced since the call was admitted
+		c.end(cancel)
+	}
+	stop := func() bool { return true }
+	if !c.who.until.IsZero() {
+		stop = time.AfterFunc(time.Until(c.who.until), func() { c.end(cancel) }).Stop
+	}
+	return func() {
+		stop()
+		u.mu.Lock()
+		delete(u.calls, c)
+		u.mu.Unlock()
+		cancel()
+	}
+}
+
+// SetTokens replaces the accepted tokens. It may be called while requests are served, and ends those that
+// the new tokens would not allow.
+func (a *API) SetTokens(tokens []Token) {
+	a.tokens.Store(&tokens)
+	a.underWay.mu.Lock()
+	defer a.underWay.mu.Unlock()
+	for c, cancel := range a.underWay.calls {
+		if !c.mayGoOn(tokens) {
+			c.end(cancel)
+		}
+	}
+}
+
+func (c *call) end(cancel context.CancelFunc) {
+	c.takenBack.Store(true)
+	cancel()
+}
+
+// mayGoOn reports whether the caller still has all the rights that it started with.
+func (c *call) mayGoOn(tokens []Token) bool {
+	switch {
+	case c.op.scope == ScopeNone || c.who.passedOn:
+		return true
+	case c.who.token == digest{}:
+		return len(tokens) == 0
+	}
+	t, ok := find(tokens, c.who.token)
+	return ok && t.Scope >= c.who.scope
+}
+
+// outcome returns the error of a call, replaced if the call was ended because of its token.
+func (c *call) outcome(err error) error {
+	if c.w.code != 0 || !c.takenBack.Load() {
+		return err
+	}
+	return denied(http.StatusUnauthorized, "the token was revoked or restricted, or the session expired, during this request: it may or may not have happened")
 }

@@ -3,8 +3,13 @@ package httpapi_test
 import (
 	"fmt"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
 func withJobs(b *testing.B, n int) *world {
@@ -48,4 +53,59 @@ func BenchmarkPutJob(b *testing.B) {
 			}
 		}
 	})
+}
+
+// BenchmarkPages is what the pages of the web interface ask for, of a member that has 10 000 jobs
+// and 1 000 000 executions.
+func BenchmarkPages(b *testing.B) {
+	state, err := storetest.Busy(10_000, 100, time.Now().Add(time.Hour)) // so that nothing is due meanwhile
+	if err != nil {
+		b.Fatal(err)
+	}
+	w := newWorldOn(b, state, state.Meta().GetVersion())
+	const row = "fields=name,displayname,schedule_text,owner,status,next,recent,running,waiting,command&_end=50"
+	for _, bench := range []struct{ name, path string }{
+		{"a page of 50 jobs", "/v1/jobs?" + row},
+		{"by next due time", "/v1/jobs?_sort=next&" + row},
+		{"by a search", "/v1/jobs?search=team%207&" + row},
+		{"that failed", "/v1/jobs?status=failed&" + row},
+		{"a job", "/v1/jobs/team-7.report-000007?" + row},
+		{"a chain of 100", "/v1/jobs/chain-050/chain"},
+		{"the latest 100 executions", "/v1/executions?limit=100&output_size_limit=1"},
+		{"those that failed", "/v1/executions?limit=100&output_size_limit=1&state=failed,lost"},
+		{"what is due in a week", "/v1/upcoming?step=1h&from=" + time.Now().UTC().Format(time.RFC3339) + "&to=" + time.Now().Add(7*24*time.Hour).UTC().Format(time.RFC3339)},
+		{"an overview that is found out anew", "/v1/overview"},
+	} {
+		b.Run(bench.name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				api := w.a.api
+				if bench.path == "/v1/overview" {
+					api = httpapi.New(w.a, httpapi.Options{}) // which remembers none
+				}
+				w.get(b, api, bench.path)
+			}
+		})
+	}
+}
+
+// get asks without a connection.
+func (w *world) get(b *testing.B, api *httpapi.API, path string) {
+	answer := httptest.NewRecorder()
+	api.ServeHTTP(answer, httptest.NewRequest("GET", "http://127.0.0.1"+path, nil))
+	if answer.Code != 200 {
+		b.Fatal(answer.Body)
+	}
+}
+
+// BenchmarkBulk disables a thousand jobs and enables them again, each as a change of its own.
+func BenchmarkBulk(b *testing.B) {
+	w := withJobs(b, 1000)
+	for i := 0; b.Loop(); i++ {
+		done := w.a.bulk(`{"action":"` + []string{"disable", "enable"}[i%2] + `","filter":"","expected":` + strconv.Itoa(1000) + `}`)
+		if done.Done != 1000 {
+			b.Fatalf("%d were changed", done.Done)
+		}
+	}
+	b.ReportMetric(float64(b.N)*1000/b.Elapsed().Seconds(), "jobs/s")
 }

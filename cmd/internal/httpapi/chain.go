@@ -1,10 +1,15 @@
 package httpapi
 
 import (
+	"cmp"
+	"maps"
 	"net/http"
+	"slices"
+	"strconv"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -44,4 +49,130 @@ func (a *API) chain(c *call) error {
 		}
 	}
 	return c.json(http.StatusOK, chain)
+}
+
+var chainOperations = []operation{
+	{method: "GET", path: "/v1/jobs/{job}/chain/runs", id: "runsOfChain", about: "the latest runs of a job's chain, with the execution of each job in each run", scope: ScopeRead, answer: typeOf[api.ChainRuns](), serve: (*API).chainRuns,
+		params: []param{{"limit", "number of runs; default 20, at most 50", isNumber, nil}, consistent, least, pretty}},
+}
+
+// A grid needs one query for each job, so it is bounded by what fits on a screen or two.
+const (
+	maxGridJobs = 50
+	maxGridRuns = 50
+)
+
+// chainRuns returns the runs that reached a job or could have: those with an execution of it or of a job
+// before it.
+func (a *API) chainRuns(c *call) error {
+	limit, err := c.number("limit", 20, maxGridRuns)
+	if err != nil {
+		return err
+	}
+	name := c.r.PathValue("job")
+	chain, err := c.askNew(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: name, Limit: maxGridJobs}}})
+	if err != nil {
+		return err
+	}
+	needs := needsWithin(chain.GetJobs())
+	depths, before := orrery.Depths(needs), upstream(name, needs)
+	grid := api.ChainRuns{Jobs: []api.ChainRow{}, Runs: []api.ChainRun{}, Cut: chain.GetCut()}
+	runs, wanted := map[uint64]*api.ChainRun{}, map[uint64]bool{}
+	for _, view := range chain.GetJobs() {
+		job := view.GetState().GetName()
+		// Twice as many, because a job also runs by hand or by its own schedule.
+		records, total, err := c.executions(&orrerypb.ListExecutionsRequest{Job: job}, pageOf{end: 2 * limit})
+		if orrery.CodeOf(err) == orrery.NotFound { // deleted meanwhile
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		grid.Jobs = append(grid.Jobs, api.ChainRow{Name: job, Depth: depths[job], Since: wire.Time(knownSince(view, records, total))})
+		for _, x := range records {
+			run, created := runs[x.GetRoot()], wire.Time(x.GetCreatedNs())
+			if run == nil {
+				run = &api.ChainRun{Root: strconv.FormatUint(x.GetRoot(), 10), At: created, Executions: map[string]api.ChainCell{}}
+				runs[x.GetRoot()] = run
+			}
+			if created.Before(run.At) {
+				run.At = created
+			}
+			run.Executions[job] = cellOf(x)
+			wanted[x.GetRoot()] = wanted[x.GetRoot()] || before[job]
+		}
+	}
+	for _, root := range slices.Backward(slices.Sorted(maps.Keys(runs))) {
+		if wanted[root] && len(grid.Runs) < limit {
+			grid.Runs = append(grid.Runs, *runs[root])
+		}
+	}
+	slices.SortFunc(grid.Jobs, func(x, y api.ChainRow) int { return cmp.Or(x.Depth-y.Depth, cmp.Compare(x.Name, y.Name)) })
+	return c.json(http.StatusOK, grid)
+}
+
+// needsWithin returns what each job needs among the given ones.
+func needsWithin(views []*orrerypb.JobView) map[string][]string {
+	needs := make(map[string][]string, len(views))
+	for _, v := range views {
+		needs[v.GetState().GetName()] = nil
+	}
+	for _, v := range views {
+		for _, need := range v.GetRecord().GetJob().GetNeeds() {
+			if _, within := needs[need.GetJob()]; within {
+				needs[v.GetState().GetName()] = append(needs[v.GetState().GetName()], need.GetJob())
+			}
+		}
+	}
+	return needs
+}
+
+// upstream returns a job and all that it needs, directly or not.
+func upstream(job string, needs map[string][]string) map[string]bool {
+	found := map[string]bool{}
+	for next := []string{job}; len(next) > 0; next = next[1:] {
+		if !found[next[0]] {
+			found[next[0]], next = true, append(next, needs[next[0]]...)
+		}
+	}
+	return found
+}
+
+// knownSince returns the time from which the latest records of a job are all of its executions. total is
+// the number that it keeps.
+func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, total int) int64 {
+	state := view.GetState()
+	var oldest int64 // of those that are not skips, which have a history of their own
+	var counted uint64
+	for _, x := range records {
+		switch orrery.Outcome(x.GetOutcome()) {
+		case orrery.OutcomeSkipped:
+			continue
+		case orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost:
+			counted += uint64(max(1, len(x.GetSlots())))
+		}
+		oldest = x.GetCreatedNs()
+	}
+	switch {
+	case total > len(records) && len(records) > 0:
+		return max(oldest, records[len(records)-1].GetCreatedNs())
+	case state.GetSuccessCount()+state.GetErrorCount() > counted:
+		return cmp.Or(oldest, max(state.GetLastSuccessNs(), state.GetLastErrorNs()))
+	}
+	return max(view.GetRecord().GetCreatedNs(), state.GetCountsSinceNs())
+}
+
+// cellOf summarizes an execution. Of several parts, the one that decided the outcome counts.
+func cellOf(x *orrerypb.ExecutionRecord) api.ChainCell {
+	parts := api.FromExecution(x)
+	decides := func(part api.Execution) bool { return part.State == orrery.Outcome(x.GetOutcome()).String() }
+	if orrery.Outcome(x.GetOutcome()) == orrery.OutcomeNone {
+		decides = func(part api.Execution) bool { return !part.Closed() }
+	}
+	part := parts[max(0, slices.IndexFunc(parts, decides))]
+	cell := api.ChainCell{ID: part.ID, State: part.State, Reason: part.Reason, ExitCode: part.ExitCode}
+	if x.GetStartedNs() != 0 && x.GetClosedNs() != 0 {
+		cell.Took = wire.Time(x.GetClosedNs()).Sub(wire.Time(x.GetStartedNs())).Seconds()
+	}
+	return cell
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -575,4 +576,64 @@ func TestEachFilterOfJobs(t *testing.T) {
 	}
 	w.a.ask("GET", "/v1/jobs?executor=http", "").want(200, "[]")
 	w.a.ask("GET", "/v1/jobs?disabled=maybe", "").want(400, "expected true or false")
+}
+
+func TestVersionsOfAJob(t *testing.T) {
+	w := raisedWorld(t, withTokens)
+	put := func(definition, token string) { w.a.ask("PUT", "/v1/jobs/a", definition, with(token)).want(201, "") }
+	put(`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"command":"true"}}`, "write")
+	put(`{"name":"a","schedule":"@hourly","retries":3,"executor":"shell","executor_config":{"command":"true"}}`, "admin")
+	w.b.ask("POST", "/v1/jobs/a/toggle", "", with("write")).want(200, "")
+
+	var told []string
+	for _, v := range as[[]api.Version](w.b.ask("GET", "/v1/jobs/a/versions", "", with("read")).want(200, "")) {
+		if v.Written.IsZero() {
+			t.Errorf("version %d was written at no time", v.Version)
+		}
+		told = append(told, fmt.Sprintf("%d by %s: %v, %s", v.Version, v.By, v.Changed, v.Job.Schedule))
+	}
+	want := []string{"3 by writer: [disabled], @hourly", "2 by boss: [schedule retries], @hourly", "1 by writer: [], @daily"}
+	if !slices.Equal(told, want) {
+		t.Errorf("told %q, want %q", told, want)
+	}
+	w.a.ask("GET", "/v1/jobs/none/versions", "", with("read")).want(404, "")
+}
+
+// A job that an earlier release accepted can be edited although a check refuses one of its values
+// by now. That value cannot be copied to a new job, and other mistakes are still refused.
+func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
+	for field, spoil := range map[string]func(*orrery.Job){
+		"owner_email":          func(j *orrery.Job) { j.OwnerEmail = "the ops team" },
+		"executor_config: env": func(j *orrery.Job) { j.ExecutorConfig["env"] = "DSN=user:secret://db@host" },
+		"notify.after.payload": func(j *orrery.Job) {
+			j.Notify.After = orrery.Webhook{URL: "http://127.0.0.1/", Payload: "see secret://db"}
+		},
+	} {
+		t.Run(field, func(t *testing.T) {
+			w := newWorld(t)
+			old := orrery.Job{Name: "old", Schedule: "@manually", Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}}
+			spoil(&old)
+			entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
+				{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(old)}}},
+			}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.Propose(0, 1, entry)
+			eventually(t, "the job", func() bool { return w.a.ask("GET", "/v1/jobs/old", "").status == 200 })
+			stored := w.a.ask("GET", "/v1/jobs/old", "").body
+			edited := strings.Replace(stored, `"retries":0`, `"retries":3`, 1)
+
+			r := w.a.ask("PUT", "/v1/jobs/old", edited).want(201, `"retries":3`)
+			if warnings := strings.Join(r.header.Values("Warning"), "\n"); !strings.Contains(warnings, "refused in new jobs: "+field) {
+				t.Errorf("warnings: %s", warnings)
+			}
+			w.a.ask("POST", "/v1/jobs:apply", "["+strings.Replace(stored, `"retries":0`, `"retries":4`, 1)+"]").want(200, "update")
+			w.a.ask("GET", "/v1/jobs/old", "").want(200, `"retries":4`)
+
+			w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(edited, `"old"`, `"new"`)).want(400, field)
+			w.a.ask("PUT", "/v1/jobs/old", strings.Replace(edited, `"command":`, `"comand":"x","command":`, 1)).want(400, "")
+			w.a.ask("PUT", "/v1/jobs/old", strings.Replace(edited, "@manually", "61 * * * *", 1)).want(400, "")
+		})
+	}
 }

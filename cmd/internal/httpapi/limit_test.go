@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -188,5 +189,62 @@ func TestRoomOfLists(t *testing.T) {
 		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 50<<20 {
 			t.Errorf("%s: it took %d MB", name, (after.TotalAlloc-before.TotalAlloc)>>20)
 		}
+	}
+}
+
+// TestARevokedTokenIsAGuess: only who has a token that is right is never made to wait.
+func TestARevokedTokenIsAGuess(t *testing.T) {
+	g, r := newGuesses(), httptest.NewRequest("GET", "/", nil)
+	token := digestOf("x")
+	for _, right := range []bool{true, false, true} {
+		if g.note(r, token, right); g.has(proof{sourceOf(r), token}) != right {
+			t.Errorf("a token is known as right although it was %t", right)
+		}
+	}
+}
+
+// TestTurnsDoNotWaitForAnswers: the last is sent before the first is answered.
+func TestTurnsDoNotWaitForAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var sent string
+		all := []declared{{name: "a"}, {name: "b"}, {name: "c"}}
+		var wait sync.WaitGroup
+		wait.Add(len(all))
+		inTurn(t.Context(), all, func(ctx context.Context, d declared) error {
+			sent += d.name
+			Sent(ctx)
+			wait.Done()
+			wait.Wait()
+			return nil
+		})
+		if sent != "abc" {
+			t.Errorf("sent in the order %s", sent)
+		}
+	})
+}
+
+// TestAnswersAreSentAsTheyAreWhileManyArePacked, each of which takes memory.
+func TestAnswersAreSentAsTheyAreWhileManyArePacked(t *testing.T) {
+	r := httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("Accept-Encoding", "gzip")
+	ask := func() string {
+		recorder := httptest.NewRecorder()
+		c := &call{w: newAnswer(recorder, r), r: r}
+		defer c.w.release()
+		_ = c.json(200, strings.Repeat("x", worthPacking))
+		c.w.end()
+		return recorder.Header().Get("Content-Encoding")
+	}
+	taken := 0
+	for ; packing.enter(); taken++ {
+	}
+	if got := ask(); got != "" {
+		t.Errorf("beside %d others one is sent as %q", taken, got)
+	}
+	for range taken {
+		packing.leave()
+	}
+	if got := ask(); got != "gzip" {
+		t.Errorf("alone it is sent as %q", got)
 	}
 }

@@ -1,14 +1,19 @@
 package httpapi_test
 
 import (
+	"bytes"
 	"compress/gzip"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
@@ -112,5 +117,70 @@ func TestWhatIsCutIsNotTakenForTheWhole(t *testing.T) {
 			t.Errorf("of 5000 bytes %d were written, and the client sees %v", written, err)
 		}
 		server.Close()
+	}
+}
+
+// TestBodiesAsPeopleSaveThem: who uploads a file sends it as his editor wrote it.
+func TestBodiesAsPeopleSaveThem(t *testing.T) {
+	w := newWorld(t)
+	sent := strings.ReplaceAll(job("backup", "true", `"owner":"Müller"`), ",", ",\r\n")
+	var wide strings.Builder
+	for _, unit := range utf16.Encode([]rune("\ufeff" + sent)) {
+		wide.Write([]byte{byte(unit), byte(unit >> 8)})
+	}
+	for name, body := range map[string]string{"with a mark": "\ufeff" + sent, "in UTF-16": wide.String()} {
+		t.Log(name)
+		w.a.ask("POST", "/v1/jobs", body).want(201, `"owner":"Müller"`)
+		w.a.ask("POST", "/v1/jobs:plan", body[:0]+"\ufeff["+sent+"]").want(200, `"action":"none"`)
+	}
+	latin := strings.ReplaceAll(sent, "ü", "\xfc")
+	w.a.ask("POST", "/v1/jobs", latin).want(400, "Unable to parse payload: line 5, column 11: byte 0xfc is not UTF-8")
+}
+
+// TestBytesThatAreNoTextArrive as they were written, whole and as they come, from the member
+// that has them and from another, spooled and short ones.
+func TestBytesThatAreNoTextArrive(t *testing.T) {
+	w := newWorld(t)
+	written := []byte("\x1b[1mM\xfcnchen\x00\r\n\xf0\x9f") // Latin-1, and half a character
+	for _, name := range []string{"spooled", "short"} {
+		w.a.ask("POST", "/v1/jobs", job(name, "hang")).want(201, "")
+		id := w.a.run(name)
+		var fence orrery.Fence
+		eventually(t, "it runs", func() bool {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			for f, run := range w.running {
+				if run.GetJob() == name {
+					fence = f
+					if name == "spooled" {
+						a := run.GetAttempt()
+						out := w.out.Writer(orrery.AttemptID{Execution: orrery.ExecutionID(a.GetExecution()), Slot: int(a.GetSlot()), N: int(a.GetN())})
+						out.Write(spool.Stdout, written)
+					}
+					return true
+				}
+			}
+			return false
+		})
+		supervisor{w}.end(fence, orrery.Result{Succeeded: true, Output: written})
+		for _, m := range []*member{w.a, w.b} {
+			path := "/v1/jobs/" + name + "/executions/" + id + "/output"
+			events, followed := m.listen(path+"?follow"), []byte(nil)
+			for e := range events {
+				var output httpapi.OutputEvent
+				if err := json.Unmarshal([]byte(e.data), &output); err != nil {
+					t.Fatal(err)
+				}
+				if e.kind == "output" {
+					followed = append(followed, output.Bytes()...)
+				}
+			}
+			if !bytes.Equal(followed, written) {
+				t.Errorf("%s on %s: followed as %q, want %q", name, m.name, followed, written)
+			}
+			if got := m.ask("GET", path, "").want(200, "").body; got != string(written) {
+				t.Errorf("%s on %s: read as %q, want %q", name, m.name, got, written)
+			}
+		}
 	}
 }

@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -189,6 +192,160 @@ func TestOutputThatIsGone(t *testing.T) {
 		}
 		if w := ask("?follow"); w.Code != test.followed || !strings.Contains(w.Body.String(), test.event) {
 			t.Errorf("%s, followed: %d %s", name, w.Code, w.Body)
+		}
+	}
+}
+
+// waiting is a member that nobody leads, whose state has an execution that does not begin.
+type waiting struct{ alone }
+
+func (waiting) Leader() string          { return "" }
+func (waiting) Lags() map[string]uint64 { return nil }
+func (waiting) Standing() Standing {
+	return Standing{CaughtUp: true, Waits: "missing: s2, s3", Since: time.Now().Add(-time.Hour)}
+}
+
+func (waiting) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	switch {
+	case r.GetGetJob() != nil:
+		return &orrerypb.Response{Answer: &orrerypb.Answer{}, Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Tags: map[string]string{"gpu": "yes"}}}}}}, nil
+	case r.GetListExecutions() == nil || !r.GetListExecutions().GetAscending(): // the oldest wait longest
+		return &orrerypb.Response{}, nil
+	}
+	now := time.Now()
+	return &orrerypb.Response{Total: 2, Executions: []*orrerypb.ExecutionRecord{
+		{Id: 7, JobName: "long", CreatedNs: now.Add(-3 * time.Hour).UnixNano()},
+		{Id: 8, JobName: "new", CreatedNs: now.UnixNano()},
+		{Id: 9, JobName: "render", Ready: true, CreatedNs: now.Add(-2 * time.Hour).UnixNano()},
+	}}, nil
+}
+
+func TestStatusWithoutALeader(t *testing.T) {
+	r := httptest.NewRequest("GET", "/v1/status", nil)
+	r.Host = "localhost"
+	w := httptest.NewRecorder()
+	New(waiting{}, Options{}).ServeHTTP(w, r)
+	for _, part := range []string{
+		"knows no leader: missing: s2, s3",
+		"execution 7 of long has waited for 3h0m: an earlier execution of the job has not ended", `"open":2`,
+		"execution 9 of render has waited for 2h0m: no member is alive",
+	} {
+		if !strings.Contains(w.Body.String(), part) {
+			t.Errorf("%d %s, want %s", w.Code, w.Body, part)
+		}
+	}
+	if strings.Contains(w.Body.String(), "of new") {
+		t.Errorf("what was just created is no problem: %s", w.Body)
+	}
+}
+
+// crowd is a cluster of many members, of which it notes who is asked.
+type crowd struct {
+	waiting
+	members []api.Member
+	asked   *sync.Map
+}
+
+func (c crowd) Members() []api.Member { return c.members }
+func (c crowd) RoundTripper(name string) http.RoundTripper {
+	c.asked.Store(name, true)
+	return http.NewFileTransport(http.Dir("."))
+}
+
+// TestServersAreAskedFirst, of more members than can be asked for their status.
+func TestServersAreAskedFirst(t *testing.T) {
+	c := crowd{asked: &sync.Map{}}
+	for i := range 2 * asked {
+		c.members = append(c.members, api.Member{Name: fmt.Sprint(i), Status: api.MemberAlive, Server: i%40 == 0})
+	}
+	r := httptest.NewRequest("GET", "/v1/status", nil)
+	r.Host = "localhost"
+	New(c, Options{}).ServeHTTP(httptest.NewRecorder(), r)
+	n := 0
+	c.asked.Range(func(any, any) bool { n++; return true })
+	for _, m := range c.members {
+		if _, was := c.asked.Load(m.Name); m.Server && !was {
+			t.Errorf("server %s is not asked", m.Name)
+		}
+	}
+	if n != asked {
+		t.Errorf("%d of %d are asked, want %d", n, len(c.members), asked)
+	}
+}
+
+// starting is a server that has not caught up, and nobody leads.
+type starting struct{ waiting }
+
+func (starting) Self() Self         { return Self{Name: "a", Server: true} }
+func (starting) Standing() Standing { return Standing{Waits: "missing: s2, s3"} }
+
+// knowing is a server that had caught up, and that nobody leads.
+type knowing struct{ waiting }
+
+func (knowing) Self() Self { return Self{Name: "a", Server: true} }
+func (knowing) Backup(_ context.Context, to io.Writer) error {
+	_, err := io.WriteString(to, "the state")
+	return err
+}
+
+// A snapshot of a server that knows nothing yet would be an empty one, which restores to nothing.
+func TestNoSnapshotOfNothing(t *testing.T) {
+	r := httptest.NewRequest("GET", "/v1/snapshot", nil)
+	r.Host = "localhost"
+	w := httptest.NewRecorder()
+	New(starting{}, Options{}).ServeHTTP(w, r)
+	if w.Code != 503 || !strings.Contains(w.Body.String(), "missing: s2, s3") {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+	w = httptest.NewRecorder()
+	New(knowing{}, Options{}).ServeHTTP(w, r)
+	if w.Code != 200 || w.Body.String() != "the state" || !strings.Contains(w.Header().Get("Warning"), "a knows no leader: this answer may be outdated") {
+		t.Errorf("of a server that knew all once: %d %s, warned of %q", w.Code, w.Body, w.Header().Get("Warning"))
+	}
+}
+
+// listened is a member that counts who listens to its events.
+type listened struct {
+	alone
+	listeners *atomic.Int64
+}
+
+func (l listened) Events(uint64, uint32) (<-chan *orrerypb.Event, bool, func()) {
+	l.listeners.Add(1)
+	return make(chan *orrerypb.Event), true, func() { l.listeners.Add(-1) }
+}
+
+// Who leaves a stream of events, or gets none, leaves nothing behind: no listener, no call under
+// way, and no goroutine, which the bubble would wait for.
+func TestWhoLeavesAStreamIsGone(t *testing.T) {
+	for name, path := range map[string]string{"all events": "/v1/events", "of a job": "/v1/events?job=x", "digests": "/v1/events?digest"} {
+		for _, last := range []string{"", "no id"} {
+			t.Run(name+last, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					member := listened{listeners: new(atomic.Int64)}
+					a := New(member, Options{})
+					for range 3 {
+						ctx, leave := context.WithCancel(t.Context())
+						r := httptest.NewRequest("GET", path, nil).WithContext(ctx)
+						r.Host = "localhost"
+						r.Header.Set("Last-Event-ID", last)
+						w := httptest.NewRecorder()
+						go a.ServeHTTP(w, r)
+						time.Sleep(time.Hour)
+						if there := member.listeners.Load(); (last == "") != (there == 1) {
+							t.Fatalf("%d listen after an hour; the answer is %d %s", there, w.Code, w.Body)
+						}
+						leave()
+						synctest.Wait()
+						if there := member.listeners.Load(); there != 0 {
+							t.Fatalf("%d listen, and nobody is there", there)
+						}
+						if calls := len(a.underWay.calls); calls != 0 {
+							t.Fatalf("%d calls are under way, and nobody is there", calls)
+						}
+					}
+				})
+			})
 		}
 	}
 }

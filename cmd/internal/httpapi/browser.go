@@ -1,0 +1,299 @@
+package httpapi
+
+import (
+	"cmp"
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+var sessionOperations = []operation{
+	{method: "POST", path: "/v1/session", id: "logIn", about: "log in: exchange an API token for a session cookie", body: bodyLogin, answer: typeOf[api.Session](), serve: (*API).logIn, out: true},
+	{method: "GET", path: "/v1/session", id: "session", about: "identity and scope of the caller", scope: ScopeRead, answer: typeOf[api.Session](), serve: (*API).session, out: true},
+	{method: "DELETE", path: "/v1/session", id: "logOut", about: "log out: delete the session cookie", status: http.StatusNoContent, serve: (*API).logOut, out: true},
+}
+
+// logIn exchanges a valid token for a cookie. It is recorded in the audit log.
+func (a *API) logIn(c *call) error {
+	err := a.sameSite(c.r)
+	if err == nil {
+		err = a.checkLogin(c)
+	}
+	if err != nil {
+		c.failed = err.Error()
+	}
+	a.logSession(c, "log_in")
+	if err != nil {
+		return err
+	}
+	if c.who.token != (digest{}) {
+		c.setCookie(a.sessions.begin(c.r, c.who))
+	}
+	return a.session(c)
+}
+
+// checkLogin identifies the token in the body.
+func (a *API) checkLogin(c *call) error {
+	var sent api.Login
+	if err := c.read(&sent); err != nil {
+		return err
+	}
+	tokens := *a.tokens.Load()
+	if len(tokens) == 0 {
+		c.who = caller{name: anonymous, scope: ScopeAdmin}
+		return nil
+	}
+	token := strings.TrimSpace(sent.Token)
+	if token == "" {
+		return orrery.Invalidf("token: missing: expected an API token")
+	}
+	if line, err := ParseToken(token); err == nil {
+		return orrery.Invalidf("token: this is the configuration line of token %q: expected the token itself, also printed by orrery token create", line.Name)
+	}
+	t, err := a.findToken(c, tokens, token)
+	if err != nil {
+		return err
+	}
+	c.who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: time.Now().Add(sessionLasts)}
+	return nil
+}
+
+// session describes the caller.
+func (a *API) session(c *call) error {
+	c.w.Header().Set("Cache-Control", "no-store")
+	return c.json(http.StatusOK, api.Session{
+		Name: c.who.name, Scope: c.who.scope.String(), Tokens: len(*a.tokens.Load()) > 0,
+		Cookie: !c.who.until.IsZero(), ExpiresAt: c.who.until.UTC().Truncate(time.Second),
+		Member: a.self, Clear: inTheClear(c.r),
+	})
+}
+
+// logOut deletes the cookie in the browser. A copy stays valid until it expires or the token is revoked.
+func (a *API) logOut(c *call) error {
+	if err := a.sameSite(c.r); err != nil {
+		return err
+	}
+	c.who, _ = a.sessions.find(c.r, *a.tokens.Load())
+	a.logSession(c, "log_out")
+	c.setCookie(&http.Cookie{Name: cookieName(c.r), HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: -1})
+	c.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// inTheClear reports whether the connection is unencrypted. It trusts a proxy's claim to use TLS, since the
+// result is only a hint for the user.
+func inTheClear(r *http.Request) bool {
+	if proto := r.Header.Get("X-Forwarded-Proto"); proto != "" && r.TLS == nil {
+		return !strings.HasPrefix(strings.ToLower(proto), "https")
+	}
+	return r.TLS == nil && !IsLoopback(r.RemoteAddr)
+}
+
+// sessionLasts is the lifetime of a session: a working day. Use in its second half renews it.
+const sessionLasts = 12 * time.Hour
+
+// sessions creates and verifies session cookies. A cookie contains the name of a token and an expiry time.
+// It is signed, together with the token's hash, with a key derived from the cluster's secret. So nothing is
+// stored, the cookie is valid on all members and revoking the token revokes it.
+type sessions struct{ key []byte }
+
+// newSessions derives the signing key. Without a cluster secret, the key is random.
+func newSessions(clusterKey []byte) sessions {
+	if len(clusterKey) == 0 {
+		clusterKey = make([]byte, sha256.Size)
+		rand.Read(clusterKey)
+	}
+	key, err := hkdf.Key(sha256.New, clusterKey, nil, "orrery sessions, HMAC-SHA-256, 1", sha256.Size)
+	if err != nil {
+		panic("httpapi: " + err.Error()) // only of sizes that SHA-256 cannot make
+	}
+	return sessions{key}
+}
+
+// Marks in a cookie: whether the browser uses TLS, which requires the attribute Secure.
+const (
+	overTLS   = "s"
+	inClear   = "c"
+	parted    = "."
+	cookieHas = 4 // parts: name, end, mark, signature
+)
+
+// begin creates the cookie for a caller that presented a token. The Origin header tells whether the browser
+// uses TLS, even behind proxies.
+func (s sessions) begin(r *http.Request, who caller) *http.Cookie {
+	mark := inClear
+	if r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") {
+		mark = overTLS
+	}
+	return s.cookie(r, who, mark)
+}
+
+// cookie sets no path, so the browser returns the cookie only to URLs next to the one that set it, even if
+// a proxy serves the API under a prefix.
+func (s sessions) cookie(r *http.Request, who caller, mark string) *http.Cookie {
+	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(who.name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, parted)
+	return &http.Cookie{
+		Name: cookieName(r), Value: text + parted + s.sign(text, who.token),
+		MaxAge: int(time.Until(who.until).Round(time.Second).Seconds()), HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: mark == overTLS,
+	}
+}
+
+func (s sessions) sign(text string, token digest) string {
+	mac := hmac.New(sha256.New, s.key)
+	mac.Write(token[:])
+	mac.Write([]byte(text))
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// find returns the caller identified by a valid session cookie. again is a renewed cookie to send, or nil.
+func (s sessions) find(r *http.Request, tokens []Token) (who caller, again *http.Cookie) {
+	cookie, err := r.Cookie(cookieName(r))
+	if err != nil {
+		return caller{}, nil
+	}
+	parts := strings.Split(cookie.Value, parted)
+	if len(parts) != cookieHas {
+		return caller{}, nil
+	}
+	name, _ := base64.RawURLEncoding.DecodeString(parts[0])
+	end, _ := strconv.ParseInt(parts[1], 10, 64)
+	text, until := strings.Join(parts[:cookieHas-1], parted), time.UnixMilli(end)
+	for _, t := range tokens {
+		if t.Name == string(name) && hmac.Equal([]byte(parts[cookieHas-1]), []byte(s.sign(text, t.hash))) && time.Now().Before(until) {
+			who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: until}
+		}
+	}
+	if who.name != "" && time.Until(until) < sessionLasts/2 && path.Dir(r.URL.Path) == "/v1" { // same path as at login
+		who.until = time.Now().Add(sessionLasts)
+		again = s.cookie(r, who, parts[2])
+	}
+	return who, again
+}
+
+// resume authenticates the caller by cookie. Without a valid one, the result has no name.
+func (a *API) resume(c *call, tokens []Token) caller {
+	who, again := a.sessions.find(c.r, tokens)
+	if again != nil {
+		c.setCookie(again)
+	}
+	if who.name != "" {
+		c.w.Header().Set("Cache-Control", "private, no-cache") // caches handle Authorization correctly, but not cookies
+	}
+	return who
+}
+
+func (c *call) setCookie(cookie *http.Cookie) {
+	c.w.Header().Add("Set-Cookie", cookie.String())
+}
+
+// cookieName includes the port, since cookies are shared by all ports of a host, which may run several
+// agents.
+func cookieName(r *http.Request) string {
+	if _, port, err := net.SplitHostPort(r.Host); err == nil && port != "" {
+		return "orrery-" + port
+	}
+	return "orrery"
+}
+
+// sameSite refuses requests from web pages of other sites that abuse a browser's access to this API: anyone
+// who can use it can run commands.
+func (a *API) sameSite(r *http.Request) error {
+	if err := a.foreign.Check(r); err != nil {
+		return denied(http.StatusForbidden, "a page of another origin, which cors-origin does not allow: %v", err)
+	}
+	host := hostOf(r.Host)
+	if a.leadsHere(host) {
+		return nil
+	}
+	err := denied(http.StatusForbidden, "host %q: expected an IP address, localhost, a member's name or a configured name: http-hosts: [%s]. "+
+		"This protects the API from DNS rebinding", host, host)
+	if a.refusals.Allow() {
+		a.log.Warn("request refused: unknown host name", "host", host, "from", r.RemoteAddr, "error", err)
+	}
+	return err
+}
+
+// leadsHere reports whether a host name belongs to this cluster. Otherwise an attacker could point a name
+// of theirs to this API after the browser has loaded their page (DNS rebinding).
+func (a *API) leadsHere(host string) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if _, err := netip.ParseAddr(host); err == nil || host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") {
+		return true
+	}
+	for _, pattern := range *a.hosts.Load() {
+		domain, any := strings.CutPrefix(pattern, "*")
+		if host == pattern || any && strings.HasSuffix(host, domain) {
+			return true
+		}
+	}
+	for _, m := range a.backend.Members() {
+		if strings.EqualFold(m.Name, host) {
+			return true
+		}
+	}
+	return false
+}
+
+// SetHosts replaces the accepted host names, in addition to addresses and names of members. It may be
+// called while requests are served. See [CheckHost] for the format.
+func (a *API) SetHosts(hosts []string) {
+	small := make([]string, len(hosts))
+	for i, host := range hosts {
+		small[i] = strings.ToLower(strings.TrimSuffix(host, "."))
+	}
+	a.hosts.Store(&small)
+}
+
+var hostPattern = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*\.?$`)
+
+// CheckHost checks that host is a host name without a port, or "*." and a domain for all names within it.
+func CheckHost(host string) error {
+	if hostPattern.MatchString(host) {
+		return nil
+	}
+	return fmt.Errorf("%q: expected a host name without a port, such as orrery.example.com, or *.example.com", host)
+}
+
+// fromBrowser reports whether a request comes from a browser, which may add stored passwords to requests of
+// any page.
+func fromBrowser(r *http.Request) bool {
+	h := r.Header
+	return cmp.Or(h.Get("Origin"), h.Get("Sec-Fetch-Site")) != "" || strings.HasPrefix(h.Get("User-Agent"), "Mozilla/")
+}
+
+// CheckExposure refuses an address that is reachable from other machines if everyone may use the API, since
+// that allows running commands.
+func CheckExposure(addr string, tokens int, insecure, allowAnonymous bool) error {
+	if IsLoopback(addr) || tokens > 0 || insecure || allowAnonymous {
+		return nil
+	}
+	return orrery.Invalidf("http-addr %q: without an API token, anyone who can reach this address could run commands: "+
+		"add an api-token (see orrery token create), listen on loopback, such as 127.0.0.1:8080, or set allow-anonymous: true", addr)
+}
+
+// IsLoopback reports whether an address, "host:port" or a host, is only reachable from this machine.
+func IsLoopback(addr string) bool {
+	host := hostOf(addr)
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
+}
+
+// allOrigins reports whether pages of all origins are allowed, which requires tokens.
+func (a *API) allOrigins() bool {
+	return len(*a.tokens.Load()) > 0 && slices.Contains(a.opts.CORSOrigins, "*")
+}

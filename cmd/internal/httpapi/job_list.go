@@ -1,0 +1,397 @@
+package httpapi
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+const (
+	recentRuns = 20  // recent runs shown with a job
+	runsAtOnce = 100 // jobs per request for their runs, a few milliseconds of work
+)
+
+// runsFor returns the runs that fields of jobs need.
+func (c *call) runsFor(fields api.JobFields, views []*orrerypb.JobView) (map[uint64]*orrerypb.JobRuns, error) {
+	latest := uint32(0)
+	if fields.Has("recent") {
+		latest = recentRuns
+	} else if !fields.Has("running", "waiting", "failing") {
+		return nil, nil
+	}
+	return c.runsOf(uidsOf(slices.DeleteFunc(slices.Clone(views), func(v *orrerypb.JobView) bool {
+		return latest == 0 && v.GetState().GetOpen() == 0 && !fields.Has("failing")
+	})), latest)
+}
+
+func uidsOf(views []*orrerypb.JobView) (uids []uint64) {
+	for _, v := range views {
+		uids = append(uids, v.GetState().GetUid())
+	}
+	return uids
+}
+
+// runsOf returns the latest runs and current activity of jobs, by uid.
+func (c *call) runsOf(uids []uint64, latest uint32) (map[uint64]*orrerypb.JobRuns, error) {
+	all := make(map[uint64]*orrerypb.JobRuns, len(uids))
+	for len(uids) > 0 {
+		some := uids[:min(runsAtOnce, len(uids))]
+		uids = uids[len(some):]
+		response, err := c.askNew(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: some, Latest: latest}}})
+		if err != nil {
+			return nil, err
+		}
+		for _, runs := range response.GetRuns() {
+			all[runs.GetUid()] = runs
+		}
+	}
+	return all, nil
+}
+
+// mostPause is the longest pause of askNew: it tries for three seconds.
+const mostPause = 1600 * time.Millisecond
+
+// askNew sends a request that servers of an older release do not know. It retries until another server
+// answers or the local state has caught up; if all are too old, the error says so.
+func (c *call) askNew(body *orrerypb.Request) (*orrerypb.Response, error) {
+	for pause := 50 * time.Millisecond; ; pause *= 2 {
+		response, err := c.ask(body)
+		switch {
+		case orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), "a kind that this member does not know"):
+			return response, err
+		case pause > mostPause:
+			return nil, orrery.Errorf(orrery.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first")
+		}
+		select {
+		case <-time.After(pause):
+		case <-c.r.Context().Done():
+			return nil, errGone
+		}
+	}
+}
+
+// describeFields documents the parameter fields.
+func describeFields(doc *huma.OpenAPI, schemas huma.Registry) {
+	now := schemas.Schema(reflect.TypeFor[api.JobNow](), false, "")
+	some := &huma.Schema{Type: huma.TypeObject, Description: "only the fields selected by the parameter fields", Properties: map[string]*huma.Schema{}}
+	for _, from := range []*huma.Schema{schemas.Map()["Job"], now} {
+		for name, property := range from.Properties {
+			some.Properties[name] = property
+		}
+	}
+	schemas.Map()["JobFields"] = some
+	either := &huma.Schema{AnyOf: []*huma.Schema{{Ref: "#/components/schemas/Job"}, {Ref: "#/components/schemas/JobFields"}}}
+	doc.Paths["/v1/jobs"].Get.Responses["200"].Content["application/json"].Schema = &huma.Schema{Type: huma.TypeArray, Items: either}
+	doc.Paths["/v1/jobs/{job}"].Get.Responses["200"].Content["application/json"].Schema = either
+}
+
+// picked returns the jobs that a filter matched when its request was made first: a repeated one must apply to
+// the same jobs, even if the first one deleted them. The state keeps their names with the idempotency key, so
+// any member can repeat the request.
+func (c *call) picked(filter string, find func() ([]string, error)) ([]string, error) {
+	key := c.r.Header.Get(headerKey)
+	if key == "" {
+		return find()
+	}
+	if first, err := c.pickOf(filter); first != nil || err != nil {
+		return first, err
+	}
+	status, err := c.api.status(c.r.Context())
+	if err != nil {
+		return nil, err
+	}
+	if !store.KnowsLists(status.GetVersion()) {
+		return c.api.picks.of(c.who.name+"/"+key, filter, find)
+	}
+	names, err := find()
+	if err != nil {
+		return nil, err
+	}
+	parts := packed(pick{Filter: filter, Jobs: names})
+	for i := len(parts) - 1; i >= 0; i-- { // the first is written last, and says that all are there
+		request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Memo: parts[i]}}}
+		if err := c.sign(partOfPick(i), request); err != nil {
+			return nil, err
+		}
+		response, err := c.api.askToChange(c.r.Context(), request)
+		if err != nil {
+			return nil, err
+		}
+		if !bytes.Equal(response.GetAnswer().GetMemo(), parts[i]) { // another member was asked at the same time
+			return c.pickOf(filter)
+		}
+	}
+	return names, nil
+}
+
+// pick is what is kept of a filtered request.
+type pick struct {
+	Filter string   `json:"filter"`
+	Jobs   []string `json:"jobs"`
+}
+
+// partOfPick distinguishes the parts of a pick from the changes of the request, whose parts begin with a slash
+// and a job's name.
+func partOfPick(i int) string { return fmt.Sprintf("/#%d", i) }
+
+// pickOf returns the jobs of an earlier request with the same idempotency key, or nil if there was none.
+func (c *call) pickOf(filter string) ([]string, error) {
+	var text []byte
+	for i := 0; ; i++ {
+		request := &orrerypb.Request{}
+		if err := c.sign(partOfPick(i), request); err != nil {
+			return nil, err
+		}
+		response, err := c.api.askLeader(c.r.Context(), &orrerypb.Request{Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: request.RequestId}}})
+		if orrery.CodeOf(err) == orrery.NotFound && i == 0 {
+			return nil, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		memo := response.GetAnswer().GetMemo()
+		if len(memo) == 0 {
+			return nil, orrery.Errorf(orrery.Conflict, "%s: used before, for another request", headerKey)
+		}
+		text = append(text, memo[1:]...)
+		if memo[0] == lastPart {
+			break
+		}
+	}
+	var first pick
+	unpacked, err := io.ReadAll(flate.NewReader(bytes.NewReader(text)))
+	if err == nil {
+		err = json.Unmarshal(unpacked, &first)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read what the first request with this key found: %w", err)
+	case first.Filter != filter:
+		return nil, orrery.Errorf(orrery.Conflict, "%s: used before, with the filter %q", headerKey, first.Filter)
+	}
+	return append([]string{}, first.Jobs...), nil
+}
+
+// The first byte of a part says whether another one follows.
+const (
+	lastPart  = 0
+	innerPart = 1
+)
+
+// maxPart bounds a part, as it takes its place in an entry of the log. The names of 10,000 jobs have a few.
+const maxPart = 16 << 10
+
+// packed returns a pick in parts.
+func packed(p pick) (parts [][]byte) {
+	var b bytes.Buffer
+	w, _ := flate.NewWriter(&b, flate.BestSpeed) // the level is valid, and a buffer takes all
+	_ = json.NewEncoder(w).Encode(p)
+	_ = w.Close()
+	for rest := b.Bytes(); ; rest = rest[maxPart-1:] {
+		if len(rest) < maxPart {
+			return append(parts, append([]byte{lastPart}, rest...))
+		}
+		parts = append(parts, append([]byte{innerPart}, rest[:maxPart-1]...))
+	}
+}
+
+// recentPicks is what picked has before the state can keep it: the matches of the latest requests, known to this
+// member alone.
+type recentPicks struct {
+	mu     sync.Mutex
+	latest []recentPick
+}
+
+type recentPick struct {
+	key string
+	pick
+}
+
+// picksKept covers retries within seconds and limits the cache to a few megabytes.
+const picksKept = 16
+
+func (r *recentPicks) of(key, filter string, find func() ([]string, error)) ([]string, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, known := range r.latest {
+		if known.key == key && known.Filter == filter {
+			return known.Jobs, nil
+		}
+	}
+	names, err := find()
+	if err == nil {
+		r.latest = append(r.latest[max(0, len(r.latest)+1-picksKept):], recentPick{key, pick{filter, names}})
+	}
+	return names, err
+}
+
+// pageSize is the number of records per request, small enough to let other work proceed between pages and
+// to fit in a message between members.
+const pageSize = 1000
+
+// maxTries limits how often a list that keeps changing is read again.
+const maxTries = 5
+
+// collect reads a part of a list page by page. Records that stay in the list are returned exactly once,
+// even if others come and go: each page repeats the last record of the previous one, and if they differ,
+// the list has changed and is read again. After maxTries the result is returned as it is. If ordered is
+// false, each page costs as much as the whole list, so that is requested at once, unless it is too long for
+// a message.
+func collect[T any](p pageOf, ordered bool, id func(T) uint64, fetch fetcher[T]) (all []T, total int, err error) {
+	size := math.MaxInt32
+	if ordered {
+		size = pageSize
+	}
+	for try := 1; ; try++ {
+		all, total, moved, err := collectOnce(p, size, id, fetch, try == maxTries)
+		switch {
+		case tooLongForMember(err) && size > 1:
+			size, try = min(size, 2*pageSize)/2, try-1
+		case err != nil || !moved:
+			return all, total, err
+		}
+	}
+}
+
+// fetcher requests a page. limit 0 means no limit. total is the length of the whole list.
+type fetcher[T any] func(start, limit uint64) (page []T, total uint64, err error)
+
+func collectOnce[T any](p pageOf, size int, id func(T) uint64, fetch fetcher[T], whatever bool) (all []T, total int, moved bool, err error) {
+	seen := map[uint64]bool{}
+	wanted := p.end - p.start
+	for next := p.start; ; {
+		overlap := min(1, len(all))
+		limit := min(size, p.end-next) + overlap
+		got, found, err := fetch(uint64(next-overlap), wireLimit(max(limit, 1))) // at least one, to get the total
+		shrunk := overlap == 1 && orrery.CodeOf(err) == orrery.Invalid && !tooLongForMember(err)
+		switch {
+		case err != nil && !shrunk:
+			return nil, 0, false, err
+		case shrunk && whatever:
+			return all, total, false, nil
+		case !whatever && overlap == 1 && (len(got) == 0 || id(got[0]) != id(all[len(all)-1])):
+			return nil, 0, true, nil
+		}
+		for _, record := range got {
+			if !seen[id(record)] {
+				seen[id(record)] = true
+				all = append(all, record)
+			}
+		}
+		total, next = int(found), next-overlap+len(got)
+		if len(got) < limit || next >= min(total, p.end) {
+			return all[:min(len(all), wanted)], total, false, nil
+		}
+	}
+}
+
+// wireLimit converts a limit for requests, where 0 means none.
+func wireLimit(n int) uint64 {
+	if n >= math.MaxInt32 {
+		return 0
+	}
+	return uint64(n)
+}
+
+// tooLongForMember reports whether the Gateway refused an answer that is too long for a message.
+func tooLongForMember(err error) bool {
+	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), "longer than a message between members")
+}
+
+// jobBytes is the approximate size of a job in JSON.
+const jobBytes = 1 << 10
+
+// seesSecrets reports whether the caller sees possible secrets in definitions. Callers that may write jobs
+// do: they could print the values anyway, and they need them for comparisons.
+func (c *call) seesSecrets() bool { return c.who.scope >= ScopeWrite }
+
+// view returns the conversion of jobs for the caller.
+func (c *call) view() func(*orrerypb.JobView) api.Job {
+	if c.seesSecrets() {
+		return api.FromView
+	}
+	return api.FromViewRedacted
+}
+
+// encoder returns how the caller wants each of the jobs in JSON: as a whole, or only some fields.
+func (c *call) encoder(views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
+	view := c.view()
+	if !c.r.URL.Query().Has("fields") {
+		return func(b []byte, v *orrerypb.JobView) []byte { j := view(v); return j.AppendJSON(b) }, nil
+	}
+	fields, err := api.ParseJobFields(c.text("fields"))
+	if err != nil {
+		return nil, err
+	}
+	runs, err := c.runsFor(fields, views)
+	return func(b []byte, v *orrerypb.JobView) []byte {
+		j, now := view(v), api.NowOf(v, runs[v.GetState().GetUid()])
+		if !c.seesSecrets() {
+			now = now.WithCommandOf(j)
+		}
+		return fields.Append(b, j, now)
+	}, err
+}
+
+// jobTexts encodes jobs in pieces, while further ones are read. The zero value needs only encode.
+type jobTexts struct {
+	encode func([]byte, *orrerypb.JobView) []byte
+	views  []*orrerypb.JobView // in pieces
+	pieces []*[]byte
+	work   sync.WaitGroup
+}
+
+// add starts to encode a page, which may begin with the last job of the one before.
+func (t *jobTexts) add(page []*orrerypb.JobView) {
+	if n := len(t.views); n > 0 && len(page) > 0 && page[0].GetState().GetUid() == t.views[n-1].GetState().GetUid() {
+		page = page[1:]
+	}
+	if len(page) == 0 {
+		return
+	}
+	piece := new([]byte)
+	t.views, t.pieces = append(t.views, page...), append(t.pieces, piece)
+	t.work.Go(func() {
+		text := make([]byte, 0, len(page)*jobBytes)
+		for _, v := range page {
+			text = t.encode(append(text, ','), v)
+		}
+		*piece = text
+	})
+}
+
+// list returns the JSON list of views in pieces, as a long one is not copied together. It encodes them all
+// if they are not those that were added, for example because the list changed while it was read.
+func (t *jobTexts) list(views []*orrerypb.JobView) [][]byte {
+	if !slices.Equal(t.views, views) {
+		t.views, t.pieces = nil, nil
+		for page := range slices.Chunk(views, pageSize) {
+			t.add(page)
+		}
+	}
+	t.work.Wait()
+	if len(views) == 0 {
+		return [][]byte{[]byte("[]")}
+	}
+	var all [][]byte
+	for _, piece := range t.pieces {
+		all = append(all, *piece)
+	}
+	all[0][0] = '[' // in place of the first comma
+	return append(all, []byte("]"))
+}
