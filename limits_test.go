@@ -92,8 +92,8 @@ var limits = []struct {
 	{"time after it", "cmd/internal/rehearse/rehearsal.go", "follow", inTime},
 	{"rehearsals that one member", "cmd/internal/httpapi/rehearsal.go", "maxRehearsals", inNumbers},
 	{"length of one of them", "cmd/internal/httpapi/rehearsal.go", "longestRehearsal", inTime},
-	{"time for it", "cmd/internal/rehearse/apart/run.go", "Longest", inTime},
-	{"memory for it", "cmd/internal/rehearse/apart/serve.go", "mostMemory", inBytes},
+	{"time for it", "cmd/internal/rehearse/apart/apart.go", "Longest", inTime},
+	{"memory for it", "cmd/internal/rehearse/apart/apart.go", "mostMemory", inBytes},
 	{"slowdown", "cmd/internal/rehearse/faults.go", "mostTimes", inNumbers},
 	{"masked", "cmd/internal/executor/mask.go", "MinMasked", inBytes},
 }

@@ -2,7 +2,16 @@
 // validated [Config].
 package config
 
-import "time"
+import (
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+)
 
 // Config is the configuration of an agent. The tags contain the names of the keys in the file and of the
 // flags; environment variables are in upper case with the prefix ORRERY_ and underscores. [Load] creates a
@@ -101,4 +110,78 @@ type Config struct {
 	DogStatsdAddr string   `koanf:"dog-statsd-addr"`
 	DogStatsdTags []string `koanf:"dog-statsd-tags"`
 	OTelEndpoint  string   `koanf:"otel-endpoint"`
+}
+
+// Reloadable returns the keys that can be changed without a restart, in the order of the documentation.
+func Reloadable() (names []string) {
+	for _, k := range keys {
+		if k.reloadable {
+			names = append(names, k.name)
+		}
+	}
+	return names
+}
+
+// Changes compares two configurations and returns the changed keys that a running agent can apply and those
+// that need a restart. Files named by a key must be read again even if the key is unchanged.
+func Changes(old, new Config) (applied, needRestart []string) {
+	before, after := reflect.ValueOf(old), reflect.ValueOf(new)
+	for i := range before.NumField() {
+		if reflect.DeepEqual(before.Field(i).Interface(), after.Field(i).Interface()) {
+			continue
+		}
+		name := before.Type().Field(i).Tag.Get("koanf")
+		if k, _ := lookup(name); k.applies(before.Field(i), after.Field(i)) {
+			applied = append(applied, name)
+		} else {
+			needRestart = append(needRestart, name)
+		}
+	}
+	return applied, needRestart
+}
+
+// InForce returns the configuration of a running agent after a reload: the new values of keys that can
+// change without a restart, and the old values of all others.
+func InForce(old, new Config) Config {
+	is, wanted := reflect.ValueOf(&old).Elem(), reflect.ValueOf(new)
+	for i := range is.NumField() {
+		if k, _ := lookup(is.Type().Field(i).Tag.Get("koanf")); k.applies(is.Field(i), wanted.Field(i)) {
+			is.Field(i).Set(wanted.Field(i))
+		}
+	}
+	return old
+}
+
+// applies reports whether a running agent can apply the new value. TLS cannot be turned on or off.
+func (k key) applies(old, new reflect.Value) bool {
+	return k.reloadable && (!strings.HasPrefix(k.name, "tls-") || old.IsZero() == new.IsZero())
+}
+
+// Hooks returns the configured receivers of notifications for all jobs.
+func (c Config) Hooks() (notify.Hooks, error) {
+	before, errBefore := notify.ParseHeaders(c.PreWebhookHeaders)
+	after, errAfter := notify.ParseHeaders(c.WebhookHeaders)
+	services, errServices := notify.ParseServices(c.services())
+	when, errWhen := orrery.ParseNews(c.NotifyWhen)
+	return notify.Hooks{
+		Before:      orrery.Webhook{URL: c.PreWebhookEndpoint, Headers: before, Payload: c.PreWebhookPayload},
+		After:       orrery.Webhook{URL: c.WebhookEndpoint, Headers: after, Payload: c.WebhookPayload},
+		OnlyFailure: c.WebhookOnlyFailure,
+		Mail: notify.Mail{
+			Host: c.MailHost, Port: c.MailPort, Username: c.MailUsername, Password: c.MailPassword,
+			From: c.MailFrom, Payload: c.MailPayload, SubjectPrefix: c.MailSubjectPrefix, OnlyFailure: c.MailOnlyFailure, RequireTLS: c.MailRequireTLS,
+		},
+		Services: services,
+		When:     when,
+		Cluster:  c.ClusterName,
+		Link:     c.ExternalURL,
+	}, errors.Join(errBefore, errAfter, errServices, errWhen)
+}
+
+// services returns the lines of notify and one for cronitor-endpoint.
+func (c Config) services() []string {
+	if c.CronitorEndpoint == "" {
+		return c.Notify
+	}
+	return append(slices.Clone(c.Notify), "cronitor "+c.CronitorEndpoint)
 }

@@ -5,7 +5,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 )
 
 // TestDeploymentsSetWhatThereIs holds that the variables in the files by which people deploy
@@ -38,5 +41,24 @@ func TestDeploymentsSetWhatThereIs(t *testing.T) {
 	}
 	if set < 15 {
 		t.Errorf("only %d variables were read: this test no longer sees them", set)
+	}
+}
+
+// systemd 247 only knows --kill-who. Later releases accept it beside --kill-whom.
+func TestRemovalEndsJobsWithOldSystemd(t *testing.T) {
+	script, err := os.ReadFile("../../../deploy/packages/preremove")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(script), "systemctl kill --kill-who=all ") {
+		t.Errorf("preremove does not end the jobs with --kill-who=all:\n%s", script)
+	}
+}
+
+func TestKeysOfTheFirstReleaseAreKnown(t *testing.T) {
+	for _, name := range released.Lines(t, "keys.txt") {
+		if _, known := lookup(name); !known {
+			t.Errorf("gone: %s", name)
+		}
 	}
 }

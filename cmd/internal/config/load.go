@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +15,8 @@ import (
 	"github.com/knadh/koanf/providers/confmap"
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 // Source specifies where a configuration comes from. Each Load reads the environment and the file again, as
@@ -293,3 +297,102 @@ func (l *loader) withSources(problems Problems) Problems {
 	}
 	return problems
 }
+
+// noticeLoopback warns if a member that only its own machine can reach is configured for a cluster.
+func (l *loader) noticeLoopback(cfg Config) {
+	key := "bind-addr"
+	if !isLoopback(cfg.BindAddr) {
+		key = "advertise-addr"
+	}
+	address := cmp.Or(cfg.AdvertiseAddr, cfg.BindAddr) // with another one advertised, a proxy may forward to loopback
+	if !isLoopback(address) {
+		return
+	}
+	joins := slices.Concat(cfg.Join, cfg.RetryJoin)
+	if slices.ContainsFunc(joins, func(to string) bool { return !isLoopback(to) }) || len(joins) == 0 && cfg.BootstrapExpect > 1 {
+		l.notice("%s %s (%s) is a loopback address, so members on other machines cannot reach this one: "+
+			`set it to an address of this machine, or to "{{ GetPrivateIP }}:%d"`, key, address, cmp.Or(l.where[key], "the default"), GossipPort)
+	}
+}
+
+// isLoopback reports whether a host, with or without a port, is this machine's alone.
+func isLoopback(address string) bool {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		address = host
+	}
+	ip, _ := netip.ParseAddr(strings.Trim(address, "[]"))
+	return ip.IsLoopback() || strings.EqualFold(address, "localhost")
+}
+
+// maxSecret is the maximum size of a secret file in bytes; the longest contain webhook headers.
+const maxSecret = 64 << 10
+
+// readCredentials reads systemd credentials named after their keys, such as
+// LoadCredential=encrypt:/etc/orrery/encrypt.
+func (l *loader) readCredentials() {
+	folder := l.source.lookup("CREDENTIALS_DIRECTORY")
+	if folder == "" {
+		return
+	}
+	values := map[string]any{}
+	for _, k := range keys {
+		path := filepath.Join(folder, k.name)
+		if _, err := os.Stat(path); err != nil || !k.secret {
+			continue
+		}
+		data, err := text.ReadFile(path, maxSecret)
+		if err != nil {
+			l.problem(k.name, path, fmt.Sprintf("cannot be read: %v", ExplainDenied(err)))
+			continue
+		}
+		l.set(values, k, k.split(string(data)), path)
+	}
+	l.merge(values)
+}
+
+// readSecret sets encrypt to the content of encrypt-file.
+func (l *loader) readSecret(cfg *Config) {
+	if cfg.EncryptFile == "" {
+		return
+	}
+	if cfg.Encrypt != "" {
+		l.problem("encrypt-file", l.where["encrypt-file"], fmt.Sprintf("encrypt is also set (%s): expected only one of them", l.where["encrypt"]))
+		return
+	}
+	data, err := text.ReadFile(cfg.EncryptFile, maxSecret)
+	if err == nil && strings.TrimSpace(string(data)) == "" {
+		err = fmt.Errorf("%s is empty: expected a key printed by orrery keygen", cfg.EncryptFile)
+	}
+	if err != nil {
+		l.problem("encrypt-file", l.where["encrypt-file"], fmt.Sprintf("cannot be read: %v", ExplainDenied(err)))
+		return
+	}
+	cfg.Encrypt = text.Unquoted(string(data))
+	l.where["encrypt"] = cfg.EncryptFile
+	l.noticeReaders(cfg.EncryptFile)
+}
+
+// noticeReaders warns about a file with a secret that other users can read.
+func (l *loader) noticeReaders(path string) {
+	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o004 != 0 {
+		l.notice("%s contains a secret that all users of this machine can read: run chmod o-r %s", path, path)
+	}
+}
+
+// SecretVariables returns the names of the variables in environ that contain secrets of the agent.
+func SecretVariables(environ []string) (names []string) {
+	for _, entry := range environ {
+		variable, _, _ := strings.Cut(entry, "=")
+		for _, prefix := range []string{"ORRERY_", "DKRON_"} {
+			name, ours := strings.CutPrefix(variable, prefix)
+			k, _ := lookup(strings.ReplaceAll(name, "_", "-"))
+			if ours && (k.secret || slices.Contains(clientSecrets, name)) {
+				names = append(names, variable)
+			}
+		}
+	}
+	return names
+}
+
+// clientSecrets are secrets of the client commands, which may be in the same environment.
+var clientSecrets = []string{"TOKEN"}

@@ -1,17 +1,24 @@
 package notify
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -122,4 +129,177 @@ func TestARealAlertmanager(t *testing.T) {
 		t.Fatalf("%+v", done)
 	}
 	server.until("the alert is over", func() bool { return len(server.alerts()) == 0 })
+}
+
+// board is the state of a cluster as a Sender asks for it.
+type board struct {
+	mu   sync.Mutex
+	jobs map[string]*troubled
+}
+
+// troubled is a job, and its executions, the latest first.
+type troubled struct {
+	state *orrerypb.JobState
+	job   orrery.Job
+	runs  []*orrerypb.ExecutionRecord
+}
+
+func (b *board) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
+	view := func(name string) *orrerypb.JobView {
+		j := b.jobs[name]
+		j.state.Name, j.job.Name = name, name
+		return &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(j.job)}, State: j.state}
+	}
+	switch {
+	case r.GetGetJob() != nil:
+		response.Jobs = []*orrerypb.JobView{view(r.GetGetJob().GetName())}
+	case r.GetListJobs() != nil:
+		for _, name := range slices.Sorted(maps.Keys(b.jobs)) {
+			if name > r.GetListJobs().GetAfter() {
+				response.Jobs = append(response.Jobs, view(name))
+			}
+		}
+	case r.GetListExecutions() != nil:
+		for _, x := range b.jobs[r.GetListExecutions().GetJob()].runs {
+			if !r.GetListExecutions().GetOpen() || x.GetClosedNs() == 0 {
+				response.Executions = append(response.Executions, x)
+			}
+		}
+	default:
+		for _, j := range b.jobs {
+			for _, x := range j.runs {
+				if x.GetId() == r.GetGetExecution().GetId() {
+					response.Executions = []*orrerypb.ExecutionRecord{x}
+					return response, nil
+				}
+			}
+		}
+		response.Answer.Code = string(orrery.NotFound)
+	}
+	return response, nil
+}
+
+// failing is a job whose last execution has failed.
+func failing(id uint64) *troubled {
+	x := &orrerypb.ExecutionRecord{Id: id, Outcome: uint32(orrery.OutcomeFailed), ClosedNs: ended.UnixNano(), Slots: []*orrerypb.SlotRecord{{
+		N: 1, Member: "m2", Outcome: uint32(orrery.OutcomeFailed), Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: "m2", Outcome: uint32(orrery.OutcomeFailed), Result: &orrerypb.Result{ExitCode: 3, Output: []byte("disk full")}}},
+	}}}
+	return &troubled{state: &orrerypb.JobState{Trouble: uint32(orrery.NewsFailure), LastOutcome: x.Outcome, LastFailure: id}, runs: []*orrerypb.ExecutionRecord{x}}
+}
+
+func alertsIn(t *testing.T, body string) (all []alert) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(body), &all); err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// TestAlertsAreRepeatedWhileTheyStand: whoever leads tells all that no success has made up for, and of nothing else.
+func TestAlertsAreRepeatedWhileTheyStand(t *testing.T) {
+	b := &board{jobs: map[string]*troubled{
+		"fails": failing(1), "was-disabled": failing(2), "tells-recoveries": failing(3),
+		"works": {state: &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}},
+		"missed": {
+			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()},
+			runs: []*orrerypb.ExecutionRecord{{Id: 5, Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonOverlap), ClosedNs: 1},
+				{Id: 4, Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonMisfire), Missed: true, ClosedNs: 1}},
+		},
+		"missed-long-ago": {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()}},
+		"slow": {
+			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsSlow)},
+			runs:  []*orrerypb.ExecutionRecord{{Id: 6, StartedNs: 1, Watch: &orrerypb.Watch{SetNs: ended.Add(-time.Hour).UnixNano(), ForNs: int64(time.Hour), Slow: true}}},
+		},
+		"was-slow": {
+			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsSlow)},
+			runs:  []*orrerypb.ExecutionRecord{{Id: 7, ClosedNs: 1, Watch: &orrerypb.Watch{Slow: true}}},
+		},
+	}}
+	b.jobs["was-disabled"].state.Disabled = true
+	b.jobs["tells-recoveries"].job.Notify.When = orrery.NewsRecovery
+	url, got := listen(t, nil)
+	o := open(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"), When: orrery.NewsAll, Cluster: "main"}, b.ask)
+	leads := false
+	o.cfg.Leads = func() bool { return leads }
+	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 0 {
+		t.Fatalf("one that does not lead: %v, received %v", err, got())
+	}
+	leads = true
+	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
+		t.Fatalf("%v, received %v", err, got())
+	}
+	if r := got()[0]; r.path != "/am/api/v2/alerts" || r.header.Get("Authorization") != "Bearer KEY" {
+		t.Errorf("received %+v", r)
+	}
+	var stand []string
+	for _, a := range alertsIn(t, got()[0].body) {
+		if a.StartsAt == nil || !a.StartsAt.Equal(ended) || a.EndsAt != nil || a.Labels["cluster"] != "main" {
+			t.Errorf("received %+v", a)
+		}
+		stand = append(stand, a.Labels["alertname"]+": "+a.Annotations["summary"]+". "+strings.Split(a.Annotations["description"], "\n")[0])
+	}
+	want := []string{
+		"OrreryJobFailed: fails failed on m2. Attempt 1 of 1 failed on m2.",
+		"OrreryJobMissed: missed did not begin. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
+		"OrreryJobMissed: missed-long-ago did not begin. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
+		"OrreryJobSlow: slow is slow. It has run for more than 1h0m0s, which is its slow_after. It still runs.",
+	}
+	if !slices.Equal(stand, want) {
+		t.Errorf("repeated\n%s\nwant\n%s", strings.Join(stand, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// TestARecoveryOvertakesARepetition: what was read before it does not raise the alert again.
+func TestARecoveryOvertakesARepetition(t *testing.T) {
+	b := &board{jobs: map[string]*troubled{"fails": failing(1)}}
+	url, got := listen(t, func(http.ResponseWriter, *http.Request) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.jobs["fails"].state = &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
+	})
+	o := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
+	o.cfg.Leads = func() bool { return true }
+	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
+		t.Fatalf("%v, received %v", err, got())
+	}
+	if a := alertsIn(t, got()[1].body); len(a) != 1 || a[0].EndsAt == nil {
+		t.Errorf("the last that it hears is %+v", a)
+	}
+}
+
+// TestThousandsOfAlerts come in requests that a service takes.
+func TestThousandsOfAlerts(t *testing.T) {
+	b := &board{jobs: map[string]*troubled{}}
+	for i := range uint64(alertsAtOnce + 1) {
+		b.jobs[fmt.Sprintf("job-%04d", i)] = failing(i + 1)
+	}
+	url, got := listen(t, nil)
+	o := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
+	o.cfg.Leads = func() bool { return true }
+	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
+		t.Fatalf("%v, received %d requests", err, len(got()))
+	}
+	if first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body); len(first) != alertsAtOnce || len(second) != 1 {
+		t.Errorf("%d and %d alerts", len(first), len(second))
+	}
+}
+
+// TestTheNameOfTheCluster is what the configuration says, or the part of its id that stays the same when a majority
+// was lost.
+func TestTheNameOfTheCluster(t *testing.T) {
+	o := open(t, Hooks{}, nil)
+	if name := o.clusterName(); name != "" {
+		t.Errorf("%q", name)
+	}
+	o.cfg.Cluster = func() string { return "ABCDEFGH-2345" }
+	if name := o.clusterName(); name != "ABCDEFGH" {
+		t.Errorf("%q", name)
+	}
+	o.Reload(Hooks{Cluster: "main"})
+	if name := o.clusterName(); name != "main" {
+		t.Errorf("%q", name)
+	}
 }

@@ -99,3 +99,110 @@ func report(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
 	}
 	return b.String()
 }
+
+// partsNamed is how many members a report names for each way in which their parts ended.
+const partsNamed = 50
+
+// partEnds are the ways in which the part of a member ends, the worst first.
+var partEnds = []struct {
+	outcome orrery.Outcome
+	words   string
+}{
+	{orrery.OutcomeFailed, "failed on "},
+	{orrery.OutcomeLost, "was lost on "},
+	{orrery.OutcomeCancelled, "was cancelled on "},
+	{orrery.OutcomeSkipped, "did not start on "},
+	{orrery.OutcomeSucceeded, "succeeded on "},
+}
+
+// endsOf says how an execution ended on each of its members: failed on m2 (exit code 3); succeeded on m1, m3.
+// It returns "" if it ran on one.
+func endsOf(record *orrerypb.ExecutionRecord) string {
+	if len(record.GetSlots()) < 2 {
+		return ""
+	}
+	var ends []string
+	for _, end := range partEnds {
+		var members []string
+		for _, slot := range withOutcome(record, end.outcome) {
+			members = append(members, slot.GetMember()+whyPart(slot))
+		}
+		if left := len(members) - partsNamed; left > 0 {
+			members = append(members[:partsNamed], fmt.Sprintf("and %d more", left))
+		}
+		if members != nil {
+			ends = append(ends, end.words+strings.Join(members, ", "))
+		}
+	}
+	return strings.Join(ends, "; ")
+}
+
+func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slots []*orrerypb.SlotRecord) {
+	for _, slot := range record.GetSlots() {
+		if slot.GetOutcome() == uint32(outcome) {
+			slots = append(slots, slot)
+		}
+	}
+	return slots
+}
+
+// partsExplained is how many parts [api.Explain] explains one by one.
+const partsExplained = 4
+
+// amongOf returns how many of the members ended like the execution, or "" if it was one, whose name says more.
+func amongOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+	alike, all := len(withOutcome(record, outcome)), len(record.GetSlots())
+	if alike < 2 {
+		return ""
+	}
+	if alike == all {
+		return fmt.Sprintf("all %d members", all)
+	}
+	return fmt.Sprintf("%d of %d members", alike, all)
+}
+
+// whyPart returns the reason for the failure of a part, in brackets.
+func whyPart(slot *orrerypb.SlotRecord) string {
+	last := lastOf(slot)
+	switch reason := orrery.Reason(last.GetReason()); {
+	case orrery.Outcome(slot.GetOutcome()) != orrery.OutcomeFailed || last == nil:
+		return ""
+	case reason == orrery.ReasonExit || reason == "":
+		return fmt.Sprintf(" (exit code %d)", last.GetResult().GetExitCode())
+	default:
+		return " (" + strings.ReplaceAll(string(reason), "_", " ") + ")"
+	}
+}
+
+// lastOf returns the last attempt of a part, or nil.
+func lastOf(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
+	if all := slot.GetAttempts(); len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return nil
+}
+
+// partsQuoted is how many outputs a report has at most. Each is as long as what a record keeps.
+const partsQuoted = 16
+
+// outputOf returns the output of the parts that ended like the execution. Several have the names of their
+// members above them.
+func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+	var names, outputs []string
+	for _, slot := range withOutcome(record, outcome) {
+		if output := lastOf(slot).GetResult().GetOutput(); len(output) > 0 {
+			names, outputs = append(names, slot.GetMember()), append(outputs, string(output))
+		}
+	}
+	if len(outputs) < 2 {
+		return strings.Join(outputs, "")
+	}
+	var all strings.Builder
+	for i, output := range outputs[:min(len(outputs), partsQuoted)] {
+		fmt.Fprintf(&all, "%s:\n%s\n\n", names[i], strings.TrimRight(output, "\n"))
+	}
+	if left := len(outputs) - partsQuoted; left > 0 {
+		fmt.Fprintf(&all, "and the output of %d more members", left)
+	}
+	return strings.TrimRight(all.String(), "\n")
+}

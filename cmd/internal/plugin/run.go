@@ -3,6 +3,7 @@
 package plugin
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,9 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/go-plugin"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
 // handshake is Dkron's. Programs that are not plugins do not know the cookie and end at once.
@@ -110,4 +115,41 @@ func (c *child) explain(err error) error {
 		return fmt.Errorf("%s ended before it had answered: %s", c.name, c.cmd.ProcessState)
 	}
 	return err
+}
+
+// locked is a tail for concurrent writers.
+type locked struct {
+	mu sync.Mutex
+	to *spool.Tail
+}
+
+func (l *locked) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.to.Write(p)
+}
+
+func (l *locked) bytes() []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.to.Bytes())
+}
+
+// withoutDebug filters out the debug lines that go-plugin writes to a plugin's standard error,
+// at least one at each start. go-plugin passes on a line first, and then its end.
+type withoutDebug struct {
+	to      io.Writer
+	leftOut bool // the line whose end is next
+}
+
+func (w *withoutDebug) Write(p []byte) (int, error) {
+	if bytes.HasPrefix(p, []byte(`{"@level":"debug"`)) || bytes.HasPrefix(p, []byte(`{"@level":"trace"`)) {
+		w.leftOut = true
+		return len(p), nil
+	}
+	if w.leftOut && string(p) == "\n" {
+		w.leftOut = false
+		return len(p), nil
+	}
+	return w.to.Write(p)
 }

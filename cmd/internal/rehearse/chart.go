@@ -2,8 +2,10 @@ package rehearse
 
 import (
 	"fmt"
+	"html"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
@@ -48,4 +50,69 @@ func (g *GroupReport) Chart() api.RehearsedChart {
 		chart.Limit = fmt.Sprintf("M0 %.4gH%d", y(int32(g.Slots)), chartWide)
 	}
 	return chart
+}
+
+// The dimensions of a picture in pixels.
+const (
+	wide, tall   = chartWide, chartTall
+	left, top    = 16, 40
+	line         = 20
+	between      = 56 // space between charts for titles and hours
+	mostPictures = 12 // groups; nobody reads a longer page
+)
+
+// SVG draws the load of the members: used and available slots, and waiting runs in red.
+func (a *Answer) SVG() string {
+	groups := a.Groups[:min(len(a.Groups), mostPictures)]
+	sentences := strings.SplitAfter(a.Sentence, ". ")
+	curves := top + len(sentences)*line
+	height := curves + len(groups)*(tall+between)
+	var b strings.Builder
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="system-ui, sans-serif" font-size="13">`, wide+2*left, height)
+	fmt.Fprintf(&b, "\n<title>%s</title>\n<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n", html.EscapeString(a.Sentence))
+	for i, sentence := range sentences {
+		fmt.Fprintf(&b, `<text x="%d" y="%d" font-size="15">%s</text>`, left, 24+i*line, html.EscapeString(sentence))
+	}
+	for i, g := range groups {
+		fmt.Fprintf(&b, "\n<g transform=\"translate(%d %d)\">", left, curves+i*(tall+between)-12)
+		a.draw(&b, g)
+		b.WriteString("</g>")
+	}
+	b.WriteString("\n</svg>\n")
+	return b.String()
+}
+
+func (a *Answer) draw(b *strings.Builder, g GroupReport) {
+	slots := "no limit"
+	if g.Slots > 0 {
+		slots = fmt.Sprintf("%d %s", g.Slots, plural(g.Slots, "slot", "slots"))
+	}
+	fmt.Fprintf(b, `<text y="-6"><tspan font-weight="600">%s, %s</tspan>: in use <tspan fill="#5b8def">■</tspan>, waiting <tspan fill="#d9453d">■</tspan></text>`, html.EscapeString(g.Name), slots)
+	chart := g.Chart()
+	fmt.Fprintf(b, `<path fill="#d9453d" shape-rendering="crispEdges" d="%s"/><path fill="#5b8def" shape-rendering="crispEdges" d="%s"/><path stroke="#333" stroke-dasharray="4 3" d="%s"/>`, chart.Waiting, chart.Busy, chart.Limit)
+	const labels = 8
+	for i := range labels {
+		at := a.From.Add(time.Duration(i) * a.To.Sub(a.From) / labels)
+		fmt.Fprintf(b, `<text x="%d" y="%d" fill="#555">%s</text>`, i*wide/labels, tall+16, a.Clock(at))
+	}
+}
+
+// HTML returns a complete page with the picture and the jobs that have problems.
+func (a *Answer) HTML() string {
+	var b strings.Builder
+	b.WriteString(`<!doctype html>
+<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<title>Rehearsal</title>
+<style>body{font:15px/1.5 system-ui,sans-serif;max-width:62rem;margin:2rem auto;padding:0 1rem}svg{width:100%}table{border-collapse:collapse}td,th{padding:.2rem .8rem .2rem 0;text-align:left;border-bottom:1px solid #ddd}</style>
+`)
+	fmt.Fprintf(&b, "<h1>%s to %s</h1>\n%s", a.From.Format("Mon 2006-01-02 15:04"), a.Clock(a.To), a.SVG())
+	b.WriteString("<table><tr><th>Job<th>Runs<th>Late<th>Missed<th>Skipped<th>Lost<th>Waiting<th>Longest delay<th>No start for</tr>\n")
+	for _, j := range a.Jobs {
+		if j.trouble() > 0 {
+			fmt.Fprintf(&b, "<tr><td>%s<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%s<td>%s</tr>\n",
+				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost, j.Waiting, spoken(j.Delay), spoken(j.Gap))
+		}
+	}
+	b.WriteString("</table></html>\n")
+	return b.String()
 }

@@ -1,3 +1,12 @@
+// Package rehearse simulates a future day of a cluster: its jobs, its members, and possible
+// faults. The decisions are made by the production code: Scheduler, Dispatcher, Chain,
+// Proposer, Store, Janitor and Executors. Everything else is minimal: the log commits at once,
+// disks never fail, messages take no time, and the results of processes are drawn from the
+// job's recent durations.
+//
+// So it shows the effects of schedules, durations, slots, policies and the loss of members, but
+// not those of slow disks or networks; package sim does that, at a hundred times the cost.
+// Nothing here touches the outside world, and a seed always gives the same day.
 package rehearse
 
 import (
@@ -6,6 +15,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -216,4 +226,148 @@ func (w *world) apply(c *orrerypb.Command) *orrerypb.Answer {
 // sorted returns the members by name.
 func sorted(members []Member) []Member {
 	return slices.SortedFunc(slices.Values(members), func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// UsualTake is how long a job takes of which nothing is known.
+const UsualTake = time.Minute
+
+// MembersOf returns the members of a cluster that can be given jobs, or will be when they are back.
+func MembersOf(all []api.Member) (members []Member) {
+	for _, m := range all {
+		if m.Status != api.MemberLeft && !m.Draining {
+			members = append(members, Member{Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors})
+		}
+	}
+	return members
+}
+
+// JobOf returns a job of a cluster, with how long its attempts took.
+func JobOf(v *orrerypb.JobView) Job {
+	j := Job{
+		Job: wire.ToJob(v.GetRecord().GetJob()), Created: wire.Time(v.GetRecord().GetCreatedNs()),
+		Succeeded: v.GetState().GetSucceeded(), Failed: v.GetState().GetFailed(),
+	}
+	j.Disabled = v.GetState().GetDisabled()
+	return j
+}
+
+// Answer combines several rehearsals of one day. Which run waits at a busy minute is random, so
+// a single rehearsal says little about a single run: the report is the median one, and Least
+// and Most are the extremes.
+type Answer struct {
+	Sentence string `json:"sentence"`
+	Days     int    `json:"days"` // completed
+	Least    int    `json:"least_trouble"`
+	Most     int    `json:"most_trouble"`
+	*Report
+}
+
+// RunAll runs the rehearsal with seeds 1, 2, 3 and so on. If progress returns false, it stops
+// and returns the results so far. See [Rehearsal.Run].
+func (r Rehearsal) RunAll(seeds int, progress func(part float64) bool) (*Answer, error) {
+	var all []*Report
+	going := true
+	for seed := 1; seed <= seeds && going; seed++ {
+		report, err := r.Run(uint64(seed), func(part float64) bool {
+			going = progress == nil || progress((float64(seed-1)+part)/float64(seeds))
+			return going
+		})
+		if err != nil {
+			return nil, err
+		}
+		if going || all == nil { // an incomplete day cannot be compared with complete ones
+			all = append(all, report)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *Report) int { return cmp.Compare(a.Trouble(), b.Trouble()) })
+	middle := all[(len(all)-1)/2]
+	return &Answer{
+		Sentence: middle.Sentence(), Days: len(all), Least: all[0].Trouble(), Most: all[len(all)-1].Trouble(), Report: middle,
+	}, nil
+}
+
+// Put returns the rehearsal with a job added, or replaced if the name exists. The durations of
+// the old job are kept.
+func (r Rehearsal) Put(job orrery.Job) Rehearsal {
+	r.Jobs = slices.Clone(r.Jobs)
+	i := slices.IndexFunc(r.Jobs, func(j Job) bool { return j.Name == job.Name })
+	if i < 0 {
+		r.Jobs = append(r.Jobs, Job{Job: job})
+	} else {
+		r.Jobs[i].Job = job
+	}
+	return r
+}
+
+// PutAll is Put for a list of jobs. New ones are created as by a cluster to which the list is applied: in
+// its order, but after those that they need.
+func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
+	needs, index := make(map[string][]string, len(jobs)), make(map[string]int, len(r.Jobs))
+	for _, job := range jobs {
+		needs[job.Name] = nil
+		for _, need := range job.Needs {
+			needs[job.Name] = append(needs[job.Name], need.Job)
+		}
+	}
+	r.Jobs = slices.Clone(r.Jobs)
+	for i, job := range r.Jobs {
+		index[job.Name] = i
+	}
+	depths := orrery.Depths(needs)
+	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b orrery.Job) int { return depths[a.Name] - depths[b.Name] }) {
+		if i, is := index[job.Name]; is {
+			r.Jobs[i].Job = job
+		} else {
+			r.Jobs = append(r.Jobs, Job{Job: job})
+		}
+	}
+	return r
+}
+
+// Without returns the rehearsal without a member. The error is Invalid if there is no member
+// with that name.
+func (r Rehearsal) Without(member string) (Rehearsal, error) {
+	i := slices.IndexFunc(r.Members, func(m Member) bool { return m.Name == member })
+	if i < 0 {
+		names := make([]string, len(r.Members))
+		for i, m := range r.Members {
+			names[i] = m.Name
+		}
+		if near := orrery.Nearest(member, names); near != "" {
+			return r, orrery.Invalidf("there is no member %q: did you mean %s?", member, near)
+		}
+		return r, orrery.Invalidf("there is no member %q", member)
+	}
+	r.Members = slices.Delete(slices.Clone(r.Members), i, i+1)
+	if !slices.ContainsFunc(r.Members, func(m Member) bool { return m.Server }) {
+		return r, orrery.Invalidf("%s is the last server: expected one to stay", member)
+	}
+	return r, nil
+}
+
+// NextClockChange returns the rehearsal at the same time on the next day with a clock change in
+// its zone. ok is false if there is none.
+func (r Rehearsal) NextClockChange() (_ Rehearsal, ok bool) {
+	zone := r.From.Location()
+	offset := func(t time.Time) int { _, seconds := t.Zone(); return seconds }
+	for days := 1; days <= 366; days++ {
+		midnight := time.Date(r.From.Year(), r.From.Month(), r.From.Day()+days, 0, 0, 0, 0, zone)
+		if offset(midnight) == offset(midnight.AddDate(0, 0, 1)) {
+			continue
+		}
+		length := r.To.Sub(r.From)
+		r.From = time.Date(midnight.Year(), midnight.Month(), midnight.Day(), r.From.Hour(), r.From.Minute(), 0, 0, zone)
+		if length < 24*time.Hour && !clockTurns(r.From, r.From.Add(length)) {
+			r.From = midnight // the requested time does not exist on that day
+		}
+		r.To = r.From.Add(length)
+		return r, true
+	}
+	return r, false
+}
+
+func clockTurns(from, to time.Time) bool {
+	_, before := from.Zone()
+	_, after := to.Zone()
+	return before != after
 }

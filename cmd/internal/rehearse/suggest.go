@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -173,4 +174,104 @@ func (l *loads) excess(p *timed, later int) (sum float64) {
 		}
 	}
 	return sum
+}
+
+// named are the schedules with a name that can be shifted, as cron fields.
+var named = map[string]string{
+	"@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
+	"@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *",
+}
+
+// Shift returns a schedule that is due some minutes later, or earlier if they are negative. ok is
+// false if that takes more than another minute and hour: because the minute is not a plain
+// number, the hour would change and is not one either, or the day would change.
+func Shift(schedule string, minutes int) (shifted string, ok bool) {
+	fields := strings.Fields(schedule)
+	zone := 0
+	if len(fields) > 0 && strings.Contains(fields[0], "TZ=") {
+		zone = 1
+	}
+	if len(fields) == zone+1 {
+		fields = append(fields[:zone], strings.Fields(named[fields[zone]])...)
+	}
+	at := zone // of the minute field
+	switch len(fields) - zone {
+	case 5:
+	case 6, 7:
+		at++
+	default:
+		return "", false
+	}
+	minute, err := strconv.Atoi(fields[at])
+	switch {
+	case err != nil || strings.ContainsAny(schedule, ";\n"):
+		return "", false
+	case minutes == 0:
+		return schedule, true
+	}
+	minute += minutes
+	if hour, err := strconv.Atoi(fields[at+1]); err == nil {
+		ofDay := 60*hour + minute
+		if ofDay < 0 || ofDay >= 24*60 {
+			return "", false
+		}
+		fields[at+1], minute = strconv.Itoa(ofDay/60), ofDay%60
+	}
+	fields[at] = strconv.Itoa(minute)
+	return strings.Join(fields, " "), 0 <= minute && minute < 60
+}
+
+// MoveKey is the metadata key that says how much later a job may start.
+const MoveKey = "orrery/move"
+
+// ReadLater sets Later from the job's metadata, if that has MoveKey. The error is Invalid.
+func (j *Job) ReadLater() error {
+	text := j.Metadata[MoveKey]
+	if text == "" {
+		return nil
+	}
+	later, err := orrery.ParseDuration(text)
+	if err != nil || later <= 0 {
+		return orrery.Invalidf("job %q: metadata %s %q: expected a duration such as 2h", j.Name, MoveKey, text)
+	}
+	j.Later = later
+	return nil
+}
+
+// Trial is a day on which a suggestion is checked, without and with it.
+type Trial struct {
+	Name          string // for people
+	Before, After Rehearsal
+}
+
+// Trials returns the days on which to check the schedules from Suggest: this one, and the next
+// with a clock change if its zone has any.
+func (r Rehearsal) Trials(schedules map[string]string) []Trial {
+	changed := r
+	changed.Jobs = make([]Job, len(r.Jobs))
+	for i, job := range r.Jobs {
+		if schedule := schedules[job.Name]; schedule != "" {
+			job.Schedule = schedule
+		}
+		changed.Jobs[i] = job
+	}
+	trials := []Trial{{"that day", r, changed}}
+	if turned, ok := r.NextClockChange(); ok {
+		changed.From, changed.To = turned.From, turned.To
+		trials = append(trials, Trial{"when the clocks change, on " + turned.From.Format(time.DateOnly), turned, changed})
+	}
+	return trials
+}
+
+// Helps reports whether a suggestion makes one of the days better and none worse. trouble rehearses
+// a day and counts the runs that do not start in time; it is not called again after a worse day.
+func Helps(trials []Trial, trouble func(Trial) (before, after int, err error)) (better bool, err error) {
+	for _, trial := range trials {
+		before, after, err := trouble(trial)
+		if err != nil || after > before {
+			return false, err
+		}
+		better = better || after < before
+	}
+	return better, nil
 }

@@ -2,6 +2,8 @@ package telemetry
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -9,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -152,3 +155,49 @@ func (*drawn) OnStart(context.Context, sdk.ReadWriteSpan) {}
 func (d *drawn) OnEnd(s sdk.ReadOnlySpan)                 { d.spans = append(d.spans, s) }
 func (*drawn) Shutdown(context.Context) error             { return nil }
 func (*drawn) ForceFlush(context.Context) error           { return nil }
+
+// names derives the ids of traces and spans from the state: all servers of a cluster compute
+// the same, at any time.
+type names string // of the cluster
+
+func (n names) sum(what string, numbers ...uint64) [sha256.Size]byte {
+	return sha256.Sum256(fmt.Appendf(nil, "orrery %s %q %d", what, string(n), numbers))
+}
+
+// trace returns the id shared by all executions with the same root.
+func (n names) trace(root uint64) trace.TraceID {
+	sum := n.sum("trace", root)
+	return trace.TraceID(sum[:len(trace.TraceID{})])
+}
+
+func (n names) span(what string, numbers ...uint64) trace.SpanID {
+	sum := n.sum(what, numbers...)
+	return trace.SpanID(sum[:len(trace.SpanID{})])
+}
+
+func (n names) execution(id uint64) trace.SpanID { return n.span("execution", id) }
+
+func (n names) attempt(execution, slot, number uint64) trace.SpanID {
+	return n.span("attempt", execution, slot, number)
+}
+
+// parent returns an attempt as a W3C traceparent header.
+func (n names) parent(root, execution, slot, number uint64) string {
+	return fmt.Sprintf("00-%s-%s-01", n.trace(root), n.attempt(execution, slot, number))
+}
+
+// Traced returns a copy of an attempt with its trace context, which is always the same. Only
+// the leader uses it.
+func (t *Telemetry) Traced(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
+	tr := t.traces.Load()
+	if tr == nil {
+		return run
+	}
+	parent := tr.parent(run)
+	if parent == "" {
+		return run
+	}
+	traced := proto.CloneOf(run)
+	traced.Traceparent = parent
+	return traced
+}

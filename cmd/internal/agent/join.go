@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // stayOut keeps the agent of a member that has left its cluster running but idle, until its
@@ -125,4 +127,17 @@ func (a away) Standing() httpapi.Standing {
 func (a away) Join(context.Context) error {
 	wake(a.join)
 	return nil
+}
+
+// turnsAway refuses the requests of other members while this server has just started and would
+// answer from an old or empty state, so they ask another one. The local API checks this itself.
+func (m *member) turnsAway(asked *orrerypb.ClientRequest) bool {
+	if m.raft == nil || !actors.IsLocalRead(asked.GetRequest()) || m.raft.CaughtUp() {
+		return false
+	}
+	refusal := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: m.name + " has just started, and does not know yet what the cluster knows"}
+	m.transport.Send(actors.Address{Member: asked.GetMember(), Actor: cmp.Or(asked.GetActor(), actors.GatewayName)}, &orrerypb.ClientReply{
+		Id: asked.GetId(), Incarnation: asked.GetIncarnation(), Response: &orrerypb.Response{Answer: refusal},
+	})
+	return true
 }
