@@ -1,9 +1,28 @@
+// Package socket is the network stack of a simulated machine. It has listeners, streams and packets that behave like
+// TCP and UDP on Linux, over frames that a network may lose, duplicate, reorder and delay.
+//
+// It implements a real protocol. A lost segment costs a time-out, a paused reader closes the window, and a machine
+// that lost its power leaves its peers with half-open connections until they send. So programs written for Linux face
+// the same problems here.
+//
+// Differences from Linux:
+//
+//   - Sequence numbers have 64 bits, so data of an old connection is never taken for that of a new one.
+//   - There is no selective acknowledgment. If several segments of a window are lost, each costs a round trip.
+//   - There are no keepalives. An idle connection needs no timers.
+//   - The death of a process resets its connections; see [Stack.Reset].
+//   - Finished connections are remembered for a minute without a timer. Old ones are dropped when others finish.
+//
+// The package is driven by calls from one goroutine, and the caller provides all random numbers. The same calls
+// produce the same segments.
 package socket
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -234,3 +253,23 @@ func (s *Stack) inOrder() []*Conn {
 	slices.SortFunc(all, func(a, b *Conn) int { return cmp.Compare(a.id, b.id) })
 	return all
 }
+
+// Address is one end of a connection, or the source or destination of a packet.
+type Address struct {
+	Host string // an endpoint of the network, such as "m1"
+	Port uint16
+}
+
+// String returns host:port.
+func (a Address) String() string { return a.Host + ":" + strconv.Itoa(int(a.Port)) }
+
+// The errors of this package, besides [io.EOF]. They are never wrapped and can be compared with ==.
+var (
+	ErrWouldBlock = errors.New("socket: would block")                   // try again when Ready calls back
+	ErrInUse      = errors.New("socket: address in use")                // EADDRINUSE; for Dial and port 0: no port is free
+	ErrRefused    = errors.New("socket: connection refused")            // nothing listens there
+	ErrReset      = errors.New("socket: connection reset by peer")      // the peer no longer knows the connection
+	ErrTimedOut   = errors.New("socket: connection timed out")          // the peer has not answered for minutes
+	ErrClosed     = errors.New("socket: closed")                        // closed by this side; for Write also after CloseWrite
+	ErrTooLarge   = errors.New("socket: message too long for a packet") // EMSGSIZE
+)

@@ -13,12 +13,383 @@
 package process
 
 import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/netsim"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
+
+// Host is the supervisor's access to its machine and the world. Timers continue while the
+// agent is crashed or paused, and end with the power.
+type Host interface {
+	Boot() time.Duration
+	Wall() time.Time
+	After(d time.Duration, f func()) (stop func())
+
+	// Deliver sends msg to the agent's Executor. It is lost if the agent is down.
+	Deliver(msg any)
+
+	// Started and Ended report real starts and ends for the history. If the power fails before the end of a
+	// process is recorded, Ended is called a second time with PowerLost: the first call was right, but the
+	// cluster cannot know it.
+	Started(p *Process)
+	Ended(p *Process)
+}
+
+// Supervisor owns the processes of a member. Use New to create one. It implements actors.Supervisor. Orders
+// take effect when they are given, so the next agent finds them.
+type Supervisor struct {
+	host      Host
+	chance    *rand.Rand
+	plan      func(*orrerypb.RunAttempt) Plan
+	processes map[orrery.Fence]*Process
+	until     time.Duration // end of the lease, by Boot; 0: no lease yet
+	agents    []uint64      // incarnations since the machine started
+	answers   []any         // messages on their way to the agent, in order
+	stopTell  func()        // of the first of them
+	drag      float64       // how many times as long as usual processes take; 0: 1
+}
+
+var _ actors.Supervisor = (*Supervisor)(nil)
+
+// New returns a supervisor without processes. It calls plan once for each process.
+func New(host Host, chance *rand.Rand, plan func(*orrerypb.RunAttempt) Plan) *Supervisor {
+	return &Supervisor{host: host, chance: chance, plan: plan, processes: map[orrery.Fence]*Process{}}
+}
+
+// Start starts a process. A known fence is not started again; it gets the same answer as before. If the
+// lease has expired or was never granted, a leased process ends as cut off without having run.
+func (s *Supervisor) Start(order actors.StartProcess) {
+	_, fence := wire.ToAttempt(order.Run.GetAttempt())
+	if p, ok := s.processes[fence]; ok {
+		s.answer(p)
+		return
+	}
+	p := &Process{
+		Run: order.Run, fence: fence, plan: s.plan(order.Run),
+		leased: order.Leased, grace: order.Grace, timeout: order.Timeout, stopWatch: func() {},
+	}
+	s.processes[fence] = p
+	took := s.draw(startTakes)
+	if s.cutOff(p) {
+		s.end(p, orrery.ReasonCutOff, 0)
+		return
+	}
+	p.at(s.host, took, func() { s.begin(p) })
+}
+
+// cutOff reports whether the lease no longer allows p to run.
+func (s *Supervisor) cutOff(p *Process) bool {
+	return p.leased && s.host.Boot() >= s.until-p.grace
+}
+
+// late reports whether p may no longer begin.
+func (s *Supervisor) late(p *Process) bool {
+	by := time.Duration(p.Run.GetStartByNs())
+	return by != 0 && s.host.Boot() >= by
+}
+
+func (s *Supervisor) begin(p *Process) {
+	switch {
+	case s.cutOff(p):
+		s.end(p, orrery.ReasonCutOff, 0)
+		return
+	case s.late(p):
+		s.end(p, orrery.ReasonStartDeadline, 0)
+		return
+	case p.plan.StartFails:
+		s.end(p, orrery.ReasonStartFailed, exitNotStarted)
+		return
+	}
+	p.step, p.ran = running, true
+	p.Result.Started = s.host.Wall()
+	s.host.Started(p)
+	s.answer(p)
+	p.left = p.plan.Takes
+	s.work(p)
+	if p.timeout > 0 {
+		p.at(s.host, p.timeout, func() { s.End(p.fence, orrery.ReasonTimeout) })
+	}
+	s.watch(p)
+}
+
+// work lets a process do the rest of its work at the current speed of the machine.
+func (s *Supervisor) work(p *Process) {
+	if p.plan.Hangs {
+		return
+	}
+	p.since = s.host.Boot()
+	took := time.Duration(float64(p.left) * cmp.Or(s.drag, 1))
+	p.stopWork = s.host.After(took, func() { s.exit(p) })
+}
+
+// Drag sets how many times as long as usual processes take from now on, also for the rest of those that run.
+func (s *Supervisor) Drag(times float64) {
+	if times == cmp.Or(s.drag, 1) {
+		return
+	}
+	for _, p := range s.sorted() {
+		if p.step == running && !p.plan.Hangs {
+			p.stopWork()
+			p.left = max(0, p.left-time.Duration(float64(s.host.Boot()-p.since)/cmp.Or(s.drag, 1)))
+		}
+	}
+	s.drag = times
+	for _, p := range s.sorted() {
+		if p.step == running {
+			s.work(p)
+		}
+	}
+}
+
+// Kill ends a random process with SIGKILL, as the kernel does when the machine is out of memory. It returns false if none runs.
+func (s *Supervisor) Kill() bool {
+	run := slices.DeleteFunc(s.sorted(), func(p *Process) bool { return p.step != running })
+	if len(run) == 0 {
+		return false
+	}
+	p := run[netsim.Below(s.chance, uint64(len(run)))]
+	s.end(p, cmp.Or(p.reason, orrery.ReasonExit), exitKILL)
+	return true
+}
+
+// exit ends a process by itself. If it was told to end before, that remains the reason.
+func (s *Supervisor) exit(p *Process) {
+	switch {
+	case p.reason != "":
+		s.end(p, p.reason, cmp.Or(p.plan.ExitCode, exitTERM))
+	case p.plan.ExitCode == 0:
+		s.end(p, orrery.ReasonNone, 0)
+	default:
+		s.end(p, orrery.ReasonExit, p.plan.ExitCode)
+	}
+}
+
+// End sends TERM, and KILL after the process's grace. A process that has not started will not start. The
+// first reason counts; later orders change nothing.
+func (s *Supervisor) End(fence orrery.Fence, reason orrery.Reason) {
+	p, ok := s.processes[fence]
+	if !ok || p.step >= noting || p.reason != "" {
+		return
+	}
+	p.reason = reason
+	if p.step == starting {
+		s.end(p, reason, 0)
+		return
+	}
+	if took := s.draw(termTakes); !p.plan.IgnoresTERM && took < p.grace {
+		p.at(s.host, took, func() { s.end(p, reason, exitTERM) })
+		return
+	}
+	p.at(s.host, p.grace, func() { s.end(p, reason, exitKILL) })
+}
+
+// SetLease sets the time by which every leased process must be gone. The latest call counts, whether its
+// time is later or earlier, but TERM signals already sent remain in effect.
+func (s *Supervisor) SetLease(until time.Duration) {
+	earlier := until < s.until
+	s.until = until
+	if !earlier {
+		return // watch will see the later end
+	}
+	for _, p := range s.sorted() {
+		s.watch(p)
+	}
+}
+
+// SetLeased sets whether a process ends with the lease.
+func (s *Supervisor) SetLeased(fence orrery.Fence, leased bool) {
+	if p, ok := s.processes[fence]; ok {
+		p.leased = leased
+		s.watch(p)
+	}
+}
+
+// watch ends p with the lease: it sends TERM one grace before the end of the lease and KILL at the end,
+// even if another order allowed more time. It checks again when either may be due.
+func (s *Supervisor) watch(p *Process) {
+	p.stopWatch()
+	p.stopWatch = func() {}
+	if !p.leased || p.step != running {
+		return
+	}
+	left := s.until - s.host.Boot()
+	switch {
+	case left <= 0:
+		if p.reason == "" {
+			p.reason = orrery.ReasonCutOff
+		}
+		s.end(p, p.reason, exitKILL)
+		return
+	case left <= p.grace:
+		s.End(p.fence, orrery.ReasonCutOff)
+	default:
+		left -= p.grace
+	}
+	p.stopWatch = s.host.After(left, func() { s.watch(p) })
+}
+
+// end records the end of a process. The agent is informed once that is durable.
+func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
+	p.stop()
+	p.step = noting
+	p.Result.Reason, p.Result.ExitCode = reason, code
+	p.Result.Succeeded = reason == orrery.ReasonNone
+	p.Result.Finished = s.host.Wall()
+	if p.ran {
+		p.Result.Output, p.Result.Truncated = tail(p.plan.Output)
+		s.host.Ended(p)
+	}
+	p.at(s.host, s.draw(noteTakes), func() {
+		p.step, p.endedAt = ended, s.host.Boot()
+		s.answer(p)
+	})
+}
+
+// answer reports the state of p to the agent.
+func (s *Supervisor) answer(p *Process) {
+	switch {
+	case p.step == ended:
+		s.tell(actors.ProcessEnded{Fence: p.fence, Result: p.Result})
+	case p.ran:
+		s.tell(actors.ProcessStarted{Fence: p.fence})
+	}
+}
+
+// tell sends msg to the agent, after earlier messages.
+func (s *Supervisor) tell(msg any) {
+	s.answers = append(s.answers, msg)
+	if len(s.answers) == 1 {
+		s.tellNext()
+	}
+}
+
+func (s *Supervisor) tellNext() {
+	s.stopTell = s.host.After(s.draw(answerTakes), func() {
+		msg := s.answers[0]
+		s.answers = s.answers[1:]
+		if len(s.answers) > 0 {
+			s.tellNext()
+		}
+		s.host.Deliver(msg)
+	})
+}
+
+// hush drops all messages on their way to the agent.
+func (s *Supervisor) hush() {
+	if len(s.answers) > 0 {
+		s.stopTell()
+		s.answers = nil
+	}
+}
+
+// Forget removes an ended process.
+func (s *Supervisor) Forget(fence orrery.Fence) {
+	if p, ok := s.processes[fence]; ok && p.step == ended {
+		delete(s.processes, fence)
+	}
+}
+
+// Found returns the supervisor's processes by fence, for an agent that boots. A process whose end is not
+// recorded yet counts as running. Messages to the previous agent are lost with the connection, so the new
+// one may be informed of an end again.
+func (s *Supervisor) Found() []actors.ProcessFound {
+	s.hush()
+	var found []actors.ProcessFound
+	for _, p := range s.sorted() {
+		f := actors.ProcessFound{Run: p.Run}
+		if p.step == ended {
+			result := p.Result
+			f.Ended = &result
+			if netsim.PPM(s.chance, netsim.Million/2) {
+				s.answer(p)
+			}
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// Former returns the incarnations of agents before this one whose processes it knows all of, but for
+// forgotten ones: those since the machine started.
+func (s *Supervisor) Former(incarnation uint64) []uint64 {
+	former := slices.Clone(s.agents)
+	s.agents = append(s.agents, incarnation)
+	return former
+}
+
+// Run returns the order of a known process, or nil.
+func (s *Supervisor) Run(fence orrery.Fence) *orrerypb.RunAttempt {
+	if p, ok := s.processes[fence]; ok {
+		return p.Run
+	}
+	return nil
+}
+
+// Running returns the number of processes that are starting or running.
+func (s *Supervisor) Running() int {
+	n := 0
+	for _, p := range s.processes {
+		if p.step < noting {
+			n++
+		}
+	}
+	return n
+}
+
+// Stale returns the number of processes that ended more than age ago and have not been forgotten.
+func (s *Supervisor) Stale(age time.Duration) int {
+	n := 0
+	for _, p := range s.processes {
+		if p.step == ended && s.host.Boot()-p.endedAt > age {
+			n++
+		}
+	}
+	return n
+}
+
+// PowerLoss ends every process with the machine. Recorded ends, which include all that the agent was
+// informed of, remain after the boot; the others are lost.
+func (s *Supervisor) PowerLoss() {
+	s.hush()
+	s.until, s.agents = 0, nil
+	for _, p := range s.sorted() {
+		if p.step == ended {
+			continue
+		}
+		p.stop()
+		p.PowerLost = true
+		if p.ran {
+			s.host.Ended(p)
+		}
+		delete(s.processes, p.fence)
+	}
+}
+
+// sorted returns the processes by fence.
+func (s *Supervisor) sorted() []*Process {
+	all := make([]*Process, 0, len(s.processes))
+	for _, fence := range slices.Sorted(maps.Keys(s.processes)) {
+		all = append(all, s.processes[fence])
+	}
+	return all
+}
+
+// draw returns a random duration. It always draws the same number of times.
+func (s *Supervisor) draw(p pace) time.Duration {
+	usual, slow := netsim.Between(s.chance, p.usual.Lo, p.usual.Hi), netsim.Between(s.chance, p.slow.Lo, p.slow.Hi)
+	if netsim.PPM(s.chance, p.slowPPM) {
+		return slow
+	}
+	return usual
+}
 
 // Plan is the behavior of a process.
 type Plan struct {

@@ -4,13 +4,18 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
 // sink receives the calls of http jobs, and records when each was due and when it arrived.
@@ -160,4 +165,148 @@ func (t ticking) settle(ctx context.Context, from, to time.Time, patience time.D
 			return v
 		}
 	}
+}
+
+// period is the number of seconds between two due times of a clockwork's job.
+const period = 10
+
+// clockwork is a load that works with both Orrery and Dkron: jobs that call a sink at fixed seconds
+// of each minute.
+type clockwork struct {
+	name string // of this run; the names of all jobs begin with it
+	jobs int
+	sink *sink
+	left time.Time // when the jobs expire if nobody removes them
+}
+
+func newClockwork(rate int, s *sink) *clockwork {
+	w := &clockwork{name: fmt.Sprintf("chaos-%x", time.Now().UnixMilli()), jobs: rate * period, sink: s}
+	s.guess = w.guess
+	return w
+}
+
+func (w *clockwork) job(i int) string { return fmt.Sprintf("%s-%04d", w.name, i) }
+
+// guess returns the due time of a call that does not name it: the last one of its job.
+func (w *clockwork) guess(r *http.Request, now time.Time) (key dueTime, ok bool) {
+	var i int
+	job := strings.TrimPrefix(r.URL.Path, "/")
+	if n, err := fmt.Sscanf(job, w.name+"-%d", &i); n != 1 || err != nil {
+		return key, false
+	}
+	due := now.Unix() - (now.Unix()-int64(i%period)+period)%period
+	return dueTime{job, time.Unix(due, 0).UnixNano()}, true
+}
+
+// begin writes the jobs and waits until their calls arrive as expected, because a cluster that was
+// unhealthy before, or that cannot reach the sink, would prove nothing.
+//
+// Dkron runs a job on every member unless a tag limits the number of members. tag is one that all
+// members have.
+func (w *clockwork) begin(ctx context.Context, c *cluster, url, tag string, lasts time.Duration) error {
+	tags := map[string]string{}
+	if key, value, ok := strings.Cut(tag, "="); ok {
+		tags[key] = value + ":1"
+	}
+	c.bench.opts.Say("writing %d jobs named %s-…, which call %s", w.jobs, w.name, w.sink.url)
+	w.left = time.Now().Add(lasts + 15*time.Minute)
+	err := c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
+		return c.ask(ctx, url, "POST", "/v1/jobs", job{
+			"name": w.job(i), "schedule": fmt.Sprintf("%d/%d * * * * *", i%period, period), "retries": 1, "expires_at": w.left.UTC().Format(time.RFC3339),
+			"metadata": map[string]string{api.ScopeKey: w.name}, "tags": tags,
+			"executor": "http", "executor_config": map[string]string{"method": "GET", "url": w.sink.url + w.job(i)},
+		}, nil)
+	})
+	if err != nil {
+		return err
+	}
+	written := time.Now()
+	if err := pollEvery(ctx, often, patience, func(context.Context) error { return w.flows(written) }); err != nil {
+		return fmt.Errorf("the calls of jobs do not reach %s, although nothing is broken yet: expected a healthy cluster whose members reach it, or --sink with another address of this machine: %w", w.sink.url, err)
+	}
+	return nil
+}
+
+// flows returns an error unless all calls of three recent seconds, all after since, have arrived.
+func (w *clockwork) flows(since time.Time) error {
+	to := time.Now().Add(-time.Second)
+	from := to.Add(-3 * time.Second)
+	if v := w.judge([]span{{from, to}}); from.Before(since) || v.missed > 0 {
+		return fmt.Errorf("%d of %d calls arrived in the last seconds", v.due-v.missed, v.due)
+	}
+	return nil
+}
+
+// remove deletes the jobs, even after an interrupt.
+func (w *clockwork) remove(c *cluster, url string) error {
+	c.bench.opts.Say("deleting the jobs")
+	err := pollEvery(context.Background(), often, patience, func(ctx context.Context) error {
+		return c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
+			err := c.ask(ctx, url, "DELETE", "/v1/jobs/"+w.job(i), nil, nil)
+			if err != nil && strings.Contains(err.Error(), ": 404") {
+				return nil
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("jobs named %s-… remain, and expire at %s: %w", w.name, w.left.Format(time.TimeOnly), err)
+	}
+	return nil
+}
+
+// span is a period of time, without its end.
+type span struct{ from, to time.Time }
+
+// dues yields the due times within some periods.
+func (w *clockwork) dues(spans []span) iter.Seq[dueTime] {
+	return func(yield func(dueTime) bool) {
+		for _, s := range spans {
+			for second := s.from.Add(time.Second - 1).Unix(); second < s.to.Unix(); second++ {
+				for i := int(second % period); i < w.jobs; i += period {
+					if !yield(dueTime{w.job(i), time.Unix(second, 0).UnixNano()}) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+func (w *clockwork) judge(spans []span) verdict { return w.sink.judge(w.dues(spans)) }
+
+// settle waits until no call is missing, or until the missing ones can no longer arrive.
+func (w *clockwork) settle(ctx context.Context, from, to time.Time, late time.Duration) {
+	missing := errors.New("calls are missing")
+	_ = pollEvery(ctx, often, late, func(context.Context) error {
+		if still := time.Now().Add(-late); still.After(from) {
+			from = still
+		}
+		if w.judge([]span{{from, to}}).missed > 0 {
+			return missing
+		}
+		return nil
+	})
+}
+
+func (w *clockwork) figures(spans []span) []Figure {
+	v := w.judge(spans)
+	return []Figure{
+		count("due", v.due), count("lost", v.missed), count("doubled", v.doubled), millis("gap", w.gap(spans)),
+		millis("late p50", quantile(v.lateness, .5)), millis("late p99", quantile(v.lateness, .99)), millis("latest", quantile(v.lateness, 1)),
+	}
+}
+
+// gap returns the longest time without a call among those that ended within some periods.
+func (w *clockwork) gap(spans []span) (longest time.Duration) {
+	w.sink.mu.Lock()
+	defer w.sink.mu.Unlock()
+	calls := slices.SortedFunc(maps.Values(w.sink.calls), func(a, b arrival) int { return a.at.Compare(b.at) })
+	for i := 1; i < len(calls); i++ {
+		before, at := calls[i-1].at, calls[i].at
+		if slices.ContainsFunc(spans, func(s span) bool { return !at.Before(s.from) && at.Before(s.to) }) {
+			longest = max(longest, at.Sub(before))
+		}
+	}
+	return longest
 }

@@ -3,7 +3,10 @@
 package longtest
 
 import (
+	"flag"
 	"os"
+	"runtime"
+	"strconv"
 	"testing"
 )
 
@@ -12,5 +15,13 @@ func Only(t testing.TB) {
 	t.Helper()
 	if os.Getenv("LONG") == "" {
 		t.Skip("it takes long: make test-long runs it")
+	}
+}
+
+// SideBySide allows four parallel tests per processor. Call it first in TestMain of packages whose tests mostly
+// wait for members and processes. The flag -parallel takes precedence.
+func SideBySide() {
+	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
+		panic("longtest: " + err.Error())
 	}
 }

@@ -1,18 +1,86 @@
 package sandbox
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/kernel"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/outside"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/disk"
 	"github.com/orrery-scheduler/orrery/sim/files"
+	"github.com/orrery-scheduler/orrery/sim/raft"
 	"github.com/orrery-scheduler/orrery/store"
 )
+
+// machine is a computer that runs one agent after the other.
+type machine struct {
+	cluster *cluster
+	at      *sim.Place
+	disk    *files.Disk
+	sockets *socket.Stack
+	chance  *rand.Rand // random numbers of the operating system
+	on      bool       // it is connected to the network
+	agent   *agent     // the last one; nil before the first
+	outages int        // number of power losses
+}
+
+func newMachine(c *cluster, at *sim.Place) *machine {
+	name := at.Name()
+	return &machine{
+		cluster: c, at: at, on: true,
+		disk:    files.New(c.site, c.site.Stream("disk/"+name), c.site.Disk()),
+		sockets: c.stack(name),
+		chance:  c.site.Stream("random/" + name),
+	}
+}
+
+// Boot implements [sim.Machine]. It always succeeds, because a production agent finds problems itself.
+func (m *machine) Boot(done func(err string)) {
+	if !m.on {
+		m.on = true
+		m.cluster.site.Join(m.at.Name())
+	}
+	done("")
+}
+
+// Begin implements [sim.Machine].
+func (m *machine) Begin(p *sim.Process, release uint32) sim.Agent {
+	m.agent = newAgent(m, p, release)
+	return m.agent
+}
+
+// Receive implements [sim.Machine]. The operating system handles frames, whatever the agent is doing.
+func (m *machine) Receive(from string, tag byte, body []byte) {
+	if tag == frameSegment && m.on {
+		m.sockets.Receive(from, body)
+	}
+}
+
+// PowerLoss implements [sim.Machine].
+func (m *machine) PowerLoss() {
+	m.on = false
+	m.outages++
+	m.cluster.site.Leave(m.at.Name())
+	m.sockets.PowerLoss()
+	m.disk.PowerLoss()
+}
+
+// Configure implements [sim.Machine].
+func (m *machine) Configure(c disk.Config) { m.disk.Configure(c) }
+
+// DuringNextSync implements [sim.Machine].
+func (m *machine) DuringNextSync(f func()) { m.disk.DuringNextSync(f) }
+
+// Measure implements [sim.Machine].
+func (m *machine) Measure(peak func(what string, n int)) { peak("files", m.disk.Len()) }
 
 // agent is one life of a production agent: an instance of the guest.
 type agent struct {
@@ -226,3 +294,58 @@ func bugLine(said []string) string {
 // exitCrashed is the exit code of Go programs that panic. The agent also uses it for wrong usage,
 // which would be a bug here too.
 const exitCrashed = 2
+
+// manySlots is the number of slots for members without a limit in the scenario, more than they ever need.
+const manySlots = 10_000
+
+// args returns the command line of the agent.
+func (a *agent) args() []string {
+	m, s := a.machine.at, a.machine.cluster.site.Scenario()
+	ip, _ := a.machine.cluster.resolve(m.Name())
+	args := []string{
+		"orrery", "agent", "--node-name", m.Identity(), "--data-dir", "/data",
+		"--bind-addr", fmt.Sprintf("%s:%d", ip, gossipPort), "--rpc-port", fmt.Sprint(rpcPort), "--http-addr", fmt.Sprintf("%s:%d", ip, apiPort),
+		"--slots", fmt.Sprint(cmp.Or(m.Slots(), manySlots)), "--timezone", s.Zone, "--retry-interval", (3 * time.Second).String(),
+		"--pre-webhook-endpoint", "http://" + receiverName + outside.MembersBefore, "--webhook-endpoint", "http://" + receiverName + outside.MembersAfter,
+	}
+	if secret := a.machine.cluster.secret(m.Secret()); secret != "" {
+		args = append(args, "--encrypt", secret, "--allow-anonymous")
+	} else {
+		args = append(args, "--insecure")
+	}
+	for _, key := range slices.Sorted(maps.Keys(m.Tags())) {
+		args = append(args, "--tag", key+"="+m.Tags()[key])
+	}
+	for _, other := range s.Members.Names() {
+		if other != m.Name() {
+			ip, _ := a.machine.cluster.resolve(other)
+			args = append(args, "--retry-join", fmt.Sprintf("%s:%d", ip, gossipPort))
+		}
+	}
+	if m.Server() {
+		args = append(args, "--server", "--bootstrap-expect", fmt.Sprint(cmp.Or(a.machine.cluster.engine.expect, s.Members.Servers)))
+	}
+	return args
+}
+
+// env returns the environment of the agent. It takes snapshots as often as the model does, because
+// a run has too few entries for the default interval.
+func (a *agent) env() []string {
+	env := []string{
+		"GOGC=400", fmt.Sprintf("ORRERY_SIMULATION_SNAPSHOTS=%d", raft.DefaultConfig().SnapshotEvery),
+		fmt.Sprintf("ORRERY_SIMULATION_START=%s/%d", a.machine.at.Name(), a.machine.outages),
+	}
+	var knobs []string
+	for _, k := range a.machine.cluster.site.Scenario().Knobs {
+		if store.Knobs.Has(k.Name) {
+			knobs = append(knobs, k.Name)
+		}
+	}
+	if len(knobs) > 0 {
+		env = append(env, "ORRERY_SIMULATION_KNOBS="+strings.Join(knobs, ","))
+	}
+	if a.release < store.Version && a.machine.cluster.engine.old == nil {
+		env = append(env, fmt.Sprintf("ORRERY_SIMULATION_APPLY=%d", a.release))
+	}
+	return env
+}

@@ -1,17 +1,43 @@
+// Package sandbox is the engine that runs the production agent in a world of package sim.
+// cmd/orrery is built for WebAssembly with the real raft, serf and HTTP, and each member is
+// one instance that uses the world's clocks, network, disks and randomness. Two runs with
+// the same seed are identical.
+//
+// Each machine has a disk with files (sim/files), the sockets of an operating system
+// (netsim/socket), a supervisor of job processes (sim/process), and the agent (kernel).
+// After a crash, the operating system resets the agent's connections; a power loss closes
+// none and drops unsynced data. Clients talk HTTP to the members over the same network
+// (outside).
+//
+// The promises judge the processes of the supervisor, the answers to clients, the webhooks
+// received, and the log entries that the agent delivered to its state and reports through a
+// device (tap).
 package sandbox
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/guest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/kernel"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/outside"
+	"github.com/orrery-scheduler/orrery/netsim"
+	"github.com/orrery-scheduler/orrery/netsim/socket"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -102,3 +128,243 @@ const maxMembers = 32
 
 // ownKnobs are implemented by the simulated world, whatever the engine.
 var ownKnobs = map[string]bool{"canary": true, "forget-sync": true}
+
+// Ports of every member, and of the receivers of webhooks.
+const (
+	gossipPort = 8946
+	rpcPort    = 6868
+	apiPort    = 8080
+	httpPort   = 80
+)
+
+// frameSegment is the tag of all frames. Each has a segment or packet from a machine's sockets.
+const frameSegment = 'S'
+
+// cluster has the machines of one run and everybody else on their network.
+type cluster struct {
+	engine   *Engine
+	site     *sim.Site
+	machines map[string]*machine
+	clients  map[string]*client
+	receiver *outside.Receiver // of webhooks
+	hosts    []host
+	named    map[string]int  // index in hosts, by name
+	secrets  []string        // cluster secrets, oldest first; "": no encryption
+	calls    map[call]string // what connections between members are for
+}
+
+// host is an endpoint with an address.
+type host struct{ name, ip string }
+
+// Open implements [sim.Engine].
+func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
+	c := &cluster{engine: e, site: site, machines: map[string]*machine{}, clients: map[string]*client{}, named: map[string]int{}, calls: map[call]string{}}
+	for i, name := range site.Scenario().Members.Names() {
+		c.join(name, fmt.Sprintf("10.0.0.%d", i+1))
+	}
+	c.secrets = []string{firstSecret(site.Stream("secret"))}
+	c.openReceiver()
+	site.OverAPI()
+	return c, nil
+}
+
+// firstSecret returns a secret under one seed in four, and "" otherwise, because encryption halves
+// the speed here.
+func firstSecret(chance *rand.Rand) string {
+	if chance.Uint32()%4 > 0 {
+		return ""
+	}
+	return drawSecret(chance)
+}
+
+// secret returns the cluster's secret after the given number of changes.
+func (c *cluster) secret(changes int) string {
+	for len(c.secrets) <= changes {
+		c.secrets = append(c.secrets, drawSecret(c.site.Stream(fmt.Sprint("secret/", len(c.secrets)))))
+	}
+	return c.secrets[changes]
+}
+
+func drawSecret(chance *rand.Rand) string {
+	var key [32]byte
+	for i := range key {
+		key[i] = byte(chance.Uint32())
+	}
+	return base64.StdEncoding.EncodeToString(key[:])
+}
+
+// join adds an endpoint with a name and an address.
+func (c *cluster) join(name, ip string) {
+	c.named[name] = len(c.hosts)
+	c.hosts = append(c.hosts, host{name, ip})
+	c.site.Join(name)
+}
+
+// resolve returns the address for a name.
+func (c *cluster) resolve(name string) (ip string, ok bool) {
+	i, ok := c.named[name]
+	if !ok {
+		return "", false
+	}
+	return c.hosts[i].ip, true
+}
+
+// endpoint returns the name for an address.
+func (c *cluster) endpoint(ip string) (name string, ok bool) {
+	i := slices.IndexFunc(c.hosts, func(h host) bool { return h.ip == ip })
+	if i < 0 {
+		return "", false
+	}
+	return c.hosts[i].name, true
+}
+
+// stack returns a new network stack for an endpoint.
+func (c *cluster) stack(name string) *socket.Stack {
+	return socket.New(name, wire{c, name}, c.site.Stream("socket/"+name))
+}
+
+// wire connects the sockets of one machine to the network.
+type wire struct {
+	*cluster
+	name string
+}
+
+func (w wire) Now() time.Duration { return w.site.Now() }
+
+func (w wire) After(d time.Duration, f func()) (stop func()) { return w.site.After(d, f) }
+
+func (w wire) Send(to string, segment []byte) {
+	w.site.Send(w.name, to, frameSegment, w.talk(w.name, to, segment), segment, netsim.Frame{Packet: true})
+}
+
+// call identifies a connection between members: who opened it, and from which port.
+type call struct {
+	from string
+	port uint16
+	to   string
+}
+
+// talk names a segment for the trace: by the port of the service, and for connections between
+// members by the first data sent.
+func (c *cluster) talk(from, to string, segment []byte) string {
+	seen, _ := socket.Look(segment)
+	switch min(seen.From, seen.To) { // the other port is a random high one
+	case gossipPort:
+		return "gossip segment"
+	case apiPort, httpPort:
+		return "http segment"
+	case rpcPort:
+	default:
+		return "segment"
+	}
+	id := call{from, seen.From, to}
+	switch {
+	case seen.From == rpcPort:
+		id = call{to, seen.To, from}
+	case seen.Begins:
+		delete(c.calls, id)
+	case c.calls[id] == "" && len(seen.Data) > 0:
+		c.calls[id] = asked(seen.Data)
+	}
+	return cmp.Or(c.calls[id], "rpc segment")
+}
+
+// asked returns what a connection is for, given its first data. That contains the name of the
+// protocol, with and without TLS.
+func asked(data []byte) string {
+	switch {
+	case bytes.Contains(data, []byte("orrery-raft")):
+		return "raft segment"
+	case bytes.Contains(data, []byte("http/1.1")):
+		return "http segment"
+	}
+	return "rpc segment" // frames between members
+}
+
+// Machine implements [sim.Cluster].
+func (c *cluster) Machine(at *sim.Place) (sim.Machine, error) {
+	if _, known := c.named[at.Name()]; !known {
+		c.join(at.Name(), fmt.Sprintf("10.0.3.%d", len(c.hosts)))
+	}
+	m := newMachine(c, at)
+	c.machines[at.Name()] = m
+	return m, nil
+}
+
+// Close implements [sim.Cluster]. The agents end silently, as with a power loss, because nothing
+// after the end belongs to the run.
+func (c *cluster) Close() {
+	for _, h := range c.hosts {
+		if m := c.machines[h.name]; m != nil && m.agent != nil {
+			m.agent.Kill(true)
+		}
+		if client := c.clients[h.name]; client != nil && client.http != nil {
+			client.http.Abandon()
+		}
+	}
+	c.receiver.Abandon()
+}
+
+// receiverName is the host name of the webhook receivers, also in jobs that clients write.
+const receiverName = "receivers.test"
+
+// client is a client outside the cluster, with its own sockets.
+type client struct {
+	sockets *socket.Stack
+	http    *outside.Client
+}
+
+// Client implements [sim.Cluster].
+func (c *cluster) Client(name string) {
+	c.join(name, fmt.Sprintf("10.0.1.%d", len(c.clients)+1))
+	sockets := c.stack(name)
+	c.clients[name] = &client{sockets, outside.NewClient(sockets, c.site.After)}
+}
+
+// RequestID implements [sim.Cluster].
+func (*cluster) RequestID(key string) string { return question.RequestID(key) }
+
+// Ask implements [sim.Cluster].
+func (c *cluster) Ask(name, member string, id uint64, r *orrerypb.Request) (giveUp func()) {
+	return c.clients[name].http.Ask(socket.Address{Host: member, Port: apiPort}, r, func(response *orrerypb.Response) {
+		c.site.Answered(name, id, response)
+	})
+}
+
+// Receive implements [sim.Cluster].
+func (c *cluster) Receive(name, from string, tag byte, body []byte) {
+	if tag == frameSegment {
+		c.clients[name].sockets.Receive(from, body)
+	}
+}
+
+// openReceiver starts the webhook receivers. They take a while, sometimes fail, sometimes report a
+// failure although they succeeded, and sometimes never answer. The final heal ends that too.
+func (c *cluster) openReceiver() {
+	sockets := c.stack(receiverName)
+	c.clients[receiverName] = &client{sockets: sockets}
+	c.join(receiverName, "10.0.2.1")
+	chance := c.site.Stream("notify")
+	now := func(what string) bool { return !c.site.Healed() && c.site.Chance(what) }
+	var err error
+	c.receiver, err = outside.Receive(sockets, httpPort, func(n outside.Notification, answer func(status int)) {
+		c.site.After(netsim.Between(chance, time.Millisecond, 50*time.Millisecond), func() {
+			status := http.StatusOK
+			if now("notify-fails") {
+				status = http.StatusServiceUnavailable
+			}
+			c.site.Had(promise.Effect{
+				Had: status == http.StatusOK || now("notify-fails-late"),
+				ID:  n.ID, Execution: n.Execution, Kind: n.Kind, Own: n.Own,
+			})
+			if !now("notify-hangs") {
+				answer(status)
+			}
+		})
+	}, func(from socket.Address, err error) {
+		c.site.Wrong(fmt.Sprintf("the receiver of webhooks was sent by %s what is no notification: %v", from.Host, err))
+	})
+	if err != nil {
+		panic("sandbox: " + err.Error()) // nobody else listens on that port
+	}
+}

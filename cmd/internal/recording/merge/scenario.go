@@ -1,9 +1,11 @@
 package merge
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -267,3 +269,220 @@ func (w *writer) faults() {
 		w.s.Faults = append(w.s.Faults, line)
 	}
 }
+
+// Members send heartbeats every second, so a member that did nothing for frozen was stopped, and
+// one that worked but heard nobody for deaf was cut off, if there was a leader to be heard.
+const (
+	frozen = 2500 * time.Millisecond
+	deaf   = 6 * time.Second
+)
+
+// gap is a time in which a member did nothing, or heard nobody.
+type gap struct {
+	verb     string // of a scenario: pause, partition
+	from, to time.Duration
+}
+
+// alive notes a step of the agent.
+func (l *Life) alive(at time.Duration) {
+	if at-l.to > frozen {
+		l.gaps = append(l.gaps, gap{"pause", l.to, at})
+		l.heard = max(l.heard, at) // it could not listen
+	}
+	l.to = max(l.to, at)
+}
+
+// hears notes a message of another member.
+func (l *Life) hears(at time.Duration) {
+	if at-l.heard > deaf {
+		l.gaps = append(l.gaps, gap{"partition", l.heard, at})
+	}
+	l.heard = max(l.heard, at)
+}
+
+// faults returns what went wrong as far as the members' steps show it: agents that ended, did
+// nothing for a while, or worked and heard nobody.
+func (r *Run) faults() (faults []promise.Fault, crashes []promise.Crash) {
+	end := r.end()
+	for i, l := range r.Lives {
+		for _, g := range l.gaps {
+			if g.verb != "partition" || r.ledBeside(l.Member, g) {
+				faults = append(faults, r.fault(g, l.Member))
+			}
+		}
+		again := time.Duration(-1)
+		if i+1 < len(r.Lives) && r.Lives[i+1].Member == l.Member {
+			again = max(l.to, r.Lives[i+1].from)
+		}
+		if again < 0 && l.to > end-2*frozen || l.Outcome == nil {
+			continue // it still runs, or nobody knows
+		}
+		crashes = append(crashes, promise.Crash{Member: l.Member, At: l.to})
+		faults = append(faults, r.fault(gap{"crash", l.to, again}, l.Member))
+	}
+	faults = append(faults, r.handovers(faults)...)
+	slices.SortStableFunc(faults, func(a, b promise.Fault) int { return cmp.Compare(a.From, b.From) })
+	return faults, crashes
+}
+
+func (r *Run) fault(g gap, member string) promise.Fault {
+	f := promise.Fault{Verb: g.verb, Text: g.verb + " " + member, Members: []string{member}, From: g.from, To: g.to}
+	if g.verb == "partition" {
+		var others []string
+		for _, m := range r.Members() {
+			if m.Name != member {
+				others = append(others, m.Name)
+			}
+		}
+		f.Text += " | " + strings.Join(others, ", ")
+		f.Members = append(f.Members, others...)
+	}
+	return f
+}
+
+// ledBeside reports whether another member led for most of a gap.
+func (r *Run) ledBeside(member string, g gap) bool {
+	led := time.Duration(0)
+	for _, l := range r.reigns() {
+		if l.Member != member {
+			led += max(0, min(l.To, g.to)-max(l.From, g.from))
+		}
+	}
+	return led > (g.to-g.from)/2
+}
+
+// handovers returns the leaderships that were lost without another fault just before.
+func (r *Run) handovers(others []promise.Fault) (lost []promise.Fault) {
+	end := r.end()
+	for _, l := range r.reigns() {
+		explained := func(f promise.Fault) bool {
+			return slices.Contains(f.Members, l.Member) && f.From <= l.To+frozen && (f.To < 0 || f.To >= l.To-frozen)
+		}
+		if l.To < end-frozen && !slices.ContainsFunc(others, explained) {
+			lost = append(lost, promise.Fault{Verb: "transfer-leader", Text: "transfer-leader", Members: []string{l.Member}, From: l.To, To: l.To})
+		}
+	}
+	return lost
+}
+
+// A scenario allows less in names than a cluster: one of its jobs cannot be called crash or Übung, and
+// no tag has the value 10.0.0.1:6868. This file gives such things other names.
+
+// spoken are the names in a scenario of what has other names in the cluster.
+type spoken struct {
+	names map[string]string
+	taken map[string]bool
+	fits  func(name string) bool
+}
+
+func newSpoken(fits func(name string) bool) spoken {
+	return spoken{names: map[string]string{}, taken: map[string]bool{}, fits: fits}
+}
+
+// jobNames accepts what the language does.
+func jobNames() spoken {
+	return newSpoken(func(name string) bool {
+		_, err := scenario.Parse("", []byte("members 1 server\nlasts 1s\njob "+name+" manually\n"))
+		return err == nil
+	})
+}
+
+// tagNames are for keys and values. A value that is a number is one, and no count.
+func tagNames() spoken {
+	return newSpoken(func(name string) bool {
+		_, err := scenario.Parse("", []byte("members 1 server\nlasts 1s\ntag m1 "+name+"="+name+"\n"))
+		return err == nil
+	})
+}
+
+// maxSpoken leaves room for a number in what the language takes for a name.
+const maxSpoken = 80
+
+// of returns the name in the scenario, always the same one.
+func (s spoken) of(name string) string {
+	if known, ok := s.names[name]; ok {
+		return known
+	}
+	base := name
+	if strings.ContainsAny(name, " \t\n#") || !s.fits(name) {
+		base = strings.Map(func(r rune) rune {
+			if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_' {
+				return r
+			}
+			return '_'
+		}, name)
+		base = base[:min(len(base), maxSpoken)]
+		if !s.fits(base) {
+			base = "a-" + base // a verb
+		}
+	}
+	say := base
+	for n := 2; s.taken[say]; n++ {
+		say = fmt.Sprintf("%s.%d", base, n)
+	}
+	s.names[name], s.taken[say] = say, true
+	return say
+}
+
+// renamed lists the jobs whose names had to change, in the order of their lines.
+func (s spoken) renamed(jobs []string) (list []string) {
+	for _, name := range jobs {
+		if say := s.names[name]; say != name {
+			list = append(list, fmt.Sprintf("%s is %s", name, say))
+		}
+	}
+	return list
+}
+
+// places returns where a job runs. The text after the last colon of a tag is a number of members if the
+// cluster takes it for one; else it is part of the value, such as the port of an address.
+func places(def orrery.Job) (on []scenario.Place) {
+	for key, value := range def.Tags {
+		count := orrery.Placement{Tags: map[string]string{"": value}}.Count()
+		if one, isCount := strings.CutSuffix(strings.ReplaceAll(value, " ", ""), ":"+strconv.Itoa(count)); isCount {
+			on = append(on, scenario.Place{Key: key, Value: one, Count: count})
+		} else {
+			on = append(on, scenario.Place{Key: key, Value: value})
+		}
+	}
+	slices.SortFunc(on, func(a, b scenario.Place) int { return strings.Compare(a.Key, b.Key) })
+	return on
+}
+
+// speak gives everything in the scenario a name that it can have.
+func (w *writer) speak() {
+	jobs, keys, values := jobNames(), tagNames(), tagNames()
+	var names []string
+	job := func(j *scenario.Job) {
+		names = append(names, j.Name)
+		j.Name = jobs.of(j.Name)
+		for i := range j.Schedule.Needs {
+			j.Schedule.Needs[i].Job = jobs.of(j.Schedule.Needs[i].Job)
+		}
+		for i, p := range j.On {
+			j.On[i].Key, j.On[i].Value = keys.of(p.Key), values.of(plain(p.Value))
+		}
+	}
+	for i := range w.s.Jobs {
+		job(&w.s.Jobs[i])
+	}
+	for i := range w.s.Steps {
+		step := &w.s.Steps[i]
+		if step.Verb == scenario.StepPut {
+			job(&step.Put)
+		}
+		if step.Job != "" {
+			step.Job = jobs.of(step.Job)
+		}
+	}
+	for i, t := range w.s.Tags {
+		w.s.Tags[i].Key, w.s.Tags[i].Value = keys.of(t.Key), values.of(plain(t.Value))
+	}
+	slices.Sort(names)
+	if renamed := jobs.renamed(slices.Compact(names)); renamed != nil {
+		w.s.About += " Of the jobs " + strings.Join(renamed, ", ") + "."
+	}
+}
+
+// plain returns what is compared of a tag's value.
+func plain(value string) string { return strings.ToLower(strings.TrimSpace(value)) }

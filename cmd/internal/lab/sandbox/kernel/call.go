@@ -2,12 +2,14 @@ package kernel
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
+	"github.com/tetratelabs/wazero/sys"
 )
 
 // call is a function that guests can import. do gets the raw parameters; of an i32, only the lower
@@ -194,4 +196,119 @@ var modules = []hostModule{
 		served("chance", "ii", orreryChance),
 		served("knob", "ii", orreryKnob),
 	}},
+}
+
+// errno is an error of WASI preview 1.
+type errno uint32
+
+// The errors that guests can get.
+const (
+	success        errno = 0
+	errInUse       errno = 3  // EADDRINUSE
+	errNoAddr      errno = 4  // EADDRNOTAVAIL
+	errAgain       errno = 6  // EAGAIN
+	errBadFD       errno = 8  // EBADF
+	errRefused     errno = 14 // ECONNREFUSED
+	errReset       errno = 15 // ECONNRESET
+	errExist       errno = 20 // EEXIST
+	errNoRoute     errno = 23 // EHOSTUNREACH
+	errInvalid     errno = 28 // EINVAL
+	errIO          errno = 29 // EIO
+	errIsDir       errno = 31 // EISDIR
+	errTooMany     errno = 33 // EMFILE
+	errTooLong     errno = 35 // EMSGSIZE
+	errNoDevice    errno = 43 // ENODEV
+	errTooBig      errno = 22 // EFBIG
+	errNameTooLong errno = 37 // ENAMETOOLONG
+	errNoEntry     errno = 44 // ENOENT
+	errNoSpace     errno = 51 // ENOSPC
+	errNotConn     errno = 53 // ENOTCONN
+	errNotDir      errno = 54 // ENOTDIR
+	errNotEmpty    errno = 55 // ENOTEMPTY
+	errNotSock     errno = 57 // ENOTSOCK
+	errNotSup      errno = 58 // ENOTSUP
+	errRange       errno = 68 // ERANGE
+	errSeek        errno = 70 // ESPIPE
+	errTimedOut    errno = 73 // ETIMEDOUT
+	errPipe        errno = 64 // EPIPE
+)
+
+// This file has the calls about the process itself: arguments, clocks, randomness, exit.
+
+var le = binary.LittleEndian
+
+func (p *Process) put32(at uint64, v uint32) { le.PutUint32(p.bytes(at, 4), v) }
+func (p *Process) put64(at uint64, v uint64) { le.PutUint64(p.bytes(at, 8), v) }
+
+func argsGet(p *Process, a []uint64) errno      { return p.strings(p.args, a) }
+func argsSizesGet(p *Process, a []uint64) errno { return p.stringSizes(p.args, a) }
+
+func environGet(p *Process, a []uint64) errno      { return p.strings(p.env, a) }
+func environSizesGet(p *Process, a []uint64) errno { return p.stringSizes(p.env, a) }
+
+// strings writes a list of zero-terminated strings, and pointers to them.
+func (p *Process) strings(list []string, a []uint64) errno {
+	pointers, at := a[0], a[1]
+	for i, s := range list {
+		p.put32(pointers+uint64(4*i), uint32(at))
+		b := p.bytes(at, uint64(len(s)+1))
+		copy(b, s)
+		b[len(s)] = 0
+		at += uint64(len(b))
+	}
+	return success
+}
+
+func (p *Process) stringSizes(list []string, a []uint64) errno {
+	size := 0
+	for _, s := range list {
+		size += len(s) + 1
+	}
+	p.put32(a[0], uint32(len(list)))
+	p.put32(a[1], uint32(size))
+	return success
+}
+
+// The clocks of WASI.
+const (
+	clockRealtime  = 0
+	clockMonotonic = 1
+)
+
+func clockTimeGet(p *Process, a []uint64) errno {
+	switch uint32(a[0]) {
+	case clockMonotonic:
+		p.put64(a[2], uint64(p.clock.monotonic()))
+	case clockRealtime:
+		p.put64(a[2], p.clock.realtime(p.host))
+	default:
+		p.unsupported("clock_time_get", a[0], a[1])
+	}
+	return success
+}
+
+func clockResGet(p *Process, a []uint64) errno {
+	p.put64(a[1], uint64(tick))
+	return success
+}
+
+func randomGet(p *Process, a []uint64) errno {
+	p.host.Random(p.bytes(a[0], a[1]))
+	return success
+}
+
+// schedYield does nothing, because the guest is alone on this machine.
+func schedYield(*Process, []uint64) errno { return success }
+
+func procExit(_ *Process, a []uint64) errno { panic(sys.NewExitError(uint32(a[0]))) }
+
+func orreryChance(p *Process, a []uint64) errno { return yes(p.host.Chance(p.text(a[0], a[1]))) }
+func orreryKnob(p *Process, a []uint64) errno   { return yes(p.host.Knob(p.text(a[0], a[1]))) }
+
+// yes returns 1 for true, for calls that return a number.
+func yes(b bool) errno {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -1,3 +1,9 @@
+// Package outside has the clients of the HTTP API and the receivers of webhooks around a
+// cluster in the sandbox. They use sockets of the simulated network, never block, and are
+// fully deterministic.
+//
+// They implement the part of HTTP/1.1 that agents use. Messages that are too long or invalid
+// are reported as errors by clients, and rejected by receivers.
 package outside
 
 import (
@@ -6,11 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // maxAnswer limits the body of a response, in bytes. It is far larger than any list that these
@@ -143,4 +152,147 @@ func (x *exchange) head(from *bufio.Reader) (body io.Reader, length int64, err e
 		return nil, 0, err
 	}
 	return x.response.Body, x.response.ContentLength, nil
+}
+
+// maxJobs limits the executions whose jobs a client remembers. It only cancels recent ones.
+const maxJobs = 1000
+
+// Ask sends r to a member's API. Its request id must come from [question.RequestID]. done
+// and stop work as in [Client.Do]. The code of the answer reflects what a client can know:
+// unavailable if the request did not arrive, unknown if there was no valid answer, and
+// invalid if the API does not support the request, or for a cancel of an execution that this
+// client has not seen in a list.
+func (c *Client) Ask(to socket.Address, r *orrerypb.Request, done func(*orrerypb.Response)) (stop func()) {
+	q, err := question.Of(r, c.jobs[r.GetCancel().GetExecution()])
+	if err != nil {
+		return c.after(0, func() { done(failure(orrery.Invalid, err)) })
+	}
+	return c.Do(to, q, func(status int, header http.Header, body []byte, err error) {
+		if errors.Is(err, socket.ErrRefused) {
+			done(failure(orrery.Unavailable, err))
+			return
+		}
+		var response *orrerypb.Response
+		if err == nil {
+			response, err = q.Answer(status, header, body)
+		}
+		if err != nil {
+			done(failure(orrery.Unknown, err))
+			return
+		}
+		c.remember(response.GetExecutions())
+		done(response)
+	})
+}
+
+func failure(code orrery.Code, err error) *orrerypb.Response {
+	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: err.Error()}}
+}
+
+// remember records the jobs of executions, which a cancel must name.
+func (c *Client) remember(executions []*orrerypb.ExecutionRecord) {
+	if len(c.jobs)+len(executions) > maxJobs {
+		clear(c.jobs)
+	}
+	for _, x := range executions {
+		c.jobs[x.GetId()] = x.GetJobName()
+	}
+}
+
+// Errors for invalid messages.
+var (
+	ErrMalformed = errors.New("no message of HTTP/1.1")
+	ErrTooLong   = errors.New("the message is longer than is read")
+)
+
+// maxHead limits the head of a message, in bytes. Agents have the same limit for responses.
+const maxHead = 64 << 10
+
+// messages parses the HTTP messages of a connection with net/http, while their bytes arrive in
+// pieces. The parser is a coroutine, which is suspended when it needs more bytes.
+type messages struct {
+	in    []byte // received but not yet parsed
+	ended bool   // nothing more will be received
+	head  int    // bytes that may still be read of a head; negative while reading no head
+	next  func() (error, bool)
+	stop  func() // must be called at the end
+}
+
+// errMore means that a message is incomplete.
+var errMore = errors.New("more must come")
+
+// read starts to parse messages. For each of them, each parses the head, and whole gets the body,
+// of at most most bytes.
+func read(most int64, each func(*bufio.Reader) (body io.Reader, length int64, err error), whole func(body []byte)) *messages {
+	m := &messages{}
+	m.next, m.stop = iter.Pull(func(yield func(error) bool) {
+		wanted := true
+		from := bufio.NewReader(reader{m, func() bool { wanted = yield(errMore); return wanted }})
+		for wanted {
+			m.head = maxHead
+			body, length, err := each(from)
+			m.head = -1
+			var text []byte
+			if err == nil && length > most {
+				err = ErrTooLong
+			} else if err == nil {
+				text, err = io.ReadAll(io.LimitReader(body, most+1))
+			}
+			switch {
+			case !wanted:
+				return
+			case err == nil && int64(len(text)) > most, errors.Is(err, ErrTooLong), errors.Is(err, http.ErrLineTooLong):
+				err = ErrTooLong
+			case err != nil && m.ended:
+				err = io.ErrUnexpectedEOF
+			case err != nil:
+				err = fmt.Errorf("%w: %v", ErrMalformed, err)
+			default:
+				whole(text)
+			}
+			wanted = yield(err) && err == nil
+		}
+	})
+	return m
+}
+
+// take adds received bytes. It returns nil for a complete message and errMore for an incomplete
+// one. Any other error is permanent.
+func (m *messages) take(p []byte) error {
+	m.in = append(m.in, p...)
+	err, goesOn := m.next()
+	if !goesOn {
+		return io.EOF
+	}
+	return err
+}
+
+// end reports that nothing more will be received.
+func (m *messages) end() error {
+	m.ended = true
+	return m.take(nil)
+}
+
+// reader is the input of net/http. wait returns false if the message is no longer needed.
+type reader struct {
+	*messages
+	wait func() bool
+}
+
+func (r reader) Read(p []byte) (int, error) {
+	for len(r.in) == 0 {
+		if r.ended || !r.wait() {
+			return 0, io.EOF
+		}
+	}
+	if r.head == 0 {
+		return 0, ErrTooLong
+	}
+	n := copy(p, r.in)
+	if r.head > 0 {
+		n = min(n, r.head)
+		r.head -= n
+	}
+	r.in = r.in[n:]
+	return n, nil
 }

@@ -1,0 +1,517 @@
+//go:build linux
+
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+)
+
+// warmup is the time under load before a measurement. It is not a multiple of a burst's period, so
+// that no burst comes just when the measurement begins or ends.
+const warmup = 7500 * time.Millisecond
+
+// straggle is how long after a measurement late executions still count. Others are missed.
+const straggle = 20 * time.Second
+
+func (b *Bench) lateness(ctx context.Context, r *Result) error {
+	return b.load(ctx, r, ticking{jobs: 100, period: time.Second, spread: true})
+}
+
+func (b *Bench) executions(ctx context.Context, r *Result) error {
+	return b.eachRate([]int{100, 1_000, 2_000}, func(rate int) error {
+		return b.load(ctx, r, ticking{jobs: rate, period: time.Second, spread: true})
+	})
+}
+
+func (b *Bench) burst(ctx context.Context, r *Result) error {
+	return b.load(ctx, r, ticking{jobs: 1_000, period: 5 * time.Second})
+}
+
+// load measures one load on a new cluster.
+func (b *Bench) load(ctx context.Context, r *Result, t ticking) error {
+	return b.within(ctx, func(c *cluster) error {
+		return c.under(ctx, &t, func() error {
+			row, err := c.loaded(ctx, t)
+			r.Rows = append(r.Rows, row)
+			return err
+		})
+	})
+}
+
+// under starts a load, waits until it is warm, and calls do.
+func (c *cluster) under(ctx context.Context, t *ticking, do func() error) error {
+	s, err := c.bench.listen(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	t.sink, t.anchor = s, firstDue(t.jobs)
+	c.bench.opts.Say("writing %d jobs that are due every %v", t.jobs, t.period)
+	if _, _, err := c.put(ctx, 0, t.jobs, t.job); err != nil {
+		return err
+	}
+	if err := sleep(ctx, time.Until(t.anchor.Add(warmup))); err != nil {
+		return err
+	}
+	return do()
+}
+
+// firstDue returns the common start of jobs that are about to be written. By then all of them
+// exist, even if only five hundred can be written per second.
+func firstDue(jobs int) time.Time {
+	return time.Now().Add(time.Second + time.Duration(jobs)*time.Second/500).Truncate(time.Second)
+}
+
+func (t ticking) String() string {
+	if t.spread {
+		return fmt.Sprintf("%.0f due a second", float64(t.jobs)/t.period.Seconds())
+	}
+	return fmt.Sprintf("%d due every %v", t.jobs, t.period)
+}
+
+func (c *cluster) loaded(ctx context.Context, t ticking) (Row, error) {
+	row := Row{At: t.String()}
+	leader := c.leaderURL(ctx)
+	before, from := c.spent(), time.Now()
+	var rss []float64
+	for end := from.Add(c.bench.opts.Duration); time.Now().Before(end); {
+		m, err := c.metrics(ctx, leader)
+		if err != nil {
+			return row, err
+		}
+		rss = append(rss, m["process_resident_memory_bytes"])
+		soFar := t.judge(from, time.Now().Add(-time.Second))
+		c.bench.opts.Say("%v: %.0f s, p50 %v, p99 %v, %d missing after a second", row.At, time.Since(from).Seconds(),
+			quantile(soFar.lateness, .5).Round(time.Millisecond), quantile(soFar.lateness, .99).Round(time.Millisecond), soFar.missed)
+		if sleep(ctx, min(5*time.Second, time.Until(end))) != nil {
+			break
+		}
+	}
+	to, after := time.Now(), c.spent()
+	reached := t.judge(from, to)
+	v := t.settle(ctx, from, to, straggle)
+	seconds := to.Sub(from).Seconds()
+	row.Figures = []Figure{
+		perSecond("executed", float64(len(reached.lateness))/seconds),
+		millis("p50", quantile(v.lateness, .5)), millis("p99", quantile(v.lateness, .99)), millis("worst", quantile(v.lateness, 1)),
+		count("due", v.due), count("missed", v.missed), count("doubled", t.sink.doubled()),
+		mebibytes("leader at first", rss[0]), mebibytes("in the middle", rss[len(rss)/2]), mebibytes("at last", rss[len(rss)-1]),
+	}
+	row.Figures = append(row.Figures, after.since(before)...)
+	return row, nil
+}
+
+// failoverRate is the number of executions due per second during failovers.
+const failoverRate = 200
+
+// between is the time under load between the return of one leader and the end of the next.
+const between = 3 * time.Second
+
+func (b *Bench) failover(ctx context.Context, r *Result) error {
+	return b.leadersEnd(ctx, r, "kill -9", func(_ context.Context, leader *live.Member) error {
+		leader.Kill()
+		return nil
+	})
+}
+
+func (b *Bench) graceful(ctx context.Context, r *Result) error {
+	return b.leadersEnd(ctx, r, "SIGTERM", func(ctx context.Context, leader *live.Member) error { return leader.Stop(ctx) })
+}
+
+// leadersEnd ends one leader after the other, and restarts each.
+func (b *Bench) leadersEnd(ctx context.Context, r *Result, how string, end func(context.Context, *live.Member) error) error {
+	return b.within(ctx, func(c *cluster) error {
+		t := ticking{jobs: failoverRate, period: time.Second, spread: true}
+		return c.under(ctx, &t, func() error {
+			if _, _, err := c.put(ctx, t.jobs, t.jobs+b.opts.Idle, idle); err != nil {
+				return err
+			}
+			from := time.Now()
+			var gaps, waits []time.Duration
+			var failed error
+			for n := range b.opts.Kills {
+				gap, wait, err := c.leaderEnds(ctx, t, end)
+				if err != nil {
+					failed = err
+					break
+				}
+				b.opts.Say("%s %d: gap %v, latest %v", how, n+1, gap, wait)
+				gaps, waits = append(gaps, gap), append(waits, wait)
+			}
+			to := time.Now().Add(-time.Second)
+			v := t.settle(ctx, from, to, lostAfter+straggle)
+			slices.Sort(gaps)
+			slices.Sort(waits)
+			r.add(fmt.Sprintf("%s of %d leaders, %d due a second, %d idle jobs", how, len(gaps), failoverRate, b.opts.Idle),
+				millis("gap p50", quantile(gaps, .5)), millis("gap worst", quantile(gaps, 1)),
+				millis("latest p50", quantile(waits, .5)), millis("latest worst", quantile(waits, 1)),
+				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()), Figure{"for", to.Sub(from).Seconds(), "s"})
+			r.note("gap: from the signal to the first call that was due after it; latest: the longest that a call due in the %v after the signal was late", aftermath)
+			if v.missed > 0 || t.sink.doubled() > 0 {
+				failed = errors.Join(failed, c.keepRecordings(r))
+			}
+			return failed
+		})
+	})
+}
+
+// lostAfter is the agent's default time until a silent attempt is lost.
+const lostAfter = 30 * time.Second
+
+// aftermath is how long after the end of a leader lateness is attributed to it.
+const aftermath = 5 * time.Second
+
+func (c *cluster) leaderEnds(ctx context.Context, t ticking, end func(context.Context, *live.Member) error) (gap, wait time.Duration, err error) {
+	leader, err := c.live.Ready(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	signal := time.Now()
+	if err := end(ctx, leader); err != nil {
+		return 0, 0, err
+	}
+	if err := sleep(ctx, time.Until(signal.Add(aftermath))); err != nil {
+		return 0, 0, err
+	}
+	v := t.settle(ctx, signal, signal.Add(aftermath-time.Second), patience)
+	if v.missed == v.due {
+		return 0, 0, fmt.Errorf("nothing was executed in %v after the end of the leader", time.Since(signal))
+	}
+	if _, err := c.up(ctx); err != nil {
+		return 0, 0, err
+	}
+	return v.first.Sub(signal), quantile(v.lateness, 1), sleep(ctx, between)
+}
+
+// idle returns a job that will not be due during a measurement.
+func idle(int) job {
+	return job{"schedule": "0 0 4 1 1 *", "executor": "shell", "executor_config": map[string]string{"command": "true"}}
+}
+
+// writes measures how fast jobs are written, in steps that show the effect of existing jobs.
+func (b *Bench) writes(ctx context.Context, r *Result) error {
+	return b.within(ctx, func(c *cluster) error {
+		from := 0
+		for _, to := range []int{1_000, 10_000} {
+			b.opts.Say("writing jobs %d to %d with %d clients", from, to, b.opts.Clients)
+			before := c.spent()
+			took, all, err := c.put(ctx, from, to, idle)
+			after := c.spent()
+			if err != nil {
+				return err
+			}
+			slices.Sort(took)
+			r.add(fmt.Sprintf("jobs %d to %d", from, to), append([]Figure{
+				perSecond("written", float64(to-from)/all.Seconds()),
+				millis("p50", quantile(took, .5)), millis("p99", quantile(took, .99)), count("clients", b.opts.Clients),
+			}, after.since(before)...)...)
+			from = to
+		}
+		return nil
+	})
+}
+
+// scale measures the cost of many idle jobs.
+func (b *Bench) scale(ctx context.Context, r *Result) error {
+	for _, jobs := range b.opts.Jobs {
+		err := b.within(ctx, func(c *cluster) error {
+			row, err := c.scaled(ctx, jobs)
+			r.Rows = append(r.Rows, row)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// looks is how often the time for a list is measured.
+const looks = 9
+
+// read measures the time to receive a response with the given Content-Encoding.
+func (c *cluster) read(ctx context.Context, url, packing string) (time.Duration, error) {
+	request, err := c.request(ctx, "GET", url, nil)
+	if err != nil {
+		return 0, err
+	}
+	request.Header.Set("Accept-Encoding", packing)
+	began := time.Now()
+	response, err := c.bench.http.Do(request)
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("GET %s: %s", url, response.Status)
+	}
+	_, err = io.Copy(io.Discard, response.Body)
+	return time.Since(began), err
+}
+
+func (c *cluster) scaled(ctx context.Context, jobs int) (Row, error) {
+	row := Row{At: fmt.Sprintf("%d jobs", jobs)}
+	say := c.bench.opts.Say
+	add := func(f Figure) { row.Figures = append(row.Figures, f) }
+	add(millis("first leader", c.begun))
+	say("writing %d jobs", jobs)
+	_, took, err := c.put(ctx, 0, jobs, idle)
+	if err != nil {
+		return row, err
+	}
+	add(perSecond("written", float64(jobs)/took.Seconds()))
+	say("measuring memory and lists")
+	leader := c.leaderURL(ctx)
+	m, err := c.metrics(ctx, leader)
+	if err != nil {
+		return row, err
+	}
+	add(mebibytes("leader as written", m["process_resident_memory_bytes"]))
+	for _, list := range []struct{ name, path, packing string }{
+		{"list all", "/v1/jobs", "identity"}, {"list all, packed", "/v1/jobs", "gzip"},
+		{"page of 100", "/v1/jobs?_start=0&_end=100", "gzip"}, {"late page of 100", fmt.Sprintf("/v1/jobs?_start=%d&_end=%d", jobs-100, jobs), "gzip"},
+	} {
+		took := make([]time.Duration, looks)
+		for i := range took {
+			if took[i], err = c.read(ctx, leader+list.path, list.packing); err != nil {
+				return row, err
+			}
+		}
+		slices.Sort(took)
+		add(millis(list.name, quantile(took, .5)))
+	}
+	say("restarting all servers")
+	for _, m := range c.live.Servers() {
+		m.Kill()
+	}
+	cold, err := c.up(ctx)
+	if err != nil {
+		return row, err
+	}
+	add(millis("cold start", cold))
+	leader = c.leaderURL(ctx)
+	if err := c.ask(ctx, leader, "GET", "/debug/pprof/heap?gc=1", nil, nil); err != nil {
+		return row, err
+	}
+	if m, err = c.metrics(ctx, leader); err != nil {
+		return row, err
+	}
+	add(mebibytes("leader after it", m["process_resident_memory_bytes"]))
+	add(mebibytes("its live heap", m["go_memstats_heap_alloc_bytes"]))
+	return row, nil
+}
+
+// shell starts processes that do nothing, at growing rates.
+func (b *Bench) shell(ctx context.Context, r *Result) error {
+	return b.eachRate([]int{100, 200, 400, 800}, func(rate int) error {
+		return b.within(ctx, func(c *cluster) error {
+			row, err := c.shelled(ctx, rate)
+			r.Rows = append(r.Rows, row)
+			return err
+		})
+	})
+}
+
+func (c *cluster) shelled(ctx context.Context, rate int) (Row, error) {
+	row := Row{At: fmt.Sprintf("%d due a second", rate)}
+	c.bench.opts.Say("writing %d jobs that start true every second", rate)
+	t := ticking{jobs: rate, period: time.Second, spread: true, anchor: firstDue(rate)}
+	_, _, err := c.put(ctx, 0, rate, func(i int) job {
+		return job{
+			"schedule": "@every 1s", "starts_at": t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
+			"executor": "shell", "executor_config": map[string]string{"command": "true"},
+		}
+	})
+	if err != nil {
+		return row, err
+	}
+	if err := sleep(ctx, time.Until(t.anchor.Add(warmup))); err != nil {
+		return row, err
+	}
+	before, err := c.ended(ctx)
+	if err != nil {
+		return row, err
+	}
+	spentBefore := c.spent()
+	c.bench.opts.Say("%v for %v", row.At, c.bench.opts.Duration)
+	if err := sleep(ctx, c.bench.opts.Duration); err != nil {
+		return row, err
+	}
+	spentAfter := c.spent()
+	seconds := spentAfter.at.Sub(spentBefore.at).Seconds()
+	after, err := c.ended(ctx)
+	if err != nil {
+		return row, err
+	}
+	row.Figures = []Figure{
+		perSecond("succeeded", (after.succeeded-before.succeeded)/seconds), count("others", int(after.others-before.others)),
+		{"mean lateness", (after.late - before.late) * 1000 / max(1, after.started-before.started), "ms"},
+	}
+	row.Figures = append(row.Figures, spentAfter.since(spentBefore)...)
+	return row, nil
+}
+
+// ended counts the ended attempts of all members, and sums up their lateness.
+type ended struct{ succeeded, others, started, late float64 }
+
+func (c *cluster) ended(ctx context.Context) (e ended, err error) {
+	for _, m := range c.live.Members() {
+		metrics, err := c.metrics(ctx, m.URL())
+		if err != nil {
+			return e, err
+		}
+		for name, n := range metrics {
+			switch {
+			case name == "orrery_attempts_total/succeeded/":
+				e.succeeded += n
+			case name == "orrery_attempts_total":
+				e.others += n
+			}
+		}
+		e.started += metrics["orrery_lateness_seconds_count"]
+		e.late += metrics["orrery_lateness_seconds_sum"]
+	}
+	e.others -= e.succeeded
+	return e, nil
+}
+
+// Two clusters take turns of this length, short enough that other load on this machine affects both
+// alike. Each turn begins with settle, until the load is steady and nothing is late from the pause.
+const (
+	turn   = 3 * time.Second
+	settle = 2 * time.Second
+)
+
+// recording measures the cost of recording, with two clusters under the same load, of which one records.
+func (b *Bench) recording(ctx context.Context, r *Result) error {
+	return b.eachRate([]int{100, 1_000}, func(rate int) error {
+		load := ticking{jobs: rate, period: time.Second, spread: true}
+		return b.with("recording", "0").worked(ctx, load, func(off *worker) error {
+			return b.worked(ctx, load, func(on *worker) error {
+				pair := []*worker{off, on}
+				turns := max(1, int(b.opts.Duration/(turn+settle)))
+				for n := range turns {
+					for _, w := range pair {
+						if err := w.work(ctx); err != nil {
+							return err
+						}
+					}
+					slices.Reverse(pair) // so that neither always follows the other
+					b.opts.Say("%v, turn %d of %d: %.0f µs an execution, %.0f when recorded", load, n+1, turns, off.each(), on.each())
+				}
+				r.add(load.String(), Figure{"an execution", off.each(), "µs"}, Figure{"recorded", on.each(), "µs"},
+					Figure{"more", 100 * (on.each()/off.each() - 1), "%"}, Figure{"recording", on.bytes / on.calls, "B/execution"},
+					Figure{"64 MB last", 64 << 20 / on.bytes * on.worked.Minutes(), "min"})
+				return nil
+			})
+		})
+	})
+}
+
+// with returns a Bench whose clusters have one more setting.
+func (b *Bench) with(key string, value any) *Bench {
+	other := *b
+	other.opts.Settings = map[string]any{key: value}
+	maps.Copy(other.opts.Settings, b.opts.Settings)
+	return &other
+}
+
+// worker is a cluster that works in turns, with what it used during them.
+type worker struct {
+	*cluster
+	turns  []time.Duration // processor time per execution, for each turn
+	calls  float64
+	bytes  float64 // recorded by its leader
+	worked time.Duration
+}
+
+// each returns the processor time per execution in microseconds. It is the median of all turns,
+// because other load on this machine may affect some.
+func (w *worker) each() float64 {
+	slices.Sort(w.turns)
+	n := len(w.turns)
+	return float64((w.turns[(n-1)/2] + w.turns[n/2]).Nanoseconds()) / 2000
+}
+
+// worked starts a cluster with a load, pauses its schedule, and calls do. Missed executions are
+// mostly dropped, because catching up after a pause would take half the processor time.
+func (b *Bench) worked(ctx context.Context, load ticking, do func(*worker) error) error {
+	return b.within(ctx, func(c *cluster) error {
+		if err := c.ask(ctx, c.leaderURL(ctx), "PUT", "/v1/cluster/config", map[string]string{"misfire_after": "1s"}, nil); err != nil {
+			return err
+		}
+		return c.under(ctx, &load, func() error {
+			w := &worker{cluster: c}
+			if err := w.schedule(ctx, "pause"); err != nil {
+				return err
+			}
+			return do(w)
+		})
+	})
+}
+
+func (w *worker) schedule(ctx context.Context, what string) error {
+	return poll(ctx, func(ctx context.Context) error {
+		return w.ask(ctx, w.leaderURL(ctx), "POST", "/v1/schedule/"+what, nil, nil)
+	})
+}
+
+// work does one turn, and measures it once the load is steady.
+func (w *worker) work(ctx context.Context) error {
+	if err := w.schedule(ctx, "resume"); err != nil {
+		return err
+	}
+	if err := sleep(ctx, settle); err != nil {
+		return err
+	}
+	leader := w.live.Leader(ctx)
+	if leader == nil {
+		return fmt.Errorf("nobody leads")
+	}
+	first, err := w.ended(ctx)
+	if err != nil {
+		return err
+	}
+	before, size := w.spent(), recorded(leader)
+	if err := sleep(ctx, turn); err != nil {
+		return err
+	}
+	after := w.spent()
+	last, err := w.ended(ctx)
+	if err != nil {
+		return err
+	}
+	calls := last.succeeded - first.succeeded
+	if calls == 0 {
+		return fmt.Errorf("nothing ran for %v", turn)
+	}
+	w.turns = append(w.turns, time.Duration(float64(after.cluster-before.cluster)/calls))
+	w.worked += after.at.Sub(before.at)
+	w.calls += calls
+	w.bytes += float64(recorded(leader) - size)
+	return w.schedule(ctx, "pause")
+}
+
+// recorded returns the size of a member's recording in bytes.
+func recorded(m *live.Member) (size int64) {
+	_ = filepath.WalkDir(m.Recording(), func(_ string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			if info, err := entry.Info(); err == nil {
+				size += info.Size()
+			}
+		}
+		return nil
+	})
+	return size
+}

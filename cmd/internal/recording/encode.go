@@ -1,0 +1,331 @@
+package recording
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"sync"
+	"time"
+	"unsafe"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// This file writes Go values: messages, and the complete state of actors including unexported
+// fields. Shared pointers stay shared. What is not data is omitted and replaced by the reader: an
+// actor's ports, and the functions that stop its timers, which do nothing in a replay. The
+// definition of a job is rebuilt from its record.
+
+// errSnapshot means that the log is reading a snapshot of the state, which cannot be saved
+// halfway.
+var errSnapshot = errors.New("a snapshot is being read")
+
+// ports are the types of an actor's interfaces to the world.
+var ports = []reflect.Type{
+	reflect.TypeFor[actors.Env](), reflect.TypeFor[store.Log](), reflect.TypeFor[store.Disk](),
+	reflect.TypeFor[actors.Supervisor](), reflect.TypeFor[actors.Membership](), reflect.TypeFor[actors.Notify](),
+	reflect.TypeFor[*store.State](),
+}
+
+// form says how values of a type are encoded.
+type form uint8
+
+const (
+	asValue      form = iota // by its kind
+	asPort                   // only whether it is nil
+	asProto                  // a protobuf message
+	asLocation               // by name
+	asDefinition             // a record, and the rules of the cluster by which it was read
+	asSnapshot               // not at all
+)
+
+func formOf(t reflect.Type) form {
+	switch t.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		for _, port := range ports {
+			if t == port {
+				return asPort
+			}
+		}
+		switch {
+		case t == reflect.TypeFor[*store.Snapshot]():
+			return asSnapshot
+		case t == reflect.TypeFor[*store.Definition]():
+			return asDefinition
+		case t == reflect.TypeFor[*time.Location]():
+			return asLocation
+		case t.Kind() == reflect.Pointer && t.Implements(reflect.TypeFor[proto.Message]()):
+			return asProto
+		}
+	}
+	return asValue
+}
+
+// writer appends values to out, and keeps the first error.
+type writer struct {
+	out  []byte
+	seen map[identity]uint64
+	err  error
+}
+
+// identity tells values apart by address and type, as a struct and its first field share an
+// address.
+type identity struct {
+	at unsafe.Pointer
+	is reflect.Type
+}
+
+func (w *writer) fail(err error) {
+	if w.err == nil {
+		w.err = err
+	}
+}
+
+func (w *writer) number(n uint64) { w.out = binary.AppendUvarint(w.out, n) }
+
+func (w *writer) text(s string) {
+	w.number(uint64(len(s)))
+	w.out = append(w.out, s...)
+}
+
+func (w *writer) yes(b bool) {
+	if b {
+		w.out = append(w.out, 1)
+	} else {
+		w.out = append(w.out, 0)
+	}
+}
+
+// message writes a message's type and value.
+func (w *writer) message(msg any) {
+	kind := kindOf(msg)
+	if kind == 0 {
+		w.fail(fmt.Errorf("%T is not in actors.Kinds", msg))
+		return
+	}
+	w.number(uint64(kind))
+	if m, ok := msg.(proto.Message); ok {
+		w.proto(m)
+		return
+	}
+	w.value(reflect.ValueOf(msg))
+}
+
+func (w *writer) proto(m proto.Message) {
+	start := len(w.out)
+	const room = 4 // bytes for the length, which is filled in later
+	w.out = append(w.out, make([]byte, room)...)
+	var err error
+	if w.out, err = (proto.MarshalOptions{AllowPartial: true}).MarshalAppend(w.out, m); err != nil {
+		w.fail(err)
+		return
+	}
+	binary.LittleEndian.PutUint32(w.out[start:], uint32(len(w.out)-start-room))
+}
+
+func (w *writer) value(v reflect.Value) {
+	switch formsOf(v.Type()) {
+	case asPort:
+		w.yes(!v.IsNil())
+		return
+	case asSnapshot:
+		if !v.IsNil() {
+			w.fail(errSnapshot)
+		}
+		return
+	case asLocation:
+		w.location(v)
+		return
+	}
+	switch v.Kind() {
+	case reflect.Bool:
+		w.yes(v.Bool())
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		w.out = binary.AppendVarint(w.out, v.Int())
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		w.number(v.Uint())
+	case reflect.String:
+		w.text(v.String())
+	case reflect.Func:
+		w.yes(!v.IsNil())
+	case reflect.Array:
+		for i := range v.Len() {
+			w.value(v.Index(i))
+		}
+	case reflect.Slice:
+		w.slice(v)
+	case reflect.Map:
+		w.pairs(v)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			w.value(v.Field(i))
+		}
+	case reflect.Pointer:
+		w.pointer(v)
+	case reflect.Interface:
+		w.behind(v)
+	default:
+		w.fail(fmt.Errorf("%v cannot be written down", v.Type()))
+	}
+}
+
+// sized writes the length of a slice or map, and distinguishes nil from empty.
+func (w *writer) sized(v reflect.Value) (some bool) {
+	if v.IsNil() {
+		w.number(0)
+		return false
+	}
+	w.number(uint64(v.Len()) + 1)
+	return true
+}
+
+func (w *writer) slice(v reflect.Value) {
+	if !w.sized(v) {
+		return
+	}
+	if v.Type().Elem().Kind() == reflect.Uint8 {
+		w.out = append(w.out, v.Bytes()...)
+		return
+	}
+	for i := range v.Len() {
+		w.value(v.Index(i))
+	}
+}
+
+func (w *writer) pairs(v reflect.Value) {
+	if !w.sized(v) {
+		return
+	}
+	for pairs := v.MapRange(); pairs.Next(); {
+		w.value(pairs.Key())
+		w.value(pairs.Value())
+	}
+}
+
+// pointer writes 0 for nil, 1 before a new value, or a reference to an earlier one.
+func (w *writer) pointer(v reflect.Value) {
+	if v.IsNil() {
+		w.number(0)
+		return
+	}
+	at := identity{v.UnsafePointer(), v.Type()}
+	if n, ok := w.seen[at]; ok {
+		w.number(n)
+		return
+	}
+	if w.seen == nil {
+		w.seen = map[identity]uint64{}
+	}
+	w.seen[at] = uint64(len(w.seen)) + 2
+	w.number(1)
+	switch formsOf(v.Type()) {
+	case asProto:
+		w.proto(reflect.NewAt(v.Type().Elem(), v.UnsafePointer()).Interface().(proto.Message))
+	case asDefinition:
+		def := (*store.Definition)(v.UnsafePointer())
+		w.proto(def.Record)
+		w.text(rules(def))
+	default:
+		w.value(v.Elem())
+	}
+}
+
+// rules returns the settings of the cluster that a definition was read by: its zone and, if it has one,
+// its compat.
+func rules(def *store.Definition) string {
+	if def.Compat == orrery.CompatDefault {
+		return def.Zone
+	}
+	return def.Zone + " " + def.Compat.String()
+}
+
+// readRules is the inverse of rules.
+func readRules(text string) (c orrery.ClusterConfig) {
+	zone, compat, _ := strings.Cut(text, " ")
+	c.Zone = zone
+	if c.Compat.UnmarshalText([]byte(compat)) != nil {
+		panic(broken{"a definition by the rules of nobody"})
+	}
+	return c
+}
+
+func (w *writer) behind(v reflect.Value) {
+	if v.IsNil() {
+		w.number(0)
+		return
+	}
+	kind := kindOfType(v.Elem().Type())
+	if kind == 0 {
+		w.fail(fmt.Errorf("%v is not in actors.Kinds", v.Elem().Type()))
+		return
+	}
+	w.number(uint64(kind))
+	w.value(v.Elem())
+}
+
+// location writes a time's zone, as Go only considers times with the same one equal.
+func (w *writer) location(v reflect.Value) {
+	if v.IsNil() {
+		w.text("")
+		return
+	}
+	w.text((*time.Location)(v.UnsafePointer()).String())
+}
+
+// catalogue lists the types that this build can write and read.
+type catalogue struct {
+	layout
+	says   []byte                  // the layout as recordings contain it
+	protos []byte                  // the fields of protobuf messages, which need no layout to be read
+	hash   string                  // of both
+	types  []reflect.Type          // of messages, numbered from 1
+	kinds  map[uintptr]uint16      // by the address of the type
+	forms  map[uintptr]form        // likewise, of all types in messages and actors
+	shapes map[uintptr]int         // likewise: their positions in the layout
+	named  map[string]reflect.Type // the same, by name
+}
+
+// address identifies a type. As a key it is several times faster than the type itself, and every
+// message is looked up.
+func address(t reflect.Type) uintptr { return reflect.ValueOf(t).Pointer() }
+
+// kinds builds the catalogue once.
+var kinds = sync.OnceValue(func() *catalogue {
+	c := &catalogue{kinds: map[uintptr]uint16{}, forms: map[uintptr]form{}, shapes: map[uintptr]int{}, named: map[string]reflect.Type{}}
+	c.Acts, c.Actors = acts[:], names
+	for _, value := range actors.Kinds() {
+		t := reflect.TypeOf(value)
+		c.types = append(c.types, t)
+		c.kinds[address(t)] = uint16(len(c.types))
+		c.Kinds = append(c.Kinds, c.add(c, t))
+	}
+	for _, t := range actorTypes {
+		c.States = append(c.States, c.add(c, t))
+	}
+	for a := range acts {
+		c.acts = append(c.acts, act(a))
+	}
+	c.says = c.encode()
+	sum := sha256.Sum256(append(c.protos, c.says...))
+	c.hash = hex.EncodeToString(sum[:8])
+	return c
+})
+
+// Layout identifies the structure of messages, actors and acts in this build. A recording can be
+// replayed by any build with the same layout.
+func Layout() string { return kinds().hash }
+
+// kindOf returns the number of a message's type, or 0 if it is unknown.
+func kindOf(msg any) uint16 { return kindOfType(reflect.TypeOf(msg)) }
+
+func kindOfType(t reflect.Type) uint16 { return kinds().kinds[address(t)] }
+
+func formsOf(t reflect.Type) form { return kinds().forms[address(t)] }

@@ -1,0 +1,273 @@
+package recording
+
+import (
+	"bytes"
+	"encoding/binary"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+	"unsafe"
+
+	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/testing/protocmp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// TestWhatIsWrittenIsRead back, of every message and actor: with nothing in it, and with all that it can hold.
+// Where it breaks off, that is said.
+func TestWhatIsWrittenIsRead(t *testing.T) {
+	for _, kind := range kinds().types {
+		comesBack(t, kind, func(w *writer, v reflect.Value) { w.message(v.Interface()) }, func(r *reader) reflect.Value {
+			msg, _ := r.message()
+			return reflect.ValueOf(msg)
+		})
+	}
+	for _, kind := range actorTypes {
+		comesBack(t, kind, (*writer).value, func(r *reader) reflect.Value {
+			v := reflect.New(kind).Elem()
+			r.value(positionOf(v), v)
+			return v
+		})
+	}
+}
+
+var sameMessage = cmp.Options{
+	protocmp.Transform(), cmp.Exporter(func(reflect.Type) bool { return true }),
+	cmp.Comparer(func(a, b *store.Definition) bool {
+		return a == b || a != nil && b != nil && a.Zone == b.Zone && a.Compat == b.Compat && proto.Equal(a.Record, b.Record)
+	}),
+}
+
+func comesBack(t *testing.T, kind reflect.Type, write func(*writer, reflect.Value), read func(*reader) reflect.Value) {
+	written := func(v reflect.Value) []byte {
+		w := writer{}
+		if write(&w, v); w.err != nil {
+			t.Fatalf("%v: %v", kind, w.err)
+		}
+		return w.out
+	}
+	breaks := func(b []byte) (err error) {
+		defer caught(&err)
+		read(&reader{in: b})
+		return nil
+	}
+	full := reflect.New(kind).Elem()
+	filler{}.fill(full)
+	for _, v := range []reflect.Value{full, emptyOf(kind)} {
+		all := written(v)
+		r := reader{in: all}
+		again := read(&r)
+		if kind.Kind() != reflect.Pointer { // as actors are, which have timers and ports
+			if diff := cmp.Diff(v.Interface(), again.Interface(), sameMessage); diff != "" {
+				t.Errorf("%v (-written +read):\n%s", kind, diff)
+			}
+		}
+		if len(r.in) > 0 || !bytes.Equal(written(again), all) {
+			t.Errorf("%v: %d bytes are left, and it reads as\n%+v\nand was\n%+v", kind, len(r.in), again, v)
+		}
+		for _, length := range []int{0, len(all) / 3, len(all) / 2, len(all) - 1} {
+			if length < len(all) && breaks(all[:length]) == nil {
+				t.Errorf("%v: %d of %d bytes are read as all", kind, length, len(all))
+			}
+		}
+	}
+}
+
+func TestWhatCannotBeWritten(t *testing.T) {
+	for name, write := range map[string]func(*writer){
+		"an unknown message":         func(w *writer) { w.message(struct{ A int }{1}) },
+		"an unknown value in a list": func(w *writer) { w.value(reflect.ValueOf([]any{struct{ A int }{1}})) },
+		"a channel":                  func(w *writer) { w.value(reflect.ValueOf(make(chan int))) },
+		"a half-read snapshot":       func(w *writer) { w.value(reflect.ValueOf(&store.Snapshot{})) },
+	} {
+		w := writer{}
+		if write(&w); w.err == nil {
+			t.Errorf("%s is written as %x", name, w.out)
+		}
+	}
+}
+
+func TestWhatCannotBeRead(t *testing.T) {
+	last := uint64(len(kinds().types))
+	for name, read := range map[string]func(*reader) any{
+		"a message of no kind":      func(r *reader) any { r.in = []byte{0, 0, 0}; return r.kind() },
+		"a message of a later kind": func(r *reader) any { r.in = binary.AppendUvarint(nil, last+1); return r.kind() },
+		"a reference to nothing": func(r *reader) any {
+			r.in = []byte{2}
+			return reads[*actors.Roster](r)
+		},
+		"a reference to something else": func(r *reader) any {
+			r.in = []byte{2}
+			r.seen = []reflect.Value{reflect.ValueOf("")}
+			return reads[*actors.Roster](r)
+		},
+		"a list that is too long": func(r *reader) any {
+			r.in = []byte{200, 1, 0}
+			return reads[[]string](r)
+		},
+	} {
+		var got any
+		err := func() (err error) {
+			defer caught(&err)
+			got = read(&reader{})
+			return nil
+		}()
+		if err == nil {
+			t.Errorf("%s is read as %v", name, got)
+		}
+	}
+}
+
+// positionOf is where the layout of this build has the type of a value.
+func positionOf(v reflect.Value) int { return kinds().shapes[address(v.Type())] }
+
+func reads[T any](r *reader) (to T) {
+	v := reflect.ValueOf(&to).Elem()
+	r.value(positionOf(v), v)
+	return to
+}
+
+// emptyOf is a value with nothing in it, which a message or an actor that is a pointer points to.
+func emptyOf(kind reflect.Type) reflect.Value {
+	if kind.Kind() == reflect.Pointer {
+		return reflect.New(kind.Elem())
+	}
+	return reflect.New(kind).Elem()
+}
+
+// filler sets everything in a value, unexported fields too. It has one pointer of each type.
+type filler map[reflect.Type]reflect.Value
+
+func (f filler) fill(v reflect.Value) {
+	t := v.Type()
+	switch formsOf(t) {
+	case asPort, asSnapshot:
+		return
+	case asLocation:
+		v.Set(reflect.ValueOf(time.UTC))
+		return
+	case asDefinition:
+		v.Set(reflect.ValueOf(store.Define(&orrerypb.JobRecord{Uid: 7, Job: &orrerypb.Job{Name: "a"}}, orrery.ClusterConfig{Zone: "Asia/Tokyo"})))
+		return
+	}
+	switch v.Kind() {
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		v.SetInt(-100)
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		v.SetUint(200)
+	case reflect.String:
+		v.SetString("text")
+	case reflect.Func:
+		v.Set(reflect.MakeFunc(t, nil))
+	case reflect.Array:
+		for i := range v.Len() {
+			f.fill(v.Index(i))
+		}
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(t, 2, 2))
+		f.fill(v.Index(0))
+		f.fill(v.Index(1))
+	case reflect.Map:
+		key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
+		f.fill(key)
+		f.fill(value)
+		v.Set(reflect.MakeMap(t))
+		v.SetMapIndex(key, value)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			field := v.Field(i)
+			f.fill(reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem())
+		}
+	case reflect.Pointer:
+		if _, known := f[t]; !known {
+			f[t] = reflect.New(t.Elem())
+			if formsOf(t) != asProto {
+				f.fill(f[t].Elem())
+			} else if m := f[t].Interface().(proto.Message).ProtoReflect(); m.Descriptor().Fields().Len() > 0 {
+				m.SetUnknown([]byte{0xf8, 0xff, 0x07, 1}) // a field that this release does not know
+			}
+		}
+		v.Set(f[t])
+	case reflect.Interface:
+		for _, kind := range kinds().types {
+			if kind.AssignableTo(t) && kind.Kind() == reflect.Struct {
+				held := reflect.New(kind).Elem()
+				v.Set(held)
+				return
+			}
+		}
+	}
+}
+
+// TestAllMessagesAreKnown: an actor that is given a message which actors.Kinds lacks does not replay.
+func TestAllMessagesAreKnown(t *testing.T) {
+	known := map[string]bool{}
+	for _, kind := range kinds().types {
+		known[kind.String()] = true
+	}
+	files, err := filepath.Glob("../../../actors/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	handled := 0
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") || strings.HasSuffix(file, "props.go") {
+			continue // the messages of the actor library
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(parsed, func(n ast.Node) bool {
+			f, ok := n.(*ast.FuncDecl)
+			if !ok || f.Name.Name != "Receive" {
+				return true
+			}
+			ast.Inspect(f, func(n ast.Node) bool {
+				c, ok := n.(*ast.CaseClause)
+				if !ok {
+					return true
+				}
+				for _, expr := range c.List {
+					name := typeIn("actors", expr)
+					if handled++; !known[name] {
+						t.Errorf("%s is handled in %s.Receive and is not in actors.Kinds", name, f.Recv.List[0].Names[0])
+					}
+				}
+				return true
+			})
+			return false
+		})
+	}
+	if handled < 50 {
+		t.Errorf("only %d messages are handled: this sees nothing", handled)
+	}
+}
+
+// typeIn returns a type as Go prints it, which a package refers to by an expression.
+func typeIn(in string, expr ast.Expr) string {
+	switch e := expr.(type) {
+	case *ast.StarExpr:
+		return "*" + typeIn(in, e.X)
+	case *ast.SelectorExpr:
+		return typeIn("", e.X) + "." + e.Sel.Name
+	case *ast.Ident:
+		if in != "" {
+			return in + "." + e.Name
+		}
+		return e.Name
+	}
+	return "?"
+}

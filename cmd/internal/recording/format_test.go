@@ -1,0 +1,145 @@
+package recording
+
+import (
+	"encoding/json"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// other is a build that wrote a StateHash with other fields, in another order, and has a message that
+// this one lacks.
+const other = `{"acts": ["", "a new thing: %s", "told: %k"], "actors": ["keeper", "store"], "kinds": [0, 5], "states": [], "types": [
+	{"name": "actors.StateHash", "kind": 25, "fields": [
+		{"name": "Gone", "type": 1}, {"name": "Restored", "type": 2}, {"name": "Hash", "type": 6}, {"name": "Index", "type": 4}]},
+	{"name": "map[string]actors.Gone", "kind": 21, "key": 3, "elem": 5},
+	{"name": "bool", "kind": 1}, {"name": "string", "kind": 24}, {"name": "uint32", "kind": 10},
+	{"name": "actors.Gone", "kind": 25, "fields": [{"name": "Why", "type": 3}]},
+	{"name": "[]uint64", "kind": 23, "elem": 4}
+]}`
+
+func TestAnotherLayoutIsReadByItsNames(t *testing.T) {
+	l, err := layoutOf("of another build", []byte(other))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := writer{}
+	w.number(1)
+	w.value(reflect.ValueOf(map[string]struct{ Why string }{"a": {"b"}}))
+	w.value(reflect.ValueOf(true))
+	w.value(reflect.ValueOf([]uint64{1, 2})) // a number now
+	w.value(reflect.ValueOf(uint32(7)))
+	w.number(2)
+	w.value(reflect.ValueOf("why"))
+	r := reader{in: w.out, layout: l}
+	if msg, name := r.message(); name != "StateHash" || msg != (actors.StateHash{Index: 7, Restored: true}) {
+		t.Errorf("%s %+v", name, msg)
+	}
+	if msg, name := r.message(); name != "Gone" || msg != nil || len(r.in) > 0 {
+		t.Errorf("%s %+v, and %d bytes are left", name, msg, len(r.in))
+	}
+	got := acted(l, []byte{1, 1, 'x', 2, 1})
+	want := []done{{text: "a new thing: x", texts: []string{"x"}}, {act: actEmit, text: "told: StateHash", kind: "StateHash"}}
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(done{})); diff != "" {
+		t.Errorf("acts (-want +got):\n%s", diff)
+	}
+}
+
+func TestALayoutThatCannotBe(t *testing.T) {
+	for text, want := range map[string]string{
+		"":                         "does not say how it was written (layout lost)",
+		"{":                        "its layout: unexpected end of JSON input",
+		`{"kinds": [0]}`:           "refers to nothing",
+		`{"types": [null]}`:        "refers to nothing",
+		`{"types": [{"elem": 1}]}`: "refers to nothing",
+		`{"types": [{"fields": [{"type": -1}]}]}`: "refers to nothing",
+	} {
+		var frame []byte
+		if text != "" {
+			frame = []byte(text)
+		}
+		if _, err := layoutOf("lost", frame); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+// TestLayoutsSayTheSame: what a recording says of this build is what this build reads.
+func TestLayoutsSayTheSame(t *testing.T) {
+	l, err := layoutOf("as of another build", kinds().says)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, s := range l.Types {
+		own := kinds().Types[i]
+		if own.now != kinds().named[own.Name] {
+			t.Errorf("two types are called %s", own.Name)
+		}
+		if s.now != own.now || !reflect.DeepEqual(s.Fields, own.Fields) {
+			t.Errorf("%s is read as %v with %+v, want %+v", own.Name, s.now, s.Fields, own.Fields)
+		}
+	}
+	if got, err := json.Marshal(l); err != nil || string(got) != string(kinds().says) {
+		t.Errorf("it says something else when it is written again: %v", err)
+	}
+}
+
+// Damage that fits its checksum is an error, and says what is wrong.
+func TestDamageIsNamed(t *testing.T) {
+	for want, actor := range map[string][]byte{
+		"an actor 200": {1, 200}, "a text ends early": {1}, "a number ends early": {},
+		"a checkpoint without actors": nil,
+	} {
+		b := Header{Layout: Layout()}.encode()
+		if actor != nil {
+			b = appendFrame(b, frameActor, actor, nil)
+		}
+		parts, err := Parse(appendFrame(b, frameComplete, nil, nil))
+		if err != nil || len(parts) != 1 || !parts[0].Complete {
+			t.Fatalf("%d parts, %v", len(parts), err)
+		}
+		if _, _, err := parts[0].Known(); err == nil || err.Error() != "the recording is damaged: "+want {
+			t.Errorf("it is known, with the error %v, want %s", err, want)
+		}
+		if err := parts[0].Copy(io.Discard, true); actor != nil && (err == nil || err.Error() != "the recording is damaged: "+want) {
+			t.Errorf("it is masked, with the error %v, want %s", err, want)
+		}
+	}
+}
+
+// A build with other fields, however deep, has another layout.
+func TestALayoutHasAllFields(t *testing.T) {
+	type inner struct{ Deep [2]int }
+	type outer struct {
+		List  []inner
+		Pairs map[string]*orrerypb.AttemptRef
+	}
+	c := &catalogue{forms: map[uintptr]form{}, shapes: map[uintptr]int{}, named: map[string]reflect.Type{}}
+	c.add(c, reflect.TypeFor[*outer]())
+	var got []string
+	for _, s := range c.Types {
+		text := s.Name
+		for _, f := range s.Fields {
+			text += " " + f.Name + ":" + c.Types[f.Type].Name
+		}
+		got = append(got, text)
+	}
+	want := []string{
+		"*recording.outer", "recording.outer List:[]recording.inner Pairs:map[string]*orrerypb.AttemptRef",
+		"[]recording.inner", "recording.inner Deep:[2]int", "[2]int", "int",
+		"map[string]*orrerypb.AttemptRef", "string", "*orrerypb.AttemptRef",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("it is described as\n%q\nwant\n%q", got, want)
+	}
+	if a, b := string(fieldsOf(reflect.TypeFor[*orrerypb.AttemptRef]())), string(fieldsOf(reflect.TypeFor[*orrerypb.AttemptDoneAck]())); a == b {
+		t.Errorf("two messages have the same fields: %s", a)
+	}
+}
