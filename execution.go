@@ -2,6 +2,8 @@ package orrery
 
 import (
 	"fmt"
+	"math"
+	"math/bits"
 	"time"
 )
 
@@ -107,3 +109,108 @@ const MaxOutputTail = 1 << 10
 
 // MaxChainOutput is how many bytes of a parent's output its children receive.
 const MaxChainOutput = 4 << 10
+
+// CauseBoot is the cause of an execution started by the boot of a machine. The execution
+// belongs to the member on that machine.
+const CauseBoot CauseKind = CauseBackfill + 1
+
+// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member: none
+// matches, or the matching ones are full. It also applies to a due time that was skipped
+// because it could wait no longer, or not behind another one that waits.
+const ReasonUnplaced Reason = "unplaced"
+
+// UnplacedPolicy returns the job's policy for due times that find no member within
+// MisfireAfter. If the schedule has a Grace, they wait that long.
+func (j Job) UnplacedPolicy(cfg ClusterConfig) MisfirePolicy {
+	p := j.MisfirePolicy(cfg)
+	if s, err := ParseSchedule(j.ScheduleSpec(cfg, time.Time{})); err == nil && s.Grace() > 0 {
+		p.Policy, p.Window = MisfireOnce, s.Grace()
+	}
+	return p
+}
+
+// Waiting returns how many missed due times are caught up at most; the latest ones count.
+func (p MisfirePolicy) Waiting() int {
+	switch p.Policy {
+	case MisfireOnce:
+		return 1
+	case MisfireAll:
+		return p.Max
+	}
+	return 0
+}
+
+const (
+	defaultBackoffInitial = 5 * time.Second
+	defaultBackoffFactor  = 2000
+	defaultBackoffMax     = 5 * time.Minute
+	defaultBackoffJitter  = 100
+)
+
+// WithDefaults returns b with zero fields set to their defaults. A default for Initial or Max
+// never contradicts the other if that was given.
+func (b Backoff) WithDefaults() Backoff {
+	if b.Max > 0 {
+		setDefault(&b.Initial, min(defaultBackoffInitial, b.Max))
+	}
+	setDefault(&b.Initial, defaultBackoffInitial)
+	setDefault(&b.Factor, defaultBackoffFactor)
+	setDefault(&b.Max, max(defaultBackoffMax, b.Initial))
+	setDefault(&b.Jitter, defaultBackoffJitter)
+	return b
+}
+
+// Again reports whether attempt n of a slot, counted from 1, is retried after it ended with
+// how. For lost attempts, the result only matters if the job has OnLostRetry.
+func (r Retry) Again(n int, how Outcome) bool {
+	if n > r.Max {
+		return false
+	}
+	switch how {
+	case OutcomeFailed:
+		return r.On != RetryOnLost
+	case OutcomeLost:
+		return r.On != RetryOnFailure
+	}
+	return false
+}
+
+// Delay returns the time between the end of attempt n, counted from 1, and the start of attempt
+// n+1. Its jitter is derived from identity, which names the slot of the execution: all servers
+// compute the same delay, but jobs that failed together are spread out. b must be valid; the
+// delay is then never negative, and at most Max plus jitter.
+func (r Retry) Delay(n int, identity uint64) time.Duration {
+	b := r.Backoff.WithDefaults()
+	delay := b.nominal(n)
+	spread := thousandths(delay, max(b.Jitter, 0))
+	drawn, _ := bits.Mul64(mix(mix(identity)^uint64(n)), 2*uint64(spread)+1) // 0 to 2·spread
+	return time.Duration(min(uint64(delay-spread)+drawn, math.MaxInt64))
+}
+
+// Patience returns how long an attempt that may only run on one member waits for it after the
+// back-off: as long as a back-off may last.
+func (r Retry) Patience() time.Duration { return r.Backoff.WithDefaults().Max }
+
+// nominal returns the delay after attempt n without jitter. A delay of so few nanoseconds that
+// rounding cancels the factor does not grow.
+func (b Backoff) nominal(n int) time.Duration {
+	delay := min(b.Initial, b.Max)
+	for range n - 1 {
+		longer := thousandths(delay, b.Factor)
+		if longer == delay || longer >= b.Max {
+			return min(longer, b.Max)
+		}
+		delay = longer
+	}
+	return delay
+}
+
+// thousandths returns d·n/1000, rounded down, capped at the longest Duration.
+func thousandths(d time.Duration, n int) time.Duration {
+	high, low := bits.Mul64(uint64(d), uint64(n))
+	if high >= 500 { // the quotient would not fit in 63 bits
+		return math.MaxInt64
+	}
+	quotient, _ := bits.Div64(high, low, 1000)
+	return time.Duration(quotient)
+}

@@ -1,6 +1,13 @@
 package orrery
 
-import "time"
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
 
 // UID distinguishes successive jobs of the same name. It comes from a counter in the replicated
 // state; 0 is no job.
@@ -175,3 +182,231 @@ const (
 	RetrySame
 	RetryDifferent // never on the previous attempt's member, while another matches
 )
+
+// Names of executors that other parts of a job refer to. Members may offer more.
+const (
+	ExecutorShell = "shell"
+	ExecutorHTTP  = "http"
+	ExecutorGRPC  = "grpc"
+)
+
+const (
+	defaultQueueLimit    = 1 // one waiting execution covers every cause; a second would repeat its work
+	defaultMisfireWindow = 24 * time.Hour
+	defaultMisfireMax    = 100
+	defaultKillGrace     = 10 * time.Second
+	defaultHistory       = 20
+)
+
+// NoHistory is the History of a job that keeps no closed execution but its latest failure. It is no number that
+// anybody writes by mistake.
+const NoHistory = math.MinInt32
+
+// WithDefaults returns j with all defaults explicit, so stored jobs keep their meaning when a
+// default changes. Fields that do not apply, such as QueueLimit without OverlapQueue, stay
+// zero. So does Timezone if the schedule names its zone. WithDefaults is idempotent.
+func (j Job) WithDefaults(cfg ClusterConfig) Job {
+	j.Timezone = j.zoneName(cfg)
+	if j.asDkron(cfg) {
+		j = j.withDkronDefaults()
+	}
+	if j.Overlap == OverlapQueue {
+		setDefault(&j.QueueLimit, defaultQueueLimit)
+	}
+	setDefault(&j.MisfireWindow, defaultMisfireWindow)
+	setDefault(&j.MisfireMax, defaultMisfireMax)
+	j.Retry.Backoff = j.Retry.Backoff.WithDefaults()
+	setDefault(&j.KillGrace, defaultKillGrace)
+	setDefault(&j.Delivery, defaultDelivery(j.Executor))
+	setDefault(&j.History, defaultHistory)
+	return j
+}
+
+// defaultDelivery picks the safer risk for an executor. Two copies of a command may destroy
+// each other's work; an HTTP request carries a key by which its server can recognize a repeat.
+// Nothing is known of the others.
+func defaultDelivery(executor string) Delivery {
+	if executor == ExecutorHTTP || executor == ExecutorGRPC {
+		return DeliveryAtLeastOnce
+	}
+	return DeliveryExclusive
+}
+
+// CommandLine summarizes what an executor runs, in one line: its required options and the
+// method of an HTTP request. option returns the value of an option, or "".
+func CommandLine(executor string, option func(name string) string) string {
+	set, known := ExecutorOptions(executor)
+	if !known { // a plugin
+		set = &OptionSet{Options: []Option{{Name: "command", Required: true}, {Name: "url", Required: true}}}
+	}
+	var line []string
+	if executor == ExecutorHTTP {
+		line = append(line, strings.ToUpper(option("method")))
+	}
+	for _, o := range set.Options {
+		if o.Required {
+			line = append(line, option(o.Name))
+		}
+	}
+	return strings.TrimSpace(strings.Join(line, " "))
+}
+
+// ScheduleSpec returns everything that determines the job's due times. created is when the job
+// was first accepted; zero means now. It anchors @every if the job has no start time, so edits
+// do not shift the phase. It is rounded down to whole seconds, so the first due time may come
+// up to a second early, but never at once.
+func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) ScheduleSpec {
+	spec := ScheduleSpec{
+		Text:      j.Schedule,
+		Zone:      j.zoneName(cfg),
+		DST:       j.DST,
+		Name:      j.Name,
+		Anchor:    specNanos(created.Truncate(time.Second)),
+		StartsAt:  specNanos(j.StartsAt),
+		ExpiresAt: specNanos(j.ExpiresAt),
+		Stored:    !created.IsZero(),
+	}
+	if !j.StartsAt.IsZero() {
+		spec.Anchor = spec.StartsAt
+	}
+	if j.asDkron(cfg) {
+		spec.followDkron()
+	}
+	return spec
+}
+
+// SameSchedule reports whether two versions of a job have the same due times. It compares what
+// the user wrote: equivalent schedules that are written differently count as different.
+func (j Job) SameSchedule(other Job) bool {
+	return j.Name == other.Name && // from which ~ draws
+		j.Compat == other.Compat &&
+		j.Schedule == other.Schedule &&
+		j.Timezone == other.Timezone &&
+		j.DST == other.DST &&
+		j.StartsAt.Equal(other.StartsAt) &&
+		j.ExpiresAt.Equal(other.ExpiresAt)
+}
+
+// Location returns the zone by whose clock the job is due: its own, the one that its schedule names, or the
+// cluster's.
+func (j Job) Location(cfg ClusterConfig) (*time.Location, error) {
+	_, named, _ := cutZone(strings.TrimSpace(j.Schedule))
+	return LoadZone(cmp.Or(j.Timezone, named, cfg.WithDefaults().Zone))
+}
+
+// zoneName returns the time zone for the job's schedule, or "" if the schedule names its own: a
+// default must not conflict with that.
+func (j Job) zoneName(cfg ClusterConfig) string {
+	prefix, _, _ := cutZone(strings.TrimSpace(j.Schedule))
+	switch {
+	case j.asDkron(cfg) && prefix != "":
+		return ""
+	case j.Timezone != "" && !j.ignoresTimezone(cfg), prefix != "":
+		return j.Timezone
+	}
+	return cfg.WithDefaults().Zone
+}
+
+// specNanos encodes a time for a ScheduleSpec: 0 for none, and times outside the calendar as
+// its nearest end, where nothing is due either.
+func specNanos(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return calendarNanos(t)
+}
+
+// SameWork reports whether two versions of a job do the same work: same executor, options and
+// processors. When, where and how often they run does not matter.
+func (j Job) SameWork(other Job) bool {
+	return j.Executor == other.Executor &&
+		maps.Equal(j.ExecutorConfig, other.ExecutorConfig) &&
+		maps.EqualFunc(j.Processors, other.Processors, maps.Equal)
+}
+
+// FindCycle returns the shortest cycle of needs through name, as a path of job names that
+// begins and ends with name, or nil if there is none. needs returns the jobs that a job runs
+// after, nil for unknown jobs. Among equally short cycles, the order of needs decides.
+func FindCycle(name string, needs func(job string) []string) []string {
+	reachedFrom := map[string]string{}
+	for queue := []string{name}; len(queue) > 0; queue = queue[1:] {
+		job := queue[0]
+		for _, need := range needs(job) {
+			if need == name {
+				return pathBack(name, job, reachedFrom)
+			}
+			if _, seen := reachedFrom[need]; !seen {
+				reachedFrom[need] = job
+				queue = append(queue, need)
+			}
+		}
+	}
+	return nil
+}
+
+// pathBack walks from last, which needs name, back to the start of the search.
+func pathBack(name, last string, reachedFrom map[string]string) []string {
+	path := []string{name}
+	for job := last; job != name; job = reachedFrom[job] {
+		path = append(path, job)
+	}
+	path = append(path, name)
+	slices.Reverse(path)
+	return path
+}
+
+// HaveCommonRoot reports whether jobs have a common root: a job that each of them is or runs
+// after, directly or indirectly. A job that needs them all is decided once per execution of
+// that root. jobs must not be empty; needs is as for [FindCycle].
+func HaveCommonRoot(jobs []string, needs func(job string) []string) bool {
+	common, _ := ancestors(jobs[0], needs)
+	for _, job := range jobs[1:] {
+		_, those := ancestors(job, needs)
+		common = slices.DeleteFunc(common, func(name string) bool { return !those[name] })
+	}
+	return len(common) > 0
+}
+
+// ancestors returns a job and all that it runs after, at any distance, as a list and as a set.
+func ancestors(name string, needs func(string) []string) (all []string, set map[string]bool) {
+	all, set = []string{name}, map[string]bool{name: true}
+	for i := 0; i < len(all); i++ {
+		for _, need := range needs(all[i]) {
+			if !set[need] {
+				all, set[need] = append(all, need), true
+			}
+		}
+	}
+	return all, set
+}
+
+// Depths returns the length of the longest chain of needs below each job: those of depth 0 need
+// none, and a job is written after all that have less. needs has the jobs that each runs after.
+// A chain ends where it closes a cycle.
+func Depths(needs map[string][]string) map[string]int {
+	depths := make(map[string]int, len(needs))
+	type visit struct {
+		job         string
+		next, depth int32 // the need to look at, and the depth by those before it
+	}
+	var path []visit // recursion would take ten times the memory for a long chain
+	for _, job := range slices.Sorted(maps.Keys(needs)) {
+		if _, known := depths[job]; !known {
+			depths[job], path = 0, append(path, visit{job: job})
+		}
+		for len(path) > 0 {
+			v := &path[len(path)-1]
+			if int(v.next) == len(needs[v.job]) {
+				depths[v.job], path = int(v.depth), path[:len(path)-1]
+				continue
+			}
+			need := needs[v.job][v.next]
+			if depth, known := depths[need]; known {
+				v.next, v.depth = v.next+1, max(v.depth, int32(depth)+1)
+			} else {
+				depths[need], path = 0, append(path, visit{job: need})
+			}
+		}
+	}
+	return depths
+}

@@ -3,7 +3,9 @@ package orrery
 import (
 	"cmp"
 	"errors"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/kballard/go-shellquote"
@@ -163,4 +165,226 @@ var processorSets = []*OptionSet{
 	}},
 	syslogSet,
 	fluentSet,
+}
+
+// Processors that send output to a log receiver.
+const (
+	ProcessorSyslog = "syslog"
+	ProcessorFluent = "fluent"
+)
+
+var syslogSet = &OptionSet{Name: ProcessorSyslog, Ignored: nameAgain, About: "sends the output to syslog, one message per line", Options: slices.Concat([]Option{
+	forward,
+	{Name: "address", Kind: OptionURL, Schemes: []string{"udp", "tcp", "tls"}, About: "syslog server (RFC 5424); the default port is 514, or 6514 with tls (default: the member's own syslog or journal)", Also: []string{"url", "server", "host", "target"}},
+	{Name: "facility", Kind: OptionWord, Words: SyslogFacilities, Default: "cron", About: "syslog facility"},
+	{Name: "framing", Kind: OptionWord, Words: []string{"lines", "octets"}, About: "how messages are told apart over tcp and tls: lines ends each with a newline, as network() of syslog-ng, Logstash and Fluentd expect, octets begins each with its length, as syslog() of syslog-ng does; rsyslog reads both (default: lines with tcp and port 514, else octets)"},
+	{Name: "tag", About: "program name in the messages (default: the job's name)", Also: []string{"app_name", "program", "ident", "identifier"}},
+}, tlsOptions("tlsNoVerifyPeer"))}
+
+// SyslogFacilities are the names of the syslog facilities, by number.
+var SyslogFacilities = []string{
+	"kern", "user", "mail", "daemon", "auth", "syslog", "lpr", "news", "uucp", "cron", "authpriv", "ftp", "ntp", "audit", "alert", "clock",
+	"local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7",
+}
+
+var fluentSet = &OptionSet{Name: ProcessorFluent, Ignored: nameAgain, About: "sends the output to Fluentd or Fluent Bit as one record", Options: slices.Concat([]Option{
+	forward,
+	{Name: "address", Kind: OptionURL, Schemes: []string{"tcp", "tls"}, About: "forward input of Fluentd or Fluent Bit (default: FLUENTBIT_HOST and FLUENTBIT_PORT of the agent's environment, as in Dkron, or 127.0.0.1:24224)", Also: []string{"url", "server", "host", "target"}},
+	{Name: "tag", About: "tag of the record (default: FLUENTBIT_TAG of the agent's environment, or orrery.JOB)"},
+	{Name: "requestAck", Kind: OptionSwitch, Default: "true", About: "wait until the receiver confirms the record, and resend it otherwise", Also: []string{"ack"}},
+	{Name: "sharedKeyFile", Kind: OptionPath, About: "file on the member with the shared key, if the receiver wants one: shared_key in its section security, or Shared_Key of Fluent Bit", Also: []string{"shared_key", "sharedKey"}},
+}, tlsOptions("tlsNoVerifyPeer"))}
+
+var grpcSet = &OptionSet{Name: ExecutorGRPC, Call: true, About: "calls a gRPC method; the output is the answer as JSON", together: checkCall, Options: slices.Concat([]Option{
+	{Name: "url", Required: true, About: "method to call: host:port/package.Service/Method", Also: []string{"uri", "address", "endpoint", "target", "method"}},
+	{Name: "body", Kind: OptionJSON, About: "request message as JSON", Also: []string{"data", "payload", "message", "request"}},
+	{Name: "headers", Kind: OptionHeaders, About: `request metadata; values of names that end in -bin are base64`, Also: []string{"metadata"}},
+	{Name: "timeout", Kind: OptionDuration, Default: "30s", About: "end the call after this time; 0 is never", Also: []string{"time_limit", "max_time", "deadline"}},
+	{Name: "expectCode", Kind: OptionStatuses, Default: "OK", About: "statuses that count as a success", Also: []string{"status", "code", "expect_status", "expected_status"}},
+	{Name: "protoset", Kind: OptionPath, About: "file on the member, written by protoc --include_imports --descriptor_set_out, for servers without reflection", Also: []string{"descriptor_set", "descriptors", "proto"}},
+	{Name: "tlsEnable", Kind: OptionSwitch, Default: "false", About: "connect with TLS; implied by the other tls options", Also: []string{"tls", "ssl", "secure"}},
+}, tlsOptions("tlsNoVerifyPeer"))}
+
+// callForm matches host:port/package.Service/Method. The last slash may be a dot.
+var callForm = regexp.MustCompile(`^([^/\s@]+:\d+)/((?:\w+\.)*\w+)[/.](\w+)$`)
+
+// Call is the parsed url of a gRPC job.
+type Call struct {
+	Address string // host:port
+	Service string // including its package
+	Method  string
+}
+
+// ParseCall parses host:port/package.Service/Method. The error has code Invalid and omits the
+// text.
+func ParseCall(text string) (Call, error) {
+	found := callForm.FindStringSubmatch(strings.TrimSpace(text))
+	if found == nil {
+		return Call{}, Invalidf("expected host:port/package.Service/Method, such as 127.0.0.1:9000/shop.Orders/Close")
+	}
+	return Call{Address: found[1], Service: found[2], Method: found[3]}, nil
+}
+
+func checkCall(v *OptionValues) error {
+	text := v.Text("url")
+	if refersToSecret(text) {
+		return nil
+	}
+	if _, err := ParseCall(text); err != nil {
+		return Invalidf("url: %v", err)
+	}
+	return nil
+}
+
+// statuses are the gRPC status names, by number.
+var statuses = []string{
+	"OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED",
+	"RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
+}
+
+// StatusName returns the name of a gRPC status, such as NOT_FOUND for 5, or the number if it
+// has none.
+func StatusName(code int) string {
+	if code < 0 || code >= len(statuses) {
+		return strconv.Itoa(code)
+	}
+	return statuses[code]
+}
+
+// parseStatuses parses numbers and names. Underscores in names are optional, as libraries
+// differ.
+func parseStatuses(text string) (all Codes, err error) {
+	plain := func(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "_", "")) }
+	for part := range strings.SplitSeq(text, ",") {
+		if part = strings.TrimSpace(part); part == "" {
+			continue
+		}
+		code, err := strconv.Atoi(part)
+		if err != nil {
+			code = slices.IndexFunc(statuses, func(name string) bool { return plain(name) == plain(part) })
+		}
+		if code < 0 || code >= len(statuses) {
+			return nil, Invalidf("expected numbers from 0 to %d or names such as OK and NOT_FOUND", len(statuses)-1)
+		}
+		all = append(all, CodeRange{code, code})
+	}
+	if all == nil { // only commas
+		return Codes{{}}, nil
+	}
+	return all, nil
+}
+
+// Warnings about values that are valid but probably mean something else.
+
+func doubtShell(v *OptionValues) []string {
+	return slices.DeleteFunc([]string{
+		doubtCommand(v.Text("command"), v.Text("shell")),
+		doubtVariables(v.Text("env")),
+		doubtValues(v.Text("env")),
+		doubtSecret(v.Text("command")),
+	}, isNone)
+}
+
+func doubtHTTP(v *OptionValues) []string {
+	all := []string{doubtHeaders(v.Headers("headers"))}
+	if method := v.Method("method"); v.Has("body") && (method == "GET" || method == "HEAD") {
+		all = append(all, "body: most servers ignore the body of a "+method+" request; write method: POST to send it")
+	}
+	if expect := v.Text("expectBody"); len(expect) > 2 && strings.HasPrefix(expect, "/") && strings.HasSuffix(expect, "/") {
+		all = append(all, "expectBody: its slashes are part of the pattern; write "+strings.Trim(expect, "/")+" if they only delimit it")
+	}
+	return slices.DeleteFunc(all, isNone)
+}
+
+func doubtQueue(v *OptionValues) []string {
+	if v.Switch("queue.create") && v.Switch("queue.exclusive") && !v.Has("exchange") {
+		return []string{"queue.exclusive: the queue and its message are deleted when the attempt ends; remove this option to keep them"}
+	}
+	return nil
+}
+
+func isNone(text string) bool { return text == "" }
+
+// otherVariable matches what looks like a second variable within a value.
+var otherVariable = regexp.MustCompile(`[;\s]\s*([A-Z][A-Z0-9_]*)=`)
+
+// doubtVariables warns of a comma that may belong to a value, as in LABELS=team=a,stage=b, and
+// of a space or semicolon that was meant as a separator, as in A=1 B=2.
+func doubtVariables(text string) string {
+	if _, isJSON, _ := parseJSONPairs(text, "="); isJSON || variableLines(text) != nil {
+		return ""
+	}
+	all := commaVariables(text)
+	for i, p := range all {
+		if i+1 < len(all) && strings.Contains(p.Value, "=") && !inQuotes(text, p) {
+			return "env: the value of " + quoted(p.Name) + " ends at the comma before " + quoted(all[i+1].Name) + "; write an object if the comma is part of it"
+		}
+		if found := otherVariable.FindStringSubmatch(p.Value); found != nil && !inQuotes(text, p) {
+			return "env: " + quoted(found[1]) + " is part of the value of " + quoted(p.Name) + "; separate variables with commas"
+		}
+	}
+	return ""
+}
+
+// inQuotes reports whether the text of a variable has quotes that delimit its value.
+func inQuotes(text string, p Pair) bool {
+	return strings.Contains(text, `"`+p.Value+`"`) && !strings.HasPrefix(strings.TrimSpace(text), "[") || strings.Contains(text, "'"+p.Value+"'")
+}
+
+// keptQuotes matches values whose quotes are not dropped: they contain an escape, or are
+// typographic.
+var keptQuotes = regexp.MustCompile(`^"[^"]*\\.*"$|^[“„‘].*[”“’]$`)
+
+// doubtValues warns of syntax of a shell that becomes part of a name or a value. An object is
+// taken as written.
+func doubtValues(text string) string {
+	if strings.HasPrefix(strings.TrimSpace(text), "{") {
+		return ""
+	}
+	all, _ := parseVariables(text)
+	for _, p := range all {
+		switch {
+		case strings.ContainsAny(p.Name, " \t"):
+			return "env: the name " + quoted(p.Name) + " has a space; write NAME=value"
+		case strings.Contains(p.Value, " # ") && !inQuotes(text, p):
+			return "env: the value of " + quoted(p.Name) + " includes its # and what follows; put a comment on a line of its own"
+		case keptQuotes.MatchString(p.Value):
+			return "env: the value of " + quoted(p.Name) + " includes its quotes; write an object, whose values need none"
+		}
+	}
+	return ""
+}
+
+// secretLike matches references to secrets in spellings that have no effect.
+var secretLike = regexp.MustCompile(`^\s*(?i:secrets://|secret:/?[\w.-]+\s*$)|\{\{-?\s*(?:(?:Secret|SECRET|(?i:secrets))\s+"|(?i:secrets?)\.\w)`)
+
+// doubtReferences warns of options that look like references to secrets and are passed on as text.
+func (s *OptionSet) doubtReferences(values map[string]string) (all []string) {
+	for _, o := range s.Options {
+		texts := []Pair{{Value: values[o.Name]}}
+		switch {
+		case o.Kind == OptionVariables:
+			texts, _ = parseVariables(values[o.Name])
+		case o.Kind == OptionHeaders:
+			texts, _ = parseHeaders(values[o.Name])
+		case !o.Kind.takesSecrets():
+			continue
+		}
+		if slices.ContainsFunc(texts, func(p Pair) bool { return secretLike.MatchString(p.Value) }) {
+			all = append(all, o.Name+`: what looks like a reference to a secret is passed on as text; write secret://NAME, or {{secret "NAME"}} within a value`)
+		}
+	}
+	return all
+}
+
+var headerWithin = regexp.MustCompile(`,\s*([A-Za-z]+(?:-[A-Za-z]+)*):\s`)
+
+// doubtHeaders warns of a second header within a value, as in Accept: a, Authorization: b.
+func doubtHeaders(all []Pair) string {
+	for _, p := range all {
+		if found := headerWithin.FindStringSubmatch(p.Value); found != nil {
+			return "headers: " + quoted(found[1]) + " is part of the value of " + quoted(p.Name) + "; write each header on its own line"
+		}
+	}
+	return ""
 }

@@ -2,6 +2,7 @@ package orrery
 
 import (
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -302,4 +303,335 @@ func mapValues(values map[string]string, change func(name, value string) string)
 		return values
 	}
 	return changed
+}
+
+// taker is a program that takes secrets in options whose names do not say so.
+type taker struct {
+	after    string // only after this word, as in docker login
+	short    string // letters of options
+	long     []string
+	attached bool // a short option's value follows at once, as in mysql -pX; else it may be the next word
+	starts   bool // another program, whose options follow
+}
+
+var (
+	registry = taker{after: "login", short: "p"}
+	mysql    = taker{short: "p", attached: true}
+	takers   = map[string]taker{
+		"curl": {short: "duUFbE", long: []string{
+			"--data", "--data-ascii", "--data-binary", "--data-raw", "--data-urlencode", "--json", "--form", "--form-string", "--user", "--proxy-user", "--cert", "--url-query",
+		}},
+		"wget": {long: []string{"--post-data", "--body-data"}}, "http": {short: "a"}, "https": {short: "a"},
+		"docker": registry, "podman": registry, "nerdctl": registry, "buildah": registry, "helm": registry, "oc": registry, "az": registry,
+		"mysql": mysql, "mysqldump": mysql, "mysqladmin": mysql, "mariadb": mysql, "mariadb-dump": mysql, "mariadb-admin": mysql, "7z": mysql, "7za": mysql,
+		"sshpass": {short: "p", starts: true}, "mongosh": {short: "p"}, "mongo": {short: "p"}, "mongodump": {short: "p"}, "redis-cli": {short: "a"}, "sqlcmd": {short: "P"}, "bcp": {short: "P"},
+		"ldapsearch": {short: "w"}, "ldapmodify": {short: "w"}, "ipmitool": {short: "P"}, "zip": {short: "P"}, "unzip": {short: "P"}, "lftp": {short: "u"}, "smbclient": {short: "U"},
+	}
+
+	// speakers print their arguments, perhaps to a program that reads a password.
+	speakers = []string{"echo", "printf", "<<<"}
+
+	// askers read a password from their input.
+	askers = []string{"su", "kinit", "cryptsetup", "passwd", "chpasswd", "smbpasswd"}
+
+	suspects = append(slices.Clone(speakers), takerNames()...)
+)
+
+func takerNames() (all []string) {
+	for name := range takers {
+		all = append(all, name)
+	}
+	slices.Sort(all)
+	return all
+}
+
+var (
+	shellWord = regexp.MustCompile(`(?s)<<<|\|&?|[;&()\n]+|(?:` + reference + `|'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s"'\\|&;()<>])+`)
+	variable  = regexp.MustCompile(`^["']?\$(?:$|\w+["']?$|\{[^}]*\}["']?$|\()`)
+	within    = regexp.MustCompile(`[\w+.-]+://(?:` + reference + `|[^\s"'<>|;()\\])+`)
+)
+
+// redactCommand is redactWithin for what a program is given: it also hides what is secret by its
+// place, as in sshpass -pX, echo X | sudo -S, or the path of an address.
+func redactCommand(text string) string {
+	if strings.Contains(text, "://") {
+		text = within.ReplaceAllStringFunc(text, RedactURL)
+	}
+	if slices.ContainsFunc(suspects, func(name string) bool { return strings.Contains(text, name) }) {
+		text = redactArguments(text)
+	}
+	return redactWithin(text)
+}
+
+// redactArguments hides arguments that are secret by their place.
+func redactArguments(text string) string {
+	var shown strings.Builder
+	end := 0
+	for _, at := range secretArguments(text) {
+		shown.WriteString(text[end:at[0]])
+		shown.WriteString(hide(text[at[0]:at[1]]))
+		end = at[1]
+	}
+	return shown.String() + text[end:]
+}
+
+// simpleCommand is one of the commands of a line while its words are read.
+type simpleCommand struct {
+	name   string // the last program that is known: those before it start it, as sudo does
+	words  []string
+	said   [][2]int // what it prints, or is given by <<<
+	heard  [][2]int // what the command before it prints to it
+	asks   bool     // for a password
+	waits  bool     // the next word is a secret
+	spoken bool     // the next word is its input
+}
+
+// secretArguments returns the places of secrets in order, without overlaps.
+func secretArguments(text string) (all [][2]int) {
+	var c simpleCommand
+	over := func() {
+		if c.asks {
+			all = append(all, c.heard...)
+		}
+	}
+	for _, at := range shellWord.FindAllStringIndex(text, -1) {
+		word := text[at[0]:at[1]]
+		switch {
+		case word == "<<<":
+			c.spoken = true
+		case word[0] == '|':
+			over()
+			c = simpleCommand{heard: c.said}
+		case strings.Trim(word, ";&()\n") == "":
+			over()
+			c = simpleCommand{}
+		case strings.ContainsAny(word[:1], `"'`) && strings.ContainsAny(word, " \n") && !c.waits && c.name != "echo" && c.name != "printf" && !c.spoken: // perhaps a command, as in sh -c '…'
+			for _, inner := range secretArguments(word[1 : len(word)-1]) {
+				all = append(all, [2]int{at[0] + 1 + inner[0], at[0] + 1 + inner[1]})
+			}
+		default:
+			if from := c.take(word, at[0]); from >= 0 && from < at[1] && !variable.MatchString(text[from:at[1]]) {
+				all = append(all, [2]int{from, at[1]})
+			}
+		}
+	}
+	over()
+	slices.SortFunc(all, func(x, y [2]int) int { return x[0] - y[0] })
+	return slices.CompactFunc(all, func(next, before [2]int) bool { return next[0] < before[1] })
+}
+
+// take reads the next word, which begins at a position. It returns where a secret begins that
+// reaches to the end of the word, or -1.
+func (c *simpleCommand) take(word string, at int) int {
+	here := [2]int{at, at + len(word)}
+	switch {
+	case c.waits:
+		c.waits = false
+		return at
+	case c.spoken:
+		c.spoken = false
+		if !variable.MatchString(word) {
+			c.heard = append(c.heard, here)
+		}
+		return -1
+	}
+	c.words = append(c.words, word)
+	name := path.Base(word)
+	if word[0] != '-' {
+		if _, known := takers[name]; known || c.name == "" && slices.Contains(speakers, name) {
+			c.name = name
+			return -1
+		}
+		if takers[c.name].starts {
+			c.name = ""
+		}
+		c.asks = c.asks || slices.Contains(askers, name)
+		if slices.Contains(speakers, c.name) && !variable.MatchString(word) {
+			c.said = append(c.said, here)
+		}
+		return -1
+	}
+	c.asks = c.asks || LooksSecret(word) || slices.Contains(c.words, "sudo") && word[1:] != "" && word[1] != '-' && strings.Contains(word, "S")
+	t, known := takers[c.name]
+	if !known || t.after != "" && !slices.Contains(c.words, t.after) {
+		return -1
+	}
+	if strings.HasPrefix(word, "--") {
+		option, _, hasValue := strings.Cut(word, "=")
+		switch {
+		case !slices.Contains(t.long, option):
+		case hasValue:
+			return at + len(option) + 1
+		default:
+			c.waits = true
+		}
+		return -1
+	}
+	letter := strings.IndexAny(word, t.short)
+	switch {
+	case letter < 1 || letter > 1 && !isFlags(word[1:letter]):
+	case letter+1 < len(word):
+		return at + letter + 1
+	default:
+		c.waits = !t.attached
+	}
+	return -1
+}
+
+// isFlags reports whether letters before an option in the same word can be options without
+// values, as in curl -sSu me:pw.
+func isFlags(letters string) bool {
+	return len(letters) <= 4 && strings.Trim(letters, "sSfLkvigN#") == ""
+}
+
+// A password in a command can look like any other word. So clients that may not write jobs see
+// only the parts of a command that are known to be harmless.
+
+// ForReaders returns the job as shown to clients that may not write it: like [Job.Redacted], and
+// without the arguments of its command that are not known to be harmless. j is not modified.
+func (j Job) ForReaders() Job {
+	j = j.Redacted()
+	j.ExecutorConfig = mapValues(j.ExecutorConfig, hideArguments)
+	return j
+}
+
+// OptionForReaders is like [Job.ForReaders], for the value of one option of any executor.
+func OptionForReaders(name, value string) string {
+	return hideArguments(name, redactOption(name, value))
+}
+
+func hideArguments(option, value string) string {
+	if kindNamed(option) != OptionCommand {
+		return value
+	}
+	var shown strings.Builder
+	program, heredoc, hidden := true, false, false // hidden: the last word was
+	for rest := value; rest != ""; {
+		var space, word string
+		space, word, rest = nextWord(rest)
+		if strings.Contains(strings.ReplaceAll(space, "\\\n", ""), "\n") {
+			program, hidden = true, false
+			if heredoc && word != "" { // its lines are not commands
+				return shown.String() + space + hideWord(word+rest)
+			}
+		}
+		if strings.HasPrefix(word, "#") {
+			comment, _, _ := strings.Cut(word+rest, "\n")
+			word, rest = comment, (word + rest)[len(comment):]
+		}
+		heredoc = heredoc || strings.Contains(strings.ReplaceAll(word, "<<<", ""), "<<")
+		word, ends := strings.CutSuffix(word, ";")
+		safe := safeWord(word, program)
+		if !hidden || safe != Redacted { // one mark stands for several words
+			shown.WriteString(space + safe)
+		}
+		if hidden = safe == Redacted && !ends; ends {
+			shown.WriteByte(';')
+		}
+		program = ends && !strings.HasSuffix(word, `\`) || separators[word] || program && (wrappers[word] || variableSet.MatchString(word))
+	}
+	return shown.String()
+}
+
+// nextWord splits off white space and the word after it. An unclosed quote or bracket reaches to
+// the end.
+func nextWord(text string) (space, word, rest string) {
+	from := 0
+	for from < len(text) && (strings.IndexByte(" \t\r\n", text[from]) >= 0 || strings.HasPrefix(text[from:], "\\\n")) {
+		from++
+	}
+	quote, depth := byte(0), 0
+	for i := from; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\' && quote != '\'':
+			i++
+		case quote != 0:
+			if c == quote {
+				quote = 0
+			}
+		case c == '\'' || c == '"' || c == '`':
+			quote = c
+		case c == '(':
+			depth++
+		case c == ')' && depth > 0:
+			depth--
+		case depth == 0 && strings.IndexByte(" \t\r\n", c) >= 0:
+			return text[:from], text[from:i], text[i:]
+		}
+	}
+	return text[:from], text[from:], ""
+}
+
+func setOf(words string) map[string]bool {
+	set := map[string]bool{}
+	for word := range strings.FieldsSeq(words) {
+		set[word] = true
+	}
+	return set
+}
+
+var (
+	// separators and wrappers are followed by the name of a program.
+	separators = setOf(`| |& || && &`)
+	wrappers   = setOf(`sudo env exec nice nohup time chronic if then elif else while until do ! {`)
+
+	// commonWords are subcommands, options and shell syntax that nobody uses as a password.
+	commonWords = setOf(`[ ] [[ ]] = != } . .. - -- * true false yes no on off in all
+		add apply artisan backup build check clean cleanup compose copy create daily delete down dump exec export fetch forget
+		get hourly image import install list login migrate monthly mtime mmin name now prune pull purge push refresh reload remove renew
+		report restart restore rm rollout rotate run send start status stop sync system type up update upgrade vacuum verify weekly
+		GET HEAD POST PUT PATCH DELETE`)
+
+	programName = regexp.MustCompile(`^[\w./~+-]+$`)
+	variableSet = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+	redirection = regexp.MustCompile(`^[0-9&]?(?:>>?|<{1,3})&?`)
+	longOption  = regexp.MustCompile(`^--[a-z][a-z0-9-]*(?:=|$)`)
+	shortOption = regexp.MustCompile(`^-[A-Za-z]{1,4}$`)
+	origin      = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://(?:` + regexp.QuoteMeta(Redacted) + `@)?[a-z0-9.-]+(?::\d{1,5})?(?:/|$)`)
+
+	// harmlessValue matches a variable, a letter, a small number with a unit, and a path or script of plain words.
+	harmlessValue = regexp.MustCompile(`^(?:\$(?:[A-Z_][A-Z0-9_]*|\{\w+\}|[0-9@?])|[a-z]|[+-]?\d{1,3}[smhdkKMG%]?|` +
+		`(?:~|\.\.?|\$[A-Z_]+)?(?:/[a-z_.*-]*(?:\d{1,2}[a-z_.*-]*)?)+|[a-z_/-]+\.(?:sh|py|rb|pl|php|js|jar|sql|ya?ml|json|conf|service))$`)
+)
+
+// safeWord returns what is known to be harmless of a word, and a mark for the rest.
+func safeWord(word string, program bool) string {
+	if word == "" || separators[word] || commonWords[word] || program && (wrappers[word] || programName.MatchString(word) && word[0] != '-' && word != sample) {
+		return word
+	}
+	head := redirection.FindString(word) + longOption.FindString(word)
+	switch {
+	case program && variableSet.MatchString(word):
+		head = variableSet.FindString(word)
+	case head != "" || len(word) < 2 || word[0] != '-' || harmlessValue.MatchString(word):
+	case shortOption.MatchString(word) || commonWords[word[1:]]:
+		return word
+	case shortOption.MatchString(word[:2]): // its value may follow at once
+		return word[:2] + hideWord(word[2:])
+	}
+	return head + safeValue(word[len(head):])
+}
+
+func safeValue(value string) string {
+	quote, inner := "", value
+	if n := len(value); n >= 2 && (value[0] == '"' || value[0] == '\'') && value[n-1] == value[0] {
+		quote, inner = value[:1], value[1:n-1]
+	}
+	if inner == "" || commonWords[inner] || harmlessValue.MatchString(inner) {
+		return value
+	}
+	if host := origin.FindString(inner); host == inner {
+		return value
+	} else if host != "" {
+		return quote + host + hideWord(inner[len(host):]) + quote
+	}
+	return hideWord(value)
+}
+
+// hideWord returns the mark, except while a definition is checked and has the mark in a text of its own.
+func hideWord(word string) string {
+	if word != sample && strings.Contains(word, sample) {
+		return word
+	}
+	return Redacted
 }

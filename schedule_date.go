@@ -1,6 +1,9 @@
 package orrery
 
-import "math/bits"
+import (
+	"math/bits"
+	"time"
+)
 
 // clock is the set of times of day of a schedule. Bit n stands for the value n; no set is
 // empty.
@@ -274,4 +277,148 @@ func floorMod(a, b int64) int64 {
 		r += b
 	}
 	return r
+}
+
+const nanosPerMinute = 60 * nanosPerSecond
+
+// DueMinute is a minute in which something is due.
+type DueMinute struct {
+	Minute  int64  // from 1970-01-01 in UTC
+	seconds uint64 // bit n: the second n
+}
+
+// Times is how often something is due in the minute.
+func (m DueMinute) Times() int { return bits.OnesCount64(m.seconds) }
+
+// AppendMinutes appends the minutes from one time until before another in which the schedule is due, in their
+// order. They hold the due times that Next tells, at a cost that grows with the minutes alone: who looks at a
+// week of many jobs could not ask for each. Several within one second count once.
+func (s *Schedule) AppendMinutes(to []DueMinute, from, until time.Time) []DueMinute {
+	if s.times == nil {
+		return to
+	}
+	first, end := max(calendarNanos(from), calendarFrom*nanosPerSecond), calendarNanos(until)
+	if s.spec.StartsAt != 0 {
+		first = max(first, s.spec.StartsAt)
+	}
+	if s.spec.ExpiresAt != 0 {
+		end = min(end, s.spec.ExpiresAt)
+	}
+	if first >= end {
+		return to
+	}
+	found := minutes{all: to, from: len(to)}
+	s.times.minutes(first, end, &found)
+	return found.all
+}
+
+// minutes takes due times in their order.
+type minutes struct {
+	all  []DueMinute
+	from int // before it they are another's
+}
+
+func (m *minutes) add(minute int64, seconds uint64) {
+	if last := len(m.all) - 1; last >= m.from && m.all[last].Minute == minute {
+		m.all[last].seconds |= seconds
+		return
+	}
+	m.all = append(m.all, DueMinute{minute, seconds})
+}
+
+// addDue is add for one due time in unix nanoseconds.
+func (m *minutes) addDue(unix int64) {
+	minute := floorDiv(unix, nanosPerMinute)
+	m.add(minute, 1<<((unix-minute*nanosPerMinute)/nanosPerSecond))
+}
+
+// addEach adds what is due from first until before end, one by one.
+func (m *minutes) addEach(t timetable, first, end int64) {
+	for due, ok := t.next(first - 1); ok && due.unix < end; due, ok = t.next(due.unix) {
+		m.addDue(due.unix)
+	}
+}
+
+func (o once) minutes(first, end int64, to *minutes)      { to.addEach(o, first, end) }
+func (e everyDays) minutes(first, end int64, to *minutes) { to.addEach(e, first, end) }
+
+func (e every) minutes(first, end int64, to *minutes) {
+	due, ok := e.next(first - 1)
+	for at := due.unix; ok && at < end; at += e.period {
+		to.addDue(at)
+		ok = at <= end-e.period // it may be long
+	}
+}
+
+func (all several) minutes(first, end int64, to *minutes) {
+	var sum, one, former []DueMinute
+	for _, times := range all {
+		of := minutes{all: one[:0]}
+		times.minutes(first, end, &of)
+		one = of.all
+		sum, former = joined(former[:0], sum, one), sum
+	}
+	for _, m := range sum {
+		to.add(m.Minute, m.seconds)
+	}
+}
+
+// joined appends the minutes of two schedules in their order. What both have is one.
+func joined(to, x, y []DueMinute) []DueMinute {
+	for len(x) > 0 && len(y) > 0 {
+		switch {
+		case x[0].Minute < y[0].Minute:
+			to, x = append(to, x[0]), x[1:]
+		case x[0].Minute > y[0].Minute:
+			to, y = append(to, y[0]), y[1:]
+		default:
+			to, x, y = append(to, DueMinute{x[0].Minute, x[0].seconds | y[0].seconds}), x[1:], y[1:]
+		}
+	}
+	return append(append(to, x...), y...)
+}
+
+func (c *calendar) minutes(first, end int64, to *minutes) {
+	from, until := -floorDiv(-first, nanosPerSecond), -floorDiv(-end, nanosPerSecond) // whole seconds, not before
+	for i := c.zone.spanAt(from); i < len(c.zone.spans) && c.zone.spans[i].from < until; i++ {
+		w := c.window(i)
+		if w.offset%60 != 0 { // the minutes of its clock are not those of UTC, as in Monrovia until 1972
+			to.addEach(c, max(first, w.from*nanosPerSecond), min(end, c.zone.until(i)*nanosPerSecond))
+			continue
+		}
+		if from <= w.from { // what a gap holds is due at its end
+			if _, moved := c.first(w.start, min(w.end, w.opens)); moved {
+				to.addDue(w.from * nanosPerSecond)
+			}
+		}
+		c.local(max(w.start, w.opens, from+w.offset), min(w.end, until+w.offset), w.offset, to)
+	}
+}
+
+// local goes through local time from start until before stop, which lie in one span.
+func (c *calendar) local(start, stop, offset int64, to *minutes) {
+	if start >= stop {
+		return
+	}
+	last := floorDiv(stop-1, secondsPerDay)
+	for day, ok := c.dates.from(floorDiv(start, secondsPerDay), last); ok; day, ok = c.dates.from(day+1, last) {
+		for hours := c.clock.hour; hours != 0; hours &= hours - 1 {
+			hour := day*secondsPerDay + int64(bits.TrailingZeros64(hours))*3600
+			if hour+3600 <= start || hour >= stop {
+				continue
+			}
+			for set := c.clock.minute; set != 0; set &= set - 1 {
+				minute, seconds := hour+int64(bits.TrailingZeros64(set))*60, c.clock.second
+				if minute < start {
+					seconds = seconds >> min(start-minute, 63) << min(start-minute, 63)
+				}
+				if minute+60 > stop {
+					seconds &= 1<<max(stop-minute, 0) - 1
+				}
+				if seconds != 0 {
+					to.add((minute-offset)/60, seconds)
+				}
+			}
+		}
+	}
 }

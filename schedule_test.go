@@ -1,10 +1,13 @@
 package orrery
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 )
 
 func TestCivilIsTheGregorianCalendar(t *testing.T) {
@@ -169,4 +172,155 @@ func TestPreview(t *testing.T) {
 			t.Errorf("count %d: %v", count, got)
 		}
 	}
+}
+
+// TestMinutesAreThoseOfNext holds them against the due times one by one, most of all where clocks are turned.
+func TestMinutesAreThoseOfNext(t *testing.T) {
+	texts := []string{
+		"* * * * *", "*/7 * * * *", "30 2 * * *", "30 0-3 * * *", "15,45 1,2,3 * * *", "*/20 30 2 * * *", "0-10/5 59 23 * * *", "* 30 2 * * *", "0 30 2 * * 0", "0 0 L * *", "@hourly",
+		"@every 90s", "@every 1500ms", "@every 37s", "@every 5h", "@every 1d", "@every 2w", "30 2 * * *; */30 * * * *", "@every 40s; * 2 * * *; 30 2 * * *", "@at 2026-03-29T01:00:00Z", "@manually", "@reboot", "~ ~ * * *",
+	}
+	zones := []string{"UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Africa/Cairo", "Asia/Kathmandu", "Africa/Monrovia", "Pacific/Apia"}
+	turns := []time.Time{
+		time.Date(2026, 3, 29, 1, 0, 0, 0, time.UTC), time.Date(2026, 10, 25, 1, 0, 0, 0, time.UTC), time.Date(2026, 3, 8, 7, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 6, 0, 0, 0, time.UTC),
+		time.Date(2026, 4, 4, 15, 0, 0, 0, time.UTC), time.Date(2026, 10, 3, 15, 30, 0, 0, time.UTC), time.Date(1972, 1, 7, 0, 44, 30, 0, time.UTC), time.Date(2011, 12, 30, 10, 0, 0, 0, time.UTC), time.Date(2026, 4, 23, 22, 0, 0, 0, time.UTC),
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		near := rapid.SampledFrom(turns).Draw(t, "turn").Add(time.Duration(rapid.Int64Range(-30*3600, 6*3600).Draw(t, "seconds")) * time.Second)
+		if rapid.Bool().Draw(t, "between seconds") {
+			near = near.Add(300 * time.Millisecond)
+		}
+		until := near.Add(time.Duration(rapid.Int64Range(-10, 40*3600).Draw(t, "length")) * time.Second)
+		spec := ScheduleSpec{
+			Text: rapid.SampledFrom(texts).Draw(t, "text"), Zone: rapid.SampledFrom(zones).Draw(t, "zone"), Name: "a",
+			DST:    DST{GapRule(rapid.IntRange(0, 1).Draw(t, "gap")), RepeatRule(rapid.IntRange(0, 2).Draw(t, "repeat"))},
+			Anchor: near.Add(-time.Duration(rapid.Int64Range(-3600, 1e6).Draw(t, "anchor")) * time.Second).UnixNano(),
+		}
+		if strings.Contains(spec.Text, ";") { // what a list has twice within a second is told once
+			spec.Anchor = time.Unix(0, spec.Anchor).Truncate(time.Second).UnixNano()
+		}
+		if rapid.Bool().Draw(t, "bounded") {
+			spec.StartsAt, spec.ExpiresAt = near.Add(time.Hour+time.Second).UnixNano(), near.Add(20*time.Hour+time.Second).UnixNano()
+		}
+		s, err := ParseSchedule(spec)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got, want []string
+		for _, m := range s.AppendMinutes([]DueMinute{{near.Unix() / 60, 1}}, near, until)[1:] { // nothing joins what is another's
+			got = append(got, fmt.Sprint(time.Unix(m.Minute*60, 0).UTC(), m.Times()))
+		}
+		for due := s.Next(near.Add(-1)); !due.IsZero() && due.Before(until); {
+			minute, times := due.Truncate(time.Minute), 0
+			for ; !due.IsZero() && due.Before(until) && due.Truncate(time.Minute).Equal(minute); due = s.Next(due) {
+				times++
+			}
+			want = append(want, fmt.Sprint(minute, times))
+		}
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Fatalf("%+v from %s until %s:\ngot  %v\nwant %v", spec, near, until, got, want)
+		}
+	})
+}
+
+// BenchmarkMinutes is a week of each schedule.
+func BenchmarkMinutes(b *testing.B) {
+	for _, bench := range benchmarkSpecs {
+		b.Run(bench.name, func(b *testing.B) {
+			s := mustParse(b, bench.spec)
+			b.ReportAllocs()
+			var all []DueMinute
+			for b.Loop() {
+				all = s.AppendMinutes(all[:0], benchmarkNow, benchmarkNow.Add(7*24*time.Hour))
+			}
+		})
+	}
+}
+
+// TestWhereASchedulesMistakeIs: the text before the ^ is where the mistake begins; none: no position is told.
+func TestWhereASchedulesMistakeIs(t *testing.T) {
+	for _, marked := range []string{
+		"0 ^99 * * *",
+		"0 9 * * MON,^FUN",
+		"0 9,10,^11x,x * * *",
+		"  0  9 \t^32 * *",
+		"0 0 9 1 1 * ^1900",
+		"0 0 9 1 1 * 2027,^1900",
+		"TZ=Asia/Tokyo 0 9 ^0 * *",
+		"TZ=Asia/Tokyo 0 9 1 * *; 0 9 ^0 * *",
+		"0 0 9 1 1 *; 0 0 ^99 1 1 *; 0 0 99 1 1 *",
+		"0 9 * * *; ^@evry 5m",
+		"^@every 5 parsecs",
+		"\n0 9 * * *\n5 ^H * * *\n",
+		"0 9 * *",         // a field is missing
+		"0 9 31 2 *",      // no date has it
+		"TZ=No/Where * *", // no zone
+		"",
+		"0 9 * * *",
+	} {
+		want := strings.Index(marked, "^")
+		spec := ScheduleSpec{Text: strings.Replace(marked, "^", "", 1)}
+		at, known := MistakeAt(spec)
+		if known != (want >= 0) || known && at != want {
+			t.Errorf("%q: %d, %t; want %d", marked, at, known, want)
+		}
+		if _, err := ParseSchedule(spec); known && err == nil {
+			t.Errorf("%q can be read", marked)
+		}
+	}
+}
+
+// FuzzParseSchedule: no text panics; what is accepted is due sometime, and Next and Prev agree about when.
+func FuzzParseSchedule(f *testing.F) {
+	for _, text := range []string{
+		"* * * * *", "0 */5 * * * *", "30 2 * * *", "0 0 L-3,15W,LW * 5L,MON#2", "0 0 0 29 2 ? 2096-2199/4", "~ ~/7 1~5 * * FRI-SUN",
+		"@every 1h30m", "@at 2027-01-31T08:00:00+01:00", "@manually", "@reboot", "@monthly", "CRON_TZ=Africa/Cairo 0 0 * * *", "TZ=Nowhere * * * * *", "0 0 30 2 *", "59 59 23 31 12 ? 2199",
+		"0 3 * * *; @every 2w\n@reboot", "@every 3d from 1999-12-31T23:59", "@after 2027-01-31T08:00:00Z <P1DT2H", "0 10 ? * 2-6 *", "H(0-29)/10 H * * *", "Mon..Fri *-*-* 09:00:00", "R/2027-01-31T08:00:00Z/PT1H", "“0 3 * * 1–5”",
+	} {
+		f.Add(text, uint(0), uint8(0), uint8(0), int64(1774746000), int64(0), int64(0))
+		f.Add(text, uint(1), uint8(1), uint8(2), int64(1793000000), int64(1e18), int64(2e18))
+	}
+	zones := []string{"", "Europe/Berlin", "Africa/Cairo", "Pacific/Apia", "Australia/Lord_Howe", "America/New_York", "Africa/Monrovia"}
+	f.Fuzz(func(t *testing.T, text string, zone uint, gap, repeat uint8, second, starts, expires int64) {
+		spec := ScheduleSpec{
+			Text: text, Zone: zones[zone%uint(len(zones))], Name: text,
+			DST:      DST{Gap: GapRule(gap % 2), Repeat: RepeatRule(repeat % 3)},
+			Anchor:   starts / 2,
+			StartsAt: starts, ExpiresAt: expires,
+		}
+		s, err := ParseSchedule(spec)
+		if err != nil {
+			if CodeOf(err) != Invalid {
+				t.Fatalf("%v has the code %s", err, CodeOf(err))
+			}
+			if at, known := MistakeAt(spec); at < 0 || known && at >= len(text) {
+				t.Fatalf("%v is at %d of %d bytes", err, at, len(text))
+			}
+			return
+		}
+		if starts == 0 && expires == 0 && !s.Manual() && !s.OnBoot() && s.Next(time.Unix(calendarFrom-1, 0)).IsZero() {
+			t.Fatalf("%q is accepted and never due", text)
+		}
+		s.Warnings()
+		if words := s.Words(); words == "" || len(words) > 20*maxScheduleText {
+			t.Fatalf("%q in words: %q", text, words)
+		}
+		at := time.Unix(second, 0)
+		if next := s.Next(at); !next.IsZero() {
+			if !next.After(at) || !s.Prev(next).Equal(next) || !s.Next(next.Add(-1)).Equal(next) {
+				t.Fatalf("%q after %s: next %s, prev of that %s", text, at, next, s.Prev(next))
+			}
+			if between := s.Prev(next.Add(-1)); between.After(at) {
+				t.Fatalf("%q after %s: next %s, but due at %s", text, at, next, between)
+			}
+		}
+		if prev := s.Prev(at); !prev.IsZero() {
+			if prev.After(at) || !s.Next(prev.Add(-1)).Equal(prev) {
+				t.Fatalf("%q at %s: prev %s, next before that %s", text, at, prev, s.Next(prev.Add(-1)))
+			}
+			if between := s.Next(prev); !between.IsZero() && !between.After(at) {
+				t.Fatalf("%q at %s: prev %s, but due at %s", text, at, prev, between)
+			}
+		}
+	})
 }

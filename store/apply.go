@@ -1,7 +1,12 @@
 package store
 
 import (
+	"cmp"
+	"fmt"
+	"path"
+	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -141,4 +146,211 @@ func (c *change) names(uids []uint64) []string {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// This file contains panics. One in a command is a bug of this release, which every server meets
+// at the same entry, and again at each start. So it costs that command alone: the entry is rolled
+// back and applied again without it. The answer is Internal, and an event says where it panicked.
+//
+// Where a command decides about many executions, only those fail for which it panics.
+//
+// A server that cannot obey its log still stops: see TooOld and unknown.
+
+// fault is a panic in an entry.
+type fault struct {
+	at     int // position of the command; the number of commands: they were executed, but not saved
+	reason string
+}
+
+// execute executes the commands of an entry as one transaction.
+func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*orrerypb.Event) {
+	answers := make([]*orrerypb.Answer, len(commands))
+	c := newChange(s, nil)
+	if f := c.execute(commands, answers, false); f != nil {
+		return s.executeOthers(commands, f)
+	}
+	return answers, c.events
+}
+
+// execute executes and saves commands. If one of them panics, the state is as before. careful
+// saves each command at once, which shows whose records cannot be saved.
+func (c *change) execute(commands []*orrerypb.Command, answers []*orrerypb.Answer, careful bool) (f *fault) {
+	at := 0
+	if c.s.kv.bare == nil { // a bare state cannot be rolled back
+		applied := c.s.applied
+		defer func() {
+			switch reason := recover().(type) {
+			case nil:
+			case TooOld, unknown:
+				panic(reason)
+			default:
+				c.s.applied = applied
+				c.undo()
+				f = &fault{at, fmt.Sprintf("%v, at %s", reason, whence())}
+			}
+		}()
+	}
+	c.s.kv.update(func(t *tx) {
+		c.t = t
+		for at = range commands {
+			answers[at] = c.command(commands[at])
+			if careful {
+				c.flush()
+			}
+		}
+		at = len(commands)
+		c.flush()
+	})
+	c.s.ends.settle()
+	c.s.followed.streaks.settle(&c.s.followed)
+	return nil
+}
+
+// part is a command of an entry, or what it decides about one job or execution.
+type part struct {
+	of      int // position of the command
+	command *orrerypb.Command
+}
+
+// executeOthers executes what does not panic of an entry that was rolled back because of f. Each
+// pass finds one more panic: only bugs pay for it.
+func (s *State) executeOthers(commands []*orrerypb.Command, f *fault) ([]*orrerypb.Answer, []*orrerypb.Event) {
+	parts := make([]part, len(commands))
+	for i, command := range commands {
+		parts[i] = part{i, command}
+	}
+	answers := make([]*orrerypb.Answer, len(commands))
+	var events, faults []*orrerypb.Event
+	for careful := false; f != nil; {
+		if f.at == len(parts) && !careful {
+			careful = true
+		} else {
+			i := min(f.at, len(parts)-1)
+			failed := parts[i]
+			smaller := split(failed)
+			if smaller == nil {
+				answers[failed.of] = refuse(orrery.Internal, "a bug of this release ended the command, which had no effect: %s", f.reason)
+				faults = append(faults, s.faulty(failed.command, f.reason))
+			}
+			parts = slices.Replace(parts, i, i+1, smaller...)
+		}
+		f = nil
+		if len(parts) > 0 {
+			f, events = s.executeParts(parts, answers, careful)
+		}
+	}
+	for _, e := range faults {
+		e.Nth = uint32(len(events))
+		events = append(events, e)
+		if len(s.faults) < faultsKept {
+			s.faults = append(s.faults, fmt.Sprintf("a command of entry %d panicked: %s", e.Index, e.Reason))
+		}
+	}
+	return answers, events
+}
+
+// faultsKept is how many panics CheckInvariants reports: the first ones.
+const faultsKept = 10
+
+// executeParts executes parts of commands, and answers those commands unless a part panics.
+func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, careful bool) (*fault, []*orrerypb.Event) {
+	commands := make([]*orrerypb.Command, len(parts))
+	for i, p := range parts {
+		commands[i] = p.command
+	}
+	each, c := make([]*orrerypb.Answer, len(parts)), newChange(s, nil)
+	if f := c.execute(commands, each, careful); f != nil {
+		return f, nil
+	}
+	for i, p := range parts {
+		if answers[p.of] == nil || each[i].Changed {
+			answers[p.of] = each[i]
+		}
+	}
+	return nil, c.events
+}
+
+// split returns a command of the leader's as one command for each job or execution that it
+// decides about, or nil if there is at most one.
+func split(whole part) (parts []part) {
+	add := func() *orrerypb.Command {
+		c := &orrerypb.Command{AtNs: whole.command.AtNs, IssuedNs: whole.command.IssuedNs, Author: whole.command.Author}
+		parts = append(parts, part{whole.of, c})
+		return c
+	}
+	switch body := whole.command.Body.(type) {
+	case *orrerypb.Command_Fire:
+		for _, item := range body.Fire.Items {
+			add().Body = &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{item}}}
+		}
+	case *orrerypb.Command_Assign:
+		for _, item := range body.Assign.Items {
+			add().Body = &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{item}}}
+		}
+	case *orrerypb.Command_Finish:
+		for _, item := range body.Finish.Items {
+			add().Body = &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{item}}}
+		}
+	case *orrerypb.Command_Lost:
+		for _, item := range body.Lost.Items {
+			add().Body = &orrerypb.Command_Lost{Lost: &orrerypb.Lost{Items: []*orrerypb.LostItem{item}}}
+		}
+	}
+	if len(parts) < 2 || whole.command.RequestId != "" {
+		return nil
+	}
+	return parts
+}
+
+// faulty returns the event for a command that panicked, with the job or execution that it is
+// about.
+func (s *State) faulty(c *orrerypb.Command, reason string) *orrerypb.Event {
+	body := c.ProtoReflect()
+	kind := body.WhichOneof(body.Descriptor().Oneofs().ByName("body")).Name()
+	run := c.GetTrigger()
+	e := &orrerypb.Event{
+		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
+		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
+			c.GetClearHistory().GetJob(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
+		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild()),
+		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
+			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
+	}
+	s.kv.view(func(t *tx) {
+		if x := loadExecution(t, e.Execution); x != nil {
+			e.Job, e.Uid = x.JobName, x.Uid
+		} else if j := loadJob(t, e.Uid); j != nil {
+			e.Job = j.Name
+		}
+	})
+	return e
+}
+
+func first[T any](items []*T) *T {
+	if len(items) == 0 {
+		return nil
+	}
+	return items[0]
+}
+
+// framesNamed is how many functions say where a panic comes from.
+const framesNamed = 4
+
+// whence names the lines of code that led to the panic that is being recovered from, the latest
+// first. Unlike a whole stack, they are the same on all servers.
+func whence() string {
+	pcs := make([]uintptr, 64)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
+	var lines []string
+	for more := true; more && len(lines) < framesNamed; {
+		var f runtime.Frame
+		f, more = frames.Next()
+		switch {
+		case f.Function == "runtime.gopanic": // what follows panicked, and what came before recovers
+			lines = nil
+		case !strings.HasPrefix(f.Function, "runtime."):
+			lines = append(lines, fmt.Sprintf("%s:%d", path.Base(f.File), f.Line))
+		}
+	}
+	return strings.Join(lines, ", ")
 }

@@ -2,9 +2,11 @@ package store
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -270,4 +272,287 @@ func latestOutcome(t *orrerypb.Tally) orrery.Outcome {
 		return orrery.OutcomeFailed
 	}
 	return orrery.OutcomeNone
+}
+
+// KnowsLists reports whether a state of that version can write a list of jobs at once.
+func KnowsLists(version uint32) bool { return version >= versionLists }
+
+// writeJobs writes and deletes jobs, all or none. Only the result must be valid: for some
+// chains, no order of single writes leads to the wanted one.
+//
+// All checks come first, so nothing must be undone.
+func (c *change) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
+	if refused := c.checkList(command); refused != nil {
+		return refused
+	}
+	answer := &orrerypb.Answer{Changed: len(command.Puts) > 0, Memo: command.Memo}
+	c.holds = true
+	for _, put := range command.Puts {
+		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_PutJob{PutJob: put}}, about(c.write(put)))
+	}
+	for _, d := range command.Deletes {
+		j := c.named(d.Name)
+		if j == nil {
+			continue // it was deleted before, or was over and needed only by a job of the list
+		}
+		answer.Changed = true
+		c.settle(j, d.Settle)
+		c.remove(j, orrery.ReasonDeleted)
+		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, about(j))
+	}
+	c.holds = false
+	c.letGo(c.held)
+	c.held = nil
+	return answer
+}
+
+// checkList rejects a list if any of its changes must not be made.
+func (c *change) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
+	if len(command.Puts) > 0 && c.writesPaused() {
+		return refusedByPause()
+	}
+	if name, twice := twiceIn(command); twice {
+		return refuse(orrery.Invalid, "job %q is in the list twice", name)
+	}
+	for _, put := range command.Puts {
+		j := c.named(put.Job.GetName())
+		if j != nil && put.CheckVersion == wire.NoJob {
+			return refuse(orrery.Conflict, "job %q was created meanwhile", j.Name)
+		}
+		if refused := c.check(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
+			return refused
+		}
+		if refused := c.checkSecrets(put); refused != nil {
+			return inList(put.Job.GetName(), refused)
+		}
+		if j == nil {
+			continue
+		}
+		if refused := c.checkSettle(j, put.Settle, put.NextNs, 0); refused != nil {
+			return refused
+		}
+	}
+	for _, d := range command.Deletes {
+		j := c.named(d.Name)
+		if j == nil {
+			continue
+		}
+		if refused := c.check(d.Name, j, d.CheckVersion, d.Base); refused != nil {
+			return refused
+		}
+		if refused := c.checkSettle(j, d.Settle, 0, 0); refused != nil {
+			return refused
+		}
+	}
+	return c.checkChains(command)
+}
+
+func twiceIn(command *orrerypb.WriteJobs) (name string, twice bool) {
+	seen := map[string]bool{}
+	for _, put := range command.Puts {
+		if name = put.Job.GetName(); seen[name] {
+			return name, true
+		}
+		seen[name] = true
+	}
+	for _, d := range command.Deletes {
+		if seen[d.Name] {
+			return d.Name, true
+		}
+		seen[d.Name] = true
+	}
+	return "", false
+}
+
+// inList names the job that an error is about.
+func inList(job string, refused *orrerypb.Answer) *orrerypb.Answer {
+	refused.Text = "job " + job + ": " + refused.Text
+	return refused
+}
+
+// checkChains rejects a list after which the needs of a job would be missing, form a cycle, or
+// never be satisfied together.
+func (c *change) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer {
+	puts, deleted := map[string]*orrerypb.Job{}, map[string]bool{}
+	for _, put := range command.Puts {
+		puts[put.Job.GetName()] = put.Job
+	}
+	for _, d := range command.Deletes {
+		deleted[d.Name] = true
+	}
+	needs := func(name string) (needs []string) {
+		if put := puts[name]; put != nil {
+			return needed(put.Needs)
+		}
+		if j := c.named(name); j != nil && !deleted[name] {
+			return needed(j.def.Record.Job.Needs)
+		}
+		return nil
+	}
+	var after []string // the jobs whose needs may be affected
+	for _, put := range command.Puts {
+		name := put.Job.GetName()
+		for _, need := range needs(name) {
+			_, there := lookupName(c.t, need)
+			if deleted[need] || !there && puts[need] == nil {
+				return inList(name, refuse(orrery.NotFound, "specified parent job not found: %q", need))
+			}
+		}
+		if cycle := orrery.FindCycle(name, needs); cycle != nil {
+			return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, strings.Join(cycle, " needs "))
+		}
+		after = append(after, name)
+	}
+	for _, d := range command.Deletes {
+		dependents := slices.DeleteFunc(c.names(dependentIDs(c.t, d.Name)), func(name string) bool { return deleted[name] || puts[name] != nil })
+		if len(dependents) > 0 {
+			return refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
+		}
+	}
+	seen := map[string]bool{}
+	for ; len(after) > 0; after = after[1:] {
+		name := after[0]
+		if seen[name] || deleted[name] {
+			continue
+		}
+		seen[name] = true
+		if parents := needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, needs) {
+			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", name, strings.Join(parents, ", "))
+		}
+		after = append(after, c.names(dependentIDs(c.t, name))...)
+	}
+	return nil
+}
+
+func needed(needs []*orrerypb.Need) (names []string) {
+	for _, need := range needs {
+		names = append(names, need.Job)
+	}
+	return names
+}
+
+// This file decides when a job is over, from version 3 on.
+//
+// After its expires_at, a job is no longer due and no longer runs after others. It stays, with
+// its history, until it is deleted.
+//
+// An ephemeral job ends with its first success: the same entry deletes it, or, while other jobs
+// need it, marks it as over and deletes it with the last of them. Until then its executions
+// never overlap, whatever the policy, or two could succeed. A run that began before an edit
+// counts if the job still does the same work: see [orrery.Job.SameWork]. Only an edit of its
+// work or schedule restarts a job that is over; a restore, or disabling and enabling it, does
+// not.
+//
+// Before version 3 the Janitor deleted both kinds some time later.
+
+// ReasonOver means that a job was over: past its expires_at, or ephemeral and done.
+const ReasonOver orrery.Reason = "over"
+
+// fulfils reports whether a successful execution completes its ephemeral job.
+func (c *change) fulfils(j *job, x *execution) bool {
+	return c.raisedTo(versionEnds) && !j.Deleted && j.def.Record.Job.Ephemeral && !c.s.knobs["ephemeral-goes-on"] &&
+		x.def.Job.SameWork(j.def.Job)
+}
+
+// staysOver reports whether a job that was over stays so in its next version.
+func staysOver(former, next *Definition) bool {
+	var settings orrery.ClusterConfig // not the cluster's: the effect of an entry must never change
+	return next.Job.Ephemeral && next.Job.SameWork(former.Job) &&
+		next.Job.WithDefaults(settings).SameSchedule(former.Job.WithDefaults(settings))
+}
+
+// retire ends an ephemeral job.
+func (c *change) retire(j *job) {
+	if _, needed := firstID(c.t, edgePrefix(j.Name)); !needed {
+		c.remove(j, ReasonOver)
+		return
+	}
+	if !j.Over {
+		c.tellJob(j, &orrerypb.Event{Kind: EventJobOver})
+	}
+	j.Over, j.NextNs, j.retiring = true, 0, true
+	c.saveJob(j)
+	for _, id := range openIDs(c.t, j.Uid) {
+		if x := c.execution(id); !runs(x.ExecutionRecord) {
+			c.bar(x, ReasonOver)
+		}
+	}
+	j.retiring = false
+}
+
+// letGo deletes those of the needed jobs that are over and no longer needed by others. While a
+// list is written, it waits for all of it.
+func (c *change) letGo(needs []orrery.Need) {
+	if c.holds {
+		c.held = append(c.held, needs...)
+		return
+	}
+	for _, need := range needs {
+		j := c.named(need.Job)
+		if j == nil || !j.Over {
+			continue
+		}
+		if _, needed := firstID(c.t, edgePrefix(j.Name)); !needed {
+			c.remove(j, ReasonOver)
+		}
+	}
+}
+
+// expiresNone reports whether jobs are never deleted for their age.
+func (c *change) expiresNone() bool {
+	return c.raisedTo(versionEnds) && !c.s.knobs["expiry-deletes"]
+}
+
+// runsAfterNone reports whether a job is past the time in which it runs after others.
+func (c *change) runsAfterNone(j *job) bool {
+	expires := j.def.Record.Job.ExpiresAtNs
+	return c.raisedTo(versionEnds) && (j.Over || expires != 0 && expires <= c.at)
+}
+
+// overlapOf returns the overlap policy of a job, which depends on the state's version.
+func overlapOf(def *Definition, raisedToEnds bool) orrery.Overlap {
+	if raisedToEnds && def.Record.Job.Ephemeral && def.Job.Overlap == orrery.OverlapAllow {
+		return orrery.OverlapSkip
+	}
+	return def.Job.Overlap
+}
+
+// takeOverExpiries keeps the jobs that version 2 was about to delete, except ephemeral ones
+// that have succeeded in their current form.
+func (c *change) takeOverExpiries() {
+	var rows []string
+	var done []*job
+	c.t.scan(expirySpace, "", func(key, _ string) bool {
+		rows = append(rows, key)
+		return true
+	})
+	for _, key := range rows {
+		c.t.del(key)
+		if timeOf(expirySpace, key) > c.at {
+			continue // in the future: an ephemeral job that succeeded has that time here
+		}
+		if j := c.job(lastNumber(key)); j.def.Record.Job.Ephemeral && j.LastSuccessNs > j.def.Record.UpdatedNs {
+			done = append(done, j)
+		}
+	}
+	for _, j := range c.jobs {
+		j.expiry = 0
+	}
+	for _, j := range done {
+		if !j.Deleted {
+			c.retire(j)
+		}
+	}
+}
+
+// expiryOf returns when a state before version 3 may delete a job: ephemeral ones after their
+// first success, others after the end of their schedule; 0 means never.
+func expiryOf(j *orrerypb.JobState, def *Definition, raisedToEnds bool) int64 {
+	switch {
+	case j.Deleted || raisedToEnds:
+		return 0
+	case def.Record.Job.Ephemeral && j.SuccessCount > 0:
+		return j.LastSuccessNs
+	}
+	return def.Record.Job.ExpiresAtNs
 }

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // formerRelease is one that is in use. Its folder in testdata was written by its own code: it ran
@@ -134,5 +136,62 @@ func testGoesOn(t *testing.T, s *script) {
 		if !strings.Contains(jobs, want) {
 			t.Errorf("no job is %q:\n%s", want, jobs)
 		}
+	}
+}
+
+// TestFormerVersionsAreKept: the latest twenty, with who wrote them, and fewer where they are large.
+func TestFormerVersionsAreKept(t *testing.T) {
+	s := newScript()
+	defer func() { _ = s.state.Close() }()
+	look := func() *orrerypb.JobView {
+		r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Former: true}}})
+		if len(r.GetJobs()) != 1 {
+			t.Fatalf("the state answers %v", r)
+		}
+		if err := s.state.CheckInvariants(); err != nil {
+			t.Fatal(err)
+		}
+		return r.GetJobs()[0]
+	}
+	s.run("put a")
+	s.run("put a by=ann")
+	if v := look(); len(v.GetFormer()) != 0 {
+		t.Fatalf("a state that was not raised keeps %v", v.GetFormer())
+	}
+	s.run("raise-version 4")
+	s.run("run a")
+	for range 30 {
+		s.run("put a by=ann")
+	}
+	s.run("disable a by=bob")
+	v := look()
+	if n := len(v.GetFormer()); n != versionsKept-1 || v.GetFormer()[0].GetVersion() != 32 || v.GetFormer()[n-1].GetVersion() != 14 {
+		t.Fatalf("%d former versions of %d are kept: %v", n, v.GetState().GetVersion(), v.GetFormer())
+	}
+	if who := v.GetRecord().GetAuthor().GetWho() + " after " + v.GetFormer()[0].GetAuthor().GetWho(); who != "bob after ann" {
+		t.Errorf("written by %s", who)
+	}
+
+	large := &orrerypb.Job{Name: "a", Schedule: "@manually", Executor: "shell", Description: strings.Repeat("x", versionBytesKept)}
+	for range 3 {
+		_, state := s.state.InForce("a")
+		command := &orrerypb.Command{AtNs: s.now.Nanoseconds(), Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
+			Job: large, Base: &orrerypb.JobBase{Uid: state.Uid, Version: state.Version},
+		}}}
+		if told := s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}}); !strings.HasPrefix(told, "done") {
+			t.Fatal(told)
+		}
+	}
+	if v := look(); len(v.GetFormer()) != 1 {
+		t.Errorf("of large versions %d are kept beside the one in force", len(v.GetFormer()))
+	}
+	s.run("delete a")
+	s.run("assign 1 on=m1")
+	s.run("done 1 ok")
+	if err := s.state.CheckInvariants(); err != nil {
+		t.Error(err)
+	}
+	if r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a"}}}); orrery.Code(r.GetAnswer().GetCode()) != orrery.NotFound {
+		t.Errorf("the deleted job is %v", r)
 	}
 }

@@ -1,11 +1,17 @@
 package store
 
 import (
+	"cmp"
 	"io"
+	"maps"
+	"math"
+	"slices"
 	"time"
 
 	protobuf "google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -145,4 +151,213 @@ func (s *State) keepAudit(rows []*orrerypb.AuditRecord) {
 			t.del(firstKey(t, auditSpace))
 		}
 	})
+}
+
+// A backup knows what was still to run, not what has run since. This file decides what happens
+// to that work when the backup is restored: due times that have passed, open executions, and
+// jobs that were about to run after others. Nobody is notified: the operator gets the list.
+
+// ReasonRestored means that a restore of a backup left an execution out, as it may have run
+// since the backup was taken.
+const ReasonRestored orrery.Reason = "restored"
+
+// Missed is the work of one job that a backup has ahead of it, and whose time has come.
+type Missed struct {
+	Job      string
+	From, To time.Time // first and last due time that has passed; zero: none
+	Open     int       // executions that were running or waiting, and no longer are in the replaced state
+	Runs     int       // how many executions start or continue without [Raised.SkipMissed]
+}
+
+// Work is what the replaced state knows to have run. The zero value knows nothing.
+type Work struct {
+	executions map[uint64]progress
+	lastRun    map[string]int64  // by job name: the latest due time that has an execution
+	starts     map[string]string // the records of machine starts, by key
+}
+
+// progress identifies an execution across states, and how far it has come.
+type progress struct {
+	created int64
+	steps   uint64 // differs after each start and end of an attempt
+	closed  bool
+}
+
+func progressOf(x *orrerypb.ExecutionRecord) progress {
+	p := progress{created: x.CreatedNs, closed: x.Outcome != uint32(orrery.OutcomeNone)}
+	for _, slot := range x.Slots {
+		p.steps += 2 * uint64(slot.N)
+		if slot.State != uint32(orrery.StateRunning) {
+			p.steps++
+		}
+	}
+	return p
+}
+
+// work returns what has run in this state.
+func (s *State) work() Work {
+	w := Work{executions: map[uint64]progress{}, lastRun: map[string]int64{}, starts: map[string]string{}}
+	s.kv.view(func(t *tx) {
+		t.scan(execSpace, "", func(_, value string) bool {
+			x := new(orrerypb.ExecutionRecord)
+			decode(value, x)
+			w.executions[x.Id] = progressOf(x)
+			if len(x.Slots) > 0 && orrery.CauseKind(x.Cause) != orrery.CauseBackfill {
+				w.lastRun[x.JobName] = max(w.lastRun[x.JobName], x.DueNs)
+			}
+			return true
+		})
+		t.scan(bootSpace, "", func(key, value string) bool {
+			w.starts[key] = value
+			return true
+		})
+	})
+	return w
+}
+
+// continues reports whether an open execution of the backup is just as far in the replaced
+// state: nothing of it can be repeated.
+func (w Work) continues(x *execution) bool {
+	return w.executions[x.Id] == progressOf(x.ExecutionRecord)
+}
+
+// passed reports whether the replaced state has run an open execution of the backup further.
+func (w Work) passed(x *execution) bool {
+	return w.executions[x.Id].created == x.CreatedNs || x.DueNs != 0 && x.DueNs <= w.lastRun[x.JobName]
+}
+
+// settling is the change that leaves missed work out.
+type settling struct {
+	*change
+	as     Raised
+	missed map[string]*Missed
+}
+
+// settleMissed leaves out what has run in the replaced state, or with as.SkipMissed all that
+// may have. It returns what was missed, by job name.
+func (s *State) settleMissed(as Raised) []Missed {
+	heads, _ := s.Due(as.Floor, math.MaxInt)
+	config, missed := s.Config(), map[string]*Missed{}
+	s.kv.update(func(t *tx) {
+		c := settling{newChange(s, t), as, missed}
+		c.at = as.Floor.UnixNano()
+		notified, owed := c.meta.LastNotification, c.outbox()
+		c.settleOpen()
+		c.settleOutbox(owed)
+		for _, due := range heads {
+			c.settleDue(due, config)
+		}
+		for id := notified + 1; id <= c.meta.LastNotification; id++ {
+			c.forgetNotification(id)
+		}
+		if c.raisedTo(versionBoot) { // @reboot jobs have run for these starts
+			for _, key := range slices.Sorted(maps.Keys(as.Work.starts)) {
+				t.put(key, as.Work.starts[key])
+			}
+		}
+		c.flush()
+	})
+	list := make([]Missed, 0, len(missed))
+	for _, name := range slices.Sorted(maps.Keys(missed)) {
+		list = append(list, *missed[name])
+	}
+	return list
+}
+
+func (c settling) of(job string) *Missed {
+	c.missed[job] = cmp.Or(c.missed[job], &Missed{Job: job})
+	return c.missed[job]
+}
+
+// settleOpen cancels open executions. Their attempts end at once: nobody runs them.
+func (c settling) settleOpen() {
+	for _, id := range allIDs(c.t, openSpace) {
+		x := c.execution(id)
+		if x == nil || x.closed() || c.as.Work.continues(x) {
+			continue
+		}
+		m := c.of(x.JobName)
+		m.Open++
+		if !c.as.Work.passed(x) {
+			if m.Runs++; !c.as.SkipMissed {
+				continue
+			}
+		}
+		c.bar(x, ReasonRestored)
+		for i, slot := range x.Slots {
+			if slot.State == uint32(orrery.StateRunning) {
+				a := lastAttempt(slot)
+				a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), string(ReasonRestored)
+				c.follow(x, i, orrery.OutcomeLost)
+			}
+		}
+	}
+}
+
+// outbox returns the keys of all jobs that are about to run after others.
+func (c settling) outbox() map[string]*orrerypb.OutboxKey {
+	keys := map[string]*orrerypb.OutboxKey{}
+	c.t.scan(outboxSpace, "", func(key, value string) bool {
+		row := new(orrerypb.OutboxRow)
+		decode(value, row)
+		keys[key] = row.Key
+		return true
+	})
+	return keys
+}
+
+// settleOutbox skips the jobs that would run after what was left out, and after those in turn.
+// owed are the rows of the backup itself.
+func (c settling) settleOutbox(owed map[string]*orrerypb.OutboxKey) {
+	for _, key := range owed {
+		m := c.of(c.job(key.Child).Name)
+		m.Open++
+		m.Runs++
+	}
+	for {
+		rows := c.outbox()
+		maps.DeleteFunc(rows, func(key string, _ *orrerypb.OutboxKey) bool { return owed[key] != nil && !c.as.SkipMissed })
+		if len(rows) == 0 {
+			return
+		}
+		for _, key := range slices.Sorted(maps.Keys(rows)) {
+			_, x := c.takeFromOutbox(rows[key])
+			c.skip(x, ReasonRestored, 0)
+		}
+	}
+}
+
+// settleDue skips due times of a job that have passed.
+func (c settling) settleDue(due DueJob, config orrery.ClusterConfig) {
+	j, schedule, now := c.job(due.Record.Uid), due.Schedule, c.as.Floor
+	if schedule == nil || j == nil || dueOf(j.JobState) == 0 {
+		return
+	}
+	policy := due.Job.MisfirePolicy(config)
+	all := orrery.Settle(schedule, due.Head, now, ReasonRestored)
+	ran := orrery.Settle(schedule, due.Head, wire.Time(min(c.as.Work.lastRun[j.Name], c.at)), ReasonRestored)
+	if OnlyDue(schedule).Equal(due.Head) && now.Sub(due.Head) >= schedule.Misfire(policy).After {
+		ran = all // it may have run, and must never run twice
+		if !c.as.SkipMissed {
+			ran.Skipped.Reason = orrery.ReasonMisfire
+		}
+	}
+	m := c.of(j.Name)
+	m.From, m.To = all.Skipped.From, all.Skipped.To
+	m.Runs += len(orrery.Decide(schedule, policy, ran.Next, now).Fires)
+	if c.as.SkipMissed {
+		ran = all
+	}
+	if d := wire.FromDecision(ran); decides(d) {
+		c.decide(j, d, nil)
+	}
+}
+
+// OnlyDue returns the due time of a schedule with exactly one, such as @at, or zero.
+func OnlyDue(s *orrery.Schedule) time.Time {
+	due := s.Next(time.Time{})
+	if !s.Next(due).IsZero() {
+		return time.Time{}
+	}
+	return due
 }

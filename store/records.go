@@ -3,8 +3,12 @@ package store
 import (
 	"strconv"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -285,3 +289,295 @@ func timerKey(at int64, id uint64, kind TimerKind, slot uint32) string {
 }
 
 func askedKey(issued int64, id string) string { return askedSpace + instant(issued) + "/" + id }
+
+// The fields for filtering and sorting lists. They are read directly from the stored record,
+// ten times faster than decoding it, which matters when a page is selected from a hundred
+// thousand.
+var (
+	stateName        = fieldOf((*orrerypb.JobState)(nil), "name")
+	stateVersion     = fieldOf((*orrerypb.JobState)(nil), "version")
+	stateDisabled    = fieldOf((*orrerypb.JobState)(nil), "disabled")
+	stateOver        = fieldOf((*orrerypb.JobState)(nil), "over")
+	stateDeleted     = fieldOf((*orrerypb.JobState)(nil), "deleted")
+	stateNext        = fieldOf((*orrerypb.JobState)(nil), "next_ns")
+	stateSuccesses   = fieldOf((*orrerypb.JobState)(nil), "success_count")
+	stateErrors      = fieldOf((*orrerypb.JobState)(nil), "error_count")
+	stateLastSuccess = fieldOf((*orrerypb.JobState)(nil), "last_success_ns")
+	stateLastError   = fieldOf((*orrerypb.JobState)(nil), "last_error_ns")
+	stateLastOutcome = fieldOf((*orrerypb.JobState)(nil), "last_outcome")
+	stateLastSkip    = fieldOf((*orrerypb.JobState)(nil), "last_skip_ns")
+	stateOpen        = fieldOf((*orrerypb.JobState)(nil), "open")
+	statePartly      = fieldOf((*orrerypb.JobState)(nil), "partly")
+
+	recordJob      = fieldOf((*orrerypb.JobRecord)(nil), "job")
+	recordCreated  = fieldOf((*orrerypb.JobRecord)(nil), "created_ns")
+	jobDisplayName = fieldOf((*orrerypb.Job)(nil), "display_name")
+	jobSchedule    = fieldOf((*orrerypb.Job)(nil), "schedule")
+	jobOwner       = fieldOf((*orrerypb.Job)(nil), "owner")
+	jobExecutor    = fieldOf((*orrerypb.Job)(nil), "executor")
+	jobOptions     = fieldOf((*orrerypb.Job)(nil), "executor_config")
+	jobMetadata    = fieldOf((*orrerypb.Job)(nil), "metadata")
+	jobLabels      = fieldOf((*orrerypb.Job)(nil), "labels")
+
+	executionJob     = fieldOf((*orrerypb.ExecutionRecord)(nil), "job_name")
+	executionDue     = fieldOf((*orrerypb.ExecutionRecord)(nil), "due_ns")
+	executionCreated = fieldOf((*orrerypb.ExecutionRecord)(nil), "created_ns")
+	executionState   = fieldOf((*orrerypb.ExecutionRecord)(nil), "state")
+	executionOutcome = fieldOf((*orrerypb.ExecutionRecord)(nil), "outcome")
+	executionStarted = fieldOf((*orrerypb.ExecutionRecord)(nil), "started_ns")
+	executionClosed  = fieldOf((*orrerypb.ExecutionRecord)(nil), "closed_ns")
+	executionSlots   = fieldOf((*orrerypb.ExecutionRecord)(nil), "slots")
+	executionCause   = fieldOf((*orrerypb.ExecutionRecord)(nil), "cause")
+	executionReason  = fieldOf((*orrerypb.ExecutionRecord)(nil), "reason")
+	executionSkips   = fieldOf((*orrerypb.ExecutionRecord)(nil), "skips")
+	slotN            = fieldOf((*orrerypb.SlotRecord)(nil), "n")
+	slotAttempts     = fieldOf((*orrerypb.SlotRecord)(nil), "attempts")
+	attemptMember    = fieldOf((*orrerypb.AttemptRecord)(nil), "member")
+)
+
+func fieldOf(m proto.Message, name protoreflect.Name) protowire.Number {
+	return m.ProtoReflect().Descriptor().Fields().ByName(name).Number()
+}
+
+// The fields of a map entry.
+const (
+	entryKey   protowire.Number = 1
+	entryValue protowire.Number = 2
+)
+
+// field is one field of a stored record: a number, or bytes that share the record's memory.
+type field struct {
+	at     protowire.Number
+	number uint64
+	bytes  string
+}
+
+// nextField splits the first field off a record written by encode.
+func nextField(record string) (f field, rest string) {
+	tag, record := varint(record)
+	f.at = protowire.Number(tag >> 3)
+	switch protowire.Type(tag & 7) {
+	case protowire.VarintType:
+		f.number, record = varint(record)
+	case protowire.BytesType:
+		var length uint64
+		length, record = varint(record)
+		f.bytes, record = record[:length], record[length:]
+	case protowire.Fixed32Type: // not ours, but perhaps of a later version
+		record = record[4:]
+	case protowire.Fixed64Type:
+		record = record[8:]
+	default:
+		panic("store: record with a field of a type that protobuf no longer writes")
+	}
+	return f, record
+}
+
+func varint(s string) (v uint64, rest string) {
+	for i := range len(s) {
+		v |= uint64(s[i]&0x7f) << (7 * i)
+		if s[i] < 0x80 {
+			return v, s[i+1:]
+		}
+	}
+	panic("store: record that ends inside a number")
+}
+
+// peekNumber returns a number in a stored record, or 0.
+func peekNumber(record string, at protowire.Number) (number uint64) {
+	for f := (field{}); record != ""; {
+		if f, record = nextField(record); f.at == at {
+			number = f.number
+		}
+	}
+	return number
+}
+
+// peekBytes returns a string or message in a stored record, or "".
+func peekBytes(record string, at protowire.Number) (bytes string) {
+	for f := (field{}); record != ""; {
+		if f, record = nextField(record); f.at == at {
+			bytes = f.bytes
+		}
+	}
+	return bytes
+}
+
+// peekEntry returns the value for a key in a map of a stored record.
+func peekEntry(record string, at protowire.Number, key string) (value string, ok bool) {
+	for f := (field{}); record != ""; {
+		if f, record = nextField(record); f.at == at && peekBytes(f.bytes, entryKey) == key {
+			value, ok = peekBytes(f.bytes, entryValue), true
+		}
+	}
+	return value, ok
+}
+
+// peekAny reports whether a text occurs in the last field of the path, in any of the messages
+// that the path leads to.
+func peekAny(record, text string, path ...protowire.Number) bool {
+	for f := (field{}); record != ""; {
+		f, record = nextField(record)
+		switch {
+		case f.at != path[0]:
+		case len(path) == 1 && f.bytes == text, len(path) > 1 && peekAny(f.bytes, text, path[1:]...):
+			return true
+		}
+	}
+	return false
+}
+
+// peekMost returns the greatest value of a field in a list of messages.
+func peekMost(record string, list, at protowire.Number) (most uint64) {
+	for f := (field{}); record != ""; {
+		if f, record = nextField(record); f.at == list {
+			most = max(most, peekNumber(f.bytes, at))
+		}
+	}
+	return most
+}
+
+// Definition is one version of a job: its record, its decoded form and its schedule. It is
+// immutable and shared, so it is decoded and parsed only once.
+type Definition struct {
+	Record *orrerypb.JobRecord
+	Job    orrery.Job // with its defaults; Timezone and Compat are as written: the zero value is the cluster's
+
+	// Schedule uses the cluster's settings. It is nil, with the reason in Unreadable, if this
+	// server's zone data does not support it, unlike that of the server that accepted the job.
+	Schedule   *orrery.Schedule
+	Unreadable error
+	Zone       string // of the cluster, by which Schedule was read; "": it was not yet
+
+	Compat orrery.Compat // of the cluster, by which Job has its defaults
+}
+
+// versionsCached is how many decoded versions are cached: enough for all jobs due in the same
+// minute on a large cluster, 10 MB at most.
+const versionsCached = 4096
+
+// versions caches decoded versions of jobs with the clock algorithm: versions used since the
+// last pass are spared once. It only affects performance.
+type versions struct {
+	at   map[[2]uint64]int // uid, version → position on the clock
+	dial []cached
+	hand int
+}
+
+type cached struct {
+	id   [2]uint64
+	def  *Definition
+	used bool
+}
+
+func (v *versions) get(uid, version uint64) *Definition {
+	i, ok := v.at[[2]uint64{uid, version}]
+	if !ok {
+		return nil
+	}
+	v.dial[i].used = true
+	return v.dial[i].def
+}
+
+func (v *versions) put(def *Definition) {
+	id := [2]uint64{def.Record.Uid, def.Record.Version}
+	if v.at == nil {
+		v.at = make(map[[2]uint64]int)
+	}
+	if len(v.dial) < versionsCached {
+		v.at[id] = len(v.dial)
+		v.dial = append(v.dial, cached{id: id, def: def})
+		return
+	}
+	for v.dial[v.hand].used {
+		v.dial[v.hand].used = false
+		v.hand = (v.hand + 1) % len(v.dial)
+	}
+	delete(v.at, v.dial[v.hand].id)
+	v.dial[v.hand] = cached{id: id, def: def}
+	v.at[id] = v.hand
+	v.hand = (v.hand + 1) % len(v.dial)
+}
+
+// drop removes a version that the state no longer keeps.
+func (v *versions) drop(uid, version uint64) {
+	i, ok := v.at[[2]uint64{uid, version}]
+	if !ok {
+		return
+	}
+	delete(v.at, v.dial[i].id)
+	last := len(v.dial) - 1
+	if i != last {
+		v.dial[i] = v.dial[last]
+		v.at[v.dial[i].id] = i
+	}
+	v.dial = v.dial[:last]
+	v.hand = min(v.hand, max(last-1, 0))
+}
+
+func (v *versions) clear() { *v = versions{} }
+
+// define decodes a version. Its schedule is parsed on demand, as applying entries does not need
+// it.
+func define(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
+	job := wire.ToJob(record.Job)
+	zone := job.Timezone
+	job = job.WithDefaults(orrery.ClusterConfig{Compat: compat})
+	job.Timezone = zone
+	return &Definition{Record: record, Job: job, Compat: compat}
+}
+
+// Define returns the version in a record, with its schedule under the given settings.
+func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
+	return define(record, c.Compat).under(c)
+}
+
+// Base returns what a write that was computed from this version must name; d may be nil.
+func (d *Definition) Base() *orrerypb.JobBase {
+	if d == nil {
+		return &orrerypb.JobBase{}
+	}
+	return &orrerypb.JobBase{Uid: d.Record.Uid, Version: d.Record.Version}
+}
+
+// under returns the version with its schedule under the given settings.
+func (d *Definition) under(c orrery.ClusterConfig) *Definition {
+	c = c.WithDefaults()
+	if d.Zone == c.Zone {
+		return d
+	}
+	read := *d // d may be shared
+	read.Zone = c.Zone
+	read.Schedule, read.Unreadable = orrery.ParseSchedule(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
+	return &read
+}
+
+// definition returns a version of a job, or nil if it is no longer kept.
+func (s *State) definition(t *tx, uid, version uint64) *Definition {
+	if def := s.versions.get(uid, version); def != nil {
+		return def
+	}
+	record := loadDefinition(t, uid, version)
+	if record == nil {
+		return nil
+	}
+	def := define(record, s.compat())
+	s.versions.put(def)
+	return def
+}
+
+// compat returns by whose rules jobs run that do not say it.
+func (s *State) compat() orrery.Compat { return orrery.Compat(s.meta.GetConfig().GetCompat()) }
+
+// scheduled is like definition, with the schedule parsed.
+func (s *State) scheduled(t *tx, uid, version uint64) *Definition {
+	def := s.definition(t, uid, version)
+	if def == nil {
+		return nil
+	}
+	read := def.under(s.Config())
+	if read != def {
+		s.versions.dial[s.versions.at[[2]uint64{uid, version}]].def = read
+	}
+	return read
+}

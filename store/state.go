@@ -1,3 +1,13 @@
+// Package store implements the replicated state of the scheduler: its records, the function
+// that changes them, queries, and the interfaces to the log and the disk.
+//
+// The state depends only on the applied entries and their order. Apply uses neither clocks nor
+// randomness; commands contain whatever is not in the state. Each command names what it was
+// computed from (uid, version, head, fence) and is rejected without effect if that is outdated,
+// so late and duplicate commands are harmless.
+//
+// The package starts nothing, sends nothing and waits for nothing: changes are reported as
+// events, and handled elsewhere.
 package store
 
 import (
@@ -122,7 +132,7 @@ func (s *State) WritesPaused() bool { return s.meta.WritesPaused }
 //
 // The result depends only on the state and the arguments. An entry that was proposed in another
 // term than it was committed in has no effect, as its commands were computed under another
-// leader. Neither has a command that panics, see fault.go.
+// leader. Neither has a command that panics, see apply.go.
 //
 // Apply panics if an entry needs a later version than the state offers, or if the index does not
 // increase.

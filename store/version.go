@@ -15,7 +15,7 @@ import (
 // server offers: servers of two releases that apply the same entries have the same state. The
 // version is raised once all servers offer the next one.
 //
-// A command that panics has no effect, see fault.go. So mending its cause changes the effect of
+// A command that panics has no effect, see apply.go. So mending its cause changes the effect of
 // an entry and needs a new version, below which the command still panics. Only what releases up
 // to version 5 panicked at needs none: it ended those servers, and nobody has a state from
 // after such an entry.

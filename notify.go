@@ -1,0 +1,543 @@
+package orrery
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Notify says who is notified of a job's executions, and when. Each notification is delivered
+// at least once, unless its receiver is unreachable for a day or more, or the cluster's queue
+// is full.
+type Notify struct {
+	On        NotifyOn
+	When      News          // 0: On decides; otherwise On is NotifyDefault, and people and After get only this
+	SlowAfter time.Duration // how long an execution may run before it is NewsSlow; 0: derived from earlier ones
+	Before    Webhook       // called when an execution starts: its first attempt is assigned
+	After     Webhook       // called when an execution that was not skipped ends, and for news
+}
+
+// Webhook is a request to a receiver. Without a URL, none is sent. Its texts are templates; see
+// [Notice].
+type Webhook struct {
+	URL     string            // http or https
+	Headers map[string]string // of the request
+	Payload string            // the body; "" is a summary in JSON
+}
+
+// NotifyOn selects the executions that are reported, to the job's own webhooks and to those of
+// the members.
+type NotifyOn uint8
+
+const (
+	NotifyDefault NotifyOn = iota // everything to the job's own webhooks; the cluster decides for the members'
+	NotifyAlways                  // everything
+	NotifyFailure                 // failed and lost executions, and no starts
+	NotifyNever                   // nothing
+)
+
+// ClusterNotify says what the members' own webhooks receive from jobs that do not say
+// otherwise. The zero value means that the members have no webhooks.
+type ClusterNotify struct {
+	Before bool // starts
+	After  NotifyEnds
+	When   News // for receivers that only get news; 0: NewsFailure and NewsRecovery
+}
+
+// Validate returns nil, or an Error with code Invalid.
+func (c ClusterNotify) Validate() error {
+	return cmp.Or(notifyEndWords.check(c.After), Notify{When: c.When}.checkWhen())
+}
+
+// NotifyEnds selects the ends of executions that are reported.
+type NotifyEnds uint8
+
+const (
+	NotifyEndsNone    NotifyEnds = iota
+	NotifyEndsFailure            // that failed or were lost
+	NotifyEndsAll
+)
+
+// TellsStart reports whether the start of an execution is sent to the job's own webhook, and to
+// those of the members.
+func (n Notify) TellsStart(c ClusterNotify) (own, members bool) {
+	told := n.On == NotifyDefault || n.On == NotifyAlways
+	return told && n.Before.URL != "", told && c.Before
+}
+
+// TellsEnd is like TellsStart, for the end of an execution that was not skipped, of a job
+// without When.
+func (n Notify) TellsEnd(c ClusterNotify, how Outcome) (own, members bool) {
+	failed := how == OutcomeFailed || how == OutcomeLost
+	told := n.On == NotifyDefault || n.On == NotifyAlways || n.On == NotifyFailure && failed
+	wanted := c.After == NotifyEndsAll || c.After == NotifyEndsFailure && (failed || n.On == NotifyAlways)
+	return told && n.After.URL != "", told && wanted
+}
+
+// maxWebhookBytes bounds the texts of one webhook; a long payload template is 2 KiB. A full
+// outbox, each entry with its webhook, takes 80 MB at most.
+const maxWebhookBytes = 8 << 10
+
+func (j Job) checkNotify(ClusterConfig) error {
+	return cmp.Or(notifyOnWords.check(j.Notify.On), j.Notify.checkWhen())
+}
+
+func (j Job) checkSlowAfter(ClusterConfig) error {
+	return checkDuration("notify.slow_after", j.Notify.SlowAfter)
+}
+
+func (j Job) checkBefore(ClusterConfig) error { return j.Notify.Before.validate("notify.before") }
+
+func (j Job) checkAfter(ClusterConfig) error { return j.Notify.After.validate("notify.after") }
+
+// Validate checks the webhook in the given field. It returns nil, or an Error with code
+// Invalid, which shows no header values: they may be secrets. It is for the members' webhooks:
+// only those of jobs may refer to secrets of the cluster.
+func (h Webhook) Validate(field string) error {
+	if err := h.validate(field); err != nil {
+		return err
+	}
+	return h.checkNoSecrets(field)
+}
+
+func (h Webhook) validate(field string) error {
+	if err := h.check(field); err != nil {
+		return err
+	}
+	if err := checkTemplate(field+".url", h.URL, contextURL); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
+		if err := checkTemplate(field+".headers["+quoted(name)+"]", h.Headers[name], contextHeader); err != nil {
+			return err
+		}
+	}
+	return checkTemplate(field+".payload", h.Payload, contextText)
+}
+
+// Warnings lists, one per line, valid settings of a job's webhooks that are probably mistakes.
+func (n Notify) Warnings() (all []string) {
+	for field, hook := range map[string]Webhook{"notify.before": n.Before, "notify.after": n.After} {
+		if doubt := hook.doubt(); doubt != "" {
+			all = append(all, field+".payload: "+doubt)
+		}
+	}
+	if doubt := n.doubtWhen(); doubt != "" {
+		all = append(all, doubt)
+	}
+	slices.Sort(all)
+	return all
+}
+
+// doubt finds a body that is declared as JSON but is not.
+func (h Webhook) doubt() string {
+	if h.Payload == "" {
+		return ""
+	}
+	filled, err := h.fill(sampleNotices[1], noSecrets)
+	if err != nil {
+		return ""
+	}
+	for name, kind := range filled.Headers {
+		if !strings.EqualFold(name, "Content-Type") || !strings.Contains(strings.ToLower(kind), "json") {
+			continue
+		}
+		var value any
+		if err := json.Unmarshal([]byte(filled.Payload), &value); err != nil {
+			return "is sent as " + kind + " but is not valid JSON: " + err.Error()
+		}
+	}
+	return ""
+}
+
+// Receiver returns the scheme, host and port of the address, or secret://NAME if that is a
+// secret. It returns "" if the address cannot be parsed.
+func (h Webhook) Receiver() string {
+	text, _ := h.plainURL()
+	u, err := url.Parse(text)
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+// check checks everything except the templates.
+func (h Webhook) check(field string) error {
+	if h.URL == "" {
+		if len(h.Headers) > 0 || h.Payload != "" {
+			return Invalidf("%s.url: missing: expected one, such as https://example.org/hook, where headers or a payload are given", field)
+		}
+		return nil
+	}
+	size := 0
+	for _, t := range h.appendTexts(nil, field) {
+		size += len(t.text)
+	}
+	if size > maxWebhookBytes {
+		return Invalidf("%s: %d bytes of texts: must be at most %d", field, size, maxWebhookBytes)
+	}
+	text, isSecret := h.plainURL()
+	u, err := url.Parse(text)
+	if err != nil || !isSecret && u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return Invalidf("%s.url %s: expected one that begins with http:// or https:// and names a host", field, quoted(h.URL))
+	}
+	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
+		if !headerName(name) {
+			return Invalidf("%s.headers %s: expected a name of letters, digits and '-'", field, quoted(name))
+		}
+		if !headerValue(strings.TrimSpace(h.Headers[name])) {
+			return Invalidf("%s.headers[%s]: its value has a line break or another control character", field, quoted(name))
+		}
+	}
+	return nil
+}
+
+// CheckPayload checks the payload in the given field, as [Webhook.Validate] does.
+func CheckPayload(field, text string) error {
+	if err := checkTemplate(field, text, contextText); err != nil {
+		return err
+	}
+	return Webhook{Payload: text}.checkNoSecrets(field)
+}
+
+// These are here because no other file may import net/url.
+func escapePath(text string) string  { return url.PathEscape(text) }
+func escapeQuery(text string) string { return url.QueryEscape(text) }
+
+// headerName accepts the names in common use; some others that RFC 9110 permits are rejected by
+// proxies.
+func headerName(name string) bool {
+	for i := range len(name) {
+		if b := name[i]; !nameByte(b) || b == '.' {
+			return false
+		}
+	}
+	return name != ""
+}
+
+// headerValue never shows the value: it may be a secret.
+func headerValue(value string) bool {
+	for i := range len(value) {
+		if b := value[i]; b < ' ' && b != '\t' || b == 0x7f {
+			return false
+		}
+	}
+	return true
+}
+
+func (h Webhook) appendTexts(all []fieldText, field string) []fieldText {
+	if h.URL == "" && h.Payload == "" && len(h.Headers) == 0 {
+		return all
+	}
+	all = append(all, fieldText{field + ".url", "", h.URL}, fieldText{field + ".payload", "", h.Payload})
+	return appendPairs(all, field+".headers", h.Headers)
+}
+
+// News is the set of events of a job that are reported to people who only want to hear of
+// problems. The zero value is empty.
+type News uint8
+
+const (
+	NewsFailure  News = 1 << iota // an execution failed or was lost
+	NewsRecovery                  // the first success after other news
+	NewsMissed                    // an execution did not start in time
+	NewsSlow                      // an execution takes longer than it should; reported while it runs
+
+	NewsAll = 1<<iota - 1
+
+	// newsUsual applies if neither the job nor the cluster says otherwise.
+	newsUsual = NewsFailure | NewsRecovery
+)
+
+// newsWords are the names in job definitions, in bit order.
+var newsWords = []string{"failure", "recovery", "missed", "slow"}
+
+// ParseNews parses words such as failure. Duplicates are allowed.
+func ParseNews(words []string) (all News, err error) {
+next:
+	for _, word := range words {
+		for i, known := range newsWords {
+			if word == known {
+				all |= 1 << i
+				continue next
+			}
+		}
+		return 0, Invalidf("%s: expected %s or %s", quoted(word), strings.Join(newsWords[:len(newsWords)-1], ", "), newsWords[len(newsWords)-1])
+	}
+	return all, nil
+}
+
+// Words is the inverse of ParseNews; it returns nil for the empty set.
+func (n News) Words() (words []string) {
+	for i, word := range newsWords {
+		if n&(1<<i) != 0 {
+			words = append(words, word)
+		}
+	}
+	return words
+}
+
+func (n News) String() string { return strings.Join(n.Words(), ", ") }
+
+// Occasion is a reportable event of an execution: that it ended, did not start, or takes too
+// long.
+type Occasion struct {
+	News     News    // two if both apply: an execution failed because it could not start
+	Recovers News    // for a success: earlier problems that it resolves
+	Ended    Outcome // OutcomeNone: not about an end
+}
+
+// wants reports whether n includes any news in o.
+func (n News) wants(o Occasion) bool {
+	return n&o.News != 0 || n&NewsRecovery != 0 && n&o.Recovers != 0
+}
+
+// Audience says which of the members' own receivers are notified.
+type Audience uint8
+
+const (
+	AudienceAll      Audience = iota
+	AudienceRegular           // all except those that only get news
+	AudienceWatchers          // only those that track every execution themselves
+	AudienceNone
+)
+
+// StartAudience returns which of the members' receivers are notified of the start of an
+// execution, if TellsStart says that any are.
+func (n Notify) StartAudience() Audience {
+	if n.When != 0 {
+		return AudienceWatchers
+	}
+	return AudienceAll
+}
+
+// Tells returns who is notified of an occasion: the job's own webhook, and the members'
+// receivers.
+func (n Notify) Tells(c ClusterNotify, o Occasion) (own bool, members Audience) {
+	members = AudienceNone
+	wants := cmp.Or(n.When, c.When, newsUsual).wants(o)
+	switch {
+	case n.When != 0:
+		own = n.After.URL != "" && wants
+		switch {
+		case wants && (c.After == NotifyEndsAll || c.After == NotifyEndsFailure && o.News != 0):
+			members = AudienceAll
+		case o.Ended != OutcomeNone && c.After == NotifyEndsAll:
+			members = AudienceWatchers
+		}
+	case o.Ended == OutcomeNone:
+		if told := n.On == NotifyDefault || n.On == NotifyAlways; told && wants && c.After != NotifyEndsNone {
+			members = AudienceAll
+		}
+	default:
+		var told bool
+		own, told = n.TellsEnd(c, o.Ended)
+		if told {
+			members = AudienceRegular
+			if wants || n.On == NotifyAlways {
+				members = AudienceAll
+			}
+		}
+	}
+	return own, members
+}
+
+// Slow returns how long an execution may run before it is reported as slow; 0 means no limit.
+// longest is what most recent executions stayed within, or 0 if unknown; usual reports that the
+// result was derived from it.
+func (n Notify) Slow(longest time.Duration) (after time.Duration, usual bool) {
+	switch {
+	case n.SlowAfter > 0:
+		return n.SlowAfter, false
+	case longest > 0:
+		return max((slowFactor * longest).Round(time.Minute), slowLeast), true
+	}
+	return 0, false
+}
+
+const (
+	// slowFactor is how many times longer than most a slow execution takes. Many jobs grow by
+	// half on a busy day, but few double.
+	slowFactor = 2
+
+	// slowLeast is for jobs that take seconds: nobody wants to be woken because one took a
+	// minute.
+	slowLeast = 10 * time.Minute
+)
+
+func (n Notify) checkWhen() error {
+	switch {
+	case n.When > NewsAll:
+		return Invalidf("notify.when: %d is no set of news", uint8(n.When))
+	case n.When != 0 && n.On != NotifyDefault:
+		return Invalidf("notify.on %s and notify.when both say what is told: give one of them", n.On)
+	}
+	return nil
+}
+
+func (n Notify) doubtWhen() string {
+	switch {
+	case n.When == NewsRecovery:
+		return "notify.when: recovery only follows other news: add failure, missed or slow"
+	case n.SlowAfter > 0 && n.When != 0 && n.When&NewsSlow == 0:
+		return "notify.slow_after has no effect: add slow to notify.when"
+	}
+	return ""
+}
+
+// Notice is the data for a webhook's templates, which are Go templates: its address, header
+// values and payload can use {{.JobName}} and the other fields. The first group has Dkron's
+// names.
+type Notice struct {
+	Report        string // all of it, for people
+	JobName       string
+	ReportingNode string // the leader
+	StartTime     time.Time
+	FinishedAt    time.Time // zero: still running
+	Success       bool
+	NodeName      string
+	Output        string // the tail that the record keeps; of each member, if several ended like this
+
+	Kind      string // before, after, missed or slow
+	News      string // failure, recovery, missed or slow; "": it is none
+	Execution uint64
+	Outcome   string // none before its end
+	Reason    string
+	Cause     string
+	Due       time.Time // zero: it was not scheduled
+	Members   string    // how it ended on each of several members; "": it ran on one
+	Attempt   int
+	ExitCode  int // 0 only for a success or a start; 255: unknown
+}
+
+// noticeFields are the field names that templates can use.
+var noticeFields = func() (names []string) {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[Notice]()) {
+		names = append(names, field.Name)
+	}
+	return names
+}()
+
+// summary is the default body: all fields except the report, and members only if there are several.
+func (n Notice) summary() string {
+	instant := func(t time.Time) any {
+		if t.IsZero() {
+			return nil
+		}
+		return t
+	}
+	all := map[string]any{
+		"kind": n.Kind, "news": n.News, "job": n.JobName, "execution": n.Execution, "outcome": n.Outcome, "reason": n.Reason, "cause": n.Cause,
+		"due": instant(n.Due), "started_at": instant(n.StartTime), "finished_at": instant(n.FinishedAt),
+		"member": n.NodeName, "attempt": n.Attempt, "exit_code": n.ExitCode, "output": n.Output,
+	}
+	if n.Members != "" {
+		all["members"] = n.Members
+	}
+	return string(toJSON(all))
+}
+
+// formType is the content type of a form.
+const formType = "application/x-www-form-urlencoded"
+
+// Fill is [Webhook.FillSecrets] for a webhook without secrets.
+func (h Webhook) Fill(n Notice) (Webhook, error) { return h.FillSecrets(n, nil) }
+
+// FillSecrets returns the webhook with all templates executed, each value escaped for its
+// context, and a Content-Type header. Without a payload, the body is a JSON summary. The error
+// has code NotFound if a secret is missing, and Invalid if the payload cannot be executed. An
+// address or header whose template fails, which Validate rejects, is left unchanged.
+func (h Webhook) FillSecrets(n Notice, secrets map[string]string) (Webhook, error) {
+	return h.fill(n, secretsIn(secrets))
+}
+
+func (h Webhook) fill(n Notice, secrets secretValues) (filled Webhook, err error) {
+	filled = Webhook{Headers: map[string]string{}, Payload: n.summary()}
+	if filled.URL, err = fillLine(h.URL, contextURL, n, secrets); err != nil {
+		return Webhook{}, Errorf(CodeOf(err), "url: %v", err)
+	}
+	given := "" // content type
+	for name, value := range h.Headers {
+		if filled.Headers[name], err = fillLine(value, contextHeader, n, secrets); err != nil {
+			return Webhook{}, Errorf(CodeOf(err), "headers[%s]: %v", quoted(name), err)
+		}
+		if strings.EqualFold(name, "Content-Type") {
+			given = filled.Headers[name]
+		}
+	}
+	kind := "application/json"
+	if h.Payload != "" {
+		if filled.Payload, kind, err = h.fillPayload(n, secrets, given); err != nil {
+			return Webhook{}, err
+		}
+	}
+	if given == "" {
+		filled.Headers["Content-Type"] = kind
+	}
+	return filled, nil
+}
+
+// fillPayload returns the body and its content type. given is the content type that the webhook
+// declares.
+func (h Webhook) fillPayload(n Notice, secrets secretValues, given string) (text, kind string, err error) {
+	kind = "text/plain; charset=utf-8"
+	if whole := secretWhole.FindStringSubmatch(h.Payload); whole != nil {
+		if text, err = secrets(whole[1]); err == nil && json.Valid([]byte(text)) {
+			kind = "application/json"
+		}
+		return text, kind, err
+	}
+	at := contextText
+	if strings.HasPrefix(strings.ToLower(given), formType) {
+		at = contextForm
+	}
+	f, err := newFilling("payload", h.Payload, at)
+	if err != nil {
+		return "", "", err
+	}
+	if f.json {
+		kind = "application/json"
+	}
+	if err := f.lookUp(secrets); err != nil {
+		return "", "", Errorf(CodeOf(err), "payload: %v", err)
+	}
+	text, err = f.fill(n)
+	return text, kind, err
+}
+
+// fillLine executes the template of an address or a header. If that fails, the text is left
+// unchanged, unless a secret is missing.
+func fillLine(text string, at context, n Notice, secrets secretValues) (string, error) {
+	if whole := secretWhole.FindStringSubmatch(text); whole != nil {
+		value, err := secrets(whole[1])
+		return strings.TrimSpace(value), err
+	}
+	if strings.Contains(text, "{{") {
+		if f, err := newFilling("webhook", text, at); err == nil {
+			if err := f.lookUp(secrets); err != nil {
+				return "", err
+			}
+			if line, err := f.fill(n); err == nil {
+				return line, nil
+			}
+		}
+	}
+	return strings.TrimSpace(text), nil
+}
+
+// toJSON encodes a value as JSON. Invalid UTF-8 is replaced.
+func toJSON(value any) wholeJSON {
+	text, err := compactJSON(value)
+	if err != nil {
+		return "null" // no value of a template is none of JSON's
+	}
+	return wholeJSON(text)
+}
+
+// wholeJSON is a value that is already JSON.
+type wholeJSON string

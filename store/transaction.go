@@ -1,0 +1,352 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// change applies one entry. It decodes each record once, however many commands use it. Each
+// save updates the indices and counters; the records are written at the end of the entry.
+type change struct {
+	s      *State
+	t      *tx
+	meta   *orrerypb.StateMeta
+	at     int64            // stamp of the current command
+	author *orrerypb.Author // of the command; nil for internal ones
+	events []*orrerypb.Event
+
+	jobs       map[uint64]*job
+	executions map[uint64]*execution
+	unsaved    []*job // records to write, in the order of their first save
+	unwritten  []*execution
+	day        *orrerypb.DayCount // counted last; nil: written
+
+	holds bool          // letGo waits: a list is being written
+	held  []orrery.Need // what it waits with
+}
+
+// job is a job within a change.
+type job struct {
+	*orrerypb.JobState
+	def         *Definition // current version; nil once deleted and no longer kept
+	due, expiry int64       // its positions in these indices; 0: none
+	dirty, gone bool
+	retiring    bool // no waiting execution may start
+	deserted    bool // its catch-ups find no member
+}
+
+// execution is an execution within a change.
+type execution struct {
+	*orrerypb.ExecutionRecord
+	def         *Definition // version that it fired under; nil: closed, and no longer kept
+	indexKeys   []indexKey
+	share       share // its contribution to the job's counters
+	counted     int64 // its bytes in the history
+	dirty, gone bool
+}
+
+func newChange(s *State, t *tx) *change {
+	return &change{
+		s: s, t: t, meta: s.meta,
+		jobs: make(map[uint64]*job), executions: make(map[uint64]*execution),
+	}
+}
+
+// job returns a job by uid, or nil if nothing of it is kept.
+func (c *change) job(uid uint64) *job {
+	if j, ok := c.jobs[uid]; ok {
+		if j.gone {
+			return nil
+		}
+		return j
+	}
+	state := loadJob(c.t, uid)
+	if state == nil {
+		return nil
+	}
+	j := &job{JobState: state, def: c.s.definition(c.t, uid, state.Version)}
+	j.due, j.expiry = dueOf(state), expiryOf(state, j.def, c.expiresNone())
+	c.jobs[uid] = j
+	if c.s.knobs["old-record-drops-field"] && c.raisedTo(versionSkips) && !j.SkipsApart {
+		j.NextNs = 0
+		c.saveJob(j)
+	}
+	return j
+}
+
+// named returns the job that currently has the name, or nil.
+func (c *change) named(name string) *job {
+	uid, ok := lookupName(c.t, name)
+	if !ok {
+		return nil
+	}
+	return c.job(uid)
+}
+
+// execution returns an execution by id, or nil.
+func (c *change) execution(id uint64) *execution {
+	if x, ok := c.executions[id]; ok {
+		if x.gone {
+			return nil
+		}
+		return x
+	}
+	value, ok := c.t.get(execKey(id))
+	if !ok {
+		return nil
+	}
+	x := &execution{ExecutionRecord: new(orrerypb.ExecutionRecord)}
+	decode(value, x.ExecutionRecord)
+	x.def = c.s.definition(c.t, x.Uid, x.JobVersion)
+	x.indexKeys, x.share = indexKeysOf(x.ExecutionRecord, x.def), shareOf(x.ExecutionRecord)
+	if x.closed() {
+		x.counted = int64(len(value))
+	}
+	c.executions[id] = x
+	return x
+}
+
+// saveJob updates the indices of a job and schedules its record for writing.
+func (c *change) saveJob(j *job) {
+	if due := dueOf(j.JobState); due != j.due {
+		c.move(dueKey, j.Uid, j.due, due)
+		j.due = due
+	}
+	if expiry := expiryOf(j.JobState, j.def, c.expiresNone()); expiry != j.expiry {
+		c.move(expiryKey, j.Uid, j.expiry, expiry)
+		j.expiry = expiry
+	}
+	if !j.dirty {
+		j.dirty = true
+		c.unsaved = append(c.unsaved, j)
+	}
+}
+
+// move changes the position of a number in an index ordered by time. 0 means none.
+func (c *change) move(key func(int64, uint64) string, id uint64, from, to int64) {
+	if from != 0 {
+		c.t.del(key(from, id))
+	}
+	if to != 0 {
+		c.t.put(key(to, id), "")
+	}
+}
+
+// save updates the indices of an execution and the counters of its job, and schedules its
+// record for writing.
+func (c *change) save(x *execution) {
+	x.State = uint32(stateOf(x.ExecutionRecord))
+	c.reindex(x, indexKeysOf(x.ExecutionRecord, x.def))
+	c.charge(x, shareOf(x.ExecutionRecord))
+	if !x.dirty {
+		x.dirty = true
+		c.unwritten = append(c.unwritten, x)
+	}
+}
+
+// reindex replaces the index keys of an execution.
+func (c *change) reindex(x *execution, indexKeys []indexKey) {
+	for _, p := range x.indexKeys {
+		if !stands(indexKeys, p) {
+			c.t.del(p.key)
+		}
+	}
+	for _, p := range indexKeys {
+		if !stands(x.indexKeys, p) {
+			c.t.put(p.key, p.value)
+		}
+	}
+	x.indexKeys = indexKeys
+}
+
+// charge replaces an execution's contribution to the counters of its job.
+func (c *change) charge(x *execution, to share) {
+	if x.share == to {
+		return
+	}
+	j := c.job(x.Uid)
+	if x.share == (share{}) && to.open > 0 {
+		j.LastSkip = 0 // later skips start a new record
+	}
+	to.apply(j.JobState, x.share)
+	x.share = to
+	c.saveJob(j)
+}
+
+// drop removes a closed execution from the history.
+func (c *change) drop(x *execution) {
+	j := c.job(x.Uid)
+	if j.LastFailure == x.Id {
+		j.LastFailure = 0
+	}
+	if j.LastSkip == x.Id {
+		j.LastSkip = 0
+	}
+	c.reindex(x, nil)
+	c.charge(x, share{})
+	c.meta.HistoryBytes -= x.counted
+	c.t.del(execKey(x.Id))
+	c.s.unsuccessful.Delete(x.Id)
+	x.gone = true
+	c.releaseJob(j)
+}
+
+// undo makes what the state keeps beside its records fit them again, after the transaction of
+// the change was rolled back. It costs as much as the change.
+func (c *change) undo() {
+	s := c.s
+	s.versions.clear()
+	s.ends.fresh, s.followed.streaks.fresh = s.ends.fresh[:0], s.followed.streaks.fresh[:0]
+	s.kv.view(func(t *tx) {
+		s.meta = loadMeta(t)
+		for id := range c.executions {
+			value, _ := t.get(execKey(id))
+			belongs(&s.unsuccessful, id, isUnsuccessful(uint32(peekNumber(value, executionOutcome))))
+		}
+		for uid := range c.jobs {
+			j := loadJob(t, uid)
+			if j == nil {
+				j = &orrerypb.JobState{Uid: uid, Deleted: true}
+			}
+			s.followed.follow(j)
+		}
+	})
+}
+
+// flush writes the saved records.
+func (c *change) flush() {
+	for _, x := range c.unwritten {
+		x.dirty = false
+		if x.gone {
+			continue
+		}
+		value := encode(x.ExecutionRecord)
+		if x.closed() {
+			c.meta.HistoryBytes += int64(len(value)) - x.counted
+			x.counted = int64(len(value))
+		}
+		c.t.put(execKey(x.Id), value)
+		if isUnsuccessful(x.Outcome) {
+			c.s.unsuccessful.Insert(x.Id)
+		}
+	}
+	for _, j := range c.unsaved {
+		j.dirty = false
+		if !j.gone {
+			c.t.put(jobKey(j.Uid), encode(j.JobState))
+		}
+		c.s.followed.follow(j.JobState)
+	}
+	c.unwritten, c.unsaved = c.unwritten[:0], c.unsaved[:0]
+	c.flushDay()
+	c.t.put(metaKey, encode(c.meta))
+}
+
+// releaseJob forgets a deleted job once nothing of it is left.
+func (c *change) releaseJob(j *job) {
+	if j.Deleted && j.Open == 0 && j.Kept == 0 && j.Outbox == 0 {
+		c.t.del(jobKey(j.Uid))
+		j.gone = true
+	}
+}
+
+// releaseVersion drops a version of a job unless it is current or recent, or an open execution
+// fired under it.
+func (c *change) releaseVersion(j *job, version uint64) {
+	if !j.Deleted && (j.Version == version || j.Oldest != 0 && j.Oldest <= version) {
+		return
+	}
+	if _, used := firstID(c.t, openVersionPrefix(j.Uid, version)); !used {
+		c.t.del(defKey(j.Uid, version))
+		c.s.versions.drop(j.Uid, version)
+	}
+}
+
+func (x *execution) closed() bool { return x.Outcome != uint32(orrery.OutcomeNone) }
+
+// The kinds of events, a closed list. In addition to the fields listed here, each event has an
+// index, its number among the events of its entry, and a stamp; if it is about a job, the job, uid and version; and if it is about an
+// execution, its cause.
+const (
+	EventJobPut      = "job_put"      // next
+	EventJobDeleted  = "job_deleted"  // reason: over, if nobody requested it
+	EventJobOver     = "job_over"     // ephemeral and done; stays for jobs that need it, and is not due
+	EventJobEnabled  = "job_enabled"  // next
+	EventJobDisabled = "job_disabled" //
+
+	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason
+
+	EventDueMoved = "due_moved" // the head moved from due to next, because of newer zone data or a new zone of the cluster
+
+	EventExecutionCreated = "execution_created" // execution, due, parent, root
+	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank
+	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
+	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker
+	EventCancelling       = "cancelling"        // no further attempts: reason
+	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
+	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
+	EventSlow             = "slow"              // it takes longer than for_ns
+
+	EventAttemptAssigned = "attempt_assigned" // attempt, member, incarnation
+	EventAttemptEnded    = "attempt_ended"    // outcome, reason; late: without any other effect
+	EventAttemptLost     = "attempt_lost"     // reason
+	EventBackoffSet      = "backoff_set"      // for_ns, of the attempt that ended
+
+	EventAttemptWithdrawn = "attempt_withdrawn" // it never started, and its slot is placed again: reason
+
+	EventOutboxAdded   = "outbox_added"   // a chain decision is due: job is the child; parent, root
+	EventOutboxSettled = "outbox_settled" // it was carried out: execution, parent, root
+
+	EventNotificationDropped = "notification_dropped" // execution, notification: the outbox was full
+
+	EventPaused           = "paused"          // due times are not fired
+	EventUnpaused         = "unpaused"        //
+	EventWritesPaused     = "writes_paused"   // jobs are neither created nor changed
+	EventWritesUnpaused   = "writes_unpaused" //
+	EventConfigSet        = "config_set"
+	EventClockSet         = "clock_set"         // the leader's time was set forward by for_ns, or back
+	EventVersionRaised    = "version_raised"    // version
+	EventHistoryForgotten = "history_forgotten" // count
+	EventHistoryCleared   = "history_cleared"   // count
+	EventSecretSet        = "secret_set"        // or replaced
+	EventSecretRemoved    = "secret_removed"    //
+
+	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and the job or execution that it is about
+)
+
+// tell adds an event.
+func (c *change) tell(e *orrerypb.Event) {
+	if c.s.bug != nil {
+		c.s.bug(e)
+	}
+	e.Index, e.Nth, e.AtNs = c.s.index, uint32(len(c.events)), c.at
+	c.events = append(c.events, e)
+}
+
+// tellJob adds an event about a job.
+func (c *change) tellJob(j *job, e *orrerypb.Event) {
+	e.Job, e.Uid, e.Version = j.Name, j.Uid, j.Version
+	c.tell(e)
+}
+
+// tellExecution adds an event about an execution, with its cause, under the version it fired
+// under.
+func (c *change) tellExecution(x *execution, e *orrerypb.Event) {
+	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
+	c.tell(e)
+}
+
+// tellAttempt adds an event about the current or an earlier attempt of a slot.
+func (c *change) tellAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
+	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
+	e.Member, e.Outcome, e.Reason = a.Member, a.Outcome, a.Reason
+	c.tellExecution(x, e)
+}
+
+func (c *change) tellClosed(x *execution) {
+	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Root: x.Root}
+	if x.Outcome == uint32(orrery.OutcomeSkipped) {
+		e.Kind, e.SkippedToNs, e.Parent = EventSkipped, x.SkippedToNs, x.Blocker
+	}
+	c.tellExecution(x, e)
+}
