@@ -1,10 +1,10 @@
-# Five members on one machine, to try a cluster out: four servers and one that only runs jobs.
+# A demo cluster on one machine: four servers, and one member that only runs jobs.
 #
 #   make image && docker compose up -d
 #   docker compose exec orrery1 orrery raft list-peers
 #
-# Not as it is for anything else: the secret below is known to everybody, and the API asks for no
-# token. It is published on loopback alone.
+# Do not use this in production: the secret below is public and the API needs no token. The ports are published
+# on loopback only.
 x-member: &member
   image: orrery
   init: true
@@ -26,7 +26,7 @@ services:
     hostname: orrery1
     environment:
       <<: *server
-      ORRERY_RETRY_JOIN: orrery2 # whom a restarted first member finds again
+      ORRERY_RETRY_JOIN: orrery2 # so that it can rejoin after a restart
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["data1:/data"]
   orrery2:

@@ -1,4 +1,4 @@
-# Of three servers two must be there.
+# Keeps a quorum: at least two of the three servers stay up.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,13 +1,16 @@
-# Three servers on Kubernetes, which also run the jobs. First build the image, with `make image` or a Dockerfile
-# FROM it that adds the programs your jobs call. Load it onto the nodes (kind load docker-image orrery:latest), or
-# push it and set its name and tag under images below. Then, in the root of the checkout:
+# Three servers, which also run the jobs. The pods need an image and a secret before they can start.
 #
-#   (umask 077; orrery keygen >encrypt)                                       # the secret of the cluster
-#   (umask 077; orrery token create ops --scope admin --file api-token >token) # your token, and its hash for the servers
-#   kubectl create secret generic orrery --from-file=encrypt --from-file=api-token
-#   kubectl apply -k deploy/kubernetes
-#   kubectl rollout status statefulset/orrery
-#   kubectl exec orrery-0 -- orrery raft list-peers --token "$(cat token)"
+# 1. Build the image with `make image`, or with a Dockerfile FROM it that adds the programs your jobs call.
+# 2. Load it onto the nodes (kind load docker-image orrery:latest), or push it and set its name and tag under
+#    images below.
+# 3. In the root of the checkout, create the cluster secret and your API token, then deploy:
+#
+#     (umask 077; orrery keygen >encrypt)
+#     (umask 077; orrery token create ops --scope admin --file api-token >token)
+#     kubectl create secret generic orrery --from-file=encrypt --from-file=api-token
+#     kubectl apply -k deploy/kubernetes
+#     kubectl rollout status statefulset/orrery
+#     kubectl exec orrery-0 -- orrery raft list-peers --token "$(cat token)"
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [services.yaml, servers.yaml, disruption.yaml]

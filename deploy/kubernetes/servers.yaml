@@ -5,12 +5,12 @@ metadata:
 spec:
   serviceName: orrery-members
   replicas: 3
-  podManagementPolicy: Parallel # nobody is ready before there is a majority
+  podManagementPolicy: Parallel # no pod is ready until there is a quorum
   template:
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false          # their variables begin as the agent's own: ORRERY_PORT=tcp://…
-      shareProcessNamespace: true        # what jobs leave behind is reaped
+      enableServiceLinks: false          # the agent would read ORRERY_PORT=tcp://… as configuration
+      shareProcessNamespace: true        # reaps processes that jobs leave behind
       terminationGracePeriodSeconds: 120 # longer than ORRERY_STOP_TIMEOUT
       securityContext:
         runAsNonRoot: true
@@ -36,7 +36,7 @@ spec:
             - {name: ORRERY_ENCRYPT_FILE, value: /etc/orrery/encrypt}
             - {name: ORRERY_API_TOKEN_FILE, value: /etc/orrery/api-token}
             - {name: ORRERY_HTTP_HOSTS, value: "orrery,*.svc.cluster.local"}
-            - {name: ORRERY_STOP_TIMEOUT, value: 110s} # for the end of jobs, which end with their container
+            - {name: ORRERY_STOP_TIMEOUT, value: 110s} # lets jobs finish, since they die with the container
             - name: ORRERY_BIND_ADDR
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
           ports:
@@ -53,7 +53,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
-            requests: {cpu: 250m, memory: 256Mi} # and what your jobs need
+            requests: {cpu: 250m, memory: 256Mi} # add what your jobs need
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,4 +1,4 @@
-# By this one the members find each other, also those that wait for others and are not ready.
+# Members discover each other through this service, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,7 @@ spec:
     - {name: gossip-udp, port: 8946, protocol: UDP}
     - {name: rpc, port: 6868}
 ---
-# And by this one clients ask whoever can serve.
+# Clients reach any ready member through this service.
 apiVersion: v1
 kind: Service
 metadata:

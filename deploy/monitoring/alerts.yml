@@ -1,5 +1,5 @@
-# Alerts on a cluster of Orrery, for rule_files of Prometheus. They take the label job of the scrape for the name of
-# the cluster. What all servers say of a job is the same: max takes the one that knows most.
+# Prometheus alerting rules for Orrery. The scrape's job label names the cluster. All servers report the same
+# job metrics, so max picks the most recent value.
 groups:
   - name: orrery
     rules:
@@ -9,15 +9,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader: nothing is being scheduled"
-          description: A majority of the servers must be up, reach each other and be able to write. `orrery status` on a server says which ones it waits for.
+          description: A majority of the servers must be up, connected and able to write. Run `orrery status` on a server to see which are missing.
 
       - alert: OrreryGone
         expr: absent(orrery_leader)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No member of Orrery answers Prometheus
-          description: Either none is up, or the scrape is refused; an API with tokens wants one with the scope read, or metrics-anonymous.
+          summary: Prometheus cannot scrape any Orrery member
+          description: Either all members are down or the scrape is rejected. An API with tokens needs a token with the scope read, or metrics-anonymous.
 
       - alert: OrreryMemberFailed
         expr: max by (job, member) (orrery_member_failed) == 1
@@ -25,14 +25,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.job }} has failed"
-          description: Start it again, or take it out with `orrery member remove {{ $labels.member }}`.
+          description: Restart it, or remove it with `orrery member remove {{ $labels.member }}`.
 
       - alert: OrreryServerBehind
         expr: max by (job) (orrery_state_index offset 1m) - on (job) group_right () orrery_state_index > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} lacks {{ $value }} log entries that are more than a minute old"
+          summary: "{{ $labels.instance }} is missing {{ $value }} log entries that are more than a minute old"
           description: If another server fails, scheduling waits until this one has caught up. Check its disk and its network.
 
       - alert: OrreryServerNotVoting
@@ -40,8 +40,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is a server and does not count for the majority"
-          description: "`orrery status` says why: it cannot write, has not caught up, was removed, belongs to another cluster, or runs too old a release."
+          summary: "Server {{ $labels.instance }} is not a voter"
+          description: "`orrery status` shows why: it cannot write, has not caught up, was removed, belongs to another cluster, or its release is too old."
 
       - alert: OrreryClockWrong
         expr: abs(orrery_clock_ahead_seconds) > 2
@@ -49,15 +49,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
-          description: Synchronize it (`timedatectl`, `chronyc tracking`). Jobs follow the clocks of most members, and start at the wrong time once most are wrong.
+          description: Synchronize it (`timedatectl`, `chronyc tracking`). Jobs follow the median clock, so they start at the wrong time once most clocks are wrong.
 
       - alert: OrreryDiskFull
         expr: orrery_disk_free_bytes / orrery_disk_size_bytes < 0.05
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} left on the disk of its data-dir"
-          description: A server whose disk is full soon leaves the majority. Output of jobs takes up to spool-max-bytes.
+          summary: "The data-dir disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
+          description: A server with a full disk soon drops out of the quorum. Job output takes up to spool-max-bytes.
 
       - alert: OrreryCannotWrite
         expr: orrery_disk_unwritable == 1
@@ -65,15 +65,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write to its data-dir"
-          description: "`orrery status` says why. Output of jobs is lost, and a server leaves the majority once its log has no room. Free some space, or restart the agent if its data-dir was deleted."
+          description: "`orrery status` shows why. Job output is being lost, and a server drops out of the quorum once its log cannot grow. Free some space, or restart the agent if its data-dir was deleted."
 
       - alert: OrreryCertificateEnds
         expr: orrery_certificate_end_timestamp_seconds - time() < 30 * 86400
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate in {{ $labels.key }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: Replace the file, and reload the agent with SIGHUP. Without it, other members or clients refuse this one.
+          summary: "The certificate in {{ $labels.key }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the file and reload the agent with SIGHUP. Members and clients reject an expired certificate.
 
       - alert: OrreryPaused
         expr: max by (job) (orrery_schedule_paused) == 1
@@ -81,14 +81,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The schedule of {{ $labels.job }} has been paused for an hour
-          description: Nothing that is due is started until `orrery resume`.
+          description: No scheduled job starts until you run `orrery resume`.
 
       - alert: OrreryJobFailing
         expr: max by (job, job_name) (orrery_job_failing) == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job_name }} failed when it ran last"
-          description: "`orrery execution list {{ $labels.job_name }}` shows the runs, `orrery execution logs` what one has written. The alert ends with the next success, or when the job is disabled."
+          summary: "The last execution of {{ $labels.job_name }} failed"
+          description: "`orrery execution list {{ $labels.job_name }}` lists its executions, and `orrery execution logs` shows their output. The alert resolves when the job succeeds or is disabled."
 
       - alert: OrreryJobLate
         expr: |
@@ -97,8 +97,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job_name }} was due {{ $value | humanizeDuration }} ago, and nobody has decided about it"
-          description: There is no leader, or it does not keep up.
+          summary: "{{ $labels.job_name }} was due {{ $value | humanizeDuration }} ago and has been neither started nor skipped"
+          description: There is no leader, or the leader is overloaded.
 
       - alert: OrreryJobNotRun
         expr: |
@@ -110,8 +110,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job_name }} was due an hour ago or more, and has not run"
-          description: "It was skipped or cancelled: `orrery execution list {{ $labels.job_name }} --skipped` says why."
+          summary: "{{ $labels.job_name }} was due at least an hour ago and has not run"
+          description: "It was skipped or cancelled: `orrery execution list {{ $labels.job_name }} --skipped` shows why."
 
       - alert: OrreryJobHangs
         expr: |
@@ -122,7 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job_name }} has been running for a day"
-          description: If it should not, cancel it with `orrery execution cancel`, and give it a timeout.
+          description: If that is unexpected, cancel it with `orrery execution cancel` and give the job a timeout.
 
       - alert: OrreryLate
         expr: histogram_quantile(0.99, sum by (job, le) (rate(orrery_lateness_seconds_bucket[10m]))) > 10
@@ -130,28 +130,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Jobs of {{ $labels.job }} start {{ $value | humanizeDuration }} late
-          description: Too few slots on the members that they may run on, slow disks, or a leader with too much to do.
+          description: Likely causes are too few slots on the eligible members, slow disks or an overloaded leader.
 
       - alert: OrreryNotificationsDropped
         expr: sum by (job) (increase(orrery_notifications_dropped_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: Somebody was not told of an execution on {{ $labels.job }}
-          description: The log of the leader says "notification given up", of which job and why.
+          summary: "{{ $labels.job }} could not deliver a notification"
+          description: Search the leader's log for "notification" to find the job and the reason.
 
       - alert: OrreryScheduleUnreadable
         expr: sum by (job) (increase(orrery_schedules_unreadable_total[15m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: A job of {{ $labels.job }} has a schedule that cannot be read any more
-          description: It is not started until it is edited. The log of the leader names it.
+          summary: A job of {{ $labels.job }} has a schedule that can no longer be parsed
+          description: The job does not start until you fix its schedule. The leader's log names it.
 
       - alert: OrreryBug
         expr: max by (job) (orrery_commands_panicked_total) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} commands of {{ $labels.job }} met a bug in this release and had no effect"
-          description: "`orrery status` and the log say where; please report it. The alert ends when the servers are restarted."
+          summary: "{{ $value }} commands of {{ $labels.job }} hit a bug in this release and had no effect"
+          description: "`orrery status` and the log show where; please report it. The alert resolves when the servers restart."
 
       - alert: OrreryJobsWithoutMetrics
         expr: max by (job) (orrery_jobs_without_metrics) > 0
@@ -159,4 +159,4 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.job }} have no metrics, and so no alerts"
-          description: There are more than metrics-jobs.
+          description: The cluster has more jobs than metrics-jobs allows. Raise that limit.

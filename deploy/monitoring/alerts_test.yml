@@ -1,8 +1,8 @@
-# What alerts.yml says, and when it does not: promtool test rules alerts_test.yml
+# Checks when each alert fires and when it does not: promtool test rules alerts_test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
-  # nobody leads
+  # no leader
   - interval: 1m
     input_series:
       - {series: 'orrery_leader{job="orrery", instance="s1:8080"}', values: '0x10'}
@@ -21,7 +21,7 @@ tests:
       - {series: 'orrery_leader{job="orrery", instance="s1:8080"}', values: '1 1 1 1 1 0 1 1'}
     promql_expr_test:
       - {eval_time: 5m, expr: 'ALERTS{alertname="OrreryNoLeader", alertstate="firing"}', exp_samples: []}
-  # nobody answers
+  # no member can be scraped
   - interval: 1m
     input_series:
       - {series: 'up{job="orrery", instance="s1:8080"}', values: '0x20'}
@@ -74,7 +74,7 @@ tests:
       - {series: 'orrery_disk_size_bytes{job="orrery", instance="s1:8080"}', values: '1e11x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryDiskFull", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryDiskFull", alertstate="firing", severity="critical", job="orrery", instance="s1:8080"}', value: 1}]}
-  # a disk has room
+  # a disk has free space
   - interval: 1m
     input_series:
       - {series: 'orrery_disk_free_bytes{job="orrery", instance="s1:8080"}', values: '5e10x20'}
@@ -119,7 +119,7 @@ tests:
       - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '1x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: []}
-  # due times are kept
+  # jobs fire on time
   - interval: 1m
     input_series:
       - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '60+60x20'}
@@ -185,7 +185,7 @@ tests:
       - {series: 'orrery_job_last_success_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '60x600 36000x1200 108000x1200'}
     promql_expr_test:
       - {eval_time: 50h, expr: 'ALERTS{alertname="OrreryJobHangs", alertstate="firing"}', exp_samples: []}
-  # a job always runs, and ends
+  # executions overlap, and each finishes
   - interval: 1m
     input_series:
       - {series: 'orrery_job_running{job="orrery", instance="s1:8080", job_name="backup"}', values: '1x3000'}
@@ -207,7 +207,7 @@ tests:
       - {series: 'orrery_lateness_seconds_bucket{job="orrery", instance="s1:8080", le="+Inf"}', values: '0+10x40'}
     promql_expr_test:
       - {eval_time: 30m, expr: 'ALERTS{alertname="OrreryLate", alertstate="firing"}', exp_samples: []}
-  # a notification is given up
+  # a notification is dropped
   - interval: 1m
     input_series:
       - {series: 'orrery_notifications_dropped_total{job="orrery", instance="s1:8080"}', values: '0 0 0 0 1x20'}
@@ -225,32 +225,32 @@ tests:
       - {series: 'orrery_schedules_unreadable_total{job="orrery", instance="s1:8080"}', values: '0 0 0 0 1x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryScheduleUnreadable", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryScheduleUnreadable", alertstate="firing", severity="critical", job="orrery"}', value: 1}]}
-  # a disk takes nothing
+  # a disk is unwritable
   - interval: 1m
     input_series:
       - {series: 'orrery_disk_unwritable{job="orrery", instance="s1:8080"}', values: '0 0 0 1x20'}
       - {series: 'orrery_disk_unwritable{job="orrery", instance="s2:8080"}', values: '0x23'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryCannotWrite", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryCannotWrite", alertstate="firing", severity="critical", job="orrery", instance="s1:8080"}', value: 1}]}
-  # it takes everything again
+  # it is writable again
   - interval: 1m
     input_series:
       - {series: 'orrery_disk_unwritable{job="orrery", instance="s1:8080"}', values: '1 1 1 0x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryCannotWrite", alertstate="firing"}', exp_samples: []}
-  # a certificate ends in 20 days
+  # a certificate expires in 20 days
   - interval: 1m
     input_series:
       - {series: 'orrery_certificate_end_timestamp_seconds{job="orrery", instance="s1:8080", key="tls-cert-file"}', values: '1728000x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryCertificateEnds", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryCertificateEnds", alertstate="firing", severity="warning", job="orrery", instance="s1:8080", key="tls-cert-file"}', value: 1}]}
-  # it ends in 40 days
+  # it expires in 40 days
   - interval: 1m
     input_series:
       - {series: 'orrery_certificate_end_timestamp_seconds{job="orrery", instance="s1:8080", key="tls-cert-file"}', values: '3456000x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryCertificateEnds", alertstate="firing"}', exp_samples: []}
-  # a command met a bug
+  # a command hit a bug
   - interval: 1m
     input_series:
       - {series: 'orrery_commands_panicked_total{job="orrery", instance="s1:8080"}', values: '0 0 0 2x20'}
@@ -263,7 +263,7 @@ tests:
       - {series: 'orrery_commands_panicked_total{job="orrery", instance="s1:8080"}', values: '0x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryBug", alertstate="firing"}', exp_samples: []}
-  # more jobs than the bound
+  # more jobs than the limit
   - interval: 1m
     input_series:
       - {series: 'orrery_jobs_without_metrics{job="orrery", instance="s1:8080"}', values: '3x200'}

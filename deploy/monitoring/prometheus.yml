@@ -1,9 +1,8 @@
-# How Prometheus asks a cluster of Orrery, for scrape_configs and rule_files of its own configuration. All members have
-# metrics; the ones of jobs are the same on all servers.
+# Merge this into your Prometheus configuration. Scrape every member; all servers report the same job metrics.
 scrape_configs:
-  - job_name: orrery # the name of the cluster in alerts and dashboard
-    # The API of a cluster with tokens wants one: make it with `orrery token create prometheus --scope read`. Leave
-    # this out where there are no tokens, or where metrics-anonymous is set.
+  - job_name: orrery # the cluster's name in the alerts and the dashboard
+    # Create the token with `orrery token create prometheus --scope read`. Omit this if the API has no tokens or
+    # metrics-anonymous is set.
     authorization:
       credentials_file: /etc/prometheus/orrery.token
     # scheme: https # with tls-http-cert-file

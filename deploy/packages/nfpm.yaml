@@ -1,14 +1,14 @@
-# The packages for deb, rpm and apk, of what ./build has laid out. The scripts say what they do at
-# which step of which format.
+# The deb, rpm and apk packages, from the files that ./pack lays out. Each script lists the arguments that the
+# three formats call it with.
 name: orrery
 arch: ${ARCH}
 platform: linux
 version: ${VERSION}
 maintainer: The Orrery authors <orrery-scheduler@users.noreply.github.com>
 description: |-
-  Distributed job scheduler, a cron for a cluster
-  Orrery runs jobs at their due times on a cluster of machines, once each,
-  whatever dies. It speaks the HTTP API of Dkron and reads its configuration.
+  Distributed job scheduler, cron for a cluster
+  Orrery runs each job once per due time on a cluster of machines, even when
+  machines fail. It supports Dkron's HTTP API and configuration.
 homepage: https://github.com/orrery-scheduler/orrery
 license: Apache-2.0
 section: admin
@@ -25,7 +25,7 @@ contents:
     packager: rpm
   - {<<: *configuration, packager: apk}
   - {src: deploy/packages/openrc, dst: /etc/init.d/orrery, packager: apk, file_info: {mode: 0755}}
-  # The secret of the cluster and keys of certificates are kept here.
+  # Holds the cluster secret and TLS keys.
   - dst: /etc/orrery
     type: dir
     file_info: {mode: 0750, group: orrery}

@@ -1,7 +1,8 @@
-# /etc/orrery/orrery.yml: the configuration of this member. All keys, with their defaults, are in
-# /usr/share/doc/orrery/orrery.yml. `systemctl reload orrery` applies those that are marked (reloadable).
+# /etc/orrery/orrery.yml: this member's configuration. /usr/share/doc/orrery/orrery.yml lists all keys with
+# their defaults. `systemctl reload orrery` applies changes to the keys marked (reloadable).
 
-# The secret of the cluster, created when the package was installed. All members need the same one.
+# The cluster secret, generated when the package was installed. All members need the same one, and the user
+# orrery must be able to read it.
 encrypt-file: /etc/orrery/encrypt
 
 # A single server that only this machine can reach. Keys that you set below override these three.

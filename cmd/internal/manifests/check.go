@@ -1,8 +1,7 @@
 //go:build ignore
 
-// Command check renders deploy/kubernetes as kubectl apply -k does, and reads it as a cluster would:
-// each object strictly into its type, and what names another one has to find it. It prints what
-// was rendered. Its modules are those of the tools:
+// Command check renders deploy/kubernetes as kubectl apply -k does, decodes each object strictly, checks the
+// references between them, and prints the result. Its dependencies are in deploy/tools.mod:
 //
 //	go run -modfile=deploy/tools.mod cmd/internal/manifests/check.go
 package main
@@ -33,7 +32,7 @@ func main() {
 	fmt.Print(text)
 }
 
-// objects are those of one rendering.
+// objects holds the rendered objects by kind.
 type objects struct {
 	services []core.Service
 	servers  []apps.StatefulSet
@@ -58,7 +57,7 @@ func render(folder string) (string, error) {
 	if len(all.servers) != 1 || len(all.budgets) != 1 {
 		return "", fmt.Errorf("%d stateful sets and %d budgets, want one of each", len(all.servers), len(all.budgets))
 	}
-	if err := all.agree(); err != nil {
+	if err := all.checkReferences(); err != nil {
 		return "", err
 	}
 	text, err := rendered.AsYaml()
@@ -74,10 +73,10 @@ func (o *objects) add(kind string, text []byte) error {
 	case "PodDisruptionBudget":
 		return add(&o.budgets, text)
 	}
-	return errors.New("a kind that this check does not know")
+	return errors.New("unsupported kind")
 }
 
-// add reads an object in which no field is unknown, none twice, and each of its type.
+// add decodes an object, rejecting unknown, duplicate and mistyped fields.
 func add[T any](all *[]T, text []byte) error {
 	var object T
 	err := yaml.UnmarshalStrict(text, &object)
@@ -85,23 +84,23 @@ func add[T any](all *[]T, text []byte) error {
 	return err
 }
 
-// agree says what names something that is not there.
-func (o *objects) agree() error {
+// checkReferences reports selectors, ports and volumes that refer to nothing.
+func (o *objects) checkReferences() error {
 	var errs []error
-	say := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	set := o.servers[0].Spec
 	pod := set.Template
 	for _, selector := range []*meta.LabelSelector{set.Selector, o.budgets[0].Spec.Selector, pod.Spec.TopologySpreadConstraints[0].LabelSelector} {
 		if s, err := meta.LabelSelectorAsSelector(selector); err != nil || s.Empty() || !s.Matches(labels.Set(pod.Labels)) {
-			say("the selector %v does not choose the pods, %v", selector, pod.Labels)
+			fail("the selector %v does not match the pods, %v", selector, pod.Labels)
 		}
 	}
 	if links := pod.Spec.EnableServiceLinks; links == nil || *links {
-		say("variables of service links, such as ORRERY_PORT, would configure the agent")
+		fail("variables of service links, such as ORRERY_PORT, would configure the agent")
 	}
 	agent := pod.Spec.Containers[0]
 	if agent.ImagePullPolicy != core.PullIfNotPresent {
-		say("imagePullPolicy is %q: an image that was loaded onto the nodes would be pulled from a registry", agent.ImagePullPolicy)
+		fail("imagePullPolicy is %q: an image that was loaded onto the nodes would be pulled from a registry", agent.ImagePullPolicy)
 	}
 	var ports []intstr.IntOrString
 	for _, p := range agent.Ports {
@@ -109,23 +108,23 @@ func (o *objects) agree() error {
 	}
 	for _, probe := range []*core.Probe{agent.LivenessProbe, agent.ReadinessProbe} {
 		if !slices.Contains(ports, probe.HTTPGet.Port) {
-			say("%s is asked at port %v, which is none of the container's", probe.HTTPGet.Path, probe.HTTPGet.Port)
+			fail("%s is probed on port %v, which the container does not expose", probe.HTTPGet.Path, probe.HTTPGet.Port)
 		}
 	}
 	headless := false
 	for _, s := range o.services {
 		headless = headless || s.Name == set.ServiceName && s.Spec.ClusterIP == core.ClusterIPNone && s.Spec.PublishNotReadyAddresses
 		if !labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels)) || len(s.Spec.Selector) == 0 {
-			say("service %s does not choose the pods", s.Name)
+			fail("service %s does not match the pods", s.Name)
 		}
 		for _, p := range s.Spec.Ports {
 			if target := p.TargetPort; !slices.Contains(ports, target) && (target != intstr.IntOrString{} || !slices.Contains(ports, intstr.FromInt32(p.Port))) {
-				say("service %s leads to port %v, which is none of the container's", s.Name, target)
+				fail("service %s targets port %v, which the container does not expose", s.Name, target)
 			}
 		}
 	}
 	if !headless {
-		say("%s is no headless service that names members before they are ready", set.ServiceName)
+		fail("%s must be a headless service with publishNotReadyAddresses", set.ServiceName)
 	}
 	var volumes []string
 	for _, v := range pod.Spec.Volumes {
@@ -136,7 +135,7 @@ func (o *objects) agree() error {
 	}
 	for _, m := range agent.VolumeMounts {
 		if !slices.Contains(volumes, m.Name) {
-			say("no volume is called %s", m.Name)
+			fail("volume %s is not defined", m.Name)
 		}
 	}
 	return errors.Join(errs...)

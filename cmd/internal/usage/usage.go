@@ -1,5 +1,5 @@
-// Package usage contains what the command lines of orrery and sim share: how they run, errors for
-// unknown flags and the version.
+// Package usage has what the command lines of orrery and sim share: running a command, errors for unknown
+// flags, and the version.
 package usage
 
 import (
@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -15,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// Execute runs the command line args of root. It returns soon after ctx ends, or after stdout can no
-// longer be written, because the reader is gone or the disk is full.
+// Execute runs root with the given arguments. It returns soon after ctx is cancelled or a write to stdout
+// fails, for example on a closed pipe or a full disk.
 func Execute(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -66,29 +65,4 @@ func FlagError(cmd *cobra.Command, err error) error {
 		}
 	}
 	return fmt.Errorf("%w; see %s --help", err, cmd.CommandPath())
-}
-
-// Release returns the version of the program: the one set by the linker, else that of the module as
-// recorded by Go, else the revision of the source.
-func Release(linked string) string {
-	if linked != "" {
-		return linked
-	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "devel"
-	}
-	return releaseOf(info)
-}
-
-func releaseOf(info *debug.BuildInfo) string {
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" {
-			return "devel-" + s.Value[:min(len(s.Value), 12)]
-		}
-	}
-	return "devel"
 }

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -12,25 +15,46 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestReleaseFollowsWhatGoKnows(t *testing.T) {
+func TestReleaseIdentifiesTheCommit(t *testing.T) {
 	revision := []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef0123"}}
-	for name, c := range map[string]struct {
-		info debug.BuildInfo
-		want string
+	for _, c := range []struct {
+		module   string
+		settings []debug.BuildSetting
+		want     string // after the version number
 	}{
-		"go install of a release": {debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}}, "v1.2.3"},
-		"a commit between":        {debug.BuildInfo{Main: debug.Module{Version: "v1.2.4-0.20270131120000-0123456789ab+dirty"}, Settings: revision}, "v1.2.4-0.20270131120000-0123456789ab+dirty"},
-		"only the commit":         {debug.BuildInfo{Main: debug.Module{Version: "(devel)"}, Settings: revision}, "devel-0123456789ab"},
-		"nothing":                 {debug.BuildInfo{}, "devel"},
+		{"v" + Version, nil, ""},
+		{"v" + Version + "+dirty", revision, "+dirty"},
+		{"v9.0.0-rc.1", nil, "+v9.0.0-rc.1"},
+		{"v0.0.0-20270131120000-0123456789ab", nil, "+20270131120000.0123456789ab"},
+		{"v1.0.1-0.20270131120000-0123456789ab+dirty", revision, "+20270131120000.0123456789ab.dirty"},
+		{"(devel)", revision, "+devel.0123456789ab"},
+		{"", nil, "+devel"},
 	} {
-		if got := releaseOf(&c.info); got != c.want {
-			t.Errorf("%s: %s, want %s", name, got, c.want)
+		if got := releaseOf(&debug.BuildInfo{Main: debug.Module{Version: c.module}, Settings: c.settings}); got != Version+c.want {
+			t.Errorf("module version %q: got %s, want %s", c.module, got, Version+c.want)
 		}
 	}
 }
 
-// TestOutputThatNobodyReads ends the command, and is the error that it ends with.
-func TestOutputThatNobodyReads(t *testing.T) {
+func TestChangelogStartsWithVersion(t *testing.T) {
+	text, err := os.ReadFile("../../../CHANGELOG.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	top := regexp.MustCompile(`(?m)^## (\S+) \(\d{4}-\d\d-\d\d\)$`).FindSubmatch(text)
+	if top == nil || string(top[1]) != Version {
+		t.Errorf("the first release in CHANGELOG.md is %q, want the heading ## %s (YYYY-MM-DD)", top, Version)
+	}
+}
+
+func TestPackagesUseVersion(t *testing.T) {
+	out, err := exec.Command("../../../deploy/version").Output()
+	if number, _, _ := strings.Cut(strings.TrimSpace(string(out)), "+"); err != nil || number != Version {
+		t.Errorf("deploy/version printed %q, %v; want %s", out, err, Version)
+	}
+}
+
+func TestFailedWriteCancelsCommand(t *testing.T) {
 	var wrote []error
 	root := func(fail error) *cobra.Command {
 		return &cobra.Command{Use: "x", SilenceErrors: true, SilenceUsage: true, RunE: func(cmd *cobra.Command, args []string) error {
@@ -53,11 +77,11 @@ func TestOutputThatNobodyReads(t *testing.T) {
 	wrote = nil
 	var full fullOnce
 	if err := Execute(t.Context(), root(nil), nil, strings.NewReader(""), &full, &complaint); !errors.Is(err, io.ErrShortWrite) || wrote[0] == nil || wrote[1] == nil || full.Len() > 0 {
-		t.Errorf("%v, the command was told %v, and after a gap it wrote %q", err, wrote, &full)
+		t.Errorf("%v, the command's writes returned %v, and %q was written after the failure", err, wrote, &full)
 	}
 }
 
-// fullOnce is a disk that is full, and has room for what comes then.
+// fullOnce is a disk that is full for the first write only.
 type fullOnce struct {
 	bytes.Buffer
 	was bool
@@ -71,13 +95,13 @@ func (f *fullOnce) Write(b []byte) (int, error) {
 	return f.Buffer.Write(b)
 }
 
-func TestReleaseOfTheLinker(t *testing.T) {
+func TestLinkerOverridesRelease(t *testing.T) {
 	if got := Release("v1"); got != "v1" {
 		t.Errorf("%s, though the linker set v1", got)
 	}
 }
 
-func TestAMisspeltFlag(t *testing.T) {
+func TestMisspelledFlag(t *testing.T) {
 	cmd := &cobra.Command{Use: "agent"}
 	cmd.Flags().String("http-addr", "", "")
 	cmd.Flags().String("http-adds", "", "")
