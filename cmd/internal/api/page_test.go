@@ -15,47 +15,67 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables of docs/jobs.md")
+var update = flag.Bool("update", false, "rewrite the generated tables in docs")
 
-const pagePath = "../../../docs/jobs.md"
+const docsDir = "../../../docs/"
 
-// TestThePageOfJobsTellsTheTruth: its tables follow from the fields of Job, the options that
-// validation knows, and the examples of schedules. What stands between `<!-- what … -->` and
-// `<!-- end -->` is made here.
-func TestThePageOfJobsTellsTheTruth(t *testing.T) {
-	given, err := os.ReadFile(pagePath)
+// jobPages are the pages with generated tables and example jobs.
+var jobPages = []string{"jobs.md", "reference.md"}
+
+// dkronSynonyms are the fields that dkron.md documents instead of reference.md.
+var dkronSynonyms = []string{"concurrency", "parent_job", "retry.max"}
+
+func readPage(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(docsDir + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := page{t: t, told: map[string]bool{}}
-	got := regexp.MustCompile(`(?s)(<!-- (\w+)([^>]*) -->\n).*?(<!-- end -->)`).ReplaceAllStringFunc(string(given), func(block string) string {
-		head, _, _ := strings.Cut(block, "\n")
-		words := strings.Fields(strings.Trim(head, "<!->"))
-		return head + "\n" + p.table(words[0], words[1:]) + "<!-- end -->"
-	})
-	for i := range reflect.TypeFor[Job]().NumField() {
-		if name := jsonName(reflect.TypeFor[Job]().Field(i)); !p.told[name] {
-			t.Errorf("the page does not tell of the field %s", name)
+	return string(text)
+}
+
+// TestDocTablesMatchCode regenerates everything between `<!-- KIND … -->` and `<!-- end -->` from the
+// fields of Job, the option tables and the example schedules. Every field must be documented.
+func TestDocTablesMatchCode(t *testing.T) {
+	p := page{t: t, documented: map[string]bool{}}
+	for _, name := range jobPages {
+		current := readPage(t, name)
+		want := regexp.MustCompile(`(?s)(<!-- (\w+)([^>]*) -->\n).*?(<!-- end -->)`).ReplaceAllStringFunc(current, func(block string) string {
+			head, _, _ := strings.Cut(block, "\n")
+			args := strings.Fields(strings.Trim(head, "<!->"))
+			return head + "\n" + p.table(args[0], args[1:]) + "<!-- end -->"
+		})
+		switch {
+		case want == current:
+		case *update:
+			if err := os.WriteFile(docsDir+name, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		default:
+			t.Errorf("docs/%s is stale: go test ./cmd/internal/api -run DocTables -update", name)
 		}
 	}
-	switch {
-	case got == string(given):
-	case *update:
-		if err := os.WriteFile(pagePath, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
+	dkron := readPage(t, "dkron.md")
+	for _, name := range dkronSynonyms {
+		p.documented[name] = true
+		if !strings.Contains(dkron, "\n| `"+name) {
+			t.Errorf("docs/dkron.md has no row for the field %s", name)
 		}
-	default:
-		t.Errorf("%s is stale: go test ./cmd/internal/api -update", pagePath)
+	}
+	for i := range reflect.TypeFor[Job]().NumField() {
+		if name := jsonName(reflect.TypeFor[Job]().Field(i)); !p.documented[name] {
+			t.Errorf("docs/reference.md lacks the field %s", name)
+		}
 	}
 }
 
-// TestRecipesWorkAsTyped: what the page shows can be applied, and nothing about it is doubtful.
-func TestRecipesWorkAsTyped(t *testing.T) {
-	text, err := os.ReadFile(pagePath)
-	if err != nil {
-		t.Fatal(err)
+// TestDocExamplesAreValid checks that every example job is accepted without a warning.
+func TestDocExamplesAreValid(t *testing.T) {
+	text := ""
+	for _, name := range jobPages {
+		text += readPage(t, name)
 	}
-	recipes := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(text), -1)
+	recipes := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(text, -1)
 	names := map[string]bool{}
 	for _, recipe := range recipes {
 		jobs, err := ReadDefinitions("recipe.yml", []byte(recipe[1]))
@@ -63,16 +83,16 @@ func TestRecipesWorkAsTyped(t *testing.T) {
 			t.Error(err)
 		}
 		for _, d := range jobs {
-			words, err := d.Job.Words(orrery.ClusterConfig{})
+			job, err := d.Job.Words(orrery.ClusterConfig{})
 			if err != nil {
 				t.Errorf("%s: %v", d.Job.Name, err)
 			}
-			if warnings := words.Warnings(orrery.ClusterConfig{}, time.Now()); len(warnings) > 0 {
+			if warnings := job.Warnings(orrery.ClusterConfig{}, time.Now()); len(warnings) > 0 {
 				t.Errorf("%s: %q", d.Job.Name, warnings)
 			}
-			for _, need := range words.Needs {
+			for _, need := range job.Needs {
 				if !names[need.Job] {
-					t.Errorf("%s: needs %s, which is not there", d.Job.Name, need.Job)
+					t.Errorf("%s: needs %s, which is not defined", d.Job.Name, need.Job)
 				}
 			}
 			names[d.Job.Name] = true
@@ -83,18 +103,18 @@ func TestRecipesWorkAsTyped(t *testing.T) {
 	}
 }
 
-// page makes the tables.
+// page generates the tables.
 type page struct {
-	t    *testing.T
-	told map[string]bool // fields
+	t          *testing.T
+	documented map[string]bool // fields
 }
 
-func (p *page) table(what string, words []string) string {
-	switch what {
+func (p *page) table(kind string, args []string) string {
+	switch kind {
 	case "schedules":
-		return p.schedules(words)
+		return p.schedules(args)
 	case "fields":
-		return p.fields(words)
+		return p.fields(args)
 	case "notice":
 		var names []string
 		for _, f := range reflect.VisibleFields(reflect.TypeFor[orrery.Notice]()) {
@@ -106,16 +126,16 @@ func (p *page) table(what string, words []string) string {
 	case "processors":
 		return options(orrery.ProcessorSets())
 	}
-	p.t.Errorf("nothing is known to make %q of", what)
+	p.t.Errorf("unknown kind of table %q", kind)
 	return ""
 }
 
-// schedules shows the examples that people read first.
-func (p *page) schedules(words []string) string {
+// schedules lists the example schedules with their descriptions and next due times.
+func (p *page) schedules(args []string) string {
 	var after time.Time
 	var zone string
-	for _, word := range words {
-		name, value, _ := strings.Cut(word, "=")
+	for _, arg := range args {
+		name, value, _ := strings.Cut(arg, "=")
 		switch name {
 		case "from":
 			after, _ = time.Parse(time.RFC3339, value)
@@ -128,7 +148,7 @@ func (p *page) schedules(words []string) string {
 		p.t.Fatal(err)
 	}
 	head, _, _ := strings.Cut(string(text), "\n----")
-	table := fmt.Sprintf("| schedule | due, in %s | the first times after %s |\n|---|---|---|\n", zone, after.Format("2006-01-02 15:04 UTC"))
+	table := fmt.Sprintf("| schedule | meaning | next in %s, after %s |\n|---|---|---|\n", zone, after.Format("2006-01-02 15:04 UTC"))
 	for line := range strings.SplitSeq(head, "\n") {
 		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, "words ") {
 			continue
@@ -139,7 +159,7 @@ func (p *page) schedules(words []string) string {
 			continue
 		}
 		var next []string
-		for _, o := range s.Preview(after, 2) {
+		for _, o := range s.Preview(after, 1) {
 			next = append(next, o.Due.In(s.Zone()).Format("Mon 2006-01-02 15:04:05"))
 		}
 		table += fmt.Sprintf("| `%s` | %s | %s |\n", line, strings.TrimSuffix(s.Words(), ", "+zone), strings.Join(next, ", "))
@@ -148,26 +168,29 @@ func (p *page) schedules(words []string) string {
 }
 
 func (p *page) fields(names []string) string {
-	table := "| field | | default |\n|---|---|---|\n"
+	table := "| field | meaning | default |\n|---|---|---|\n"
 	t := reflect.TypeFor[Job]()
 	for _, name := range names {
 		i := slices.IndexFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return jsonName(f) == name })
-		if i < 0 || p.told[name] {
-			p.t.Errorf("there is no field %s, or it is there twice", name)
+		if i < 0 || p.documented[name] {
+			p.t.Errorf("field %s is unknown or listed twice", name)
 			continue
 		}
-		p.told[name] = true
+		p.documented[name] = true
 		table += p.field(t.Field(i), "", defaults())
 	}
 	return table
 }
 
-// field is the row of a field, and of those within it.
+// field returns the row of a field, or the rows of its subfields.
 func (p *page) field(f reflect.StructField, path string, defaults map[string]any) string {
 	path += jsonName(f)
+	if slices.Contains(dkronSynonyms, path) {
+		return ""
+	}
 	doc := f.Tag.Get("doc")
 	if doc == "" {
-		p.t.Errorf("nothing is said about the field %s", path)
+		p.t.Errorf("field %s has no doc tag", path)
 	}
 	t := f.Type
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
@@ -184,20 +207,20 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 		}
 		return rows
 	}
-	words := slices.DeleteFunc(strings.Split(f.Tag.Get("enum"), ","), func(word string) bool { return word == "" })
-	if len(words) > 0 {
-		doc += ": `" + strings.Join(words, "`, `") + "`"
+	values := slices.DeleteFunc(strings.Split(f.Tag.Get("enum"), ","), func(v string) bool { return v == "" })
+	if len(values) > 0 {
+		doc += ": `" + strings.Join(values, "`, `") + "`"
 	}
-	return fmt.Sprintf("| `%s` | %s | %s |\n", path, marked(doc), standard(f, words, defaults[jsonName(f)]))
+	return fmt.Sprintf("| `%s` | %s | %s |\n", path, quotesAsCode(doc), defaultCell(f, values, defaults[jsonName(f)]))
 }
 
-// marked has what stands in quotes in the source's tags as code.
-func marked(doc string) string {
+// quotesAsCode turns the single quotes of a doc tag into backticks.
+func quotesAsCode(doc string) string {
 	return regexp.MustCompile(`(^|[\s(])'(\S+?)'`).ReplaceAllString(doc, "$1`$2`")
 }
 
-// standard is the default of a field, where it has one that says anything.
-func standard(f reflect.StructField, words []string, value any) string {
+// defaultCell formats the default of a field, or returns "" if it is the zero value.
+func defaultCell(f reflect.StructField, values []string, value any) string {
 	switch value := value.(type) {
 	case float64:
 		if value != 0 {
@@ -208,13 +231,13 @@ func standard(f reflect.StructField, words []string, value any) string {
 			return "`" + regexp.MustCompile(`([hm])0[ms](0s)?$`).ReplaceAllString(d.String(), "$1") + "`"
 		}
 	}
-	if len(words) > 0 && f.Type.Kind() == reflect.String && f.Tag.Get("readOnly") == "" {
-		return "`" + words[0] + "`"
+	if len(values) > 0 && f.Type.Kind() == reflect.String && f.Tag.Get("readOnly") == "" {
+		return "`" + values[0] + "`"
 	}
 	return ""
 }
 
-// defaults are those of a job that says nothing, and of one that has a queue.
+// defaults merges the defaults of an empty job and of a job with a queue.
 func defaults() map[string]any {
 	var all map[string]any
 	for _, overlap := range []orrery.Overlap{orrery.OverlapQueue, orrery.OverlapAllow} {
@@ -234,30 +257,35 @@ func jsonName(f reflect.StructField) string {
 	return name
 }
 
-// options describes the sets, ours first.
+// options returns a section for each option set.
 func options(sets []*orrery.OptionSet) string {
 	text := ""
 	for _, set := range sets {
 		text += fmt.Sprintf("\n### %s\n\n`%s` %s.", set.Name, set.Name, set.About)
 		if set.Later {
-			text += " No member of this release has it; definitions may name it."
+			text += " This release does not implement it, but accepts definitions that use it."
 		}
 		if set.Plugin {
 			text += fmt.Sprintf(" It is the [plugin](plugins.md) `orrery-executor-%s`, which comes with the packages and archives.", set.Name)
 		}
-		text += "\n\n| option | | written as | default |\n|---|---|---|---|\n"
+		text += "\n\n| option | meaning | type | default |\n|---|---|---|---|\n"
 		for _, o := range set.Options {
-			name, standard, form := "`"+o.Name+"`", "", o.Form()
+			name, fallback, form := "`"+o.Name+"`", "", o.Form()
 			if o.Required {
 				name += ", required"
 			}
 			if o.Default != "" {
-				standard = "`" + o.Default + "`"
+				fallback = "`" + o.Default + "`"
 			}
-			if len(o.Words) > 0 {
+			switch {
+			case o.Kind == orrery.OptionSwitch: // the page explains these two types once
+				form = "boolean"
+			case o.Kind == orrery.OptionDuration:
+				form = "duration"
+			case len(o.Words) > 0:
 				form = "`" + strings.Join(o.Words, "`, `") + "`"
 			}
-			text += fmt.Sprintf("| %s | %s | %s | %s |\n", name, o.About, form, standard)
+			text += fmt.Sprintf("| %s | %s | %s | %s |\n", name, o.About, form, fallback)
 		}
 	}
 	return text + "\n"
