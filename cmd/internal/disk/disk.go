@@ -20,7 +20,7 @@ import (
 type Dir struct {
 	unlock func() error
 	db     *bbolt.DB
-	last   uint64      // incarnation; 0: none
+	last   uint64      // the latest incarnation; 0: none
 	file   os.FileInfo // of db, when it was opened
 }
 
@@ -28,7 +28,7 @@ type Dir struct {
 // not writable, or what is damaged and how to recover. Damaged files are never deleted.
 func Open(dir string) (*Dir, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, plain(err))
+		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, withoutPath(err))
 	}
 	unlock, err := lockDir(dir)
 	if err != nil {
@@ -37,7 +37,7 @@ func Open(dir string) (*Dir, error) {
 	path := filepath.Join(dir, fileName)
 	db, last, err := openFile(path)
 	if err == nil {
-		file, _ := os.Stat(path) // nil: Intact cannot tell
+		file, _ := os.Stat(path) // if nil, Intact only detects a deletion
 		return &Dir{unlock: unlock, db: db, last: last, file: file}, nil
 	}
 	_ = unlock()
@@ -47,16 +47,16 @@ func Open(dir string) (*Dir, error) {
 	if errors.Is(err, syscall.ENOSPC) {
 		return nil, fmt.Errorf("data-dir %s: %w: free some space", dir, err)
 	}
-	return nil, fmt.Errorf("the number of this member's latest agent cannot be read from %s: %w. "+
+	return nil, fmt.Errorf("cannot read this member's incarnation from %s: %w. "+
 		"Without it, attempts of an earlier agent could start again if the clock was set back since. "+
 		"Restore the file from a backup or, once the clock is right, move it away and start again", path, err)
 }
 
-// plain returns the system's message without the operation and the path.
-func plain(err error) error {
-	var of *os.PathError
-	if errors.As(err, &of) {
-		return of.Err
+// withoutPath returns the system's message without the operation and the path.
+func withoutPath(err error) error {
+	var pathErr *os.PathError
+	if errors.As(err, &pathErr) {
+		return pathErr.Err
 	}
 	return err
 }
@@ -75,10 +75,11 @@ func (d *Dir) Incarnation(now time.Time) (uint64, error) {
 // Used reports whether an agent has run in the directory before. Call it before [Dir.Incarnation].
 func (d *Dir) Used() bool { return d.last > 0 }
 
-// HasNotes reports whether the latest agent was of the first release and ran jobs. Call it before [Dir.Incarnation].
+// HasNotes reports whether the previous agent belonged to the first release and recorded attempts
+// here. Call it before [Dir.Incarnation].
 func (d *Dir) HasNotes() (yes bool) {
 	_ = d.db.View(func(tx *bbolt.Tx) error { // fails only once it is closed
-		yes = tx.Bucket([]byte(notes)) != nil
+		yes = tx.Bucket([]byte(notesBucket)) != nil
 		return nil
 	})
 	return yes
@@ -101,10 +102,10 @@ func (d *Dir) Close() error { return errors.Join(d.db.Close(), d.unlock()) }
 
 // The file is shared with the first release, which also kept notes of attempts in it.
 const (
-	fileName = "member.db"
-	member   = "member"  // the bucket with lastLife
-	notes    = "records" // the bucket of the first release
-	lastLife = "incarnation"
+	fileName       = "member.db"
+	memberBucket   = "member"  // the bucket with incarnationKey
+	notesBucket    = "records" // the bucket of the first release
+	incarnationKey = "incarnation"
 )
 
 // openFile opens or creates a file and reads the latest incarnation.
@@ -121,11 +122,11 @@ func openFile(path string) (db *bbolt.DB, last uint64, err error) {
 		db, err = openBolt(path)
 	}
 	if err != nil {
-		return nil, 0, plain(err)
+		return nil, 0, withoutPath(err)
 	}
 	err = db.View(func(tx *bbolt.Tx) error {
-		if b := tx.Bucket([]byte(member)); b != nil {
-			if value := b.Get([]byte(lastLife)); len(value) == 8 {
+		if b := tx.Bucket([]byte(memberBucket)); b != nil {
+			if value := b.Get([]byte(incarnationKey)); len(value) == 8 {
 				last = binary.BigEndian.Uint64(value)
 			}
 		}
@@ -145,7 +146,7 @@ func makeFile(path string) error {
 		return nil
 	}
 	next := path + ".next"
-	_ = os.Remove(next) // of a start that failed
+	_ = os.Remove(next) // left by a failed start
 	db, err := openBolt(next)
 	if err != nil {
 		return err
@@ -159,29 +160,29 @@ func makeFile(path string) error {
 // writeLast durably writes the latest incarnation.
 func writeLast(db *bbolt.DB, incarnation uint64) error {
 	return db.Update(func(tx *bbolt.Tx) error {
-		_ = tx.DeleteBucket([]byte(notes)) // most files have none
-		b, err := tx.CreateBucketIfNotExists([]byte(member))
+		_ = tx.DeleteBucket([]byte(notesBucket)) // most files have none
+		b, err := tx.CreateBucketIfNotExists([]byte(memberBucket))
 		if err != nil {
 			return err
 		}
-		return b.Put([]byte(lastLife), binary.BigEndian.AppendUint64(nil, incarnation))
+		return b.Put([]byte(incarnationKey), binary.BigEndian.AppendUint64(nil, incarnation))
 	})
 }
 
-// probed is enough for what a member stores at a time: a result, or a piece of output.
-const probed = 64 << 10
+// probeSize is the most that a member stores at a time: a result, or a chunk of output.
+const probeSize = 64 << 10
 
-// Writable returns why nothing can be stored in an existing directory, or nil. It writes a file that is deleted
-// at once, so it also notices quotas, disks that have become read-only, and a directory that is gone.
+// Writable returns why nothing can be stored in an existing directory, or nil. It writes a temporary
+// file, so it also detects quotas, read-only disks and a deleted directory.
 func Writable(dir string) error {
 	f, err := os.CreateTemp(dir, "probe-")
 	if err == nil {
 		_ = os.Remove(f.Name())
-		_, err = f.Write(make([]byte, probed))
+		_, err = f.Write(make([]byte, probeSize))
 		err = errors.Join(err, f.Close())
 	}
 	if err != nil {
-		return plain(err)
+		return withoutPath(err)
 	}
 	return nil
 }

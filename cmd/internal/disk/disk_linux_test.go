@@ -15,8 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/nosync"
 )
 
-// A first start that finds too little room for the file leaves nothing that the next one takes
-// for damage.
+// A first start on a full disk leaves nothing that the next start would mistake for damage.
 func TestFirstStartOnAFullDisk(t *testing.T) {
 	for room := 0; room <= 40<<10; room += 8 << 10 {
 		dir := t.TempDir()
@@ -40,7 +39,7 @@ func TestFirstStartOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A folder is free once it is closed, though a process that is being started has a copy of all files that were open.
+// Close releases the lock even while a starting child process holds a copy of its descriptor.
 func TestACopyOfTheLockLocksNothing(t *testing.T) {
 	dir := t.TempDir()
 	r := open(t, dir)
@@ -115,7 +114,7 @@ func asNobody(f func()) {
 }
 
 // Nothing is called durable that was not synced.
-func TestWhatIsNotSyncedIsNotDurable(t *testing.T) {
+func TestSyncErrorsAreReported(t *testing.T) {
 	nosync.Test(t, func(t *testing.T, fail func()) {
 		dir, fresh := t.TempDir(), t.TempDir()
 		r := open(t, dir)

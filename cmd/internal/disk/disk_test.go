@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if dir := os.Getenv("ORRERY_DISK_WRITER"); dir != "" {
-		writeForEver(dir)
+		writeForever(dir)
 	}
 	witness.NoLeaks(m)
 }
@@ -164,8 +164,8 @@ func TestIncarnationsGrowAcrossKills(t *testing.T) {
 	}
 }
 
-// writeForEver begins one incarnation after the other and prints them.
-func writeForEver(dir string) {
+// writeForever begins one incarnation after the other and prints them.
+func writeForever(dir string) {
 	r, err := disk.Open(dir)
 	for err == nil {
 		var life uint64

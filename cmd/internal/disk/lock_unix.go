@@ -18,7 +18,7 @@ import (
 func lockDir(dir string) (unlock func() error, err error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, plain(err))
+		return nil, fmt.Errorf("data-dir %s: %w: expected a directory writable by this user", dir, withoutPath(err))
 	}
 	switch err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); {
 	case errors.Is(err, unix.EWOULDBLOCK):

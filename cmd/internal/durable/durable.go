@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// SyncFolder makes the directory entries of a folder durable.
+// SyncFolder makes the entries of a directory durable.
 func SyncFolder(path string) error {
 	folder, err := os.Open(path)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-func TestAFolderIsSyncedOrItIsSaid(t *testing.T) {
+func TestSyncFolderReportsErrors(t *testing.T) {
 	nosync.Test(t, func(t *testing.T, fail func()) {
 		dir := t.TempDir()
 		witness.ClosesFiles(t, dir)

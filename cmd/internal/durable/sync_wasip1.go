@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// hostSync is a call of the sandbox's kernel: it begins a sync, and gives a descriptor from
-// which its errno can be read, in four bytes, once the disk is done.
+// hostSync is a system call of the sandbox. It starts a sync and returns a descriptor that yields
+// the four-byte errno when the disk is done.
 //
 //go:wasmimport orrery sync
 //go:noescape

@@ -8,10 +8,10 @@ import (
 )
 
 // Alarm wakes the process at the time of a timer. On Linux, Go's runtime sleeps in whole
-// milliseconds, so timers of an idle process are up to one late. The zero value does nothing.
+// milliseconds, so timers of an idle process are up to 1 ms late. The zero value does nothing.
 type Alarm struct{ timer *os.File }
 
-// NewAlarm returns an alarm that Close ends, or one that does nothing if the kernel refuses.
+// NewAlarm returns an alarm, which must be closed. It does nothing if the kernel has no timerfd.
 func NewAlarm() Alarm {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
@@ -28,7 +28,7 @@ func NewAlarm() Alarm {
 	return a
 }
 
-// Set wakes the process after d, and no longer at the time set before.
+// Set wakes the process after d, replacing the previous time.
 func (a Alarm) Set(d time.Duration) {
 	c, err := a.timer.SyscallConn()
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The last time that was set counts, and one that is over sets none.
-func TestAnAlarmIsSetAnew(t *testing.T) {
+// Only the latest time counts, and a time in the past disarms the alarm.
+func TestAlarmReset(t *testing.T) {
 	a := NewAlarm()
 	if a.timer == nil {
 		t.Skip("the kernel has no such timers")

@@ -10,37 +10,36 @@ import (
 
 // Boot returns the time since the machine's boot, including suspension. It never decreases.
 //
-// Actors ask for it all the time, and the kernel's clock takes a system call. Go's own takes none,
-// but stands still while the machine sleeps. So the difference is kept, and measured again when
-// the wall clock has jumped, as it does after a sleep.
+// Actors call it constantly, and the kernel's boot clock costs a system call. Go's monotonic clock
+// does not, but stops while the machine sleeps. So the offset between them is cached, and measured
+// again when the wall clock jumps, as it does after a sleep.
 func Boot() time.Duration {
 	now := time.Now()
 	awake := now.Sub(started)
 	jumped := time.Duration(now.UnixNano()-started.UnixNano()) - awake
-	a := ahead.Load()
-	if a == nil || (jumped-a.jumped).Abs() > unfelt {
-		a = a.again(jumped)
+	a := cachedOffset.Load()
+	if a == nil || (jumped-a.jumped).Abs() > clockNoise {
+		a = a.remeasure(jumped)
 	}
 	return awake + a.by
 }
 
 var started = time.Now()
 
-// ahead says how far the clock of the boot is ahead of Go's.
-var ahead atomic.Pointer[lead]
+// cachedOffset is the cached offset of the boot clock from Go's monotonic clock.
+var cachedOffset atomic.Pointer[bootOffset]
 
-type lead struct {
+type bootOffset struct {
 	by     time.Duration
-	jumped time.Duration // of the wall clock since the program's start, when it was measured
+	jumped time.Duration // the wall clock's total jump at the time of measurement
 }
 
-// unfelt is more than passes between two readings of clocks, and the longest sleep that is not
-// counted.
-const unfelt = time.Millisecond
+// clockNoise exceeds the time between two clock readings. Shorter sleeps are not counted.
+const clockNoise = time.Millisecond
 
-// again measures the lead. It grows with each sleep; what else differs is the measurement.
-func (a *lead) again(jumped time.Duration) *lead {
-	fresh := &lead{jumped: jumped}
+// remeasure measures the offset. Only a sleep increases it; smaller differences are noise.
+func (a *bootOffset) remeasure(jumped time.Duration) *bootOffset {
+	fresh := &bootOffset{jumped: jumped}
 	quickest := time.Duration(math.MaxInt64)
 	for range 5 {
 		before := time.Since(started)
@@ -49,11 +48,11 @@ func (a *lead) again(jumped time.Duration) *lead {
 			quickest, fresh.by = took, boot-before-took/2
 		}
 	}
-	if a != nil && fresh.by-a.by < unfelt {
+	if a != nil && fresh.by-a.by < clockNoise {
 		fresh.by = a.by
 	}
-	if !ahead.CompareAndSwap(a, fresh) {
-		return ahead.Load()
+	if !cachedOffset.CompareAndSwap(a, fresh) {
+		return cachedOffset.Load()
 	}
 	return fresh
 }
@@ -61,7 +60,7 @@ func (a *lead) again(jumped time.Duration) *lead {
 func bootTime() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
-		panic("the clock of the machine's boot cannot be read: " + err.Error()) // Linux has it since 2.6.39
+		panic("cannot read the boot clock: " + err.Error()) // Linux has it since 2.6.39
 	}
 	return time.Duration(t.Nano())
 }

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A lease runs out while the machine sleeps. A sleep is what the clock of the boot is ahead by of the
-// one that stands still meanwhile, which a namespace can have without one.
+// A lease expires while the machine sleeps. A time namespace simulates the sleep by putting the boot
+// clock ahead of the monotonic one.
 func TestBootCountsTheSleepOfTheMachine(t *testing.T) {
 	const asleep = "ORRERY_HAS_SLEPT"
 	if os.Getenv(asleep) == "" {
@@ -38,25 +38,24 @@ func TestBootCountsTheSleepOfTheMachine(t *testing.T) {
 	}
 }
 
-// The quick clock is that of the kernel, also after a sleep, which is all that its lead over Go's
-// clock can come from; and it is never set back.
+// The cached clock equals the kernel's, also after a sleep, and never goes back.
 func TestBootIsTheClockOfTheKernel(t *testing.T) {
 	near := func(when string) {
 		t.Helper()
 		before := bootTime()
 		got := Boot()
-		if after := bootTime(); got < before-unfelt || got > after+unfelt {
+		if after := bootTime(); got < before-clockNoise || got > after+clockNoise {
 			t.Errorf("%s Boot is %v, the kernel's clock went from %v to %v", when, got, before, after)
 		}
 	}
 	near("at first")
-	a := ahead.Load()
-	ahead.Store(&lead{by: a.by - time.Hour, jumped: a.jumped - time.Hour}) // as it was before a sleep of an hour
+	a := cachedOffset.Load()
+	cachedOffset.Store(&bootOffset{by: a.by - time.Hour, jumped: a.jumped - time.Hour}) // as it was before a sleep of an hour
 	near("after a sleep")
-	measured := lead{by: ahead.Load().by + unfelt/2, jumped: a.jumped} // as well as it can be
-	ahead.Store(&measured)
+	measured := bootOffset{by: cachedOffset.Load().by + clockNoise/2, jumped: a.jumped} // as well as it can be
+	cachedOffset.Store(&measured)
 	was := Boot()
-	ahead.Store(&lead{by: measured.by, jumped: a.jumped + time.Hour}) // the wall clock was set
+	cachedOffset.Store(&bootOffset{by: measured.by, jumped: a.jumped + time.Hour}) // the wall clock was set
 	if now := Boot(); now < was {
 		t.Errorf("Boot went from %v to %v when the wall clock was set", was, now)
 	}
@@ -64,8 +63,8 @@ func TestBootIsTheClockOfTheKernel(t *testing.T) {
 
 	kept := 0
 	for range 10 { // the clock may be set meanwhile
-		a := ahead.Load()
-		if Boot(); ahead.Load() == a {
+		a := cachedOffset.Load()
+		if Boot(); cachedOffset.Load() == a {
 			kept++
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func Boot() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &t); err != nil {
-		panic("the monotonic clock cannot be read: " + err.Error()) // both have had it for ten years
+		panic("cannot read the monotonic clock: " + err.Error()) // both have had it for ten years
 	}
 	return time.Duration(t.Nano())
 }

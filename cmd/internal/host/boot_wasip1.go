@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// clockTimeGet reads a clock of WASI into nanoseconds, with the precision that is asked
-// for, and returns an error number.
+// clockTimeGet reads a WASI clock into nanoseconds and returns an errno.
 //
 //go:wasmimport wasi_snapshot_preview1 clock_time_get
 func clockTimeGet(clock uint32, precision uint64, nanoseconds *uint64) uint32
@@ -17,7 +16,7 @@ func Boot() time.Duration {
 	const monotonic = 1
 	var now uint64
 	if errno := clockTimeGet(monotonic, 1, &now); errno != 0 {
-		panic(fmt.Sprintf("the clock of the machine's boot cannot be read: error %d", errno))
+		panic(fmt.Sprintf("cannot read the boot clock: error %d", errno))
 	}
 	return time.Duration(now)
 }

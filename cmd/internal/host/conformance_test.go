@@ -27,7 +27,7 @@ func TestConformance(t *testing.T) {
 }
 
 // suiteMember is a member as the suite knows it. The suite's test and its actors share variables,
-// and take turns: the lock tells the race detector so.
+// and take turns: the lock shows that to the race detector.
 type suiteMember struct {
 	t     *testing.T
 	dir   string

@@ -17,29 +17,29 @@ import (
 
 func TestMain(m *testing.M) { witness.NoLeaks(m) }
 
-// Whoever gives up waiting for an answer is forgotten.
-func TestWhoGivesUpIsForgotten(t *testing.T) {
-	h := &Host{desks: desks{waiting: map[uint64]chan *orrerypb.Response{}}}
+// A caller that stops waiting for an answer is forgotten.
+func TestCancelledCallerIsForgotten(t *testing.T) {
+	h := &Host{callers: callers{waiting: map[uint64]chan *orrerypb.Response{}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := h.Ask(ctx, &orrerypb.Request{}); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	if n := len(h.desks.waiting); n != 0 {
+	if n := len(h.callers.waiting); n != 0 {
 		t.Errorf("%d are waited for", n)
 	}
 }
 
-// Two times that both have a reading of Go's other clock are compared by that.
+// Times that both have a monotonic reading are compared by it.
 func TestNowIsTheWallClockAlone(t *testing.T) {
 	if now := (&env{host: &Host{cfg: Config{Now: time.Now}}}).Now(); now != now.Round(0) {
 		t.Errorf("%v has more than the wall clock", now)
 	}
 }
 
-// What an actor says and asks for reaches the host's owner, under its name. The process is awake when a
-// job is due, and for nobody else.
-func TestWhatActorsSayIsHeard(t *testing.T) {
+// An actor's events and requests reach the host's owner under the actor's name. Only the Scheduler's
+// timers set the alarm.
+func TestEnvCallbacks(t *testing.T) {
 	var heard []string
 	note := func(what, of string) bool { heard = append(heard, what+" "+of); return true }
 	h := &Host{cfg: Config{
@@ -63,7 +63,7 @@ func TestWhatActorsSayIsHeard(t *testing.T) {
 	guardian{h}.HandleFailure(nil, nil, actor.NewPID("", "f"), nil, "a bug", nil)
 	want := []string{
 		"alarm 2h0m0s", "a b", "chance c", "knob d", "chance ", "knob ",
-		"panic: int is no message of the wire, and was sent to {m2 e}", "failed: actor f failed: a bug",
+		"panic: int, sent to {m2 e}, is not a network message", "failed: actor f failed: a bug",
 	}
 	if !slices.Equal(heard, want) {
 		t.Errorf("heard %q, want %q", heard, want)
@@ -74,15 +74,15 @@ func TestWhatActorsSayIsHeard(t *testing.T) {
 	}
 }
 
-// Everybody hears the answer to his own question, once.
-func TestAnswersFindWhoAsked(t *testing.T) {
-	h := &Host{desks: desks{waiting: map[uint64]chan *orrerypb.Response{}}}
-	one, first := h.desks.open()
-	two, second := h.desks.open()
+// Each caller gets the answer to its own request, once.
+func TestAnswersReachTheirCallers(t *testing.T) {
+	h := &Host{callers: callers{waiting: map[uint64]chan *orrerypb.Response{}}}
+	one, first := h.callers.open()
+	two, second := h.callers.open()
 	answer := func(ref uint64) *orrerypb.Response {
 		r := &orrerypb.Response{}
-		for range 2 { // the second would wait for ever if it were kept
-			h.Post(deskName, actors.Answered{Ref: ref, Response: r})
+		for range 2 { // the second would wait forever if it were kept
+			h.Post(replyAddress, actors.Answered{Ref: ref, Response: r})
 		}
 		return r
 	}
@@ -91,7 +91,7 @@ func TestAnswersFindWhoAsked(t *testing.T) {
 	}
 }
 
-// Protoactor has room for many thousand actors, which takes megabytes.
+// Protoactor's registry is sized for many thousands of actors, which takes megabytes.
 func TestAHostIsSmall(t *testing.T) {
 	h := New(Config{})
 	defer h.Stop()

@@ -34,14 +34,14 @@ type Config struct {
 	// Emit receives the events that actors emit. It must not block.
 	Emit func(actor string, event any)
 
-	// Alarm has the process awake after d, when something is due, and no longer at the time
-	// given before; nil does nothing. See [Alarm].
+	// Alarm wakes the process after d, when a job is due, replacing the previous time. It may be
+	// nil. See [Alarm].
 	Alarm func(d time.Duration)
 
 	// Now is the wall clock of the actors; nil: the system's.
 	Now func() time.Time
 
-	// Chance and Knob answer those of the actors, in a simulation; nil always returns false.
+	// Chance and Knob implement those of [actors.Env] in a simulation; nil means always false.
 	// They must be safe for concurrent use.
 	Chance func(what string) bool
 	Knob   func(name string) bool
@@ -50,7 +50,7 @@ type Config struct {
 	Failed func(err error)
 }
 
-// Host runs the actors for one life of an agent.
+// Host runs the actors of one incarnation of an agent.
 type Host struct {
 	cfg    Config
 	system *actor.ActorSystem
@@ -61,9 +61,9 @@ type Host struct {
 	pids    map[string]*actor.PID
 	stopped bool
 
-	fail  sync.Once
-	stop  sync.Once
-	desks desks
+	fail    sync.Once
+	stop    sync.Once
+	callers callers
 }
 
 // New returns a host without actors. Messages posted before Start are dropped.
@@ -71,18 +71,18 @@ func New(cfg Config) *Host {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	h := &Host{cfg: cfg, pool: newPool(), pids: map[string]*actor.PID{}, desks: desks{waiting: map[uint64]chan *orrerypb.Response{}}}
+	h := &Host{cfg: cfg, pool: newPool(), pids: map[string]*actor.PID{}, callers: callers{waiting: map[uint64]chan *orrerypb.Response{}}}
 	h.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, nil)) // Failed reports the errors
 	}))
-	keepFew(h.system.ProcessRegistry.LocalPIDs)
+	mergeShards(h.system.ProcessRegistry.LocalPIDs)
 	h.root = h.system.Root.WithGuardian(guardian{h})
 	return h
 }
 
-// keepFew joins the maps of actors into one. There are 32 000, which take 5 MB, and a member has
+// mergeShards merges protoactor's 32,000 registry shards into one. They take 5 MB, and a member has
 // a dozen actors.
-func keepFew(actors *actor.SliceMap) {
+func mergeShards(actors *actor.SliceMap) {
 	few := cmap.New()
 	for _, m := range actors.LocalPIDs {
 		m.IterCb(few.Set)
@@ -113,8 +113,8 @@ func (h *Host) Start(ports actors.Ports) error {
 // Post sends msg to an actor of this member. It is dropped if the actor does not exist or the
 // host has stopped. Messages from one caller arrive in order.
 func (h *Host) Post(to string, msg any) {
-	if answer, ok := msg.(actors.Answered); ok && to == deskName {
-		h.desks.answered(answer)
+	if answer, ok := msg.(actors.Answered); ok && to == replyAddress {
+		h.callers.answered(answer)
 		return
 	}
 	h.mu.RLock()
@@ -134,12 +134,12 @@ func (h *Host) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response
 	return h.AskInTurn(ctx, r, func() {})
 }
 
-// AskInTurn is Ask, and calls sent when the request has its turn: the Gateway, and the leader
-// after it, take requests in the order in which they were sent.
+// AskInTurn is like Ask, and calls sent once the request is queued. The Gateway and the leader
+// process requests in that order.
 func (h *Host) AskInTurn(ctx context.Context, r *orrerypb.Request, sent func()) (*orrerypb.Response, error) {
-	ref, answer := h.desks.open()
-	defer h.desks.close(ref)
-	h.Post(actors.GatewayName, actors.Ask{ReplyTo: deskName, Ref: ref, Request: r})
+	ref, answer := h.callers.open()
+	defer h.callers.close(ref)
+	h.Post(actors.GatewayName, actors.Ask{ReplyTo: replyAddress, Ref: ref, Request: r})
 	sent()
 	select {
 	case response := <-answer:
@@ -157,7 +157,7 @@ func (h *Host) Stop() {
 	h.stopped, h.pids = true, nil
 	h.mu.Unlock()
 	for _, pid := range pids {
-		_ = h.root.StopFuture(pid).Wait() // the error is a time-out: the actor hangs
+		_ = h.root.StopFuture(pid).Wait() // the error is a timeout: the actor hangs
 	}
 	h.stop.Do(func() {
 		h.system.Shutdown()
@@ -191,6 +191,7 @@ func (g guarded) Receive(msg any) {
 				if letter, ok := msg.(actors.Letter); ok {
 					msg = letter.Message
 				}
+				// Test harnesses search the log for "met a bug".
 				g.host.failed(fmt.Errorf("actor %s met a bug on %T: %v\n%s", g.name, msg, bug, debug.Stack()))
 			}
 			panic(bug)
@@ -224,7 +225,7 @@ func (e *env) Send(to actors.Address, msg any) {
 	}
 	m, ok := msg.(proto.Message)
 	if !ok {
-		panic(fmt.Sprintf("%T is no message of the wire, and was sent to %v", msg, to))
+		panic(fmt.Sprintf("%T, sent to %v, is not a network message", msg, to))
 	}
 	e.host.cfg.Send(to, m)
 }
@@ -247,17 +248,17 @@ func (e *env) Knob(name string) bool {
 	return e.host.cfg.Knob != nil && e.host.cfg.Knob(name)
 }
 
-// deskName is the address for answers to callers that are not actors.
-const deskName = "desk"
+// replyAddress is the address for answers to callers that are not actors.
+const replyAddress = "desk"
 
-// desks contains the callers that wait for an actor's answer.
-type desks struct {
+// callers holds the callers that wait for the Gateway's answer.
+type callers struct {
 	mu      sync.Mutex
 	last    uint64
 	waiting map[uint64]chan *orrerypb.Response
 }
 
-func (d *desks) open() (ref uint64, answer <-chan *orrerypb.Response) {
+func (d *callers) open() (ref uint64, answer <-chan *orrerypb.Response) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.last++
@@ -266,14 +267,14 @@ func (d *desks) open() (ref uint64, answer <-chan *orrerypb.Response) {
 	return d.last, c
 }
 
-func (d *desks) close(ref uint64) {
+func (d *callers) close(ref uint64) {
 	d.mu.Lock()
 	delete(d.waiting, ref)
 	d.mu.Unlock()
 }
 
-// answered gives an answer to whoever still waits for it.
-func (d *desks) answered(m actors.Answered) {
+// answered passes an answer to its caller, if that is still waiting.
+func (d *callers) answered(m actors.Answered) {
 	d.mu.Lock()
 	c := d.waiting[m.Ref]
 	delete(d.waiting, m.Ref)
@@ -295,7 +296,7 @@ var _ actor.Dispatcher = (*pool)(nil)
 
 func newPool() *pool { return &pool{work: make(chan func()), done: make(chan struct{})} }
 
-// Schedule runs f soon. There are never more goroutines than actors were busy at once.
+// Schedule runs f soon. The pool grows to the peak number of busy actors.
 func (p *pool) Schedule(f func()) {
 	select {
 	case p.work <- f:

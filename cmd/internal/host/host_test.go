@@ -20,7 +20,7 @@ import (
 // patience is longer than anything here takes on a machine that is busy with other things.
 const patience = 2 * time.Minute
 
-// outside is what a host tells of itself.
+// outside records a host's callbacks.
 type outside struct {
 	sent   chan actors.Address
 	failed chan error
@@ -118,13 +118,13 @@ func TestABugEndsTheMemberOnce(t *testing.T) {
 	}
 	select {
 	case err := <-o.failed:
-		t.Errorf("a second failure was told: %v", err)
+		t.Errorf("a second failure was reported: %v", err)
 	case <-time.After(100 * time.Millisecond):
 	}
 }
 
 // After a bug no actor is given anything more.
-func TestNothingGoesOnAfterABug(t *testing.T) {
+func TestNoDeliveryAfterABug(t *testing.T) {
 	h, o := newHost(t)
 	if err := h.Start(ports()); err != nil {
 		t.Fatal(err)
@@ -138,7 +138,7 @@ func TestNothingGoesOnAfterABug(t *testing.T) {
 	}
 }
 
-// A server that is older than what the log asks for has no bug, and does not say so.
+// A server that is too old for the log does not report that as a bug.
 func TestAServerThatIsTooOldSaysSo(t *testing.T) {
 	h, o := newHost(t)
 	if err := h.Start(serverPorts(t)); err != nil {
@@ -176,8 +176,8 @@ func (s slow) Receive(any) {
 	*s.done++
 }
 
-// Who stops a host may close what its actors use.
-func TestStopWaitsForWhatActorsDo(t *testing.T) {
+// After Stop, the caller may close what the actors use.
+func TestStopWaitsForActors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		done := 0
 		h := host.New(host.Config{Actors: func(actors.Ports) []actors.Named {

@@ -2,7 +2,7 @@ package host
 
 import "golang.org/x/sys/unix"
 
-// Start uniquely identifies this start of the machine, or returns "".
+// Start uniquely identifies the machine's current boot, or returns "".
 func Start() string {
 	id, err := unix.Sysctl("kern.bootsessionuuid")
 	if err != nil {

@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// Start uniquely identifies this start of the machine, or returns "". It combines the kernel's
-// boot id with the start time of the first process, which distinguishes the starts of a
-// container.
+// Start uniquely identifies the machine's current boot, or returns "". It combines the kernel's
+// boot id with the start time of process 1, which distinguishes the starts of a container.
 func Start() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	stat, _ := os.ReadFile("/proc/1/stat")

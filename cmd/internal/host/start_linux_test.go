@@ -2,7 +2,7 @@ package host
 
 import "testing"
 
-func TestStartNamesTheStartOfTheMachine(t *testing.T) {
+func TestStartIdentifiesTheBoot(t *testing.T) {
 	first := Start()
 	if first == "" || Start() != first {
 		t.Errorf("asked twice it is %q and %q", first, Start())

@@ -2,5 +2,5 @@
 
 package host
 
-// Start identifies this start of the machine; here that is not possible.
+// Start returns "": this platform cannot identify a boot.
 func Start() string { return "" }

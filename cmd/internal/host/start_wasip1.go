@@ -2,5 +2,5 @@ package host
 
 import "os"
 
-// Start identifies this start of the machine, as given by the simulation.
+// Start identifies the machine's current boot, as given by the simulation.
 func Start() string { return os.Getenv("ORRERY_SIMULATION_START") }

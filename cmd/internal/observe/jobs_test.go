@@ -9,9 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestCountersSaySinceWhenTheyCount: those of jobs outlive the process, so they do not begin with it. Of a job that the
-// first release created nobody knows it.
-func TestCountersSaySinceWhenTheyCount(t *testing.T) {
+// Per-job counters outlive the process, so they carry their own creation time. It is unknown for jobs
+// that the first release created.
+func TestCountersHaveACreationTime(t *testing.T) {
 	states := []*orrerypb.JobState{{Name: "old", ErrorCount: 3}, {Name: "new", ErrorCount: 1, CountsSinceNs: 1_700_000_000_000_000_001}}
 	families, err := withJobs{prometheus.NewRegistry(), 2, func(int) ([]*orrerypb.JobState, int, bool) { return states, 2, true }}.Gather()
 	if err != nil {

@@ -85,12 +85,12 @@ func newStateMetrics() *stateMetrics {
 			Name: "orrery_state_index", Help: "Index of the latest log entry applied by this server.",
 		}),
 		fires: counter("orrery_state_fires_total", "Executions created, by cause.", "cause",
-			texts(orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill, orrery.CauseBoot)...),
+			labelValues(orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill, orrery.CauseBoot)...),
 		skips: counter("orrery_state_skips_total", "Executions skipped, by reason.", "reason",
 			orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonMisfire, orrery.ReasonPaused,
 			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced, orrery.ReasonStartDeadline),
 		closed: counter("orrery_state_executions_total", "Executions that ended, by outcome.", "outcome",
-			texts(orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled)...),
+			labelValues(orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled)...),
 		lost: counter("orrery_state_attempts_lost_total", "Attempts declared lost, by reason.", "reason",
 			orrery.ReasonSilent, orrery.ReasonRestarted, orrery.ReasonRefused),
 		unreadable: prometheus.NewCounter(prometheus.CounterOpts{
@@ -102,8 +102,8 @@ func newStateMetrics() *stateMetrics {
 	}
 }
 
-// texts converts values to label values.
-func texts[T fmt.Stringer](values ...T) []string {
+// labelValues converts values to label values.
+func labelValues[T fmt.Stringer](values ...T) []string {
 	list := make([]string, len(values))
 	for i, value := range values {
 		list[i] = value.String()
@@ -111,8 +111,8 @@ func texts[T fmt.Stringer](values ...T) []string {
 	return list
 }
 
-// ofState adds the metrics of a server, including those of at most limit jobs.
-func (m *Metrics) ofState(limit int, read Jobs) {
+// addServer adds the metrics of a server, including those of at most limit jobs.
+func (m *Metrics) addServer(limit int, read Jobs) {
 	s := newStateMetrics()
 	m.state = s
 	m.registry.MustRegister(s.index, s.fires, s.skips, s.closed, s.lost, s.unreadable, s.notificationsDropped)
@@ -196,7 +196,7 @@ type Jobs func(limit int) (states []*orrerypb.JobState, total int, known bool)
 type series struct {
 	name, help string
 	counter    bool
-	of         func(s *orrerypb.JobState) (value float64, has bool)
+	value      func(s *orrerypb.JobState) (value float64, has bool)
 }
 
 // eachJob lists the metrics of each job. Counters have the same names as in Dkron, to keep existing alerts
@@ -212,19 +212,19 @@ var eachJob = []series{
 			return Flag(!s.Disabled && (outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost)), true
 		}},
 	{"orrery_job_last_due_timestamp_seconds", "Latest due time of a job that was fired or skipped.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return moment(s.LastDecidedNs) }},
+		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastDecidedNs) }},
 	{"orrery_job_last_failure_timestamp_seconds", "Time of the latest failed or lost execution of a job.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return moment(s.LastErrorNs) }},
+		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastErrorNs) }},
 	{"orrery_job_last_success_timestamp_seconds", "Time of the latest successful execution of a job.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return moment(s.LastSuccessNs) }},
+		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastSuccessNs) }},
 	{"orrery_job_next_due_timestamp_seconds", "Next due time of a job; in the past while there is no leader.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return moment(s.NextNs) }},
+		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.NextNs) }},
 	{"orrery_job_running", "Executions of a job in progress, excluding those that wait for an earlier one.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.Open - min(s.Open, s.Waiting)), true }},
 }
 
-// moment converts a time to Prometheus's format. 0 means none.
-func moment(ns int64) (seconds float64, has bool) { return float64(ns) / 1e9, ns != 0 }
+// timestamp converts a time to Prometheus's format. 0 means none.
+func timestamp(ns int64) (seconds float64, has bool) { return float64(ns) / 1e9, ns != 0 }
 
 // Flag returns 1 for true and 0 for false.
 func Flag(yes bool) float64 {
@@ -260,15 +260,15 @@ func (g withJobs) Gather() ([]*dto.MetricFamily, error) {
 	}
 	left := float64(max(0, total-len(states)))
 	families = append(families, &dto.MetricFamily{
-		Name: new("orrery_jobs_without_metrics"), Help: new("Jobs without series of their own because there are more than metrics-jobs."),
+		Name: new("orrery_jobs_without_metrics"), Help: new("Jobs without per-job metrics because their number exceeds metrics-jobs."),
 		Type: dto.MetricType_GAUGE.Enum(), Metric: []*dto.Metric{{Gauge: &dto.Gauge{Value: &left}}},
 	})
 	slices.SortFunc(families, func(a, b *dto.MetricFamily) int { return strings.Compare(a.GetName(), b.GetName()) })
 	return families, err
 }
 
-// family creates the metric of all jobs that have a value, with few allocations. A counter says since when it counts:
-// it outlives the process, whose restart would look like a new beginning, and all before it like news.
+// family creates the metric of all jobs that have a value, with few allocations. Counters carry their
+// creation time: they outlive the process, so after a restart their whole value would look like an increase.
 func (s *series) family(states []*orrerypb.JobState, labels [][]*dto.LabelPair) *dto.MetricFamily {
 	f := &dto.MetricFamily{Name: &s.name, Help: &s.help, Type: dto.MetricType_GAUGE.Enum(), Metric: make([]*dto.Metric, 0, len(states))}
 	if s.counter {
@@ -277,14 +277,14 @@ func (s *series) family(states []*orrerypb.JobState, labels [][]*dto.LabelPair) 
 	metrics, values := make([]dto.Metric, len(states)), make([]float64, len(states))
 	counters, gauges, since := make([]dto.Counter, len(states)), make([]dto.Gauge, len(states)), make([]timestamppb.Timestamp, len(states))
 	for i, state := range states {
-		value, has := s.of(state)
+		value, has := s.value(state)
 		if !has {
 			continue
 		}
 		m := &metrics[i]
 		m.Label, values[i] = labels[i], value
 		if s.counter {
-			since[i].Seconds, since[i].Nanos = state.CountsSinceNs/1e9, int32(state.CountsSinceNs%1e9) // 0: nobody knows, which OTLP writes like that, too
+			since[i].Seconds, since[i].Nanos = state.CountsSinceNs/1e9, int32(state.CountsSinceNs%1e9) // 0 means unknown, as in OTLP
 			counters[i].Value, counters[i].CreatedTimestamp, m.Counter = &values[i], &since[i], &counters[i]
 		} else {
 			gauges[i].Value, m.Gauge = &values[i], &gauges[i]

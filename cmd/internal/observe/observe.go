@@ -47,22 +47,22 @@ func New(log *slog.Logger) *Observer {
 // It is negative if the clock is behind.
 func (o *Observer) ClockAhead() time.Duration { return time.Duration(o.clock.Load()) }
 
-// compared logs when a clock starts to be wrong, and when it is right again.
-func (o *Observer) compared(ahead time.Duration) {
+// clockCompared logs when the machine's clock becomes wrong, and when it is correct again.
+func (o *Observer) clockCompared(ahead time.Duration) {
 	was := time.Duration(o.clock.Swap(int64(ahead)))
 	switch tolerated := (orrery.ClusterConfig{}).WithDefaults().MaxClockSkew; {
 	case ahead.Abs() > tolerated:
-		o.log.Warn("the clock of this machine is wrong; jobs follow the clocks of most members", "ahead", ahead.Round(time.Millisecond))
+		o.log.Warn("this machine's clock is wrong; jobs follow the cluster's time", "ahead", ahead.Round(time.Millisecond))
 	case was.Abs() > tolerated:
-		o.log.Info("the clock of this machine is right again")
+		o.log.Info("this machine's clock is correct again")
 	}
 }
 
 // Serve adds the metrics and events of a server. It must be called before the first event.
 func (o *Observer) Serve(s Server) {
 	o.past = s.Past
-	o.Metrics.ofState(s.JobsShown, s.Jobs)
-	o.Metrics.Collect(o.bugs.measure)
+	o.Metrics.addServer(s.JobsShown, s.Jobs)
+	o.Metrics.Collect(o.bugs.collect)
 }
 
 // IsNews reports whether an event happened while this server was running. Events replayed at startup or
@@ -82,23 +82,23 @@ func (o *Observer) Emit(actor string, event any) {
 		if o.IsNews(e) {
 			o.Metrics.state.event(e)
 			o.Stream.publish(e)
-			o.tell(e)
+			o.logEvent(e)
 		}
 	case actors.StateHash:
 		o.Metrics.state.index.Set(float64(e.Index))
 		if e.Restored {
 			o.log.Info("state restored from a snapshot", "index", e.Index)
-			o.Stream.restart()
+			o.Stream.reset()
 		}
 	case actors.Probe, orrery.Probe:
 	case actors.ClockCompared:
-		o.compared(e.Ahead)
+		o.clockCompared(e.Ahead)
 	case actors.SessionOpened:
 		o.log.Info("member is ready to run jobs", "member", e.Member, "incarnation", e.Incarnation)
 	case actors.SessionClosed:
 		o.log.Warn("member does not respond", "member", e.Member, "incarnation", e.Incarnation)
 	case actors.AttemptBegun:
-		o.log.Debug("attempt begins", "job", e.Job, "attempt", e.Attempt.String())
+		o.log.Debug("attempt started", "job", e.Job, "attempt", e.Attempt.String())
 	case actors.AttemptEnded:
 		o.Metrics.attempt(e)
 		o.log.Debug("attempt ended", "job", e.Job, "attempt", e.Attempt.String(), "succeeded", e.Result.Succeeded, "reason", e.Result.Reason)
@@ -107,45 +107,45 @@ func (o *Observer) Emit(actor string, event any) {
 		o.log.Error("the schedule of a job can no longer be parsed: the job is suspended until it is edited", "job", e.Job, "error", e.Err)
 	case actors.NotificationDropped:
 		o.Metrics.state.notificationsDropped.Inc()
-		o.log.Warn("notification given up", "job", e.Notification.GetJob(), "execution", e.Notification.GetExecution(), "error", e.Err)
+		o.log.Warn("notification dropped", "job", e.Notification.GetJob(), "execution", e.Notification.GetExecution(), "error", e.Err)
 	case actors.SnapshotRefused:
-		o.log.Error("cannot read a snapshot of the log: the state is unchanged", "index", e.Index, "error", e.Err)
+		o.log.Error("cannot read a raft snapshot: the state is unchanged", "index", e.Index, "error", e.Err)
 	default:
 		o.log.Debug("event", "actor", actor, "event", event)
 	}
 }
 
-// tell logs an event of the state if it matters to operators.
-func (o *Observer) tell(e *orrerypb.Event) {
+// logEvent logs an event of the state if it matters to operators.
+func (o *Observer) logEvent(e *orrerypb.Event) {
 	job := slog.String("job", e.GetJob())
 	execution := slog.Uint64("execution", e.GetExecution())
 	switch e.GetKind() {
 	case store.EventJobPut, store.EventJobDeleted, store.EventJobEnabled, store.EventJobDisabled, store.EventHistoryCleared:
-		o.log.Info(words[e.GetKind()], job, "version", e.GetVersion())
+		o.log.Info(logMessages[e.GetKind()], job, "version", e.GetVersion())
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised:
-		o.log.Info(words[e.GetKind()], "version", e.GetVersion())
+		o.log.Info(logMessages[e.GetKind()], "version", e.GetVersion())
 	case store.EventClockSet:
-		o.log.Warn(words[e.GetKind()], "by", time.Duration(e.GetForNs()))
+		o.log.Warn(logMessages[e.GetKind()], "by", time.Duration(e.GetForNs()))
 	case store.EventDueMoved:
-		o.log.Info(words[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetNextNs()))
+		o.log.Info(logMessages[e.GetKind()], job, "from", wire.Time(e.GetDueNs()), "to", wire.Time(e.GetNextNs()))
 	case store.EventSkipped:
-		o.log.Info(words[e.GetKind()], job, execution, "reason", e.GetReason())
+		o.log.Info(logMessages[e.GetKind()], job, execution, "reason", e.GetReason())
 	case store.EventAttemptLost:
-		o.log.Warn(words[e.GetKind()], job, execution, "member", e.GetMember(), "reason", e.GetReason())
+		o.log.Warn(logMessages[e.GetKind()], job, execution, "member", e.GetMember(), "reason", e.GetReason())
 	case store.EventExecutionClosed:
 		outcome := orrery.Outcome(e.GetOutcome())
 		level := slog.LevelDebug
 		if outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost {
 			level = slog.LevelWarn
 		}
-		o.log.Log(context.Background(), level, words[e.GetKind()], job, execution, "outcome", outcome.String(), "reason", e.GetReason())
+		o.log.Log(context.Background(), level, logMessages[e.GetKind()], job, execution, "outcome", outcome.String(), "reason", e.GetReason())
 	default:
 		o.log.Debug(e.GetKind(), job, execution)
 	}
 }
 
-// words maps events to log messages.
-var words = map[string]string{
+// logMessages maps events to log messages.
+var logMessages = map[string]string{
 	store.EventJobPut:          "job written",
 	store.EventJobDeleted:      "job deleted",
 	store.EventJobEnabled:      "job enabled",
@@ -156,36 +156,36 @@ var words = map[string]string{
 	store.EventWritesPaused:    "creating and changing jobs paused",
 	store.EventWritesUnpaused:  "creating and changing jobs resumed",
 	store.EventConfigSet:       "cluster configured",
-	store.EventVersionRaised:   "state upgraded to the newest version that all servers support: they cannot go back to a release without it",
-	store.EventClockSet:        "the cluster's time was set: it had differed from the clocks of most members",
+	store.EventVersionRaised:   "state upgraded to the newest version that all servers support: they can no longer be downgraded to a release without it",
+	store.EventClockSet:        "cluster time adjusted: it differed from the clocks of most members",
 	store.EventDueMoved:        "next due time moved: the time zone or its rules changed, or the cluster's time had been ahead",
 	store.EventSkipped:         "execution skipped",
 	store.EventAttemptLost:     "attempt lost",
 	store.EventExecutionClosed: "execution ended",
 }
 
-// bugs are the commands that panicked in Apply and had no effect. Unlike other events, those that are
-// replayed at startup count, too: the server may have met them for the first time.
+// bugs counts the commands that panicked in Apply and had no effect. Unlike other events, those
+// replayed at startup count too: the server may be applying them for the first time.
 type bugs struct {
-	mu    sync.Mutex
-	count int
-	last  *orrerypb.Event
-	told  time.Time // when the last one was logged
+	mu       sync.Mutex
+	count    int
+	last     *orrerypb.Event
+	loggedAt time.Time // when the last one was logged
 }
 
-// sameBug is how long a bug that repeats is not logged again.
-const sameBug = time.Minute
+// repeatEvery is how long repetitions of a panic are not logged.
+const repeatEvery = time.Minute
 
 // panicked counts, and logs, a command that panicked.
 func (o *Observer) panicked(e *orrerypb.Event) {
 	b := &o.bugs
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	repeated := b.last != nil && b.last.GetReason() == e.GetReason() && b.last.GetJob() == e.GetJob() && time.Since(b.told) < sameBug
+	repeated := b.last != nil && b.last.GetReason() == e.GetReason() && b.last.GetJob() == e.GetJob() && time.Since(b.loggedAt) < repeatEvery
 	b.count++
 	b.last = e
 	if !repeated {
-		b.told = time.Now()
+		b.loggedAt = time.Now()
 		o.log.Error("a command met a bug in this release and had no effect: please report it",
 			"job", e.GetJob(), "execution", e.GetExecution(), "entry", e.GetIndex(), "reason", e.GetReason())
 	}
@@ -201,14 +201,14 @@ func (o *Observer) Bugs() string {
 	}
 	about := ""
 	if b.last.GetJob() != "" {
-		about = " about job " + b.last.GetJob()
+		about = " for job " + b.last.GetJob()
 	}
-	return fmt.Sprintf("a bug in this release kept commands from having an effect: %d so far, the last%s: %s", b.count, about, b.last.GetReason())
+	return fmt.Sprintf("commands panicked and had no effect because of a bug in this release: %d so far, the last%s: %s", b.count, about, b.last.GetReason())
 }
 
-// measure serves the number of these commands.
-func (b *bugs) measure(set Set) {
+// collect reports the number of commands that panicked.
+func (b *bugs) collect(set Set) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	set("orrery_commands_panicked_total", "Commands that met a bug in this release and had no effect.", true, float64(b.count))
+	set("orrery_commands_panicked_total", "Commands that panicked because of a bug in this release and had no effect.", true, float64(b.count))
 }

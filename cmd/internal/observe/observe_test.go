@@ -22,7 +22,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the page of metrics in testdata")
 
-// past is the last entry that is no news to the observers of these tests.
+// past is the last entry committed before the servers of these tests started.
 const past = 100
 
 // server is the observer of a server that has caught up.
@@ -48,8 +48,8 @@ func scrape(t *testing.T, o *observe.Observer) string {
 	return w.Body.String()
 }
 
-// TestThePage of a server, with all that is counted and all that a job has.
-func TestThePage(t *testing.T) {
+// TestMetricsPage checks a server's metrics page with every counter and every per-job metric.
+func TestMetricsPage(t *testing.T) {
 	at := func(s int64) int64 { return time.Unix(s, 0).UnixNano() }
 	o := server(slog.DiscardHandler,
 		&orrerypb.JobState{
@@ -93,7 +93,7 @@ func TestThePage(t *testing.T) {
 	}
 }
 
-func TestListenersGetEventsInOrderAndTheSlowAreToldSo(t *testing.T) {
+func TestListenersGetEventsInOrderOrAreDropped(t *testing.T) {
 	o := server(slog.DiscardHandler)
 	const n = 10_000
 	slow, _ := o.Stream.Listen(0, 0)
@@ -121,8 +121,8 @@ func TestListenersGetEventsInOrderAndTheSlowAreToldSo(t *testing.T) {
 	}
 }
 
-// TestWhatIsLogged of each kind of event, and how loud.
-func TestWhatIsLogged(t *testing.T) {
+// TestLogLines checks the message and level of each kind of event.
+func TestLogLines(t *testing.T) {
 	at := func(kind string) *orrerypb.Event {
 		return &orrerypb.Event{Index: past + 1, Kind: kind, Job: "a", Execution: 7, Version: 3, Member: "m", Reason: "exit", DueNs: 1, NextNs: 2}
 	}
@@ -136,13 +136,13 @@ func TestWhatIsLogged(t *testing.T) {
 		`DEBUG msg="execution ended" job=a execution=7 outcome=succeeded`: ended(orrery.OutcomeSucceeded),
 		`INFO msg="state restored from a snapshot" index=9`:               actors.StateHash{Index: 9, Restored: true}, "": actors.StateHash{Index: 9},
 		`INFO msg="member is ready to run jobs" member=m incarnation=2`: actors.SessionOpened{Member: "m", Incarnation: 2}, `WARN msg="member does not respond" member=m incarnation=2`: actors.SessionClosed{Member: "m", Incarnation: 2},
-		`ERROR msg="cannot read a snapshot of the log: the state is unchanged" index=9 error=odd`: actors.SnapshotRefused{Index: 9, Err: errors.New("odd")},
-		`DEBUG msg="attempt begins" job=a attempt=7.0.1`:                                          actors.AttemptBegun{Job: "a", Attempt: orrery.AttemptID{Execution: 7, N: 1}},
-		`INFO msg="job written" job=a version=3`:                                                  at(store.EventJobPut), `INFO msg="scheduling paused" version=3`: at(store.EventPaused),
+		`ERROR msg="cannot read a raft snapshot: the state is unchanged" index=9 error=odd`: actors.SnapshotRefused{Index: 9, Err: errors.New("odd")},
+		`DEBUG msg="attempt started" job=a attempt=7.0.1`:                                   actors.AttemptBegun{Job: "a", Attempt: orrery.AttemptID{Execution: 7, N: 1}},
+		`INFO msg="job written" job=a version=3`:                                            at(store.EventJobPut), `INFO msg="scheduling paused" version=3`: at(store.EventPaused),
 		`INFO msg="next due time moved`: at(store.EventDueMoved), `INFO msg="execution skipped" job=a execution=7 reason=exit`: at(store.EventSkipped),
-		`WARN msg="the clock of this machine is wrong; jobs follow the clocks of most members" ahead=-3s`: actors.ClockCompared{Ahead: -3 * time.Second},
-		`WARN msg="the cluster's time was set: it had differed from the clocks of most members" by=5s`:    &orrerypb.Event{Index: past + 1, Kind: store.EventClockSet, ForNs: int64(5 * time.Second)},
-		`WARN msg="attempt lost" job=a execution=7 member=m reason=exit`:                                  at(store.EventAttemptLost), "DEBUG msg=" + store.EventExecutionReady + " job=a execution=7": at(store.EventExecutionReady),
+		`WARN msg="this machine's clock is wrong; jobs follow the cluster's time" ahead=-3s`:  actors.ClockCompared{Ahead: -3 * time.Second},
+		`WARN msg="cluster time adjusted: it differed from the clocks of most members" by=5s`: &orrerypb.Event{Index: past + 1, Kind: store.EventClockSet, ForNs: int64(5 * time.Second)},
+		`WARN msg="attempt lost" job=a execution=7 member=m reason=exit`:                      at(store.EventAttemptLost), "DEBUG msg=" + store.EventExecutionReady + " job=a execution=7": at(store.EventExecutionReady),
 	} {
 		var out bytes.Buffer
 		server(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})).Emit(actors.StoreName, event)
@@ -152,14 +152,14 @@ func TestWhatIsLogged(t *testing.T) {
 	}
 }
 
-// TestAClockThatIsRightAgain is logged once, and measured.
-func TestAClockThatIsRightAgain(t *testing.T) {
+// A clock that is correct again is logged once, and its offset is measured.
+func TestCorrectedClock(t *testing.T) {
 	var out bytes.Buffer
 	o := server(slog.NewTextHandler(&out, nil))
 	for _, ahead := range []time.Duration{time.Hour, time.Second, 0, time.Second} {
 		o.Emit(actors.ExecutorName, actors.ClockCompared{Ahead: ahead})
 	}
-	if got := out.String(); strings.Count(got, "is wrong") != 1 || strings.Count(got, "is right again") != 1 {
+	if got := out.String(); strings.Count(got, "is wrong") != 1 || strings.Count(got, "is correct again") != 1 {
 		t.Error(got)
 	}
 	if page := scrape(t, o); !strings.Contains(page, "\norrery_clock_ahead_seconds 1\n") {
@@ -167,8 +167,8 @@ func TestAClockThatIsRightAgain(t *testing.T) {
 	}
 }
 
-// TestWhatIsPastIsNoNews: neither in the log nor in the metrics nor in a stream.
-func TestWhatIsPastIsNoNews(t *testing.T) {
+// Replayed events appear neither in the log nor in metrics or streams.
+func TestReplayedEventsAreNotReported(t *testing.T) {
 	for name, known := range map[string]bool{"replayed": true, "before it is known what is past": false} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
@@ -203,7 +203,7 @@ func TestWhatIsPastIsNoNews(t *testing.T) {
 	}
 }
 
-// ours are the lines of a page that are not of the process itself, with what is said about them.
+// ours returns the lines of a page, with their help texts, except for Go's and the process's metrics.
 func ours(page string) string {
 	var b strings.Builder
 	for line := range strings.Lines(page) {
@@ -215,7 +215,7 @@ func ours(page string) string {
 	return b.String()
 }
 
-// TestCountersAreThereBeforeTheFirstEvent, or Prometheus would see no increase in it.
+// Counters exist before the first event, or Prometheus would miss the first increase.
 func TestCountersAreThereBeforeTheFirstEvent(t *testing.T) {
 	o := observe.New(slog.New(slog.DiscardHandler))
 	o.Serve(observe.Server{}) // without metrics of jobs
@@ -233,8 +233,8 @@ func TestCountersAreThereBeforeTheFirstEvent(t *testing.T) {
 	}
 }
 
-// TestBugsAreToldOf in log, metrics and status, also where an old entry is replayed; in the log not again and again.
-func TestBugsAreToldOf(t *testing.T) {
+// Panicked commands appear in the log, metrics and status, even when replayed. The log omits repetitions.
+func TestPanickedCommandsAreReported(t *testing.T) {
 	var log bytes.Buffer
 	o := server(slog.NewTextHandler(&log, nil))
 	if o.Bugs() != "" {
@@ -246,7 +246,7 @@ func TestBugsAreToldOf(t *testing.T) {
 	if got := strings.Count(log.String(), "level=ERROR"); got != 1 || !strings.Contains(log.String(), "job=backup") {
 		t.Errorf("%d errors are logged, want one about the job:\n%s", got, log.String())
 	}
-	if want := "a bug in this release kept commands from having an effect: 3 so far, the last about job backup: cancel: a bug"; o.Bugs() != want {
+	if want := "commands panicked and had no effect because of a bug in this release: 3 so far, the last for job backup: cancel: a bug"; o.Bugs() != want {
 		t.Errorf("%q, want %q", o.Bugs(), want)
 	}
 	if !strings.Contains(scrape(t, o), "\norrery_commands_panicked_total 3\n") {

@@ -9,7 +9,7 @@ import (
 // listenerBuffer is the number of events a listener may fall behind, about a second of a busy cluster.
 const listenerBuffer = 4096
 
-// latestKept is the number of events kept for listeners that return. It leaves them half of their buffer.
+// latestKept is the number of events kept for listeners that reconnect. It leaves them half of their buffer.
 const latestKept = listenerBuffer / 2
 
 // Stream distributes events of the state to listeners. Events are shared and must not be modified.
@@ -30,9 +30,9 @@ type Listener struct {
 
 func newStream() *Stream { return &Stream{listeners: map[*Listener]struct{}{}} }
 
-// Listen subscribes. The first event is the one after an earlier event, the nth of the log entry with that
-// index. If some events since then are no longer kept, all is false, and the first is the next one. So it is
-// with index 0, where all is true.
+// Listen subscribes, resuming after the nth event of the log entry at index. If some events since
+// then are no longer kept, it starts with the next new event and all is false. Index 0 also starts
+// with the next new event, but all is true.
 func (s *Stream) Listen(index uint64, nth uint32) (l *Listener, all bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,8 +63,8 @@ func (s *Stream) back(n int) *orrerypb.Event {
 	return s.latest[(s.newest-n+latestKept)%latestKept]
 }
 
-// restart forgets all events and ends all listeners: the state was replaced.
-func (s *Stream) restart() {
+// reset forgets all events and ends all listeners: the state was replaced.
+func (s *Stream) reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.latest[:])

@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Who does not listen any more is not kept: neither one that left nor one that was too slow.
-func TestAStreamKeepsNobodyWhoLeft(t *testing.T) {
+// Listeners that closed or were too slow are released.
+func TestStreamReleasesListeners(t *testing.T) {
 	s := newStream()
 	left, _ := s.Listen(0, 0)
 	slow, _ := s.Listen(0, 0)
@@ -22,8 +22,8 @@ func TestAStreamKeepsNobodyWhoLeft(t *testing.T) {
 	}
 }
 
-// A listener that returns gets what happened since, also of the entry in whose middle it left. If some of it
-// is no longer kept, it is told so.
+// A listener that reconnects gets the events since, even from the middle of an entry. If some are no
+// longer kept, Listen reports that.
 func TestAListenerContinues(t *testing.T) {
 	s := newStream()
 	publish := func(index uint64) {
@@ -57,7 +57,7 @@ func TestAListenerContinues(t *testing.T) {
 	check(7, 2, false)
 	check(latestKept+7, 1, true, (latestKept+7)*10+2)
 	live, _ := s.Listen(0, 0)
-	s.restart()
+	s.reset()
 	if _, more := <-live.C; more {
 		t.Error("a listener outlives its state")
 	}

@@ -54,22 +54,22 @@ func (id *identity) check() error {
 		return errors.New("it names no member: expected the member's name as common name or DNS name")
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		ways, err := id.chains(chain, usage)
+		chains, err := id.chains(chain, usage)
 		if err != nil {
 			return err
 		}
-		id.end = endOf(ways)
+		id.end = endOf(chains)
 	}
 	return nil
 }
 
-// endOf returns when the last of some chains ends.
-func endOf(ways [][]*x509.Certificate) (last End) {
-	for _, way := range ways {
-		end := End{At: way[0].NotAfter}
-		for i, c := range way {
+// endOf returns the expiry of the chain that is valid longest.
+func endOf(chains [][]*x509.Certificate) (last End) {
+	for _, chain := range chains {
+		end := End{At: chain[0].NotAfter}
+		for i, c := range chain {
 			if c.NotAfter.Before(end.At) {
-				end = End{c.NotAfter, i == len(way)-1}
+				end = End{c.NotAfter, i == len(chain)-1}
 			}
 		}
 		if end.At.After(last.At) {
@@ -85,13 +85,13 @@ const (
 	caKeyFile = "ca-key.pem"
 )
 
-// WriteCA creates a CA in an existing folder without overwriting files. It returns the paths of the
+// WriteCA creates a CA in an existing directory without overwriting files. It returns the paths of the
 // certificate and the key.
 func WriteCA(dir string, valid time.Duration) (cert, key string, err error) {
 	private, now := newKey(), time.Now()
 	ca, err := newCA(private, now.Add(-issuedFor), now.Add(valid))
 	if err != nil {
-		return "", "", fmt.Errorf("make a CA: %w", err)
+		return "", "", fmt.Errorf("create a CA: %w", err)
 	}
 	cert, key = filepath.Join(dir, caFile), filepath.Join(dir, caKeyFile)
 	return cert, key, writePair(cert, key, ca.cert.Raw, private)

@@ -34,7 +34,7 @@ type identity struct {
 	roots  *x509.CertPool
 	cert   *tls.Certificate // with Leaf set
 	issued time.Time        // zero: read from files and only renewed by Reload
-	end    End              // of those from files
+	end    End              // set only if read from files
 }
 
 // newTrust fails if the source does.
@@ -60,13 +60,13 @@ func (t *Trust) Member() string {
 	return MemberOf(t.identity().cert.Leaf)
 }
 
-// End is when other members stop accepting a member, unless its files are renewed.
+// End is when other members stop accepting this one, unless its files are renewed.
 type End struct {
 	At time.Time // zero: never, as certificates are renewed without files
-	CA bool      // the CA ends then, and not only the member's certificate
+	CA bool      // the CA expires then, not just the member's certificate
 }
 
-// End returns when the current certificate or its CA ends.
+// End returns when the current certificate or its CA expires.
 func (t *Trust) End() End {
 	if !t.Secure() {
 		return End{}
@@ -166,13 +166,13 @@ func (id *identity) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) er
 	return err
 }
 
-// chains returns all ways from the first certificate to a trusted root.
+// chains returns all chains from the first certificate to a trusted root.
 func (id *identity) chains(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
-	return chain[0].Verify(x509.VerifyOptions{Roots: id.roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{usage}})
+	return chain[0].Verify(x509.VerifyOptions{Roots: id.roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}})
 }
 
 // MemberOf returns the name of the member that a certificate belongs to: from its URI orrery://member/NAME,
@@ -192,9 +192,9 @@ func MemberOf(cert *x509.Certificate) string {
 // memberURI allows member names that are not valid host names.
 var memberURI = url.URL{Scheme: "orrery", Host: "member", Path: "/"}
 
-// A certificate issued in memory is valid from a day before to a day after its creation and renewed every
-// half day, or when the clock is set by as much, so clocks may differ by half a day. A shorter validity would not improve security, since anyone
-// with the key can issue certificates.
+// A certificate issued in memory is valid from a day before to a day after its creation. It is renewed
+// every 12 hours, or when the clock jumps by as much, so clocks may differ by 12 hours. A shorter
+// validity would not improve security, since anyone with the key can issue certificates.
 const (
 	issuedFor  = 24 * time.Hour
 	renewEvery = 12 * time.Hour
@@ -219,7 +219,7 @@ func FromKey(key []byte, member string) (*Trust, error) {
 	roots := x509.NewCertPool()
 	roots.AddCert(ca.cert)
 	return newTrust(func() (*identity, error) {
-		now := time.Now().Round(0) // by the wall clock: when that is set right, the certificate is renewed
+		now := time.Now().Round(0) // wall clock only, so that correcting it renews the certificate
 		cert, err := ca.issue(memberCertificate(member, now.Add(-issuedFor), now.Add(issuedFor)))
 		if err != nil {
 			return nil, fmt.Errorf("issue the certificate of member %q: %w", member, err)
@@ -235,7 +235,7 @@ type authority struct {
 }
 
 // deriveCA derives the key and name of the CA, which depend only on the secret. The certificate's signature
-// varies, but nobody verifies it for a root.
+// varies, but a root's signature is never verified.
 func deriveCA(secret []byte) (*authority, error) {
 	// The extra 16 bytes make the result uniform modulo the order of the curve, to within 2⁻¹²⁸ (FIPS
 	// 186-5, A.2.1).

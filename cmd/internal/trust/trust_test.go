@@ -37,9 +37,8 @@ func fromKey(t *testing.T, key byte, member string) *trust.Trust {
 	return tr
 }
 
-// meet has a client and a server shake hands and say a byte. The errors are what each
-// side saw.
-func meet(t *testing.T, client, server *tls.Config) (seen tls.ConnectionState, clientErr, serverErr error) {
+// handshake connects a client and a server and exchanges a byte. It returns the error of each side.
+func handshake(t *testing.T, client, server *tls.Config) (seen tls.ConnectionState, clientErr, serverErr error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -76,7 +75,7 @@ func meet(t *testing.T, client, server *tls.Config) (seen tls.ConnectionState, c
 func TestMembersOfOneKeyTrustEachOther(t *testing.T) {
 	for _, name := range []string{"a", "Node_7", "b.example.com", "ünïcode", "with space/slash", strings.Repeat("x", 128)} {
 		a, b := fromKey(t, 1, name), fromKey(t, 1, "b")
-		seen, err1, err2 := meet(t, a.Client("b", "h2"), b.Server("http/1.1", "h2"))
+		seen, err1, err2 := handshake(t, a.Client("b", "h2"), b.Server("http/1.1", "h2"))
 		if err1 != nil || err2 != nil {
 			t.Fatalf("%s: client %v, server %v", name, err1, err2)
 		}
@@ -88,23 +87,23 @@ func TestMembersOfOneKeyTrustEachOther(t *testing.T) {
 			t.Errorf("they speak %q by version %x", seen.NegotiatedProtocol, seen.Version)
 		}
 	}
-	if _, err1, err2 := meet(t, fromKey(t, 1, "a").Client(""), fromKey(t, 1, "b").Server()); err1 != nil || err2 != nil {
+	if _, err1, err2 := handshake(t, fromKey(t, 1, "a").Client(""), fromKey(t, 1, "b").Server()); err1 != nil || err2 != nil {
 		t.Errorf("a client of any member: %v, %v", err1, err2)
 	}
 }
 
-// TestNobodyComesBackWithoutACertificate: it may have been taken from him.
-func TestNobodyComesBackWithoutACertificate(t *testing.T) {
+// Sessions are not resumed without a certificate, which may have been withdrawn.
+func TestNoSessionResumption(t *testing.T) {
 	client, server := fromKey(t, 1, "a").Client("b"), fromKey(t, 1, "b").Server()
 	client.ServerName, client.ClientSessionCache = "b", tls.NewLRUClientSessionCache(1)
 	for range 2 {
-		if seen, err1, err2 := meet(t, client, server); err1 != nil || err2 != nil || seen.DidResume {
+		if seen, err1, err2 := handshake(t, client, server); err1 != nil || err2 != nil || seen.DidResume {
 			t.Errorf("client %v, server %v, resumed: %t", err1, err2, seen.DidResume)
 		}
 	}
 }
 
-func TestWhoIsRefused(t *testing.T) {
+func TestRefusedPeers(t *testing.T) {
 	a, b, stranger := fromKey(t, 1, "a"), fromKey(t, 1, "b"), fromKey(t, 2, "a")
 	bare := b.Client("b")
 	bare.GetClientCertificate = nil
@@ -123,7 +122,7 @@ func TestWhoIsRefused(t *testing.T) {
 		"an older TLS":               {old, b.Server(), "server", "version"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, clientErr, serverErr := meet(t, c.client, c.server)
+			_, clientErr, serverErr := handshake(t, c.client, c.server)
 			err := map[string]error{"client": clientErr, "server": serverErr}[c.refuser]
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("the %s says %v, want it to say %q", c.refuser, err, c.want)
@@ -143,10 +142,10 @@ func TestACertificateIsRenewedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := fromKey(t, 1, "a"), fromKey(t, 1, "b")
 		client, server := a.Client("b"), b.Server()
-		first, _, _ := meet(t, client, server)
+		first, _, _ := handshake(t, client, server)
 		for day := range 30 {
 			time.Sleep(25 * time.Hour)
-			seen, err1, err2 := meet(t, client, server)
+			seen, err1, err2 := handshake(t, client, server)
 			if err1 != nil || err2 != nil {
 				t.Fatalf("day %d: client %v, server %v", day, err1, err2)
 			}
@@ -154,8 +153,8 @@ func TestACertificateIsRenewedInTime(t *testing.T) {
 				t.Fatalf("day %d: still the first certificate", day)
 			}
 		}
-		next, _, _ := meet(t, client, server)
-		again, _, _ := meet(t, client, server)
+		next, _, _ := handshake(t, client, server)
+		again, _, _ := handshake(t, client, server)
 		if !next.PeerCertificates[0].Equal(again.PeerCertificates[0]) {
 			t.Error("a new certificate for each connection, want one for hours")
 		}
@@ -227,7 +226,7 @@ func TestFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seen, err1, err2 := meet(t, a.Client("b"), b.Server())
+	seen, err1, err2 := handshake(t, a.Client("b"), b.Server())
 	if err1 != nil || err2 != nil {
 		t.Fatalf("client %v, server %v", err1, err2)
 	}
@@ -250,12 +249,12 @@ func TestFiles(t *testing.T) {
 			t.Errorf("%s is valid since %v, want a day, for clocks that are behind", c.Subject, age)
 		}
 	}
-	if _, err1, err2 := meet(t, fromKey(t, 1, "a").Client("b"), b.Server()); err1 == nil && err2 == nil {
+	if _, err1, err2 := handshake(t, fromKey(t, 1, "a").Client("b"), b.Server()); err1 == nil && err2 == nil {
 		t.Error("a certificate of a key was taken by a CA of files")
 	}
 }
 
-func TestWhatIsWrittenIsPrivateAndNothingIsOverwritten(t *testing.T) {
+func TestFilesArePrivateAndNeverOverwritten(t *testing.T) {
 	dir := authority(t, "a")
 	witness.ClosesFiles(t, dir)
 	before := map[string]string{}
@@ -291,8 +290,8 @@ func TestWhatIsWrittenIsPrivateAndNothingIsOverwritten(t *testing.T) {
 	}
 }
 
-// TestWhenFilesEnd: the certificate or its CA, whichever is first.
-func TestWhenFilesEnd(t *testing.T) {
+// Trust ends when the certificate or its CA expires, whichever is first.
+func TestExpiry(t *testing.T) {
 	for _, tt := range []struct {
 		ca, cert time.Duration
 		want     trust.End
@@ -328,7 +327,7 @@ func TestReloadTakesAllOrNothing(t *testing.T) {
 	b, _ := fromFiles(dir, "b")
 	client, server := a.Client("b"), b.Server() // made once, they follow
 	works := func() bool {
-		_, err1, err2 := meet(t, client, server)
+		_, err1, err2 := handshake(t, client, server)
 		return err1 == nil && err2 == nil
 	}
 	replace := func(from, name string) {
@@ -341,7 +340,7 @@ func TestReloadTakesAllOrNothing(t *testing.T) {
 		}
 	}
 	if !works() {
-		t.Fatal("a and b do not meet")
+		t.Fatal("a and b do not handshake")
 	}
 
 	replace(other, "a.pem") // its key and its CA are still the old ones
@@ -358,7 +357,7 @@ func TestReloadTakesAllOrNothing(t *testing.T) {
 
 	replace(other, "ca.pem") // now all is of the other CA
 	if !works() {
-		t.Error("files were read that nobody said to read")
+		t.Error("files were read without a Reload")
 	}
 	if err := a.Reload(); err != nil {
 		t.Fatal(err)
@@ -368,13 +367,13 @@ func TestReloadTakesAllOrNothing(t *testing.T) {
 	}
 }
 
-// What a member was told to become it stays, whenever it reads its certificate again.
-func TestWhatATrustBecomesItStays(t *testing.T) {
+// A replaced source stays in effect across reloads.
+func TestBecomeSurvivesReload(t *testing.T) {
 	a, b := fromKey(t, 1, "a"), fromKey(t, 2, "b")
 	client := a.Client("b")
 	a.Become(fromKey(t, 2, "a"))
 	for _, when := range []string{"at once", "after it was read again"} {
-		if _, err1, err2 := meet(t, client, b.Server()); err1 != nil || err2 != nil {
+		if _, err1, err2 := handshake(t, client, b.Server()); err1 != nil || err2 != nil {
 			t.Errorf("%s: client %v, server %v", when, err1, err2)
 		}
 		if err := a.Reload(); err != nil {
@@ -383,8 +382,8 @@ func TestWhatATrustBecomesItStays(t *testing.T) {
 	}
 }
 
-// TestFilesOfWindows: with a mark, and other line ends.
-func TestFilesOfWindows(t *testing.T) {
+// Files may have a byte order mark and CRLF line endings.
+func TestWindowsFiles(t *testing.T) {
 	dir := authority(t, "a", "b")
 	for _, name := range []string{"ca.pem", "a.pem", "a-key.pem"} {
 		text, err := os.ReadFile(filepath.Join(dir, name))
@@ -442,8 +441,8 @@ func TestNamesOfForeignCertificates(t *testing.T) {
 	}
 }
 
-// TestWhatBecomesOfConnections: those of before are only authenticated anew if a file has changed.
-func TestWhatBecomesOfConnections(t *testing.T) {
+// Existing connections need to be authenticated again only if a file has changed.
+func TestBecomeReportsChanges(t *testing.T) {
 	dir, moved, other := authority(t, "a"), t.TempDir(), authority(t, "a")
 	if _, _, err := trust.WriteCert(dir, moved, trust.Certificate{Member: "a", Valid: time.Hour}); err != nil {
 		t.Fatal(err)
@@ -479,12 +478,12 @@ func TestWhatBecomesOfConnections(t *testing.T) {
 		"no certificates":     {trust.Insecure(), trust.Insecure(), false},
 	} {
 		if got := c.was.Become(c.is); got != c.changed {
-			t.Errorf("%s: connections are to be made anew: %t", name, got)
+			t.Errorf("%s: reconnect: %t", name, got)
 		}
 	}
 }
 
-// TestOnlyAnAuthorityIssues certificates, and no half of a pair is left.
+// Only a CA issues certificates, and a failure leaves no half of a pair.
 func TestOnlyAnAuthorityIssues(t *testing.T) {
 	dir, fake := authority(t, "a"), t.TempDir()
 	for from, to := range map[string]string{"a.pem": "ca.pem", "a-key.pem": "ca-key.pem"} {
@@ -548,7 +547,7 @@ func (f foreign) save(t *testing.T, cert, key string, others ...[]byte) {
 	}
 }
 
-// TestCertificatesOfOtherPrograms: of the CA of a company, mostly, which leaves the work to another one.
+// Certificates from other tools work, typically a company's CA with an intermediate.
 func TestCertificatesOfOtherPrograms(t *testing.T) {
 	key := func() crypto.Signer {
 		k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -563,26 +562,26 @@ func TestCertificatesOfOtherPrograms(t *testing.T) {
 	root := foreign{}.sign(t, key(), ca)
 	root.save(t, in("ca.pem"), in("ca-key.pem"))
 	ca.Subject.CommonName = "its department"
-	between := root.sign(t, key(), ca)
+	intermediates := root.sign(t, key(), ca)
 	both := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	for name, c := range map[string]struct {
 		cert   x509.Certificate
 		others [][]byte
 		want   string // "": it is taken
 	}{
-		"with all between":   {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, [][]byte{between.cert.Raw}, ""},
+		"with all between":   {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, [][]byte{intermediates.cert.Raw}, ""},
 		"without":            {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, nil, "unknown authority"},
 		"with a damaged one": {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both}, [][]byte{[]byte("damaged")}, "does not work with the CA"},
-		"of nobody":          {x509.Certificate{ExtKeyUsage: both}, [][]byte{between.cert.Raw}, "it names no member"},
-		"for servers alone":  {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both[:1]}, [][]byte{between.cert.Raw}, "incompatible key usage"},
+		"of nobody":          {x509.Certificate{ExtKeyUsage: both}, [][]byte{intermediates.cert.Raw}, "it names no member"},
+		"for servers alone":  {x509.Certificate{DNSNames: []string{"a"}, ExtKeyUsage: both[:1]}, [][]byte{intermediates.cert.Raw}, "incompatible key usage"},
 	} {
-		between.sign(t, key(), c.cert).save(t, in("a.pem"), in("a-key.pem"), c.others...)
+		intermediates.sign(t, key(), c.cert).save(t, in("a.pem"), in("a-key.pem"), c.others...)
 		a, err := fromFiles(dir, "a")
 		if c.want != "" {
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: %v, want %s", name, err, c.want)
 			}
-		} else if _, err1, err2 := meet(t, a.Client("a"), a.Server()); err != nil || err1 != nil || err2 != nil {
+		} else if _, err1, err2 := handshake(t, a.Client("a"), a.Server()); err != nil || err1 != nil || err2 != nil {
 			t.Errorf("%s: %v; client %v, server %v", name, err, err1, err2)
 		}
 	}

@@ -16,15 +16,15 @@ import (
 // AES-256-GCM ciphertext. The name of the secret is authenticated data, so a value cannot be used under
 // another name.
 const (
-	form     = 1
-	markSize = 8
-	header   = 1 + markSize
+	formatVersion = 1
+	keyIDSize     = 8
+	header        = 1 + keyIDSize
 )
 
 // Vault encrypts and decrypts values. It is safe for concurrent use.
 type Vault struct {
-	aead cipher.AEAD // nil: the cluster has no key
-	mark []byte
+	aead  cipher.AEAD // nil: the cluster has no key
+	keyID []byte
 }
 
 // New returns a vault with a key derived from the members' shared key, of any length. Without one, all
@@ -41,7 +41,7 @@ func New(clusterKey []byte) *Vault {
 	if err != nil {
 		panic("vault: " + err.Error())
 	}
-	return &Vault{aead: aead, mark: derive(clusterKey, "orrery vault, mark, 1", markSize)}
+	return &Vault{aead: aead, keyID: derive(clusterKey, "orrery vault, mark, 1", keyIDSize)}
 }
 
 func derive(secret []byte, label string, size int) []byte {
@@ -57,7 +57,7 @@ func (v *Vault) Seal(name, value string) ([]byte, error) {
 	if v.aead == nil {
 		return nil, orrery.Invalidf("secret %q: the cluster has no encryption key: configure the same `encrypt` on all members (create one with `orrery keygen`)", name)
 	}
-	sealed := append([]byte{form}, v.mark...)
+	sealed := append([]byte{formatVersion}, v.keyID...)
 	return v.aead.Seal(sealed, nil, []byte(value), []byte(name)), nil
 }
 
@@ -67,9 +67,9 @@ func (v *Vault) Open(name string, sealed []byte) (string, error) {
 	switch {
 	case v.aead == nil:
 		return "", orrery.Invalidf("secret %q: this member has no encryption key: configure the cluster's `encrypt`", name)
-	case len(sealed) < header || sealed[0] != form:
+	case len(sealed) < header || sealed[0] != formatVersion:
 		return "", orrery.Invalidf("secret %q: this release does not know its format: upgrade this member or set it again with `orrery secret set %s`", name, name)
-	case !bytes.Equal(sealed[1:header], v.mark):
+	case !bytes.Equal(sealed[1:header], v.keyID):
 		return "", orrery.Invalidf("secret %q: it was encrypted with another `encrypt` key: set it again with `orrery secret set %s`", name, name)
 	}
 	value, err := v.aead.Open(nil, nil, sealed[header:], []byte(name))

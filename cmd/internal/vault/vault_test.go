@@ -20,7 +20,7 @@ func seal(t *testing.T, v *vault.Vault, name, value string) []byte {
 	return sealed
 }
 
-func TestWhatIsSealedOpensOnEveryMember(t *testing.T) {
+func TestSealAndOpen(t *testing.T) {
 	for _, value := range []string{"", "pässword", strings.Repeat("x\x00\n", 1000)} {
 		sealed := seal(t, vault.New(key), "db", value)
 		if got, err := vault.New(bytes.Clone(key)).Open("db", sealed); err != nil || got != value {
@@ -31,11 +31,11 @@ func TestWhatIsSealedOpensOnEveryMember(t *testing.T) {
 		}
 	}
 	if v := vault.New(key); bytes.Equal(seal(t, v, "db", "x"), seal(t, v, "db", "x")) {
-		t.Error("who reads the state sees that two secrets are the same")
+		t.Error("equal secrets have equal ciphertexts")
 	}
 }
 
-func TestWhatCannotBeOpened(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	v := vault.New(key)
 	sealed := seal(t, v, "db", "s3cret")
 	damaged := bytes.Clone(sealed)

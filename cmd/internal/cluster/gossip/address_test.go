@@ -49,22 +49,22 @@ func TestSplitAddress(t *testing.T) {
 	}
 }
 
-func TestRememberedIsRead(t *testing.T) {
+func TestLoadPeers(t *testing.T) {
 	g := &Gossip{cfg: Config{Remember: filepath.Join(t.TempDir(), "peers")}}
-	if got := g.remembered(); got != nil {
+	if got := g.loadPeers(); got != nil {
 		t.Errorf("without a file %v is remembered", got)
 	}
 	text := "10.0.0.1:1\n\nnonsense\n10.0.0.2\n[::1]:5\n" + strings.Repeat("x", 100_000) + "\n"
 	if err := os.WriteFile(g.cfg.Remember, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := g.remembered(); !slices.Equal(got, []string{"10.0.0.1:1", "[::1]:5"}) {
+	if got := g.loadPeers(); !slices.Equal(got, []string{"10.0.0.1:1", "[::1]:5"}) {
 		t.Errorf("remembered %v", got)
 	}
 }
 
-// What is remembered is where the others were when there were any, until the member leaves.
-func TestWhoIsRemembered(t *testing.T) {
+// The stored addresses are those of the last other members seen, until the member leaves.
+func TestSavePeers(t *testing.T) {
 	dir := t.TempDir()
 	witness.ClosesFiles(t, dir)
 	g := &Gossip{cfg: Config{Name: "self", Remember: filepath.Join(dir, "peers")}}
@@ -85,26 +85,26 @@ func TestWhoIsRemembered(t *testing.T) {
 		{slices.Repeat([]Info{b}, 2*maxRemembered), false, fmt.Sprint(slices.Repeat([]string{b.Address}, maxRemembered))},
 	} {
 		g.left = c.left
-		if g.remember(c.members); fmt.Sprint(g.remembered()) != c.want {
-			t.Errorf("%d: remembered are %v, want %s", i, g.remembered(), c.want)
+		if g.savePeers(c.members); fmt.Sprint(g.loadPeers()) != c.want {
+			t.Errorf("%d: remembered are %v, want %s", i, g.loadPeers(), c.want)
 		}
 	}
-	if g.forget(); g.remembered() != nil {
-		t.Errorf("%v is not forgotten", g.remembered())
+	if g.forgetPeers(); g.loadPeers() != nil {
+		t.Errorf("%v is not forgotten", g.loadPeers())
 	}
 	t.Chdir(t.TempDir())
 	g.cfg.Remember, g.left = "", false
-	g.remember([]Info{a})
+	g.savePeers([]Info{a})
 	if made, err := os.ReadDir("."); err != nil || len(made) > 0 {
-		t.Errorf("who is to remember nobody writes %v, %v", made, err)
+		t.Errorf("without Config.Remember it writes %v, %v", made, err)
 	}
 }
 
-// Others are told where they reach the member, also if it listens everywhere.
-func TestWhatIsAdvertised(t *testing.T) {
+// The advertised address is reachable even if the member listens on all interfaces.
+func TestAdvertiseAddress(t *testing.T) {
 	machine := machineAddress()
 	if private, _ := sockaddr.GetPrivateIP(); private != "" && machine != private {
-		t.Errorf("others are told %s, and the machine has %s", machine, private)
+		t.Errorf("advertised %s, want %s", machine, private)
 	}
 	for _, c := range []struct{ text, bound, want string }{
 		{"", "10.0.0.1", "10.0.0.1:7"}, {"10.0.0.2", "10.0.0.1", "10.0.0.2:7"}, {"10.0.0.2:5", "", "10.0.0.2:5"}, {`{{ "10.0.0.2" }}`, "", "10.0.0.2:7"},
@@ -117,21 +117,21 @@ func TestWhatIsAdvertised(t *testing.T) {
 	}
 }
 
-// An address to join has the member's own port where it names none, and is nobody's if it is its own.
-func TestWhomToAsk(t *testing.T) {
-	g := &Gossip{ctx: t.Context(), port: 7, wire: &wire{advertise: netip.MustParseAddrPort("127.0.0.1:7")}, silent: map[string]error{}, cfg: Config{Log: slog.New(slog.DiscardHandler)}}
+// A join address defaults to the member's own port, and the member's own address is skipped.
+func TestResolveJoinAddresses(t *testing.T) {
+	g := &Gossip{ctx: t.Context(), port: 7, wire: &wire{advertise: netip.MustParseAddrPort("127.0.0.1:7")}, joinErrors: map[string]error{}, cfg: Config{Log: slog.New(slog.DiscardHandler)}}
 	for target, want := range map[string]struct{ addresses, silent string }{
 		"127.0.0.2": {"[127.0.0.2:7]", "<nil>"}, "127.0.0.1:8": {"[127.0.0.1:8]", "<nil>"}, "127.0.0.1": {"[]", errSelf.Error()},
 		"a:b:c": {"[]", "want host:port"}, "no..name": {"[]", "no such host"},
 	} {
-		if got := fmt.Sprint(g.resolve(target, slog.LevelDebug)); got != want.addresses || !strings.Contains(fmt.Sprint(g.silent[target]), want.silent) {
-			t.Errorf("%s: %s, want %s; %v", target, got, want, g.silent[target])
+		if got := fmt.Sprint(g.resolve(target, slog.LevelDebug)); got != want.addresses || !strings.Contains(fmt.Sprint(g.joinErrors[target]), want.silent) {
+			t.Errorf("%s: %s, want %s; %v", target, got, want, g.joinErrors[target])
 		}
 	}
 }
 
-// A stream that is opened while the member ends is closed.
-func TestAStreamAfterTheEnd(t *testing.T) {
+// A stream that is opened during shutdown is closed.
+func TestStreamDuringShutdown(t *testing.T) {
 	w := &wire{ctx: ended(t), streams: map[*stream]struct{}{}}
 	here, there := net.Pipe()
 	if _, err := w.track(here); !errors.Is(err, net.ErrClosed) || len(w.streams) > 0 {

@@ -14,31 +14,30 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// claim tracks whether the other members accept this member's name, as only they decide that.
-// They do not accept it at first, nor for some seconds after a restart at another address,
-// until the old one is considered failed; and never if another member had the name first. Until
-// then, the others ignore this member's news without telling it.
+// claim tracks whether the other members accept this member's name. They do not at first, nor
+// after a restart at another address until the old address is considered failed, and never if
+// another member had the name first. Until they do, they silently ignore this member's updates.
 //
-// It is memberlist's delegate for all messages that a member is alive.
+// It is memberlist's delegate for alive messages.
 type claim struct {
-	name string
-	home []byte // ip and port of this member
-	woke func()
+	name       string
+	addr       []byte // ip and port of this member
+	onConflict func()
 
-	mu        sync.Mutex
-	mine      chan struct{}  // closed while the name is accepted: other members confirmed it when asked
-	since     time.Time      // when it was first reported elsewhere; zero: it is not
-	answers   time.Time      // since when the member there has always answered; zero: it does not
-	by        netip.AddrPort // there
-	life      uint64         // its incarnation
-	elsewhere bool           // reported since the last question
-	here      bool           // likewise
-	gaveUp    bool           // for good, whatever is reported later: other reports may originate from this member
+	mu               sync.Mutex
+	accepted         chan struct{}  // closed while other members confirm the name
+	disputedSince    time.Time      // when the name was first reported at another address; zero: it is not
+	rivalAliveSince  time.Time      // since when that address has answered every ping; zero: it does not
+	rival            netip.AddrPort // that address
+	rivalIncarnation uint64         // the incarnation reported there
+	elsewhere        bool           // reported at another address since the last query
+	here             bool           // reported at this address since the last query
+	gaveUp           bool           // final, as later reports may originate from this member
 }
 
-func (c *claim) own(name string, home netip.AddrPort, woke func()) {
-	c.name, c.home, c.woke = name, addressBytes(home), woke
-	c.mine = make(chan struct{})
+func (c *claim) init(name string, addr netip.AddrPort, onConflict func()) {
+	c.name, c.addr, c.onConflict = name, addressBytes(addr), onConflict
+	c.accepted = make(chan struct{})
 }
 
 func addressBytes(a netip.AddrPort) []byte {
@@ -54,15 +53,15 @@ func (c *claim) NotifyAlive(m *memberlist.Node) error {
 	defer c.mu.Unlock()
 	ip, _ := netip.AddrFromSlice(m.Addr)
 	at := netip.AddrPortFrom(ip.Unmap(), m.Port)
-	if bytes.Equal(addressBytes(at), c.home) {
+	if bytes.Equal(addressBytes(at), c.addr) {
 		c.here = true
 		return nil
 	}
 	c.elsewhere = true
-	c.by, c.life = at, incarnationOf(m.Meta)
-	if c.since.IsZero() {
-		c.since = time.Now()
-		c.woke()
+	c.rival, c.rivalIncarnation = at, incarnationOf(m.Meta)
+	if c.disputedSince.IsZero() {
+		c.disputedSince = time.Now()
+		c.onConflict()
 	}
 	return nil
 }
@@ -71,61 +70,61 @@ func (c *claim) NotifyAlive(m *memberlist.Node) error {
 func (c *claim) other() (at netip.AddrPort, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.by, !c.since.IsZero()
+	return c.rival, !c.disputedSince.IsZero()
 }
 
 // confirmed reports whether the name is accepted. The lock must be held.
 func (c *claim) confirmed() bool {
 	select {
-	case <-c.mine:
+	case <-c.accepted:
 		return true
 	default:
 		return false
 	}
 }
 
-// open reports whether to ask the others.
-func (c *claim) open() bool {
+// unsettled reports whether the name is unconfirmed or disputed.
+func (c *claim) unsettled() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.confirmed() || !c.since.IsZero()
+	return !c.confirmed() || !c.disputedSince.IsZero()
 }
 
 // lost returns an error while another member has the name instead of this one.
 func (c *claim) lost() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.gaveUp && (c.confirmed() || c.since.IsZero()) {
+	if !c.gaveUp && (c.confirmed() || c.disputedSince.IsZero()) {
 		return nil
 	}
 	return c.taken()
 }
 
 func (c *claim) taken() error {
-	return fmt.Errorf("another member at %s has the name %q: names are unique in a cluster: "+
-		"give this member another node-name, or stop the other one", c.by, c.name)
+	return fmt.Errorf("another member at %s has the name %q: names must be unique: "+
+		"give this member another node-name, or stop the other one", c.rival, c.name)
 }
 
 // wait waits until the name is accepted, or returns why it is not.
 func (c *claim) wait(ctx context.Context) error {
 	c.mu.Lock()
-	mine := c.mine
+	accepted := c.accepted
 	c.mu.Unlock()
 	select {
-	case <-mine:
+	case <-accepted:
 		return nil
 	default:
 	}
 	select {
-	case <-mine:
+	case <-accepted:
 		return nil
 	case <-ctx.Done():
 		return cmp.Or(c.lost(), fmt.Errorf("no other member has confirmed the name %q yet", c.name))
 	}
 }
 
-// ask calls f, which asks one member, and returns where that member knows the name. It returns
-// nothing for a name that it considers failed or suspect.
+// ask calls f, which queries one member, and returns at which address that member knows the name.
+// Both results are false if it considers the name failed or suspect.
 func (c *claim) ask(f func()) (elsewhere, here bool) {
 	c.mu.Lock()
 	c.elsewhere, c.here = false, false
@@ -136,66 +135,66 @@ func (c *claim) ask(f func()) (elsewhere, here bool) {
 	return c.elsewhere && !c.here, c.here
 }
 
-// votes are the results of one round of questions.
+// votes are the results of one round of queries.
 type votes struct {
 	elsewhere, here int  // members that know the name there, or here
 	answers         bool // a member with the name answers elsewhere
 }
 
-// settle evaluates a round. The name belongs to this member if more members know it here, or
-// as many and it was here first. Otherwise it gives up for good: soon if the other member
-// answers, or after limit if not, as that may be its own previous life that is not considered
-// failed yet.
+// settle evaluates a round. This member owns the name if more members know it here than
+// elsewhere, or on a tie if it is older. Otherwise it gives up permanently: soon if the other
+// address answers, else after limit, as that may be its own previous incarnation, not yet
+// considered failed.
 func (c *claim) settle(v votes, incarnation uint64, limit time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !v.answers {
-		c.answers = time.Time{}
-	} else if c.answers.IsZero() {
-		c.answers = time.Now()
+		c.rivalAliveSince = time.Time{}
+	} else if c.rivalAliveSince.IsZero() {
+		c.rivalAliveSince = time.Now()
 	}
 	tie := v.here == v.elsewhere && (v.here > 0 || v.answers)
-	old := !c.since.IsZero() && time.Since(c.since) > limit
+	old := !c.disputedSince.IsZero() && time.Since(c.disputedSince) > limit
 	switch {
 	case c.gaveUp:
 		return nil
-	case v.here > v.elsewhere, tie && c.first(incarnation):
+	case v.here > v.elsewhere, tie && c.isOlder(incarnation):
 		if !c.confirmed() {
-			close(c.mine)
+			close(c.accepted)
 		}
-		c.since, c.answers = time.Time{}, time.Time{}
+		c.disputedSince, c.rivalAliveSince = time.Time{}, time.Time{}
 		return nil
 	case v.elsewhere == 0 && !v.answers:
 		if old {
-			c.since = time.Time{} // nobody has said so for long
+			c.disputedSince = time.Time{} // the dispute has expired
 		}
 		return nil
 	}
 	if c.confirmed() {
-		c.mine = make(chan struct{})
+		c.accepted = make(chan struct{})
 	}
-	if old || v.answers && time.Since(c.answers) > min(limit, farewell) {
+	if old || v.answers && time.Since(c.rivalAliveSince) > min(limit, shutdownGrace) {
 		c.gaveUp = true
 		return c.taken()
 	}
 	return nil
 }
 
-// farewell is how long two members may share a name: a member that moves may still be shutting
+// shutdownGrace is how long two members may share a name: a member that moves may still be shutting
 // down at its old address.
-const farewell = 10 * time.Second
+const shutdownGrace = 10 * time.Second
 
-// first reports whether this member was there before the other one.
-func (c *claim) first(incarnation uint64) bool {
-	return cmp.Or(cmp.Compare(incarnation, c.life), bytes.Compare(c.home, addressBytes(c.by))) < 0
+// isOlder reports whether this member was there before the other one.
+func (c *claim) isOlder(incarnation uint64) bool {
+	return cmp.Or(cmp.Compare(incarnation, c.rivalIncarnation), bytes.Compare(c.addr, addressBytes(c.rival))) < 0
 }
 
-// An exchange with a member that is suspended lasts until its time-out, and there is only one exchange at a
-// time. So those that answer a ping come first.
+// An exchange with a suspended member blocks until it times out, and exchanges run one at a time.
+// So members that answer a ping are tried first.
 
-// answering returns members' addresses in the order in which they answer a ping. In between are those where
-// nobody listens, and at the end those that accept connections but do not answer, both with false.
-func (g *Gossip) answering(addresses []string) iter.Seq2[string, bool] {
+// pingAll yields addresses as their pings complete: with true if they answer, and with false if
+// they refuse connections or, last, accept them but stay silent.
+func (g *Gossip) pingAll(addresses []string) iter.Seq2[string, bool] {
 	return func(yield func(address string, answers bool) bool) {
 		if len(addresses) == 1 { // there is no order
 			yield(addresses[0], true)
@@ -207,7 +206,7 @@ func (g *Gossip) answering(addresses []string) iter.Seq2[string, bool] {
 		}
 		results := make(chan result, len(addresses))
 		for _, address := range addresses {
-			go func() { results <- result{address, g.answers(address)} }()
+			go func() { results <- result{address, g.responds(address)} }()
 		}
 		for range addresses {
 			if r := <-results; !yield(r.address, r.answers) {
@@ -217,21 +216,21 @@ func (g *Gossip) answering(addresses []string) iter.Seq2[string, bool] {
 	}
 }
 
-// answers reports whether the member at an address answers a ping. It returns early if nobody listens there.
-func (g *Gossip) answers(address string) bool {
+// responds reports whether the member at an address answers a ping. It returns early if the port is closed.
+func (g *Gossip) responds(address string) bool {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return false
 	}
 	ping := make(chan bool, 1)
 	go func() { ping <- g.ping("", to) }()
-	patience := profiles[g.cfg.Profile].memberlist().ProbeTimeout
+	timeout := profiles[g.cfg.Profile].memberlist().ProbeTimeout
 	select {
 	case answers := <-ping:
 		return answers
-	case <-time.After(patience / 25): // usually nobody is there
+	case <-time.After(timeout / 25): // usually the port is closed
 	}
-	if !g.listens(address, patience) {
+	if !g.listens(address, timeout) {
 		return false
 	}
 	return <-ping
@@ -246,7 +245,7 @@ func (g *Gossip) listens(address string, within time.Duration) bool {
 		return false
 	}
 	_ = conn.SetDeadline(time.Now().Add(within))
-	_ = memberlist.AddLabelHeaderToStream(conn, label) // or the member reports a stranger
+	_ = memberlist.AddLabelHeaderToStream(conn, label) // or the member logs a warning
 	_ = conn.Close()
 	return true
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// ended is a context that is over, for questions that are not to wait.
+// ended is a cancelled context, for calls that must not block.
 func ended(t *testing.T) context.Context {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -30,5 +30,5 @@ func (g *Gossip) Streams() int {
 	return len(g.wire.streams)
 }
 
-// SaysGoodbye reports whether the member has begun to tell the others that it leaves.
+// SaysGoodbye reports whether the member has started to announce its leave.
 func (g *Gossip) SaysGoodbye() bool { return g.tags.get(tagLeft) != "" }

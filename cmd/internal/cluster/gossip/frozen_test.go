@@ -74,8 +74,7 @@ func (p frozenPackets) WriteTo(b []byte, to net.Addr) (int, error) {
 	return p.PacketConn.WriteTo(b, to)
 }
 
-// TestReturnWhileAnotherIsFrozen: those that answer confirm a member's name, and nobody waits for one that
-// does not, whichever is asked first.
+// The members that answer confirm a name. A suspended member delays nothing, even if it is asked first.
 func TestReturnWhileAnotherIsFrozen(t *testing.T) {
 	t.Parallel()
 	for _, healthy := range []int{1, 3} {

@@ -1,6 +1,6 @@
 // Package gossip finds the other members: it runs serf behind [actors.Membership], over the
 // agent's [network.Network]. It keeps trying to reach lost members, and reports every change
-// once. It knows nothing about leaders and jobs.
+// once. It knows nothing about leaders or jobs.
 package gossip
 
 import (
@@ -31,8 +31,8 @@ const label = "orrery"
 // they would bring it back.
 const tombstone = 24 * time.Hour
 
-// joinWithin is how long Leave waits for a pending join: a new member may not know anyone to
-// say goodbye to yet.
+// joinWithin is how long Leave waits for a pending join: a new member may not yet know anyone
+// to notify.
 const joinWithin = 2 * time.Second
 
 // Config describes a member and how it finds the others.
@@ -51,7 +51,7 @@ type Config struct {
 	RPC         string   // "host:port" that members dial; without a host it is the gossip's
 
 	Bind      string // "host:port"
-	Advertise string // what others are told, "host:port" or a go-sockaddr template of it; "" follows from Bind
+	Advertise string // "host:port" for other members, or a go-sockaddr template; "" follows from Bind
 	Key       []byte // the cluster's secret, at least 16 bytes; nil: no encryption
 	Profile   string // timings: "lan", "wan" or "local"
 
@@ -89,7 +89,7 @@ var profiles = map[string]struct {
 	"local": {memberlist.DefaultLocalConfig, 2 * time.Second, time.Minute},
 }
 
-// Gossip is the membership for one life of a member. It is safe for concurrent use.
+// Gossip is a member's view of the cluster, from Open to Close. It is safe for concurrent use.
 type Gossip struct {
 	cfg  Config
 	serf *serf.Serf
@@ -102,7 +102,7 @@ type Gossip struct {
 	retag  chan struct{} // new tags must be sent
 	rejoin chan struct{} // retry now
 
-	strangers chan string // members that do not know this one
+	introductions chan string // members that do not know this one
 
 	joining chan struct{} // holds one token while serf joins, and after Leave
 
@@ -110,22 +110,22 @@ type Gossip struct {
 	stop  context.CancelFunc
 	loops sync.WaitGroup
 
-	tags *tagged
+	tags *tagSet
 
-	mu      sync.Mutex
-	members map[string]Info  // according to serf, without outdated news
-	alive   []string         // addresses of alive members, accepted or not
-	left    bool             // Leave was called
-	silent  map[string]error // last error by address to join
-	asked   bool             // all addresses to join were asked once
-	claim   claim
+	mu         sync.Mutex
+	members    map[string]Info  // according to serf, without stale updates
+	alive      []string         // addresses of alive members, accepted or not
+	left       bool             // Leave was called
+	joinErrors map[string]error // last error by address to join
+	asked      bool             // all addresses to join were asked once
+	claim      claim
 
-	end sync.Mutex // serializes Leave and Close
+	closeMu sync.Mutex // serializes Leave and Close
 
-	remembering sync.Mutex // for the file
+	peersMu sync.Mutex // for the file
 
-	looking  sync.Mutex
-	reported map[string]Info // used by watch: what was reported
+	refreshMu sync.Mutex
+	reported  map[string]Info // used by watch: the members last reported
 }
 
 var _ actors.Membership = (*Gossip)(nil)
@@ -152,14 +152,14 @@ func Open(ctx context.Context, cfg Config) (*Gossip, error) {
 	w.log = cfg.Log
 	g := &Gossip{
 		cfg: cfg, wire: w, logs: newSerfLog(cfg.Log), port: defaultPort,
-		events:    make(chan serf.Event, 64),
-		dirty:     make(chan struct{}, 1),
-		retag:     make(chan struct{}, 1),
-		rejoin:    make(chan struct{}, 1),
-		strangers: make(chan string, 16),
-		joining:   make(chan struct{}, 1),
-		members:   map[string]Info{},
-		silent:    map[string]error{},
+		events:        make(chan serf.Event, 64),
+		dirty:         make(chan struct{}, 1),
+		retag:         make(chan struct{}, 1),
+		rejoin:        make(chan struct{}, 1),
+		introductions: make(chan string, 16),
+		joining:       make(chan struct{}, 1),
+		members:       map[string]Info{},
+		joinErrors:    map[string]error{},
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	if port != 0 {
@@ -183,7 +183,7 @@ func (g *Gossip) open(ctx context.Context, host string, port int) error {
 	if err != nil {
 		return err
 	}
-	g.tags = newTagged(g.cfg.own(rpc, rpcPort), g.cfg.Tags)
+	g.tags = newTagSet(g.cfg.own(rpc, rpcPort), g.cfg.Tags)
 	if err := checkSize(g.tags.all()); err != nil {
 		return err
 	}
@@ -217,8 +217,8 @@ func rpcAddress(text string, host netip.Addr) (address, port string, err error) 
 func (g *Gossip) config() (*serf.Config, error) {
 	profile := profiles[g.cfg.Profile]
 	m := profile.memberlist()
-	m.Transport, m.Label, m.Logger, m.Alive, m.Merge = g.wire, label, g.logs.logger(), &g.claim, kin{g}
-	m.DeadNodeReclaimTime = 1 // a failed member may return at another address at once
+	m.Transport, m.Label, m.Logger, m.Alive, m.Merge = g.wire, label, g.logs.logger(), &g.claim, mergeGuard{g}
+	m.DeadNodeReclaimTime = 1 // a failed member may return at another address immediately
 	if g.cfg.Key != nil {
 		key, err := hkdf.Key(sha256.New, g.cfg.Key, nil, "orrery gossip 1", 32)
 		if err != nil {
@@ -228,7 +228,7 @@ func (g *Gossip) config() (*serf.Config, error) {
 			return nil, fmt.Errorf("encrypt: %w", err)
 		}
 	}
-	g.claim.own(g.cfg.Name, g.wire.advertise, g.hurry)
+	g.claim.init(g.cfg.Name, g.wire.advertise, g.retryJoin)
 
 	c := serf.DefaultConfig()
 	c.NodeName, c.Tags, c.MemberlistConfig = g.cfg.Name, g.tags.all(), m
@@ -241,8 +241,7 @@ func (g *Gossip) config() (*serf.Config, error) {
 	// Otherwise serf's vote would shut down a member that restarted at another address, until
 	// the others notice that the old one is dead: see claim.
 	c.EnableNameConflictResolution = false
-	// serf's snapshot file panics if the disk fails at the wrong moment; join.go replaces
-	// it.
+	// serf's snapshot file panics if the disk fails at the wrong moment; Config.Remember replaces it.
 	c.SnapshotPath = ""
 	return c, nil
 }
@@ -251,9 +250,9 @@ func (g *Gossip) config() (*serf.Config, error) {
 // for others.
 func (g *Gossip) Start() {
 	g.loops.Go(g.watch)
-	g.loops.Go(g.keepTags)
-	g.loops.Go(g.keepJoined)
-	g.loops.Go(g.meet)
+	g.loops.Go(g.tagLoop)
+	g.loops.Go(g.joinLoop)
+	g.loops.Go(g.introduceLoop)
 }
 
 // drain discards serf's events, so that it does not block: changes are read from its member
@@ -277,14 +276,14 @@ func wake(c chan struct{}) {
 	}
 }
 
-func (g *Gossip) hurry() { wake(g.rejoin) }
+func (g *Gossip) retryJoin() { wake(g.rejoin) }
 
 // Leave announces that this member leaves, so that others do not consider it failed. It waits
 // until they know, for some seconds at most. After a restart, the member only returns if
 // RetryJoin says so.
 func (g *Gossip) Leave() {
-	g.end.Lock()
-	defer g.end.Unlock()
+	g.closeMu.Lock()
+	defer g.closeMu.Unlock()
 	g.mu.Lock()
 	already := g.left || g.ctx.Err() != nil
 	g.left = true
@@ -292,39 +291,38 @@ func (g *Gossip) Leave() {
 	if already {
 		return
 	}
-	g.forget()
+	g.forgetPeers()
 	if g.claim.lost() != nil {
 		return // they would attribute it to the member that has the name
 	}
-	select { // a join that completes after the goodbye would revoke it
+	select { // a join that completes after the leave would revoke it
 	case g.joining <- struct{}{}:
 	case <-time.After(joinWithin):
-		g.wire.hangUp()
+		g.wire.cancelCalls()
 		g.joining <- struct{}{}
 	}
-	// The tag distinguishes a goodbye from an operator's removal of a member that is only cut
-	// off.
+	// The tag distinguishes a voluntary leave from an operator's removal of a partitioned member.
 	g.tags.set(tagLeft, "1")
 	if err := g.tags.apply(g.serf); err != nil {
-		g.cfg.Log.Debug("gossip: the goodbye may not reach all", "error", err)
+		g.cfg.Log.Debug("gossip: the leave may not reach all members", "error", err)
 	}
 	if err := g.serf.Leave(); err != nil {
-		g.cfg.Log.Warn("gossip: cannot say goodbye; the others will consider this member failed", "error", err)
+		g.cfg.Log.Warn("gossip: cannot announce the leave; other members will consider this member failed", "error", err)
 	}
 }
 
-// Own returns when the others accept the member's name. If ctx ends first, the error says why
+// Own waits until the others accept the member's name. If ctx ends first, the error says why
 // they do not. Contact no other member before that.
 func (g *Gossip) Own(ctx context.Context) error { return g.claim.wait(ctx) }
 
-// Taken returns an error that names the other member while that has this one's name.
+// Taken returns an error while another member has this member's name.
 func (g *Gossip) Taken() error { return g.claim.lost() }
 
-// Remove makes the cluster forget a failed member at once; it may still return. It fails for a
+// Remove makes the cluster forget a failed member immediately; it may still return. It fails for a
 // member that is alive, has left, or is unknown.
 //
-// serf's pruning is more thorough, but a late copy of that order would remove a member that has
-// returned from the lists of some others, until it fails again.
+// serf's pruning is more thorough, but a delayed copy of that command would remove a member that
+// has returned from some members' lists, until it fails again.
 func (g *Gossip) Remove(name string) error {
 	m, known := g.Member(name)
 	switch {
@@ -341,10 +339,10 @@ func (g *Gossip) Remove(name string) error {
 	return nil
 }
 
-// Close stops gossip without announcing that.
+// Close stops gossip without announcing a leave.
 func (g *Gossip) Close() error {
-	g.end.Lock()
-	defer g.end.Unlock()
+	g.closeMu.Lock()
+	defer g.closeMu.Unlock()
 	g.logs.closing.Store(true)
 	g.stop()
 	err := g.serf.Shutdown()

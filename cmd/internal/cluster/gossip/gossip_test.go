@@ -30,7 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// A ping of memberlist's that is under way ends with its own time-out.
+// A pending memberlist ping ends with its own timeout.
 var pings = goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
 
 func TestMain(m *testing.M) {
@@ -50,39 +50,39 @@ func key(t *testing.T) []byte {
 	return sum[:]
 }
 
-// member is a gossip under test and what it told.
+// member is a gossip under test and its reports.
 type member struct {
 	*gossip.Gossip
 	t *testing.T
 
 	mu       sync.Mutex
-	news     map[string]actors.Member // newest told, by name
-	order    []actors.Member          // all that was told
+	latest   map[string]actors.Member // the latest report, by name
+	order    []actors.Member          // all reports
 	changed  int
 	failures []error
 	log      witness.Log
 }
 
 func (m *member) deliver(actor string, msg any) {
-	news := msg.(actors.MemberChanged).Member
+	update := msg.(actors.MemberChanged).Member
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if actor != actors.RosterName {
-		m.t.Errorf("%s was told of %v", actor, news)
+		m.t.Errorf("%s received %v", actor, update)
 	}
-	if known, had := m.news[news.Name]; had {
-		if news.Incarnation < known.Incarnation {
-			m.t.Errorf("%s: incarnation %d was told after %d", news.Name, news.Incarnation, known.Incarnation)
+	if known, had := m.latest[update.Name]; had {
+		if update.Incarnation < known.Incarnation {
+			m.t.Errorf("%s: incarnation %d was reported after %d", update.Name, update.Incarnation, known.Incarnation)
 		}
-		if news.Incarnation == known.Incarnation && known.Status == actors.MemberLeft {
-			m.t.Errorf("%s: %+v was told after it had left", news.Name, news)
+		if update.Incarnation == known.Incarnation && known.Status == actors.MemberLeft {
+			m.t.Errorf("%s: %+v was reported after it had left", update.Name, update)
 		}
 	}
-	if news.Tags == nil {
-		m.t.Errorf("%s was told without tags", news.Name)
+	if update.Tags == nil {
+		m.t.Errorf("%s was reported without tags", update.Name)
 	}
-	m.news[news.Name] = news
-	m.order = append(m.order, news)
+	m.latest[update.Name] = update
+	m.order = append(m.order, update)
 }
 
 // world is a test and the network of its members.
@@ -91,20 +91,20 @@ type world struct {
 	net network.Network
 }
 
-// apart runs a test in a bubble on a network of its own. Time passes there only while all members wait, so
-// none is late because the machine is busy.
+// apart runs a test in a synctest bubble with its own network. Time passes only while all members wait,
+// so a busy machine delays none of them.
 func apart(t *testing.T, test func(*world)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // what memberlist has begun ends with its own time-outs
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // let memberlist's pending calls time out
 		test(&world{t, networktest.NewMemory()})
 	})
 }
 
-// prepare opens a member; it says nothing before Start.
+// prepare opens a member without starting it.
 func (w *world) prepare(name string, incarnation uint64, edit func(*gossip.Config)) (*member, error) {
-	m := &member{t: w.T, news: map[string]actors.Member{}}
+	m := &member{t: w.T, latest: map[string]actors.Member{}}
 	cfg := gossip.Config{
 		Name: name, Incarnation: incarnation, Bind: "127.0.0.1:0", Profile: "lan", RetryInterval: 30 * time.Second, Lost: 24 * time.Hour,
 		Datacenter: "dc1", Region: "global", RPC: ":6868", Version: "1", Key: key(w.T),
@@ -170,21 +170,21 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// sees waits until both the report and the list say so of a member.
+// sees waits until both the reports and the member list show a member in that state.
 func (m *member) sees(name string, incarnation uint64, status actors.MemberStatus) {
 	m.t.Helper()
 	until(m.t, fmt.Sprintf("%s sees %s as %d with status %d", m.Self().Name, name, incarnation, status), func() bool {
 		m.mu.Lock()
-		told := m.news[name]
+		reported := m.latest[name]
 		m.mu.Unlock()
 		info, _ := m.Member(name)
-		return told.Incarnation == incarnation && told.Status == status && info.Incarnation == incarnation && info.Status == status
+		return reported.Incarnation == incarnation && reported.Status == status && info.Incarnation == incarnation && info.Status == status
 	})
 }
 
-// A member that starts again and again, at the same address and at others, is never told as
-// an older life after a newer one, nor as anything after it has left; see deliver.
-func TestLivesAreToldInOrder(t *testing.T) {
+// A member restarts repeatedly, at the same and at other addresses. No incarnation is reported after a
+// newer one, or after it has left; see deliver.
+func TestIncarnationsAreReportedInOrder(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, nil)
 		b := t.start("b", 1, joining(a))
@@ -199,7 +199,7 @@ func TestLivesAreToldInOrder(t *testing.T) {
 			if life%3 == 0 {
 				address = fmt.Sprintf("127.0.0.2:%d", life)
 			}
-			if life%2 == 0 { // else it is gone before anybody knows of it
+			if life%2 == 0 { // else it is gone before others notice
 				a.sees("r", life, actors.MemberAlive)
 			}
 			r.SetInternal("x", fmt.Sprint(life))
@@ -240,15 +240,15 @@ func TestMembersFindEachOther(t *testing.T) {
 			for i := range 5 {
 				m.sees(fmt.Sprintf("m%d", i), uint64(100+i), actors.MemberAlive)
 			}
-			until(t, "the agent is told that members changed", func() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.changed > 0 })
+			until(t, "Changed is called", func() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.changed > 0 })
 		}
 		for _, m := range all {
 			if name := m.Self().Name; m.log.Has("member=" + name + " ") {
-				t.Errorf("the log of %s tells of itself", name)
+				t.Errorf("the log of %s mentions the member itself", name)
 			}
 		}
-		if !all[0].news["m2"].Server || all[0].news["m0"].Server {
-			t.Errorf("who is a server is told as %+v", all[0].news)
+		if !all[0].latest["m2"].Server || all[0].latest["m0"].Server {
+			t.Errorf("the servers are reported as %+v", all[0].latest)
 		}
 		info, _ := all[0].Member("m2") // the third that was started, a server
 		if !info.Server || info.Expect != 3 || info.RPC != "127.0.0.1:6868" || info.Version != "1" ||
@@ -272,7 +272,7 @@ func TestMembersFindEachOther(t *testing.T) {
 }
 
 // The same over real sockets.
-func TestMembersMeetOverSockets(t *testing.T) {
+func TestJoinOverSockets(t *testing.T) {
 	t.Parallel()
 	w := &world{t, network.System()}
 	a := w.start("a", 1, nil)
@@ -303,7 +303,7 @@ func TestCrashLeaveAndReturn(t *testing.T) {
 		until(t, "b knows the new address of c", func() bool { info, _ := b.Member("c"); return info.Address == c.address() })
 
 		c.Leave()
-		c.Leave() // twice is as once
+		c.Leave() // idempotent
 		a.sees("c", 2, actors.MemberLeft)
 		b.sees("c", 2, actors.MemberLeft)
 		if err := c.Close(); err != nil {
@@ -316,7 +316,7 @@ func TestCrashLeaveAndReturn(t *testing.T) {
 	})
 }
 
-// held is a network that hears no answer before it is released.
+// held is a network that withholds answers until it is released.
 type held struct {
 	network.Network
 	once     sync.Once
@@ -353,12 +353,12 @@ func (c *heldConn) Close() error {
 	return c.Conn.Close()
 }
 
-// A member that leaves waits for a join that has begun, which would take its goodbye back.
+// Leave waits for a pending join, which would revoke the leave.
 func TestLeaveWhileJoining(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, nil)
 		b := t.start("b", 1, joining(a))
-		a.sees("b", 1, actors.MemberAlive) // who comes later does not hear of who has left
+		a.sees("b", 1, actors.MemberAlive) // members that join later do not learn of those that left
 		join := func(name string) (*member, *held) {
 			slow := &held{Network: t.net, waits: make(chan struct{}), released: make(chan struct{})}
 			c := t.start(name, 1, func(c *gossip.Config) {
@@ -376,7 +376,7 @@ func TestLeaveWhileJoining(t *testing.T) {
 		}()
 		time.Sleep(300 * time.Millisecond)
 		if c.SaysGoodbye() {
-			t.Error("it says goodbye while it joins")
+			t.Error("it announces its leave during a join")
 		}
 		close(slow.released)
 		<-left
@@ -389,8 +389,8 @@ func TestLeaveWhileJoining(t *testing.T) {
 	})
 }
 
-// A member that comes back elsewhere before anybody noticed that it was gone is taken as
-// soon as they do, and does not give up before.
+// A member that returns at another address before its failure was noticed keeps trying, and is
+// accepted as soon as the others notice.
 func TestReturnElsewhereBeforeTheFailureIsNoticed(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, nil)
@@ -418,8 +418,8 @@ func TestReturnElsewhereBeforeTheFailureIsNoticed(t *testing.T) {
 	})
 }
 
-// Of two living members of one name the one that the others do not know gives up, and is
-// nobody's news before.
+// Of two live members with one name, the one that the others do not know gives up without ever being
+// reported.
 func TestNameTakenTwice(t *testing.T) {
 	t.Parallel()
 	for _, others := range []int{0, 2} {
@@ -433,7 +433,7 @@ func TestNameTakenTwice(t *testing.T) {
 					w.sees("a", 5, actors.MemberAlive)
 					a.sees(fmt.Sprint("w", i), 1, actors.MemberAlive)
 				}
-				life := uint64(6) // if nobody else knows whose the name is, it is who was there first
+				life := uint64(6) // without other members, the older one wins
 				if others > 0 {
 					life = 4
 				}
@@ -455,12 +455,12 @@ func TestNameTakenTwice(t *testing.T) {
 				if err := second.Own(ended(t)); err == nil || !strings.Contains(err.Error(), a.address()) || second.Taken() == nil {
 					t.Errorf("the second a does not have the name because: %v", err)
 				}
-				// Whom the second one tells first of the others takes it for no member, either.
+				// The first member that the second one contacts does not accept it either.
 				late := t.start("late", 1, joining(second))
 				if others > 0 {
 					late.sees("w0", 1, actors.MemberAlive)
 				}
-				second.Leave() // which nobody takes for a word of the first
+				second.Leave() // must not count as a leave of the first
 				if err := second.Close(); err != nil {
 					t.Fatal(err)
 				}
@@ -472,9 +472,9 @@ func TestNameTakenTwice(t *testing.T) {
 					if len(w.failures) > 0 {
 						t.Error(w.failures)
 					}
-					for _, news := range w.order {
-						if news.Name == "a" && (news.Incarnation != 5 || news.Status != actors.MemberAlive) {
-							t.Errorf("%s was told %+v", w.Self().Name, news)
+					for _, update := range w.order {
+						if update.Name == "a" && (update.Incarnation != 5 || update.Status != actors.MemberAlive) {
+							t.Errorf("%s received %+v", w.Self().Name, update)
 						}
 					}
 					w.mu.Unlock()
@@ -487,7 +487,7 @@ func TestNameTakenTwice(t *testing.T) {
 	}
 }
 
-// ended is a context that is over, for questions that are not to wait.
+// ended is a cancelled context, for calls that must not block.
 func ended(t testing.TB) context.Context {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -500,20 +500,20 @@ func TestTagsChange(t *testing.T) {
 		b := t.start("b", 1, joining(a))
 		b.sees("a", 1, actors.MemberAlive)
 		const itself = "port:6868 region:global role:%s rpc_addr:127.0.0.1:6868 version:1]"
-		told := func(m *member, tags string) func() bool {
+		reported := func(m *member, tags string) func() bool {
 			return func() bool {
 				m.mu.Lock()
 				defer m.mu.Unlock()
-				return fmt.Sprint(m.news["a"].Tags) == tags
+				return fmt.Sprint(m.latest["a"].Tags) == tags
 			}
 		}
-		until(t, "a has a role that nobody gave it", told(b, "map[dc:dc1 old:1 "+fmt.Sprintf(itself, "orrery")))
-		shown := maps.Clone(a.Self().Tags) // the Roster gives back what it was told
+		until(t, "a has a role that nobody gave it", reported(b, "map[dc:dc1 old:1 "+fmt.Sprintf(itself, "orrery")))
+		shown := maps.Clone(a.Self().Tags) // the Roster passes the reported tags back
 		delete(shown, "old")
 		shown["role"], shown["flag"] = "web", ""
 		a.SetTags(shown)
-		until(t, "b sees the new tags", told(b, "map[dc:dc1 flag: "+fmt.Sprintf(itself, "web")))
-		until(t, "a's own Roster hears of them", told(a, "map[dc:dc1 flag: "+fmt.Sprintf(itself, "web")))
+		until(t, "b sees the new tags", reported(b, "map[dc:dc1 flag: "+fmt.Sprintf(itself, "web")))
+		until(t, "a's own Roster hears of them", reported(a, "map[dc:dc1 flag: "+fmt.Sprintf(itself, "web")))
 		b.mu.Lock()
 		before, changed := len(b.order), b.changed
 		b.mu.Unlock()
@@ -522,11 +522,11 @@ func TestTagsChange(t *testing.T) {
 		until(t, "b hears that something changed", func() bool { b.mu.Lock(); defer b.mu.Unlock(); return b.changed > changed })
 		b.mu.Lock()
 		known := map[string]actors.Member{}
-		for i, news := range b.order {
-			if i >= before && reflect.DeepEqual(news, known[news.Name]) {
-				t.Errorf("the Roster was told of what does not concern it: %+v", news)
+		for i, update := range b.order {
+			if i >= before && reflect.DeepEqual(update, known[update.Name]) {
+				t.Errorf("the Roster received an irrelevant update: %+v", update)
 			}
-			known[news.Name] = news
+			known[update.Name] = update
 		}
 		b.mu.Unlock()
 		if info, _ := b.Member("a"); info.Tags["_raft"] != "" {
@@ -543,7 +543,7 @@ func TestTagsChange(t *testing.T) {
 			t.Error("it warns of tags that all have")
 		}
 
-		// What cannot be told is refused, and what was there stays.
+		// Tags that cannot be transmitted are refused, and the old ones stay.
 		long := map[string]string{"role": strings.Repeat("x", 600)}
 		if a.CheckTags(long) == nil || a.CheckTags(map[string]string{"server": "no"}) == nil || a.CheckExecutors([]string{long["role"]}) == nil {
 			t.Error("tags without end, or with the names of others, are allowed")
@@ -562,7 +562,7 @@ func TestTagsChange(t *testing.T) {
 			t.Errorf("%+v", info)
 		}
 
-		// With as many as there may be there is room for a goodbye.
+		// Tags of the maximum size leave space for the leave tag.
 		for most := map[string]string{}; a.CheckTags(most) == nil; most["role"] += "x" {
 			a.SetTags(most)
 		}
@@ -613,8 +613,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// A port that is taken for packets alone is not held for streams.
-func TestAPortIsTakenWholeOrNotAtAll(t *testing.T) {
+// If the UDP port is taken, the TCP port is released.
+func TestListenNeedsTCPAndUDP(t *testing.T) {
 	w := &world{t, network.System()}
 	address := networktest.Address(t)
 	packets, err := net.ListenPacket("udp", address)
@@ -632,8 +632,8 @@ func TestAPortIsTakenWholeOrNotAtAll(t *testing.T) {
 	streams.Close()
 }
 
-// Who has no key, or another, stays out, and what it sends does no harm.
-func TestStrangersStayOut(t *testing.T) {
+// Members with no key or another key cannot join, and their packets do no harm.
+func TestWrongKeyCannotJoin(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, nil)
 		stranger := func(name string, key []byte) *member {
@@ -660,7 +660,7 @@ func TestStrangersStayOut(t *testing.T) {
 		b.sees("a", 1, actors.MemberAlive)
 		for _, m := range []*member{other, open} { // they tried, as b did
 			until(t, "the stranger hears why nobody answers", func() bool {
-				return strings.Contains(fmt.Sprint(m.Unanswered()), "another encrypt secret")
+				return strings.Contains(fmt.Sprint(m.Unanswered()), "a different encrypt secret")
 			})
 		}
 		for _, m := range []*member{a, b} {
@@ -729,10 +729,10 @@ func TestRemove(t *testing.T) {
 		for _, m := range []*member{a, b} {
 			until(t, "c is forgotten", func() bool { _, known := m.Member("c"); return !known })
 		}
-		// What others say is not taken for the member's own goodbye.
+		// A removal by others is not mistaken for a voluntary leave.
 		a.mu.Lock()
-		if a.news["c"].Status != actors.MemberFailed {
-			t.Errorf("the Roster was told %+v", a.news["c"])
+		if a.latest["c"].Status != actors.MemberFailed {
+			t.Errorf("the Roster received %+v", a.latest["c"])
 		}
 		a.mu.Unlock()
 		t.start("c", 2, joining(a))
@@ -752,8 +752,8 @@ func (c *counted) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return c.Network.Dial(ctx, address)
 }
 
-// Who finds nobody asks again soon, and then as often as he is told to.
-func TestNobodyIsAskedTooOften(t *testing.T) {
+// A member that finds nobody retries quickly at first, then at the configured interval.
+func TestRetryJoinBacksOff(t *testing.T) {
 	apart(t, func(t *world) {
 		calls := &counted{Network: t.net}
 		a := t.start("a", 1, func(c *gossip.Config) { c.Network, c.RetryJoin = calls, []string{"127.0.0.2:1"} })
@@ -771,7 +771,7 @@ func TestNobodyIsAskedTooOften(t *testing.T) {
 			t.Error("a has not asked all")
 		}
 
-		// Who comes then is known at once.
+		// A member that joins then is known immediately.
 		b := t.start("b", 1, joining(a))
 		time.Sleep(time.Second)
 		_, here := a.Member("b")
@@ -785,15 +785,15 @@ func TestNobodyIsAskedTooOften(t *testing.T) {
 	})
 }
 
-// A server may begin a cluster once all were asked, or if it was found before it had to ask.
-func TestWhoWasFoundHasAsked(t *testing.T) {
+// A server may bootstrap once all addresses were tried, or if others found it first.
+func TestAskedOnceFoundByOthers(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, func(c *gossip.Config) { c.Bind = "127.0.0.1:5" })
 		until(t, "a, which has nobody to ask, has asked all", a.Asked)
 		time.Sleep(time.Minute)
 		a.mu.Lock()
 		if a.changed != 2 { // it knows itself, and has asked
-			t.Errorf("the agent of a was told %d times of changes", a.changed)
+			t.Errorf("Changed of a was called %d times", a.changed)
 		}
 		a.mu.Unlock()
 		b := t.start("b", 1, func(c *gossip.Config) {
@@ -804,7 +804,7 @@ func TestWhoWasFoundHasAsked(t *testing.T) {
 	})
 }
 
-// Whom others do not know, because he started anew, is introduced at once when he is told of.
+// A restarted member that others do not know introduces itself immediately on request.
 func TestIntroduce(t *testing.T) {
 	apart(t, func(t *world) {
 		at := func(c *gossip.Config) { c.Bind = "127.0.0.2:1" }
@@ -854,16 +854,16 @@ func TestGivesUpAfterRetryMax(t *testing.T) {
 		}
 		time.Sleep(4 * time.Minute)
 		if text := failed(joined); text != "[]" {
-			t.Errorf("who had found others gives up: %s", text)
+			t.Errorf("a member that had joined gives up: %s", text)
 		}
 		if info, known := joined.Member("other"); known {
-			t.Errorf("who was lost for longer than he may be is still known: %+v", info)
+			t.Errorf("a member lost for longer than Config.Lost is still listed: %+v", info)
 		}
 	})
 }
 
-// Two clusters do not become one, and who tries it reads why.
-func TestOfTwoClusters(t *testing.T) {
+// Two clusters do not merge, and the joining member logs why.
+func TestJoiningAnotherClusterFails(t *testing.T) {
 	apart(t, func(t *world) {
 		of := func(cluster string) func(*gossip.Config) {
 			return func(c *gossip.Config) { c.Server, c.Cluster = true, cluster }
@@ -872,7 +872,7 @@ func TestOfTwoClusters(t *testing.T) {
 		b := t.start("b", 1, func(c *gossip.Config) { joining(a)(c); of("two")(c) })
 		time.Sleep(150 * time.Second)
 		if n := strings.Count(b.log.String(), "not joining another cluster"); n < 2 || n > 3 || len(a.Members())+len(b.Members()) != 2 {
-			t.Errorf("it is said %d times in 150 seconds; a knows %v, b %v", n, a.Members(), b.Members())
+			t.Errorf("logged %d times in 150 seconds; a knows %v, b %v", n, a.Members(), b.Members())
 		}
 	})
 }
@@ -919,7 +919,7 @@ func (p brokenPackets) ReadFrom(b []byte) (int, net.Addr, error) {
 	return p.PacketConn.ReadFrom(b)
 }
 
-// A member whose sockets fail for a while goes on afterwards.
+// A member recovers from temporary socket errors.
 func TestSocketsThatFailForAWhile(t *testing.T) {
 	apart(t, func(t *world) {
 		a := t.start("a", 1, func(c *gossip.Config) { c.Network = &broken{t.net, time.Now().Add(10 * time.Second)} })
@@ -931,7 +931,7 @@ func TestSocketsThatFailForAWhile(t *testing.T) {
 
 func TestCloseWhileJoining(t *testing.T) {
 	apart(t, func(t *world) {
-		// Somebody takes the connection and says nothing.
+		// The peer accepts the connection and stays silent.
 		silent, err := t.net.Listen(t.Context(), "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -947,7 +947,7 @@ func TestCloseWhileJoining(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		caller, err := t.net.Dial(t.Context(), m.address()) // who says nothing, either
+		caller, err := t.net.Dial(t.Context(), m.address()) // also silent
 		if err != nil {
 			t.Fatal(err)
 		}

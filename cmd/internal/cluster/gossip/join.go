@@ -23,25 +23,25 @@ import (
 const (
 	firstRetry = 200 * time.Millisecond // after the first try: servers started together find each other quickly
 	askEvery   = time.Second            // until the others accept this member
-	askMost    = 7                      // members to ask for that
+	maxAsked   = 7                      // members to ask for that
 )
 
-// keepJoined looks for other members for ever: when none is left, and for missing ones in
+// joinLoop keeps looking for other members: when this one is alone, and for missing ones in
 // RetryJoin, as serf gives up on members that were lost for long.
-func (g *Gossip) keepJoined() {
-	known := g.remembered()
+func (g *Gossip) joinLoop() {
+	known := g.loadPeers()
 	g.join(g.cfg.Join, slog.LevelWarn)
 	started, joined, pause := time.Now(), false, firstRetry
-	for !g.gone() {
+	for !g.leaving() {
 		if len(g.cfg.RetryJoin) == 0 || !g.alone() {
-			g.haveAsked()
+			g.markAsked()
 		}
 		var wait time.Duration
 		_, disputed := g.claim.other()
 		switch {
-		case disputed, !g.alone() && g.claim.open():
+		case disputed, !g.alone() && g.claim.unsettled():
 			g.contest()
-			if g.claim.open() {
+			if g.claim.unsettled() {
 				wait = askEvery
 			}
 		case !g.alone():
@@ -49,33 +49,33 @@ func (g *Gossip) keepJoined() {
 			g.join(g.cfg.RetryJoin, slog.LevelDebug)
 			wait = g.cfg.RetryInterval
 		case g.cfg.RetryMax > 0 && !joined && time.Since(started) > time.Duration(g.cfg.RetryMax)*g.cfg.RetryInterval:
-			g.cfg.Failed(fmt.Errorf("retry-join: none of %s answered in %d times %v: check that one of them runs, with the same encrypt key",
+			g.cfg.Failed(fmt.Errorf("retry-join: none of %s answered in %d intervals of %v: check that one of them runs, with the same encrypt key",
 				strings.Join(g.cfg.RetryJoin, ", "), g.cfg.RetryMax, g.cfg.RetryInterval))
 			return
 		default:
 			wait = min(pause, g.cfg.RetryInterval)
 			g.join(g.cfg.RetryJoin, slog.LevelDebug) // reported by Unanswered
 			g.join(known, slog.LevelDebug)
-			g.haveAsked()
+			g.markAsked()
 			pause = 2 * wait
 		}
 		select {
-		case <-time.After(wait*3/4 + rand.N(wait/2+1)): // so that members do not act in step
+		case <-time.After(wait*3/4 + rand.N(wait/2+1)): // jitter
 		case <-g.rejoin:
 		case <-g.ctx.Done():
 		}
 	}
 }
 
-// gone reports whether the member is leaving.
-func (g *Gossip) gone() bool {
+// leaving reports whether the member is leaving.
+func (g *Gossip) leaving() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.left || g.ctx.Err() != nil
 }
 
-// join asks those targets for the cluster that are not known to be alive. Those that do not answer a ping
-// are left out while others can confirm this member's name.
+// join contacts the targets that are not known to be alive. It skips those that do not answer a
+// ping while others can confirm this member's name.
 func (g *Gossip) join(targets []string, level slog.Level) {
 	names := map[string]string{} // by address
 	var addresses []string
@@ -89,53 +89,53 @@ func (g *Gossip) join(targets []string, level slog.Level) {
 	}
 	others := g.others()
 	addresses = slices.DeleteFunc(addresses, func(a string) bool { return slices.Contains(others, a) })
-	for address, answers := range g.answering(addresses) {
-		if g.gone() {
+	for address, answers := range g.pingAll(addresses) {
+		if g.leaving() {
 			return
 		}
-		if waits := !answers && !g.alone() && g.claim.open(); !waits && !slices.Contains(g.others(), address) {
+		if waits := !answers && !g.alone() && g.claim.unsettled(); !waits && !slices.Contains(g.others(), address) {
 			g.joinAt(names[address], address, level)
 		}
 	}
 }
 
-// joinAt asks the member at an address that a target resolved to.
+// joinAt joins through one of the addresses that target resolved to.
 func (g *Gossip) joinAt(target, address string, level slog.Level) {
-	err := g.ask(address)
+	err := g.exchange(address)
 	if err != nil {
 		err = reason(err)
 	}
-	g.note(target, err)
-	if err == errForeign && !g.logs.saidLately(target) {
+	g.recordJoin(target, err)
+	if err == errForeign && !g.logs.loggedRecently(target) {
 		g.cfg.Log.Error("not joining another cluster", "address", target, "error", err)
 	}
-	if err != nil && !g.gone() {
+	if err != nil && !g.leaving() {
 		g.cfg.Log.Log(g.ctx, level, "no member answers", "address", target, "error", err)
 		return
 	}
 	g.refresh() // members found this way need not be asked again
 	wake(g.dirty)
-	if g.claim.open() {
-		g.hurry()
+	if g.claim.unsettled() {
+		g.retryJoin()
 	}
 }
 
-// ask asks one member for the cluster, and introduces this one.
-func (g *Gossip) ask(address string) error {
+// exchange swaps member lists with the member at an address.
+func (g *Gossip) exchange(address string) error {
 	select {
 	case g.joining <- struct{}{}:
 	case <-g.ctx.Done():
 		return g.ctx.Err()
 	}
 	defer func() { <-g.joining }()
-	if g.gone() {
+	if g.leaving() {
 		return errGone
 	}
 	_, err := g.serf.Join([]string{address}, true)
 	return err
 }
 
-var errGone = errors.New("this member leaves")
+var errGone = errors.New("this member is leaving")
 
 // reason extracts the cause from an error of memberlist or the network.
 func reason(err error) error {
@@ -145,7 +145,7 @@ func reason(err error) error {
 	}
 	text := err.Error()
 	switch {
-	case ofForeign(err):
+	case isForeign(err):
 		return errForeign
 	case strings.Contains(text, "no installed keys could decrypt"), strings.Contains(text, "encryption is"):
 		return errSecret
@@ -161,12 +161,12 @@ func reason(err error) error {
 }
 
 var (
-	errSecret = errors.New("it has another encrypt secret")
+	errSecret = errors.New("it has a different encrypt secret")
 	errSelf   = errors.New("this is the member itself")
-	errHungUp = errors.New("it hung up: is it a member with the same encrypt secret?")
+	errHungUp = errors.New("it closed the connection: is it a member with the same encrypt secret?")
 )
 
-func (g *Gossip) haveAsked() {
+func (g *Gossip) markAsked() {
 	g.mu.Lock()
 	first := !g.asked
 	g.asked = true
@@ -176,8 +176,8 @@ func (g *Gossip) haveAsked() {
 	}
 }
 
-// Asked reports whether every address in Join and RetryJoin was asked once, or all members
-// found that way are known: if there are no members then, it is not just too early.
+// Asked reports whether every address in Join and RetryJoin was tried once, and the members found
+// there are confirmed. From then on, an empty member list does not just mean that it is too early.
 func (g *Gossip) Asked() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -190,14 +190,14 @@ func (g *Gossip) Asked() bool {
 	return g.asked && known >= len(g.alive)
 }
 
-// note records the result of asking a configured address.
-func (g *Gossip) note(target string, err error) {
+// recordJoin records the result of asking a configured address.
+func (g *Gossip) recordJoin(target string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err == nil {
-		delete(g.silent, target)
+		delete(g.joinErrors, target)
 	} else {
-		g.silent[target] = err
+		g.joinErrors[target] = err
 	}
 }
 
@@ -209,7 +209,7 @@ func (g *Gossip) Unanswered() []string {
 	var others, own []string
 	targets := slices.Concat(g.cfg.Join, g.cfg.RetryJoin)
 	for _, target := range targets {
-		switch err := g.silent[target]; err {
+		switch err := g.joinErrors[target]; err {
 		case nil:
 		case errSelf:
 			own = append(own, target+": "+err.Error())
@@ -231,8 +231,8 @@ func (g *Gossip) resolve(target string, level slog.Level) []string {
 		ips, err = lookup(g.ctx, host)
 	}
 	if err != nil {
-		if !g.gone() {
-			g.note(target, err)
+		if !g.leaving() {
+			g.recordJoin(target, err)
 			g.cfg.Log.Log(g.ctx, level, "cannot resolve an address to join", "address", target, "error", err)
 		}
 		return nil
@@ -244,17 +244,17 @@ func (g *Gossip) resolve(target string, level slog.Level) []string {
 		}
 	}
 	if len(list) == 0 {
-		g.note(target, errSelf)
+		g.recordJoin(target, errSelf)
 	}
 	return list
 }
 
-// contest asks others whether this member owns its name, which also introduces it to them. It
-// stops if another member has the name.
+// contest asks other members whether this one owns its name, which also introduces it to them.
+// It fails the member if another one has the name.
 func (g *Gossip) contest() {
 	asked := g.others()
 	rand.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
-	asked = asked[:min(askMost, len(asked))]
+	asked = asked[:min(maxAsked, len(asked))]
 	if len(asked) == 0 { // perhaps the only other member claims the same name
 		for _, target := range slices.Concat(g.cfg.Join, g.cfg.RetryJoin) {
 			asked = append(asked, g.resolve(target, slog.LevelDebug)...)
@@ -262,7 +262,7 @@ func (g *Gossip) contest() {
 	}
 	var v votes
 	var heard []string
-	for address, answers := range g.answering(asked) {
+	for address, answers := range g.pingAll(asked) {
 		if 2*v.here > len(asked) {
 			break // the others cannot change the result
 		}
@@ -270,7 +270,7 @@ func (g *Gossip) contest() {
 			continue
 		}
 		var err error
-		elsewhere, here := g.claim.ask(func() { err = g.ask(address) })
+		elsewhere, here := g.claim.ask(func() { err = g.exchange(address) })
 		if err == nil {
 			heard = append(heard, address)
 		}
@@ -287,13 +287,13 @@ func (g *Gossip) contest() {
 	if other, ok := g.claim.other(); ok && v.here <= v.elsewhere {
 		v.answers = g.ping(g.cfg.Name, other)
 	}
-	if g.gone() {
+	if g.leaving() {
 		return
 	}
 	if err := g.claim.settle(v, g.cfg.Incarnation, g.cfg.Claim); err != nil {
 		g.cfg.Failed(err)
 	}
-	if !g.claim.open() && g.tags.take(tagNew) {
+	if !g.claim.unsettled() && g.tags.take(tagNew) {
 		g.introduce(heard)
 	}
 }
@@ -301,29 +301,29 @@ func (g *Gossip) contest() {
 // introduce announces that this member's name is accepted. A broadcast reaches nearly all
 // members, a direct exchange the rest.
 func (g *Gossip) introduce(to []string) {
-	if err := g.tags.apply(g.serf); err != nil && !g.gone() {
-		g.cfg.Log.Debug("gossip: that the name is confirmed may not have reached the others yet", "error", err)
+	if err := g.tags.apply(g.serf); err != nil && !g.leaving() {
+		g.cfg.Log.Debug("gossip: the name's confirmation may not have reached all members yet", "error", err)
 	}
 	for _, address := range to {
-		_ = g.ask(address)
+		_ = g.exchange(address)
 	}
 }
 
 // Introduce makes this member known to one that does not know it yet. It does not wait.
 func (g *Gossip) Introduce(to string) {
 	select {
-	case g.strangers <- to:
+	case g.introductions <- to:
 	default: // enough are queued, and they pass it on
 	}
 }
 
-// meet handles the requests of Introduce.
-func (g *Gossip) meet() {
+// introduceLoop handles the requests of Introduce.
+func (g *Gossip) introduceLoop() {
 	for {
 		select {
-		case name := <-g.strangers:
+		case name := <-g.introductions:
 			if info, known := g.Member(name); known && g.claim.lost() == nil {
-				_ = g.ask(info.Address)
+				_ = g.exchange(info.Address)
 			}
 		case <-g.ctx.Done():
 			return
@@ -331,15 +331,15 @@ func (g *Gossip) meet() {
 	}
 }
 
-// After a restart, a member also asks those that it knew before. So it finds the cluster even
-// if the configuration names no member that still exists.
+// After a restart, a member also contacts the members that it knew before. So it finds the cluster
+// even if none of the configured addresses still exists.
 const (
 	maxRemembered      = 64
 	maxRememberedBytes = 16 << 10
 )
 
-// remembered reads the stored addresses of others. Invalid ones are skipped.
-func (g *Gossip) remembered() []string {
+// loadPeers reads the stored addresses of others. Invalid ones are skipped.
+func (g *Gossip) loadPeers() []string {
 	if g.cfg.Remember == "" {
 		return nil
 	}
@@ -357,8 +357,8 @@ func (g *Gossip) remembered() []string {
 	return list
 }
 
-// remember stores the addresses of the others. If all are gone, the last ones are kept.
-func (g *Gossip) remember(members []Info) {
+// savePeers stores the addresses of the others. If all are gone, the last ones are kept.
+func (g *Gossip) savePeers(members []Info) {
 	var text bytes.Buffer
 	n := 0
 	for _, m := range members {
@@ -367,12 +367,12 @@ func (g *Gossip) remember(members []Info) {
 			n++
 		}
 	}
-	g.remembering.Lock() // so that it cannot follow forget
-	defer g.remembering.Unlock()
+	g.peersMu.Lock() // so that it cannot undo forgetPeers
+	defer g.peersMu.Unlock()
 	g.mu.Lock()
 	left := g.left
 	g.mu.Unlock()
-	if g.cfg.Remember == "" || n == 0 || left || slices.Equal(strings.Fields(text.String()), g.remembered()) {
+	if g.cfg.Remember == "" || n == 0 || left || slices.Equal(strings.Fields(text.String()), g.loadPeers()) {
 		return
 	}
 	next := g.cfg.Remember + ".next"
@@ -381,40 +381,40 @@ func (g *Gossip) remember(members []Info) {
 	}
 }
 
-// forget deletes the stored addresses, so that a member that left does not return by itself.
-func (g *Gossip) forget() {
-	g.remembering.Lock()
-	defer g.remembering.Unlock()
+// forgetPeers deletes the stored addresses, so that a member that left does not return by itself.
+func (g *Gossip) forgetPeers() {
+	g.peersMu.Lock()
+	defer g.peersMu.Unlock()
 	_ = os.Remove(g.cfg.Remember)
 }
 
-// kin prevents two clusters that each have a state from merging, after a wrong address to join,
-// or if every server was told to start a cluster. Their logs look alike to raft, which would
-// continue with both as one, although their states differ. It is memberlist's delegate for the
-// member list that is exchanged when joining.
-type kin struct{ g *Gossip }
+// mergeGuard prevents two bootstrapped clusters from merging, after a wrong join address or when
+// every server was configured to bootstrap. Their logs look alike to raft, which would treat them
+// as one although their states differ. It is memberlist's delegate for the member list that is
+// exchanged when joining.
+type mergeGuard struct{ g *Gossip }
 
-const foreign = "is a server of another cluster"
+const foreignServer = "is a server of another cluster"
 
 // errForeign is returned when joining another cluster.
-var errForeign = errors.New("it belongs to another cluster, and this server has its own with its own state: " +
+var errForeign = errors.New("it belongs to another cluster, and this server already has one with its own state: " +
 	"to join it, start with an empty data-dir")
 
-// NotifyMerge implements [memberlist.MergeDelegate]. Members that are gone do not count, nor this one's earlier life: the
-// others may list them for a day after a cluster was recovered without them.
-func (k kin) NotifyMerge(members []*memberlist.Node) error {
+// NotifyMerge implements [memberlist.MergeDelegate]. It ignores dead members and this member's
+// earlier incarnation, which others may list for a day after a cluster was recovered without them.
+func (k mergeGuard) NotifyMerge(members []*memberlist.Node) error {
 	own := k.g.tags.get(tagCluster)
 	for _, m := range members {
 		gone := m.State == memberlist.StateDead || m.State == memberlist.StateLeft || m.Name == k.g.cfg.Name
 		if of := tagsIn(m.Meta)[tagCluster]; own != "" && of != "" && of != own && !gone {
-			return errors.New(m.Name + " " + foreign)
+			return errors.New(m.Name + " " + foreignServer)
 		}
 	}
 	return nil
 }
 
-// ofForeign reports whether a join failed because of kin.
-func ofForeign(err error) bool { return strings.Contains(err.Error(), foreign) }
+// isForeign reports whether mergeGuard caused a join to fail.
+func isForeign(err error) bool { return strings.Contains(err.Error(), foreignServer) }
 
 // SetCluster sets the id of the cluster that this server's log belongs to. It will not join
 // any other. "" means none.

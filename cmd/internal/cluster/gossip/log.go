@@ -17,11 +17,11 @@ import (
 // Limits for serf's warnings: anyone who can send packets can cause them, and each costs a
 // line.
 const (
-	complaintsBurst  = 20
-	complaintsSecond = 1
+	warningBurst      = 20
+	warningsPerSecond = 1
 
-	sameEvery = time.Minute // the same warning from one address
-	sameKept  = 256         // remembered addresses and texts
+	repeatEvery = time.Minute // the same warning from one address
+	maxRepeats  = 256         // remembered addresses and texts
 )
 
 // serfLog receives the log of serf and memberlist. Their information becomes debug, as we
@@ -29,15 +29,15 @@ const (
 type serfLog struct {
 	log     *slog.Logger
 	limit   *rate.Limiter
-	left    atomic.Int64 // omitted warnings
+	omitted atomic.Int64 // omitted warnings
 	closing atomic.Bool  // warnings are caused by the shutdown
 
-	mu   sync.Mutex
-	said map[string]time.Time // warnings, with their source
+	mu     sync.Mutex
+	logged map[string]time.Time // warnings, with their source
 }
 
 func newSerfLog(to *slog.Logger) *serfLog {
-	return &serfLog{log: to, limit: rate.NewLimiter(complaintsSecond, complaintsBurst), said: map[string]time.Time{}}
+	return &serfLog{log: to, limit: rate.NewLimiter(warningsPerSecond, warningBurst), logged: map[string]time.Time{}}
 }
 
 func (l *serfLog) logger() *log.Logger { return log.New(l, "", 0) }
@@ -48,20 +48,20 @@ var levels = map[string]slog.Level{
 }
 
 const (
-	wordsSecret   = "received gossip with another encrypt secret, or none: all members of a cluster must have the same"
-	wordsStranger = "received gossip from a program that is not a member"
-	wordsUDP      = "a member can be reached by TCP, but not by UDP: open the gossip port for both"
+	warnSecret    = "received gossip with a different encrypt secret, or none: all members must have the same"
+	warnNotMember = "received gossip from a program that is not a member"
+	warnUDP       = "a member can be reached by TCP, but not by UDP: open the gossip port for both"
 )
 
-// ours maps parts of warnings to our texts; the first match counts. "" suppresses a warning:
-// members refute outdated news at each restart, and claim reports duplicate names.
-var ours = []struct{ part, words string }{
+// rewrites maps fragments of serf's warnings to our texts; the first match counts. "" suppresses a
+// warning: members refute stale updates at each restart, and claim reports duplicate names.
+var rewrites = []struct{ part, text string }{
 	{"Refuting", ""},
 	{"onflict", ""},
-	{"no installed keys", wordsSecret},
-	{"encryption is ", wordsSecret},
-	{"UDP probes failed", wordsUDP},
-	{"from=", wordsStranger},
+	{"no installed keys", warnSecret},
+	{"encryption is ", warnSecret},
+	{"UDP probes failed", warnUDP},
+	{"from=", warnNotMember},
 }
 
 // Write handles one line.
@@ -74,29 +74,29 @@ func (l *serfLog) Write(line []byte) (int, error) {
 	if level < slog.LevelWarn || l.closing.Load() {
 		l.log.Debug(string(text))
 	} else {
-		l.complain(string(text))
+		l.rewrite(string(text))
 	}
 	return len(line), nil
 }
 
-// complain logs a warning of serf.
-func (l *serfLog) complain(text string) {
-	for _, o := range ours {
+// rewrite logs a warning of serf.
+func (l *serfLog) rewrite(text string) {
+	for _, o := range rewrites {
 		if !strings.Contains(text, o.part) {
 			continue
 		}
 		l.log.Debug(text)
-		if o.words != "" {
-			l.warn(o.words, about(text))
+		if o.text != "" {
+			l.warn(o.text, sourceOf(text))
 		}
 		return
 	}
 	l.warn(text, slog.Attr{})
 }
 
-// about identifies the source of a warning: its address without the port, which changes, or the
+// sourceOf identifies the source of a warning: its address without the port, which changes, or the
 // member.
-func about(text string) slog.Attr {
+func sourceOf(text string) slog.Attr {
 	if _, from, ok := strings.Cut(text, "from="); ok {
 		if host, _, err := net.SplitHostPort(from); err == nil {
 			from = host
@@ -109,33 +109,33 @@ func about(text string) slog.Attr {
 }
 
 func (l *serfLog) warn(text string, about slog.Attr) {
-	if !l.log.Enabled(context.Background(), slog.LevelWarn) || l.saidLately(text+about.String()) {
+	if !l.log.Enabled(context.Background(), slog.LevelWarn) || l.loggedRecently(text+about.String()) {
 		return
 	}
 	if !l.limit.Allow() {
-		l.left.Add(1)
+		l.omitted.Add(1)
 		return
 	}
 	var attrs []slog.Attr
 	if about.Key != "" {
 		attrs = append(attrs, about)
 	}
-	if n := l.left.Swap(0); n > 0 {
+	if n := l.omitted.Swap(0); n > 0 {
 		attrs = append(attrs, slog.Int64("left_out", n))
 	}
 	l.log.LogAttrs(context.Background(), slog.LevelWarn, text, attrs...)
 }
 
-func (l *serfLog) saidLately(what string) bool {
+func (l *serfLog) loggedRecently(what string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	if now.Sub(l.said[what]) < sameEvery {
+	if now.Sub(l.logged[what]) < repeatEvery {
 		return true
 	}
-	if len(l.said) >= sameKept {
-		clear(l.said)
+	if len(l.logged) >= maxRepeats {
+		clear(l.logged)
 	}
-	l.said[what] = now
+	l.logged[what] = now
 	return false
 }

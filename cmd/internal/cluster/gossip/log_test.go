@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestSerfsLines(t *testing.T) {
+func TestSerfLogRewrites(t *testing.T) {
 	for line, want := range map[string]string{
 		"[ERR] memberlist: broken":   `level=WARN msg="memberlist: broken"`,
 		"[WARN] serf: odd\n":         `level=WARN msg="serf: odd"`,
@@ -21,9 +21,9 @@ func TestSerfsLines(t *testing.T) {
 		"":                           `level=DEBUG msg=""`,
 
 		"[WARN] memberlist: Refuting an alive message for 's3' (127.0.0.3:1) meta:([255 133] VS [255 132]), vsn:([] VS [])": `level=DEBUG msg="memberlist: Refuting`,
-		"[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.9:4711":           `level=WARN msg="` + wordsSecret + `" from=10.0.0.9` + "\n",
-		"[ERR] memberlist: discarding packet with unacceptable label \"\\x00\": from=10.0.0.9:4711":                         `level=WARN msg="` + wordsStranger + `" from=10.0.0.9` + "\n",
-		"[WARN] memberlist: Was able to connect to s2 over TCP but UDP probes failed, network may be misconfigured":         `level=WARN msg="` + wordsUDP + `" member=s2`,
+		"[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.9:4711":           `level=WARN msg="` + warnSecret + `" from=10.0.0.9` + "\n",
+		"[ERR] memberlist: discarding packet with unacceptable label \"\\x00\": from=10.0.0.9:4711":                         `level=WARN msg="` + warnNotMember + `" from=10.0.0.9` + "\n",
+		"[WARN] memberlist: Was able to connect to s2 over TCP but UDP probes failed, network may be misconfigured":         `level=WARN msg="` + warnUDP + `" member=s2`,
 	} {
 		var out bytes.Buffer
 		l := newSerfLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
@@ -36,30 +36,30 @@ func TestSerfsLines(t *testing.T) {
 	}
 }
 
-// Who sends nonsense does not fill the log with serf's complaints.
-func TestComplaintsAreBounded(t *testing.T) {
+// Garbage packets cannot flood the log with serf's warnings.
+func TestWarningsAreRateLimited(t *testing.T) {
 	l := newSerfLog(slog.New(slog.DiscardHandler))
-	for i := range 3 * sameKept {
-		if l.saidLately(fmt.Sprint(i)); len(l.said) > sameKept {
-			t.Fatalf("%d complaints are remembered", len(l.said))
+	for i := range 3 * maxRepeats {
+		if l.loggedRecently(fmt.Sprint(i)); len(l.logged) > maxRepeats {
+			t.Fatalf("%d complaints are remembered", len(l.logged))
 		}
 	}
 }
 
-// When the log has room again, it says how much was left out.
-func TestWhatWasLeftOutIsTold(t *testing.T) {
+// When the rate limit allows it again, the log says how many warnings were omitted.
+func TestOmittedWarningsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		l := newSerfLog(slog.New(slog.NewTextHandler(&out, nil)))
 		complain := func(i int) { _, _ = fmt.Fprintf(l, "[ERR] memberlist: Decrypt packet failed from=10.0.0.%d:1", i) }
-		for i := range complaintsBurst + 7 {
+		for i := range warningBurst + 7 {
 			for range 10 { // each address counts once
 				complain(i)
 			}
 		}
 		time.Sleep(time.Hour)
 		complain(-1)
-		if lines := strings.Split(strings.TrimSpace(out.String()), "\n"); len(lines) != complaintsBurst+1 || !strings.HasSuffix(lines[complaintsBurst], "left_out=7") {
+		if lines := strings.Split(strings.TrimSpace(out.String()), "\n"); len(lines) != warningBurst+1 || !strings.HasSuffix(lines[warningBurst], "left_out=7") {
 			t.Errorf("%d lines, the last %s", len(lines), lines[len(lines)-1])
 		}
 	})

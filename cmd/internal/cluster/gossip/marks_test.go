@@ -9,10 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// TestTheLongestTagsLeaveRoomForMarks: a server that accepts its tags can also announce all that happens
-// to it later, and can start again with the id of its cluster.
-func TestTheLongestTagsLeaveRoomForMarks(t *testing.T) {
-	const cluster = "ABCDEFGH-IJKL" // of a recovered one
+// A server that accepts its tags can also set every mark later, and can restart with its cluster id.
+func TestLongestTagsLeaveSpaceForMarks(t *testing.T) {
+	const cluster = "ABCDEFGH-IJKL" // of a recovered cluster
 	w := &world{t, networktest.NewMemory()}
 	server := func(c *gossip.Config) { c.Server = true }
 	a := w.start("a", 1, server)

@@ -15,9 +15,9 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// lookEvery is how often serf's list is read without an event: there is none for a member that
+// refreshEvery is how often serf's list is read without an event: there is none for a member that
 // started to leave but did not.
-const lookEvery = 5 * time.Second
+const refreshEvery = 5 * time.Second
 
 // Info is what gossip knows about a member. Maps and slices must not be modified.
 type Info struct {
@@ -28,7 +28,7 @@ type Info struct {
 	Status      actors.MemberStatus // alive, failed or left
 	Server      bool
 	Expect      int
-	Cluster     string            // that a server is of; "": none yet, or it does not say
+	Cluster     string            // a server's cluster id; "": none yet, or not reported
 	Tags        map[string]string // visible ones, by which jobs choose members; see tagsOf
 	Internal    map[string]string // see SetInternal
 	Protocol    [6]uint8          // min, max and current, of protocol and delegate
@@ -42,8 +42,8 @@ type Info struct {
 func infoOf(m serf.Member) (info Info, ok bool) {
 	incarnation, err := strconv.ParseUint(m.Tags[tagIncarnation], 36, 64)
 	ip, isIP := netip.AddrFromSlice(m.Addr)
-	goodbye := m.Tags[tagLeft] != ""
-	if err != nil || !isIP || m.Status == serf.StatusLeft && !goodbye {
+	voluntary := m.Tags[tagLeft] != ""
+	if err != nil || !isIP || m.Status == serf.StatusLeft && !voluntary {
 		return Info{}, false
 	}
 	expect, _ := strconv.Atoi(m.Tags[tagExpect])
@@ -72,16 +72,16 @@ func infoOf(m serf.Member) (info Info, ok bool) {
 	return info, true
 }
 
-// older reports whether news of a member is older than what is known.
-func older(news, known Info) bool {
-	return news.Incarnation < known.Incarnation ||
-		news.Incarnation == known.Incarnation && known.Status == actors.MemberLeft
+// older reports whether an update of a member is older than what is known.
+func older(update, known Info) bool {
+	return update.Incarnation < known.Incarnation ||
+		update.Incarnation == known.Incarnation && known.Status == actors.MemberLeft
 }
 
 // unconfirmed reports whether the others have not accepted the member's name yet.
 func (i Info) unconfirmed() bool { return i.Internal[newTag] != "" && i.Status != actors.MemberLeft }
 
-// until returns a member's status while the next life with its name is unconfirmed.
+// until returns a member's status while the next incarnation with its name is unconfirmed.
 func (i Info) until(next Info) Info {
 	if i.Status == actors.MemberAlive {
 		i.Status = next.Status
@@ -117,12 +117,12 @@ func (g *Gossip) Self() Info {
 
 // watch reports what changed.
 func (g *Gossip) watch() {
-	tick := time.Tick(lookEvery)
+	tick := time.Tick(refreshEvery)
 	for {
 		g.refresh()
 		g.report()
-		if g.claim.open() && !g.alone() {
-			g.hurry()
+		if g.claim.unsettled() && !g.alone() {
+			g.retryJoin()
 		}
 		select {
 		case <-g.dirty:
@@ -135,13 +135,13 @@ func (g *Gossip) watch() {
 
 // refresh reads serf's current member list.
 func (g *Gossip) refresh() {
-	g.looking.Lock() // so that an older list cannot overwrite a newer one
-	defer g.looking.Unlock()
-	g.take(g.serf.Members())
+	g.refreshMu.Lock() // so that an older list cannot overwrite a newer one
+	defer g.refreshMu.Unlock()
+	g.adopt(g.serf.Members())
 }
 
-// take adopts serf's member list, except for outdated news.
-func (g *Gossip) take(list []serf.Member) {
+// adopt adopts serf's member list, except for stale updates.
+func (g *Gossip) adopt(list []serf.Member) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	members := make(map[string]Info, len(list))
@@ -184,7 +184,7 @@ func (g *Gossip) report() {
 		}
 		changed = true
 		if m := info.member(); !had || !reflect.DeepEqual(m, known.member()) {
-			g.tell(info, known, had)
+			g.logChange(info, known, had)
 			g.cfg.Deliver(actors.RosterName, actors.MemberChanged{Member: m})
 		}
 	}
@@ -199,15 +199,15 @@ func (g *Gossip) report() {
 	if !changed {
 		return
 	}
-	g.remember(members)
+	g.savePeers(members)
 	if g.alone() {
-		g.hurry()
+		g.retryJoin()
 	}
 	g.cfg.Changed()
 }
 
-// tell logs a change of a member.
-func (g *Gossip) tell(info, known Info, had bool) {
+// logChange logs a change of a member.
+func (g *Gossip) logChange(info, known Info, had bool) {
 	if info.Name == g.cfg.Name {
 		return
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// of is what serf says of a member's life.
+// of returns serf's record of an incarnation of a member.
 func of(life uint64, status serf.MemberStatus, tags ...string) serf.Member {
 	m := serf.Member{
 		Name: "m", Addr: net.IPv4(127, 0, 0, 1), Port: uint16(life), Status: status,
@@ -30,15 +30,14 @@ func of(life uint64, status serf.MemberStatus, tags ...string) serf.Member {
 	return m
 }
 
-// Whatever serf says, and however late: no life of a member is told after a later one, and nothing of
-// one that has left.
-func TestLateNewsChangesNothing(t *testing.T) {
+// However late serf's updates are, no incarnation is reported after a later one, or after it has left.
+func TestStaleUpdatesAreIgnored(t *testing.T) {
 	alive, failed := of(1, serf.StatusAlive), of(1, serf.StatusFailed)
 	left, removed := of(1, serf.StatusLeft, tagLeft), of(1, serf.StatusLeft)
 	next, unconfirmed := of(2, serf.StatusAlive), of(2, serf.StatusAlive, tagNew)
 	for name, test := range map[string]struct {
 		said []serf.Member
-		want []string // "1 alive", as the Roster is told
+		want []string // "1 alive", as reported to the Roster
 		log  []string // for people
 	}{
 		"it comes, fails and is back": {
@@ -91,7 +90,7 @@ func TestLateNewsChangesNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var told []string
+			var reported []string
 			var lines bytes.Buffer
 			changed := 0
 			words := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
@@ -101,20 +100,20 @@ func TestLateNewsChangesNothing(t *testing.T) {
 					Name: "self", Changed: func() { changed++ }, Log: slog.New(slog.NewJSONHandler(&lines, nil)),
 					Deliver: func(_ string, msg any) {
 						m := msg.(actors.MemberChanged).Member
-						told = append(told, fmt.Sprint(m.Incarnation, " ", words[m.Status]))
+						reported = append(reported, fmt.Sprint(m.Incarnation, " ", words[m.Status]))
 					},
 				},
 			}
 			for _, m := range test.said {
-				g.take([]serf.Member{m})
+				g.adopt([]serf.Member{m})
 				if answers := m.Status == serf.StatusAlive || m.Status == serf.StatusLeaving; answers == g.alone() {
 					t.Errorf("%+v answers, and yet it is alone: %t", m, answers)
 				}
 				g.report()
-				g.report() // nothing is told twice
+				g.report() // nothing is reported twice
 			}
-			if !slices.Equal(told, test.want) {
-				t.Errorf("told %q, want %q", told, test.want)
+			if !slices.Equal(reported, test.want) {
+				t.Errorf("reported %q, want %q", reported, test.want)
 			}
 			var logged []string
 			for log := json.NewDecoder(&lines); log.More(); {
@@ -125,13 +124,13 @@ func TestLateNewsChangesNothing(t *testing.T) {
 				logged = append(logged, line.Msg)
 			}
 			if !slices.Equal(logged, test.log) || changed != len(test.log) {
-				t.Errorf("the log says %q, want %q; %d changes were told", logged, test.log, changed)
+				t.Errorf("the log says %q, want %q; %d changes were reported", logged, test.log, changed)
 			}
 		})
 	}
 }
 
-// Two clusters that each have a state of their own do not become one, whoever is told to join the other.
+// Two bootstrapped clusters do not merge, whichever joins the other.
 func TestTwoClustersStayApart(t *testing.T) {
 	for name, c := range map[string]struct {
 		own, other string
@@ -145,15 +144,15 @@ func TestTwoClustersStayApart(t *testing.T) {
 		"it has left":             {"one", "two", memberlist.Node{State: memberlist.StateLeft}, false},
 		"it was this member once": {"one", "two", memberlist.Node{Name: "self"}, false},
 	} {
-		g := &Gossip{cfg: Config{Name: "self"}, tags: newTagged(map[string]string{}, nil), retag: make(chan struct{}, 1)}
+		g := &Gossip{cfg: Config{Name: "self"}, tags: newTagSet(map[string]string{}, nil), retag: make(chan struct{}, 1)}
 		g.SetCluster(c.own)
 		tags := map[string]string{}
 		if c.other != "" {
 			tags[tagCluster] = c.other
 		}
 		c.member.Meta = encodeTags(t, tags)
-		err := kin{g}.NotifyMerge([]*memberlist.Node{&c.member})
-		if (err != nil) != c.apart || err != nil && !ofForeign(err) {
+		err := mergeGuard{g}.NotifyMerge([]*memberlist.Node{&c.member})
+		if (err != nil) != c.apart || err != nil && !isForeign(err) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -168,8 +167,8 @@ func encodeTags(t *testing.T, tags map[string]string) []byte {
 	return b.Bytes()
 }
 
-// Who knows nobody was too early, unless all were asked and all who were found are known.
-func TestWhetherAllWereAsked(t *testing.T) {
+// An empty member list counts only once all addresses were tried and all members found are confirmed.
+func TestAsked(t *testing.T) {
 	other := map[string]Info{"self": {Name: "self"}, "m": {Name: "m", Status: actors.MemberAlive}}
 	for name, test := range map[string]struct {
 		g    *Gossip

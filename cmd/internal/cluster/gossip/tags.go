@@ -21,7 +21,7 @@ const (
 	tagRegion     = "region"
 	tagServer     = "server"   // "true" on servers
 	tagRPC        = "rpc_addr" // host:port
-	tagPort       = "port"     // of it
+	tagPort       = "port"     // of tagRPC
 	tagVersion    = "version"
 	tagExpect     = "expect"    // number of servers required for the first election
 	tagBootstrap  = "bootstrap" // "1" on a server that expects itself only
@@ -48,15 +48,15 @@ const newTag = "new"
 // tagRole is set by users, or defaults to ours. The default is not transmitted: each release
 // adds it for other members.
 const (
-	tagRole  = "role"
-	roleOurs = "orrery"
+	tagRole     = "role"
+	defaultRole = "orrery"
 )
 
 // tagsOf splits a member's transmitted tags into visible ones, by which jobs choose members,
 // and our internal ones. All tags are interpreted here.
-func tagsOf(travelled map[string]string) (tags, own map[string]string) {
-	tags, own = map[string]string{tagRole: roleOurs}, map[string]string{}
-	for name, value := range travelled {
+func tagsOf(transmitted map[string]string) (tags, own map[string]string) {
+	tags, own = map[string]string{tagRole: defaultRole}, map[string]string{}
+	for name, value := range transmitted {
 		if key, is := strings.CutPrefix(name, internal); is {
 			own[key] = value
 		} else {
@@ -110,7 +110,7 @@ func (c Config) own(rpc, port string) map[string]string {
 	return tags
 }
 
-// Marks returns the keys for [Gossip.SetInternal] that a member always has room for, with values of one byte.
+// Marks returns the keys for [Gossip.SetInternal] for which space is reserved, with values of one byte.
 func Marks(server bool) []string {
 	if server {
 		return []string{"drain", "b", "out"}
@@ -171,9 +171,9 @@ func tagsIn(meta []byte) (tags map[string]string) {
 	return tags
 }
 
-// tagged contains the tags of this member: its own, from the configuration or set by the agent,
-// and the user's.
-type tagged struct {
+// tagSet holds this member's tags: the built-in ones, from the configuration or the agent, and
+// the user's.
+type tagSet struct {
 	mu   sync.Mutex
 	own  map[string]string
 	user map[string]string
@@ -182,29 +182,29 @@ type tagged struct {
 	applied  map[string]string
 }
 
-func newTagged(own, user map[string]string) *tagged {
-	t := &tagged{own: own, user: maps.Clone(user), applying: make(chan struct{}, 1)}
+func newTagSet(own, user map[string]string) *tagSet {
+	t := &tagSet{own: own, user: maps.Clone(user), applying: make(chan struct{}, 1)}
 	t.applied = t.all()
 	return t
 }
 
 // all returns all tags as sent to others.
-func (t *tagged) all() map[string]string {
+func (t *tagSet) all() map[string]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.with(t.user)
 }
 
-// itself returns the tags that do not depend on the user.
-func (t *tagged) itself() map[string]string {
+// builtin returns the visible tags that do not come from the user.
+func (t *tagSet) builtin() map[string]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	tags, _ := tagsOf(t.with(nil))
 	return tags
 }
 
-// with must be called with the lock held.
-func (t *tagged) with(user map[string]string) map[string]string {
+// with merges user's tags with the built-in ones. The lock must be held.
+func (t *tagSet) with(user map[string]string) map[string]string {
 	all := make(map[string]string, len(t.own)+len(user))
 	maps.Copy(all, user)
 	maps.Copy(all, t.own)
@@ -212,7 +212,7 @@ func (t *tagged) with(user map[string]string) map[string]string {
 }
 
 // check checks new tags of the user.
-func (t *tagged) check(user map[string]string) error {
+func (t *tagSet) check(user map[string]string) error {
 	if err := checkUser(user); err != nil {
 		return err
 	}
@@ -221,14 +221,14 @@ func (t *tagged) check(user map[string]string) error {
 	return checkSize(t.with(user))
 }
 
-func (t *tagged) setUser(user map[string]string) {
+func (t *tagSet) setUser(user map[string]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.user = maps.Clone(user)
 }
 
 // set sets one of our own tags; "" deletes it.
-func (t *tagged) set(name, value string) {
+func (t *tagSet) set(name, value string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if value == "" {
@@ -239,14 +239,14 @@ func (t *tagged) set(name, value string) {
 }
 
 // get returns one of our own tags.
-func (t *tagged) get(name string) string {
+func (t *tagSet) get(name string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.own[name]
 }
 
 // take deletes one of our own tags, and reports whether it existed.
-func (t *tagged) take(name string) bool {
+func (t *tagSet) take(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, had := t.own[name]
@@ -256,7 +256,7 @@ func (t *tagged) take(name string) bool {
 
 // apply sends the current tags to others, if they changed. It waits until at least one member
 // has them, at most for serf's BroadcastTimeout.
-func (t *tagged) apply(s *serf.Serf) error {
+func (t *tagSet) apply(s *serf.Serf) error {
 	t.applying <- struct{}{}
 	defer func() { <-t.applying }()
 	all := t.all()
@@ -271,50 +271,50 @@ func (t *tagged) apply(s *serf.Serf) error {
 }
 
 // CheckTags checks new tags of the user.
-func (g *Gossip) CheckTags(tags map[string]string) error { return g.tags.check(g.users(tags)) }
+func (g *Gossip) CheckTags(tags map[string]string) error { return g.tags.check(g.userTags(tags)) }
 
-// SetTags changes the user's tags. It returns at once; if they are invalid, see CheckTags, it
+// SetTags changes the user's tags. It does not block. If CheckTags rejects them, it
 // logs an error and changes nothing. They may include the member's built-in tags, as returned
 // in [Info.Tags].
 func (g *Gossip) SetTags(tags map[string]string) {
-	user := g.users(tags)
+	user := g.userTags(tags)
 	if err := g.tags.check(user); err != nil {
-		g.cfg.Log.Error("the tags of this member have not changed", "error", err)
+		g.cfg.Log.Error("cannot change this member's tags", "error", err)
 		return
 	}
 	g.tags.setUser(user)
 	wake(g.retag)
 }
 
-// CheckExecutors checks whether there is room for the names of the executors.
+// CheckExecutors checks that the names of the executors fit into the tags.
 func (g *Gossip) CheckExecutors(names []string) error {
 	all := g.tags.all()
 	all[tagExecutors] = strings.Join(names, ",")
 	return checkSize(all)
 }
 
-// SetExecutors announces the executors that the member offers. It returns at once.
+// SetExecutors announces the executors that the member offers. It does not block.
 func (g *Gossip) SetExecutors(names []string) {
 	g.tags.set(tagExecutors, strings.Join(names, ","))
 	wake(g.retag)
 }
 
 // SetInternal sets a tag for the agent's own use, which users do not see; see [Info.Internal].
-// "" deletes it. It returns at once. Space is only reserved for the keys in [Marks].
+// "" deletes it. It does not block. Space is only reserved for the keys in [Marks].
 func (g *Gossip) SetInternal(key, value string) {
 	g.tags.set(internal+key, value)
 	wake(g.retag)
 }
 
-// users removes the member's built-in tags.
-func (g *Gossip) users(tags map[string]string) map[string]string {
-	own, user := g.tags.itself(), maps.Clone(tags)
+// userTags removes the member's built-in tags.
+func (g *Gossip) userTags(tags map[string]string) map[string]string {
+	own, user := g.tags.builtin(), maps.Clone(tags)
 	maps.DeleteFunc(user, func(name, value string) bool { known, is := own[name]; return is && value == known })
 	return user
 }
 
-// keepTags sends new tags to others.
-func (g *Gossip) keepTags() {
+// tagLoop sends new tags to others.
+func (g *Gossip) tagLoop() {
 	for {
 		select {
 		case <-g.retag:

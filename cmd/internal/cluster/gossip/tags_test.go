@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// A member of the former release says no role of itself where its user gave none.
+// A member of an earlier release sends no role tag unless its user set one.
 func TestTagsOfAnotherRelease(t *testing.T) {
 	former := map[string]string{"_inc": "1", "_exec": "http,shell", "dc": "dc1", "region": "global", "version": "0.1", "server": "true", "port": "6868"}
 	for given, want := range map[string]string{"": "orrery", "web": "web"} {
@@ -32,8 +32,8 @@ func TestTagsOfAnotherRelease(t *testing.T) {
 	}
 }
 
-// TestWhatAMemberSaysIsHeard: all that it is configured with and others need to know.
-func TestWhatAMemberSaysIsHeard(t *testing.T) {
+// Other members receive every setting that they need.
+func TestTagsRoundTrip(t *testing.T) {
 	c := Config{Incarnation: 1 << 40, Server: true, Expect: 3, Cluster: "c1", Datacenter: "dc2", Region: "north", Executors: []string{"http", "shell"}, Slots: 8, Version: "1.2"}
 	want := Info{
 		Name: "s1", Address: "10.0.0.1:8946", RPC: "10.0.0.1:6868", Incarnation: 1 << 40, Server: true, Expect: 3, Cluster: "c1", Version: "1.2",

@@ -42,8 +42,8 @@ type wire struct {
 	stop  context.CancelFunc
 	loops sync.WaitGroup
 
-	calls  context.Context // ends with hangUp, and closes all dialed streams
-	hangUp context.CancelFunc
+	calls       context.Context // ends with cancelCalls, and closes all dialed streams
+	cancelCalls context.CancelFunc
 
 	mu      sync.Mutex
 	streams map[*stream]struct{} // open ones in both directions
@@ -75,7 +75,7 @@ func listen(ctx context.Context, n network.Network, host string, port int) (*wir
 				streams: map[*stream]struct{}{}, lobby: lobby.New(maxStreams),
 			}
 			w.ctx, w.stop = context.WithCancel(context.Background())
-			w.calls, w.hangUp = context.WithCancel(w.ctx)
+			w.calls, w.cancelCalls = context.WithCancel(w.ctx)
 			return w, got, nil
 		}
 		failed = errors.Join(err, l.Close())
@@ -96,11 +96,11 @@ func (w *wire) run() {
 	if c, ok := w.packets.(interface{ SetReadBuffer(int) error }); ok {
 		_ = c.SetReadBuffer(2 << 20) // like memberlist; with less, packets are lost earlier
 	}
-	w.loops.Go(w.takePackets)
-	w.loops.Go(w.takeStreams)
+	w.loops.Go(w.readPackets)
+	w.loops.Go(w.acceptStreams)
 }
 
-func (w *wire) takePackets() {
+func (w *wire) readPackets() {
 	buffer := make([]byte, maxPacket)
 	var pause backoff
 	for {
@@ -125,7 +125,7 @@ func (w *wire) takePackets() {
 	}
 }
 
-func (w *wire) takeStreams() {
+func (w *wire) acceptStreams() {
 	var pause backoff
 	for {
 		conn, err := w.listener.Accept()
@@ -145,7 +145,7 @@ func (w *wire) takeStreams() {
 		if err != nil {
 			continue
 		}
-		s.left = w.lobby.Enter(conn)
+		s.release = w.lobby.Enter(conn)
 		select {
 		case w.opened <- s:
 		case <-w.ctx.Done():
@@ -169,8 +169,8 @@ func (b *backoff) sleep(ctx context.Context) {
 // stream is closed when the wire shuts down.
 type stream struct {
 	net.Conn
-	wire *wire
-	left func() bool // leaves the lobby, or stops waiting for calls
+	wire    *wire
+	release func() bool // leaves the lobby, or stops waiting for calls
 }
 
 // track wraps conn in a stream, or closes it if the wire has shut down.
@@ -189,7 +189,7 @@ func (s *stream) Close() error {
 	s.wire.mu.Lock()
 	delete(s.wire.streams, s)
 	s.wire.mu.Unlock()
-	s.left()
+	s.release()
 	return s.Conn.Close()
 }
 
@@ -212,12 +212,12 @@ func (w *wire) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error
 	return w.WriteTo(b, to.Addr)
 }
 
-// dialWithin is the timeout for connecting: the kernel has tried twice by then. One dead
+// dialTimeout is the timeout for connecting: the kernel has tried twice by then. One dead
 // machine must not delay contacting the others.
-const dialWithin = 3 * time.Second
+const dialTimeout = 3 * time.Second
 
 func (w *wire) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(w.calls, min(timeout, dialWithin))
+	ctx, cancel := context.WithTimeout(w.calls, min(timeout, dialTimeout))
 	defer cancel()
 	conn, err := w.net.Dial(ctx, address)
 	if err != nil {
@@ -227,7 +227,7 @@ func (w *wire) DialTimeout(address string, timeout time.Duration) (net.Conn, err
 	if err != nil {
 		return nil, err
 	}
-	s.left = context.AfterFunc(w.calls, func() { _ = conn.Close() })
+	s.release = context.AfterFunc(w.calls, func() { _ = conn.Close() })
 	return s, nil
 }
 
@@ -269,7 +269,7 @@ func advertiseAddress(ctx context.Context, text, boundHost string, boundPort int
 			host, port, err = splitAddress(found, boundPort)
 		}
 		if err == nil && host == "" {
-			err = fmt.Errorf("it names no host")
+			err = fmt.Errorf("no host")
 		}
 		if err != nil {
 			return netip.AddrPort{}, fmt.Errorf("advertise-addr %q: %w", text, err)
@@ -306,7 +306,7 @@ func evaluate(text string) (string, error) {
 	}
 	found = strings.TrimSpace(found)
 	if strings.ContainsAny(found, " \t\n,") {
-		return "", fmt.Errorf("it gives several addresses, %q: want one", found)
+		return "", fmt.Errorf("the template yields several addresses, %q: want one", found)
 	}
 	return found, nil
 }

@@ -1,5 +1,5 @@
-// Package lobby bounds the number of open connections that are not authenticated yet. New
-// connections are always accepted, and replace the one that has been silent for longest.
+// Package lobby bounds the number of unauthenticated connections. A new connection is always
+// accepted, and evicts the oldest one from the address that has the most.
 package lobby
 
 import (
@@ -11,34 +11,34 @@ import (
 // Lobby contains the connections whose other side has not identified itself yet. It is safe for
 // concurrent use.
 type Lobby struct {
-	most int
+	limit int
 
 	mu    sync.Mutex
 	count int
-	from  map[string][]*guest // by address without port, in order of arrival
+	from  map[string][]*entry // by address without port, in order of arrival
 }
 
-type guest struct {
+type entry struct {
 	conn net.Conn
 	host string
-	in   bool // it is in from
+	in   bool // still listed in Lobby.from
 }
 
 // New returns a lobby for the given number of connections, at least one.
-func New(most int) *Lobby { return &Lobby{most: most, from: map[string][]*guest{}} }
+func New(limit int) *Lobby { return &Lobby{limit: limit, from: map[string][]*entry{}} }
 
 // Enter adds a connection. If there are too many, it closes the oldest one from the address
 // with the most. So connections from one address only compete with each other, and quick
 // clients are not affected. Call leave when the other side is known or the connection is over;
 // it reports whether the connection was still in the lobby.
 func (l *Lobby) Enter(c net.Conn) (leave func() (stayed bool)) {
-	g := &guest{conn: c, host: hostOf(c), in: true}
+	g := &entry{conn: c, host: hostOf(c), in: true}
 	l.mu.Lock()
 	l.from[g.host] = append(l.from[g.host], g)
 	l.count++
-	var out *guest
-	if l.count > l.most {
-		out = l.fullest()
+	var out *entry
+	if l.count > l.limit {
+		out = l.victim()
 		l.remove(out)
 	}
 	l.mu.Unlock()
@@ -54,25 +54,25 @@ func (l *Lobby) Enter(c net.Conn) (leave func() (stayed bool)) {
 	}
 }
 
-// fullest returns the oldest guest from the address with the most. Ties are decided by address,
+// victim returns the oldest entry from the address with the most. Ties are decided by address,
 // for determinism.
-func (l *Lobby) fullest() *guest {
-	var of string
-	for host, guests := range l.from {
-		if n := len(l.from[of]); len(guests) > n || len(guests) == n && host < of {
-			of = host
+func (l *Lobby) victim() *entry {
+	var busiest string
+	for host, entries := range l.from {
+		if n := len(l.from[busiest]); len(entries) > n || len(entries) == n && host < busiest {
+			busiest = host
 		}
 	}
-	return l.from[of][0]
+	return l.from[busiest][0]
 }
 
-func (l *Lobby) remove(g *guest) {
+func (l *Lobby) remove(g *entry) {
 	if !g.in {
 		return
 	}
 	g.in = false
 	l.count--
-	l.from[g.host] = slices.DeleteFunc(l.from[g.host], func(other *guest) bool { return other == g })
+	l.from[g.host] = slices.DeleteFunc(l.from[g.host], func(other *entry) bool { return other == g })
 	if len(l.from[g.host]) == 0 {
 		delete(l.from, g.host)
 	}

@@ -46,7 +46,7 @@ func (l *Log) snapshot(ctx context.Context) (from io.ReadCloser, err error) {
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		newest, err := l.snapshots.newest()
 		if err == nil && newest == nil {
-			err = errors.New("there is none yet")
+			err = errors.New("no snapshot exists yet")
 		}
 		return newest, err
 	}
@@ -57,30 +57,30 @@ func (l *Log) snapshot(ctx context.Context) (from io.ReadCloser, err error) {
 	return from, err
 }
 
-// hole is the gap between the newest index in the log and that of a restored state. The latter
+// restoreGap separates the newest index in the log from the index of a restored state, which
 // must be chosen before raft assigns it, while entries are still being appended.
-const hole = 1 << 20
+const restoreGap = 1 << 20
 
 // Restore replaces the cluster's state with a snapshot from Backup, of this cluster or another.
 // Only the leader can do that, one at a time, and it steps down afterwards. See
 // [store.State.Adapt] for what is kept of the replaced state. Work that was missed since the
 // snapshot is left out, unless runMissed is set.
 //
-// The error is Invalid if the snapshot is invalid or of a newer format or version, and nothing
-// has changed; Unavailable if nothing has changed for another reason; Unknown if the outcome is
-// unknown.
+// The error is Invalid if the snapshot is corrupt or of a newer format or version, and
+// Unavailable for other failures that changed nothing. Unknown means that the state may or may
+// not have been replaced.
 func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	const what = "restore the state"
 	if !l.replacing.TryLock() { // two would choose the same index
-		return orrery.Errorf(orrery.Unavailable, "%s: another restore is under way", what)
+		return orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
 	}
-	begun := false
+	started := false
 	end := func() {
 		l.seal(false)
 		l.replacing.Unlock()
 	}
 	defer func() {
-		if !begun {
+		if !started {
 			end()
 		}
 	}()
@@ -93,29 +93,29 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 	if err := l.do(ctx, l.flush); err != nil {
 		return orrery.Errorf(orrery.Unavailable, "%s: %v", what, err)
 	}
-	as, err := l.replaced(ctx, what)
+	as, err := l.readCurrent(ctx, what)
 	if err != nil {
 		return err
 	}
-	index := l.raft.LastIndex() + hole
+	index := l.raft.LastIndex() + restoreGap
 	as.Index, as.Term, as.SkipMissed = index+1, term, !runMissed
 	backup.Adapt(as)
 	var raised bytes.Buffer
 	snapshot := backup.Snapshot()
-	_, _ = snapshot.WriteTo(&raised) // a buffer takes everything
+	_, _ = snapshot.WriteTo(&raised) // writes to a buffer cannot fail
 	snapshot.Close()
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: "restore", Index: index, Term: term, Size: int64(raised.Len())}
-	begun = true
+	started = true
 	err = l.do(ctx, func() error { // it may end after ctx
 		defer end()
-		if l.leadsIn() != term { // another leader may have restored a state
+		if l.leaderTerm() != term { // another leader may have restored a state
 			return raft.ErrNotLeader
 		}
 		return l.raft.Restore(meta, &raised, 0)
 	})
-	// After its state was replaced, the leader has told the actors that it no longer leads. It
-	// starts leading again in another term.
-	if l.leadsIn() == 0 && l.raft.State() == raft.Leader {
+	// The restore made the actors give up leadership. Step down, so that they can regain it in a
+	// new term.
+	if l.leaderTerm() == 0 && l.raft.State() == raft.Leader {
 		l.stepDown()
 	}
 	return coded(what, err)
@@ -125,7 +125,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, runMissed bool) error {
 func (l *Log) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, error) {
 	const what = "plan a restore"
 	if !l.replacing.TryLock() { // each needs the memory of two states
-		return store.Restoration{}, orrery.Errorf(orrery.Unavailable, "%s: another restore is under way", what)
+		return store.Restoration{}, orrery.Errorf(orrery.Unavailable, "%s: another restore is in progress", what)
 	}
 	defer l.replacing.Unlock()
 	backup, _, err := l.readBackup(what, r)
@@ -133,7 +133,7 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, 
 		return store.Restoration{}, err
 	}
 	defer backup.Close()
-	as, err := l.replaced(ctx, what)
+	as, err := l.readCurrent(ctx, what)
 	if err != nil {
 		return store.Restoration{}, err
 	}
@@ -143,7 +143,7 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader) (store.Restoration, 
 
 // readBackup returns the state in a snapshot, and the term in which this server leads.
 func (l *Log) readBackup(what string, r io.Reader) (backup *store.State, term uint64, err error) {
-	if term = l.leadsIn(); term == 0 {
+	if term = l.leaderTerm(); term == 0 {
 		return nil, 0, orrery.Errorf(orrery.Unavailable, "%s: this server is not the leader", what)
 	}
 	if backup, err = store.Open(); err != nil {
@@ -156,8 +156,8 @@ func (l *Log) readBackup(what string, r io.Reader) (backup *store.State, term ui
 	return backup, term, nil
 }
 
-// replaced returns what a backup takes over from the current state.
-func (l *Log) replaced(ctx context.Context, what string) (store.Raised, error) {
+// readCurrent returns what a restored backup inherits from the current state.
+func (l *Log) readCurrent(ctx context.Context, what string) (store.Raised, error) {
 	now, err := l.snapshot(ctx)
 	if err != nil {
 		return store.Raised{}, coded(what, err)
@@ -167,7 +167,7 @@ func (l *Log) replaced(ctx context.Context, what string) (store.Raised, error) {
 	return store.Raised{Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work, Floor: time.Now()}, err
 }
 
-// seal makes Propose refuse all entries, or take them again.
+// seal makes Propose refuse all entries, or accept them again.
 func (l *Log) seal(yes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -178,29 +178,29 @@ func (l *Log) seal(yes bool) {
 func (l *Log) flush() error {
 	for {
 		l.mu.Lock()
-		done := l.flights == 0 || !l.sealed
+		done := l.inFlight == 0 || !l.sealed
 		l.mu.Unlock()
 		if done {
 			return nil
 		}
-		if !l.pause(time.Millisecond) {
+		if !l.sleep(time.Millisecond) {
 			return raft.ErrRaftShutdown
 		}
 	}
 }
 
-// leadsIn returns the term in which this server leads, as the actors know it; 0: none.
-func (l *Log) leadsIn() uint64 {
+// leaderTerm returns the term of the leadership announced to the actors, or 0 if there is none.
+func (l *Log) leaderTerm() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.term
 }
 
-// peersFile, in the log's folder, requests a recovery; see the package comment.
+// peersFile, in the log's directory, requests a recovery; see the package comment.
 const peersFile = "peers.json"
 
-// recover makes the servers in the peers file the cluster, if that file exists. It gets another id: servers
-// that return with the old log are not part of it.
+// recover replaces the raft configuration with the peers file, if there is one. The cluster gets
+// a new id, which excludes servers that return with the old log.
 func (l *Log) recover(config *raft.Config) error {
 	if l.cfg.Dir == "" {
 		return nil
@@ -208,10 +208,10 @@ func (l *Log) recover(config *raft.Config) error {
 	path := filepath.Join(l.cfg.Dir, peersFile)
 	peers, err := readPeers(path, l.cfg.Self, l.transport.LocalAddr())
 	if errors.Is(err, os.ErrNotExist) {
-		return l.identify(func(is *identity) error { is.Recovers, is.Before = false, ""; return nil })
+		return l.updateIdentity(func(is *identity) error { is.Recovers, is.Before = false, ""; return nil })
 	}
 	if err == nil {
-		err = l.identify(func(is *identity) error { is.recover(peers); return nil })
+		err = l.updateIdentity(func(is *identity) error { is.recover(peers); return nil })
 	}
 	if err != nil {
 		return err
@@ -224,17 +224,17 @@ func (l *Log) recover(config *raft.Config) error {
 	if l.first != nil { // RecoverCluster opens it itself
 		_ = l.first.Close()
 	}
-	err = raft.RecoverCluster(config, salvage{l, state}, l.disk.cached, l.disk, l.snapshots, l.transport, peers)
+	err = raft.RecoverCluster(config, recoveryFSM{l, state}, l.disk.cached, l.disk, l.snapshots, l.transport, peers)
 	if err != nil {
 		return fmt.Errorf("recover from %s: %w", path, err)
 	}
 	if l.first, err = l.snapshots.newest(); err != nil {
 		return err
 	}
-	if err := l.trustLog(); err != nil {
+	if err := l.allowVoting(); err != nil {
 		return err
 	}
-	l.log.Warn("the log was recovered: all its entries count as committed", "file", path, "servers", fmt.Sprint(peers.Servers))
+	l.log.Warn("raft log recovered: all its entries count as committed", "file", path, "servers", fmt.Sprint(peers.Servers))
 	return os.Remove(path)
 }
 
@@ -248,8 +248,8 @@ type peer struct {
 	NonVoter bool               `json:"non_voter"`
 }
 
-// readPeers reads the peers file for the server with that name and address. It checks
-// everything: a server started with wrong peers waits for ever.
+// readPeers reads the peers file for the server with that name and address. It validates
+// strictly, because a server started with wrong peers waits forever.
 func readPeers(path, self string, address raft.ServerAddress) (peers raft.Configuration, err error) {
 	data, err := text.ReadFile(path, maxPeers)
 	if err != nil {
@@ -285,7 +285,7 @@ func checkPeers(servers []peer, self raft.ServerID) error {
 		case s.ID == "":
 			return fmt.Errorf("server %d has no id", i+1)
 		case names[s.ID]:
-			return fmt.Errorf("%q is there twice", s.ID)
+			return fmt.Errorf("%q is listed twice", s.ID)
 		case err != nil || host == "" || port == "":
 			return fmt.Errorf("%q has the invalid address %q", s.ID, s.Address)
 		}
@@ -296,21 +296,21 @@ func checkPeers(servers []peer, self raft.ServerID) error {
 	}
 	switch {
 	case !names[self]:
-		return fmt.Errorf("this server, %q, is missing and would wait for ever", self)
+		return fmt.Errorf("this server, %q, is missing and would wait forever", self)
 	case votes == 0:
-		return errors.New("none of its servers votes")
+		return errors.New("no server is a voter")
 	}
 	return nil
 }
 
-// salvage is the state into which a recovery replays the log.
-type salvage struct {
+// recoveryFSM is the state machine into which a recovery replays the log.
+type recoveryFSM struct {
 	l     *Log
 	state *store.State
 }
 
 // Apply implements [raft.FSM].
-func (s salvage) Apply(e *raft.Log) any {
+func (s recoveryFSM) Apply(e *raft.Log) any {
 	entry, err := wire.DecodeEntry(content(e))
 	if err != nil {
 		panic(fmt.Sprintf("raftlog: entry %d cannot be read: %v", e.Index, err)) // like the Store
@@ -320,10 +320,10 @@ func (s salvage) Apply(e *raft.Log) any {
 }
 
 // Restore implements [raft.FSM].
-func (s salvage) Restore(from io.ReadCloser) error { return s.state.Restore(from) }
+func (s recoveryFSM) Restore(from io.ReadCloser) error { return s.state.Restore(from) }
 
 // Snapshot implements [raft.FSM]. The log may end with raft's own entries.
-func (s salvage) Snapshot() (raft.FSMSnapshot, error) {
+func (s recoveryFSM) Snapshot() (raft.FSMSnapshot, error) {
 	last, err := s.l.disk.LastIndex()
 	if err != nil {
 		return nil, err
@@ -335,23 +335,23 @@ func (s salvage) Snapshot() (raft.FSMSnapshot, error) {
 		}
 		s.state.Apply(last, e.Term, nil)
 	}
-	return whole{s.state.Snapshot()}, nil
+	return staticSnapshot{s.state.Snapshot()}, nil
 }
 
-// whole is a snapshot of a state that does not change.
-type whole struct{ *store.Snapshot }
+// staticSnapshot is a snapshot of a state that no longer changes.
+type staticSnapshot struct{ *store.Snapshot }
 
 // Persist implements [raft.FSMSnapshot].
-func (w whole) Persist(sink raft.SnapshotSink) error {
+func (w staticSnapshot) Persist(sink raft.SnapshotSink) error {
 	_, err := w.WriteTo(sink)
 	return err
 }
 
 // Release implements [raft.FSMSnapshot].
-func (w whole) Release() { w.Close() }
+func (w staticSnapshot) Release() { w.Close() }
 
-// ServersIn returns the names of the last known servers of the log in a folder, or nil if there
-// is no log or its cluster has not started. The log must not be open.
+// ServersIn returns the names of the raft servers last recorded in dir, or nil if dir has no
+// log or the cluster was never bootstrapped. The log must not be open.
 func ServersIn(dir string) (names []string, err error) {
 	if _, err := os.Stat(filepath.Join(dir, "log")); errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -368,7 +368,7 @@ func ServersIn(dir string) (names []string, err error) {
 	return names, err
 }
 
-// lastConfiguration returns that of the newest entry with one, or else of the newest snapshot.
+// lastConfiguration returns the newest configuration in the log, or else in the snapshots.
 func lastConfiguration(disk storage) (c raft.Configuration, err error) {
 	first, err := disk.FirstIndex()
 	if err != nil {

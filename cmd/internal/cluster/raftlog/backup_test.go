@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// during is a backup that has something done when it is first read.
+// during is a backup that calls a function when it is first read.
 type during struct {
 	*bytes.Reader
 	do func()
@@ -30,9 +30,8 @@ func (d *during) Read(b []byte) (int, error) {
 	return d.Reader.Read(b)
 }
 
-// TestTwoRestoresAtOnce: the later one is refused, as both would put their state at the same
-// place of the log.
-func TestTwoRestoresAtOnce(t *testing.T) {
+// The second of two concurrent restores is refused, as both would choose the same index.
+func TestConcurrentRestores(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, false, nil)
 	states := b.withStates(t) // fails at an entry that does not follow the restored state
@@ -113,11 +112,11 @@ func TestPeersFile(t *testing.T) {
 		"nobody":                      {`[]`, `this server, "s1", is missing`},
 		"no port":                     {`[{"id": "s1", "address": "10.0.0.1"}]`, `"s1" has the invalid address "10.0.0.1"`},
 		"no id":                       {`[{"address": "10.0.0.1:6868"}]`, "server 1 has no id"},
-		"twice":                       {`[{"id": "s1", "address": "a:1"}, {"id": "s1", "address": "b:1"}]`, `"s1" is there twice`},
+		"twice":                       {`[{"id": "s1", "address": "a:1"}, {"id": "s1", "address": "b:1"}]`, `"s1" is listed twice`},
 		"nothing":                     {"", `this server, "s1", is missing`},
 		"only addresses":              {`["10.0.0.1:6868"]`, `line 1, column 2: [0]: "10.0.0.1:6868": expected fields such as id: value`},
 		"a wrong text and a good one": {`["10.0.0.1:6868"] [{"id": "s1", "address": "a:1"}]`, "line 1, column"},
-		"no vote":                     {`[{"id": "s1", "address": "a:1", "non_voter": true}]`, "none of its servers votes"},
+		"no vote":                     {`[{"id": "s1", "address": "a:1", "non_voter": true}]`, "no server is a voter"},
 		"a misspelt field":            {`[{"id": "s1", "adress": "a:1"}]`, `line 1, column 15: unknown field "adress": did you mean address?`},
 		"cut short":                   {`[{"id": "s1"`, "unexpected end"},
 	} {

@@ -13,50 +13,51 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// How a cluster starts. Gossip may be late or one-sided, so servers can differ about who is there, and two
-// lists of servers could each start a cluster. Therefore:
+// Bootstrapping. Gossip may be late or asymmetric, so servers can disagree about who is present,
+// and two lists of servers could each bootstrap a cluster. These rules prevent that:
 //
-//   - The first server of a list, by name, asks all others on it. When all agree, it alone bootstraps raft with the list.
-//     The others get the log from it.
-//   - A server with a log refuses, and one that knows of such a server, or of others that come first.
-//   - A server agrees to one cluster at a time, and votes in no other. That is durable before it answers. It agrees to
-//     another one if the founder of the first has dropped that, or has left.
-//   - A founder that agrees to another cluster drops its own. While it asks, it agrees to none.
+//   - The first server of a list by name, the founder, asks all others on it. If all agree, it
+//     alone bootstraps raft with the list and replicates the log to them.
+//   - A server refuses if it has a log, or knows a server that has one or that sorts earlier.
+//   - A server agrees to one cluster at a time and votes in no other. It persists the agreement
+//     before it replies, and is released only if the founder has abandoned that cluster or left.
+//   - A founder that agrees to another cluster abandons its own. While asking, it agrees to none.
 //
-// So of two lists that share a server at most one starts. If a founder is lost for good after all have agreed, and before
-// any of them has its log, the others wait for a server of its name: it can be a new one.
+// So at most one of two overlapping lists is bootstrapped. If a founder is permanently lost after
+// all have agreed but before any has its log, the others wait for a server with its name, which
+// may be a new one.
 
-// askAgain is the pause after servers did not agree. Most often, gossip has not reached all yet.
-const askAgain = 100 * time.Millisecond
+// bootstrapRetry is the delay after a refusal. Usually gossip has just not reached everyone yet.
+const bootstrapRetry = 100 * time.Millisecond
 
 // askTimeout is how long a server may take to answer.
 const askTimeout = 2 * time.Second
 
-// question is what a founder asks the servers on its list.
-type question struct {
-	Cluster string     `json:"cluster"` // the id of the cluster that it would start
-	Founder string     `json:"founder"`
-	Servers []founding `json:"servers,omitempty"`
-	Agrees  bool       `json:"agrees,omitempty"` // the answer binds; otherwise it only tells what it would be
-	Holds   bool       `json:"holds,omitempty"`  // instead: does the founder still mean to start that cluster, or has it?
+// bootstrapRequest is what a founder asks the servers on its list.
+type bootstrapRequest struct {
+	Cluster string            `json:"cluster"` // the id of the proposed cluster
+	Founder string            `json:"founder"`
+	Servers []bootstrapServer `json:"servers,omitempty"`
+	Agrees  bool              `json:"agrees,omitempty"` // the reply is binding; otherwise this is a dry run
+	Holds   bool              `json:"holds,omitempty"`  // asks the founder instead whether it still stands by that cluster
 }
 
-// founding is a server on a list.
-type founding struct {
+// bootstrapServer is a server on a founder's list.
+type bootstrapServer struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
 }
 
-// reply says why a server does not agree; "": it does.
-type reply struct {
+// bootstrapReply holds the reason for a refusal, or "" if the server agrees.
+type bootstrapReply struct {
 	No string `json:"no,omitempty"`
 }
 
-// Begun reports whether this server's log belongs to a cluster: it has entries or knows of
-// servers. Gossip must tell the others.
+// Begun reports whether this server's log belongs to a cluster: it has entries or a
+// configuration. The caller must announce that through gossip.
 func (l *Log) Begun() bool { return len(l.configuration().Servers) > 0 }
 
-// bootstrap starts a cluster if that is this server's task. It returns false if the servers do not agree yet.
+// bootstrap bootstraps a cluster if this server is the founder. It returns false if it must be retried.
 func (l *Log) bootstrap() bool {
 	if l.cfg.Expect == 0 || l.Begun() || l.raft.LastIndex() > 0 {
 		return true
@@ -67,29 +68,29 @@ func (l *Log) bootstrap() bool {
 	if len(first) == 0 || string(first[0].ID) != l.cfg.Self {
 		return true
 	}
-	l.founding.Lock()
-	err := l.found(first)
-	l.founding.Unlock()
+	l.bootstrapMu.Lock()
+	err := l.bootstrapWith(first)
+	l.bootstrapMu.Unlock()
 	if err == nil || errors.Is(err, raft.ErrCantBootstrap) { // a leader was faster
-		l.waitsFor(nil)
+		l.setBootstrapError(nil)
 		return true
 	}
 	if l.ctx.Err() == nil {
-		l.waitsFor(err)
+		l.setBootstrapError(err)
 	}
 	return false
 }
 
-// found bootstraps raft with these servers if all of them agree.
-func (l *Log) found(servers []raft.Server) error {
-	q := question{Cluster: newID(), Founder: l.cfg.Self}
+// bootstrapWith bootstraps raft with these servers if all of them agree.
+func (l *Log) bootstrapWith(servers []raft.Server) error {
+	q := bootstrapRequest{Cluster: newID(), Founder: l.cfg.Self}
 	if is := l.id(); is.Founder == l.cfg.Self {
 		q.Cluster = is.Cluster
 	}
 	for _, s := range servers {
-		q.Servers = append(q.Servers, founding{string(s.ID), string(s.Address)})
+		q.Servers = append(q.Servers, bootstrapServer{string(s.ID), string(s.Address)})
 	}
-	for _, q.Agrees = range []bool{false, true} { // so that they are bound for a moment only
+	for _, q.Agrees = range []bool{false, true} { // a dry run first keeps the binding phase short
 		if err := l.mayAgree(q); err != nil {
 			return err
 		}
@@ -102,19 +103,19 @@ func (l *Log) found(servers []raft.Server) error {
 			return err
 		}
 	}
-	err := l.takeBack()
+	err := l.undoBootstrap()
 	if err == nil {
 		err = l.do(l.ctx, func() error { return l.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error() })
 	}
 	if err == nil {
 		l.log.Info("cluster bootstrapped", "cluster", q.Cluster, "servers", fmt.Sprint(servers))
-		l.elect()
+		l.campaign()
 	}
 	return err
 }
 
 // askAll returns nil if all servers agree.
-func (l *Log) askAll(servers []raft.Server, q question) error {
+func (l *Log) askAll(servers []raft.Server, q bootstrapRequest) error {
 	answers := make(chan error, len(servers))
 	for _, s := range servers {
 		go func() { answers <- l.ask(s.ID, s.Address, q) }()
@@ -132,13 +133,13 @@ func (l *Log) askAll(servers []raft.Server, q question) error {
 	return errors.New(strings.Join(why, "; "))
 }
 
-// refusal is an answer, unlike all other errors of ask.
+// refusal is a negative reply. All other errors of ask mean that no reply arrived.
 type refusal struct{ server, why string }
 
-func (r refusal) Error() string { return r.server + " does not agree: " + r.why }
+func (r refusal) Error() string { return r.server + " refuses: " + r.why }
 
-// ask returns nil if a server says yes. Questions use raft's connections; raft's own calls never begin with a brace.
-func (l *Log) ask(id raft.ServerID, address raft.ServerAddress, q question) error {
+// ask returns nil if a server agrees. Requests share raft's connections: raft's RPCs never begin with a brace.
+func (l *Log) ask(id raft.ServerID, address raft.ServerAddress, q bootstrapRequest) error {
 	if l.cfg.Named {
 		address = raft.ServerAddress(id) + "@" + address
 	}
@@ -149,7 +150,7 @@ func (l *Log) ask(id raft.ServerID, address raft.ServerAddress, q question) erro
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(within))
-	var r reply
+	var r bootstrapReply
 	if err = json.NewEncoder(conn).Encode(q); err == nil {
 		err = json.NewDecoder(io.LimitReader(conn, maxPeers)).Decode(&r)
 	}
@@ -164,45 +165,45 @@ func (l *Log) ask(id raft.ServerID, address raft.ServerAddress, q question) erro
 	return nil
 }
 
-// answer answers a question on a connection.
-func (l *Log) answer(from io.Reader, conn net.Conn) {
+// serveBootstrap answers one bootstrapRequest on a connection.
+func (l *Log) serveBootstrap(from io.Reader, conn net.Conn) {
 	_ = conn.SetDeadline(time.Now().Add(askTimeout))
-	var q question
+	var q bootstrapRequest
 	if json.NewDecoder(io.LimitReader(from, maxPeers)).Decode(&q) != nil {
 		return
 	}
-	var r reply
-	if err := l.consider(q); err != nil {
+	var r bootstrapReply
+	if err := l.handleBootstrap(q); err != nil {
 		r.No = err.Error()
 	}
 	_ = conn.SetDeadline(time.Now().Add(askTimeout))
 	_ = json.NewEncoder(conn).Encode(r)
 }
 
-// consider returns nil if this server agrees to what a founder asks.
-func (l *Log) consider(q question) error {
+// handleBootstrap returns nil if this server agrees to a founder's request.
+func (l *Log) handleBootstrap(q bootstrapRequest) error {
 	if q.Holds {
 		if is := l.id(); is.Cluster != q.Cluster {
-			return errors.New("it has dropped that cluster")
+			return errors.New("it has abandoned that cluster")
 		}
 		return nil
 	}
-	if !l.founding.TryLock() {
-		return errors.New("it asks others itself")
+	if !l.bootstrapMu.TryLock() {
+		return errors.New("it is bootstrapping a cluster itself")
 	}
-	defer l.founding.Unlock()
+	defer l.bootstrapMu.Unlock()
 	err := l.mayAgree(q)
 	if err == nil && q.Agrees {
 		err = l.agree(q)
 	}
 	if err != nil {
-		l.waitsFor(fmt.Errorf("%s asks this server to take part, and it does not agree: %w", q.Founder, err))
+		l.setBootstrapError(fmt.Errorf("this server refuses to bootstrap with %s: %w", q.Founder, err))
 	}
 	return err
 }
 
-// mayAgree returns why this server cannot agree to a cluster with the servers in q. l.founding must be held.
-func (l *Log) mayAgree(q question) error {
+// mayAgree returns why this server cannot agree to the cluster in q, or nil. l.bootstrapMu must be held.
+func (l *Log) mayAgree(q bootstrapRequest) error {
 	l.mu.Lock()
 	known := slices.Clone(l.servers)
 	l.mu.Unlock()
@@ -210,7 +211,7 @@ func (l *Log) mayAgree(q question) error {
 		return errors.New("it has just started")
 	}
 	if l.Begun() {
-		return errors.New("it belongs to a cluster already")
+		return errors.New("it already belongs to a cluster")
 	}
 	if l.cfg.Expect != len(q.Servers) {
 		return fmt.Errorf("its bootstrap-expect is %d", l.cfg.Expect)
@@ -224,20 +225,20 @@ func (l *Log) mayAgree(q question) error {
 		known[i].Alive, known[i].Left, known[i].Expect, known[i].Address = true, false, l.cfg.Expect, s.Address
 	}
 	if i := slices.IndexFunc(known, func(s Server) bool { return s.Begun && !s.Left }); i >= 0 {
-		return fmt.Errorf("%s belongs to a cluster already", known[i].Name)
+		return fmt.Errorf("%s already belongs to a cluster", known[i].Name)
 	}
 	for i, s := range founders(l.cfg.Expect, known) {
 		if string(s.ID) != q.Servers[i].Name {
-			return fmt.Errorf("%s is there, too, and comes first", s.ID)
+			return fmt.Errorf("%s is also alive and sorts earlier by name", s.ID)
 		}
 	}
-	return l.free(q)
+	return l.checkUnbound(q)
 }
 
-// free returns nil unless this server has agreed to another cluster that may still start.
-func (l *Log) free(q question) error {
+// checkUnbound returns nil unless this server has agreed to another cluster that may still be bootstrapped.
+func (l *Log) checkUnbound(q bootstrapRequest) error {
 	is := l.id()
-	if is.Founder == "" || is.Founder == l.cfg.Self || is.Founder == q.Founder { // a founder starts one at most
+	if is.Founder == "" || is.Founder == l.cfg.Self || is.Founder == q.Founder { // a founder bootstraps at most one
 		return nil
 	}
 	l.mu.Lock()
@@ -250,24 +251,24 @@ func (l *Log) free(q question) error {
 	if founder.Left && !founder.Begun {
 		return nil
 	}
-	err := errors.New("it is not known")
+	err := errors.New("that server is unknown")
 	if founder.Address != "" {
-		err = l.ask(raft.ServerID(is.Founder), raft.ServerAddress(founder.Address), question{Cluster: is.Cluster, Founder: is.Founder, Holds: true})
+		err = l.ask(raft.ServerID(is.Founder), raft.ServerAddress(founder.Address), bootstrapRequest{Cluster: is.Cluster, Founder: is.Founder, Holds: true})
 	}
 	if errors.As(err, new(refusal)) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("it has agreed to a cluster that %s starts, and %w", is.Founder, err)
+		return fmt.Errorf("it has already agreed to bootstrap with %s, and %w", is.Founder, err)
 	}
-	return fmt.Errorf("it has agreed to a cluster that %s starts", is.Founder)
+	return fmt.Errorf("it has already agreed to bootstrap with %s", is.Founder)
 }
 
 // agree binds this server to the cluster in q.
-func (l *Log) agree(q question) error {
-	err := l.identify(func(is *identity) error {
+func (l *Log) agree(q bootstrapRequest) error {
+	err := l.updateIdentity(func(is *identity) error {
 		if is.Committed {
-			return errors.New("it belongs to a cluster already")
+			return errors.New("it already belongs to a cluster")
 		}
 		*is = identity{Cluster: q.Cluster, Founder: q.Founder}
 		return nil
@@ -275,39 +276,39 @@ func (l *Log) agree(q question) error {
 	if err != nil {
 		return err
 	}
-	return l.trustLog() // nothing can have been lost of a new cluster
+	return l.allowVoting() // a new cluster has no entries to lose
 }
 
-// waitsFor notes why no cluster starts.
-func (l *Log) waitsFor(err error) {
+// setBootstrapError records why bootstrapping is blocked, and logs each new reason.
+func (l *Log) setBootstrapError(err error) {
 	l.mu.Lock()
-	news := err != nil && (l.unbegun == nil || l.unbegun.Error() != err.Error()) // it is retried repeatedly
-	l.unbegun = err
+	changed := err != nil && (l.bootstrapErr == nil || l.bootstrapErr.Error() != err.Error()) // it is retried repeatedly
+	l.bootstrapErr = err
 	l.mu.Unlock()
-	if news {
-		l.log.Info("the cluster cannot start yet", "reason", err)
+	if changed {
+		l.log.Info("cannot bootstrap the cluster yet", "reason", err)
 	}
 }
 
-// Unbegun returns why no cluster started when this server was asked last, or asked the others; nil: there was no
-// obstacle.
+// Unbegun returns what blocked the latest attempt to bootstrap in which this server took part,
+// or nil.
 func (l *Log) Unbegun() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.unbegun
+	return l.bootstrapErr
 }
 
-// takeBack undoes a failed start. Raft stores the first term before it writes the first entry;
+// undoBootstrap undoes a failed bootstrap. Raft stores the first term before the first entry;
 // if that fails for lack of space, raft would later consider the log to be in use. No cluster
 // has an election in its first term, so an empty log cannot have that term for another reason.
-func (l *Log) takeBack() error {
+func (l *Log) undoBootstrap() error {
 	if term, err := l.disk.GetUint64(termKey); err != nil || term != 1 {
 		return nil // raft reports any error
 	}
 	return l.disk.SetUint64(termKey, 0)
 }
 
-// founders returns the servers that start a cluster, or nil if it is too early.
+// founders returns the servers that bootstrap a cluster, or nil if it is too early.
 func founders(expect int, known []Server) []raft.Server {
 	var first []raft.Server
 	for _, s := range known {

@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// views is what gossip tells each server at first: the numbers of those it knows, itself among them.
+// views sets which servers, by number, each server initially knows through gossip, including itself.
 func (c *cluster) views(expect int, views ...string) {
-	c.view = func(of int, known []Server) (list []Server) {
+	c.view = func(viewer int, known []Server) (list []Server) {
 		for i, s := range known {
-			if s.Expect = expect; views == nil || strings.Contains(views[of], fmt.Sprint(i+1)) {
+			if s.Expect = expect; views == nil || strings.Contains(views[viewer], fmt.Sprint(i+1)) {
 				list = append(list, s)
 			}
 		}
@@ -41,9 +41,9 @@ func (b *books) agree() {
 	}
 }
 
-// TestOneClusterStarts where three of five servers start one and gossip tells them of different ones: two groups
-// each know three, and share one.
-func TestOneClusterStarts(t *testing.T) {
+// Three of five servers bootstrap, and gossip is inconsistent: two groups each know three servers and
+// share one.
+func TestOnlyOneClusterBootstraps(t *testing.T) {
 	for name, views := range map[string][]string{
 		"the shared one knows the first group":  {"125", "125", "345", "345", "125"},
 		"the shared one knows the second group": {"125", "125", "345", "345", "345"},
@@ -85,8 +85,8 @@ func TestOneClusterStarts(t *testing.T) {
 	}
 }
 
-// TestStartsInAnyOrder draws when servers start, crash and hear of each other.
-func TestStartsInAnyOrder(t *testing.T) {
+// Servers start, crash and discover each other in random order.
+func TestBootstrapInAnyOrder(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
@@ -100,15 +100,15 @@ func TestStartsInAnyOrder(t *testing.T) {
 			}
 			steps := chance.Perm(n * n)
 			for _, step := range steps {
-				of, other := step/n, step%n
+				viewer, other := step/n, step%n
 				switch s := c.servers[other]; {
 				case s.life == 0:
 					s.start()
 				case chance.IntN(8) == 0:
 					s.crash()
 				}
-				if !strings.Contains(views[of], fmt.Sprint(other+1)) {
-					views[of] += fmt.Sprint(other + 1)
+				if !strings.Contains(views[viewer], fmt.Sprint(other+1)) {
+					views[viewer] += fmt.Sprint(other + 1)
 				}
 				c.views(3, views[:]...)
 				c.gossip()

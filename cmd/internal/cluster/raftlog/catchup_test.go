@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestAServerKnowsWhenItHasCaughtUp: not without a majority, and not before it was given what
-// was written while it was down.
+// A server has not caught up without a majority, nor before it has received what was written while it
+// was down.
 func TestAServerKnowsWhenItHasCaughtUp(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, nil)
@@ -40,29 +40,35 @@ func TestAServerKnowsWhenItHasCaughtUp(t *testing.T) {
 	c.reaches("that all have", func() bool { return c.servers[0].log.CaughtUp() && c.servers[1].log.CaughtUp() })
 }
 
-func TestAbreast(t *testing.T) {
+func TestCatchUp(t *testing.T) {
 	for name, test := range map[string]struct {
-		do   func(*abreast)
+		do   func(*catchUp)
 		want bool
 	}{
-		"nobody leads":                          {func(a *abreast) { a.pass(2, 9); a.look(9) }, false},
-		"a leader that does not know what was":  {func(a *abreast) { a.pass(2, 9); a.hear(3, 4); a.look(9) }, false},
-		"its first entry was applied":           {func(a *abreast) { a.pass(2, 9); a.hear(3, 4); a.pass(3, 10); a.look(10) }, true},
-		"its first entry is not applied yet":    {func(a *abreast) { a.pass(2, 9); a.hear(3, 4); a.pass(3, 10); a.look(9) }, false},
-		"a leader of long, and much is missing": {func(a *abreast) { a.hear(3, 90); a.pass(3, 10); a.look(89) }, false},
-		"a leader of long, and nothing is":      {func(a *abreast) { a.hear(3, 90); a.hear(3, 95); a.pass(3, 10); a.look(90) }, true},
-		"it stays so":                           {func(a *abreast) { a.hear(3, 9); a.pass(3, 9); a.look(9); a.hear(4, 20); a.look(9) }, true},
+		"nobody leads":                          {func(a *catchUp) { a.delivered(2, 9); a.update(9) }, false},
+		"a leader that does not know what was":  {func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.update(9) }, false},
+		"its first entry was applied":           {func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.delivered(3, 10); a.update(10) }, true},
+		"its first entry is not applied yet":    {func(a *catchUp) { a.delivered(2, 9); a.leaderCommitted(3, 4); a.delivered(3, 10); a.update(9) }, false},
+		"a leader of long, and much is missing": {func(a *catchUp) { a.leaderCommitted(3, 90); a.delivered(3, 10); a.update(89) }, false},
+		"a leader of long, and nothing is":      {func(a *catchUp) { a.leaderCommitted(3, 90); a.leaderCommitted(3, 95); a.delivered(3, 10); a.update(90) }, true},
+		"it stays so": {func(a *catchUp) {
+			a.leaderCommitted(3, 9)
+			a.delivered(3, 9)
+			a.update(9)
+			a.leaderCommitted(4, 20)
+			a.update(9)
+		}, true},
 	} {
-		var a abreast
-		if test.do(&a); a.yes != test.want {
-			t.Errorf("%s: %t", name, a.yes)
+		var a catchUp
+		if test.do(&a); a.done != test.want {
+			t.Errorf("%s: %t", name, a.done)
 		}
 	}
 }
 
-// TestWhatWasCommittedBeforeALifeIsPast: on a server that replays it, on one that is sent it
-// because it was away, and on one that leads alone; what is written later is news to all.
-func TestWhatWasCommittedBeforeALifeIsPast(t *testing.T) {
+// Entries committed before a start are past on a server that replays them, one that receives them
+// after an absence, and one that leads alone. Later entries are past on none.
+func TestEntriesBeforeAStartArePast(t *testing.T) {
 	t.Parallel()
 	for name, servers := range map[string]int{"alone": 1, "of three": 3} {
 		t.Run(name, func(t *testing.T) {
@@ -97,7 +103,7 @@ func TestWhatWasCommittedBeforeALifeIsPast(t *testing.T) {
 			for _, e := range b.all[servers-1].entries {
 				switch data := string(e.Entry); {
 				case (data == "seen" || data == "missed") && e.Index > past:
-					t.Errorf("%q is entry %d and counts as news after %d", data, e.Index, past)
+					t.Errorf("%q is entry %d and counts as new after %d", data, e.Index, past)
 				case data == "news" && e.Index <= past:
 					t.Errorf("%q is entry %d and counts as past up to %d", data, e.Index, past)
 				}
@@ -106,8 +112,8 @@ func TestWhatWasCommittedBeforeALifeIsPast(t *testing.T) {
 	}
 }
 
-// A server votes once it has, as far as it said lately, nearly all of the log. Before that a leader that
-// falls silent could leave a majority that lacks what was committed.
+// A server is promoted once it recently reported having nearly all of the log. Before that, losing the
+// leader could leave a majority that lacks committed entries.
 func TestAServerVotesOnceItHasCaughtUp(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, false, nil)
@@ -115,7 +121,7 @@ func TestAServerVotesOnceItHasCaughtUp(t *testing.T) {
 		b.write("entry")
 	}
 	l := c.servers[0].log
-	c.reaches("that the log grows no longer", func() bool { l.mu.Lock(); defer l.mu.Unlock(); return l.flights == 0 })
+	c.reaches("that the log grows no longer", func() bool { l.mu.Lock(); defer l.mu.Unlock(); return l.inFlight == 0 })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	last, now := l.raft.LastIndex(), time.Now().Add(time.Hour) // however slow the machine is
@@ -134,7 +140,7 @@ func TestAServerVotesOnceItHasCaughtUp(t *testing.T) {
 	} {
 		l.answers["new"] = test.said
 		got := l.changeFor(Server{Name: "new", Address: "new:1", Alive: true}, members)
-		if votes := got != nil && strings.Contains(got.text, "votes"); votes != test.votes {
+		if votes := got != nil && strings.HasPrefix(got.text, "promote"); votes != test.votes {
 			t.Errorf("%s: the change is %+v, want that it votes: %t", name, got, test.votes)
 		}
 	}
@@ -160,7 +166,7 @@ func (b *books) commits(data string, servers ...int) {
 	})
 }
 
-// TestAServerWithoutItsLogDoesNotVote for one that lacks what the two others had committed.
+// A server that lost its log does not vote for one that lacks committed entries.
 func TestAServerWithoutItsLogDoesNotVote(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, nil)
@@ -190,8 +196,8 @@ func TestAServerWithoutItsLogDoesNotVote(t *testing.T) {
 	b.commits("with its vote", 0, 2)
 }
 
-// TestTheOnlyLogThatIsLeftLeads without an operator.
-func TestTheOnlyLogThatIsLeftLeads(t *testing.T) {
+// The only server with a log becomes the leader without an operator.
+func TestTheLastServerWithALogLeads(t *testing.T) {
 	t.Parallel()
 	for _, servers := range []int{2, 3} {
 		c, b := begin(t, servers, servers, false, nil)
@@ -209,7 +215,7 @@ func TestTheOnlyLogThatIsLeftLeads(t *testing.T) {
 	}
 }
 
-// TestACandidateThatCatchesUpNeedsAllVotes, as its own is worth nothing.
+// A candidate that is catching up needs all other votes, as its own does not count.
 func TestACandidateThatCatchesUpNeedsAllVotes(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, nil)
@@ -224,12 +230,12 @@ func TestACandidateThatCatchesUpNeedsAllVotes(t *testing.T) {
 	s.start()
 	const term = 1000
 	grant := func([]byte) (bool, error) { return true, nil }
-	if counts, _ := s.log.canvass("s2", term, nil, grant); counts {
+	if counts, _ := s.log.requestVote("s2", term, nil, grant); counts {
 		t.Error("one vote of two counts")
 	}
 	c.reaches("that both votes count", func() bool { // its own elections replace these answers
-		_, _ = s.log.canvass("s2", term, nil, grant)
-		counts, _ := s.log.canvass("s3", term, nil, grant)
+		_, _ = s.log.requestVote("s2", term, nil, grant)
+		counts, _ := s.log.requestVote("s3", term, nil, grant)
 		return counts
 	})
 }

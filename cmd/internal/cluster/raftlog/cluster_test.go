@@ -28,8 +28,8 @@ type cluster struct {
 	servers []*server
 	tune    func(*Config)
 	deliver func(server int, msg any)
-	ghost   *server                               // it is dead, and gossip has not noticed; nil: none
-	view    func(of int, known []Server) []Server // what gossip tells a server of what is known; nil: all
+	ghost   *server                                   // it is dead, and gossip has not noticed; nil: none
+	view    func(viewer int, known []Server) []Server // the servers that gossip shows to viewer; nil: all
 
 	mu    sync.Mutex
 	queue []delivery
@@ -44,7 +44,7 @@ type delivery struct {
 	msg          any
 }
 
-// server is what is left of a server when it is down.
+// server is the part of a server that survives a restart.
 type server struct {
 	c       *cluster
 	index   int
@@ -55,7 +55,7 @@ type server struct {
 	log     *Log
 	life    int // 0 while it is down
 	lives   int
-	trouble error // told by Failed
+	trouble error // from Config.Failed
 }
 
 func newCluster(t testing.TB, servers int, files bool, tune func(*Config)) *cluster {
@@ -81,7 +81,7 @@ func newCluster(t testing.TB, servers int, files bool, tune func(*Config)) *clus
 	return c
 }
 
-// listen waits for a port that is still held by a former life.
+// listen waits for a port that an earlier incarnation still holds.
 func (s *server) listen(address string) net.Listener {
 	s.c.t.Helper()
 	for range 300 {
@@ -125,10 +125,10 @@ func (s *server) config() Config {
 	}
 	s.lives++
 	s.life = s.lives
-	life := s.life
+	incarnation := s.life
 	cfg.Deliver = func(_ string, msg any) {
 		s.c.mu.Lock()
-		s.c.queue = append(s.c.queue, delivery{s.index, life, msg})
+		s.c.queue = append(s.c.queue, delivery{s.index, incarnation, msg})
 		s.c.mu.Unlock()
 		wake(s.c.news)
 	}
@@ -148,7 +148,7 @@ func (s *server) start() {
 	s.c.gossip()
 }
 
-// gossip tells all servers what it knows.
+// gossip reports the known servers to all of them.
 func (c *cluster) gossip() {
 	for i, s := range c.servers {
 		if s.life > 0 {
@@ -171,7 +171,7 @@ func (s *server) stop() {
 	}
 }
 
-// crash ends a server as a kill would: nobody hears a last word.
+// crash ends a server like a kill: its peers get no notice.
 func (s *server) crash() {
 	s.c.isolate(s.index, true)
 	s.stop()
@@ -440,7 +440,7 @@ func (k *book) has(data string) bool {
 
 const patience = 2 * time.Minute
 
-// reaches fails unless cond comes about.
+// reaches fails unless cond becomes true.
 func (c *cluster) reaches(what string, cond func() bool) {
 	c.t.Helper()
 	if !c.until(patience, cond) {
@@ -448,8 +448,8 @@ func (c *cluster) reaches(what string, cond func() bool) {
 	}
 }
 
-// write proposes data wherever somebody leads, again in each leadership, which may end
-// before it is committed, until all were given it, or a snapshot that holds it.
+// write proposes data to the leader until all servers have it, as an entry or in a snapshot. It
+// proposes again in each term, as a leadership may end before the commit.
 func (b *books) write(data ...string) {
 	b.c.t.Helper()
 	asked := map[uint64]bool{} // by term
@@ -479,13 +479,13 @@ func (b *books) allHave(data string) bool {
 	return !slices.ContainsFunc(b.all, func(k *book) bool { return k.last() < index })
 }
 
-// steady has nobody elect unless a server stands still for very long; see elect. It is for
-// tests that ask a leader and are not about its end.
+// steady prevents elections unless a server stalls for very long; see elect. It is for tests that need
+// a stable leader.
 func steady(rc *raft.Config) {
 	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = 10*time.Second, 10*time.Second, 10*time.Second
 }
 
-// elect has a server ask for votes, once it is of a cluster.
+// elect makes a server campaign once it belongs to a cluster.
 func (s *server) elect() {
 	s.c.t.Helper()
 	s.c.reaches("that "+s.name+" can be elected", s.log.Begun)
@@ -504,4 +504,23 @@ func (b *books) leader() (i int) {
 		return false
 	})
 	return i
+}
+
+// openFails returns the error of opening the log of a stopped server.
+func (s *server) openFails(t *testing.T) error {
+	t.Helper()
+	cfg := s.config()
+	s.life = 0
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	cfg.Stream = &layer{Listener: listener, c: s.c}
+	l, err := Open(cfg)
+	if err == nil {
+		_ = l.Close()
+		t.Fatal("the log was opened, want an error")
+	}
+	return err
 }

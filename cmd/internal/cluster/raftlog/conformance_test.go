@@ -17,7 +17,7 @@ func TestConformance(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // elections are waited for, not computed
 			if files && testing.Short() {
-				t.Skip("the disk's share of it takes a while")
+				t.Skip("slow with files")
 			}
 			logtest.Run(t, func(t *testing.T, servers int) logtest.Cluster {
 				t.Parallel()

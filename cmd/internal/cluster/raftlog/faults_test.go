@@ -14,10 +14,10 @@ import (
 
 var errUnread = errors.New("the disk does not read")
 
-// unread is a disk that reads so many times, and then no more.
+// unread is a disk that fails after a number of reads.
 type unread struct{ left int }
 
-func (u *unread) look() error {
+func (u *unread) read() error {
 	if u.left == 0 {
 		return errUnread
 	}
@@ -31,28 +31,28 @@ type unreadLog struct {
 }
 
 func (u unreadLog) FirstIndex() (uint64, error) {
-	if err := u.look(); err != nil {
+	if err := u.read(); err != nil {
 		return 0, err
 	}
 	return u.logFile.FirstIndex()
 }
 
 func (u unreadLog) LastIndex() (uint64, error) {
-	if err := u.look(); err != nil {
+	if err := u.read(); err != nil {
 		return 0, err
 	}
 	return u.logFile.LastIndex()
 }
 
 func (u unreadLog) GetLog(index uint64, e *raft.Log) error {
-	if err := u.look(); err != nil {
+	if err := u.read(); err != nil {
 		return err
 	}
 	return u.logFile.GetLog(index, e)
 }
 
 func (u unreadLog) GetUint64(key []byte) (uint64, error) {
-	if err := u.look(); err != nil {
+	if err := u.read(); err != nil {
 		return 0, err
 	}
 	return u.logFile.GetUint64(key)
@@ -64,21 +64,21 @@ type unreadShelf struct {
 }
 
 func (u unreadShelf) List() ([]*raft.SnapshotMeta, error) {
-	if err := u.look(); err != nil {
+	if err := u.read(); err != nil {
 		return nil, err
 	}
 	return u.SnapshotStore.List()
 }
 
 func (u unreadShelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if err := u.look(); err != nil {
+	if err := u.read(); err != nil {
 		return nil, nil, err
 	}
 	return u.SnapshotStore.Open(id)
 }
 
-// TestADiskThatDoesNotRead is told of, wherever it ends: nothing that it holds is taken for missing.
-func TestADiskThatDoesNotRead(t *testing.T) {
+// A read error is reported wherever it occurs, and never mistaken for missing data.
+func TestReadErrorsAreReported(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, false, nil)
 	s := c.servers[0]
@@ -127,7 +127,7 @@ func TestADiskThatDoesNotRead(t *testing.T) {
 			defer state.Close()
 			state.Apply(1, 1, nil)
 			state.Apply(2, 1, nil)
-			whole, err := salvage{&Log{disk: disk}, state}.Snapshot()
+			whole, err := recoveryFSM{&Log{disk: disk}, state}.Snapshot()
 			if err == nil {
 				whole.Release()
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestALeaderWhoseEntriesDoNotPass gives up, although all answer its heartbeats.
-func TestALeaderWhoseEntriesDoNotPass(t *testing.T) {
+// A leader whose entries are dropped steps down, although all answer its heartbeats.
+func TestStuckLeaderStepsDown(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.stuckAfter = time.Second })
 	b.write("before")
@@ -20,16 +20,16 @@ func TestALeaderWhoseEntriesDoNotPass(t *testing.T) {
 	b.write(strings.Repeat("x", 4096))
 }
 
-// TestHandoverToAServerThatFallsSilent costs the leader no more than an election: it takes no entries while it hands over.
-func TestHandoverToAServerThatFallsSilent(t *testing.T) {
+// A transfer to a silent server blocks the leader's proposals for at most one election timeout.
+func TestTransferToASilentServer(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, nil)
 	b.write("before")
 	lead := b.leader()
-	heir := (lead + 1) % 3
+	successor := (lead + 1) % 3
 	l, term := c.servers[lead].log, b.all[lead].term
-	c.setCut(lead, heir, true)
-	l.raft.LeadershipTransferToServer(raft.ServerID(c.servers[heir].name), raft.ServerAddress(c.servers[heir].address))
+	c.setCut(lead, successor, true)
+	l.raft.LeadershipTransferToServer(raft.ServerID(c.servers[successor].name), raft.ServerAddress(c.servers[successor].address))
 	began := time.Now()
 	for seq := uint64(1); !b.all[lead].has("after"); seq++ {
 		l.Propose(seq, term, []byte("after"))

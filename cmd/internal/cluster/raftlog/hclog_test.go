@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A stop in good order warns of nothing: raft complains of each connection that ends with it. Neither does a server that is away.
-func TestWhatRaftWarnsOf(t *testing.T) {
+// Neither an orderly stop nor an absent server causes warnings, although raft logs errors for both.
+func TestRoutineRaftErrorsAreNotWarnings(t *testing.T) {
 	for _, test := range []struct {
 		level hclog.Level
 		text  string
@@ -44,8 +44,8 @@ func TestWhatRaftWarnsOf(t *testing.T) {
 	}
 }
 
-// What raft complains of again and again is said now and then.
-func TestAComplaintIsNotRepeated(t *testing.T) {
+// Repeated warnings of raft are rate-limited.
+func TestWarningsAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		log := logTo(slog.New(slog.NewTextHandler(&out, nil)))
@@ -74,7 +74,7 @@ func TestServersOfAShortLog(t *testing.T) {
 	}
 }
 
-// To ask a folder for its servers makes no log there.
+// ServersIn does not create a log.
 func TestServersOfAnEmptyFolder(t *testing.T) {
 	dir := t.TempDir()
 	servers, err := ServersIn(dir)

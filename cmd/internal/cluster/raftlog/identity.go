@@ -14,34 +14,35 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// identity says which cluster a server belongs to. Raft compares logs by index and term only, so two
-// clusters whose servers meet would continue as one with different states. Therefore each cluster has a random
-// id, each call of raft carries the caller's, and a server refuses calls of another cluster.
+// identity records which cluster a server belongs to. Raft compares logs by index and term only,
+// so two clusters whose servers reach each other would merge despite their different states.
+// Therefore each cluster has a random id, every raft RPC carries the caller's, and a server
+// rejects RPCs from other clusters.
 //
-// A server is of a cluster that it has agreed to start, or that has admitted it. It can still join another one as long
-// as nothing was committed in its own.
+// A server belongs to the cluster that it agreed to bootstrap or that admitted it. It can still
+// switch to another one until its own commits an entry.
 type identity struct {
-	Cluster   string `json:"cluster,omitzero"`   // its id; "": none yet, or an earlier release has started the cluster
-	Founder   string `json:"founder,omitzero"`   // the server that starts it, until something is committed
-	Committed bool   `json:"committed,omitzero"` // something was committed in it
+	Cluster   string `json:"cluster,omitzero"`   // "": none yet, or bootstrapped by an earlier release
+	Founder   string `json:"founder,omitzero"`   // the server that bootstraps it, until the first commit
+	Committed bool   `json:"committed,omitzero"` // the cluster has committed an entry
 
-	Recovers bool   `json:"recovers,omitzero"` // a peers file gave it this id instead of Before, and is still there
+	Recovers bool   `json:"recovers,omitzero"` // a peers file, not yet deleted, replaced the id Before
 	Before   string `json:"before,omitzero"`
 }
 
-// identityKey is where raft's own storage has the identity: it is lost only with the log.
+// identityKey is the identity's key in raft's stable store, so it is lost only with the log.
 var identityKey = []byte("orrery-cluster")
 
-// loadIdentity reads what an earlier life of this server has stored.
+// loadIdentity reads the stored identity.
 func (l *Log) loadIdentity() error {
 	var is identity
 	data, err := l.disk.Get(identityKey)
-	if err != nil && err.Error() != "not found" { // as raft does, for its store in memory
+	if err != nil && !isNotFound(err) {
 		return err
 	}
 	if len(data) > 0 {
 		if err := json.Unmarshal(data, &is); err != nil {
-			return fmt.Errorf("the cluster's id: %w", err)
+			return fmt.Errorf("read the cluster id: %w", err)
 		}
 	} else {
 		is.Committed = l.first != nil || !l.blank() // the log of an earlier release
@@ -58,10 +59,10 @@ func (l *Log) id() identity {
 	return identity{}
 }
 
-// identify changes the identity. The change is durable when it returns.
-func (l *Log) identify(change func(*identity) error) error {
-	l.identifying.Lock()
-	defer l.identifying.Unlock()
+// updateIdentity changes the identity. The change is durable when it returns.
+func (l *Log) updateIdentity(change func(*identity) error) error {
+	l.identityMu.Lock()
+	defer l.identityMu.Unlock()
 	was := l.id()
 	is := was
 	if err := change(&is); err != nil || is == was {
@@ -86,8 +87,8 @@ func (l *Log) blank() bool {
 // newID returns an id for a new cluster. It is short, as space in gossip is scarce.
 func newID() string { return rand.Text()[:8] }
 
-// recover derives a new id, which is the same on all servers with that peers file. It begins like the old one, by which
-// agents know that the cluster continues.
+// recover derives a new id, the same on all servers with that peers file. It keeps the old id as
+// a prefix, by which agents recognize the cluster.
 func (is *identity) recover(peers raft.Configuration) {
 	before := is.Cluster
 	if is.Recovers { // the server crashed while it recovered
@@ -114,57 +115,57 @@ func (l *Log) Cluster() string {
 	return ""
 }
 
-// Calls carry the id after the caller's address, which earlier releases only print. A cluster in which
-// something was committed has the mark.
+// RPCs carry the id after the caller's address, which earlier releases only print. committedMark
+// follows the id of a cluster that has committed an entry.
 const (
-	beforeID = "#"
-	mark     = "+"
+	idSeparator   = "#"
+	committedMark = "+"
 )
 
-// signed adds the identity to this server's address.
-func (l *Log) signed(address raft.ServerAddress) []byte {
+// addressWithID appends the identity to this server's address.
+func (l *Log) addressWithID(address raft.ServerAddress) []byte {
 	text := string(address)
 	if is := l.id(); is.Cluster != "" {
-		text += beforeID + is.Cluster
+		text += idSeparator + is.Cluster
 		if is.Committed {
-			text += mark
+			text += committedMark
 		}
 	}
 	return []byte(text)
 }
 
-// caller returns what signed has added. cluster is "" for an earlier release.
-func caller(rpc raft.RPC) (cluster string, committed bool) {
+// callerCluster returns what addressWithID appended. cluster is "" for an earlier release.
+func callerCluster(rpc raft.RPC) (cluster string, committed bool) {
 	call, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok {
 		return "", false
 	}
-	_, id, _ := strings.Cut(string(call.GetRPCHeader().Addr), beforeID)
-	return strings.CutSuffix(strings.TrimSuffix(id, unanimous), mark)
+	_, id, _ := strings.Cut(string(call.GetRPCHeader().Addr), idSeparator)
+	return strings.CutSuffix(strings.TrimSuffix(id, unanimous), committedMark)
 }
 
-// errForeign is the answer to raft's calls from another cluster.
+// errForeign is the reply to RPCs from another cluster.
 var errForeign = errors.New("the caller belongs to another cluster: to join this one, start it with an empty data-dir")
 
-// admit returns nil if a call of raft comes from this server's cluster. A server that has no cluster, or none in which
-// anything was committed, takes part in any other that calls it: whoever lists it as a voter has asked it or has
-// admitted it.
+// admit returns nil if an RPC comes from this server's cluster. A server whose cluster has
+// committed nothing, or that has none, joins the caller's: a caller that lists it as a voter has
+// either asked or admitted it.
 func (l *Log) admit(rpc raft.RPC) error {
-	of, committed := caller(rpc)
+	cluster, committed := callerCluster(rpc)
 	is := l.id()
 	switch {
-	case of == "" || of == is.Cluster || is.Cluster == "" && is.Committed:
+	case cluster == "" || cluster == is.Cluster || is.Cluster == "" && is.Committed:
 		return nil
 	case is.Committed || is.Cluster != "" && !committed || !l.blank():
 		return errForeign
 	case !binds(rpc):
 		return nil
 	}
-	return l.identify(func(now *identity) error {
+	return l.updateIdentity(func(now *identity) error {
 		if *now != is { // it has agreed to another one in the meantime
 			return errForeign
 		}
-		*now = identity{Cluster: of, Committed: committed}
+		*now = identity{Cluster: cluster, Committed: committed}
 		if !committed {
 			now.Founder = string(rpc.Command.(raft.WithRPCHeader).GetRPCHeader().ID)
 		}
@@ -172,7 +173,7 @@ func (l *Log) admit(rpc raft.RPC) error {
 	})
 }
 
-// binds reports whether a call adds to the log, or asks for a vote.
+// binds reports whether an RPC appends to the log or asks for a vote.
 func binds(rpc raft.RPC) bool {
 	switch m := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
@@ -183,18 +184,18 @@ func binds(rpc raft.RPC) bool {
 	return false
 }
 
-// turnAway answers a call with an error.
-func turnAway(rpc raft.RPC, err error) {
+// reject replies to an RPC with an error.
+func reject(rpc raft.RPC, err error) {
 	if rpc.Reader != nil {
-		_, _ = io.Copy(io.Discard, rpc.Reader) // the next call follows
+		_, _ = io.Copy(io.Discard, rpc.Reader) // the connection is reused
 	}
 	rpc.Respond(nil, err)
 }
 
-// barrierBytes is the length of the random part of a leader's barrier. The id that it proposes for the cluster follows.
+// barrierBytes is the length of the random part of a leader's barrier. The proposed cluster id follows.
 const barrierBytes = 16
 
-// learner is the state machine, and learns the cluster's id before the entries are delivered.
+// learner wraps the state machine to learn the cluster id before entries are delivered.
 type learner struct{ machine }
 
 // ApplyBatch implements [raft.BatchingFSM].
@@ -205,8 +206,8 @@ func (m learner) ApplyBatch(entries []*raft.Log) []any {
 	return m.machine.ApplyBatch(entries)
 }
 
-// learn handles a committed entry: a cluster started by an earlier release gets the id in the first barrier that has
-// one.
+// learn updates the identity from a committed entry. A cluster bootstrapped by an earlier release
+// adopts the id in the first barrier that has one.
 func (l *Log) learn(e *raft.Log) {
 	id := ""
 	if e.Type == raft.LogCommand && len(e.Data) == 0 && len(e.Extensions) > barrierBytes {
@@ -215,7 +216,7 @@ func (l *Log) learn(e *raft.Log) {
 	if is := l.id(); is.Committed && (is.Cluster != "" || id == "") {
 		return
 	}
-	err := l.identify(func(is *identity) error {
+	err := l.updateIdentity(func(is *identity) error {
 		if is.Cluster == "" {
 			is.Cluster = id
 		}
@@ -223,6 +224,6 @@ func (l *Log) learn(e *raft.Log) {
 		return nil
 	})
 	if err != nil { // the log itself shows that something was committed
-		l.log.Debug("the cluster's id is not saved yet", "error", err)
+		l.log.Debug("cannot save the cluster id yet", "error", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// oneCluster waits until servers say that they are of one cluster, and returns its id.
+// oneCluster waits until the servers report the same cluster id, and returns it.
 func (c *cluster) oneCluster(servers ...*server) (id string) {
 	c.t.Helper()
 	c.reaches("one cluster", func() bool {
@@ -24,7 +24,7 @@ func (c *cluster) oneCluster(servers ...*server) (id string) {
 	return id
 }
 
-// TestTwoClustersNeverMerge, not even if one admits a server of the other.
+// Two clusters never merge, not even if one admits a server of the other.
 func TestTwoClustersNeverMerge(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, false, func(cfg *Config) { cfg.Expect = 2 })
@@ -46,7 +46,7 @@ func TestTwoClustersNeverMerge(t *testing.T) {
 	c.gossip()
 	l := c.servers[lead].log
 	for _, s := range c.servers[2:] {
-		if change := func() *change {
+		if change := func() *configChange {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			return l.changeFor(l.servers[s.index], l.configuration().Servers)
@@ -65,7 +65,7 @@ func TestTwoClustersNeverMerge(t *testing.T) {
 	}
 }
 
-// forgetID leaves a running server as if an earlier release had started its cluster.
+// forgetID makes a running server look as if an earlier release had bootstrapped its cluster.
 func (s *server) forgetID() {
 	s.c.t.Helper()
 	s.log.ids.Store(&identity{Committed: true})
@@ -83,7 +83,7 @@ func (s *server) forgetID() {
 	}
 }
 
-// TestAClusterOfAnEarlierRelease gets an id when its servers run this one, without a restart of all at once.
+// A cluster of an earlier release gets an id during a rolling upgrade.
 func TestAClusterOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	for name, hint := range map[string]string{"it was given one": "FORMER", "it has none": ""} {
@@ -129,8 +129,8 @@ func (c *cluster) recoverWith(servers ...*server) {
 	}
 }
 
-// anew has all Stores forget what they know, as they do when their servers are down.
-func (b *books) anew(states []*stateful) {
+// resetStores makes all Stores forget their state, as they do when their servers are down.
+func (b *books) resetStores(states []*stateful) {
 	b.c.t.Helper()
 	for i := range b.all {
 		b.all[i] = &book{}
@@ -143,8 +143,8 @@ func (b *books) anew(states []*stateful) {
 	}
 }
 
-// TestARecoveredClusterIsAnother for those that still have the old log.
-func TestARecoveredClusterIsAnother(t *testing.T) {
+// A recovered cluster is foreign to servers that still have the old log.
+func TestARecoveredClusterGetsANewID(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 5, 5, true, nil)
 	states := b.withStates(t)
@@ -156,7 +156,7 @@ func TestARecoveredClusterIsAnother(t *testing.T) {
 		s.stop()
 	}
 	c.recoverWith(c.servers[:2]...)
-	b.anew(states)
+	b.resetStores(states)
 	for _, s := range c.servers[:2] {
 		s.start()
 	}
@@ -215,7 +215,7 @@ func TestRecoveryOfTwoTails(t *testing.T) {
 	tail(c.servers[0], term+10, false, true, false, true)
 	tail(c.servers[1], term+20, false)
 	c.recoverWith(c.servers[:2]...)
-	b.anew(states)
+	b.resetStores(states)
 	for _, s := range c.servers[:2] {
 		s.start()
 	}
@@ -226,8 +226,8 @@ func TestRecoveryOfTwoTails(t *testing.T) {
 	})
 }
 
-// TestAServerThatBeganAlone joins a cluster that lives: the others had no use for its own.
-func TestAServerThatBeganAlone(t *testing.T) {
+// A server that bootstrapped alone and committed nothing can join a running cluster.
+func TestAServerThatBootstrappedAlone(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, false, func(cfg *Config) { cfg.Expect = 3 })
 	b := keepBooks(c)
@@ -255,7 +255,7 @@ func TestAServerThatBeganAlone(t *testing.T) {
 	c.oneCluster(c.servers...)
 }
 
-// TestAnAgreementHolds over a restart, until the founder drops its cluster or leaves.
+// An agreement survives a restart, until the founder abandons its cluster or leaves.
 func TestAnAgreementHolds(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, false, func(cfg *Config) { cfg.Expect = 2 })
@@ -264,8 +264,8 @@ func TestAnAgreementHolds(t *testing.T) {
 	s2, s3 := c.servers[1], c.servers[2]
 	s2.start()
 	founder := Server{Name: "s1", Address: c.servers[0].address, Expect: 2, Alive: true} // it does not answer
-	q := question{Cluster: "FIRST", Founder: "s1", Servers: []founding{{"s1", founder.Address}, {"s2", s2.address}}}
-	if err := s2.log.consider(q); err != nil {
+	q := bootstrapRequest{Cluster: "FIRST", Founder: "s1", Servers: []bootstrapServer{{"s1", founder.Address}, {"s2", s2.address}}}
+	if err := s2.log.handleBootstrap(q); err != nil {
 		t.Fatal(err)
 	}
 	if is := s2.log.id(); is != (identity{}) {
@@ -273,7 +273,7 @@ func TestAnAgreementHolds(t *testing.T) {
 	}
 	q.Agrees = true
 	for range 2 { // the first answer may be lost
-		if err := s2.log.consider(q); err != nil {
+		if err := s2.log.handleBootstrap(q); err != nil {
 			t.Error(err)
 		}
 	}
@@ -281,7 +281,7 @@ func TestAnAgreementHolds(t *testing.T) {
 	s2.start()
 	s3.start()
 	c.reaches("a reason", func() bool {
-		return s2.log.Unbegun() != nil && strings.Contains(s2.log.Unbegun().Error(), "it has agreed to a cluster that s1 starts")
+		return s2.log.Unbegun() != nil && strings.Contains(s2.log.Unbegun().Error(), "it has already agreed to bootstrap with s1")
 	})
 	if s2.log.Begun() || s3.log.Begun() {
 		t.Error("they begin another one")

@@ -17,13 +17,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// watch follows raft's reports of leadership.
-func (l *Log) watch() {
+// watchLeadership follows raft's leadership notifications.
+func (l *Log) watchLeadership() {
 	for {
-		l.tellLeader()
+		l.reportLeader()
 		select {
 		case leads := <-l.raft.LeaderCh():
-			l.leads(leads)
+			l.leadershipChanged(leads)
 		case <-l.observed:
 		case <-l.ctx.Done():
 			return
@@ -31,43 +31,43 @@ func (l *Log) watch() {
 	}
 }
 
-// leads handles such a report. Raft only keeps the latest one: two gains in a row mean a loss
+// leadershipChanged handles a notification. Raft keeps only the latest: two gains in a row mean a loss
 // in between.
-func (l *Log) leads(yes bool) {
+func (l *Log) leadershipChanged(yes bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.barrier, l.unanswered = nil, make(map[raft.ServerID]time.Time)
 	if !yes || l.term != l.raft.CurrentTerm() {
-		l.lost()
+		l.loseLeadership()
 	}
 	if yes && l.term == 0 {
 		barrier := make([]byte, barrierBytes) // not 8, which would be a term
 		_, _ = rand.Read(barrier)             // never fails
 		barrier = append(barrier, cmp.Or(l.id().Cluster, l.cfg.Cluster, newID())...)
 		l.barrier = barrier
-		l.all.Go(func() { l.cross(barrier) })
+		l.all.Go(func() { l.proposeBarrier(barrier) })
 	}
 }
 
-// cross sends a barrier through the log. A leadership transfer from an earlier leadership may
+// proposeBarrier sends a barrier through the log. A transfer from an earlier leadership may
 // still block it.
-func (l *Log) cross(barrier []byte) {
-	for l.waitsBehind(barrier) {
+func (l *Log) proposeBarrier(barrier []byte) {
+	for l.barrierPending(barrier) {
 		err := l.do(l.ctx, func() error { return l.raft.ApplyLog(raft.Log{Extensions: barrier}, 0).Error() })
-		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) || !l.pause(20*time.Millisecond) {
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) || !l.sleep(20*time.Millisecond) {
 			return
 		}
 	}
 }
 
-func (l *Log) waitsBehind(barrier []byte) bool {
+func (l *Log) barrierPending(barrier []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return bytes.Equal(l.barrier, barrier)
 }
 
-// lost ends the announced leadership, if there is one. l.mu must be held.
-func (l *Log) lost() {
+// loseLeadership ends the announced leadership, if there is one. l.mu must be held.
+func (l *Log) loseLeadership() {
 	if l.term == 0 {
 		return
 	}
@@ -79,8 +79,8 @@ func (l *Log) lost() {
 	l.checks = nil
 }
 
-// spoke records the leader of a term: only it sends entries and heartbeats.
-func (l *Log) spoke(rpc raft.RPC) {
+// observeLeader records the leader of a term: only the leader sends entries and snapshots.
+func (l *Log) observeLeader(rpc raft.RPC) {
 	var heard store.LeaderChanged
 	switch m := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
@@ -90,19 +90,19 @@ func (l *Log) spoke(rpc raft.RPC) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if heard.Term > l.spoken.Term {
-		l.spoken = heard
+	if heard.Term > l.observedLeader.Term {
+		l.observedLeader = heard
 	}
 	if m, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && m.LeaderCommitIndex > 0 { // heartbeats do not contain it
-		l.abreast.hear(m.Term, m.LeaderCommitIndex)
-		l.checkAbreast()
+		l.catchUp.leaderCommitted(m.Term, m.LeaderCommitIndex)
+		l.checkCaughtUp()
 	}
 }
 
-// tellLeader reports the leader. Another server only counts once it has acted in the term: raft
+// reportLeader reports the leader. Another server only counts once it has acted in the term: raft
 // handles heartbeats in a separate goroutine, so during a handover a late one can make it name
 // the old leader for the new term.
-func (l *Log) tellLeader() {
+func (l *Log) reportLeader() {
 	var now store.LeaderChanged
 	for {
 		now.Term = l.raft.CurrentTerm()
@@ -114,34 +114,34 @@ func (l *Log) tellLeader() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Term < l.told.Term {
+	if now.Term < l.reportedLeader.Term {
 		return // a heartbeat received while raft increases its term can briefly reset that
 	}
-	if now.Leader != l.cfg.Self && now != l.spoken {
+	if now.Leader != l.cfg.Self && now != l.observedLeader {
 		now.Leader = ""
 	}
-	if now.Leader != l.told.Leader || now.Leader != "" && now.Term != l.told.Term {
-		l.told = now
+	if now.Leader != l.reportedLeader.Leader || now.Leader != "" && now.Term != l.reportedLeader.Term {
+		l.reportedLeader = now
 		l.deliver(actors.StoreName, now)
 	}
 }
 
-// Leader returns the leader of the term as far as this server knows; "" means nobody.
+// Leader returns the current leader, or "" if none is known, and its term.
 func (l *Log) Leader() (name string, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.told.Leader, l.told.Term
+	return l.reportedLeader.Leader, l.reportedLeader.Term
 }
 
-// answer is a server's last answer to a call of the leader.
+// answer is a follower's latest reply to the leader.
 type answer struct {
-	term uint64    // in which it is a follower
-	sent time.Time // time of the call
-	last uint64    // index in its log
+	term uint64    // the follower's term
+	sent time.Time // when the RPC was sent
+	last uint64    // the follower's last log index
 }
 
-// heard records that a server followed after a call was made.
-func (l *Log) heard(id raft.ServerID, a answer) {
+// recordAnswer records a follower's reply and completes the quorum checks that it decides.
+func (l *Log) recordAnswer(id raft.ServerID, a answer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.answers[id].sent.Before(a.sent) {
@@ -150,12 +150,12 @@ func (l *Log) heard(id raft.ServerID, a answer) {
 	l.confirm()
 }
 
-// stuckAfter is how long a leader lets a majority answer its heartbeats and take no entries. Some
-// networks carry only small packets. Raft itself would lead on, and commit nothing.
+// stuckAfter is how long a majority may answer heartbeats without accepting entries, as on a
+// network that drops large packets. Raft alone would keep such a leader, which commits nothing.
 const stuckAfter = 10 * time.Second
 
-// gives records a call with entries.
-func (l *Log) gives(id raft.ServerID, at time.Time) {
+// entriesSent records an RPC with entries.
+func (l *Log) entriesSent(id raft.ServerID, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if _, waits := l.unanswered[id]; !waits {
@@ -163,15 +163,15 @@ func (l *Log) gives(id raft.ServerID, at time.Time) {
 	}
 }
 
-// took records an answer to a call with entries.
-func (l *Log) took(id raft.ServerID) {
+// entriesAcked records a reply to an RPC with entries.
+func (l *Log) entriesAcked(id raft.ServerID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.unanswered, id)
 }
 
-// stuck reports whether a majority has taken no entries for long. If so, others must lead next, so
-// this server asks for no votes for some elections: its log is the longest.
+// stuck reports whether a majority has accepted no entries for stuckAfter. If so, this server
+// sits out the next elections, which it would win with the longest log.
 func (l *Log) stuck() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -187,15 +187,15 @@ func (l *Log) stuck() bool {
 	if 2*taking > len(voters) {
 		return false
 	}
-	l.restsUntil = time.Now().Add(25 * raftConfig(l.cfg).ElectionTimeout)
+	l.sitOutUntil = time.Now().Add(25 * raftConfig(l.cfg).ElectionTimeout)
 	return true
 }
 
-// rests reports whether this server was stuck as the leader a moment ago.
-func (l *Log) rests() bool {
+// sitsOut reports whether this server was recently stuck as the leader.
+func (l *Log) sitsOut() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Now().Before(l.restsUntil)
+	return time.Now().Before(l.sitOutUntil)
 }
 
 // check is a pending quorum check.
@@ -217,8 +217,8 @@ func (l *Log) Verify(seq, term uint64) {
 	wake(l.heartbeat)
 }
 
-// beat makes raft send heartbeats at once when checks wait for answers.
-func (l *Log) beat() {
+// sendHeartbeats makes raft send heartbeats immediately when quorum checks are pending.
+func (l *Log) sendHeartbeats() {
 	for {
 		select {
 		case <-l.heartbeat:
@@ -229,8 +229,8 @@ func (l *Log) beat() {
 	}
 }
 
-// confirm completes the checks that began before calls which a majority has answered: none of
-// these servers had voted for another one by then. l.mu must be held.
+// confirm completes the checks that began before RPCs which a majority has answered: none of
+// these servers had voted for another leader by then. l.mu must be held.
 func (l *Log) confirm() {
 	if len(l.checks) == 0 {
 		return
@@ -269,29 +269,29 @@ func verifier(seq uint64) string {
 	case store.VerifierGateway:
 		return actors.GatewayName
 	}
-	panic(fmt.Sprintf("raftlog: quorum check %#x was begun by no actor: want a number from store.VerifySeq", seq))
+	panic(fmt.Sprintf("raftlog: quorum check %#x belongs to no actor: want a number from store.VerifySeq", seq))
 }
 
-// TransferLeadership implements [store.Log]. It chooses the server heard most recently: raft
+// TransferLeadership implements [store.Log]. It chooses the server that replied last: raft
 // might choose a dead one with a long log.
 func (l *Log) TransferLeadership() {
 	l.mu.Lock()
 	term := l.term
-	var heir raft.Server
+	var successor raft.Server
 	var best answer
 	for _, s := range l.voters() {
 		if a := l.answers[s.ID]; string(s.ID) != l.cfg.Self && a.term == term && a.sent.After(best.sent) {
-			heir, best = s, a
+			successor, best = s, a
 		}
 	}
 	l.mu.Unlock()
-	if term != 0 && heir.ID != "" {
-		l.raft.LeadershipTransferToServer(heir.ID, heir.Address) // may have no effect
+	if term != 0 && successor.ID != "" {
+		l.raft.LeadershipTransferToServer(successor.ID, successor.Address) // may have no effect
 	}
 }
 
-// Leave transfers leadership if this server has it and there is another one. The leader removes
-// this server from the log when gossip reports that it has left.
+// Leave transfers leadership if this server has it and there is another voter. The new leader
+// removes this server from the configuration when gossip reports that it has left.
 func (l *Log) Leave(ctx context.Context) error {
 	for l.raft.State() == raft.Leader && len(l.Servers()) > 1 {
 		l.TransferLeadership()
@@ -303,7 +303,7 @@ func (l *Log) Leave(ctx context.Context) error {
 			case <-again:
 				break waiting
 			case <-ctx.Done():
-				return fmt.Errorf("hand over leadership: %w", ctx.Err())
+				return fmt.Errorf("transfer leadership: %w", ctx.Err())
 			case <-l.ctx.Done():
 				return raft.ErrRaftShutdown
 			}
@@ -312,15 +312,15 @@ func (l *Log) Leave(ctx context.Context) error {
 	return nil
 }
 
-// hurry makes the only voting server elect itself without waiting.
-func (l *Log) hurry() {
+// electIfAlone makes the only voter elect itself without waiting for a timeout.
+func (l *Log) electIfAlone() {
 	if voters := l.voters(); len(voters) == 1 && string(voters[0].ID) == l.cfg.Self {
-		l.elect()
+		l.campaign()
 	}
 }
 
-// elect makes this server ask for votes now.
-func (l *Log) elect() { l.transport.inject(&raft.TimeoutNowRequest{RPCHeader: l.header()}) }
+// campaign starts an election now.
+func (l *Log) campaign() { l.transport.inject(&raft.TimeoutNowRequest{RPCHeader: l.header()}) }
 
 // stepDown ends this server's leadership with a later term. The fictitious candidate has no
 // log, so it gets no votes.
@@ -334,9 +334,9 @@ func (l *Log) header() raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.cfg.Self), Addr: []byte(l.transport.LocalAddr())}
 }
 
-// behind returns how many entries a server lacks if it answered recently in this term, and
-// otherwise all. l.mu must be held.
-func (l *Log) behind(id raft.ServerID) uint64 {
+// lag returns how many entries a server lacks, or math.MaxUint64 unless it replied recently in
+// this term. l.mu must be held.
+func (l *Log) lag(id raft.ServerID) uint64 {
 	a := l.answers[id]
 	if a.term != l.term || time.Since(a.sent) > 2*rpcTimeout {
 		return math.MaxUint64

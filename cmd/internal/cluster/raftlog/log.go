@@ -9,12 +9,12 @@
 // were committed in another term than they were proposed in, as the port requires. Leadership
 // is announced when a barrier of this server is committed, in order with the entries. A quorum
 // check only counts answers to messages sent after it began; raft's VerifyLeader also accepts
-// older answers, which a leader that was suspended finds in its sockets. A server that
-// cannot write, or started without a log and has not caught up, takes no part in the majority.
+// older answers, which a leader that was suspended finds in its sockets. A server that cannot
+// write, or started without a log and has not caught up, does not count toward the quorum.
 //
 // # When the quorum is lost
 //
-// If a majority of the servers is gone for good, stop the remaining ones. In the log folder of
+// If a majority of the servers is permanently lost, stop the others. In the log directory of
 // each, create a file peers.json that names them:
 //
 //	[{"id": "node1", "address": "10.0.0.1:6868"}]
@@ -47,21 +47,21 @@ import (
 
 // Config configures a server's log.
 type Config struct {
-	Self    string // the member's name, which is the server's id in the log
+	Self    string // the member's name, which is its raft server id
 	Address string // where the others reach Stream; "": where it listens
-	Dir     string // of the log and its snapshots, this log's alone; "": in memory
+	Dir     string // exclusively for the log and its snapshots; "": in memory
 	Stream  raft.StreamLayer
 
 	// Named means that Stream accepts "name@host:port" and verifies the server's name.
 	// Otherwise a server that took over another's address could vote for both.
 	Named bool
 
-	Expect     int           // number of servers that start the cluster together; 0: join an existing one
-	Multiplier int           // of raft's time-outs, 1 to 10; 0 is 1
+	Expect     int           // number of servers that bootstrap the cluster; 0: join an existing one
+	Multiplier int           // scales raft's timeouts, 1 to 10; 0 means 1
 	DeadAfter  time.Duration // remove a dead server after this time; 0: never
 
-	// Cluster is the id for a cluster that an earlier release has started, if this server is its first leader that gives
-	// it one; "": a random one.
+	// Cluster is the id that this server, as leader, proposes for a cluster that an earlier release
+	// bootstrapped without one; "": a random id.
 	Cluster string
 
 	// Deliver sends a message of the port to an actor of this server, in the order of calls. It
@@ -94,37 +94,37 @@ const (
 	// window bounds the entries delivered before the Store has applied them.
 	window = 256
 
-	// maxFlights bounds the undecided proposals to many times what the Proposer uses. Further
+	// maxInFlight bounds the undecided proposals to many times what the Proposer uses. Further
 	// ones are refused.
-	maxFlights = 1024
+	maxInFlight = 1024
 
 	// maxChecks bounds the pending quorum checks likewise.
 	maxChecks = 4096
 )
 
-// Log is the log for one life of a server. It implements [store.Log] and is safe for concurrent
-// use.
+// Log is a server's replicated log, from Open to Close. It implements [store.Log] and is safe
+// for concurrent use.
 type Log struct {
 	cfg       Config
 	log       *slog.Logger
 	disk      storage
-	snapshots shelf
+	snapshots snapshotStore
 	transport *transport
 	raft      *raft.Raft
 	observed  chan raft.Observation
-	first     *volume  // the initial snapshot; nil: none
-	wal       *walFile // below disk; nil: in memory
+	first     *snapshotReader // the initial snapshot; nil: none
+	wal       *walFile        // below disk; nil: in memory
 
 	deleted     atomic.Bool // see CheckFiles
 	failedWrite atomic.Pointer[failedWrite]
-	forgot      atomic.Bool // what behindKey says
+	mustCatchUp atomic.Bool // the value of behindKey
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
 	all  sync.WaitGroup
 
 	ready     chan struct{} // closed when the Store has the initial state
-	room      chan struct{} // the Store has applied more entries
+	progress  chan struct{} // the Store has applied more entries
 	proposals chan proposal
 	heartbeat chan struct{} // a quorum check waits for answers
 	changed   chan struct{} // Reconcile was called
@@ -134,33 +134,33 @@ type Log struct {
 	failed    bool
 	delivered uint64
 	applied   uint64
-	flights   int // undecided proposals
+	inFlight  int // undecided proposals
 
-	term       uint64 // of the announced leadership; 0: none
-	barrier    []byte // leadership is announced after it is applied; nil: not pending
-	told       store.LeaderChanged
-	spoken     store.LeaderChanged // the last other server that acted as leader
-	abreast    abreast
-	answers    map[raft.ServerID]answer
-	unanswered map[raft.ServerID]time.Time // since when it has not taken the entries that it was given
-	ballots    map[raft.ServerID]ballot
-	restsUntil time.Time // it was stuck
-	checks     []check   // by start
+	term           uint64 // of the announced leadership; 0: none
+	barrier        []byte // leadership is announced after it is applied; nil: not pending
+	reportedLeader store.LeaderChanged
+	observedLeader store.LeaderChanged // the last other server that acted as leader
+	catchUp        catchUp
+	answers        map[raft.ServerID]answer
+	unanswered     map[raft.ServerID]time.Time // when the oldest unacknowledged entries were sent
+	ballots        map[raft.ServerID]ballot
+	sitOutUntil    time.Time // see stuck
+	checks         []check   // oldest first
 
 	lastID    uint64 // of snapshots taken and restored
-	taking    *taking
-	restoring *restoring
+	taking    *pendingSnapshot
+	restoring *pendingRestore
 	replacing sync.Mutex // held by Restore
 	sealed    bool       // Restore is replacing the state: proposals are refused
 
-	servers []Server // according to gossip
-	unbegun error    // what Unbegun returns
-	absent  map[string]time.Time
-	removed removed
+	servers      []Server // according to gossip
+	bootstrapErr error    // what Unbegun returns
+	absent       map[string]time.Time
+	removed      removals
 
 	ids         atomic.Pointer[identity] // the current one, see id
-	identifying sync.Mutex               // for changes of ids
-	founding    sync.Mutex               // held while this server agrees to a cluster, or asks others
+	identityMu  sync.Mutex               // for changes of ids
+	bootstrapMu sync.Mutex               // held while asking or answering about a bootstrap
 }
 
 type proposal struct {
@@ -169,16 +169,15 @@ type proposal struct {
 }
 
 // Open opens the log and its storage. The server then takes part in elections, but nothing is
-// delivered before Start. Errors describe the problem with the folder, whose content is never
-// deleted.
+// delivered before Start. A damaged directory is reported and never deleted.
 func Open(cfg Config) (*Log, error) {
 	l := &Log{
 		cfg:        cfg,
 		log:        cfg.Log,
 		observed:   make(chan raft.Observation, 1),
 		ready:      make(chan struct{}),
-		room:       make(chan struct{}, 1),
-		proposals:  make(chan proposal, maxFlights),
+		progress:   make(chan struct{}, 1),
+		proposals:  make(chan proposal, maxInFlight),
 		heartbeat:  make(chan struct{}, 1),
 		changed:    make(chan struct{}, 1),
 		answers:    map[raft.ServerID]answer{},
@@ -189,7 +188,7 @@ func Open(cfg Config) (*Log, error) {
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	if err := l.open(); err != nil {
 		l.stop()
-		return nil, fmt.Errorf("open the log of %s: %w", cfg.Self, err)
+		return nil, fmt.Errorf("open the raft log of %s: %w", cfg.Self, err)
 	}
 	return l, nil
 }
@@ -212,7 +211,7 @@ func (l *Log) open() (err error) {
 		}
 	}()
 	l.wal, _ = l.disk.logFile.(*walFile)
-	l.snapshots = shelf{l.disk.snapshots}
+	l.snapshots = snapshotStore{l.disk.snapshots}
 	if l.cfg.Watch != nil {
 		l.disk = watched(l.disk, l.cfg.Watch)
 	}
@@ -244,7 +243,7 @@ func (l *Log) open() (err error) {
 	l.raft.RegisterObserver(raft.NewObserver(l.observed, false, func(o *raft.Observation) bool {
 		switch data := o.Data.(type) {
 		case raft.RaftState:
-			l.turned(o.Raft, data)
+			l.stateChanged(o.Raft, data)
 			return true
 		case raft.LeaderObservation:
 			return true
@@ -264,11 +263,11 @@ func (l *Log) openRaft(config *raft.Config) (err error) {
 	return err
 }
 
-// rpcTimeout is how long the other side may be silent during a call. It bounds the time until a
-// server that was cut off is heard again.
+// rpcTimeout is how long a peer may be silent during an RPC. It bounds the time to reconnect
+// after a partition.
 const rpcTimeout = 5 * time.Second
 
-// raftConfig sets time-outs so that a leader's death is noticed after 400 to 1200 ms, about 650
+// raftConfig sets timeouts so that a leader's death is noticed after 400 to 1200 ms, about 650
 // on average with three servers. Electing a successor takes a few more round trips.
 func raftConfig(cfg Config) *raft.Config {
 	m := time.Duration(max(1, cfg.Multiplier))
@@ -276,7 +275,7 @@ func raftConfig(cfg Config) *raft.Config {
 	c.LocalID = raft.ServerID(cfg.Self)
 	c.HeartbeatTimeout = 400 * time.Millisecond * m // heartbeats are sent ten times as often
 	c.ElectionTimeout = 400 * time.Millisecond * m
-	// At most the shortest election time-out, so that a cut-off leader notices before another
+	// At most the shortest election timeout, so that a cut-off leader notices before another
 	// is elected.
 	c.LeaderLeaseTimeout = 400 * time.Millisecond * m
 	// This bounds the delay of the followers' states.
@@ -288,8 +287,7 @@ func raftConfig(cfg Config) *raft.Config {
 	c.NoSnapshotRestoreOnStart = true // Start does that, when there is a receiver
 	// This is between a minute of a busy cluster and a month of a quiet one. As many entries
 	// are kept after a snapshot, so a server that was away for a short time does not need all
-	// of it.
-	c.SnapshotThreshold = 8192
+	// are kept after a snapshot, so a server that was briefly away does not need the snapshot.
 	c.TrailingLogs = 8192
 	c.SnapshotInterval = 10 * time.Second
 	if n := cfg.SnapshotEvery; n > 0 {
@@ -304,12 +302,12 @@ func raftConfig(cfg Config) *raft.Config {
 
 // Start begins to deliver, with the snapshot first if there is one. It must be called once.
 func (l *Log) Start() {
-	l.all.Go(l.begin)
-	l.all.Go(l.watch)
+	l.all.Go(l.restoreInitial)
+	l.all.Go(l.watchLeadership)
 	l.all.Go(l.submit)
-	l.all.Go(l.beat)
-	l.all.Go(l.tend)
-	l.hurry()
+	l.all.Go(l.sendHeartbeats)
+	l.all.Go(l.reconcileLoop)
+	l.electIfAlone()
 }
 
 // Close closes the log. Nothing is delivered afterwards, but undecided proposals may still be
@@ -324,9 +322,9 @@ func (l *Log) Close() error {
 	}
 	l.stop()
 	stopped := l.raft.Shutdown()
-	l.transport.streams.hangUp()
+	l.transport.streams.closeAll()
 	if err := stopped.Error(); err != nil {
-		return fmt.Errorf("close the log: %w", err)
+		return fmt.Errorf("close the raft log: %w", err)
 	}
 	l.all.Wait()
 	l.noteCaughtUp()
@@ -334,7 +332,7 @@ func (l *Log) Close() error {
 		_ = l.first.Close() // possibly the second time, if it was read
 	}
 	if err := l.disk.Close(); err != nil {
-		return fmt.Errorf("close the log: %w", err)
+		return fmt.Errorf("close the raft log: %w", err)
 	}
 	return nil
 }
@@ -357,7 +355,7 @@ func (l *Log) deliver(actor string, msg any) {
 	}
 }
 
-// do runs f, which raft may never answer, until ctx or the log ends. Futures in raft's queues
+// do runs f until it returns, ctx ends or the log closes. Futures still in raft's queues
 // at shutdown are never answered, so f's goroutine is abandoned then.
 func (l *Log) do(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
@@ -372,8 +370,8 @@ func (l *Log) do(ctx context.Context, f func() error) error {
 	}
 }
 
-// pause waits, and reports whether the log is still open.
-func (l *Log) pause(d time.Duration) bool {
+// sleep waits, and reports whether the log is still open.
+func (l *Log) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true
@@ -386,12 +384,12 @@ func (l *Log) pause(d time.Duration) bool {
 func (l *Log) Propose(seq, term uint64, entry []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if term == 0 || term != l.term || l.flights == maxFlights || l.sealed {
+	if term == 0 || term != l.term || l.inFlight == maxInFlight || l.sealed {
 		l.deliver(actors.ProposerName, store.ProposalFailed{Seq: seq})
 		return
 	}
-	l.flights++
-	l.proposals <- proposal{seq, term, entry} // has room for all flights
+	l.inFlight++
+	l.proposals <- proposal{seq, term, entry} // never blocks: it holds maxInFlight
 }
 
 // submit passes proposals to raft in order. Each entry contains the term in which it was
@@ -402,18 +400,18 @@ func (l *Log) submit() {
 		case p := <-l.proposals:
 			term := binary.BigEndian.AppendUint64(nil, p.term)
 			f := l.raft.ApplyLog(raft.Log{Data: p.entry, Extensions: term}, 0)
-			go func() { l.landed(p, f, f.Error()) }()
+			go func() { l.proposalDone(p, f, f.Error()) }()
 		case <-l.ctx.Done():
 			return
 		}
 	}
 }
 
-// landed reports a proposal that was not applied. Applied ones are delivered.
-func (l *Log) landed(p proposal, f raft.ApplyFuture, err error) {
+// proposalDone reports a proposal that was not applied. Applied ones are delivered.
+func (l *Log) proposalDone(p proposal, f raft.ApplyFuture, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.flights--
+	l.inFlight--
 	switch {
 	case err == nil && f.Response() != void:
 	case err == nil,
@@ -429,12 +427,12 @@ func (l *Log) landed(p proposal, f raft.ApplyFuture, err error) {
 func (l *Log) Applied(index uint64) {
 	l.mu.Lock()
 	l.applied = max(l.applied, index)
-	l.checkAbreast()
-	if l.abreast.yes && l.forgot.Load() {
+	l.checkCaughtUp()
+	if l.catchUp.done && l.mustCatchUp.Load() {
 		wake(l.changed)
 	}
 	l.mu.Unlock()
-	wake(l.room)
+	wake(l.progress)
 }
 
 // wake signals a channel without blocking.
@@ -452,7 +450,7 @@ const repeatEvery = 10 * time.Second
 // logTo returns a logger for raft that writes to log.
 func logTo(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
-	l.RegisterSink(&sink{log: log, said: map[string]time.Time{}})
+	l.RegisterSink(&sink{log: log, logged: map[string]time.Time{}})
 	return l
 }
 
@@ -462,19 +460,19 @@ func logTo(log *slog.Logger) hclog.Logger {
 type sink struct {
 	log *slog.Logger
 
-	mu   sync.Mutex
-	said map[string]time.Time // by text; raft has several dozen
+	mu     sync.Mutex
+	logged map[string]time.Time // by text; raft has several dozen
 }
 
-// unreached are raft's errors about unreachable servers, which the transport and gossip already
+// unreachableErrors are raft's errors about unreachable servers, which the transport and gossip already
 // report.
-var unreached = []string{
+var unreachableErrors = []string{
 	"failed to make requestVote RPC", "failed to appendEntries to", "failed to heartbeat to", "failed to pipeline appendEntries",
 	"failed to start pipeline replication to", "peer has newer term, stopping replication",
 }
 
-// isEnd recognizes a closed connection, as when this server or the other stops.
-func isEnd(arg any) bool {
+// isClosedConn recognizes a closed connection, as when either server stops.
+func isClosedConn(arg any) bool {
 	err, is := arg.(error)
 	return is && (errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET))
 }
@@ -482,10 +480,10 @@ func isEnd(arg any) bool {
 // Accept implements [hclog.SinkAdapter].
 func (s *sink) Accept(_ string, level hclog.Level, text string, args ...any) {
 	to := slog.LevelDebug
-	if level >= hclog.Error && !slices.Contains(unreached, text) && !slices.ContainsFunc(args, isEnd) {
+	if level >= hclog.Error && !slices.Contains(unreachableErrors, text) && !slices.ContainsFunc(args, isClosedConn) {
 		to = slog.LevelWarn
 	}
-	if !s.log.Enabled(context.Background(), to) || to == slog.LevelWarn && s.saidLately(text) {
+	if !s.log.Enabled(context.Background(), to) || to == slog.LevelWarn && s.loggedRecently(text) {
 		return
 	}
 	for i, a := range args {
@@ -498,13 +496,13 @@ func (s *sink) Accept(_ string, level hclog.Level, text string, args ...any) {
 	s.log.Log(context.Background(), to, text, args...)
 }
 
-func (s *sink) saidLately(text string) bool {
+func (s *sink) loggedRecently(text string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if now.Sub(s.said[text]) < repeatEvery {
+	if now.Sub(s.logged[text]) < repeatEvery {
 		return true
 	}
-	s.said[text] = now
+	s.logged[text] = now
 	return false
 }

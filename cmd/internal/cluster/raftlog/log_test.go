@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,9 +29,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestServersThatStartTogetherBeginOneCluster starts three servers at the same moment,
-// with gossip that tells each of them of the others one by one.
-func TestServersThatStartTogetherBeginOneCluster(t *testing.T) {
+// Three servers start at the same moment and discover each other one by one.
+func TestConcurrentStartsBootstrapOneCluster(t *testing.T) {
 	t.Parallel()
 	for range 5 {
 		c := newCluster(t, 3, false, nil)
@@ -74,7 +72,7 @@ func TestFounders(t *testing.T) {
 			for _, s := range founders(3, test.known) {
 				got = append(got, string(s.ID))
 				if s.Address != raft.ServerAddress("at "+string(s.ID)) || s.Suffrage != raft.Voter {
-					t.Errorf("%+v is no voter at its address", s)
+					t.Errorf("%+v is not a voter at its address", s)
 				}
 			}
 			if strings.Join(got, " ") != test.want {
@@ -84,7 +82,7 @@ func TestFounders(t *testing.T) {
 	}
 }
 
-// begin starts servers of a cluster, the first n of which begin it.
+// begin starts the servers of a cluster, of which the first n bootstrap it.
 func begin(t *testing.T, servers, n int, files bool, tune func(*Config)) (*cluster, *books) {
 	c := newCluster(t, servers, files, func(cfg *Config) {
 		cfg.Expect = n
@@ -96,12 +94,12 @@ func begin(t *testing.T, servers, n int, files bool, tune func(*Config)) (*clust
 	for _, s := range c.servers[:n] {
 		s.start()
 	}
-	c.tell(n)
+	c.announce(n)
 	return c, b
 }
 
-// tell is gossip's word on who expects how many, to all.
-func (c *cluster) tell(expect int) {
+// announce reports each server's bootstrap-expect to all.
+func (c *cluster) announce(expect int) {
 	known := c.known()
 	for i := range known {
 		known[i].Expect = expect
@@ -129,17 +127,16 @@ func (b *books) votersReach(want ...string) {
 	b.c.reaches(fmt.Sprintf("that %q vote", want), func() bool { return slices.Equal(b.voters(), want) })
 }
 
-// TestServersComeAndGo lets a server in, hands over, and removes one that left and one
-// that died.
+// TestServersComeAndGo admits a server, transfers leadership, and removes one that left and one that died.
 func TestServersComeAndGo(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 1, false, func(cfg *Config) { cfg.DeadAfter = time.Second })
 	b.leader()
 	c.servers[1].start()
-	c.tell(1)
+	c.announce(1)
 	b.votersReach("s1", "s2")
 	c.servers[2].start()
-	c.tell(1)
+	c.announce(1)
 	b.votersReach("s1", "s2", "s3")
 	if c.servers[1].log.Begun() != true {
 		t.Error("a server that was let in does not say that its log is a cluster's")
@@ -196,11 +193,11 @@ func TestServersComeAndGo(t *testing.T) {
 
 	dead := (b.leader() + 1) % 3
 	c.servers[dead].crash()
-	c.tell(1)
+	c.announce(1)
 	c.reaches("that who died does not vote", func() bool { return len(b.voters()) == 2 })
 }
 
-// TestALeaderStepsDown for the next term, in which it may lead again.
+// A leader steps down by starting the next term, in which it may lead again.
 func TestALeaderStepsDown(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, false, nil)
@@ -209,8 +206,7 @@ func TestALeaderStepsDown(t *testing.T) {
 	c.reaches("a later term", func() bool { return b.all[0].term > term })
 }
 
-// TestMajorityIsKept does not remove the dead when those alive are no majority without
-// them.
+// Dead servers are not removed unless the alive ones are a majority without them.
 func TestMajorityIsKept(t *testing.T) {
 	l := &Log{cfg: Config{Self: "a", DeadAfter: time.Hour}, absent: map[string]time.Time{}}
 	members := []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}, {ID: "d"}, {ID: "e"}}
@@ -218,8 +214,8 @@ func TestMajorityIsKept(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		l.servers = append(l.servers, Server{Name: name, Alive: true})
 	}
-	if c := l.dead(time.Now(), members); c != nil || len(l.absent) > 0 {
-		t.Errorf("who is back is counted as away: %+v, %v", c, l.absent)
+	if c := l.deadServerChange(time.Now(), members); c != nil || len(l.absent) > 0 {
+		t.Errorf("a server that returned counts as absent: %+v, %v", c, l.absent)
 	}
 	removed := func(alive ...string) string {
 		l.servers = nil
@@ -228,10 +224,10 @@ func TestMajorityIsKept(t *testing.T) {
 		}
 		clear(l.absent)
 		now := time.Now()
-		if c := l.dead(now, members); c != nil {
+		if c := l.deadServerChange(now, members); c != nil {
 			t.Errorf("at once: %s", c.text)
 		}
-		if c := l.dead(now.Add(time.Hour), members); c != nil {
+		if c := l.deadServerChange(now.Add(time.Hour), members); c != nil {
 			return c.text
 		}
 		return ""
@@ -250,7 +246,7 @@ func TestMajorityIsKept(t *testing.T) {
 		t.Errorf("two of three that vote are alive: %q", got)
 	}
 	if l.cfg.DeadAfter = 0; removed("a", "b", "c", "d") != "" {
-		t.Error("somebody is removed though nobody is to be")
+		t.Error("a server is removed although removal is off")
 	}
 }
 
@@ -283,7 +279,7 @@ func TestAddressesChange(t *testing.T) {
 	})
 }
 
-// TestRemovePeer says no where it must.
+// TestRemovePeer checks the cases in which RemovePeer must fail.
 func TestRemovePeer(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 2, 2, false, func(cfg *Config) { cfg.tune = steady })
@@ -314,27 +310,26 @@ func TestRemovePeer(t *testing.T) {
 	}
 }
 
-// TestRemovedIsRemoved: a server that is dead, which the gossip has not noticed, does not come
-// back when it was removed, whoever leads. When it comes itself, without what it had, it does not
-// vote at first.
-func TestRemovedIsRemoved(t *testing.T) {
+// A removed server that is dead, unnoticed by gossip, is not added again by any leader. When it returns
+// without its log, it starts as a non-voter.
+func TestARemovedDeadServerIsNotAddedAgain(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 6, 4, false, func(cfg *Config) { cfg.tune = steady })
 	c.servers[0].elect()
 	b.votersReach("s1", "s2", "s3", "s4")
 	lead := b.leader()
-	dead, heir := c.servers[(lead+1)%4], c.servers[(lead+2)%4]
-	c.reaches("that both have caught up", func() bool { return heir.log.CaughtUp() && c.servers[lead].log.CaughtUp() })
+	dead, successor := c.servers[(lead+1)%4], c.servers[(lead+2)%4]
+	c.reaches("that both have caught up", func() bool { return successor.log.CaughtUp() && c.servers[lead].log.CaughtUp() })
 	dead.crash()
 	c.ghost = dead
-	tell := func() {
+	announce := func() {
 		for _, s := range c.servers {
 			if s.life > 0 {
 				s.log.Reconcile(c.known())
 			}
 		}
 	}
-	tell()
+	announce()
 	done := make(chan error, 1)
 	go func() { done <- c.servers[lead].log.RemovePeer(t.Context(), dead.name) }()
 	c.reaches("an answer", func() bool { return len(done) == 1 })
@@ -344,26 +339,26 @@ func TestRemovedIsRemoved(t *testing.T) {
 	votes := func(s *server) {
 		t.Helper()
 		s.start()
-		c.reaches("that "+s.name+" votes", func() bool { tell(); return slices.Contains(s.log.Servers(), s.name) })
+		c.reaches("that "+s.name+" votes", func() bool { announce(); return slices.Contains(s.log.Servers(), s.name) })
 	}
 	votes(c.servers[4]) // the leader has looked at the dead one before
-	c.reaches("that "+heir.name+" has all", func() bool { return heir.log.raft.LastIndex() == c.servers[lead].log.raft.LastIndex() })
-	heir.elect()
-	c.reaches("that "+heir.name+" leads", func() bool { return b.all[heir.index].term != 0 })
+	c.reaches("that "+successor.name+" has all", func() bool { return successor.log.raft.LastIndex() == c.servers[lead].log.raft.LastIndex() })
+	successor.elect()
+	c.reaches("that "+successor.name+" leads", func() bool { return b.all[successor.index].term != 0 })
 	votes(c.servers[5])
-	if was, want := heir.log.roles(dead.name), "votes, is not there"; was != want {
+	if was, want := successor.log.roles(dead.name), "votes, is not there"; was != want {
 		t.Errorf("in the log %s %s; want: %s", dead.name, was, want)
 	}
 	c.ghost, dead.kept = nil, newMemory()
 	votes(dead)
 	c.reaches("that it has caught up", dead.log.CaughtUp)
-	if was, want := heir.log.roles(dead.name), "votes, is not there, listens, votes"; was != want {
+	if was, want := successor.log.roles(dead.name), "votes, is not there, listens, votes"; was != want {
 		t.Errorf("in the log %s %s; want: %s", dead.name, was, want)
 	}
 }
 
-// TestWhoWasRemovedStaysOut until it starts again, or was lost and is back.
-func TestWhoWasRemovedStaysOut(t *testing.T) {
+// A removed server stays out until it restarts, or fails and returns.
+func TestARemovedServerStaysOut(t *testing.T) {
 	both, one := []raft.Server{{ID: "a"}, {ID: "b"}}, []raft.Server{{ID: "a"}}
 	alive, again := Server{Name: "b", Incarnation: 1, Alive: true}, Server{Name: "b", Incarnation: 2, Alive: true}
 	lost := Server{Name: "b", Incarnation: 1}
@@ -382,19 +377,19 @@ func TestWhoWasRemovedStaysOut(t *testing.T) {
 		"it was let in again":   {[]look{{both, alive}, {one, alive}, {both, alive}}, false},
 		"it was never a member": {[]look{{one, alive}, {one, alive}}, false},
 	} {
-		var r removed
+		var r removals
 		answers := map[raft.ServerID]answer{"b": {}}
 		for _, l := range c.looks {
-			r.look(l.members, []Server{l.b}, answers)
+			r.update(l.members, []Server{l.b}, answers)
 		}
-		if r.out(c.looks[len(c.looks)-1].b) != c.out {
+		if r.isBarred(c.looks[len(c.looks)-1].b) != c.out {
 			t.Errorf("%s: out is not %t", name, c.out)
 		}
 	}
 }
 
-// TestWhoIsNoServerAnyMore gives its vote back; and one of another cluster never gets one.
-func TestWhoIsNoServerAnyMore(t *testing.T) {
+// A server that became an agent is removed, and one of another cluster is never added.
+func TestRetiredAndForeignServers(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 4, 3, false, func(cfg *Config) { cfg.tune = steady })
 	c.servers[0].elect()
@@ -422,7 +417,7 @@ func TestWhoIsNoServerAnyMore(t *testing.T) {
 	}
 }
 
-// roles is what a server was in the log, one after the other.
+// roles lists a server's successive roles in the configuration.
 func (l *Log) roles(name string) string {
 	var roles []string
 	last, _ := l.disk.LastIndex()
@@ -442,7 +437,7 @@ func (l *Log) roles(name string) string {
 	return strings.Join(slices.Compact(roles), ", ")
 }
 
-// TestQuorumIsRecovered leaves one server of three, which goes on alone with what all had.
+// TestQuorumIsRecovered leaves one server of three, which continues alone with all committed entries.
 func TestQuorumIsRecovered(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, true, func(cfg *Config) { cfg.tune = steady })
@@ -566,15 +561,14 @@ func paused(t *testing.T, term uint64, yes bool) []byte {
 	return entry
 }
 
-// TestBackupIsRestored brings a state back that the cluster has left, on all servers,
-// with names that nothing else has borne.
+// TestBackupIsRestored restores an earlier state on all servers, without reusing any id.
 func TestBackupIsRestored(t *testing.T) {
 	t.Parallel()
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
 			c, b := begin(t, servers, servers, servers == 3, func(cfg *Config) { cfg.tune = steady })
 			states := b.withStates(t)
-			if servers > 1 { // who is alone does not wait
+			if servers > 1 { // a single server does not wait
 				c.servers[0].elect()
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
@@ -582,7 +576,7 @@ func TestBackupIsRestored(t *testing.T) {
 			setPaused := func(yes bool) {
 				lead := b.leader()
 				c.servers[lead].log.Propose(1, b.all[lead].term, paused(t, b.all[lead].term, yes))
-				c.reaches("that all are told to pause or go on", func() bool {
+				c.reaches("that all have applied the pause setting", func() bool {
 					return !slices.ContainsFunc(states, func(s *stateful) bool { return s.state.Paused() != yes })
 				})
 			}
@@ -639,14 +633,14 @@ func TestBackupIsRestored(t *testing.T) {
 					t.Errorf("server %d: what was done since the backup is forgotten: %v", i, did)
 				}
 			}
-			setPaused(false) // and it goes on
+			setPaused(false) // the cluster still commits
 			setPaused(true)
 		})
 	}
 }
 
-// TestRestoreAsksTheLeader refuses elsewhere, without a look at the backup.
-func TestRestoreAsksTheLeader(t *testing.T) {
+// Followers refuse a restore without reading the backup.
+func TestOnlyTheLeaderRestores(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.tune = steady })
 	c.servers[0].elect()
@@ -671,14 +665,14 @@ func (d fullDisk) StoreLogs(entries []*raft.Log) error {
 	return d.logFile.StoreLogs(entries)
 }
 
-// TestFullDisks fills the disk of a follower and that of the leader: the others go on,
-// and who was full comes after when there is room again.
+// TestFullDisks fills the disks of a follower and of the leader. The others continue, and the full server
+// catches up when it has space again.
 func TestFullDisks(t *testing.T) {
 	t.Parallel()
 	full := map[string]*atomic.Bool{"s1": {}, "s2": {}, "s3": {}}
 	kept := map[string]storage{}
 	for name := range full {
-		kept[name] = newStorage(fullDisk{memory{raft.NewInmemStore()}, full[name]}, &memoryShelf{})
+		kept[name] = newStorage(fullDisk{memory{raft.NewInmemStore()}, full[name]}, &memorySnapshots{})
 	}
 	c, b := begin(t, 3, 3, false, func(cfg *Config) {
 		cfg.disk = func() (storage, error) { return kept[cfg.Self], nil }
@@ -715,19 +709,19 @@ func TestFullDisks(t *testing.T) {
 	}
 	for _, s := range c.servers {
 		if s.trouble != nil {
-			t.Errorf("%s cannot go on: %v", s.name, s.trouble)
+			t.Errorf("%s failed: %v", s.name, s.trouble)
 		}
 	}
 }
 
-// TestAClusterBeginsOnceThereIsRoom though its first entry found none, also after a restart.
-func TestAClusterBeginsOnceThereIsRoom(t *testing.T) {
+// A bootstrap that failed on a full disk succeeds once there is space, also after a restart.
+func TestBootstrapAfterAFullDisk(t *testing.T) {
 	t.Parallel()
 	for name, again := range map[string]bool{"while it runs": false, "after a restart": true} {
 		t.Run(name, func(t *testing.T) {
 			full := &atomic.Bool{}
 			full.Store(true)
-			disk := newStorage(fullDisk{memory{raft.NewInmemStore()}, full}, &memoryShelf{})
+			disk := newStorage(fullDisk{memory{raft.NewInmemStore()}, full}, &memorySnapshots{})
 			c := newCluster(t, 1, false, func(cfg *Config) { cfg.disk = func() (storage, error) { return disk, nil } })
 			b := keepBooks(c)
 			c.servers[0].start()
@@ -752,7 +746,7 @@ func (s *server) snapshotReaches() {
 	})
 }
 
-// TestDamagedFolders are told in words, and nothing is changed.
+// Damaged files are reported with advice and left unchanged.
 func TestDamagedFolders(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, func(cfg *Config) {
@@ -766,7 +760,7 @@ func TestDamagedFolders(t *testing.T) {
 		file string
 		want string
 	}{
-		"snapshot":        {"snapshots/*/state.bin", "cannot be read: CRC mismatch; empty the folder"},
+		"snapshot":        {"snapshots/*/state.bin", "cannot be read: CRC mismatch; empty the directory"},
 		"meta of the log": {"log/wal-meta.db", "if it is damaged, empty " + s.dir},
 	}
 	for name, test := range tests {
@@ -782,20 +776,8 @@ func TestDamagedFolders(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			cfg := s.config()
-			s.life = 0
-			listener, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			cfg.Stream = &layer{Listener: listener, c: c}
-			l, err := Open(cfg)
-			if err == nil {
-				_ = l.Close()
-				t.Fatal("it was opened")
-			}
-			_ = listener.Close()
-			if !strings.Contains(err.Error(), test.want) || !strings.HasPrefix(err.Error(), "open the log of s1: ") {
+			err := s.openFails(t)
+			if !strings.Contains(err.Error(), test.want) || !strings.HasPrefix(err.Error(), "open the raft log of s1: ") {
 				t.Errorf("says %q, want %q", err, test.want)
 			}
 			for file, data := range was {
@@ -809,7 +791,7 @@ func TestDamagedFolders(t *testing.T) {
 	c.reaches("that it leads again", func() bool { return b.all[0].gains > 1 })
 }
 
-// TestSnapshotThatTheStoreRefuses ends the server with the Store's words.
+// A snapshot that the Store refuses ends the server with the Store's error.
 func TestSnapshotThatTheStoreRefuses(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, func(cfg *Config) {
@@ -851,15 +833,15 @@ func TestStaleAnswersProveNothing(t *testing.T) {
 	clear(l.answers)
 	l.mu.Unlock()
 	l.Verify(store.VerifySeq(store.VerifierGateway, 1), term)
-	l.heard(other, answer{term: term, sent: sent})
-	l.heard(other, answer{term: term + 1, sent: time.Now()})
+	l.recordAnswer(other, answer{term: term, sent: sent})
+	l.recordAnswer(other, answer{term: term + 1, sent: time.Now()})
 	c.reaches("an answer", func() bool { return len(k.checks) == 1 })
 	if k.checks[0].OK {
 		t.Error("an answer to an older call confirmed the check")
 	}
 }
 
-// heldDisk writes the term that comes next only when it is let.
+// heldDisk blocks the write of the next term until it is released.
 type heldDisk struct {
 	logFile
 	hold      atomic.Bool
@@ -900,7 +882,7 @@ func TestTheOldLeaderIsNotNamedForANewTerm(t *testing.T) {
 	c.reaches("a heartbeat of s1", func() bool { _, id := l.raft.LeaderWithID(); return id == "s1" })
 	close(disk.let)
 	c.reaches("the new term", func() bool { return l.raft.CurrentTerm() > term })
-	l.tellLeader()
+	l.reportLeader()
 	if name, in := l.Leader(); name != "" {
 		t.Errorf("it names %s for term %d; it led in %d", name, in, term)
 	}
@@ -916,10 +898,10 @@ func TestNoLeaderIsNamedOfAnEarlierTerm(t *testing.T) {
 	l := c.servers[0].log
 	c.reaches("that it names itself", func() bool { name, _ := l.Leader(); return name == "s1" })
 	l.mu.Lock()
-	l.told.Term++
-	later := l.told
+	l.reportedLeader.Term++
+	later := l.reportedLeader
 	l.mu.Unlock()
-	l.tellLeader()
+	l.reportLeader()
 	if name, term := l.Leader(); name != later.Leader || term != later.Term {
 		t.Errorf("after the leader of term %d it names %q for term %d", later.Term, name, term)
 	}
@@ -933,7 +915,7 @@ func TestOlderTermsProposalIsVoid(t *testing.T) {
 	b.leader()
 	l, k := c.servers[0].log, b.all[0]
 	l.mu.Lock()
-	l.flights++
+	l.inFlight++
 	l.proposals <- proposal{seq: 7, term: k.term - 1, entry: []byte("too late")}
 	l.mu.Unlock()
 	c.reaches("a refusal", func() bool { return len(k.failed) == 1 })
@@ -942,9 +924,9 @@ func TestOlderTermsProposalIsVoid(t *testing.T) {
 	}
 }
 
-// TestSnapshotThatComesAgain: raft installs a snapshot again whose answer came too late for
-// the leader, and goes on behind it. The Store is given nothing of that twice.
-func TestSnapshotThatComesAgain(t *testing.T) {
+// Raft installs a snapshot again if its reply reached the leader too late, and replays the entries
+// after it. The Store receives nothing twice.
+func TestSnapshotInstalledTwice(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, false, nil)
 	b.leader()
@@ -953,7 +935,7 @@ func TestSnapshotThatComesAgain(t *testing.T) {
 	given, last := len(k.entries), k.entries[len(k.entries)-1]
 	done := make(chan error, 1)
 	go func() {
-		again := &volume{io.NopCloser(strings.NewReader("state")), &raft.SnapshotMeta{Index: last.Index - 1, Term: last.Term}}
+		again := &snapshotReader{io.NopCloser(strings.NewReader("state")), &raft.SnapshotMeta{Index: last.Index - 1, Term: last.Term}}
 		err := machine{l}.Restore(again)
 		machine{l}.Apply(&raft.Log{Index: last.Index, Term: last.Term, Data: last.Entry})
 		done <- err
@@ -968,9 +950,8 @@ func TestSnapshotThatComesAgain(t *testing.T) {
 	}
 }
 
-// TestAloneAtOnce: a server that is cluster enough leads without waiting for a time-out,
-// which here would be minutes.
-func TestAloneAtOnce(t *testing.T) {
+// A single server leads without waiting for the election timeout, which here would be minutes.
+func TestSingleServerLeadsImmediately(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, func(cfg *Config) {
 		cfg.tune = func(rc *raft.Config) { rc.HeartbeatTimeout, rc.ElectionTimeout = time.Hour, time.Hour }
@@ -982,8 +963,8 @@ func TestAloneAtOnce(t *testing.T) {
 	b.leader()
 }
 
-// TestCloseEndsAll leaves no goroutine behind.
-func TestCloseEndsAll(t *testing.T) {
+// TestCloseEndsAllGoroutines leaves no goroutine behind.
+func TestCloseEndsAllGoroutines(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	c, b := begin(t, 3, 3, true, nil)
 	b.leader()

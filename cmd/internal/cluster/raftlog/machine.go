@@ -22,8 +22,8 @@ const void = "void"
 func (m machine) ApplyBatch(entries []*raft.Log) []any {
 	answers := make([]any, len(entries))
 	for i, e := range entries {
-		if !m.l.give(e) {
-			break // the log is closing: nobody waits for answers
+		if !m.l.deliverEntry(e) {
+			break // the log is closing
 		}
 		if isVoid(e) {
 			answers[i] = void
@@ -36,17 +36,17 @@ func (m machine) ApplyBatch(entries []*raft.Log) []any {
 func (m machine) Apply(e *raft.Log) any { return m.ApplyBatch([]*raft.Log{e})[0] }
 
 // Snapshot implements [raft.FSM].
-func (m machine) Snapshot() (raft.FSMSnapshot, error) { return m.l.take() }
+func (m machine) Snapshot() (raft.FSMSnapshot, error) { return m.l.takeSnapshot() }
 
 // Restore implements [raft.FSM].
 func (m machine) Restore(from io.ReadCloser) error {
 	select {
 	case <-m.l.ready:
-		v := volumeOf(from)
-		if m.l.given(v.meta.Index, v.meta.Term) { // a leader that got no answer in time sends it again
+		v := snapshotReaderOf(from)
+		if m.l.alreadyDelivered(v.meta.Index, v.meta.Term) { // a leader that got no answer in time sends it again
 			return nil
 		}
-		m.l.tell(SnapshotInstalled, m.l.raft.CurrentTerm(), v.meta.Index)
+		m.l.notifyWatch(SnapshotInstalled, m.l.raft.CurrentTerm(), v.meta.Index)
 		return m.l.restore(v, from)
 	case <-m.l.ctx.Done():
 		return raft.ErrRaftShutdown
@@ -66,9 +66,9 @@ func content(e *raft.Log) []byte {
 	return e.Data
 }
 
-// give delivers an entry to the Store, after raft's own entries, which raft does not show. It
+// deliverEntry delivers an entry to the Store, preceded by any that raft hides from the FSM. It
 // waits while the Store is behind, and returns false when the log closes.
-func (l *Log) give(e *raft.Log) bool {
+func (l *Log) deliverEntry(e *raft.Log) bool {
 	select {
 	case <-l.ready:
 	case <-l.ctx.Done():
@@ -79,11 +79,11 @@ func (l *Log) give(e *raft.Log) bool {
 		next, full := l.delivered+1, l.delivered-min(l.delivered, l.applied) >= window
 		l.mu.Unlock()
 		switch {
-		case e.Index < next: // raft has returned to such a snapshot
+		case e.Index < next: // raft reinstalled a snapshot that Restore skipped
 			return true
 		case full:
 			select {
-			case <-l.room:
+			case <-l.progress:
 			case <-l.ctx.Done():
 				return false
 			}
@@ -102,36 +102,36 @@ func (l *Log) give(e *raft.Log) bool {
 	}
 }
 
-// given reports whether the Store received everything up to index. An entry of a later term there is of another history:
-// servers that were recovered together can have had different ends of their logs.
-func (l *Log) given(index, term uint64) bool {
+// alreadyDelivered reports whether the Store has received everything up to index. A later term at
+// that index means another history: servers recovered together may have had different log tails.
+func (l *Log) alreadyDelivered(index, term uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return index <= l.delivered && term <= l.abreast.passed
+	return index <= l.delivered && term <= l.catchUp.deliveredTerm
 }
 
-// commit delivers an entry. When its barrier is committed, this server leads.
+// commit delivers an entry. If it is this server's barrier, leadership is announced.
 func (l *Log) commit(e *raft.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.delivered = e.Index
-	l.abreast.pass(e.Term, e.Index)
+	l.catchUp.delivered(e.Term, e.Index)
 	l.deliver(actors.StoreName, store.Committed{Index: e.Index, Term: e.Term, Entry: content(e)})
 	if l.barrier != nil && bytes.Equal(l.barrier, e.Extensions) {
 		l.barrier, l.term = nil, e.Term
-		l.abreast.hear(e.Term, e.Index)
+		l.catchUp.leaderCommitted(e.Term, e.Index)
 		l.deliver(actors.StoreName, store.LeadershipGained{Term: e.Term})
 	}
 }
 
-// restoring is a snapshot that the Store is reading.
-type restoring struct {
+// pendingRestore is a snapshot that the Store is reading.
+type pendingRestore struct {
 	id   uint64
 	done chan error
 }
 
-// begin delivers the initial state to the Store.
-func (l *Log) begin() {
+// restoreInitial delivers the initial state to the Store.
+func (l *Log) restoreInitial() {
 	if v := l.first; v != nil {
 		err := l.restore(v, v)
 		_ = v.Close()
@@ -142,18 +142,18 @@ func (l *Log) begin() {
 			l.fail(fmt.Errorf("restore snapshot %s: %w", v.meta.ID, err))
 			return
 		}
-		l.tell(SnapshotRestored, l.raft.CurrentTerm(), v.meta.Index)
+		l.notifyWatch(SnapshotRestored, l.raft.CurrentTerm(), v.meta.Index)
 	}
 	close(l.ready)
 }
 
 // restore replaces the Store's state. Actors of the leader know the old state, so their
 // leadership ends.
-func (l *Log) restore(v *volume, from io.Reader) error {
-	r := &restoring{done: make(chan error, 1)}
+func (l *Log) restore(v *snapshotReader, from io.Reader) error {
+	r := &pendingRestore{done: make(chan error, 1)}
 	l.mu.Lock()
-	l.abandon()
-	l.lost()
+	l.abandonSnapshot()
+	l.loseLeadership()
 	l.lastID++
 	r.id = l.lastID
 	l.restoring = r
@@ -170,8 +170,8 @@ func (l *Log) restore(v *volume, from io.Reader) error {
 	l.mu.Lock()
 	l.delivered = v.meta.Index
 	l.applied = v.meta.Index
-	l.abreast.pass(v.meta.Term, v.meta.Index)
-	l.checkAbreast()
+	l.catchUp.delivered(v.meta.Term, v.meta.Index)
+	l.checkCaughtUp()
 	l.mu.Unlock()
 	return nil
 }
@@ -186,27 +186,27 @@ func (l *Log) Restored(id uint64, err error) {
 	}
 }
 
-// taking is a snapshot being read from the Store, which returns one piece per request: the
-// first one, and one after each piece was written.
-type taking struct {
-	l       *Log
-	id      uint64
-	index   uint64
-	pieces  chan piece    // holds one
-	gone    chan struct{} // closed when the Store has dropped it
-	asked   bool          // a piece was requested
-	done    bool          // the Store has sent the last piece, or dropped the snapshot
-	dropped bool          // the writer has stopped; the remaining pieces are discarded
+// pendingSnapshot is a snapshot being read from the Store, one chunk per request. The next
+// chunk is requested when the previous one has been written.
+type pendingSnapshot struct {
+	l         *Log
+	id        uint64
+	index     uint64
+	chunks    chan snapshotChunk // holds one
+	gone      chan struct{}      // closed when the Store has dropped it
+	requested bool               // a chunk was requested
+	done      bool               // the Store has sent the last chunk, or dropped the snapshot
+	dropped   bool               // the writer has stopped; the remaining chunks are discarded
 }
 
-type piece struct {
+type snapshotChunk struct {
 	data []byte
 	last bool
 }
 
-// take requests the state after the last delivered entry: the request follows that entry in the
-// Store's mailbox, and raft delivers no other until take returns.
-func (l *Log) take() (raft.FSMSnapshot, error) {
+// takeSnapshot requests the state after the last delivered entry: the request follows that entry
+// in the Store's mailbox, and raft delivers no other until takeSnapshot returns.
+func (l *Log) takeSnapshot() (raft.FSMSnapshot, error) {
 	select {
 	case <-l.ready:
 	case <-l.ctx.Done():
@@ -215,15 +215,15 @@ func (l *Log) take() (raft.FSMSnapshot, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lastID++
-	t := &taking{l: l, id: l.lastID, index: l.delivered, pieces: make(chan piece, 1), gone: make(chan struct{}), asked: true}
+	t := &pendingSnapshot{l: l, id: l.lastID, index: l.delivered, chunks: make(chan snapshotChunk, 1), gone: make(chan struct{}), requested: true}
 	l.taking = t
-	l.tell(SnapshotBegun, l.raft.CurrentTerm(), t.index)
+	l.notifyWatch(SnapshotBegun, l.raft.CurrentTerm(), t.index)
 	l.deliver(actors.StoreName, store.SnapshotWanted{ID: t.id})
 	return t, nil
 }
 
-// abandon forgets a snapshot that the Store drops. l.mu must be held.
-func (l *Log) abandon() {
+// abandonSnapshot forgets a snapshot that the Store drops. l.mu must be held.
+func (l *Log) abandonSnapshot() {
 	if t := l.taking; t != nil {
 		t.done = true
 		close(t.gone)
@@ -236,40 +236,40 @@ func (l *Log) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := l.taking
-	if t == nil || t.id != id || !t.asked {
+	if t == nil || t.id != id || !t.requested {
 		return
 	}
 	if index != t.index {
-		panic(fmt.Sprintf("raftlog: snapshot %d was wanted at %d and is of %d", id, t.index, index))
+		panic(fmt.Sprintf("raftlog: snapshot %d was requested at index %d but taken at %d", id, t.index, index))
 	}
-	t.asked = false
+	t.requested = false
 	if last {
 		t.done = true
 		l.taking = nil
 	}
 	if t.dropped {
-		t.ask()
+		t.requestNext()
 	} else {
-		t.pieces <- piece{bytes.Clone(chunk), last} // the previous piece was taken
+		t.chunks <- snapshotChunk{bytes.Clone(chunk), last} // the previous chunk was taken
 	}
 }
 
-// ask requests the next piece, unless there is none or it is pending. l.mu must be held.
-func (t *taking) ask() {
-	if !t.done && !t.asked {
-		t.asked = true
+// requestNext requests the next chunk, unless there is none or it is pending. l.mu must be held.
+func (t *pendingSnapshot) requestNext() {
+	if !t.done && !t.requested {
+		t.requested = true
 		t.l.deliver(actors.StoreName, store.NextChunk{ID: t.id})
 	}
 }
 
 // Persist implements [raft.FSMSnapshot].
-func (t *taking) Persist(sink raft.SnapshotSink) error {
+func (t *pendingSnapshot) Persist(sink raft.SnapshotSink) error {
 	for {
-		var p piece
+		var p snapshotChunk
 		select {
-		case p = <-t.pieces:
+		case p = <-t.chunks:
 		case <-t.gone:
-			return fmt.Errorf("the state was replaced while it was written")
+			return fmt.Errorf("the state was replaced during the snapshot")
 		case <-t.l.ctx.Done():
 			return raft.ErrRaftShutdown
 		}
@@ -277,61 +277,61 @@ func (t *taking) Persist(sink raft.SnapshotSink) error {
 			return err
 		}
 		if p.last {
-			t.l.tell(SnapshotTaken, t.l.raft.CurrentTerm(), t.index)
+			t.l.notifyWatch(SnapshotTaken, t.l.raft.CurrentTerm(), t.index)
 			return nil // raft closes the sink
 		}
 		t.l.mu.Lock()
-		t.ask()
+		t.requestNext()
 		t.l.mu.Unlock()
 	}
 }
 
 // Release implements [raft.FSMSnapshot]. An incomplete snapshot is read to its end: an open one
 // costs the Store memory with every change.
-func (t *taking) Release() {
+func (t *pendingSnapshot) Release() {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	t.dropped = true
-	t.ask()
+	t.requestNext()
 }
 
-// shelf is raft's snapshot store. Its open snapshots know their index and term, which raft does
+// snapshotStore wraps raft's store. Its open snapshots know their index and term, which raft does
 // not pass to the state machine.
-type shelf struct{ raft.SnapshotStore }
+type snapshotStore struct{ raft.SnapshotStore }
 
-// volume is a snapshot being read.
-type volume struct {
+// snapshotReader is a snapshot being read.
+type snapshotReader struct {
 	io.ReadCloser
 	meta *raft.SnapshotMeta
 }
 
 // Open implements [raft.SnapshotStore].
-func (s shelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, from, err := s.SnapshotStore.Open(id)
 	if err != nil {
 		return nil, nil, err
 	}
-	return meta, &volume{from, meta}, nil
+	return meta, &snapshotReader{from, meta}, nil
 }
 
 // newest opens the newest snapshot, or returns nil. If it cannot be read, that is an error, as
 // the log before it is gone.
-func (s shelf) newest() (*volume, error) {
+func (s snapshotStore) newest() (*snapshotReader, error) {
 	all, err := s.List()
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
 	_, from, err := s.Open(all[0].ID)
 	if err != nil {
-		return nil, fmt.Errorf("snapshot %s cannot be read: %w; empty the folder to get the state from the other servers", all[0].ID, err)
+		return nil, fmt.Errorf("snapshot %s cannot be read: %w; empty the directory to get the state from the other servers", all[0].ID, err)
 	}
-	return from.(*volume), nil
+	return from.(*snapshotReader), nil
 }
 
-// volumeOf unwraps what Open returned.
-func volumeOf(from io.ReadCloser) *volume {
+// snapshotReaderOf unwraps what Open returned.
+func snapshotReaderOf(from io.ReadCloser) *snapshotReader {
 	if wrapped, ok := from.(raft.ReadCloserWrapper); ok {
 		from = wrapped.WrappedReadCloser()
 	}
-	return from.(*volume)
+	return from.(*snapshotReader)
 }

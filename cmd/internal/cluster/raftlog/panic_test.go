@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestALogWithACommandThatPanics is applied by all servers, and by one that reads it again at its start.
+// All servers apply a command that panics, including one that replays it at its start.
 func TestALogWithACommandThatPanics(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, true, func(cfg *Config) { cfg.tune = steady })
@@ -16,7 +16,7 @@ func TestALogWithACommandThatPanics(t *testing.T) {
 	c.servers[0].elect()
 	lead := b.leader()
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: b.all[lead].term, Commands: []*orrerypb.Command{
-		{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{}}}, // no leader proposes a job that is none
+		{AtNs: 1, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{}}}, // no leader proposes an empty job
 		{AtNs: 1, Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: true}}},
 	}})
 	if err != nil {

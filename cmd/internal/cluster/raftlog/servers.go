@@ -20,11 +20,11 @@ import (
 type Server struct {
 	Name        string
 	Incarnation uint64 // of its agent
-	Address     string // of its raft; "" while it has not said
+	Address     string // its raft address; "" until it is announced
 	Expect      int    // its bootstrap-expect
 
 	// Begun means that its log belongs to a cluster ([Log.Begun]). While any server reports
-	// that, no other one starts a cluster.
+	// that, no other one bootstraps a cluster.
 	Begun bool
 
 	// Cluster is the id of its cluster, see [Log.Cluster]; "" if there is none or it is not
@@ -34,7 +34,7 @@ type Server struct {
 	// Retired means that it is alive but no longer a server.
 	Retired bool
 
-	// Out means that it was removed from the log ([Log.Out]).
+	// Out means that it was removed from the raft configuration ([Log.Out]).
 	Out bool
 
 	// Unfit means that it must be neither admitted nor given a vote: its release may be too old for the state.
@@ -47,15 +47,16 @@ type Server struct {
 // Reconcile reports all servers in gossip, including this one and failed ones. Call it after
 // changes, or at any time. Its effects are asynchronous:
 //
-//   - Servers that expect each other start a cluster, once as many are alive as they expect: the first of
-//     them by name, if they all agree.
-//   - The leader admits an alive and fit server that is not in the log, as a non-voter until it has caught
-//     up. One that was removed manually is admitted when it has restarted, or was lost and is back.
-//   - The leader records changed addresses. A server that is not alive is removed when another one has its
-//     address: raft has no two at one.
-//   - The leader removes a server that left, one that is no longer a server, and one that was not
-//     alive for Config.DeadAfter while this leader led, if a majority without it is alive. One that
-//     was alive and took no entries for that long only loses its vote, until it has caught up.
+//   - Once as many servers are alive as they expect, the first by name bootstraps a cluster, if
+//     all agree.
+//   - The leader adds an alive and fit server to the configuration, as a non-voter until it has
+//     caught up. A server removed by an operator is added again only after it has restarted, or
+//     failed and returned.
+//   - The leader records changed addresses. A dead server is removed when another one takes its
+//     address, because raft requires unique addresses.
+//   - The leader removes a server that left or became an agent. It also removes one that was dead
+//     for Config.DeadAfter under this leader, if a majority of the others is alive. A server that
+//     was alive but accepted no entries for that long is demoted until it has caught up.
 func (l *Log) Reconcile(servers []Server) {
 	l.mu.Lock()
 	l.servers = slices.Clone(servers)
@@ -63,15 +64,15 @@ func (l *Log) Reconcile(servers []Server) {
 	wake(l.changed)
 }
 
-// tendEvery is how often the leader checks whether a server has caught up or died.
-const tendEvery = 500 * time.Millisecond
+// reconcileEvery is how often the leader checks whether a server has caught up or died.
+const reconcileEvery = 500 * time.Millisecond
 
 // configTimeout bounds one configuration change, which needs a quorum.
 const configTimeout = 10 * time.Second
 
-// tend carries out what Reconcile requests.
-func (l *Log) tend() {
-	tick := time.Tick(tendEvery)
+// reconcileLoop makes the changes that Reconcile describes.
+func (l *Log) reconcileLoop() {
+	tick := time.Tick(reconcileEvery)
 	var again <-chan time.Time
 	for {
 		select {
@@ -82,39 +83,39 @@ func (l *Log) tend() {
 			return
 		}
 		l.noteCaughtUp()
-		l.checkRoom()
+		l.checkSpace()
 		if again = nil; !l.bootstrap() {
-			again = time.After(askAgain)
+			again = time.After(bootstrapRetry)
 		}
 		for l.ctx.Err() == nil {
 			change := l.nextChange(time.Now())
 			if change == nil {
 				break
 			}
-			if err := l.carryOut(change); err != nil {
+			if err := l.applyChange(change); err != nil {
 				if l.ctx.Err() == nil {
-					l.log.Warn("servers of the log not changed", "change", change.text, "error", err)
+					l.log.Warn("cannot change raft servers", "change", change.text, "error", err)
 				}
 				break
 			}
-			l.log.Info("servers of the log changed", "change", change.text)
+			l.log.Info("raft servers changed", "change", change.text)
 		}
 	}
 }
 
-// change is a change of the log's configuration.
-type change struct {
+// configChange is a change of the raft configuration.
+type configChange struct {
 	text string
 	do   func() raft.IndexFuture
 }
 
-func (l *Log) carryOut(c *change) error {
+func (l *Log) applyChange(c *configChange) error {
 	return l.do(l.ctx, func() error { return c.do().Error() })
 }
 
 // nextChange returns the leader's next configuration change, or nil. Each affects one server,
 // so that the old and new majorities always overlap.
-func (l *Log) nextChange(now time.Time) *change {
+func (l *Log) nextChange(now time.Time) *configChange {
 	members := l.configuration().Servers
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,10 +129,10 @@ func (l *Log) nextChange(now time.Time) *change {
 			return c
 		}
 	}
-	return l.dead(now, members)
+	return l.deadServerChange(now, members)
 }
 
-func (l *Log) changeFor(s Server, members []raft.Server) *change {
+func (l *Log) changeFor(s Server, members []raft.Server) *configChange {
 	id, address := raft.ServerID(s.Name), raft.ServerAddress(s.Address)
 	i := slices.IndexFunc(members, func(m raft.Server) bool { return m.ID == id })
 	self := s.Name == l.cfg.Self
@@ -146,23 +147,23 @@ func (l *Log) changeFor(s Server, members []raft.Server) *change {
 			return nil
 		}
 		return l.remove(id, "it is no longer a server")
-	case !s.Alive || s.Address == "", i < 0 && (s.Unfit || s.Out || l.removed.out(s) || l.foreign(s)):
+	case !s.Alive || s.Address == "", i < 0 && (s.Unfit || s.Out || l.removed.isBarred(s) || l.foreign(s)):
 		return nil
 	case (i < 0 || members[i].Address != address) && l.formerAt(address, members) != "":
 		return l.remove(l.formerAt(address, members), s.Name+" has its address")
 	case i < 0:
-		return &change{"admit " + s.Name, func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
+		return &configChange{"add " + s.Name + " as a non-voter", func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
 	case members[i].Suffrage == raft.Voter && members[i].Address != address:
-		return &change{s.Name + " is at " + s.Address, func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
+		return &configChange{"move " + s.Name + " to " + s.Address, func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
 	case members[i].Suffrage != raft.Voter && members[i].Address != address:
-		return &change{s.Name + ", still without a vote, is at " + s.Address, func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
-	case members[i].Suffrage != raft.Voter && !s.Unfit && l.behind(id) <= window && !l.stalled(id):
-		return &change{s.Name + " votes", func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
+		return &configChange{"move non-voter " + s.Name + " to " + s.Address, func() raft.IndexFuture { return l.raft.AddNonvoter(id, address, 0, configTimeout) }}
+	case members[i].Suffrage != raft.Voter && !s.Unfit && l.lag(id) <= window && !l.stalled(id):
+		return &configChange{"promote " + s.Name + " to voter", func() raft.IndexFuture { return l.raft.AddVoter(id, address, 0, configTimeout) }}
 	}
 	return nil
 }
 
-// formerAt returns the server in the log that was at an address and is not alive, or "".
+// formerAt returns the dead server that the configuration lists at an address, or "".
 func (l *Log) formerAt(address raft.ServerAddress, members []raft.Server) raft.ServerID {
 	i := slices.IndexFunc(members, func(m raft.Server) bool { return m.Address == address })
 	if i < 0 || string(members[i].ID) == l.cfg.Self {
@@ -180,13 +181,13 @@ func (l *Log) foreign(s Server) bool {
 	return s.Cluster != "" && i >= 0 && s.Cluster != l.servers[i].Cluster
 }
 
-func (l *Log) remove(id raft.ServerID, why string) *change {
-	return &change{fmt.Sprintf("remove %s: %s", id, why), func() raft.IndexFuture { return l.raft.RemoveServer(id, 0, configTimeout) }}
+func (l *Log) remove(id raft.ServerID, why string) *configChange {
+	return &configChange{fmt.Sprintf("remove %s: %s", id, why), func() raft.IndexFuture { return l.raft.RemoveServer(id, 0, configTimeout) }}
 }
 
-// dead returns the removal of a server that was away for too long, or nil. Servers that gossip
-// has forgotten count as away.
-func (l *Log) dead(now time.Time, members []raft.Server) *change {
+// deadServerChange removes or demotes a server that was absent for too long, or returns nil.
+// Servers that gossip has forgotten count as absent.
+func (l *Log) deadServerChange(now time.Time, members []raft.Server) *configChange {
 	if l.cfg.DeadAfter == 0 {
 		return nil
 	}
@@ -217,10 +218,10 @@ func (l *Log) dead(now time.Time, members []raft.Server) *change {
 		return nil
 	}
 	if id := longest.ID; l.alive(id) { // its disk is full, for example
-		text := fmt.Sprintf("%s loses its vote: it took no entries for %v", id, l.cfg.DeadAfter)
-		return &change{text, func() raft.IndexFuture { return l.raft.DemoteVoter(id, 0, configTimeout) }}
+		text := fmt.Sprintf("demote %s: it accepted no entries for %v", id, l.cfg.DeadAfter)
+		return &configChange{text, func() raft.IndexFuture { return l.raft.DemoteVoter(id, 0, configTimeout) }}
 	}
-	return l.remove(longest.ID, "it was not alive for "+l.cfg.DeadAfter.String())
+	return l.remove(longest.ID, "it was dead for "+l.cfg.DeadAfter.String())
 }
 
 // alive reports whether gossip considers a server alive. l.mu must be held.
@@ -229,16 +230,16 @@ func (l *Log) alive(id raft.ServerID) bool {
 	return i >= 0 && l.servers[i].Alive
 }
 
-// Peer is a server in the log.
+// Peer is a server in the raft configuration.
 type Peer struct {
 	Node    string // the member's name
-	ID      string // the server's id in the log, which is the same
+	ID      string // the raft server id, which equals the name
 	Address string
 	Leader  bool
 	Voter   bool
 }
 
-// Peers returns the servers in the log by name.
+// Peers returns the raft servers, sorted by name.
 func (l *Log) Peers() []Peer {
 	leader, _ := l.Leader()
 	var peers []Peer
@@ -252,18 +253,17 @@ func (l *Log) Peers() []Peer {
 	return peers
 }
 
-// RemovePeer removes a server from the log. Only the leader can do that. The error is NotFound
-// if there is no such server, Invalid if no other one votes, Unavailable if this server is not
-// the leader, and Unknown if the outcome is unknown. The server stays out until it returns by
-// itself: see [Log.Reconcile].
+// RemovePeer removes a server from the raft configuration. The error is NotFound if there is no
+// such server, Invalid if it is the only voter, Unavailable if this server is not the leader, and
+// Unknown if the outcome is unknown. See [Log.Reconcile] for when the server is added again.
 func (l *Log) RemovePeer(ctx context.Context, id string) error {
 	if !slices.ContainsFunc(l.configuration().Servers, func(s raft.Server) bool { return string(s.ID) == id }) {
-		return orrery.Errorf(orrery.NotFound, "remove server %q from the log: there is no such server", id)
+		return orrery.Errorf(orrery.NotFound, "remove raft server %q: no such server", id)
 	}
 	if slices.Equal(l.Servers(), []string{id}) {
-		return orrery.Invalidf("remove server %q from the log: it is the only one that votes", id)
+		return orrery.Invalidf("remove raft server %q: it is the only voter", id)
 	}
-	return coded("remove server "+id+" from the log", l.do(ctx, func() error {
+	return coded("remove raft server "+id, l.do(ctx, func() error {
 		return l.raft.RemoveServer(raft.ServerID(id), 0, configTimeout).Error()
 	}))
 }
@@ -297,29 +297,28 @@ func (l *Log) voters() []raft.Server {
 // configuration returns the latest one, committed or not.
 func (l *Log) configuration() raft.Configuration { return l.raft.GetConfiguration().Configuration() }
 
-// Stats returns raft's own statistics, for people and metrics.
+// Stats returns raft's statistics.
 func (l *Log) Stats() map[string]string { return l.raft.Stats() }
 
-// removed tracks servers that were removed from the log while gossip considered them alive.
-// They were removed manually, and may in fact be dead. Every server tracks them, as any may
-// become the leader. One that was not running then may admit a dead server again, but as a
-// non-voter, as it never answers.
-type removed struct {
-	members map[string]uint64 // of the log at the last check: their incarnations; 0: not alive
-	barred  map[string]uint64 // of removed servers: the incarnation that must not return
+// removals tracks servers that left the configuration while gossip considered them alive: an
+// operator removed them, and they may in fact be dead. Every server tracks them, as any may become
+// the leader. A leader that missed the removal may add a dead server again, but never promotes it.
+type removals struct {
+	members map[string]uint64 // incarnations of the configured servers at the last check; 0: not alive
+	barred  map[string]uint64 // incarnations of removed servers, which must not be added again
 }
 
-// trackRemovals updates l.removed once this server has caught up. A removal that it only replays
-// was about an earlier life of the other server. l.mu must be held.
+// trackRemovals updates l.removed once this server has caught up. A replayed removal concerns an
+// earlier incarnation of the other server. l.mu must be held.
 func (l *Log) trackRemovals() {
-	if l.abreast.yes {
-		l.removed.look(l.configuration().Servers, l.servers, l.answers)
+	if l.catchUp.done {
+		l.removed.update(l.configuration().Servers, l.servers, l.answers)
 	}
 }
 
-// look updates this from the log and gossip. Earlier answers of a removed server do not count
-// when it returns.
-func (r *removed) look(members []raft.Server, known []Server, answers map[raft.ServerID]answer) {
+// update compares the configuration with gossip. It discards a removed server's replies, so that
+// they do not count when it returns.
+func (r *removals) update(members []raft.Server, known []Server, answers map[raft.ServerID]answer) {
 	now := map[string]uint64{}
 	for _, m := range members {
 		now[string(m.ID)] = 0
@@ -330,17 +329,17 @@ func (r *removed) look(members []raft.Server, known []Server, answers map[raft.S
 	if r.barred == nil {
 		r.barred = map[string]uint64{}
 	}
-	for name, life := range r.members {
+	for name, incarnation := range r.members {
 		if _, is := now[name]; !is {
 			delete(answers, raft.ServerID(name))
-			r.barred[name] = life // not the current one: it may have restarted since
+			r.barred[name] = incarnation // not the current one: it may have restarted since
 		}
 	}
 	r.members = now
-	maps.DeleteFunc(r.barred, func(name string, life uint64) bool {
+	maps.DeleteFunc(r.barred, func(name string, incarnation uint64) bool {
 		i := indexOf(known, name)
 		_, is := now[name]
-		return is || i < 0 || !known[i].Alive || known[i].Incarnation != life
+		return is || i < 0 || !known[i].Alive || known[i].Incarnation != incarnation
 	})
 }
 
@@ -348,15 +347,14 @@ func indexOf(known []Server, name string) int {
 	return slices.IndexFunc(known, func(s Server) bool { return s.Name == name })
 }
 
-// out reports whether a server must not be admitted.
-func (r *removed) out(s Server) bool {
-	life, is := r.barred[s.Name]
-	return is && life == s.Incarnation
+// isBarred reports whether a server must not be admitted.
+func (r *removals) isBarred(s Server) bool {
+	incarnation, is := r.barred[s.Name]
+	return is && incarnation == s.Incarnation
 }
 
-// Out reports whether this server was told, since it started, that it was removed from the log
-// manually. Raft only tells it once. Gossip must tell the others, as a later leader may not
-// have seen it.
+// Out reports whether this server has seen an operator remove it since it started. Raft reports
+// that only once. The caller must announce it through gossip, as a later leader may have missed it.
 func (l *Log) Out() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -364,7 +362,7 @@ func (l *Log) Out() bool {
 }
 
 // Lags returns, on the leader, how many entries each other voter lacks, or math.MaxUint64 if it
-// has not answered or has taken no entries for a while. It returns nil on all other servers.
+// has not answered or has accepted no entries for a while. It returns nil on all other servers.
 func (l *Log) Lags() map[string]uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -376,7 +374,7 @@ func (l *Log) Lags() map[string]uint64 {
 		if string(s.ID) == l.cfg.Self {
 			continue
 		}
-		lags[string(s.ID)] = l.behind(s.ID)
+		lags[string(s.ID)] = l.lag(s.ID)
 		if l.stalled(s.ID) {
 			lags[string(s.ID)] = math.MaxUint64
 		}
@@ -384,7 +382,7 @@ func (l *Log) Lags() map[string]uint64 {
 	return lags
 }
 
-// stalled reports whether a server has not taken the entries that it was given long ago. l.mu must be held.
+// stalled reports whether a server has left entries unacknowledged for stuckAfter. l.mu must be held.
 func (l *Log) stalled(id raft.ServerID) bool {
 	since, waits := l.unanswered[id]
 	return waits && time.Since(since) >= cmp.Or(l.cfg.stuckAfter, stuckAfter)

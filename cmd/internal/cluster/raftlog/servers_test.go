@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestWhatTheLeaderChanges for a server of which gossip has news; see also [TestAServerVotesOnceItHasCaughtUp].
-func TestWhatTheLeaderChanges(t *testing.T) {
+// TestConfigChanges checks the change for each update from gossip; see also [TestAServerVotesOnceItHasCaughtUp].
+func TestConfigChanges(t *testing.T) {
 	is := func(change func(*Server)) Server {
 		s := Server{Name: "b", Incarnation: 1, Address: "b:1", Cluster: "c1", Alive: true}
 		change(&s)
@@ -27,28 +27,28 @@ func TestWhatTheLeaderChanges(t *testing.T) {
 		want    string // how the change begins; "": there is none
 	}{
 		"all is well":                      {is(func(*Server) {}), here, ""},
-		"it comes":                         {is(func(*Server) {}), there, "admit b"},
+		"it comes":                         {is(func(*Server) {}), there, "add b"},
 		"it comes without an address":      {is(func(s *Server) { s.Address = "" }), there, ""},
 		"it does not answer":               {is(func(s *Server) { s.Alive = false }), there, ""},
 		"it does not answer any more":      {is(func(s *Server) { s.Alive, s.Address = false, "b:2" }), here, ""},
 		"it is of another cluster":         {is(func(s *Server) { s.Cluster = "c2" }), there, ""},
-		"it is of none yet":                {is(func(s *Server) { s.Cluster = "" }), there, "admit b"},
+		"it is of none yet":                {is(func(s *Server) { s.Cluster = "" }), there, "add b"},
 		"it says that it was removed":      {is(func(s *Server) { s.Out = true }), there, ""},
 		"it was removed":                   {is(func(s *Server) { s.Incarnation = 7 }), there, ""},
-		"it has moved":                     {is(func(s *Server) { s.Address = "b:2" }), here, "b is at b:2"},
-		"it has moved and has no vote":     {is(func(s *Server) { s.Address = "b:2" }), listens, "b, still without a vote, is at b:2"},
+		"it has moved":                     {is(func(s *Server) { s.Address = "b:2" }), here, "move b to b:2"},
+		"it has moved and has no vote":     {is(func(s *Server) { s.Address = "b:2" }), listens, "move non-voter b to b:2"},
 		"it has the place of a dead one":   {is(func(s *Server) { s.Name = "d" }), here, "remove b: d has its address"},
 		"it moves to that of a dead one":   {is(func(s *Server) { s.Address = "d:1" }), append(here[:2:2], raft.Server{ID: "d", Address: "d:1"}), "remove d: b has its address"},
-		"it claims that of one that lives": {is(func(s *Server) { s.Name, s.Address = "d", "a:1" }), there, "admit d"},
+		"it claims that of one that lives": {is(func(s *Server) { s.Name, s.Address = "d", "a:1" }), there, "add d"},
 		"it has not caught up":             {is(func(*Server) {}), listens, ""},
 		"it has left":                      {is(func(s *Server) { s.Alive, s.Left = false, true }), here, "remove b: it left"},
 		"it had left before":               {is(func(s *Server) { s.Alive, s.Left = false, true }), there, ""},
-		"it is no server any more":         {is(func(s *Server) { s.Retired = true }), here, "remove b: it is no longer"},
+		"it became an agent":               {is(func(s *Server) { s.Retired = true }), here, "remove b: it is no longer"},
 		"it was none before":               {is(func(s *Server) { s.Retired = true }), there, ""},
 		"the leader itself leaves":         {Server{Name: "a", Left: true}, here, ""},
 		"the leader is to be an agent":     {Server{Name: "a", Alive: true, Retired: true}, here, ""},
 	} {
-		l := &Log{cfg: Config{Self: "a"}, term: 1, servers: []Server{{Name: "a", Cluster: "c1"}, c.server}, removed: removed{barred: map[string]uint64{"b": 7}}}
+		l := &Log{cfg: Config{Self: "a"}, term: 1, servers: []Server{{Name: "a", Cluster: "c1"}, c.server}, removed: removals{barred: map[string]uint64{"b": 7}}}
 		got := ""
 		if change := l.changeFor(c.server, c.members); change != nil {
 			got = change.text
@@ -59,8 +59,8 @@ func TestWhatTheLeaderChanges(t *testing.T) {
 	}
 }
 
-// TestTimeoutsGoTogether: a leader that is cut off gives up before another is elected, however slow the network.
-func TestTimeoutsGoTogether(t *testing.T) {
+// TestLeaderLeaseEndsBeforeElection: a leader that is cut off gives up before another is elected, however slow the network.
+func TestLeaderLeaseEndsBeforeElection(t *testing.T) {
 	one := raftConfig(Config{Self: "a"})
 	for _, m := range []int{1, 10} {
 		c := raftConfig(Config{Self: "a", Multiplier: m})
@@ -81,20 +81,20 @@ func TestTimeoutsGoTogether(t *testing.T) {
 	}
 }
 
-// TestAnswersCountFromWhenTheyWereAskedFor, in whatever order they come.
-func TestAnswersCountFromWhenTheyWereAskedFor(t *testing.T) {
+// Replies count from the time their RPC was sent, in whatever order they arrive.
+func TestAnswersCountFromSendTime(t *testing.T) {
 	l := &Log{answers: map[raft.ServerID]answer{}}
 	now := time.Now()
 	for _, a := range []answer{{1, now, 5}, {1, now.Add(time.Second), 7}, {1, now.Add(time.Millisecond), 6}} {
-		l.heard("b", a)
+		l.recordAnswer("b", a)
 	}
 	if got := l.answers["b"]; got.last != 7 {
 		t.Errorf("the last answer is %+v", got)
 	}
 }
 
-// TestWhoSpeaksAsTheLeader is heard for the latest term alone, and what it has committed from its entries alone.
-func TestWhoSpeaksAsTheLeader(t *testing.T) {
+// Only the leader of the latest term counts, and its commit index is taken only from RPCs with entries.
+func TestObserveLeader(t *testing.T) {
 	var l Log
 	for _, c := range []struct {
 		rpc    any
@@ -107,13 +107,13 @@ func TestWhoSpeaksAsTheLeader(t *testing.T) {
 		{&raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ID: []byte("c")}, Term: 4}, "c", 9},
 		{&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("a")}, Term: 2, LeaderCommitIndex: 12}, "c", 9},
 	} {
-		if l.spoke(raft.RPC{Command: c.rpc}); l.spoken.Leader != c.leader || l.abreast.goal != c.goal {
-			t.Errorf("after %+v %s leads, and %d are committed", c.rpc, l.spoken.Leader, l.abreast.goal)
+		if l.observeLeader(raft.RPC{Command: c.rpc}); l.observedLeader.Leader != c.leader || l.catchUp.goal != c.goal {
+			t.Errorf("after %+v %s leads, and %d are committed", c.rpc, l.observedLeader.Leader, l.catchUp.goal)
 		}
 	}
 }
 
-// TestABarrierOfALostLeadership makes nobody the leader when another one commits it.
+// The barrier of a lost leadership announces nothing when another leader commits it.
 func TestABarrierOfALostLeadership(t *testing.T) {
 	barrier := []byte("barrier")
 	l := &Log{barrier: barrier}
@@ -122,7 +122,7 @@ func TestABarrierOfALostLeadership(t *testing.T) {
 			t.Errorf("it leads: %+v", m)
 		}
 	}
-	l.leads(false)
+	l.leadershipChanged(false)
 	l.commit(&raft.Log{Index: 1, Term: 2, Extensions: barrier})
 }
 

@@ -20,21 +20,21 @@ type sunk struct {
 
 func (s *sunk) Write(b []byte) (int, error) { return s.Builder.Write(b) }
 
-// TestASnapshotIsWrittenWholeOrNotAtAll: what the Store gives for one that it has dropped belongs to none, and one that
-// it has given goes on whatever it does next.
+// Chunks of a snapshot that the Store has dropped are ignored. A snapshot that it has sent completely
+// is written, whatever it does next.
 func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 	var asked []uint64
 	l := &Log{cfg: Config{Deliver: func(_ string, msg any) { asked = append(asked, msg.(store.NextChunk).ID) }}}
 	l.ctx, l.stop = context.WithCancel(t.Context())
 	defer l.stop()
-	begin := func() *taking {
+	begin := func() *pendingSnapshot {
 		l.lastID++
-		l.taking = &taking{l: l, id: l.lastID, pieces: make(chan piece, 1), gone: make(chan struct{}), asked: true}
+		l.taking = &pendingSnapshot{l: l, id: l.lastID, chunks: make(chan snapshotChunk, 1), gone: make(chan struct{}), requested: true}
 		return l.taking
 	}
 
 	dropped := begin()
-	l.abandon()
+	l.abandonSnapshot()
 	l.SnapshotChunk(dropped.id, 0, []byte("late"), false)
 	if err := dropped.Persist(&sunk{}); err == nil || !strings.Contains(err.Error(), "replaced") {
 		t.Errorf("a dropped snapshot is written: %v", err)
@@ -45,7 +45,7 @@ func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 
 	given := begin()
 	l.SnapshotChunk(given.id, 0, []byte("state"), true)
-	l.abandon()
+	l.abandonSnapshot()
 	select {
 	case <-given.gone:
 		t.Error("a snapshot that was given is dropped")
@@ -59,12 +59,12 @@ func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 	unwritten.Release()
 	l.SnapshotChunk(unwritten.id, 0, []byte("one"), false)
 	l.SnapshotChunk(unwritten.id, 0, []byte("two"), true)
-	if !slices.Equal(asked, []uint64{unwritten.id}) || len(unwritten.pieces) > 0 || l.taking != nil {
+	if !slices.Equal(asked, []uint64{unwritten.id}) || len(unwritten.chunks) > 0 || l.taking != nil {
 		t.Errorf("asked for %v, want the rest of %d, which keeps the Store's memory", asked, unwritten.id)
 	}
 }
 
-// TestARestoreDropsASnapshot that is under way: the Store drops it, too.
+// A restore drops a snapshot in progress, as the Store does.
 func TestARestoreDropsASnapshot(t *testing.T) {
 	l := &Log{ctx: t.Context()}
 	l.cfg.Deliver = func(_ string, msg any) {
@@ -74,10 +74,10 @@ func TestARestoreDropsASnapshot(t *testing.T) {
 			l.Restored(id, nil)
 		}()
 	}
-	dropped := &taking{l: l, gone: make(chan struct{})}
+	dropped := &pendingSnapshot{l: l, gone: make(chan struct{})}
 	l.taking = dropped
 	for range 2 { // the second one finds none to drop
-		if err := l.restore(&volume{meta: &raft.SnapshotMeta{Index: 7, Term: 1}}, nil); err != nil {
+		if err := l.restore(&snapshotReader{meta: &raft.SnapshotMeta{Index: 7, Term: 1}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

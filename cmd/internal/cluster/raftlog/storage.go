@@ -39,7 +39,7 @@ const entriesCached = 128
 // snapshotsKept is two, so that a snapshot can still be sent while the next one is taken.
 const snapshotsKept = 2
 
-// openStorage opens or creates the folder; "" means in memory.
+// openStorage opens or creates the directory; "" means in memory.
 func openStorage(dir string, logger hclog.Logger) (s storage, err error) {
 	if dir == "" {
 		return newMemory(), nil
@@ -51,18 +51,18 @@ func openStorage(dir string, logger hclog.Logger) (s storage, err error) {
 	if err := dropUnfinished(snapshots); err != nil {
 		return storage{}, err
 	}
-	shelf, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, logger)
+	fileStore, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, logger)
 	if err != nil {
-		return storage{}, fmt.Errorf("snapshot folder: %w", err)
+		return storage{}, fmt.Errorf("snapshot directory: %w", err)
 	}
 	file, err := openFile(filepath.Join(dir, "log"), logger)
 	if errors.Is(err, syscall.ENOSPC) {
-		return storage{}, fmt.Errorf("log folder %s: %w: free some space", filepath.Join(dir, "log"), err)
+		return storage{}, fmt.Errorf("log directory %s: %w: free some space", filepath.Join(dir, "log"), err)
 	}
 	if err != nil {
-		return storage{}, fmt.Errorf("log folder %s: %w; if it is damaged, empty %s to get the state from the other servers", filepath.Join(dir, "log"), err, dir)
+		return storage{}, fmt.Errorf("log directory %s: %w; if it is damaged, empty %s to get the state from the other servers", filepath.Join(dir, "log"), err, dir)
 	}
-	return newStorage(file, shelf), nil
+	return newStorage(file, fileStore), nil
 }
 
 func newStorage(file logFile, snapshots raft.SnapshotStore) storage {
@@ -73,7 +73,7 @@ func newStorage(file logFile, snapshots raft.SnapshotStore) storage {
 	return storage{logFile: file, cached: cached, snapshots: snapshots}
 }
 
-// dropUnfinished deletes incomplete snapshots of an earlier life.
+// dropUnfinished deletes incomplete snapshots left by a crash.
 func dropUnfinished(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -89,11 +89,11 @@ type memory struct{ *raft.InmemStore }
 
 func (memory) Close() error { return nil }
 
-func newMemory() storage { return newStorage(memory{raft.NewInmemStore()}, &memoryShelf{}) }
+func newMemory() storage { return newStorage(memory{raft.NewInmemStore()}, &memorySnapshots{}) }
 
-// memoryShelf keeps snapshots in memory and behaves like raft's file store. Raft's own
+// memorySnapshots keeps snapshots in memory and behaves like raft's file store. Raft's own
 // in-memory store also shows unfinished and abandoned ones.
-type memoryShelf struct {
+type memorySnapshots struct {
 	mu  sync.Mutex
 	all []memorySnapshot // complete ones, newest first
 }
@@ -104,15 +104,15 @@ type memorySnapshot struct {
 	index, term uint64
 }
 
-// memorySink adds a snapshot to the shelf when it is complete.
+// memorySink adds a snapshot to the store when it is complete.
 type memorySink struct {
 	raft.SnapshotSink
-	shelf *memoryShelf
+	store *memorySnapshots
 	made  memorySnapshot
 }
 
 // Create implements [raft.SnapshotStore].
-func (s *memoryShelf) Create(version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (s *memorySnapshots) Create(version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
 	made := memorySnapshot{raft.NewInmemSnapshotStore(), index, term}
 	sink, err := made.InmemSnapshotStore.Create(version, index, term, servers, serversIndex, trans)
 	if err != nil {
@@ -126,7 +126,7 @@ func (k *memorySink) Close() error {
 	if err := k.SnapshotSink.Close(); err != nil {
 		return err
 	}
-	s := k.shelf
+	s := k.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all = slices.Insert(s.all, 0, k.made)
@@ -138,7 +138,7 @@ func (k *memorySink) Close() error {
 }
 
 // List implements [raft.SnapshotStore].
-func (s *memoryShelf) List() (all []*raft.SnapshotMeta, err error) {
+func (s *memorySnapshots) List() (all []*raft.SnapshotMeta, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, made := range s.all {
@@ -152,7 +152,7 @@ func (s *memoryShelf) List() (all []*raft.SnapshotMeta, err error) {
 }
 
 // Open implements [raft.SnapshotStore].
-func (s *memoryShelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, made := range s.all {
@@ -163,11 +163,11 @@ func (s *memoryShelf) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error)
 	return nil, nil, fmt.Errorf("there is no snapshot %s", id)
 }
 
-// A server that cannot store entries takes no part in the majority, like one that has failed. Raft
-// itself would count its heartbeats and votes, so a leader would stay, or be elected, and commit
-// nothing. The server still hears heartbeats: it knows the leader, and its jobs keep their leases.
+// A server that cannot store entries must not count toward the quorum. Raft alone would count its
+// heartbeats and votes, so a leader would stay or be elected and commit nothing. The server still
+// receives heartbeats: it knows the leader, and its jobs keep their leases.
 
-// failedFor is how long a failed write counts at least, and the pause between checks for room.
+// failedFor is the minimum time that a failed write counts, and the interval between checks for free space.
 const failedFor = time.Second
 
 // failedWrite is the latest write that failed.
@@ -179,7 +179,7 @@ type failedWrite struct {
 
 var errDeleted = errors.New("its log was deleted or replaced while it ran: restart the agent")
 
-// Unwritable returns why this server stores no entries, or nil. It takes no part in the majority then.
+// Unwritable returns why this server cannot store entries, or nil. While it cannot, it abstains.
 func (l *Log) Unwritable() error {
 	if l.deleted.Load() {
 		return errDeleted
@@ -190,8 +190,8 @@ func (l *Log) Unwritable() error {
 	return nil
 }
 
-// checkRoom forgets a failed write once there is room for it.
-func (l *Log) checkRoom() {
+// checkSpace clears a failed write once there is enough free space for it.
+func (l *Log) checkSpace() {
 	w := l.failedWrite.Load()
 	if w == nil || time.Since(w.at) < failedFor {
 		return
@@ -258,7 +258,7 @@ func (g guarded) IsMonotonic() bool {
 	return ok && m.IsMonotonic()
 }
 
-// termStore is raft's stable store. Raft panics if it cannot store a new term, so that write waits for room instead.
+// termStore is raft's stable store. Raft panics if it cannot store a new term, so that write is retried until it succeeds.
 type termStore struct {
 	raft.StableStore
 	l *Log
@@ -270,7 +270,7 @@ func (s termStore) SetUint64(key []byte, n uint64) error {
 		return s.StableStore.SetUint64(key, n)
 	}
 	if s.l.transport.raft.Load() == nil { // raft starts by storing the term that it has read
-		if stored, err := s.l.number(termKey); err == nil && stored == n {
+		if stored, err := s.l.storedUint64(termKey); err == nil && stored == n {
 			return nil
 		}
 	}
@@ -280,21 +280,21 @@ func (s termStore) SetUint64(key []byte, n uint64) error {
 			return nil
 		}
 		s.l.failedWrite.Store(&failedWrite{err: err, at: time.Now()})
-		if !s.l.pause(failedFor / 2) {
+		if !s.l.sleep(failedFor / 2) {
 			return nil // the log is closing
 		}
 	}
 }
 
-// withhold answers a call with an error if this server cannot write. It returns the call for raft, or false
-// if raft must not get it.
-func (l *Log) withhold(rpc raft.RPC) (_ raft.RPC, passes bool) {
+// rejectIfUnwritable replies with an error if this server cannot write. passes reports whether
+// raft should get the returned RPC; heartbeats always pass.
+func (l *Log) rejectIfUnwritable(rpc raft.RPC) (_ raft.RPC, passes bool) {
 	err := l.Unwritable()
 	if err == nil {
 		return rpc, true
 	}
-	go turnAway(rpc, fmt.Errorf("%w: %w", errUnwritable, err))
+	go reject(rpc, fmt.Errorf("%w: %w", errUnwritable, err))
 	m, ok := rpc.Command.(*raft.AppendEntriesRequest)
-	rpc.RespChan = make(chan raft.RPCResponse, 1) // raft's answer goes nowhere
+	rpc.RespChan = make(chan raft.RPCResponse, 1) // discard raft's reply
 	return rpc, ok && len(m.Entries) == 0
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,7 +19,7 @@ import (
 	testwitness "github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-// TestLogFile holds what raft needs of the files that it stands on.
+// TestLogFile checks what raft requires of its log store.
 func TestLogFile(t *testing.T) {
 	dir := t.TempDir()
 	testwitness.ClosesFiles(t, dir)
@@ -91,7 +90,7 @@ func TestLogFile(t *testing.T) {
 	}
 }
 
-// TestSnapshotInMemory is shown when it is whole, and stays when the next one is not.
+// An in-memory snapshot is listed once complete, and survives an incomplete successor.
 func TestSnapshotInMemory(t *testing.T) {
 	t.Parallel()
 	s := newMemory().snapshots
@@ -142,9 +141,8 @@ func TestSnapshotInMemory(t *testing.T) {
 	shows("30: state 30; 20: state 20; ")
 }
 
-// TestReserve refuses entries before a file is begun that the disk has no room for, and
-// takes them when there is room again. A folder where the reserve has to be is a disk
-// without room.
+// TestReserve checks that entries are refused before a segment starts on a full disk, and accepted once
+// there is space again. A directory in place of the reserve file simulates the full disk.
 func TestReserve(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -169,7 +167,7 @@ func TestReserve(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(dir, reserveName, "in the way"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := store(); err == nil || !strings.Contains(err.Error(), "no room for the next 16 MiB of the log") {
+	if err := store(); err == nil || !strings.Contains(err.Error(), "no space for the next 16 MiB of the log") {
 		t.Fatalf("without a reserve: %v", err)
 	}
 	var e raft.Log
@@ -192,7 +190,7 @@ func TestReserve(t *testing.T) {
 	}
 }
 
-// TestUnfinishedSnapshotsAreDropped, whose room nobody else would free, and no others.
+// Unfinished snapshots are deleted, as nothing else would free their space. Others are kept.
 func TestUnfinishedSnapshotsAreDropped(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -211,8 +209,8 @@ func TestUnfinishedSnapshotsAreDropped(t *testing.T) {
 	}
 }
 
-// TestAServerThatCannotWriteTakesNoPartInTheMajority: with a second one down, nobody leads.
-func TestAServerThatCannotWriteTakesNoPartInTheMajority(t *testing.T) {
+// TestAnUnwritableServerAbstains: with a second one down, nobody leads.
+func TestAnUnwritableServerAbstains(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, nil)
 	b.write("before")
@@ -232,7 +230,7 @@ func TestAServerThatCannotWriteTakesNoPartInTheMajority(t *testing.T) {
 	b.commits("with it", lead, full.index)
 }
 
-// TestAServerThatCannotWriteForLongLosesItsVote, and gets it back by itself.
+// A server that cannot write for long is demoted, and promoted again when it recovers.
 func TestAServerThatCannotWriteForLongLosesItsVote(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.DeadAfter, cfg.tune = time.Hour, steady })
@@ -302,11 +300,11 @@ func (d fullOfTerms) SetUint64(key []byte, n uint64) error {
 	return d.fullDisk.SetUint64(key, n)
 }
 
-// TestATermThatCannotBeStoredWaits for room, also at a start. Raft would panic.
+// Storing a term waits for free space, also at a start. Raft would panic.
 func TestATermThatCannotBeStoredWaits(t *testing.T) {
 	t.Parallel()
 	full := &atomic.Bool{}
-	disk := newStorage(fullOfTerms{fullDisk{memory{raft.NewInmemStore()}, full}}, &memoryShelf{})
+	disk := newStorage(fullOfTerms{fullDisk{memory{raft.NewInmemStore()}, full}}, &memorySnapshots{})
 	c, b := begin(t, 1, 1, false, func(cfg *Config) { cfg.disk = func() (storage, error) { return disk, nil } })
 	b.write("before")
 	s := c.servers[0]
@@ -321,9 +319,9 @@ func TestATermThatCannotBeStoredWaits(t *testing.T) {
 	b.write("after")
 }
 
-// TestARottenBitIsNoticed: a bit flips in an entry that is not the last one. The server must not start with a command that no
+// TestAFlippedBitIsDetected: a bit flips in an entry that is not the last one. The server must not start with a command that no
 // other has, and says what to do.
-func TestARottenBitIsNoticed(t *testing.T) {
+func TestAFlippedBitIsDetected(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 1, 1, true, nil)
 	b.leader()
@@ -350,20 +348,8 @@ func TestARottenBitIsNoticed(t *testing.T) {
 		t.Fatalf("no entry in %v", files)
 	}
 	flip()
-	cfg := s.config()
-	s.life = 0
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg.Stream = &layer{Listener: listener, c: c}
-	l, err := Open(cfg)
-	if err == nil {
-		_ = l.Close()
-		t.Fatal("it was opened")
-	}
-	_ = listener.Close()
-	if !strings.Contains(err.Error(), "of the log is damaged on the disk") || !strings.Contains(err.Error(), "empty "+s.dir) {
+	err := s.openFails(t)
+	if !strings.Contains(err.Error(), "of the log is damaged on disk") || !strings.Contains(err.Error(), "empty "+s.dir) {
 		t.Errorf("says %q", err)
 	}
 	flip() // back
@@ -371,8 +357,8 @@ func TestARottenBitIsNoticed(t *testing.T) {
 	c.reaches("that it leads again", func() bool { return b.all[0].gains > 1 })
 }
 
-// TestAFullDiskWhileTheLogIsCorrected: a leader that was cut off has entries that nobody else has. Its disk is full when it gets
-// the right ones in their place. It takes them when there is room again.
+// A partitioned leader has entries that no other server has. Its disk is full when their replacements
+// arrive. It stores them once there is space again.
 func TestAFullDiskWhileTheLogIsCorrected(t *testing.T) {
 	t.Parallel()
 	c, b := begin(t, 3, 3, true, nil)

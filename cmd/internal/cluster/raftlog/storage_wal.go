@@ -23,20 +23,20 @@ import (
 // enough for the disks of small clusters.
 const segmentBytes = 16 << 20
 
-// walFile is raft-wal with one segment in reserve. raft-wal blocks for ever if the disk is full
+// walFile is raft-wal with one segment in reserve. raft-wal blocks forever if the disk is full
 // when it begins a segment. With the reserve, an earlier write fails instead, which can be
 // retried.
 //
-// It deletes wrong entries at the end of the log only when the right ones come. Raft deletes them first, and if it then cannot
-// store the others, because the disk is full, it still counts on the old ones: without them it would refuse all
-// entries until a restart.
+// A conflicting tail of the log is deleted only when its replacement is stored. Raft deletes the
+// tail first and, if storing the replacement fails on a full disk, still relies on the old
+// entries: without them it would reject all entries until a restart.
 type walFile struct {
 	*wal.WAL
 	reserve *reserve
 	meta    os.FileInfo // of metaFile, when it was opened
 
-	mu    sync.Mutex
-	wrong uint64 // raft has deleted the entries from here on; 0: none
+	mu           sync.Mutex
+	truncateFrom uint64 // raft has deleted the entries from here on; 0: none
 }
 
 func openFile(dir string, logger hclog.Logger) (file logFile, err error) {
@@ -54,11 +54,11 @@ func openFile(dir string, logger hclog.Logger) (file logFile, err error) {
 	}
 	w, err := wal.Open(dir,
 		wal.WithLogger(logger), wal.WithSegmentSize(segmentBytes),
-		wal.WithSegmentFiler(filer{segment.NewFiler(dir, folder()), r}))
+		wal.WithSegmentFiler(filer{segment.NewFiler(dir, fileSystem()), r}))
 	if err != nil {
 		return nil, err
 	}
-	meta, _ := os.Stat(filepath.Join(dir, metaFile)) // the sandbox has another file, and nobody deletes it
+	meta, _ := os.Stat(filepath.Join(dir, metaFile)) // missing only in the sandbox, where files are never deleted
 	return &walFile{WAL: w, reserve: r, meta: meta}, nil
 }
 
@@ -72,17 +72,17 @@ func (f *walFile) StoreLogs(entries []*raft.Log) error {
 	if err := f.reserve.ensure(); err != nil {
 		return err
 	}
-	if f.wrong != 0 && len(entries) > 0 && entries[0].Index == f.wrong {
+	if f.truncateFrom != 0 && len(entries) > 0 && entries[0].Index == f.truncateFrom {
 		last, err := f.LastIndex()
 		if err == nil {
-			err = f.WAL.DeleteRange(f.wrong, last) // this begins a segment, which has room for the entries
+			err = f.WAL.DeleteRange(f.truncateFrom, last) // starts a new segment, which has space for the entries
 		}
 		if err != nil {
 			return err
 		}
 	}
-	f.wrong = 0
-	return f.WAL.StoreLogs(withSums(entries))
+	f.truncateFrom = 0
+	return f.WAL.StoreLogs(withChecksums(entries))
 }
 
 // GetLog implements [raft.LogStore]. raft-wal still finds entries deleted from the head of its
@@ -94,7 +94,7 @@ func (f *walFile) GetLog(index uint64, e *raft.Log) error {
 	if err := f.WAL.GetLog(index, e); err != nil {
 		return err
 	}
-	return withoutSum(e)
+	return verifyChecksum(e)
 }
 
 // DeleteRange implements [raft.LogStore].
@@ -106,7 +106,7 @@ func (f *walFile) DeleteRange(from, to uint64) error {
 		return err
 	}
 	if from > first {
-		f.wrong = from
+		f.truncateFrom = from
 		return nil
 	}
 	return f.WAL.DeleteRange(from, to)
@@ -147,14 +147,14 @@ func (r *reserve) ensure() error {
 	}
 	r.asked = time.Now()
 	if err := r.allocate(reserveName, segmentBytes); err != nil {
-		r.refused = fmt.Errorf("no room for the next %d MiB of the log: %w", segmentBytes>>20, err)
+		r.refused = fmt.Errorf("no space for the next %d MiB of the log: %w", segmentBytes>>20, err)
 		return r.refused
 	}
 	r.held, r.refused = true, nil
 	return nil
 }
 
-// probe returns nil if there is room for the reserve, and for a write of that size. The last write of a
+// probe returns nil if there is space for the reserve and a write of that size. The last write of a
 // segment goes beyond its end, followed by its index.
 func (r *reserve) probe(size uint64) error {
 	const name, index = "probe", 1 << 20
@@ -188,48 +188,48 @@ func (r *reserve) release() {
 	r.held = false
 }
 
-// Disks return wrong bits now and then. raft-wal checks only the last entries that were written, and only when it opens: a bit
-// that rotted in an older one would become a command that no other server has, and their states would part. So each entry is
-// stored with a checksum, which raft does not see. It follows the entry's extensions and ends with summed. Entries of earlier
-// releases have none.
+// raft-wal verifies only the most recent entries, and only when it opens. A flipped bit in an older
+// entry would become a command that no other server has, and the states would diverge. So each
+// entry is stored with a checksum, hidden from raft: it follows the entry's extensions and ends with
+// checksumMark. Entries of earlier releases have none.
 const (
-	sumBytes = crc32.Size + 1
-	summed   = 0xC5
+	checksumBytes = crc32.Size + 1
+	checksumMark  = 0xC5
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sumOf returns the checksum of everything in an entry that matters.
-func sumOf(e *raft.Log, extensions []byte) uint32 {
+// checksum returns the checksum of everything in an entry that matters.
+func checksum(e *raft.Log, extensions []byte) uint32 {
 	head := binary.LittleEndian.AppendUint64(make([]byte, 0, 17), e.Index)
 	head = append(binary.LittleEndian.AppendUint64(head, e.Term), byte(e.Type))
 	return crc32.Update(crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, e.Data), castagnoli, extensions)
 }
 
-// withSums returns copies of entries as they are stored.
-func withSums(entries []*raft.Log) []*raft.Log {
+// withChecksums returns copies of entries as they are stored.
+func withChecksums(entries []*raft.Log) []*raft.Log {
 	stored := make([]*raft.Log, len(entries))
 	for i, e := range entries {
 		c := *e
-		c.Extensions = binary.LittleEndian.AppendUint32(slices.Clone(e.Extensions), sumOf(e, e.Extensions))
-		c.Extensions = append(c.Extensions, summed)
+		c.Extensions = binary.LittleEndian.AppendUint32(slices.Clone(e.Extensions), checksum(e, e.Extensions))
+		c.Extensions = append(c.Extensions, checksumMark)
 		stored[i] = &c
 	}
 	return stored
 }
 
-// withoutSum checks an entry that was read, and removes its checksum.
-func withoutSum(e *raft.Log) error {
-	own := len(e.Extensions) - sumBytes
-	if own < 0 || e.Extensions[own+crc32.Size] != summed {
+// verifyChecksum checks an entry that was read, and removes its checksum.
+func verifyChecksum(e *raft.Log) error {
+	own := len(e.Extensions) - checksumBytes
+	if own < 0 || e.Extensions[own+crc32.Size] != checksumMark {
 		return nil
 	}
 	sum := binary.LittleEndian.Uint32(e.Extensions[own:])
 	if e.Extensions = e.Extensions[:own:own]; own == 0 {
 		e.Extensions = nil
 	}
-	if got := sumOf(e, e.Extensions); got != sum {
-		return fmt.Errorf("entry %d of the log is damaged on the disk: its checksum is %08x, and was %08x when it was written", e.Index, got, sum)
+	if got := checksum(e, e.Extensions); got != sum {
+		return fmt.Errorf("entry %d of the log is damaged on disk: checksum %08x, want %08x", e.Index, got, sum)
 	}
 	return nil
 }

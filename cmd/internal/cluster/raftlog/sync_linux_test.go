@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/nosync"
 )
 
-// An entry that a server says it has, and a vote that it gave, are on its disk.
+// Acknowledged entries and granted votes are on disk.
 func TestTheLogIsSynced(t *testing.T) {
 	nosync.Test(t, func(t *testing.T, fail func()) {
 		s, err := openStorage(t.TempDir(), hclog.NewNullLogger())

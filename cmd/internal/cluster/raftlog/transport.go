@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// transport is raft's transport. It records which calls were answered, finds servers through gossip,
-// and lets the log send calls to its own raft.
+// transport wraps raft's transport. It records replies, resolves servers through gossip, and
+// lets the log inject RPCs into its own raft.
 type transport struct {
 	*raft.NetworkTransport
 	l       *Log
@@ -27,7 +27,7 @@ type transport struct {
 }
 
 func newTransport(l *Log, logger hclog.Logger, timeout time.Duration) *transport {
-	w := &transport{l: l, streams: newStreams(l.ctx, l.cfg.Stream, l.answer), rpc: make(chan raft.RPC)}
+	w := &transport{l: l, streams: newStreams(l.ctx, l.cfg.Stream, l.serveBootstrap), rpc: make(chan raft.RPC)}
 	w.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: w,
 		Logger:                logger,
@@ -49,7 +49,7 @@ func (w *transport) forward() {
 	for {
 		select {
 		case rpc := <-w.NetworkTransport.Consumer():
-			w.receive(rpc, w.give)
+			w.receive(rpc, w.enqueue)
 		case <-w.l.ctx.Done():
 			return
 		}
@@ -61,23 +61,23 @@ func (w *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	w.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) { w.receive(rpc, handle) })
 }
 
-// receive gives a call to raft, unless this server must refuse it.
+// receive passes an RPC to raft, unless this server must reject it.
 func (w *transport) receive(rpc raft.RPC, handle func(raft.RPC)) {
 	err := errCatchingUp
 	if !w.l.abstains(rpc) {
 		err = w.l.admit(rpc)
 	}
 	if err != nil {
-		go turnAway(rpc, err)
+		go reject(rpc, err)
 		return
 	}
-	if rpc, passes := w.l.withhold(rpc); passes {
-		w.l.spoke(rpc)
+	if rpc, passes := w.l.rejectIfUnwritable(rpc); passes {
+		w.l.observeLeader(rpc)
 		handle(rpc)
 	}
 }
 
-func (w *transport) give(rpc raft.RPC) {
+func (w *transport) enqueue(rpc raft.RPC) {
 	select {
 	case w.rpc <- rpc:
 	case <-w.l.ctx.Done():
@@ -86,7 +86,7 @@ func (w *transport) give(rpc raft.RPC) {
 
 // inject calls this server's raft like another server would. The answer is ignored.
 func (w *transport) inject(command any) {
-	w.give(raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)})
+	w.enqueue(raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)})
 }
 
 // Consumer implements [raft.Transport].
@@ -103,14 +103,14 @@ func (w *transport) LocalAddr() raft.ServerAddress {
 // EncodePeer implements [raft.Transport].
 func (w *transport) EncodePeer(id raft.ServerID, address raft.ServerAddress) []byte {
 	if string(id) == w.l.cfg.Self {
-		return w.l.signed(w.LocalAddr())
+		return w.l.addressWithID(w.LocalAddr())
 	}
 	return []byte(address)
 }
 
 // DecodePeer implements [raft.Transport].
 func (w *transport) DecodePeer(text []byte) raft.ServerAddress {
-	address, _, _ := strings.Cut(string(text), beforeID)
+	address, _, _ := strings.Cut(string(text), idSeparator)
 	return raft.ServerAddress(address)
 }
 
@@ -118,7 +118,7 @@ func (w *transport) DecodePeer(text []byte) raft.ServerAddress {
 func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	sent := time.Now()
 	if len(args.Entries) > 0 {
-		w.l.gives(id, sent)
+		w.l.entriesSent(id, sent)
 	} else if w.l.stuck() {
 		return errStuck
 	}
@@ -127,20 +127,20 @@ func (w *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		w.awaitReturn(id, args.Term)
 	}
 	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) { // or it lacks earlier ones
-		w.l.took(id)
+		w.l.entriesAcked(id)
 	}
 	if err == nil && resp.Term == args.Term {
-		w.l.heard(id, answer{args.Term, sent, resp.LastLog})
+		w.l.recordAnswer(id, answer{args.Term, sent, resp.LastLog})
 	}
 	return err
 }
 
 // RequestPreVote implements [raft.WithPreVote].
 func (w *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) (err error) {
-	if w.l.rests() {
+	if w.l.sitsOut() {
 		return errStuck
 	}
-	resp.Granted, err = w.l.canvass(id, args.Term, args.Addr, func(address []byte) (bool, error) {
+	resp.Granted, err = w.l.requestVote(id, args.Term, args.Addr, func(address []byte) (bool, error) {
 		own := *args // all calls of an election share args
 		own.Addr = address
 		err := w.NetworkTransport.RequestPreVote(id, target, &own, resp)
@@ -151,7 +151,7 @@ func (w *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 
 // RequestVote implements [raft.Transport].
 func (w *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) (err error) {
-	resp.Granted, err = w.l.canvass(id, args.Term, args.Addr, func(address []byte) (bool, error) {
+	resp.Granted, err = w.l.requestVote(id, args.Term, args.Addr, func(address []byte) (bool, error) {
 		own := *args
 		own.Addr = address
 		err := w.NetworkTransport.RequestVote(id, target, &own, resp)
@@ -164,13 +164,13 @@ func (w *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 func (w *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	err := w.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 	if err == nil && resp.Success {
-		w.l.took(id)
+		w.l.entriesAcked(id)
 	}
 	return err
 }
 
-// TimeoutNow implements [raft.Transport]. Until it returns, the leader takes no entries, so a server that does not answer may
-// only cost as much as an election.
+// TimeoutNow implements [raft.Transport]. The leader accepts no entries until it returns, so it
+// waits at most one election timeout.
 func (w *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	type result struct {
 		resp raft.TimeoutNowResponse
@@ -193,15 +193,15 @@ func (w *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 
 // Close implements [raft.WithClose].
 func (w *transport) Close() error {
-	w.streams.hangUp()
+	w.streams.closeAll()
 	w.CloseStreams()
 	return w.NetworkTransport.Close()
 }
 
 var (
-	errUnheard = errors.New("gossip does not know it")
-	errSilent  = errors.New("it does not answer")
-	errStuck   = errors.New("a majority answers heartbeats and takes no entries: does the network drop large packets?")
+	errNoAddress = errors.New("its address is unknown")
+	errSilent    = errors.New("it does not answer")
+	errStuck     = errors.New("a majority answers heartbeats but accepts no entries: does the network drop large packets?")
 )
 
 // ServerAddr implements [raft.ServerAddressProvider]. It finds a server whose address has
@@ -210,21 +210,21 @@ func (w *transport) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	if string(id) == w.l.cfg.Self {
 		return w.LocalAddr(), nil
 	}
-	address := w.l.heardAt(id)
+	address := w.l.gossipAddress(id)
 	if address == "" {
-		address = w.notedAt(id)
+		address = w.configuredAddress(id)
 	}
 	switch {
 	case address == "":
-		return "", errUnheard
+		return "", errNoAddress
 	case w.l.cfg.Named:
 		return raft.ServerAddress(id) + "@" + address, nil
 	}
 	return address, nil
 }
 
-// heardAt returns the address of a server according to gossip, or "".
-func (l *Log) heardAt(id raft.ServerID) raft.ServerAddress {
+// gossipAddress returns the address of a server according to gossip, or "".
+func (l *Log) gossipAddress(id raft.ServerID) raft.ServerAddress {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.servers {
@@ -235,8 +235,8 @@ func (l *Log) heardAt(id raft.ServerID) raft.ServerAddress {
 	return ""
 }
 
-// notedAt returns its address according to the log.
-func (w *transport) notedAt(id raft.ServerID) raft.ServerAddress {
+// configuredAddress returns a server's address in the raft configuration, or "".
+func (w *transport) configuredAddress(id raft.ServerID) raft.ServerAddress {
 	r := w.raft.Load()
 	if r == nil {
 		return ""
@@ -264,27 +264,27 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // nothing would be committed if the majority needed it.
 func (w *transport) awaitReturn(id raft.ServerID, term uint64) {
 	failed, r := time.Now(), w.raft.Load()
-	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && !w.l.heardSince(id, failed) &&
+	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && !w.l.answeredSince(id, failed) &&
 		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id }) {
-		if !w.l.pause(returnPoll) {
+		if !w.l.sleep(returnPoll) {
 			return
 		}
 	}
 }
 
-// heardSince reports whether a server has answered a call that was made after t.
-func (l *Log) heardSince(id raft.ServerID, t time.Time) bool {
+// answeredSince reports whether a server has answered a call that was made after t.
+func (l *Log) answeredSince(id raft.ServerID, t time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.answers[id].sent.After(t)
 }
 
 // streams is a stream layer whose calls end with the log: raft waits for pending calls, and the
-// other side may never answer. Connections that begin with a brace are questions of founders, and not for raft.
+// other side may never answer. Connections that begin with a brace carry a bootstrapRequest.
 type streams struct {
 	raft.StreamLayer
 	ctx    context.Context
-	answer func(from io.Reader, c net.Conn) // answers a question
+	answer func(from io.Reader, c net.Conn) // serves a bootstrapRequest
 
 	mu   sync.Mutex
 	open map[*stream]struct{} // those dialed
@@ -313,7 +313,7 @@ func (s *streams) Accept() (net.Conn, error) {
 type accepted struct {
 	net.Conn
 	of    *streams
-	known bool // what it is for
+	known bool // the first byte was inspected
 }
 
 func (c *accepted) Read(b []byte) (int, error) {
@@ -375,8 +375,8 @@ func (c *stream) Close() error {
 	return c.Conn.Close()
 }
 
-// hangUp closes all dialed connections, including later ones.
-func (s *streams) hangUp() {
+// closeAll closes all dialed connections, including later ones.
+func (s *streams) closeAll() {
 	s.mu.Lock()
 	open := s.open
 	s.open = nil

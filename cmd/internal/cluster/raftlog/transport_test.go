@@ -47,7 +47,7 @@ func TestAFailedCallWaitsForItsServer(t *testing.T) {
 	b.write("after")
 }
 
-// slowly is a layer that connects when it is let.
+// slowly is a layer whose dials block until released.
 type slowly struct {
 	net.Listener
 	let chan net.Conn
@@ -60,7 +60,7 @@ func (s slowly) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	return nil, errors.New("nobody answers")
 }
 
-// TestCallsEndWithTheLog: those that are under way, and those that are only answered then.
+// Closing the log ends pending calls, including dials that only complete afterwards.
 func TestCallsEndWithTheLog(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	layer := slowly{let: make(chan net.Conn, 1)}
@@ -90,7 +90,7 @@ func TestCallsEndWithTheLog(t *testing.T) {
 	if _, there, err = dial(); err != nil {
 		t.Fatal(err)
 	}
-	s.hangUp()
+	s.closeAll()
 	closed("a call under way", there)
 	if _, there, err = dial(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("a call after the end: %v", err)
@@ -105,8 +105,8 @@ func TestCallsEndWithTheLog(t *testing.T) {
 	closed("a call that is answered after the end", there)
 }
 
-// TestWhereServersAre: gossip knows first, and a server knows itself.
-func TestWhereServersAre(t *testing.T) {
+// Gossip's address takes precedence, and a server knows its own.
+func TestServerAddr(t *testing.T) {
 	l := &Log{cfg: Config{Self: "a", Address: "a:1"}, servers: []Server{{Name: "b", Address: "b:1"}, {Name: "c"}}}
 	w := &transport{l: l}
 	for _, c := range []struct {
@@ -115,11 +115,11 @@ func TestWhereServersAre(t *testing.T) {
 		want  raft.ServerAddress // "": nobody knows
 	}{{"a", true, "a:1"}, {"b", false, "b:1"}, {"b", true, "b@b:1"}, {"c", true, ""}, {"d", false, ""}} {
 		l.cfg.Named = c.named
-		if got, err := w.ServerAddr(c.id); got != c.want || (c.want == "") != errors.Is(err, errUnheard) {
+		if got, err := w.ServerAddr(c.id); got != c.want || (c.want == "") != errors.Is(err, errNoAddress) {
 			t.Errorf("%s is at %q, %v, want %q", c.id, got, err, c.want)
 		}
 	}
 	if self, other := string(w.EncodePeer("a", "old:1")), string(w.EncodePeer("b", "b:1")); self != "a:1" || other != "b:1" {
-		t.Errorf("others are told %s of itself, and %s of another", self, other)
+		t.Errorf("its own address is encoded as %s, another's as %s", self, other)
 	}
 }

@@ -31,27 +31,27 @@ const (
 	TailDropped       RaftEvent = "dropped"   // entries from the index on differed from the leader's
 )
 
-// tell reports an event at an index to the watch, if there is one.
-func (l *Log) tell(kind RaftEvent, term, index uint64) {
+// notifyWatch reports an event at an index to the Watch, if there is one.
+func (l *Log) notifyWatch(kind RaftEvent, term, index uint64) {
 	if l.cfg.Watch != nil {
 		l.cfg.Watch.Raft(kind, term, "index "+strconv.FormatUint(index, 10))
 	}
 }
 
-// turned reports a change of raft's state. Raft calls it before it increases its term, for a
+// stateChanged reports a change of raft's state. Raft calls it before it increases its term, for a
 // candidacy or because of another server.
-func (l *Log) turned(r *raft.Raft, state raft.RaftState) {
+func (l *Log) stateChanged(r *raft.Raft, state raft.RaftState) {
 	if l.cfg.Watch == nil {
 		return
 	}
 	last := r.LastIndex()
 	switch term := r.CurrentTerm(); state {
 	case raft.Candidate:
-		l.tell(BecameCandidate, term+1, last)
+		l.notifyWatch(BecameCandidate, term+1, last)
 	case raft.Leader:
-		l.tell(BecameLeader, term, last)
+		l.notifyWatch(BecameLeader, term, last)
 	case raft.Follower:
-		l.tell(BecameFollower, term, last)
+		l.notifyWatch(BecameFollower, term, last)
 	}
 }
 

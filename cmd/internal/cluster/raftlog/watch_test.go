@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// witness notes what watches of several servers hear.
+// witness records the events of several servers' watches.
 type witness struct {
 	mu     sync.Mutex
 	logged []loggedBy
@@ -48,8 +48,8 @@ func (e eye) Raft(kind RaftEvent, term uint64, text string) {
 	e.events = append(e.events, eventOf{e.server, kind, term, text})
 }
 
-// elected reports whether a server was told of as the leader in a term after it had asked
-// for votes, for that term or, when it got too few, for one before.
+// elected reports whether a server was reported as the leader of a term after it had campaigned, for
+// that term or an earlier one.
 func (w *witness) elected(server string, term uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -79,7 +79,7 @@ func (w *witness) saw(server string, kind RaftEvent) bool {
 	return false
 }
 
-func TestAWatchHearsWhatRaftDoes(t *testing.T) {
+func TestWatchEvents(t *testing.T) {
 	t.Parallel()
 	w := &witness{}
 	c, b := begin(t, 3, 3, true, func(cfg *Config) {
@@ -91,7 +91,7 @@ func TestAWatchHearsWhatRaftDoes(t *testing.T) {
 	first := b.leader()
 	term := b.all[first].term
 	if name := c.servers[first].name; !w.elected(name, term) {
-		t.Errorf("%s leads in term %d, and nobody heard of it: %+v", name, term, w.events)
+		t.Errorf("%s leads in term %d, but no watch reported it: %+v", name, term, w.events)
 	}
 	var entries []string
 	for i := range 20 {
@@ -105,7 +105,7 @@ func TestAWatchHearsWhatRaftDoes(t *testing.T) {
 			if taken() {
 				return true
 			}
-			// Who was given another's has none to take before there is another entry.
+			// A server that installed a snapshot takes none until there is another entry.
 			more++
 			b.write(fmt.Sprintf("more %d of %s", more, s.name))
 			return taken()
@@ -116,7 +116,7 @@ func TestAWatchHearsWhatRaftDoes(t *testing.T) {
 	b.leader()
 	c.servers[first].start()
 	c.reaches("that the state is restored", func() bool { return w.saw(c.servers[first].name, SnapshotRestored) })
-	b.write("last") // all go on
+	b.write("last") // all servers continue
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,9 +142,8 @@ func TestAWatchHearsWhatRaftDoes(t *testing.T) {
 	}
 }
 
-// TestEntriesBehindASnapshot: the term before the first entry is the snapshot's, and a tail
-// that is dropped is told of.
-func TestEntriesBehindASnapshot(t *testing.T) {
+// The term before the first entry is the snapshot's, and a dropped tail is reported.
+func TestEntriesAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	w := &witness{}
 	s := watched(newStorage(memory{raft.NewInmemStore()}, raft.NewInmemSnapshotStore()), eye{w, "s"})
@@ -168,13 +167,13 @@ func TestEntriesBehindASnapshot(t *testing.T) {
 	if err := s.cached.StoreLog(&raft.Log{Index: 9, Term: 6, Data: []byte("b")}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.cached.DeleteRange(8, 8); err != nil { // the head: nobody's business
+	if err := s.cached.DeleteRange(8, 8); err != nil { // compacting the head is not reported
 		t.Fatal(err)
 	}
 	if got, want := fmt.Sprint(w.logged), "[{s 8 4 3 a} {s 9 4 4 } {s 10 5 4 } {s 9 6 4 b}]"; got != want {
 		t.Errorf("logged %s, want %s", got, want)
 	}
 	if got, want := fmt.Sprint(w.events), "[{s dropped 4 index 9}]"; got != want {
-		t.Errorf("told %s, want %s", got, want)
+		t.Errorf("reported %s, want %s", got, want)
 	}
 }

@@ -29,29 +29,29 @@ const (
 var protocols = []string{frameProtocol, raftProtocol, httpProtocol}
 
 const (
-	// maxShaking is the maximum number of unidentified connections: more than fifty members
-	// behind one address open when their cluster starts. Beyond that, the oldest are closed,
-	// see [lobby.Lobby]: strangers must neither exhaust memory nor lock out members.
+	// maxShaking is the maximum number of unidentified connections: more than fifty members behind
+	// one address open when their cluster starts. Beyond that, the oldest are closed (see
+	// [lobby.Lobby]), so that other clients can neither exhaust memory nor lock out members.
 	maxShaking = 256
 
-	// shakeTimeout is how long identification may take: long enough for a busy machine, and
+	// handshakeTimeout is how long identification may take: long enough for a busy machine, and
 	// short for one that was cut off.
-	shakeTimeout = 5 * time.Second
+	handshakeTimeout = 5 * time.Second
 )
 
 // conn is a connection with an identified member.
 type conn struct {
 	net.Conn
-	peer string
-	own  bool // we dialed it
-	t    *Transport
-	once sync.Once
-	done chan struct{} // closed by Close
+	peer   string
+	dialed bool // we dialed it
+	t      *Transport
+	once   sync.Once
+	done   chan struct{} // closed by Close
 }
 
 // adopt wraps an identified connection in a conn, or closes it.
 func (t *Transport) adopt(raw net.Conn, peer string, own bool) (*conn, error) {
-	c := &conn{Conn: raw, peer: peer, own: own, t: t, done: make(chan struct{})}
+	c := &conn{Conn: raw, peer: peer, dialed: own, t: t, done: make(chan struct{})}
 	if t.cut(peer) {
 		return nil, errors.Join(errCut, raw.Close())
 	}
@@ -99,7 +99,7 @@ func (t *Transport) dialMember(ctx context.Context, member, protocol string) (ne
 
 // dial connects to the member at the address, or to any member there if member is "".
 func (t *Transport) dial(ctx context.Context, address, member, protocol string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, shakeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	if err := t.cfg.Own(ctx); err != nil {
 		return nil, fmt.Errorf("connect to member %q: %w", member, err)
@@ -108,7 +108,7 @@ func (t *Transport) dial(ctx context.Context, address, member, protocol string) 
 	if err != nil {
 		return nil, fmt.Errorf("connect to member %q: %w", member, err)
 	}
-	greeted, peer, err := t.greet(ctx, raw, member, protocol)
+	greeted, peer, err := t.clientHandshake(ctx, raw, member, protocol)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("connect to member %q at %s: %w", member, address, err), raw.Close())
 	}
@@ -119,11 +119,11 @@ func (t *Transport) dial(ctx context.Context, address, member, protocol string) 
 	return c, nil
 }
 
-// greet identifies both sides and the purpose of the connection.
-func (t *Transport) greet(ctx context.Context, raw net.Conn, member, protocol string) (net.Conn, string, error) {
+// clientHandshake identifies both sides and the purpose of the connection.
+func (t *Transport) clientHandshake(ctx context.Context, raw net.Conn, member, protocol string) (net.Conn, string, error) {
 	if !t.cfg.Trust.Secure() {
 		defer within(ctx, raw)()
-		peer, err := greet(raw, greeting{protocol: protocol, from: t.cfg.Self, to: member})
+		peer, err := sendGreeting(raw, greeting{protocol: protocol, from: t.cfg.Self, to: member})
 		return raw, peer, err
 	}
 	c := tls.Client(raw, t.cfg.Trust.Client(member, protocol))
@@ -152,46 +152,46 @@ func (t *Transport) accept() {
 		case t.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
 			return
 		default: // probably out of files, which is temporary
-			t.refused("accept a connection", "", err)
+			t.refused("cannot accept a connection", "", err)
 			select {
-			case <-time.After(firstPause):
+			case <-time.After(minBackoff):
 			case <-t.ctx.Done():
 			}
 			continue
 		}
 		leave := t.lobby.Enter(raw)
-		t.wg.Go(func() { t.welcome(raw, leave) })
+		t.wg.Go(func() { t.serveConn(raw, leave) })
 	}
 }
 
-// welcome identifies the other side, removes the connection from the lobby, and passes it to
+// serveConn identifies the other side, removes the connection from the lobby, and passes it to
 // its handler.
-func (t *Transport) welcome(raw net.Conn, leave func() (stayed bool)) {
-	ctx, cancel := context.WithTimeout(t.ctx, shakeTimeout)
+func (t *Transport) serveConn(raw net.Conn, leave func() (stayed bool)) {
+	ctx, cancel := context.WithTimeout(t.ctx, handshakeTimeout)
 	defer cancel()
-	greeted, peer, protocol, err := t.hear(ctx, raw)
+	greeted, peer, protocol, err := t.serverHandshake(ctx, raw)
 	if !leave() {
-		err = fmt.Errorf("it did not identify itself before %d others came", maxShaking)
+		err = fmt.Errorf("evicted by %d newer connections before it identified itself", maxShaking)
 	}
 	if err != nil {
 		raw.Close()
-		t.refused("a connection was refused", raw.RemoteAddr().String(), err)
+		t.refused("connection rejected", raw.RemoteAddr().String(), err)
 		return
 	}
 	c, err := t.adopt(greeted, peer, false)
 	if err != nil {
 		return // caused by us, or by closing
 	}
-	if !t.doors[protocol].give(c) {
+	if !t.listeners[protocol].offer(c) {
 		c.Close()
-		t.refused("a connection was refused", raw.RemoteAddr().String(), fmt.Errorf("member %q requests %q, which is not offered or is overloaded", peer, protocol))
+		t.refused("connection rejected", raw.RemoteAddr().String(), fmt.Errorf("member %q requests %q, which is not offered or is overloaded", peer, protocol))
 	}
 }
 
-func (t *Transport) hear(ctx context.Context, raw net.Conn) (greeted net.Conn, peer, protocol string, err error) {
+func (t *Transport) serverHandshake(ctx context.Context, raw net.Conn) (greeted net.Conn, peer, protocol string, err error) {
 	if !t.cfg.Trust.Secure() {
 		defer within(ctx, raw)()
-		g, err := hear(raw, t.cfg.Self)
+		g, err := readGreeting(raw, t.cfg.Self)
 		return raw, g.from, g.protocol, err
 	}
 	c := tls.Server(raw, t.cfg.Trust.Server(protocols...))
@@ -219,7 +219,7 @@ func (t *Transport) refused(what, remote string, err error) {
 	if errors.Is(err, io.EOF) {
 		return // a port check, such as a load balancer's
 	}
-	if t.ctx.Err() == nil && t.refuse.Allow() {
+	if t.ctx.Err() == nil && t.logLimit.Allow() {
 		t.cfg.Log.Warn(what, "remote", remote, "error", err)
 	}
 }
@@ -234,8 +234,8 @@ type greeting struct{ protocol, from, to string }
 // port or setting at once.
 const magic = 0xa7
 
-// greet sends g and returns the name of the answering member.
-func greet(c io.ReadWriter, g greeting) (peer string, err error) {
+// sendGreeting sends g and returns the name of the answering member.
+func sendGreeting(c io.ReadWriter, g greeting) (peer string, err error) {
 	out, err := appendStrings([]byte{magic}, g.protocol, g.from, g.to)
 	if err != nil {
 		return "", err
@@ -253,14 +253,14 @@ func greet(c io.ReadWriter, g greeting) (peer string, err error) {
 	return in[0], nil
 }
 
-// hear reads and answers a greeting. The error says why it was refused.
-func hear(c io.ReadWriter, self string) (greeting, error) {
+// readGreeting reads and answers a greeting. The error says why it was refused.
+func readGreeting(c io.ReadWriter, self string) (greeting, error) {
 	in, err := readStrings(c, 3)
 	if err != nil {
 		return greeting{}, err
 	}
 	g := greeting{protocol: in[0], from: in[1], to: in[2]}
-	reason := g.wrong(self)
+	reason := g.check(self)
 	out, err := appendStrings([]byte{magic}, self, reason)
 	if err == nil {
 		_, err = c.Write(out)
@@ -271,8 +271,8 @@ func hear(c io.ReadWriter, self string) (greeting, error) {
 	return g, err
 }
 
-// wrong returns why self refuses g, or "". It is short enough to be sent.
-func (g greeting) wrong(self string) string {
+// check returns why self refuses g, or "". The reason is short enough to be sent.
+func (g greeting) check(self string) string {
 	switch {
 	case g.from == "":
 		return "no name was given"
@@ -322,9 +322,9 @@ func readStrings(r io.Reader, n int) ([]string, error) {
 	return list, nil
 }
 
-// clusterHeader is sent with streams of frames and with requests, and contains the id of the sender's cluster. Members of
-// two clusters can know each other, for example through an agent that was told to join both. A member without an id,
-// or of an earlier release, sends none and is accepted.
+// clusterHeader carries the sender's cluster id in frame streams and HTTP requests. Members of two
+// clusters can know each other, for example through an agent that joined both. A member without an
+// id, or of an earlier release, sends none and is accepted.
 const clusterHeader = "orrery-cluster"
 
 // clusterOf returns the id in the header of a stream; "": there is none.
@@ -343,18 +343,18 @@ func (t *Transport) cluster() string {
 	return t.cfg.Cluster()
 }
 
-// related returns an error if a member that sent that id belongs to another cluster.
-func (t *Transport) related(id string) error {
+// checkCluster returns an error if a sender with that id belongs to another cluster.
+func (t *Transport) checkCluster(id string) error {
 	if own := t.cluster(); id != "" && own != "" && id != own {
 		return fmt.Errorf("the sender belongs to cluster %.40q, and this member to %q", id, own)
 	}
 	return nil
 }
 
-// ofCluster refuses requests from members of another cluster.
-func (t *Transport) ofCluster(handler http.Handler) http.Handler {
+// sameClusterOnly refuses requests from members of another cluster.
+func (t *Transport) sameClusterOnly(handler http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := t.related(r.Header.Get(clusterHeader)); err != nil {
+		if err := t.checkCluster(r.Header.Get(clusterHeader)); err != nil {
 			http.Error(w, err.Error(), http.StatusMisdirectedRequest)
 			return
 		}
@@ -362,8 +362,8 @@ func (t *Transport) ofCluster(handler http.Handler) http.Handler {
 	})
 }
 
-// ErrOver is in the error of a member that refuses this one because it knows a later
-// incarnation. That is permanent for this life.
+// ErrOver matches the error of a member that refuses this one because it knows a later
+// incarnation. Only a restart ends that.
 var ErrOver = errors.New("it must be restarted")
 
 // refusal is why a member refuses this one.
@@ -373,12 +373,14 @@ type refusal struct {
 }
 
 func (r refusal) Error() string {
-	var said interface{ GRPCStatus() *status.Status }
-	errors.As(r.err, &said)
-	return fmt.Sprintf("member %q refuses this one: %s", r.member, said.GRPCStatus().Message())
+	var rpcErr interface{ GRPCStatus() *status.Status }
+	errors.As(r.err, &rpcErr)
+	return fmt.Sprintf("member %q refuses this one: %s", r.member, rpcErr.GRPCStatus().Message())
 }
 
-func (r refusal) Is(target error) bool { return target == ErrOver && status.Code(r.err) == over }
+func (r refusal) Is(target error) bool {
+	return target == ErrOver && status.Code(r.err) == codeSuperseded
+}
 
 // Refusal returns why a member refuses messages from this one, or nil if it does not or was not
 // sent any recently.

@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/transport"
 )
 
-// TestMembersOfTwoClusters hear nothing of each other, whatever was open before they had one.
+// Members of two clusters exchange nothing, not even on connections opened before they had ids.
 func TestMembersOfTwoClusters(t *testing.T) {
 	t.Parallel()
 	both(t, func(t *testing.T, insecure bool) {
@@ -72,7 +72,7 @@ func TestMembersOfTwoClusters(t *testing.T) {
 	})
 }
 
-// deed says whose a name is, as the gossip does.
+// deed decides whether a name is confirmed, in place of gossip.
 type deed struct{ mine atomic.Bool }
 
 func (d *deed) own(ctx context.Context) error {
@@ -86,9 +86,8 @@ func (d *deed) own(ctx context.Context) error {
 	return nil
 }
 
-// Whose name is somebody else's says nothing, on no connection, and is heard as soon as it is
-// its own.
-func TestOnlyWhoHasTheNameSpeaks(t *testing.T) {
+// A member sends nothing while another one has its name, and is heard as soon as it owns the name.
+func TestNoTrafficUntilTheNameIsConfirmed(t *testing.T) {
 	t.Parallel()
 	both(t, func(t *testing.T, insecure bool) {
 		b, d := newBook(), new(deed)
@@ -111,17 +110,17 @@ func TestOnlyWhoHasTheNameSpeaks(t *testing.T) {
 		if _, err := raft.Write([]byte("x")); err == nil {
 			t.Error("raft writes under a name that was lost")
 		}
-		eventually(t, func() bool { m.beat("n", 3); return m.Stats().Connected == 0 }, "frames go on under a name that was lost")
+		eventually(t, func() bool { m.beat("n", 3); return m.Stats().Connected == 0 }, "frames continue under a name that was lost")
 		if n.heard(3) {
-			t.Error("n heard who has lost the name")
+			t.Error("n received a frame from a member that lost its name")
 		}
 		d.mine.Store(true)
 		m.reaches(t, n, 4)
 	})
 }
 
-// Whom the gossip has not told of is not heard, learns it, and is heard when it has.
-func TestALifeThatIsNotKnownYet(t *testing.T) {
+// An incarnation that gossip has not reported is refused and notified, and accepted once reported.
+func TestUnknownIncarnation(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	n := join(t, b, "n", options{})
@@ -135,7 +134,7 @@ func TestALifeThatIsNotKnownYet(t *testing.T) {
 	m.reaches(t, n, 1)
 }
 
-// A member learns who refuses it, and whether that is for good.
+// A member learns which members refuse it, and whether permanently.
 func TestARefusalIsKnown(t *testing.T) {
 	t.Parallel()
 	b := newBook()
@@ -154,8 +153,8 @@ func TestARefusalIsKnown(t *testing.T) {
 	}
 }
 
-// Connections of which nobody says anything make room for those that come.
-func TestTheSilentMakeRoom(t *testing.T) {
+// New connections evict unidentified ones.
+func TestUnidentifiedConnectionsAreEvicted(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	m, n := join(t, b, "m", options{}), join(t, b, "n", options{})

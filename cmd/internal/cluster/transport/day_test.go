@@ -26,7 +26,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// pipes is a network in memory: with it hours pass as fast as the members have nothing to do.
+// pipes is an in-memory network, on which hours pass as fast as the members become idle.
 type pipes struct {
 	network.Network // no packets
 
@@ -37,7 +37,7 @@ type pipes struct {
 	tried     atomic.Int64
 }
 
-// mostTries is more than anybody needs; who tries more often waits for ever.
+// mostTries exceeds what any test needs; further dials block forever.
 const mostTries = 5000
 
 type pipeListener struct {
@@ -133,7 +133,7 @@ func goroutinesHere() int {
 
 // Two members that talk for hours, with a silence now and then, need one connection for each talk
 // and lose no message. Afterwards they have no more than after the first one.
-func TestHoursOfTalk(t *testing.T) {
+func TestHoursOfTraffic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net, b := &pipes{listeners: map[string]*pipeListener{}}, newBook()
 		var received atomic.Int64
@@ -196,8 +196,8 @@ func TestAMemberThatIsAwayForLong(t *testing.T) {
 	})
 }
 
-// A member that answers and takes nothing does not hold its sender for ever.
-func TestAMemberThatTakesNothing(t *testing.T) {
+// A member that answers keepalives but accepts nothing does not block its sender forever.
+func TestAMemberThatStopsReading(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		net, b := &pipes{listeners: map[string]*pipeListener{}}, newBook()
@@ -223,8 +223,8 @@ func TestAMemberThatTakesNothing(t *testing.T) {
 	})
 }
 
-// Whoever says nothing after he was connected is hung up on, by either side.
-func TestTheSilentAreHungUpOn(t *testing.T) {
+// Either side closes a connection that stays silent.
+func TestHandshakeTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		net, b := &pipes{listeners: map[string]*pipeListener{}}, newBook()
@@ -237,7 +237,7 @@ func TestTheSilentAreHungUpOn(t *testing.T) {
 		b.write("n", "n", 1)
 		for name, begin := range map[string]func() (io.Reader, error){
 			"who connects": func() (io.Reader, error) { return net.Dial(t.Context(), "m") },
-			"who is connected to": func() (io.Reader, error) {
+			"the dialed side": func() (io.Reader, error) {
 				sendShort(m)
 				return silent.Accept() // it is greeted, and does not answer
 			},
@@ -255,8 +255,8 @@ func TestTheSilentAreHungUpOn(t *testing.T) {
 	})
 }
 
-// Who ends does not complain of those that it no longer hears out.
-func TestTheEndIsNoRefusal(t *testing.T) {
+// Closing the transport does not log its interrupted connections as rejected.
+func TestCloseLogsNoRejections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		net, b := &pipes{listeners: map[string]*pipeListener{}}, newBook()
@@ -272,8 +272,8 @@ func TestTheEndIsNoRefusal(t *testing.T) {
 	})
 }
 
-// A life that is over is refused at once, and tries again now and then, no more.
-func TestWhoIsRefusedTriesNowAndThen(t *testing.T) {
+// A superseded incarnation is refused immediately, and retries with backoff.
+func TestARefusedSenderBacksOff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		net, b := &pipes{listeners: map[string]*pipeListener{}}, newBook()
@@ -292,7 +292,7 @@ func TestWhoIsRefusedTriesNowAndThen(t *testing.T) {
 			t.Errorf("it is refused because %v", err)
 		}
 		if err := m.Refusal("nobody"); err != nil {
-			t.Errorf("who was sent nothing refuses because %v", err)
+			t.Errorf("a member that was sent nothing refuses: %v", err)
 		}
 	})
 }

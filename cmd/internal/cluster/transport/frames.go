@@ -46,12 +46,12 @@ const (
 
 func (t *Transport) frameServer() *grpc.Server {
 	s := grpc.NewServer(
-		grpc.Creds(known{}),
-		grpc.ForceServerCodecV2(raw{}),
+		grpc.Creds(connCredentials{}),
+		grpc.ForceServerCodecV2(rawCodec{}),
 		grpc.MaxRecvMsgSize(wire.MaxMessage),
 		grpc.MaxConcurrentStreams(4), // a member uses one
 		grpc.MaxHeaderListSize(8<<10),
-		grpc.ConnectionTimeout(shakeTimeout),
+		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveEvery / 2, PermitWithoutStream: true}),
 		grpc.WaitForHandlers(true),
@@ -64,7 +64,7 @@ func (t *Transport) frameServer() *grpc.Server {
 type sender struct {
 	member      string
 	incarnation uint64
-	cluster     string // "": it did not say
+	cluster     string // "": not reported
 }
 
 // receive delivers the frames of a stream until it ends or violates the protocol.
@@ -73,7 +73,7 @@ func (t *Transport) receive(s grpc.ServerStream) error {
 	if err != nil {
 		return t.deny(from, err)
 	}
-	t.met(from.member)
+	t.peerConnected(from.member)
 	if err := s.SendHeader(metadata.Pairs(incarnationHeader, strconv.FormatUint(t.cfg.Incarnation, 10))); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (t *Transport) receive(s grpc.ServerStream) error {
 		case err != nil:
 			return err
 		}
-		if err := t.take(from, frame); err != nil {
+		if err := t.deliver(from, frame); err != nil {
 			return t.deny(from, err)
 		}
 	}
@@ -96,19 +96,19 @@ func (t *Transport) receive(s grpc.ServerStream) error {
 
 // Codes for refusals to which a member can react.
 const (
-	over    = codes.Aborted            // a later incarnation is known
-	unknown = codes.FailedPrecondition // its incarnation is not known
+	codeSuperseded = codes.Aborted            // a later incarnation is known
+	codeUnknown    = codes.FailedPrecondition // its incarnation is not known
 )
 
 // deny ends a stream and informs both sides.
 func (t *Transport) deny(from sender, err error) error {
-	t.refused("a stream of frames was ended", "member "+strconv.Quote(from.member), err)
+	t.refused("frame stream rejected", "member "+strconv.Quote(from.member), err)
 	code := codes.PermissionDenied
 	switch {
 	case errors.As(err, new(overError)):
-		code = over
+		code = codeSuperseded
 	case errors.As(err, new(unknownError)):
-		code = unknown
+		code = codeUnknown
 	}
 	return status.Error(code, err.Error())
 }
@@ -117,19 +117,19 @@ func (t *Transport) deny(from sender, err error) error {
 func (t *Transport) senderOf(ctx context.Context) (sender, error) {
 	p, ok := grpcpeer.FromContext(ctx)
 	if !ok {
-		return sender{}, errors.New("nobody is known to be on the other side")
+		return sender{}, errors.New("unidentified peer")
 	}
 	auth, _ := p.AuthInfo.(authInfo) // always known
 	header, _ := metadata.FromIncomingContext(ctx)
 	incarnation, err := incarnationOf(header)
 	from := sender{auth.member, incarnation, clusterOf(header)}
 	if err == nil {
-		err = t.related(from.cluster)
+		err = t.checkCluster(from.cluster)
 	}
 	if err != nil {
 		return from, err
 	}
-	return from, t.incarnations.begin(ctx, from)
+	return from, t.incarnations.await(ctx, from)
 }
 
 func incarnationOf(header metadata.MD) (uint64, error) {
@@ -144,25 +144,25 @@ func incarnationOf(header metadata.MD) (uint64, error) {
 	return n, nil
 }
 
-// take delivers one frame. An error means that the sender violated the protocol, and ends the
+// deliver delivers one frame. An error means that the sender violated the protocol, and ends the
 // stream. A frame that cannot be decoded may be from a newer version: only that frame is
 // dropped.
-func (t *Transport) take(from sender, frame []byte) error {
+func (t *Transport) deliver(from sender, frame []byte) error {
 	e, msg, err := wire.DecodeEnvelope(frame)
 	if err != nil {
 		t.counts.drop(dropForeign)
-		t.refused("a frame was dropped", "member "+strconv.Quote(from.member), err)
+		t.refused("frame dropped", "member "+strconv.Quote(from.member), err)
 		return nil
 	}
 	switch {
 	case e.FromMember != from.member:
-		err = fmt.Errorf("a frame is from member %q, want %q, which the connection is of", e.FromMember, from.member)
+		err = fmt.Errorf("frame from member %q on a connection of %q", e.FromMember, from.member)
 	case e.FromIncarnation != from.incarnation:
-		err = fmt.Errorf("a frame is from incarnation %d, want %d, which the stream is of", e.FromIncarnation, from.incarnation)
+		err = fmt.Errorf("frame from incarnation %d on a stream of incarnation %d", e.FromIncarnation, from.incarnation)
 	case e.ToMember != t.cfg.Self:
 		err = fmt.Errorf("a frame is for member %q, want %q", e.ToMember, t.cfg.Self)
 	default:
-		if err = t.related(from.cluster); err == nil {
+		if err = t.checkCluster(from.cluster); err == nil {
 			err = t.incarnations.check(from)
 		}
 	}
@@ -175,84 +175,83 @@ func (t *Transport) take(from sender, frame []byte) error {
 	return nil
 }
 
-// incarnations checks those of senders against gossip: a member whose name gossip assigns
-// to another is rejected.
+// incarnations checks senders' incarnations against gossip. A sender is rejected if gossip
+// assigns its name to another incarnation.
 type incarnations struct {
-	known    func(member string) (address string, incarnation uint64, ok bool) // according to gossip
-	patience time.Duration                                                     // newsTakes, except in tests
+	known   func(member string) (address string, incarnation uint64, ok bool) // according to gossip
+	timeout time.Duration                                                     // gossipWait, except in tests
 }
 
 const (
-	// newsTakes is how long to wait for gossip to report a new incarnation: a few of its
-	// rounds. Then the member is told that it is unknown, so that it can react.
-	newsTakes = time.Second
-	newsEvery = 10 * time.Millisecond // interval between checks
+	// gossipWait is how long to wait for gossip to report a new incarnation: a few rounds. After
+	// that, the sender is refused as unknown, so that it can introduce itself.
+	gossipWait = time.Second
+	gossipPoll = 10 * time.Millisecond // interval between checks
 )
 
-// begin returns when gossip knows the sender's incarnation.
-func (l incarnations) begin(ctx context.Context, from sender) error {
-	ctx, cancel := context.WithTimeout(ctx, l.patience)
+// await waits until gossip knows the sender's incarnation.
+func (l incarnations) await(ctx context.Context, from sender) error {
+	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	for {
-		_, told, ok := l.known(from.member)
-		if ok && told >= from.incarnation {
+		_, latest, ok := l.known(from.member)
+		if ok && latest >= from.incarnation {
 			return l.check(from)
 		}
 		select {
-		case <-time.After(newsEvery):
+		case <-time.After(gossipPoll):
 		case <-ctx.Done():
 			if !ok {
 				return unknownError{fmt.Errorf("member %q is not known here", from.member)}
 			}
-			return unknownError{fmt.Errorf("incarnation %d of member %q is not known here, %d is: does another member have the same name?", from.incarnation, from.member, told)}
+			return unknownError{fmt.Errorf("incarnation %d of member %q is not known here, only %d: does another member have the same name?", from.incarnation, from.member, latest)}
 		}
 	}
 }
 
 // check rejects an incarnation that is over.
 func (l incarnations) check(from sender) error {
-	if _, told, ok := l.known(from.member); ok && from.incarnation < told {
-		return overError{fmt.Errorf("incarnation %d of member %q is over, %d is known", from.incarnation, from.member, told)}
+	if _, latest, ok := l.known(from.member); ok && from.incarnation < latest {
+		return overError{fmt.Errorf("incarnation %d of member %q is over, %d is known", from.incarnation, from.member, latest)}
 	}
 	return nil
 }
 
-// overError rejects an incarnation for ever; unknownError rejects one that gossip has not
-// reported.
+// overError rejects a superseded incarnation; unknownError rejects one that gossip has not reported.
 type overError struct{ error }
 type unknownError struct{ error }
 
-// raw is a codec for encoded messages.
-type raw struct{}
+// rawCodec is a codec for encoded messages.
+type rawCodec struct{}
 
-func (raw) Name() string { return "orrery" }
+func (rawCodec) Name() string { return "orrery" }
 
-func (raw) Marshal(v any) (mem.BufferSlice, error) {
+func (rawCodec) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(v.([]byte))}, nil
 }
 
-func (raw) Unmarshal(data mem.BufferSlice, v any) error {
+func (rawCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	*v.(*[]byte) = data.Materialize()
 	return nil
 }
 
-// known passes the identity of a connection to gRPC.
-type known struct{}
+// connCredentials passes the identity of a connection to gRPC.
+type connCredentials struct{}
 
 type authInfo struct{ member string }
 
 func (authInfo) AuthType() string { return "orrery" }
 
-func (known) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (connCredentials) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return c, authInfo{c.(*conn).peer}, nil
 }
 
-func (known) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (connCredentials) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return c, authInfo{c.(*conn).peer}, nil
 }
 
-func (known) Info() credentials.ProtocolInfo {
+func (connCredentials) Info() credentials.ProtocolInfo {
 	return credentials.ProtocolInfo{SecurityProtocol: "orrery"}
 }
-func (known) Clone() credentials.TransportCredentials { return known{} }
-func (known) OverrideServerName(string) error         { return nil }
+func (connCredentials) Clone() credentials.TransportCredentials { return connCredentials{} }
+func (connCredentials) OverrideServerName(string) error         { return nil }

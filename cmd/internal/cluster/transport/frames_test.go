@@ -24,7 +24,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// script is the stream of a member that need not keep to any rule.
+// script is a scripted stream, which may violate the protocol.
 type script struct {
 	grpc.ServerStream
 	ctx    context.Context
@@ -47,7 +47,7 @@ func from(incarnation string, frames ...[]byte) *script {
 	return &script{ctx: metadata.NewIncomingContext(ctx, metadata.Pairs(incarnationHeader, incarnation)), frames: frames}
 }
 
-// receiver is member n that gossip has told of incarnation 5 of m.
+// receiver returns member n, whose gossip knows incarnation 5 of m.
 func receiver(t testing.TB, deliver func(*orrerypb.Envelope)) *Transport {
 	l, err := network.System().Listen(context.Background(), "127.0.0.1:0")
 	if err != nil {
@@ -56,8 +56,8 @@ func receiver(t testing.TB, deliver func(*orrerypb.Envelope)) *Transport {
 	n := New(Config{
 		Self: "n", Incarnation: 1, Network: network.System(), Trust: trust.Insecure(), Listener: l, Log: slog.New(slog.DiscardHandler),
 		Address: func(member string) (string, uint64, bool) {
-			life, ok := map[string]uint64{"m": 5, "n": 1}[member]
-			return l.Addr().String(), life, ok
+			incarnation, ok := map[string]uint64{"m": 5, "n": 1}[member]
+			return l.Addr().String(), incarnation, ok
 		},
 		Deliver: func(_ string, _ proto.Message, e *orrerypb.Envelope) { deliver(e) },
 	})
@@ -84,7 +84,7 @@ func TestRulesOfAStream(t *testing.T) {
 	}{
 		"nothing":                   {from("5"), 0, ""},
 		"good frames":               {from("5", good, good), 2, ""},
-		"nobody known":              {&script{ctx: context.Background()}, 0, "nobody is known"},
+		"nobody known":              {&script{ctx: context.Background()}, 0, "unidentified peer"},
 		"no incarnation":            {&script{ctx: metadata.NewIncomingContext(from("5").ctx, nil)}, 0, "0 incarnations"},
 		"incarnation no number":     {from("-5", good), 0, `incarnation "-5"`},
 		"incarnation 0":             {from("0", good), 0, `incarnation "0"`},
@@ -95,13 +95,13 @@ func TestRulesOfAStream(t *testing.T) {
 		"frame of an older life":    {from("5", good, frameOf(t, "m", 4, "n"), good), 1, "from incarnation 4"},
 		"frame for another member":  {from("5", good, frameOf(t, "m", 5, "x"), good), 1, `for member "x"`},
 		"a frame of a later kind":   {from("5", good, []byte("\x0a\x01m\x30\x63"), good), 2, ""},
-		"a frame that is no frame":  {from("5", good, []byte("junk"), good), 2, ""},
+		"an undecodable frame":      {from("5", good, []byte("junk"), good), 2, ""},
 		"a frame without any bytes": {from("5", good, nil, good), 2, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			delivered := 0
 			n := receiver(t, func(*orrerypb.Envelope) { delivered++ })
-			n.incarnations.patience = 0
+			n.incarnations.timeout = 0
 			err := n.receive(c.stream)
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("error is %v, want %q", err, c.want)
@@ -113,16 +113,16 @@ func TestRulesOfAStream(t *testing.T) {
 	}
 }
 
-// A member that was restarted is reached as soon as it speaks, not when the pause is over.
-func TestWhoIsHeardIsTriedAgainAtOnce(t *testing.T) {
+// A restarted member is dialed as soon as it connects, without waiting for the backoff.
+func TestIncomingStreamEndsBackoff(t *testing.T) {
 	for name, c := range map[string]struct {
 		stream *script
 		waited time.Duration // at least
 		next   time.Duration
 	}{
-		"its life of now":     {from("5"), 0, firstPause},
-		"one that is over":    {from("4"), lastPause / 4, lastPause},
-		"no stream came here": {nil, lastPause / 4, lastPause},
+		"its life of now":     {from("5"), 0, minBackoff},
+		"one that is over":    {from("4"), maxBackoff / 4, maxBackoff},
+		"no stream came here": {nil, maxBackoff / 4, maxBackoff},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestWhoIsHeardIsTriedAgainAtOnce(t *testing.T) {
 					_ = n.receive(c.stream) // refused, or at its end
 				}
 				began := time.Now()
-				if next := p.rest(lastPause / 2); next != c.next {
+				if next := p.backOff(maxBackoff / 2); next != c.next {
 					t.Errorf("the next pause is %v, want %v", next, c.next)
 				}
 				if waited := time.Since(began); waited < c.waited || c.waited == 0 && waited > 0 {
@@ -144,7 +144,7 @@ func TestWhoIsHeardIsTriedAgainAtOnce(t *testing.T) {
 	}
 }
 
-// A sender that does not keep to the longest message is cut off before it costs memory.
+// A sender that exceeds the maximum message size is cut off before it costs memory.
 func TestAFrameThatIsTooLong(t *testing.T) {
 	n := receiver(t, func(*orrerypb.Envelope) { t.Error("it was delivered") })
 	n.Start()
@@ -160,8 +160,7 @@ func TestAFrameThatIsTooLong(t *testing.T) {
 	s.close()
 }
 
-// Whatever a member sends: nothing panics, and what is delivered is of it, of its life,
-// and for us.
+// No input panics, and every delivered frame is from that member and incarnation, and for us.
 func FuzzFrame(f *testing.F) {
 	f.Add("5", frameOf(f, "m", 5, "n"))
 	f.Add("6", frameOf(f, "m", 6, "n"))
@@ -173,7 +172,7 @@ func FuzzFrame(f *testing.F) {
 			f.Errorf("delivered %v on a stream of m's incarnation %d", e, life)
 		}
 	})
-	n.incarnations.patience = 0
+	n.incarnations.timeout = 0
 	f.Fuzz(func(t *testing.T, incarnation string, frame []byte) {
 		s := from(incarnation, frame, frame)
 		sender, _ := n.senderOf(s.Context())
@@ -182,7 +181,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-// monologue is a connection of which the other side has said all already.
+// monologue is a connection whose peer has already sent everything.
 type monologue struct {
 	io.Reader
 	io.Writer
@@ -198,7 +197,7 @@ func FuzzGreeting(f *testing.F) {
 	f.Add([]byte("GET / HTTP/1.1\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := strings.NewReader(string(b))
-		g, err := hear(monologue{in, io.Discard}, "n")
+		g, err := readGreeting(monologue{in, io.Discard}, "n")
 		if err != nil {
 			return
 		}
@@ -212,8 +211,8 @@ func FuzzGreeting(f *testing.F) {
 // Both sides of a greeting that is refused learn why.
 func TestARefusedGreeting(t *testing.T) {
 	for _, to := range []string{"n", ""} { // anybody
-		if why := (greeting{protocol: raftProtocol, from: "m", to: to}).wrong("n"); why != "" {
-			t.Errorf("n refuses who greets %q: %s", to, why)
+		if why := (greeting{protocol: raftProtocol, from: "m", to: to}).check("n"); why != "" {
+			t.Errorf("n refuses a greeting to %q: %s", to, why)
 		}
 	}
 	for name, g := range map[string]greeting{
@@ -224,10 +223,10 @@ func TestARefusedGreeting(t *testing.T) {
 		here, there := net.Pipe()
 		heard := make(chan error, 1)
 		go func() {
-			_, err := hear(there, "n")
+			_, err := readGreeting(there, "n")
 			heard <- err
 		}()
-		_, said := greet(here, g)
+		_, said := sendGreeting(here, g)
 		if err := <-heard; err == nil || said == nil || !strings.Contains(said.Error(), `member "n" refuses`) {
 			t.Errorf("%s: one side sees %v, the other %v", name, said, err)
 		}
@@ -241,8 +240,8 @@ func TestARefusedGreeting(t *testing.T) {
 	}
 }
 
-// A greeting or an answer that breaks off anywhere is an error, and so is one that nobody takes.
-func TestAGreetingThatBreaksOff(t *testing.T) {
+// A truncated greeting or answer is an error, and so is a failed write.
+func TestTruncatedGreeting(t *testing.T) {
 	g := greeting{protocol: raftProtocol, from: "m", to: "n"}
 	said, err := appendStrings([]byte{magic}, g.protocol, g.from, g.to)
 	if err != nil {
@@ -253,22 +252,22 @@ func TestAGreetingThatBreaksOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	for length := range said {
-		if _, err := hear(monologue{strings.NewReader(string(said[:length])), io.Discard}, "n"); err == nil {
+		if _, err := readGreeting(monologue{strings.NewReader(string(said[:length])), io.Discard}, "n"); err == nil {
 			t.Errorf("%q was heard as a greeting", said[:length])
 		}
 	}
 	for length := range answer {
-		if _, err := greet(monologue{strings.NewReader(string(answer[:length])), io.Discard}, g); err == nil {
+		if _, err := sendGreeting(monologue{strings.NewReader(string(answer[:length])), io.Discard}, g); err == nil {
 			t.Errorf("%q was taken for an answer", answer[:length])
 		}
 	}
 	_, deaf := io.Pipe()
 	deaf.CloseWithError(io.ErrClosedPipe)
-	if _, err := greet(monologue{strings.NewReader(string(answer)), deaf}, g); !errors.Is(err, io.ErrClosedPipe) {
-		t.Errorf("who greets nobody sees %v", err)
+	if _, err := sendGreeting(monologue{strings.NewReader(string(answer)), deaf}, g); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("greeting a closed connection: %v", err)
 	}
-	if _, err := hear(monologue{strings.NewReader(string(said)), deaf}, "n"); !errors.Is(err, io.ErrClosedPipe) {
-		t.Errorf("who answers nobody sees %v", err)
+	if _, err := readGreeting(monologue{strings.NewReader(string(said)), deaf}, "n"); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("answering a closed connection: %v", err)
 	}
 }
 
@@ -313,27 +312,27 @@ func TestClosedConnectionsAreForgotten(t *testing.T) {
 	ends("it was closed before", there)
 }
 
-// Whoever waits before a door when it closes is sent away, and so is who comes later.
-func TestAClosedDoor(t *testing.T) {
-	d := newDoor(nil)
+// Closing a subListener closes the waiting connections and refuses later ones.
+func TestClosedSubListener(t *testing.T) {
+	d := newSubListener(nil)
 	here, there := net.Pipe()
-	if !d.give(here) || d.Close() != nil || d.Close() != nil {
-		t.Fatal("the door does not open or close")
+	if !d.offer(here) || d.Close() != nil || d.Close() != nil {
+		t.Fatal("the listener does not open or close")
 	}
 	if _, err := there.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-		t.Errorf("who waits sees %v", err)
+		t.Errorf("the waiting connection sees %v", err)
 	}
-	if d.give(there) {
-		t.Error("a closed door takes a connection")
+	if d.offer(there) {
+		t.Error("a closed listener accepts a connection")
 	}
 	if _, err := d.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("a closed door gives %v", err)
 	}
 }
 
-// Only one refusal is for good.
-func TestWhatIsForGood(t *testing.T) {
-	for code, forGood := range map[codes.Code]bool{over: true, unknown: false, codes.PermissionDenied: false} {
+// Only a superseded incarnation is refused permanently.
+func TestPermanentRefusal(t *testing.T) {
+	for code, forGood := range map[codes.Code]bool{codeSuperseded: true, codeUnknown: false, codes.PermissionDenied: false} {
 		if err := (refusal{"m", status.Error(code, "why")}); errors.Is(err, ErrOver) != forGood || errors.Is(err, io.EOF) {
 			t.Errorf("%v: it is not for good: %t", code, forGood)
 		}

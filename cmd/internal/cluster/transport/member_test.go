@@ -22,7 +22,7 @@ import (
 // patience is how long a test waits for what must happen, on a machine however slow.
 const patience = 2 * time.Minute
 
-// book stands for gossip.
+// book stands in for gossip.
 type book struct {
 	mu      sync.Mutex
 	entries map[string]entry
@@ -92,7 +92,7 @@ type member struct {
 	all []got
 }
 
-// options are what one test wants otherwise.
+// options override a test member's defaults.
 type options struct {
 	insecure    bool
 	key         byte // of the cluster; 0: 1
@@ -101,7 +101,7 @@ type options struct {
 	unlisted    bool   // gossip does not learn of it
 	http        http.Handler
 	deliver     func(got)
-	own         func(context.Context) error // nil: the name is its own
+	own         func(context.Context) error // nil: its name is confirmed
 	unknown     func(member string)
 	cluster     func() string // nil: it has none
 }

@@ -37,10 +37,10 @@ const (
 	// interval.
 	idleAfter = 5 * time.Minute
 
-	// firstPause and lastPause bound the pause between attempts to connect. The last is short,
+	// minBackoff and maxBackoff bound the pause between attempts to connect. The last is short,
 	// so that a restarted leader is reached soon.
-	firstPause = 50 * time.Millisecond
-	lastPause  = time.Second
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
 )
 
 // Limits for frames waiting for a member: a burst of ten thousand messages, with the memory of
@@ -50,8 +50,8 @@ const (
 	maxBytes  = 4 * wire.MaxMessage
 )
 
-// isBulk reports whether a message may wait for others: clients' messages, orders with their
-// configuration, and everything long.
+// isBulk reports whether a message has low priority: clients' requests and replies, attempts with
+// their configuration, and anything large.
 func isBulk(msg proto.Message, size int) bool {
 	switch msg.(type) {
 	case *orrerypb.ClientRequest, *orrerypb.ClientReply, *orrerypb.RunAttempt:
@@ -62,9 +62,9 @@ func isBulk(msg proto.Message, size int) bool {
 
 // frame is a frame to send.
 type frame struct {
-	bytes []byte
-	life  uint64 // the receiver's incarnation when it was sent; 0: unknown
-	at    time.Time
+	bytes       []byte
+	incarnation uint64 // the receiver's incarnation when it was sent; 0: unknown
+	at          time.Time
 }
 
 // queue is a queue of frames of one class.
@@ -91,27 +91,27 @@ func (q *queue) take() frame {
 // peer sends frames to one member.
 //
 //	idle ─Send→ connecting ─hello→ streaming ─(nothing to send for long)→ idle, gone
-//	               ↑  ↺ pause         │ broken, or a newer life is known
+//	               ↑  ↺ pause         │ broken, or a newer incarnation is known
 //	               └──────────────────┘
 type peer struct {
-	t      *Transport
-	member string
-	wake   chan struct{} // signals new frames
-	heard  chan struct{} // signals that the member has connected to us
+	t         *Transport
+	member    string
+	wake      chan struct{} // signals new frames
+	connected chan struct{} // signals that the member has connected to us
 
 	mu            sync.Mutex
 	control, bulk queue
-	life          uint64 // the latest incarnation that answered
+	incarnation   uint64 // the latest incarnation that answered
 	refusal       error  // why the member refused the last stream; nil: it did not
 }
 
 func newPeer(t *Transport, member string) *peer {
-	return &peer{t: t, member: member, wake: make(chan struct{}, 1), heard: make(chan struct{}, 1)}
+	return &peer{t: t, member: member, wake: make(chan struct{}, 1), connected: make(chan struct{}, 1)}
 }
 
 // push queues a frame for the member's current incarnation.
 func (p *peer) push(b []byte, isBulk bool) {
-	_, life, _ := p.t.cfg.Address(p.member)
+	_, incarnation, _ := p.t.cfg.Address(p.member)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q := &p.control
@@ -122,7 +122,7 @@ func (p *peer) push(b []byte, isBulk bool) {
 		p.t.counts.drop(dropFull)
 		return
 	}
-	q.put(frame{bytes: b, life: max(life, p.life), at: time.Now()})
+	q.put(frame{bytes: b, incarnation: max(incarnation, p.incarnation), at: time.Now()})
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -184,7 +184,7 @@ var errIdle = errors.New("nothing to send")
 
 // run sends frames until there have been none for a long time.
 func (p *peer) run() {
-	pause, reached := firstPause, true
+	pause, reached := minBackoff, true
 	for p.t.ctx.Err() == nil {
 		if !p.waiting() {
 			if p.wait(nil) == errIdle && p.retire() {
@@ -193,21 +193,21 @@ func (p *peer) run() {
 			continue
 		}
 		select {
-		case <-p.heard: // outdated
+		case <-p.connected: // outdated
 		default:
 		}
 		s, err := p.connect()
 		if err != nil {
 			if reached && p.t.ctx.Err() == nil {
-				p.t.cfg.Log.Info("a member cannot be reached", "member", p.member, "error", plain(err))
+				p.t.cfg.Log.Info("member unreachable", "member", p.member, "error", dialCause(err))
 			}
 			reached = false
 			p.refused(err)
-			pause = p.rest(pause)
+			pause = p.backOff(pause)
 			continue
 		}
 		if !reached {
-			p.t.cfg.Log.Info("a member can be reached again", "member", p.member)
+			p.t.cfg.Log.Info("member reachable again", "member", p.member)
 		}
 		reached = true
 		err = p.feed(s)
@@ -215,18 +215,18 @@ func (p *peer) run() {
 		switch {
 		case err == errIdle:
 			continue
-		case p.refused(s.err): // it will not change its mind soon
-			pause = min(2*pause, lastPause)
+		case p.refused(s.err): // a retry is unlikely to succeed soon
+			pause = min(2*pause, maxBackoff)
 		default:
-			pause = firstPause
+			pause = minBackoff
 		}
-		p.t.cfg.Log.Debug("a stream of frames has ended", "member", p.member, "error", errors.Join(err, s.err))
+		p.t.cfg.Log.Debug("frame stream ended", "member", p.member, "error", errors.Join(err, s.err))
 		p.sleep(pause)
 	}
 }
 
-// plain returns the cause of a failed connection without gRPC's wrapping.
-func plain(err error) string {
+// dialCause returns the cause of a failed connection without gRPC's wrapping.
+func dialCause(err error) string {
 	text := status.Convert(err).Message()
 	if _, why, ok := strings.Cut(text, "Error while dialing: "); ok {
 		text = strings.ReplaceAll(strings.TrimSuffix(why, `"`), `\"`, `"`)
@@ -237,11 +237,11 @@ func plain(err error) string {
 // refused reports whether the member ended a stream because it rejects this one.
 func (p *peer) refused(err error) bool {
 	switch status.Code(err) {
-	case unknown:
+	case codeUnknown:
 		if p.t.cfg.Unknown != nil {
 			p.t.cfg.Unknown(p.member)
 		}
-	case codes.PermissionDenied, over:
+	case codes.PermissionDenied, codeSuperseded:
 	default:
 		return false
 	}
@@ -251,25 +251,25 @@ func (p *peer) refused(err error) bool {
 	return true
 }
 
-// rest waits after a failed attempt to connect, and returns the next delay. It ends early if
+// backOff waits after a failed attempt to connect, and returns the next delay. It ends early if
 // the member connects to us, as it is then probably reachable.
-func (p *peer) rest(pause time.Duration) (next time.Duration) {
+func (p *peer) backOff(pause time.Duration) (next time.Duration) {
 	select {
-	case <-p.heard:
-		return firstPause
+	case <-p.connected:
+		return minBackoff
 	case <-time.After(jitter(pause)):
 	case <-p.t.ctx.Done():
 	}
-	return min(2*pause, lastPause)
+	return min(2*pause, maxBackoff)
 }
 
-// met ends the pause of a peer whose member has connected to us.
-func (t *Transport) met(member string) {
+// peerConnected ends the backoff of a peer whose member has connected to us.
+func (t *Transport) peerConnected(member string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p := t.peers[member]; p != nil {
 		select {
-		case p.heard <- struct{}{}:
+		case p.connected <- struct{}{}:
 		default:
 		}
 	}
@@ -313,13 +313,13 @@ func (p *peer) feed(s *stream) error {
 			if err := p.wait(s); err != nil {
 				return err
 			}
-		case f.life > s.life:
+		case f.incarnation > s.incarnation:
 			p.putBack(f)
-			return fmt.Errorf("the stream is to incarnation %d, and %d is known", s.life, f.life)
+			return fmt.Errorf("the stream goes to incarnation %d, but %d is known", s.incarnation, f.incarnation)
 		case s.cluster != p.t.cluster():
 			p.putBack(f)
-			return errors.New("this member belongs to a cluster now")
-		case f.life != 0 && f.life < s.life:
+			return errors.New("this member's cluster id has changed")
+		case f.incarnation != 0 && f.incarnation < s.incarnation:
 			p.t.counts.drop(dropStale)
 		default:
 			if err := s.send(f.bytes); err != nil {
@@ -333,13 +333,13 @@ func (p *peer) feed(s *stream) error {
 
 // stream is a stream of frames to one incarnation of a member.
 type stream struct {
-	t        *Transport
-	life     uint64
-	cluster  string // that was sent
-	client   *grpc.ClientConn
-	frames   grpc.ClientStream
-	cancel   context.CancelFunc
-	watchdog *time.Timer // cancels if a frame is not accepted
+	t           *Transport
+	incarnation uint64
+	cluster     string // the id sent in the header
+	client      *grpc.ClientConn
+	frames      grpc.ClientStream
+	cancel      context.CancelFunc
+	watchdog    *time.Timer // cancels if a frame is not accepted
 
 	ended chan struct{} // closed when the other side ended the stream
 	err   error         // the reason; read it only after that
@@ -349,15 +349,15 @@ type stream struct {
 func (p *peer) connect() (*stream, error) {
 	_, newest, ok := p.t.cfg.Address(p.member)
 	if !ok {
-		return nil, fmt.Errorf("member %q or its address is not known", p.member)
+		return nil, fmt.Errorf("the address of member %q is unknown", p.member)
 	}
 	client, err := grpc.NewClient("passthrough:///member",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return p.t.dialMember(ctx, p.member, frameProtocol)
 		}),
-		grpc.WithTransportCredentials(known{}),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(raw{})), // EncodeEnvelope limits their size
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: shakeTimeout}),
+		grpc.WithTransportCredentials(connCredentials{}),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rawCodec{})), // EncodeEnvelope limits their size
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: handshakeTimeout}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout}),
 		grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(), grpc.WithNoProxy(), grpc.WithIdleTimeout(0),
 	)
@@ -368,22 +368,22 @@ func (p *peer) connect() (*stream, error) {
 	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(p.t.ctx,
 		incarnationHeader, strconv.FormatUint(p.t.cfg.Incarnation, 10), clusterHeader, cluster))
 	s := &stream{t: p.t, cluster: cluster, client: client, cancel: cancel, ended: make(chan struct{})}
-	s.watchdog = time.AfterFunc(2*shakeTimeout, cancel)
-	if err := s.begin(ctx, newest); err != nil {
+	s.watchdog = time.AfterFunc(2*handshakeTimeout, cancel)
+	if err := s.open(ctx, newest); err != nil {
 		s.abandon()
 		return nil, err
 	}
 	s.watchdog.Stop()
 	p.mu.Lock()
-	p.life, p.refusal = max(p.life, s.life), nil
+	p.incarnation, p.refusal = max(p.incarnation, s.incarnation), nil
 	p.mu.Unlock()
 	p.t.counts.connected.Add(1)
 	p.t.wg.Go(s.listen)
 	return s, nil
 }
 
-// begin exchanges incarnations.
-func (s *stream) begin(ctx context.Context, newest uint64) (err error) {
+// open exchanges incarnations.
+func (s *stream) open(ctx context.Context, newest uint64) (err error) {
 	if s.frames, err = s.client.NewStream(ctx, &frameStream, methodName); err != nil {
 		return err
 	}
@@ -391,11 +391,11 @@ func (s *stream) begin(ctx context.Context, newest uint64) (err error) {
 	if header == nil || err != nil {
 		return errors.Join(err, s.frames.RecvMsg(new([]byte)))
 	}
-	if s.life, err = incarnationOf(header); err != nil {
+	if s.incarnation, err = incarnationOf(header); err != nil {
 		return err
 	}
-	if s.life < newest {
-		return fmt.Errorf("it answers as incarnation %d, and %d is known", s.life, newest)
+	if s.incarnation < newest {
+		return fmt.Errorf("it answers as incarnation %d, but %d is known", s.incarnation, newest)
 	}
 	return nil
 }

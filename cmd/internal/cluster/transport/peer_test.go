@@ -15,9 +15,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// What waits for a member is what was given and not taken, in its order, control first. Nothing of
-// what was taken, or waited too long, is counted among it.
-func TestWhatWaitsForAMember(t *testing.T) {
+// The queues hold exactly the frames that were pushed and neither taken nor expired, in order, control
+// frames first.
+func TestPeerQueues(t *testing.T) {
 	const long = maxBytes / 3
 	memory := make([]byte, long+100) // of all frames: where one begins is which it is
 	rapid.Check(t, func(rt *rapid.T) {
@@ -58,8 +58,8 @@ func TestWhatWaitsForAMember(t *testing.T) {
 					if len(control) == 0 {
 						q = &bulk
 					}
-					if ok != (len(*q) > 0) || ok && (&f.bytes[0] != (*q)[0].frame || f.life != 3) {
-						rt.Fatalf("there is a next frame: %t, of life %d; want the first of %v and %v", ok, f.life, control, bulk)
+					if ok != (len(*q) > 0) || ok && (&f.bytes[0] != (*q)[0].frame || f.incarnation != 3) {
+						rt.Fatalf("there is a next frame: %t, of life %d; want the first of %v and %v", ok, f.incarnation, control, bulk)
 					}
 					if !ok {
 						if frames, bytes := p.queued(); frames != 0 || bytes != 0 {
@@ -86,12 +86,12 @@ func TestWhatWaitsForAMember(t *testing.T) {
 	})
 }
 
-// What is for a later life than the stream's waits for the next stream.
-func TestAFrameForTheNextLife(t *testing.T) {
+// A frame for a later incarnation than the stream's waits for the next stream.
+func TestFrameForTheNextIncarnation(t *testing.T) {
 	p := newPeer(&Transport{cfg: Config{Address: func(string) (string, uint64, bool) { return "", 3, true }}}, "m")
 	p.push([]byte("x"), false)
-	if err := p.feed(&stream{life: 2}); err == nil {
-		t.Error("the stream goes on")
+	if err := p.feed(&stream{incarnation: 2}); err == nil {
+		t.Error("the stream was not ended")
 	}
 	if f, ok := p.next(); !ok || string(f.bytes) != "x" {
 		t.Errorf("waiting is %q", f.bytes)
@@ -103,14 +103,14 @@ type unheard struct{ *script }
 
 func (unheard) SendHeader(metadata.MD) error { return io.ErrClosedPipe }
 
-func TestNothingIsTakenFromWhoIsGone(t *testing.T) {
+func TestNothingIsDeliveredIfTheHandshakeFails(t *testing.T) {
 	n := receiver(t, func(*orrerypb.Envelope) { t.Error("a frame was delivered") })
 	if err := n.receive(unheard{from("5", frameOf(t, "m", 5, "n"))}); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("the stream ends with %v", err)
 	}
 }
 
-func TestHowMuchMayWait(t *testing.T) {
+func TestQueueLimits(t *testing.T) {
 	for _, c := range []struct {
 		q    queue
 		size int

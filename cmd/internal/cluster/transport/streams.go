@@ -16,11 +16,11 @@ import (
 // Raft provides raft's connections with other members. It dials "name@host:port", with the name
 // of a member that is looked up and verified, or "host:port", where any member of the cluster
 // will do. Closing it refuses new connections; open ones end with the transport.
-func (t *Transport) Raft() raft.StreamLayer { return raftLayer{t, t.doors[raftProtocol]} }
+func (t *Transport) Raft() raft.StreamLayer { return raftLayer{t, t.listeners[raftProtocol]} }
 
 type raftLayer struct {
 	t *Transport
-	*door
+	*subListener
 }
 
 func (l raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
@@ -53,8 +53,8 @@ func (t *Transport) httpServer() *http.Server {
 		handler = http.NotFoundHandler()
 	}
 	return &http.Server{
-		Handler:           t.ofCluster(handler),
-		ReadHeaderTimeout: shakeTimeout,
+		Handler:           t.sameClusterOnly(handler),
+		ReadHeaderTimeout: handshakeTimeout,
 		IdleTimeout:       2 * httpIdle, // so that the client, which knows about it, closes first
 		ErrorLog:          slog.NewLogLogger(t.cfg.Log.Handler(), slog.LevelDebug),
 		BaseContext:       func(net.Listener) context.Context { return t.ctx },
@@ -103,7 +103,7 @@ func (t *Transport) RoundTripper(member string) http.RoundTripper {
 		if cluster := t.cluster(); cluster != "" {
 			out.Header.Set(clusterHeader, cluster)
 		}
-		return t.trips.RoundTrip(out)
+		return t.client.RoundTrip(out)
 	})
 }
 
@@ -111,8 +111,8 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// door is a listener for connections that were accepted elsewhere.
-type door struct {
+// subListener is a listener for the connections of one protocol, accepted on the shared port.
+type subListener struct {
 	addr net.Addr
 	in   chan net.Conn
 
@@ -120,14 +120,16 @@ type door struct {
 	closed bool
 }
 
-// doorstep is how many connections may wait. Accepting is fast, so more only accumulate if
-// nobody accepts.
-const doorstep = 64
+// backlog is how many connections may wait for Accept. Accepting is fast, so they only accumulate
+// if the protocol is not served.
+const backlog = 64
 
-func newDoor(addr net.Addr) *door { return &door{addr: addr, in: make(chan net.Conn, doorstep)} }
+func newSubListener(addr net.Addr) *subListener {
+	return &subListener{addr: addr, in: make(chan net.Conn, backlog)}
+}
 
-// give queues a connection, and reports whether there was room.
-func (d *door) give(c net.Conn) bool {
+// offer queues a connection, unless the backlog is full or the listener closed.
+func (d *subListener) offer(c net.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
@@ -141,7 +143,7 @@ func (d *door) give(c net.Conn) bool {
 	}
 }
 
-func (d *door) Accept() (net.Conn, error) {
+func (d *subListener) Accept() (net.Conn, error) {
 	c, ok := <-d.in
 	if !ok {
 		return nil, net.ErrClosed
@@ -149,10 +151,10 @@ func (d *door) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-func (d *door) Addr() net.Addr { return d.addr }
+func (d *subListener) Addr() net.Addr { return d.addr }
 
 // Close also closes the waiting connections.
-func (d *door) Close() error {
+func (d *subListener) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {

@@ -66,7 +66,7 @@ type Config struct {
 	Fault Fault
 }
 
-// Transport is the traffic for one life of a member.
+// Transport carries a member's traffic, from New to Close.
 type Transport struct {
 	cfg   Config
 	ctx   context.Context // ends with Close
@@ -74,13 +74,13 @@ type Transport struct {
 	wg    sync.WaitGroup // of all goroutines
 
 	lobby        *lobby.Lobby // of unidentified connections
-	doors        map[string]*door
+	listeners    map[string]*subListener
 	grpc         *grpc.Server
 	web          *http.Server
-	trips        *http.Transport
+	client       *http.Transport
 	incarnations incarnations
 	counts       counts
-	refuse       *rate.Limiter // limits log lines
+	logLimit     *rate.Limiter // limits log lines
 
 	mu    sync.Mutex
 	conns map[*conn]struct{} // all open ones
@@ -92,9 +92,9 @@ func New(cfg Config) *Transport {
 	t := &Transport{
 		cfg:          cfg,
 		lobby:        lobby.New(maxShaking),
-		doors:        map[string]*door{},
-		incarnations: incarnations{known: cfg.Address, patience: newsTakes},
-		refuse:       rate.NewLimiter(rate.Every(time.Second), 5), // enough to see a pattern, too few to fill a disk
+		listeners:    map[string]*subListener{},
+		incarnations: incarnations{known: cfg.Address, timeout: gossipWait},
+		logLimit:     rate.NewLimiter(rate.Every(time.Second), 5), // enough to see a pattern, too few to fill a disk
 		conns:        map[*conn]struct{}{},
 		peers:        map[string]*peer{},
 	}
@@ -103,17 +103,17 @@ func New(cfg Config) *Transport {
 	}
 	t.ctx, t.close = context.WithCancel(context.Background())
 	for _, protocol := range protocols {
-		t.doors[protocol] = newDoor(cfg.Listener.Addr())
+		t.listeners[protocol] = newSubListener(cfg.Listener.Addr())
 	}
-	t.grpc, t.web, t.trips = t.frameServer(), t.httpServer(), t.httpClient()
+	t.grpc, t.web, t.client = t.frameServer(), t.httpServer(), t.httpClient()
 	return t
 }
 
 // Start starts listening, and sends the messages queued so far.
 func (t *Transport) Start() {
 	t.wg.Go(t.accept)
-	t.wg.Go(func() { _ = t.grpc.Serve(t.doors[frameProtocol]) })
-	t.wg.Go(func() { _ = t.web.Serve(t.doors[httpProtocol]) })
+	t.wg.Go(func() { _ = t.grpc.Serve(t.listeners[frameProtocol]) })
+	t.wg.Go(func() { _ = t.web.Serve(t.listeners[httpProtocol]) })
 }
 
 // Send sends a message to an actor of another member, or drops it if too many are waiting. It
@@ -123,7 +123,7 @@ func (t *Transport) Send(to actors.Address, msg proto.Message) {
 	b, err := wire.EncodeEnvelope(e, msg)
 	if err != nil {
 		t.counts.drop(dropInvalid)
-		t.cfg.Log.Error("a message cannot be sent", "member", to.Member, "error", err)
+		t.cfg.Log.Error("cannot send a message", "member", to.Member, "error", err)
 		return
 	}
 	t.mu.Lock()
@@ -141,7 +141,7 @@ func (t *Transport) Send(to actors.Address, msg proto.Message) {
 	p.push(b, isBulk(msg, len(b)))
 }
 
-// HangUp closes all connections. Members reconnect at once and identify themselves again.
+// HangUp closes all connections. Members reconnect immediately and identify themselves again.
 func (t *Transport) HangUp() { t.closeConns() }
 
 // Close closes all connections and waits for all goroutines. The contexts of HTTP requests are
@@ -151,10 +151,10 @@ func (t *Transport) Close() error {
 	t.close()
 	t.mu.Unlock()
 	err := t.cfg.Listener.Close()
-	for _, d := range t.doors {
+	for _, d := range t.listeners {
 		d.Close()
 	}
-	t.trips.CloseIdleConnections()
+	t.client.CloseIdleConnections()
 	t.stopHTTP()
 	t.closeConns()
 	t.grpc.Stop()
@@ -178,7 +178,7 @@ const (
 
 var dropNames = [drops]string{"full", "late", "stale", "lost", "invalid", "closed", "foreign"}
 
-// counts are the counters of one life.
+// counts are the counters behind Stats.
 type counts struct {
 	sent, received, refused atomic.Uint64
 	connected               atomic.Int64
@@ -218,7 +218,7 @@ func (t *Transport) Stats() Stats {
 }
 
 // Fault breaks all traffic with a member for tests. It is queried continuously, so changes take
-// effect at once.
+// effect immediately.
 type Fault interface {
 	// Drop cuts the member off: connections in both directions are closed, and refused while it
 	// returns true.
@@ -249,7 +249,7 @@ func (c *conn) Read(b []byte) (int, error) {
 }
 
 func (c *conn) Write(b []byte) (int, error) {
-	if c.own {
+	if c.dialed {
 		if err := c.t.cfg.Own(ended); err != nil { // another member has the name now
 			return 0, errors.Join(err, c.Close())
 		}

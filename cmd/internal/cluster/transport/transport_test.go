@@ -76,7 +76,7 @@ func TestControlGoesBeforeBulk(t *testing.T) {
 
 func isHeartbeat(msg any) bool { _, ok := msg.(*orrerypb.Heartbeat); return ok }
 
-func TestStrangersAreRefused(t *testing.T) {
+func TestNonMembersAreRefused(t *testing.T) {
 	t.Parallel()
 	garbage := map[string]string{
 		"HTTP":    "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -97,7 +97,7 @@ func TestStrangersAreRefused(t *testing.T) {
 			eventually(t, func() bool { return n.Stats().Refused > before }, "%s was not refused", name)
 			c.Close()
 		}
-		eventually(t, func() bool { return n.log.Has("a connection was refused") && n.log.Has("127.0.0.1:") },
+		eventually(t, func() bool { return n.log.Has("connection rejected") && n.log.Has("127.0.0.1:") },
 			"the log does not say who was refused:\n%s", n.log)
 		m.reaches(t, n, 1)
 		if len(n.received()) == 0 || !isHeartbeat(n.received()[0].msg) {
@@ -106,7 +106,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	})
 }
 
-func TestAMemberThatIsNotWhoItShouldBe(t *testing.T) {
+func TestWrongIdentity(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		m    options
@@ -166,7 +166,7 @@ func TestAnAddressThatAnotherMemberHasTaken(t *testing.T) {
 		m, n := join(t, b, "m", options{insecure: insecure}), join(t, b, "n", options{insecure: insecure})
 		b.write("gone", n.address, 1)
 		m.beat("gone", 1)
-		eventually(t, func() bool { return m.log.Has("cannot be reached") }, "m found no fault with it")
+		eventually(t, func() bool { return m.log.Has("member unreachable") }, "m found no fault with it")
 		if _, err := m.Raft().Dial("gone", patience); err == nil {
 			t.Error("raft connected to another member than it wanted")
 		}
@@ -176,9 +176,9 @@ func TestAnAddressThatAnotherMemberHasTaken(t *testing.T) {
 	})
 }
 
-// What was sent to a life that is over does not reach the next one, and what is sent to
-// the next one does, wherever it is.
-func TestANextLife(t *testing.T) {
+// Frames for a superseded incarnation do not reach the next one. Frames for the next one do, at any
+// address.
+func TestNextIncarnation(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	m := join(t, b, "m", options{})
@@ -194,15 +194,15 @@ func TestANextLife(t *testing.T) {
 	second := join(t, b, "n", options{incarnation: 2})
 	m.reaches(t, second, 3)
 	if second.heard(2) {
-		t.Error("the second life was given what was sent to the first")
+		t.Error("the second incarnation was given what was sent to the first")
 	}
 	if d := m.Stats().Dropped; d["stale"]+d["late"] < 50 {
-		t.Errorf("not all that was for the first life was dropped: %+v", m.Stats())
+		t.Errorf("not all that was for the first incarnation was dropped: %+v", m.Stats())
 	}
 }
 
-// Gossip may learn late that a member has begun a new life; its own word is enough.
-func TestALifeThatGossipDoesNotKnowYet(t *testing.T) {
+// Gossip may learn of a restart late; the member's own handshake is enough.
+func TestIncarnationAheadOfGossip(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	m := join(t, b, "m", options{})
@@ -214,8 +214,8 @@ func TestALifeThatGossipDoesNotKnowYet(t *testing.T) {
 	m.reaches(t, second, 2)
 }
 
-// A stream that is open ends when a newer life of its sender has shown up.
-func TestAnOlderLifeFallsSilent(t *testing.T) {
+// An open stream ends when a newer incarnation of its sender appears.
+func TestSupersededStreamEnds(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	n := join(t, b, "n", options{})
@@ -229,7 +229,7 @@ func TestAnOlderLifeFallsSilent(t *testing.T) {
 		return n.Stats().Refused > before
 	}, "the older life is still let in")
 	if n.heard(3) {
-		t.Error("a frame of the older life was delivered after one of the newer")
+		t.Error("a frame of the older incarnation was delivered after one of the newer")
 	}
 }
 
@@ -254,7 +254,7 @@ func TestASlowMemberHoldsUpNoOther(t *testing.T) {
 	m.reaches(t, n, 2)
 }
 
-func TestWhatCannotBeSent(t *testing.T) {
+func TestInvalidMessagesAreDropped(t *testing.T) {
 	t.Parallel()
 	b := newBook()
 	m := join(t, b, "m", options{})
@@ -302,7 +302,7 @@ func TestHTTPBetweenMembers(t *testing.T) {
 	})
 }
 
-// A request that streams for ever ends with the transport, on both sides, after a last word.
+// An endless streaming request ends with the transport, on both sides, after a final message.
 func TestCloseEndsARequest(t *testing.T) {
 	t.Parallel()
 	b := newBook()
@@ -338,7 +338,7 @@ func TestRaftElectsALeader(t *testing.T) {
 		for _, m := range members {
 			nodes = append(nodes, startRaft(t, m, servers))
 		}
-		// commit has the leader commit an entry, whoever leads by then but one.
+		// commit commits an entry through the current leader, ignoring one server.
 		commit := func(but int) (leader int, index uint64, ok bool) {
 			leader = slices.IndexFunc(nodes, func(r *raft.Raft) bool { return r.State() == raft.Leader && (but < 0 || r != nodes[but]) })
 			if leader < 0 {
@@ -375,7 +375,7 @@ func startRaft(t *testing.T, m *member, servers []raft.Server) *raft.Raft {
 		Stream: m.Raft(), MaxPool: 3, Timeout: 10 * time.Second, Logger: quiet, ServerAddressProvider: byName{},
 	})
 	store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-	// Before it begins: the others may elect and tell it of the cluster at once.
+	// Before the bootstrap: the others may elect a leader and contact it immediately.
 	if err := raft.BootstrapCluster(config, store, store, snapshots, trans, raft.Configuration{Servers: servers}); err != nil {
 		t.Fatal(err)
 	}
@@ -431,7 +431,7 @@ func TestACutHealsAgain(t *testing.T) {
 		}
 		eventually(t, func() bool {
 			m.beat("n", 2)
-			return m.log.Has("cannot be reached")
+			return m.log.Has("member unreachable")
 		}, "frames go through")
 		if n.heard(2) {
 			t.Error("n heard of a member that is cut off")

@@ -1,4 +1,4 @@
-// Package networktest provides addresses for tests with real sockets.
+// Package networktest provides an in-memory network, and free addresses for tests with real sockets.
 package networktest
 
 import (
@@ -14,9 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network"
 )
 
-// Memory is a network without sockets. Members on it can live in a bubble of testing/synctest, where time
-// passes only while all of them wait: no test is slow, and a busy machine delays nobody. Create it in the
-// bubble. Whatever the addresses are, they are on different machines.
+// Memory is a network without sockets, for use in a testing/synctest bubble, where tests run fast
+// and do not depend on the machine's load. Create it in the bubble. Every address counts as a
+// separate machine.
 type Memory struct {
 	mu      sync.Mutex
 	streams map[netip.AddrPort]*listener
@@ -26,7 +26,7 @@ type Memory struct {
 
 var _ network.Network = (*Memory)(nil)
 
-// NewMemory returns a network that nobody listens on yet.
+// NewMemory returns an empty network.
 func NewMemory() *Memory {
 	return &Memory{streams: map[netip.AddrPort]*listener{}, packets: map[netip.AddrPort]*packetConn{}, last: first}
 }

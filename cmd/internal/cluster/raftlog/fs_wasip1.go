@@ -10,14 +10,14 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
 )
 
-// folder gives raft-wal access to its files, as elsewhere, but a sync only blocks the calling
+// fileSystem gives raft-wal access to its files, as elsewhere, but a sync only blocks the calling
 // goroutine.
-func folder() types.VFS { return patient{fs.New()} }
+func fileSystem() types.VFS { return asyncFS{fs.New()} }
 
-type patient struct{ *fs.FS }
+type asyncFS struct{ *fs.FS }
 
 // Create implements [types.VFS].
-func (p patient) Create(dir, name string, size uint64) (types.WritableFile, error) {
+func (p asyncFS) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	f, err := p.FS.Create(dir, name, size)
 	if err != nil {
 		return nil, err
@@ -26,7 +26,7 @@ func (p patient) Create(dir, name string, size uint64) (types.WritableFile, erro
 }
 
 // OpenWriter implements [types.VFS].
-func (p patient) OpenWriter(dir, name string) (types.WritableFile, error) {
+func (p asyncFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := p.FS.OpenWriter(dir, name)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (p patient) OpenWriter(dir, name string) (types.WritableFile, error) {
 }
 
 // Delete implements [types.VFS].
-func (patient) Delete(dir, name string) error {
+func (asyncFS) Delete(dir, name string) error {
 	if err := os.Remove(filepath.Join(dir, name)); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (patient) Delete(dir, name string) error {
 // segmentFile is a file of the log.
 type segmentFile struct {
 	*os.File
-	unnamed string // the folder that is to learn its name durably; "": none
+	unsyncedDir string // the directory to sync after the file's first sync; "": none
 }
 
 // Sync implements [types.WritableFile]. As with raft-wal's own files, the first sync of a new
@@ -54,8 +54,8 @@ func (f *segmentFile) Sync() error {
 	if err := durable.Sync(f.File); err != nil {
 		return err
 	}
-	dir := f.unnamed
-	if f.unnamed = ""; dir == "" {
+	dir := f.unsyncedDir
+	if f.unsyncedDir = ""; dir == "" {
 		return nil
 	}
 	return durable.SyncFolder(dir)

@@ -7,5 +7,5 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// folder gives raft-wal access to its files.
-func folder() types.VFS { return fs.New() }
+// fileSystem gives raft-wal access to its files.
+func fileSystem() types.VFS { return fs.New() }

@@ -16,8 +16,8 @@ func (s stranger) RemoteAddr() net.Addr {
 }
 func (stranger) Close() error { return nil }
 
-// Nothing is kept of those who have gone, however many addresses they came from.
-func TestStrangersTakeNoRoom(t *testing.T) {
+// Connections that left take no memory, however many addresses they came from.
+func TestLeaveFreesMemory(t *testing.T) {
 	l := New(100)
 	var leave []func() bool
 	for i := range 1000 {
