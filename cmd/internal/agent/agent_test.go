@@ -451,7 +451,7 @@ func TestWhatAnAgentCannotBeginWith(t *testing.T) {
 			c.Dev, c.Insecure = false, true
 			save(t, filepath.Join(c.DataDir, "member.json"), `{"name": "n1"}`)
 			save(t, filepath.Join(c.DataDir, "raft"), "")
-		}, []string{"open the log of n1"}},
+		}, []string{"open the raft log of n1"}},
 		"open to all": {func(c *config.Config) { c.HTTPAddr = ":0" }, []string{"http-addr", "token"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -487,7 +487,7 @@ func TestAStateIsSavedAndRestored(t *testing.T) {
 		t.Errorf("it is restored with %s", response.Status)
 	}
 	r.until("job of before", func() bool { code, _ := r.ask("GET", "/v1/jobs/kept", nil); return code == http.StatusOK })
-	if code, text := r.ask("DELETE", "/v1/raft/peers/n1", nil); code/100 != 4 || !strings.Contains(text, "the only one that votes") {
+	if code, text := r.ask("DELETE", "/v1/raft/peers/n1", nil); code/100 != 4 || !strings.Contains(text, "the only voter") {
 		t.Errorf("the only server is removed: %d %s", code, text)
 	}
 	r.endsWell()

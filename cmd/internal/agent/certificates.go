@@ -30,7 +30,7 @@ func (c certificate) String() string {
 // certificates returns those in use that come from files.
 func (m *member) certificates() (all []certificate) {
 	is := m.inForce.Load()
-	if end := m.trust.End(); end.CA {
+	if end := m.trust.Expiry(); end.CA {
 		all = append(all, certificate{"tls-ca-file", is.TLSCAFile, end.At})
 	} else if !end.At.IsZero() {
 		all = append(all, certificate{"tls-cert-file", is.TLSCertFile, end.At})

@@ -16,7 +16,7 @@ import (
 func (m *member) knowCluster() {
 	was := m.memo.get().Cluster
 	of := m.raft.Cluster()
-	if of == "" && m.raft.Begun() {
+	if of == "" && m.raft.Bootstrapped() {
 		of = was
 	}
 	if of == was {

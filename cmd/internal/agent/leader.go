@@ -132,11 +132,11 @@ func (m *member) reconcile(ctx context.Context) {
 	told := map[string]bool{}
 	for {
 		if m.raft != nil {
-			begun := m.raft.Begun()
+			begun := m.raft.Bootstrapped()
 			if begun {
 				m.gossip.SetInternal(begunTag, "1")
 			}
-			if !out && m.raft.Out() {
+			if !out && m.raft.Removed() {
 				out = true
 				m.gossip.SetInternal(outTag, "1")
 				m.log.Warn("this server was removed from the log manually: it does not vote until it is restarted")
@@ -177,7 +177,7 @@ func (m *member) servers() []raftlog.Server {
 func serverOf(info gossip.Info, retired bool) raftlog.Server {
 	return raftlog.Server{
 		Name: info.Name, Incarnation: info.Incarnation, Address: info.RPC, Expect: info.Expect,
-		Begun: info.Internal[begunTag] != "", Out: info.Internal[outTag] != "",
+		Bootstrapped: info.Internal[begunTag] != "", Removed: info.Internal[outTag] != "",
 		Cluster: info.Cluster, Retired: retired,
 		Alive: info.Status == actors.MemberAlive, Left: info.Status == actors.MemberLeft,
 	}

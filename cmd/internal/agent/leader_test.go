@@ -46,8 +46,8 @@ func TestServersAsTheLogSeesThem(t *testing.T) {
 		want    raftlog.Server
 	}{
 		"new":                {says(), false, sees(func(*raftlog.Server) {})},
-		"has a log":          {says(begunTag), false, sees(func(s *raftlog.Server) { s.Begun = true })},
-		"was removed":        {says(begunTag, outTag), false, sees(func(s *raftlog.Server) { s.Begun, s.Out = true, true })},
+		"has a log":          {says(begunTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped = true })},
+		"was removed":        {says(begunTag, outTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped, s.Removed = true, true })},
 		"no longer a server": {says(), true, sees(func(s *raftlog.Server) { s.Retired = true })},
 		"left":               {left, false, sees(func(s *raftlog.Server) { s.Alive, s.Left = false, true })},
 		"failed":             {failed, false, sees(func(s *raftlog.Server) { s.Alive = false })},

@@ -248,7 +248,7 @@ func (m *member) transportConfig(listener net.Listener) transport.Config {
 	return transport.Config{
 		Self: m.name, Incarnation: m.incarnation,
 		Network: m.opts.Network, Trust: m.trust, Listener: listener,
-		Address: m.address, Own: m.gossip.Own, Cluster: func() string { return m.memo.get().Cluster }, Unknown: m.gossip.Introduce, Deliver: m.receive,
+		Address: m.address, AwaitName: m.gossip.AwaitName, Cluster: func() string { return m.memo.get().Cluster }, Unknown: m.gossip.Introduce, Deliver: m.receive,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { m.api.Members().ServeHTTP(w, r) }),
 		Log:  m.part("transport"),
 	}

@@ -29,7 +29,7 @@ func (m *member) measure() {
 	if m.raft == nil {
 		return
 	}
-	m.observer.Serve(observe.Server{Past: m.raft.Past, Jobs: m.jobStates, JobsShown: m.cfg.MetricsJobs})
+	m.observer.Serve(observe.Server{StartIndex: m.raft.StartIndex, Jobs: m.jobStates, JobsShown: m.cfg.MetricsJobs})
 	metrics.Gauge("orrery_voting", "1 while this server counts for the majority.", func() float64 { return observe.Flag(m.raft.Votes()) })
 	metrics.Collect(m.measureState)
 	metrics.Collect(m.measureRaft)

@@ -69,7 +69,7 @@ func (m *member) nameInLog(given, host string) (string, error) {
 // unheard returns an error while another member has the same name, or the leader refuses this
 // one.
 func (m *member) unheard() error {
-	if err := m.gossip.Taken(); err != nil {
+	if err := m.gossip.NameConflict(); err != nil {
 		return err
 	}
 	return m.transport.Refusal(m.leader.get())

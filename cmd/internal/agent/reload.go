@@ -127,8 +127,8 @@ func (m *member) readyTags(next config.Config) (func(), error) {
 func (m *member) readyTrust(next config.Config) (func(), error) {
 	to, err := m.trustOf(next)
 	return func() {
-		if m.trust.Become(to) {
-			m.transport.HangUp()
+		if m.trust.Replace(to) {
+			m.transport.CloseConns()
 		}
 	}, err
 }

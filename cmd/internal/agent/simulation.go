@@ -71,7 +71,7 @@ func (m *member) watch() raftlog.Watch {
 // of them: servers hear of different ones.
 func (m *member) heard() []raftlog.Server {
 	servers := m.servers()
-	if s := m.opts.Simulation; s != nil && !m.raft.Begun() {
+	if s := m.opts.Simulation; s != nil && !m.raft.Bootstrapped() {
 		servers = slices.DeleteFunc(servers, func(other raftlog.Server) bool { return other.Name != m.name && s.Chance("gossip-late/"+other.Name) })
 	}
 	return servers

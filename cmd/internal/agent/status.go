@@ -29,7 +29,7 @@ func (m *member) waits() string {
 	}
 	o := outlook{self: m.name, server: m.raft != nil, expect: m.cfg.BootstrapExpect, servers: m.servers(), silent: m.gossip.Unanswered(), mute: len(m.cfg.Join)+len(m.cfg.RetryJoin) == 0}
 	if o.server {
-		o.voters, o.out, o.unbegun = m.raft.Servers(), m.raft.Out(), m.raft.Unbegun()
+		o.voters, o.out, o.unbegun = m.raft.Servers(), m.raft.Removed(), m.raft.BootstrapError()
 		o.abstain = m.raft.Abstainers()
 	}
 	return o.String()
@@ -72,7 +72,7 @@ func (o outlook) who() string {
 		if !s.Alive || s.Retired {
 			continue
 		}
-		if s.Begun {
+		if s.Bootstrapped {
 			begun = append(begun, s.Name)
 		}
 		if s.Expect == o.expect {

@@ -11,7 +11,7 @@ import (
 func TestWhoIsWaitedForIsSaid(t *testing.T) {
 	one := raftlog.Server{Name: "s1", Expect: 3, Alive: true}
 	two, gone := raftlog.Server{Name: "s2", Expect: 3, Alive: true}, raftlog.Server{Name: "s3", Expect: 3}
-	five, begun := raftlog.Server{Name: "s5", Expect: 5, Alive: true}, raftlog.Server{Name: "s9", Expect: 3, Alive: true, Begun: true}
+	five, begun := raftlog.Server{Name: "s5", Expect: 5, Alive: true}, raftlog.Server{Name: "s9", Expect: 3, Alive: true, Bootstrapped: true}
 	refused := []string{"10.0.0.2:8946: connection refused"}
 	for want, o := range map[string]outlook{
 		"1 of 3 servers here: s1; waiting for 2 more; asked 10.0.0.2:8946: connection refused": {

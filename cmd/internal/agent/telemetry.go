@@ -66,7 +66,7 @@ var _ telemetry.State = executions{}
 
 func (e executions) Cluster() string              { return e.memo.get().Cluster }
 func (e executions) Leads() bool                  { return e.leader.get() == e.name }
-func (e executions) News(of *orrerypb.Event) bool { return e.observer.IsNews(of) }
+func (e executions) News(of *orrerypb.Event) bool { return e.observer.IsLive(of) }
 
 func (e executions) Execution(ctx context.Context, id uint64) (*orrerypb.ExecutionRecord, error) {
 	response, err := e.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}})

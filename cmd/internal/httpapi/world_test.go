@@ -97,7 +97,7 @@ func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options))
 // newWorldOn goes on with a state, which is its own from then on.
 func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
 	w := &world{t: t, index: state.Index(), seen: observe.New(slog.New(slog.DiscardHandler)), running: map[orrery.Fence]*orrerypb.RunAttempt{}}
-	w.seen.Serve(observe.Server{Past: func() (uint64, bool) { return 0, true }, Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }})
+	w.seen.Serve(observe.Server{StartIndex: func() (uint64, bool) { return 0, true }, Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }})
 	var err error
 	if w.out, err = spool.Create(t.TempDir()); err != nil {
 		t.Fatal(err)

@@ -29,8 +29,8 @@ type Observer struct {
 
 // Server gives an observer access to the log and the state of a server.
 type Server struct {
-	// Past returns the log index up to which events are old. While it is unknown, all are.
-	Past func() (index uint64, known bool)
+	// StartIndex returns the log index up to which events are old. While it is unknown, all are.
+	StartIndex func() (index uint64, known bool)
 
 	Jobs      Jobs
 	JobsShown int // maximum number of jobs with their own metrics
@@ -60,14 +60,14 @@ func (o *Observer) clockCompared(ahead time.Duration) {
 
 // Serve adds the metrics and events of a server. It must be called before the first event.
 func (o *Observer) Serve(s Server) {
-	o.past = s.Past
+	o.past = s.StartIndex
 	o.Metrics.addServer(s.JobsShown, s.Jobs)
 	o.Metrics.Collect(o.bugs.collect)
 }
 
-// IsNews reports whether an event happened while this server was running. Events replayed at startup or
+// IsLive reports whether an event happened while this server was running. Events replayed at startup or
 // received after an absence must not be reported as current.
-func (o *Observer) IsNews(e *orrerypb.Event) bool {
+func (o *Observer) IsLive(e *orrerypb.Event) bool {
 	past, known := o.past()
 	return known && e.GetIndex() > past
 }
@@ -79,7 +79,7 @@ func (o *Observer) Emit(actor string, event any) {
 		if e.GetKind() == store.EventCommandPanicked {
 			o.panicked(e)
 		}
-		if o.IsNews(e) {
+		if o.IsLive(e) {
 			o.Metrics.state.event(e)
 			o.Stream.publish(e)
 			o.logEvent(e)

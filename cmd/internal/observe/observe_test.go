@@ -29,7 +29,7 @@ const past = 100
 func server(h slog.Handler, jobs ...*orrerypb.JobState) *observe.Observer {
 	o := observe.New(slog.New(h))
 	o.Serve(observe.Server{
-		Past: func() (uint64, bool) { return past, true },
+		StartIndex: func() (uint64, bool) { return past, true },
 		Jobs: func(limit int) ([]*orrerypb.JobState, int, bool) {
 			return jobs[:min(limit, len(jobs))], len(jobs), true
 		},
@@ -178,8 +178,8 @@ func TestReplayedEventsAreNotReported(t *testing.T) {
 				index = 2 * past
 			}
 			o.Serve(observe.Server{
-				Past: func() (uint64, bool) { return past, known },
-				Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }, JobsShown: 1,
+				StartIndex: func() (uint64, bool) { return past, known },
+				Jobs:       func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }, JobsShown: 1,
 			})
 			before := scrape(t, o)
 			stream, _ := o.Stream.Listen(0, 0)

@@ -58,18 +58,18 @@ func (id *identity) check() error {
 		if err != nil {
 			return err
 		}
-		id.end = endOf(chains)
+		id.end = expiryOf(chains)
 	}
 	return nil
 }
 
-// endOf returns the expiry of the chain that is valid longest.
-func endOf(chains [][]*x509.Certificate) (last End) {
+// expiryOf returns the expiry of the chain that is valid longest.
+func expiryOf(chains [][]*x509.Certificate) (last Expiry) {
 	for _, chain := range chains {
-		end := End{At: chain[0].NotAfter}
+		end := Expiry{At: chain[0].NotAfter}
 		for i, c := range chain {
 			if c.NotAfter.Before(end.At) {
-				end = End{c.NotAfter, i == len(chain)-1}
+				end = Expiry{c.NotAfter, i == len(chain)-1}
 			}
 		}
 		if end.At.After(last.At) {

@@ -34,7 +34,7 @@ type identity struct {
 	roots  *x509.CertPool
 	cert   *tls.Certificate // with Leaf set
 	issued time.Time        // zero: read from files and only renewed by Reload
-	end    End              // set only if read from files
+	end    Expiry           // set only if read from files
 }
 
 // newTrust fails if the source does.
@@ -60,16 +60,16 @@ func (t *Trust) Member() string {
 	return MemberOf(t.identity().cert.Leaf)
 }
 
-// End is when other members stop accepting this one, unless its files are renewed.
-type End struct {
+// Expiry is when other members stop accepting this one, unless its files are renewed.
+type Expiry struct {
 	At time.Time // zero: never, as certificates are renewed without files
 	CA bool      // the CA expires then, not just the member's certificate
 }
 
-// End returns when the current certificate or its CA expires.
-func (t *Trust) End() End {
+// Expiry returns when the current certificate or its CA expires.
+func (t *Trust) Expiry() Expiry {
 	if !t.Secure() {
-		return End{}
+		return Expiry{}
 	}
 	return t.current.Load().end
 }
@@ -89,10 +89,10 @@ func (t *Trust) Reload() error {
 	return nil
 }
 
-// Become replaces the certificate and the CAs of t, and of TLS configurations created from it, with those
+// Replace replaces the certificate and the CAs of t, and of TLS configurations created from it, with those
 // of other. Both must be secure, or neither. It reports whether existing connections would now be
 // authenticated differently; a mere renewal does not count.
-func (t *Trust) Become(other *Trust) (changed bool) {
+func (t *Trust) Replace(other *Trust) (changed bool) {
 	if !t.Secure() {
 		return false
 	}

@@ -294,10 +294,10 @@ func TestFilesArePrivateAndNeverOverwritten(t *testing.T) {
 func TestExpiry(t *testing.T) {
 	for _, tt := range []struct {
 		ca, cert time.Duration
-		want     trust.End
+		want     trust.Expiry
 	}{
-		{48 * time.Hour, time.Hour, trust.End{At: time.Now().Add(time.Hour)}},
-		{time.Hour, 48 * time.Hour, trust.End{At: time.Now().Add(time.Hour), CA: true}},
+		{48 * time.Hour, time.Hour, trust.Expiry{At: time.Now().Add(time.Hour)}},
+		{time.Hour, 48 * time.Hour, trust.Expiry{At: time.Now().Add(time.Hour), CA: true}},
 	} {
 		dir := t.TempDir()
 		ca, _, err := trust.WriteCA(dir, tt.ca)
@@ -312,7 +312,7 @@ func TestExpiry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if end := tr.End(); end.CA != tt.want.CA || end.At.Sub(tt.want.At).Abs() > time.Minute {
+		if end := tr.Expiry(); end.CA != tt.want.CA || end.At.Sub(tt.want.At).Abs() > time.Minute {
 			t.Errorf("a CA for %v, a certificate for %v: %+v, want %+v", tt.ca, tt.cert, end, tt.want)
 		}
 	}
@@ -368,10 +368,10 @@ func TestReloadTakesAllOrNothing(t *testing.T) {
 }
 
 // A replaced source stays in effect across reloads.
-func TestBecomeSurvivesReload(t *testing.T) {
+func TestReplaceSurvivesReload(t *testing.T) {
 	a, b := fromKey(t, 1, "a"), fromKey(t, 2, "b")
 	client := a.Client("b")
-	a.Become(fromKey(t, 2, "a"))
+	a.Replace(fromKey(t, 2, "a"))
 	for _, when := range []string{"at once", "after it was read again"} {
 		if _, err1, err2 := handshake(t, client, b.Server()); err1 != nil || err2 != nil {
 			t.Errorf("%s: client %v, server %v", when, err1, err2)
@@ -442,7 +442,7 @@ func TestNamesOfForeignCertificates(t *testing.T) {
 }
 
 // Existing connections need to be authenticated again only if a file has changed.
-func TestBecomeReportsChanges(t *testing.T) {
+func TestReplaceReportsChanges(t *testing.T) {
 	dir, moved, other := authority(t, "a"), t.TempDir(), authority(t, "a")
 	if _, _, err := trust.WriteCert(dir, moved, trust.Certificate{Member: "a", Valid: time.Hour}); err != nil {
 		t.Fatal(err)
@@ -477,7 +477,7 @@ func TestBecomeReportsChanges(t *testing.T) {
 		"a renewal":           {fromKey(t, 1, "a"), fromKey(t, 1, "a"), false},
 		"no certificates":     {trust.Insecure(), trust.Insecure(), false},
 	} {
-		if got := c.was.Become(c.is); got != c.changed {
+		if got := c.was.Replace(c.is); got != c.changed {
 			t.Errorf("%s: reconnect: %t", name, got)
 		}
 	}

@@ -102,7 +102,7 @@ func TestReturnWhileAnotherIsFrozen(t *testing.T) {
 				})
 				within, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				if err := m.Own(within); err != nil {
+				if err := m.AwaitName(within); err != nil {
 					t.Error(err)
 				}
 				for _, o := range others[1:] {

@@ -311,12 +311,12 @@ func (g *Gossip) Leave() {
 	}
 }
 
-// Own waits until the others accept the member's name. If ctx ends first, the error says why
+// AwaitName waits until the others accept the member's name. If ctx ends first, the error says why
 // they do not. Contact no other member before that.
-func (g *Gossip) Own(ctx context.Context) error { return g.claim.wait(ctx) }
+func (g *Gossip) AwaitName(ctx context.Context) error { return g.claim.wait(ctx) }
 
-// Taken returns an error while another member has this member's name.
-func (g *Gossip) Taken() error { return g.claim.lost() }
+// NameConflict returns an error while another member has this member's name.
+func (g *Gossip) NameConflict() error { return g.claim.lost() }
 
 // Remove makes the cluster forget a failed member immediately; it may still return. It fails for a
 // member that is alive, has left, or is unknown.

@@ -452,7 +452,7 @@ func TestNameTakenTwice(t *testing.T) {
 				if !strings.Contains(text, `"a"`) || !strings.Contains(text, a.address()) || !strings.Contains(text, "node-name") {
 					t.Errorf("error %q, want one that names the other and says what to do", text)
 				}
-				if err := second.Own(ended(t)); err == nil || !strings.Contains(err.Error(), a.address()) || second.Taken() == nil {
+				if err := second.AwaitName(ended(t)); err == nil || !strings.Contains(err.Error(), a.address()) || second.NameConflict() == nil {
 					t.Errorf("the second a does not have the name because: %v", err)
 				}
 				// The first member that the second one contacts does not accept it either.
@@ -479,7 +479,7 @@ func TestNameTakenTwice(t *testing.T) {
 					}
 					w.mu.Unlock()
 				}
-				if others > 0 && a.Own(ended(t)) != nil {
+				if others > 0 && a.AwaitName(ended(t)) != nil {
 					t.Error("the first a has lost the name")
 				}
 			})

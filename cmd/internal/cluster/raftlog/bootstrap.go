@@ -53,13 +53,13 @@ type bootstrapReply struct {
 	No string `json:"no,omitempty"`
 }
 
-// Begun reports whether this server's log belongs to a cluster: it has entries or a
+// Bootstrapped reports whether this server's log belongs to a cluster: it has entries or a
 // configuration. The caller must announce that through gossip.
-func (l *Log) Begun() bool { return len(l.configuration().Servers) > 0 }
+func (l *Log) Bootstrapped() bool { return len(l.configuration().Servers) > 0 }
 
 // bootstrap bootstraps a cluster if this server is the founder. It returns false if it must be retried.
 func (l *Log) bootstrap() bool {
-	if l.cfg.Expect == 0 || l.Begun() || l.raft.LastIndex() > 0 {
+	if l.cfg.Expect == 0 || l.Bootstrapped() || l.raft.LastIndex() > 0 {
 		return true
 	}
 	l.mu.Lock()
@@ -210,7 +210,7 @@ func (l *Log) mayAgree(q bootstrapRequest) error {
 	if len(known) == 0 {
 		return errors.New("it has just started")
 	}
-	if l.Begun() {
+	if l.Bootstrapped() {
 		return errors.New("it already belongs to a cluster")
 	}
 	if l.cfg.Expect != len(q.Servers) {
@@ -224,7 +224,7 @@ func (l *Log) mayAgree(q bootstrapRequest) error {
 		}
 		known[i].Alive, known[i].Left, known[i].Expect, known[i].Address = true, false, l.cfg.Expect, s.Address
 	}
-	if i := slices.IndexFunc(known, func(s Server) bool { return s.Begun && !s.Left }); i >= 0 {
+	if i := slices.IndexFunc(known, func(s Server) bool { return s.Bootstrapped && !s.Left }); i >= 0 {
 		return fmt.Errorf("%s already belongs to a cluster", known[i].Name)
 	}
 	for i, s := range founders(l.cfg.Expect, known) {
@@ -248,7 +248,7 @@ func (l *Log) checkUnbound(q bootstrapRequest) error {
 		founder = l.servers[i]
 	}
 	l.mu.Unlock()
-	if founder.Left && !founder.Begun {
+	if founder.Left && !founder.Bootstrapped {
 		return nil
 	}
 	err := errors.New("that server is unknown")
@@ -290,9 +290,9 @@ func (l *Log) setBootstrapError(err error) {
 	}
 }
 
-// Unbegun returns what blocked the latest attempt to bootstrap in which this server took part,
+// BootstrapError returns what blocked the latest attempt to bootstrap in which this server took part,
 // or nil.
-func (l *Log) Unbegun() error {
+func (l *Log) BootstrapError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.bootstrapErr
@@ -313,7 +313,7 @@ func founders(expect int, known []Server) []raft.Server {
 	var first []raft.Server
 	for _, s := range known {
 		switch {
-		case s.Begun && !s.Left:
+		case s.Bootstrapped && !s.Left:
 			return nil
 		case s.Alive && !s.Left && s.Expect == expect && s.Address != "":
 			first = append(first, raft.Server{ID: raft.ServerID(s.Name), Address: raft.ServerAddress(s.Address)})

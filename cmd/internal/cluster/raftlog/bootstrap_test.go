@@ -59,7 +59,7 @@ func TestOnlyOneClusterBootstraps(t *testing.T) {
 			}
 			settled := func(s *server) bool {
 				leader, _ := s.log.Leader()
-				return s.log.Begun() && leader != "" || s.log.Unbegun() != nil
+				return s.log.Bootstrapped() && leader != "" || s.log.BootstrapError() != nil
 			}
 			c.reaches("that both groups have tried", func() bool { return settled(c.servers[0]) && settled(c.servers[2]) })
 			written := map[int]bool{}
@@ -75,7 +75,7 @@ func TestOnlyOneClusterBootstraps(t *testing.T) {
 						return false
 					}
 				}
-				return len(written) > 0 || !slices.ContainsFunc(c.servers, func(s *server) bool { return s.log.Begun() })
+				return len(written) > 0 || !slices.ContainsFunc(c.servers, func(s *server) bool { return s.log.Bootstrapped() })
 			})
 			c.views(3)
 			c.gossip()

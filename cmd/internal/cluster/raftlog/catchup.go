@@ -63,10 +63,10 @@ func (l *Log) CaughtUp() bool {
 	return l.catchUp.done
 }
 
-// Past returns the index of the last entry that was committed before this server started,
+// StartIndex returns the index of the last entry that was committed before this server started,
 // whether or not it had received it. known equals [Log.CaughtUp]; while it is false, every
 // delivered entry predates the start.
-func (l *Log) Past() (index uint64, known bool) {
+func (l *Log) StartIndex() (index uint64, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.catchUp.at, l.catchUp.done

@@ -94,10 +94,10 @@ func TestEntriesBeforeAStartArePast(t *testing.T) {
 			}
 			*b.all[servers-1] = book{}
 			last.start()
-			c.reaches("that it knows what is past", func() bool { _, known := last.log.Past(); return known && b.all[servers-1].last() > 0 })
-			past, _ := last.log.Past()
+			c.reaches("that it knows what is past", func() bool { _, known := last.log.StartIndex(); return known && b.all[servers-1].last() > 0 })
+			past, _ := last.log.StartIndex()
 			b.write("news")
-			if now, _ := last.log.Past(); now != past {
+			if now, _ := last.log.StartIndex(); now != past {
 				t.Errorf("what is past ends at %d, and later at %d", past, now)
 			}
 			for _, e := range b.all[servers-1].entries {

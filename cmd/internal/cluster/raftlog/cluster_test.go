@@ -101,7 +101,7 @@ func (c *cluster) known() (list []Server) {
 		alive := s.life > 0 || s == c.ghost
 		is := Server{Name: s.name, Incarnation: uint64(s.lives), Address: s.address, Expect: len(c.servers), Alive: alive}
 		if s.life > 0 {
-			is.Begun, is.Cluster = s.log.Begun(), s.log.Cluster()
+			is.Bootstrapped, is.Cluster = s.log.Bootstrapped(), s.log.Cluster()
 		}
 		list = append(list, is)
 	}
@@ -488,7 +488,7 @@ func steady(rc *raft.Config) {
 // elect makes a server campaign once it belongs to a cluster.
 func (s *server) elect() {
 	s.c.t.Helper()
-	s.c.reaches("that "+s.name+" can be elected", s.log.Begun)
+	s.c.reaches("that "+s.name+" can be elected", s.log.Bootstrapped)
 	s.log.transport.inject(&raft.TimeoutNowRequest{RPCHeader: s.log.header()})
 }
 

@@ -281,9 +281,9 @@ func TestAnAgreementHolds(t *testing.T) {
 	s2.start()
 	s3.start()
 	c.reaches("a reason", func() bool {
-		return s2.log.Unbegun() != nil && strings.Contains(s2.log.Unbegun().Error(), "it has already agreed to bootstrap with s1")
+		return s2.log.BootstrapError() != nil && strings.Contains(s2.log.BootstrapError().Error(), "it has already agreed to bootstrap with s1")
 	})
-	if s2.log.Begun() || s3.log.Begun() {
+	if s2.log.Bootstrapped() || s3.log.Bootstrapped() {
 		t.Error("they begin another one")
 	}
 	c.view = func(_ int, known []Server) []Server {

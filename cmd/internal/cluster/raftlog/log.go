@@ -154,7 +154,7 @@ type Log struct {
 	sealed    bool       // Restore is replacing the state: proposals are refused
 
 	servers      []Server // according to gossip
-	bootstrapErr error    // what Unbegun returns
+	bootstrapErr error    // what BootstrapError returns
 	absent       map[string]time.Time
 	removed      removals
 

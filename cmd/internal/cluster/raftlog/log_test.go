@@ -62,9 +62,9 @@ func TestFounders(t *testing.T) {
 		"one is not alive":                 {[]Server{a, b, with(c, func(s *Server) { s.Alive = false })}, ""},
 		"one has left":                     {[]Server{a, b, with(c, func(s *Server) { s.Left = true })}, ""},
 		"one has no address yet":           {[]Server{a, b, with(c, func(s *Server) { s.Address = "" })}, ""},
-		"one is in a cluster":              {[]Server{a, b, c, with(d, func(s *Server) { s.Begun = true })}, ""},
-		"one in a cluster does not answer": {[]Server{a, b, c, with(d, func(s *Server) { s.Begun, s.Alive = true, false })}, ""},
-		"one was in a cluster and left":    {[]Server{a, b, c, with(d, func(s *Server) { s.Begun, s.Left = true, true })}, "a b c"},
+		"one is in a cluster":              {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped = true })}, ""},
+		"one in a cluster does not answer": {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped, s.Alive = true, false })}, ""},
+		"one was in a cluster and left":    {[]Server{a, b, c, with(d, func(s *Server) { s.Bootstrapped, s.Left = true, true })}, "a b c"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestServersComeAndGo(t *testing.T) {
 	c.servers[2].start()
 	c.announce(1)
 	b.votersReach("s1", "s2", "s3")
-	if c.servers[1].log.Begun() != true {
+	if c.servers[1].log.Bootstrapped() != true {
 		t.Error("a server that was let in does not say that its log is a cluster's")
 	}
 	c.reaches("that all are shown as they are", func() bool {
@@ -401,7 +401,7 @@ func TestRetiredAndForeignServers(t *testing.T) {
 	for i := range known {
 		known[i].Cluster = "one"
 	}
-	known[3].Cluster, known[3].Alive, known[3].Begun, known[3].Incarnation = "other", true, true, 1
+	known[3].Cluster, known[3].Alive, known[3].Bootstrapped, known[3].Incarnation = "other", true, true, 1
 	known[agent.index] = Server{Name: agent.name, Incarnation: 2, Alive: true, Retired: true}
 	slices.Reverse(known) // the leader would let the stranger in first
 	var stay []string
@@ -726,7 +726,7 @@ func TestBootstrapAfterAFullDisk(t *testing.T) {
 			b := keepBooks(c)
 			c.servers[0].start()
 			c.reaches("half a beginning", func() bool { term, _ := disk.GetUint64([]byte("CurrentTerm")); return term == 1 })
-			c.reaches("a reason", func() bool { return c.servers[0].log.Unbegun() != nil })
+			c.reaches("a reason", func() bool { return c.servers[0].log.BootstrapError() != nil })
 			if again {
 				c.servers[0].stop()
 				c.servers[0].start()

@@ -23,9 +23,9 @@ type Server struct {
 	Address     string // its raft address; "" until it is announced
 	Expect      int    // its bootstrap-expect
 
-	// Begun means that its log belongs to a cluster ([Log.Begun]). While any server reports
+	// Bootstrapped means that its log belongs to a cluster ([Log.Bootstrapped]). While any server reports
 	// that, no other one bootstraps a cluster.
-	Begun bool
+	Bootstrapped bool
 
 	// Cluster is the id of its cluster, see [Log.Cluster]; "" if there is none or it is not
 	// reported.
@@ -34,8 +34,8 @@ type Server struct {
 	// Retired means that it is alive but no longer a server.
 	Retired bool
 
-	// Out means that it was removed from the raft configuration ([Log.Out]).
-	Out bool
+	// Removed means that it was removed from the raft configuration ([Log.Removed]).
+	Removed bool
 
 	// Unfit means that it must be neither admitted nor given a vote: its release may be too old for the state.
 	Unfit bool
@@ -147,7 +147,7 @@ func (l *Log) changeFor(s Server, members []raft.Server) *configChange {
 			return nil
 		}
 		return l.remove(id, "it is no longer a server")
-	case !s.Alive || s.Address == "", i < 0 && (s.Unfit || s.Out || l.removed.isBarred(s) || l.foreign(s)):
+	case !s.Alive || s.Address == "", i < 0 && (s.Unfit || s.Removed || l.removed.isBarred(s) || l.foreign(s)):
 		return nil
 	case (i < 0 || members[i].Address != address) && l.formerAt(address, members) != "":
 		return l.remove(l.formerAt(address, members), s.Name+" has its address")
@@ -353,9 +353,9 @@ func (r *removals) isBarred(s Server) bool {
 	return is && incarnation == s.Incarnation
 }
 
-// Out reports whether this server has seen an operator remove it since it started. Raft reports
+// Removed reports whether this server has seen an operator remove it since it started. Raft reports
 // that only once. The caller must announce it through gossip, as a later leader may have missed it.
-func (l *Log) Out() bool {
+func (l *Log) Removed() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.removed.barred[l.cfg.Self] != 0

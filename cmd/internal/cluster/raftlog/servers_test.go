@@ -33,7 +33,7 @@ func TestConfigChanges(t *testing.T) {
 		"it does not answer any more":      {is(func(s *Server) { s.Alive, s.Address = false, "b:2" }), here, ""},
 		"it is of another cluster":         {is(func(s *Server) { s.Cluster = "c2" }), there, ""},
 		"it is of none yet":                {is(func(s *Server) { s.Cluster = "" }), there, "add b"},
-		"it says that it was removed":      {is(func(s *Server) { s.Out = true }), there, ""},
+		"it says that it was removed":      {is(func(s *Server) { s.Removed = true }), there, ""},
 		"it was removed":                   {is(func(s *Server) { s.Incarnation = 7 }), there, ""},
 		"it has moved":                     {is(func(s *Server) { s.Address = "b:2" }), here, "move b to b:2"},
 		"it has moved and has no vote":     {is(func(s *Server) { s.Address = "b:2" }), listens, "move non-voter b to b:2"},

@@ -76,7 +76,8 @@ func (c *conn) Close() error {
 	return err
 }
 
-func (t *Transport) closeConns() {
+// CloseConns closes all connections. Members reconnect immediately and identify themselves again.
+func (t *Transport) CloseConns() {
 	t.mu.Lock()
 	open := make([]*conn, 0, len(t.conns))
 	for c := range t.conns {
@@ -101,7 +102,7 @@ func (t *Transport) dialMember(ctx context.Context, member, protocol string) (ne
 func (t *Transport) dial(ctx context.Context, address, member, protocol string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	if err := t.cfg.Own(ctx); err != nil {
+	if err := t.cfg.AwaitName(ctx); err != nil {
 		return nil, fmt.Errorf("connect to member %q: %w", member, err)
 	}
 	raw, err := t.cfg.Network.Dial(ctx, address)

@@ -299,7 +299,7 @@ func TestClosedConnectionsAreForgotten(t *testing.T) {
 	if there, err = open(); err != nil {
 		t.Fatal(err)
 	}
-	n.HangUp()
+	n.CloseConns()
 	ends("it has hung up", there)
 	if there, err = open(); err != nil {
 		t.Fatal(err)

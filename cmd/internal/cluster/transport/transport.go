@@ -41,9 +41,9 @@ type Config struct {
 	// gossip. It must not block.
 	Address func(member string) (address string, incarnation uint64, ok bool)
 
-	// Own returns nil once the member's name is accepted by the others, or an error if ctx ends
+	// AwaitName returns nil once the member's name is accepted by the others, or an error if ctx ends
 	// first. Until then, the transport makes no connections. Nil: it is accepted.
-	Own func(ctx context.Context) error
+	AwaitName func(ctx context.Context) error
 
 	// Cluster returns the id of the member's cluster, or "" if it has none yet. Frames and requests from members of
 	// another cluster are refused. It must not block. It may be nil.
@@ -98,8 +98,8 @@ func New(cfg Config) *Transport {
 		conns:        map[*conn]struct{}{},
 		peers:        map[string]*peer{},
 	}
-	if t.cfg.Own == nil {
-		t.cfg.Own = func(context.Context) error { return nil }
+	if t.cfg.AwaitName == nil {
+		t.cfg.AwaitName = func(context.Context) error { return nil }
 	}
 	t.ctx, t.close = context.WithCancel(context.Background())
 	for _, protocol := range protocols {
@@ -141,9 +141,6 @@ func (t *Transport) Send(to actors.Address, msg proto.Message) {
 	p.push(b, isBulk(msg, len(b)))
 }
 
-// HangUp closes all connections. Members reconnect immediately and identify themselves again.
-func (t *Transport) HangUp() { t.closeConns() }
-
 // Close closes all connections and waits for all goroutines. The contexts of HTTP requests are
 // cancelled.
 func (t *Transport) Close() error {
@@ -156,7 +153,7 @@ func (t *Transport) Close() error {
 	}
 	t.client.CloseIdleConnections()
 	t.stopHTTP()
-	t.closeConns()
+	t.CloseConns()
 	t.grpc.Stop()
 	t.wg.Wait()
 	return err
@@ -250,7 +247,7 @@ func (c *conn) Read(b []byte) (int, error) {
 
 func (c *conn) Write(b []byte) (int, error) {
 	if c.dialed {
-		if err := c.t.cfg.Own(ended); err != nil { // another member has the name now
+		if err := c.t.cfg.AwaitName(ended); err != nil { // another member has the name now
 			return 0, errors.Join(err, c.Close())
 		}
 	}

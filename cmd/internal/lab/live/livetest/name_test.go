@@ -49,7 +49,7 @@ func TestATakenName(t *testing.T) {
 			}
 			return fmt.Errorf("it runs")
 		})
-		if err := twin.Died(); err == nil || !strings.Contains(err.Error(), "names are unique") || !strings.Contains(err.Error(), leader.Address()) {
+		if err := twin.Died(); err == nil || !strings.Contains(err.Error(), "names must be unique") || !strings.Contains(err.Error(), leader.Address()) {
 			t.Errorf("the second of the name ended with %v, want an error that names the first", err)
 		}
 		if !said {
