@@ -1,12 +1,15 @@
 package actors
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -116,5 +119,207 @@ func TestAGrantTellsTheTime(t *testing.T) {
 				t.Errorf("it reports %v, and its clock is %v ahead", emitted, -c.want)
 			}
 		})
+	}
+}
+
+// timed is a desk with members whose clocks are off.
+type timed struct {
+	*desk
+	off  map[string]time.Duration
+	up   map[string]time.Duration // since their machines' starts; 0: as long as the leader's
+	late time.Duration            // how long their heartbeats travel
+}
+
+func newTimed(t *testing.T, off map[string]time.Duration) *timed {
+	k := &timed{desk: newDesk(t), off: off, up: make(map[string]time.Duration)}
+	for _, name := range slices.Sorted(maps.Keys(off)) {
+		k.roster = append(k.roster, Member{Name: name, Incarnation: 1, Server: name[0] == 's'})
+	}
+	return k
+}
+
+// beats lets a second pass after a heartbeat of each member.
+func (k *timed) beats() {
+	k.hear()
+	k.pass(time.Second)
+	k.settle()
+}
+
+// hear is a heartbeat of each member.
+func (k *timed) hear() {
+	for _, name := range slices.Sorted(maps.Keys(k.off)) {
+		for _, g := range heardBy[*orrerypb.HeartbeatGranted](k.desk, name) {
+			k.session[name] = g.GetSession()
+		}
+		h := k.heartbeat(name)
+		h.WallNs, h.SentNs = wire.Nanos(k.wall.Add(k.off[name]-k.late)), int64(k.boot-k.late)
+		if up := k.up[name]; up != 0 {
+			h.SentNs = int64(up)
+			k.up[name] += time.Second
+		}
+		k.give(h)
+		k.settle()
+	}
+}
+
+func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
+	const s, m, h = time.Second, time.Minute, time.Hour
+	for name, c := range map[string]struct {
+		off  map[string]time.Duration
+		up   map[string]time.Duration
+		late time.Duration
+		want time.Duration // how far the time is ahead of the leader's clock in the end
+		step bool          // through the log
+	}{
+		"all agree":                                {off: map[string]time.Duration{"s2": 0, "s3": 0}},
+		"one is off":                               {off: map[string]time.Duration{"s2": h, "s3": 0}},
+		"a little":                                 {off: map[string]time.Duration{"s2": s, "s3": s}, want: s},
+		"the two others are ahead":                 {off: map[string]time.Duration{"s2": 3 * s, "s3": h}, want: 3 * s, step: true},
+		"the two others are behind":                {off: map[string]time.Duration{"s2": -3 * s, "s3": -h}, want: -3 * s, step: true},
+		"the two others are off, either side":      {off: map[string]time.Duration{"s2": 3 * s, "s3": -h}},
+		"one against one":                          {off: map[string]time.Duration{"s2": h}},
+		"agents count, too":                        {off: map[string]time.Duration{"m2": h, "m3": h}, want: h, step: true},
+		"slow heartbeats are no slow clocks":       {off: map[string]time.Duration{"s2": 0, "s3": 0}, late: 5 * s},
+		"a clock that is behind may not be set":    {off: map[string]time.Duration{"s2": -2 * h, "s3": -h}, up: map[string]time.Duration{"s2": s}},
+		"but so many are not wrong by the same":    {off: map[string]time.Duration{"s2": -h, "s3": -h}, up: map[string]time.Duration{"s2": s, "s3": s}, want: -h, step: true},
+		"and one that is ahead, or long behind is": {off: map[string]time.Duration{"s2": h, "s3": h}, up: map[string]time.Duration{"s2": s}, want: h, step: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newTimed(t, c.off)
+			k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+			k.lead()
+			maps.Copy(k.up, c.up)
+			k.beats()
+			k.late = c.late
+			for range 25 {
+				k.beats()
+			}
+			if off := k.d.clock.now().Sub(k.wall) - c.want; off.Abs() > noSkew {
+				t.Errorf("the time is off by %v", off)
+			}
+			stepped := slices.ContainsFunc(k.decided, func(c *orrerypb.Command) bool { return c.GetSetClock() != nil })
+			if stepped != c.step || !c.step && (len(k.clocks) > 0) != (c.want != 0) {
+				t.Errorf("it was set %v, and through the log: %v", k.clocks, stepped)
+			}
+			if c.step && k.probes[ProbeClockOff] == 0 {
+				t.Error("nothing tells of it")
+			}
+		})
+	}
+}
+
+// TestAClockThatWasRightCountsAgain, although its machine has just started.
+func TestAClockThatWasRightCountsAgain(t *testing.T) {
+	k := newTimed(t, nil)
+	k.boot = time.Minute
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.lead()
+	for _, ahead := range []time.Duration{0, time.Hour, -time.Hour} {
+		k.wall = k.wall.Add(ahead)
+		for range 5 {
+			k.beats()
+		}
+		if off := k.d.clock.now().Sub(k.wall); off.Abs() > noSkew {
+			t.Errorf("after the clock went ahead by %v, the time is off by %v", ahead, off)
+		}
+	}
+}
+
+// TestAMinorityThatIsHeardDoesNotSetTheTime: others are there, and were not heard yet.
+func TestAMinorityThatIsHeardDoesNotSetTheTime(t *testing.T) {
+	k := newTimed(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
+	k.roster = append(k.roster, Member{Name: "s4", Incarnation: 1, Server: true}, Member{Name: "s5", Incarnation: 1, Server: true})
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.lead()
+	for range 5 {
+		k.beats()
+	}
+	if off := k.d.clock.now().Sub(k.wall); off != 0 {
+		t.Errorf("the time is off by %v", off)
+	}
+}
+
+// TestALeaderWithoutTheTimeFindsIt before anything is decided.
+func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
+	const s, m, h = time.Second, time.Minute, time.Hour
+	for name, c := range map[string]struct {
+		off  map[string]time.Duration
+		up   map[string]time.Duration
+		last time.Duration // the last stamp in the log, after the leader's clock
+		own  time.Duration // since the start of the leader's machine; 0: an hour
+		want time.Duration // the time, after the leader's clock
+	}{
+		"it is alone":                                  {off: map[string]time.Duration{}},
+		"the median of three":                          {off: map[string]time.Duration{"s2": h, "s3": 5 * s}, want: 5 * s},
+		"agents count, too":                            {off: map[string]time.Duration{"m2": h, "m3": h}, want: h},
+		"of two, not the one behind the last stamp":    {off: map[string]time.Duration{"s2": h}, last: 50 * m, want: h},
+		"of two, the one shortly after the last stamp": {off: map[string]time.Duration{"s2": h}, up: map[string]time.Duration{"s2": 2 * h}, last: -30 * s},
+		"of two, that of the machine that runs long":   {off: map[string]time.Duration{"s2": h}, up: map[string]time.Duration{"s2": 2 * h}, last: -30 * m, want: h},
+		"of two, not that of a machine that is new":    {off: map[string]time.Duration{"s2": h}, up: map[string]time.Duration{"s2": m}},
+		"alone, and not set since its machine's start": {off: map[string]time.Duration{}, last: h, own: m, want: h},
+		"alone, and long set back":                     {off: map[string]time.Duration{}, last: h},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newTimed(t, c.off)
+			k.unseen = []string{"s1"}
+			if c.own != 0 {
+				k.boot = c.own
+			}
+			maps.Copy(k.up, c.up)
+			k.give(LeadershipGained{Term: 1, Boot: k.boot, LastAt: k.wall.Add(c.last), Config: orrery.ClusterConfig{}})
+			if k.d.clock.Known() || len(k.decided) != 0 {
+				t.Fatalf("at once it is %v, and %v was decided", k.d.clock, k.decided)
+			}
+			k.settle()
+			k.hear() // opens the sessions
+			for range 3 {
+				k.beats()
+			}
+			if len(k.clocks) == 0 {
+				t.Fatal("it was not found")
+			}
+			if off := k.clocks[0].At(k.boot).Sub(k.wall) - c.want; off.Abs() > time.Second {
+				t.Errorf("it is off by %v", off)
+			}
+		})
+	}
+	t.Run("any member that knows it tells", func(t *testing.T) {
+		k := newTimed(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
+		k.give(LeadershipGained{Term: 1, Boot: k.boot, ClockSet: 7})
+		k.settle()
+		for _, set := range []uint64{6, 7} {
+			h := k.heartbeat("s2")
+			h.TimeNs, h.ClockSet = wire.Nanos(k.wall.Add(time.Minute)), set
+			k.give(h)
+			if known := k.d.clock.Known(); known != (set == 7) || known && !k.d.clock.now().Equal(k.wall.Add(time.Minute)) {
+				t.Errorf("told under %d, it is %v", set, k.d.clock)
+			}
+		}
+	})
+	t.Run("not without most servers", func(t *testing.T) {
+		k := newTimed(t, map[string]time.Duration{"m1": 0, "m2": 0, "m3": 0})
+		k.unseen = []string{"s1", "s2", "s3"}
+		k.give(LeadershipGained{Term: 1, Boot: k.boot})
+		for range 5 {
+			k.beats()
+		}
+		if k.d.clock.Known() || len(k.decided) != 0 {
+			t.Errorf("it is %v, and %v was decided", k.d.clock, k.decided)
+		}
+	})
+}
+
+// TestAnEarlierClockThatWasAheadIsTakenBack: stamps after the time are wrong.
+func TestAnEarlierClockThatWasAheadIsTakenBack(t *testing.T) {
+	k := newTimed(t, map[string]time.Duration{"s2": 0, "s3": 0})
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{AtNs: wire.Nanos(k.wall.Add(time.Hour)), Body: setPaused(false, false)})
+	k.give(LeadershipGained{Term: 1, Wall: k.wall, Boot: k.boot, LastAt: wire.Time(k.state.Meta().GetLastAtNs()), Version: store.Version})
+	k.settle()
+	for range 3 {
+		k.beats()
+	}
+	if last := wire.Time(k.state.Meta().GetLastAtNs()); last.After(k.wall) {
+		t.Errorf("the state still has stamps up to %v, and it is %v", last, k.wall)
 	}
 }

@@ -149,3 +149,14 @@ func (s *fakeSupervisor) found() []ProcessFound {
 func attemptRef(fence uint64) *orrerypb.AttemptRef {
 	return wire.FromAttempt(orrery.AttemptID{Execution: orrery.ExecutionID(fence + 1000), Slot: 0, N: 1}, orrery.Fence(fence))
 }
+
+// verdict is what a world around actors says of the promises that it watches.
+type verdict struct {
+	broken error // the first one that was; nil: all are kept
+}
+
+func (v *verdict) breach(format string, args ...any) {
+	if v.broken == nil {
+		v.broken = fmt.Errorf(format, args...)
+	}
+}

@@ -82,3 +82,16 @@ var Knobs = orrery.Knobs{
 	{Name: KnobDkron998, Component: "Scheduler", Breaks: "a new leader skips the jobs that came due while there was no leader"},
 	{Name: KnobChronos511, Component: "Scheduler", Breaks: "a scheduler that loses its leadership and regains it fires nothing"},
 }
+
+// The first release noted each attempt on its member's disk before it started, and its end
+// before it was told. These names of its probes and of its knob remain for who refers to them.
+// No actor uses them.
+const (
+	ProbeFloorPassedNote   = Probe("executor-floor-passed-note")
+	ProbeLeaseOverInNoting = Probe("executor-lease-over-in-noting")
+	ProbeNeverStarted      = Probe("executor-noted-but-not-started")
+	ProbeNoteFailed        = Probe("executor-note-failed")
+	ProbeNoteUnreadable    = Probe("executor-note-unreadable")
+
+	KnobStartBeforeDurable = "start-before-durable"
+)

@@ -1,6 +1,8 @@
 package actors
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -384,4 +386,185 @@ func (s *Scheduler) cancel(execution orrery.ExecutionID, reason orrery.Reason) {
 func (s *Scheduler) propose(command *orrerypb.Command) {
 	command.AtNs = wire.Nanos(s.clock.now())
 	s.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: SchedulerName, Term: s.term, Command: command})
+}
+
+// This file decides jobs that are due.
+
+// due decides the jobs whose next due time has come, up to one entry's worth.
+func (s *Scheduler) due(m DueRead) []DueItem {
+	var items []DueItem
+	fires, now := 0, s.now()
+	aside, fired := make(map[orrery.UID]jobAside), s.fired
+	takingOver := fired == nil // nothing was decided in this leadership
+	s.fired = make(map[orrery.UID]jobHead)
+	for _, job := range m.Jobs {
+		uid, head := orrery.UID(job.Record.GetUid()), jobHead{job.Record.GetVersion(), job.Head}
+		if a, ok := s.leftAlone(uid, head, fired[uid]); ok {
+			aside[uid] = a
+			continue
+		}
+		if takingOver && s.env.Knob(KnobDkron998) {
+			aside[uid] = jobAside{head, s.env.Boot() + unreadableFor}
+			continue
+		}
+		item, err := s.dueItem(job, m.Config, now, takingOver)
+		if err != nil {
+			s.env.Emit(ScheduleUnreadable{Job: job.Record.GetJob().GetName(), UID: uid, Version: head.version, Err: err})
+			aside[uid] = jobAside{head, s.env.Boot() + unreadableFor}
+			continue
+		}
+		fires += max(1, len(item.Item.Decision.Fires))
+		if fires > maxDue {
+			s.env.Emit(ProbePageOfDuesFull)
+			maps.Copy(s.aside, aside)
+			s.more = true
+			return items
+		}
+		items = append(items, item)
+		s.fired[uid] = head
+	}
+	s.aside = aside // forget those that are no longer in the state
+	s.more = len(items) == maxDue
+	return items
+}
+
+// leftAlone reports whether to skip a job for now, because its schedule cannot be read, or
+// because its head did not move after the last FireDue.
+func (s *Scheduler) leftAlone(uid orrery.UID, head, fired jobHead) (jobAside, bool) {
+	if a := s.aside[uid]; a.jobHead == head && s.env.Boot() < a.until {
+		return a, true
+	}
+	if fired != head {
+		return jobAside{}, false
+	}
+	s.env.Emit(ProbeDecisionIgnored)
+	s.env.Emit(DecisionIgnored{UID: uid, Version: head.version, Head: head.due})
+	return jobAside{head, s.env.Boot() + deafFor}, true
+}
+
+func (s *Scheduler) dueItem(due store.DueJob, config orrery.ClusterConfig, now time.Time, takingOver bool) (DueItem, error) {
+	record, job, schedule := due.Record, &due.Job, due.Schedule
+	if schedule == nil {
+		return DueItem{}, due.Unreadable
+	}
+	head := due.Head
+	if takingOver && s.env.Knob(KnobDkron541) {
+		head = schedule.Prev(head.Add(-1))
+	}
+	decision := orrery.Decide(schedule, job.MisfirePolicy(config), head, now)
+	s.markDecision(schedule, decision)
+	if s.env.Knob(KnobForgetDue) {
+		decision.Fires = nil
+	}
+	return DueItem{
+		Item: &orrerypb.FireItem{
+			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionRecord(decision),
+		},
+		Placement: job.Placement(config),
+		Priority:  job.Priority,
+		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open),
+		Key:       record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head)), // any bits will do: Choose mixes them
+	}, nil
+}
+
+// markDecision emits probes for rare decisions.
+func (s *Scheduler) markDecision(schedule *orrery.Schedule, d orrery.Decision) {
+	if !d.Skipped.To.IsZero() {
+		s.env.Emit(ProbeMisfire)
+	}
+	if slices.ContainsFunc(d.Fires, func(f orrery.FireTime) bool { return f.CatchUp }) {
+		s.env.Emit(ProbeCatchUp)
+	}
+	if !d.Next.IsZero() && offsetIn(schedule.Zone(), d.Due) != offsetIn(schedule.Zone(), d.Next) {
+		s.env.Emit(ProbeAcrossClockChange)
+	}
+}
+
+// offsetIn returns a zone's offset from UTC at a time, in seconds.
+func offsetIn(zone *time.Location, at time.Time) int {
+	_, offset := at.In(zone).Zone()
+	return offset
+}
+
+// mayStart reports whether a new execution could start next to those that are open. Apply
+// decides; a wrong guess only costs an Assign, or an unused choice of members.
+func mayStart(job *orrery.Job, open int) bool {
+	return open == 0 || job.Overlap == orrery.OverlapAllow && !job.Ephemeral && (job.MaxParallel == 0 || open < job.MaxParallel)
+}
+
+// The state stores next due times as instants, but governments change local time. It also
+// records the release of the zone data that they were computed with. A leader with another
+// release first moves them, a page of jobs at a time, and fires nothing until then: a job could
+// otherwise fire twice. The same happens when the cluster's time zone changes, and when its clock
+// was ahead: then some due times are decided that have not come, and the next ones too far away.
+
+// maxMoved is how many jobs one message covers: some milliseconds.
+const maxMoved = 256
+
+func (s *Scheduler) readNext(after orrery.UID) {
+	s.enter(schedulerFollowing)
+	s.env.Send(Address{Actor: StoreName}, ReadNextDues{ReplyTo: SchedulerName, Ref: s.turn, After: after, Limit: maxMoved})
+}
+
+// follow updates the next due times of a page to our zone data. If none of them moves, nothing
+// is proposed, except for the last page, which records that all are updated.
+func (s *Scheduler) follow(m NextDuesRead) {
+	var moved []*orrerypb.MovedDue
+	now := s.clock.now()
+	for _, job := range m.Jobs {
+		if next, ok := s.movedDue(job, now); ok {
+			moved = append(moved, &orrerypb.MovedDue{
+				Uid: job.Record.GetUid(), Version: job.Record.GetVersion(), DueNs: wire.Nanos(job.Head), NextNs: next,
+			})
+		}
+	}
+	s.looked = m.Last
+	if len(moved) == 0 && m.Last != 0 {
+		s.readNext(m.Last)
+		return
+	}
+	move := &orrerypb.MoveDue{Jobs: moved, ZoneSet: s.zoneSet}
+	if m.Last == 0 {
+		move.Zones = orrery.ZoneRelease()
+	}
+	s.env.Send(Address{Actor: ProposerName}, Propose{
+		ReplyTo: SchedulerName, Ref: s.turn, Term: s.term,
+		Command: &orrerypb.Command{AtNs: wire.Nanos(now), Body: &orrerypb.Command_MoveDue{MoveDue: move}},
+	})
+}
+
+// movedDue returns the next due time of a job by our zone data and clock, or false if it is
+// unchanged. Schedules that we cannot read are reported when they come due.
+func (s *Scheduler) movedDue(job store.NextDue, now time.Time) (next int64, ok bool) {
+	if job.Schedule == nil {
+		return 0, false
+	}
+	if job.Last.Sub(now) > s.ahead {
+		s.env.Emit(ProbeClockBarredDues)
+		at := job.Schedule.Next(now)
+		return wire.Nanos(at), !at.Equal(job.Head)
+	}
+	if job.Head.IsZero() {
+		return 0, false
+	}
+	at := job.Schedule.Follow(job.Head, job.Last, wire.Time(job.Record.GetUpdatedNs()), job.Moved)
+	return wire.Nanos(at), !at.Equal(job.Head)
+}
+
+// decisionRecord encodes a decision for the log, or returns nil if it decides nothing.
+func decisionRecord(d orrery.Decision) *orrerypb.Decision {
+	if d.Due.IsZero() {
+		return nil
+	}
+	record := &orrerypb.Decision{
+		DueNs:         wire.Nanos(d.Due),
+		SkippedFromNs: wire.Nanos(d.Skipped.From),
+		SkippedToNs:   wire.Nanos(d.Skipped.To),
+		SkippedReason: string(d.Skipped.Reason),
+		NextNs:        wire.Nanos(d.Next),
+	}
+	for _, f := range d.Fires {
+		record.Fires = append(record.Fires, &orrerypb.FireTime{DueNs: wire.Nanos(f.Due), CatchUp: f.CatchUp})
+	}
+	return record
 }
