@@ -203,7 +203,7 @@ type visitor struct {
 
 func (v *visitor) visit() {
 	w := v.world
-	if w.nemesis.over {
+	if w.nemesis.Stopped() {
 		return
 	}
 	next := func(*orrerypb.Response) { w.after(v.Pause(), v.visit) }

@@ -130,7 +130,7 @@ func (s *Site) Stream(name string) *rand.Rand { return s.world.stream(name) }
 func (s *Site) Chance(what string) bool { return s.world.buggify(what) }
 
 // Healed reports whether the last fault is over. Harmful rare choices must not be made after that.
-func (s *Site) Healed() bool { return s.world.nemesis.over }
+func (s *Site) Healed() bool { return s.world.nemesis.Stopped() }
 
 // Knob reports whether a rule must be broken.
 func (s *Site) Knob(name string) bool { return s.world.knobs[name] }

@@ -269,7 +269,7 @@ type notifyPort struct{ life *life }
 func (p notifyPort) Notify(n *orrerypb.Notification) {
 	l, w := p.life, p.life.member.world
 	took := netsim.Between(w.chance("notify"), time.Millisecond, 50*time.Millisecond)
-	now := func(what string) bool { return !w.nemesis.over && w.buggify(what) }
+	now := func(what string) bool { return !w.nemesis.Stopped() && w.buggify(what) }
 	w.after(took, func() {
 		done := actors.NotifyDone{ID: n.GetId()}
 		if now("notify-fails") {

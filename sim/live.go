@@ -64,7 +64,7 @@ func (l *Live) Now() time.Duration { return l.world.now }
 func (l *Live) History() *promise.History { return l.world.history }
 
 // Leader returns the name of the leader in the highest term, or "" if there is none.
-func (l *Live) Leader() string { return sight{l.world}.Leader() }
+func (l *Live) Leader() string { return l.world.leaderName() }
 
 // Up reports whether the agent of a member runs, even if paused. It is false for unknown
 // members.
@@ -85,7 +85,7 @@ func (l *Live) Pass(d time.Duration) bool {
 	w := l.world
 	end := wholeMillisecond(w.now + max(d, 0))
 	last := min(end, w.scenario.Lasts)
-	if l.over || w.nemesis.over {
+	if l.over || w.nemesis.Stopped() {
 		return false
 	}
 	if last > w.now {
@@ -108,7 +108,7 @@ func (l *Live) upTo(end time.Duration) bool {
 		if !l.until(l.looked + time.Second) {
 			return false
 		}
-		if w.nemesis.over {
+		if w.nemesis.Stopped() {
 			return false
 		}
 	}
@@ -117,14 +117,14 @@ func (l *Live) upTo(end time.Duration) bool {
 		return false
 	}
 	w.now = end
-	return !w.nemesis.over
+	return !w.nemesis.Stopped()
 }
 
 // until runs up to and including a time, or to the end of the second in which the core was
 // healed, and samples the world every second. It returns false if it was stopped.
 func (l *Live) until(end time.Duration) bool {
 	w := l.world
-	for l.looked < end && !(w.nemesis.over && l.looked >= w.history.Healed) {
+	for l.looked < end && !(w.nemesis.Stopped() && l.looked >= w.history.Healed) {
 		next := min(l.looked+time.Second, end)
 		if !w.second(next, l.stop) {
 			l.over = true
@@ -148,10 +148,10 @@ func (l *Live) Strike(f scenario.Fault) (hit bool, err error) {
 		return false, fmt.Errorf("%s: %w", f, err)
 	}
 	line := w.nemesis.Add(f, w.stream(fmt.Sprintf("strike/%d", len(w.nemesis.Lines))))
-	done := len(w.nemesis.schedule)
+	done := len(w.nemesis.Injected)
 	w.current = 0
-	w.nemesis.strike(line)
-	struck := w.nemesis.schedule[done:]
+	w.nemesis.Strike(line)
+	struck := w.nemesis.Injected[done:]
 	l.struck = append(l.struck, struck...)
 	for len(w.urgent) > 0 {
 		w.step(w.now)
@@ -168,7 +168,7 @@ func (l *Live) ready() error {
 	switch {
 	case l.over:
 		return errors.New("the run is over")
-	case l.world.nemesis.over:
+	case l.world.nemesis.Stopped():
 		return errors.New("the core was healed; nothing can be done after that")
 	}
 	return nil
@@ -212,7 +212,7 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	l.spoke = true
 	l.taken = append(l.taken, st)
 	w.current = 0
-	w.takeStep(w.nemesis.steps, st, done)
+	w.takeStep(w.nemesis.user, st, done)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -117,6 +118,30 @@ func (m *member) switchOn() {
 
 func (m *member) up() bool { return m.lane != nil && !m.lane.dead }
 
+// outdated reports whether the agent runs with an old cluster secret.
+func (m *member) outdated() bool { return m.up() && m.secret != m.world.secret }
+
+// leader returns the leader in the highest term, or nil.
+func (w *World) leader() *member {
+	var best *member
+	var highest uint64
+	for _, m := range w.members {
+		if m.server && m.up() {
+			if term, ok := m.agent.Leading(); ok && term > highest {
+				best, highest = m, term
+			}
+		}
+	}
+	return best
+}
+
+func (w *World) leaderName() string {
+	if m := w.leader(); m != nil {
+		return m.name
+	}
+	return ""
+}
+
 // boot returns the time since the machine booted, by its own clock.
 func (m *member) boot() time.Duration { return m.clock.counted(m.world.now) - m.booted }
 
@@ -153,7 +178,7 @@ func (m *member) start() {
 func (m *member) again() {
 	start := m.starts
 	m.starting = true
-	m.world.after(restartTakes, func() {
+	m.world.after(script.RestartTakes, func() {
 		if m.starts == start {
 			m.starting = false
 			m.start()

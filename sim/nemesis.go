@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/netsim"
@@ -13,45 +12,40 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// nemesis injects the faults of the scenario and ends them. Each time a line strikes, the script turns
-// it into one concrete fault with time, targets, strength and duration drawn. The list of these faults
-// is a valid scenario too.
+// nemesis applies the faults of the scenario to the simulated world. It is the [script.Executor] of its
+// injector.
 type nemesis struct {
-	*script.Script
-	world    *World
-	steps    *client
-	lasting  map[int]func() // ends each current fault, by number
-	numbers  int
-	schedule []scenario.Fault
-	over     bool // the last fault has ended and clients stop
+	*script.Injector
+	world *World
+	user  *client // performs the steps
 }
 
 func newNemesis(w *World) *nemesis {
-	n := &nemesis{Script: script.New(w.scenario, sight{w}), world: w, lasting: map[int]func(){}}
-	n.steps = w.newClient("user", 2*time.Second)
-	streams := map[string]int{}
-	own := func(kind string, line any) *rand.Rand {
-		name := fmt.Sprintf("%s/%v", kind, line)
-		streams[name]++
-		return w.stream(fmt.Sprintf("%s/%d", name, streams[name]))
+	n := &nemesis{world: w, user: w.newClient("user", 2*time.Second)}
+	n.Injector = script.NewInjector(w.scenario, executor{n, w})
+	n.StopTakes = stopTakes
+	// A stream is named after the text of its line, so that other lines can be added or removed.
+	seen := map[string]int{}
+	stream := func(name string) *rand.Rand {
+		seen[name]++
+		return w.stream(fmt.Sprintf("%s/%d", name, seen[name]))
 	}
 	for _, f := range w.scenario.Faults {
-		words := f
-		words.Line = 0 // its position does not matter
-		line := n.Add(f, own("nemesis", words))
-		n.plan(f.When, line.Chance, func() { n.strike(line) })
+		n.AddFault(f, stream("nemesis/"+f.String()))
 	}
 	for _, m := range w.members {
 		m.release = n.firstRelease()
 	}
 	for _, s := range w.scenario.Steps {
-		n.plan(s.When, own("step", fmt.Sprint(s.When, s.Verb, s.Job)), func() { w.takeStep(n.steps, s, nil) })
+		n.AddStep(s, stream("step/"+fmt.Sprint(s.When, s.Verb, s.Job)), n.take)
 	}
 	return n
 }
 
-// firstRelease returns the release that members start with: a previous one, by the seed, if the
-// scenario has an upgrade.
+func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, nil) }
+
+// firstRelease returns the release that members start with. If the scenario has an upgrade, the seed
+// picks a previous one.
 func (n *nemesis) firstRelease() uint32 {
 	if slices.ContainsFunc(n.Lines, func(l *script.Line) bool { return l.Does(scenario.Upgrade) }) {
 		return store.FormerVersions[(n.world.seed+1)%uint64(len(store.FormerVersions))] // seed 1: the oldest
@@ -59,179 +53,180 @@ func (n *nemesis) firstRelease() uint32 {
 	return store.Version
 }
 
-// plan schedules act for the times given by when.
-func (n *nemesis) plan(when scenario.When, chance *rand.Rand, act func()) {
-	for _, at := range script.Moments(when, n.world.scenario.Lasts, chance) {
-		n.world.after(at, n.unlessOver(act))
+// trigger runs the faults and steps that wait for an event, before the next step of the world. job is ""
+// for events of a server.
+func (n *nemesis) trigger(e scenario.Event, job string) {
+	if n != nil && !n.Stopped() {
+		n.world.urgent = append(n.world.urgent, n.Triggered(e, job, n.take)...)
 	}
 }
 
-func (n *nemesis) unlessOver(act func()) func() {
-	return func() {
-		if !n.over {
-			act()
-		}
-	}
-}
-
-// happened carries out what an event triggers, before the next step of the world. job is
-// "" for events of a server.
-func (n *nemesis) happened(e scenario.Event, job string) {
-	if n == nil || n.over {
-		return
-	}
-	faults, steps := n.Upon(e, job)
-	for _, line := range faults {
-		n.world.urgent = append(n.world.urgent, n.unlessOver(func() { n.strike(line) }))
-	}
-	for _, s := range steps {
-		n.world.urgent = append(n.world.urgent, n.unlessOver(func() { n.world.takeStep(n.steps, s, nil) }))
-	}
-}
-
-// strike carries out a line of the scenario once.
-func (n *nemesis) strike(line *script.Line) {
-	if f, ok := n.Draw(line, n.world.now); ok {
-		n.schedule = append(n.schedule, f)
-		n.do(f)
-	}
-}
-
-// sight is the cluster as the script sees it.
-type sight struct{ world *World }
-
-func (s sight) Members() []string       { return nameList(s.world.members) }
-func (s sight) Server(name string) bool { return s.world.named[name].server }
-func (s sight) Up(name string) bool     { return s.world.named[name].up() }
-func (s sight) Paused(name string) bool { return s.world.named[name].lane.paused }
-
-func (s sight) Leader() string {
-	if m := s.world.leader(); m != nil {
-		return m.name
-	}
-	return ""
-}
-
-// leader returns the leader in the highest term, or nil.
-func (w *World) leader() *member {
-	var best *member
-	var highest uint64
-	for _, m := range w.members {
-		if m.server && m.up() {
-			if term, ok := m.agent.Leading(); ok && term > highest {
-				best, highest = m, term
-			}
-		}
-	}
-	return best
-}
-
-// do carries out a concrete fault.
-func (n *nemesis) do(f scenario.Fault) {
-	switch f.Verb {
-	case scenario.Partition, scenario.Clog, scenario.Narrow:
-		n.cut(f)
-	case scenario.Drop, scenario.Duplicate, scenario.Delay, scenario.Corrupt:
-		n.disturb(f)
-	case scenario.TransferLeader:
-		n.say("%s", f.Verb)
-		n.world.endured(f, nil)()
-		if m := n.world.leader(); m != nil {
-			m.agent.HandOver()
-		}
-	case scenario.RollingRestart, scenario.Rekey:
-		n.rollingRestart(f)
-	case scenario.Heal:
-		if f.Core {
-			n.healCore(f)
-		} else {
-			n.heal()
-		}
-	default:
-		n.strikeMembers(f)
-	}
-}
-
-// forAWhile calls undo after the duration of the fault, or never if it has none.
-func (n *nemesis) forAWhile(lasts scenario.Range, undo func()) {
-	if lasts.Hi == 0 {
-		return
-	}
-	n.numbers++
-	number := n.numbers
-	n.lasting[number] = undo
-	n.world.after(lasts.Hi, func() {
-		if _, ok := n.lasting[number]; ok {
-			delete(n.lasting, number)
-			undo()
-		}
-	})
-}
-
-// heal ends all faults and sets the clocks.
-func (n *nemesis) heal() {
-	w := n.world
-	n.say("heal")
-	clear(n.lasting)
-	w.file(w.net.HealAll(nil, w.now), clogged, 0)
-	for _, m := range w.members {
-		m.mend()
-	}
-	w.endNamesakes()
-	w.history.MendAll(w.now, func(string) bool { return true })
-}
-
-// healCore ends the run the hard way: a random majority of the servers and of the agents
-// is healed, including the links among them; everything else stays broken.
-func (n *nemesis) healCore(f scenario.Fault) {
-	w := n.world
-	n.say("%s core: %s", f.Verb, strings.Join(script.Names(f.Targets), ", "))
-	clear(n.lasting)
-	core := n.named(f.Targets)
-	for _, m := range core {
-		m.mend()
-		w.history.Core = append(w.history.Core, m.name)
-	}
-	w.endNamesakes()
-	reached := append(nameList(core), n.clientNames()...)
-	w.file(w.net.Heal(nil, w.now, netsim.Among(reached...)...), clogged, 0)
-	w.history.MendAll(w.now, func(member string) bool { return slices.Contains(w.history.Core, member) })
-	n.rest()
-}
-
-func (n *nemesis) clientNames() []string {
-	var list []string
-	for _, c := range n.world.clients {
-		list = append(list, c.name)
-	}
-	return list
-}
-
-// end is the last heal: there are no more faults, and clients stop.
-func (n *nemesis) end() {
-	n.heal()
-	n.rest()
-}
-
-func (n *nemesis) rest() {
-	n.over = true
+// stop records that the last fault is over. Clients stop too.
+func (n *nemesis) stop() {
+	n.Stop()
 	n.world.history.Healed = n.world.now
 }
 
-// say adds a fault to the trace and returns a unique name for it.
-func (n *nemesis) say(format string, args ...any) string {
-	n.numbers++
-	text := fmt.Sprintf(format, args...)
-	n.note(text)
-	return fmt.Sprintf("%s (%d)", text, n.numbers)
+// executor implements [script.Executor] for a world.
+type executor struct {
+	nemesis *nemesis
+	*World
 }
 
-func (n *nemesis) note(text string) { n.world.note(Faulted, "", "", nil, "%s", text) }
+func (x executor) Members() []string       { return x.scenario.Members.Names() }
+func (x executor) Server(name string) bool { return x.named[name].server }
+func (x executor) Up(name string) bool     { return x.named[name].up() }
+func (x executor) Paused(name string) bool { return x.named[name].lane.paused }
+func (x executor) Leader() string          { return x.leaderName() }
 
-// endured records in the history that something is broken from now on. The returned
-// function records its end.
-func (w *World) endured(f scenario.Fault, members []string) (mended func()) {
-	i := w.history.Endure(script.Endured(f, members), w.now)
-	w.dismissNamesakes()
-	return func() { w.history.Mend(i, w.now) }
+func (x executor) Now() time.Duration              { return x.now }
+func (x executor) After(d time.Duration, f func()) { x.after(d, f) }
+
+func (x executor) Announce(f scenario.Fault) { x.Log(script.Text(f)) }
+func (x executor) Log(text string)           { x.note(Faulted, "", "", nil, "%s", text) }
+
+func (x executor) Record(f scenario.Fault, members []string) (end func()) {
+	i := x.history.Endure(script.Endured(f, members), x.now)
+	x.dismissNamesakes()
+	return func() { x.history.Mend(i, x.now) }
+}
+
+// actions maps verbs to what they do to a member.
+var actions = map[scenario.Verb]func(*member){
+	scenario.Pause: (*member).pause, scenario.Crash: (*member).crash, scenario.PowerLoss: (*member).losePower,
+	scenario.Leave: (*member).leave, scenario.Upgrade: (*member).upgrade,
+	scenario.Resume: (*member).resume, scenario.Restart: (*member).start, scenario.Rejoin: (*member).start,
+}
+
+func (x executor) TakeDown(f scenario.Fault) {
+	for _, name := range script.Names(f.Targets) {
+		m, end := x.named[name], x.Record(f, []string{name})
+		if f.Verb == scenario.Pause {
+			m.onResume = append(m.onResume, end)
+		} else {
+			m.onStart = append(m.onStart, end)
+		}
+		actions[f.Verb](m)
+	}
+}
+
+func (x executor) BringUp(v scenario.Verb, members []string) {
+	for _, name := range members {
+		actions[v](x.named[name])
+	}
+}
+
+func (x executor) Shutdown(name string) { x.named[name].stop() }
+
+func (x executor) Start(name string) (ready func() bool) {
+	m, goal := x.named[name], x.replica.Index()
+	m.start()
+	return func() bool { return m.up() && (!m.server || m.agent.Applied() >= goal && x.leader() != nil) }
+}
+
+func (x executor) TransferLeader() {
+	if m := x.leader(); m != nil {
+		m.agent.HandOver()
+	}
+}
+
+func (x executor) Rekey()                    { x.secret++ }
+func (x executor) Outdated(name string) bool { return x.named[name].outdated() }
+
+func (x executor) Cut(name string, v scenario.Verb, links []netsim.Link) {
+	switch v {
+	case scenario.Clog:
+		x.net.Clog(name, links...)
+	case scenario.Narrow:
+		x.net.Narrow(name, links...)
+	default:
+		x.net.Cut(name, links...)
+	}
+}
+
+func (x executor) Disturb(name string, noise netsim.Noise) {
+	x.net.Disturb(name, noise, netsim.Among(x.Members()...)...)
+}
+
+func (x executor) Restore(name string) { x.file(x.net.Mend(nil, x.now, name), clogged, 0) }
+
+func (x executor) Heal() {
+	x.file(x.net.HealAll(nil, x.now), clogged, 0)
+	for _, m := range x.members {
+		m.mend()
+	}
+	x.endNamesakes()
+	x.history.MendAll(x.now, func(string) bool { return true })
+}
+
+func (x executor) HealCore(core []string) {
+	for _, name := range core {
+		x.named[name].mend()
+		x.history.Core = append(x.history.Core, name)
+	}
+	x.endNamesakes()
+	reached := slices.Clone(core)
+	for _, c := range x.clients {
+		reached = append(reached, c.name)
+	}
+	x.file(x.net.Heal(nil, x.now, netsim.Among(reached...)...), clogged, 0)
+	x.history.MendAll(x.now, x.history.InCore)
+	x.nemesis.stop()
+}
+
+func (x executor) Inject(f scenario.Fault) {
+	for _, name := range script.Names(f.Targets) {
+		if f.Verb == scenario.Namesake && x.nameIsFree(name) {
+			continue
+		}
+		m, end := x.named[name], x.Record(f, []string{name})
+		switch f.Verb {
+		case scenario.Tear:
+			m.onStart = append(m.onStart, end)
+			x.tear(m, f.For.Hi)
+		case scenario.OutOfMemory:
+			x.killForMemory(m, end)
+		case scenario.Namesake:
+			other := x.namesake(m)
+			other.start()
+			x.undoAfter(f.For.Hi, "namesake "+name, other.vanish, end)
+		default:
+			x.undoAfter(f.For.Hi, script.Text(f), m.suffer(f), end)
+		}
+	}
+}
+
+func (x executor) undoAfter(d time.Duration, what string, undo, end func()) {
+	x.nemesis.EndAfter(d, func() {
+		x.Log("end of " + what)
+		undo()
+		end()
+	})
+}
+
+// tear cuts the power during the next write, and restores it after d.
+func (x executor) tear(m *member, d time.Duration) {
+	m.armed++
+	armed := m.armed
+	m.machine.DuringNextSync(x.nemesis.UnlessStopped(func() {
+		if m.armed == armed {
+			x.probe(probeTorn)
+			m.losePower()
+			x.nemesis.EndAfter(d, func() { x.nemesis.Recover(scenario.Restart, m.name) })
+		}
+	}))
+}
+
+// killForMemory kills a job's process or, if there is none, the agent, which its service manager restarts.
+func (x executor) killForMemory(m *member, end func()) {
+	if m.supervisor.Kill() {
+		x.note(Noted, m.name, "", nil, "out of memory: a job's process was killed")
+		end()
+		return
+	}
+	m.onStart = append(m.onStart, end)
+	if m.up() {
+		m.crash()
+		m.again()
+	}
 }

@@ -37,7 +37,7 @@ func (w *World) committed(m *member, c store.Committed) {
 	for _, e := range events {
 		w.note(Noted, m.name, "state", e, "%s", e.GetKind())
 		if event, ok := script.StateEvents[e.GetKind()]; ok {
-			w.nemesis.happened(event, e.GetJob())
+			w.nemesis.trigger(event, e.GetJob())
 		}
 	}
 }
@@ -90,11 +90,11 @@ func (w *World) raftNoted(m *member, e raft.Event) {
 	case raft.SteppedDown:
 		w.endLeadership(m)
 	case raft.BecameCandidate:
-		w.nemesis.happened(scenario.Electing, "")
+		w.nemesis.trigger(scenario.Electing, "")
 	case raft.SnapshotBegun:
-		w.nemesis.happened(scenario.Snapshotting, "")
+		w.nemesis.trigger(scenario.Snapshotting, "")
 	case raft.CommitMoved:
-		w.nemesis.happened(scenario.Committing, "")
+		w.nemesis.trigger(scenario.Committing, "")
 	}
 }
 
@@ -124,7 +124,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		note.Parents = append(note.Parents, orrery.ExecutionID(parent.GetExecution()))
 	}
 	w.history.Processes = append(w.history.Processes, note)
-	w.nemesis.happened(scenario.Starting, p.Run.GetJob())
+	w.nemesis.trigger(scenario.Starting, p.Run.GetJob())
 }
 
 // processEnded records the end of a process. It is called a second time if the power failed
@@ -145,7 +145,7 @@ func (w *World) processEnded(m *member, p *process.Process) {
 		w.probe(probeEndedUnwatched)
 	}
 	w.note(Noted, m.name, "process", nil, "%s %s ended: %s", p.Run.GetJob(), attemptText(p.Run.GetAttempt()), resultText(p))
-	w.nemesis.happened(scenario.Finishing, p.Run.GetJob())
+	w.nemesis.trigger(scenario.Finishing, p.Run.GetJob())
 }
 
 func resultText(p *process.Process) string {

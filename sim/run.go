@@ -79,8 +79,9 @@ func Run(s *scenario.Scenario, seed uint64, opts Options) (*Result, error) {
 
 // rest heals everything and lets the cluster settle. It returns false if it was stopped.
 func (w *World) rest(stop func() bool) bool {
-	if !w.nemesis.over {
-		w.nemesis.end()
+	if !w.nemesis.Stopped() {
+		w.nemesis.Heal(nil)
+		w.nemesis.stop()
 	}
 	bound := promise.CalmBound(w.history.Config, w.jobs.Params(w.scenario, string(scenario.Calm)))
 	end := w.now + bound + settle
@@ -133,7 +134,7 @@ func (w *World) result(stopped bool) *Result {
 	r := &Result{
 		Scenario: w.scenario.Name, Seed: w.seed, Hash: w.trace.digest(), Stopped: stopped,
 		MustFail: len(w.scenario.MustBreaks) > 0, Virtual: w.now, Steps: w.steps, Messages: w.messages,
-		Probes: w.probes, Faults: len(w.nemesis.schedule), Schedule: w.nemesis.schedule, Records: w.trace.records(), History: h,
+		Probes: w.probes, Faults: len(w.nemesis.Injected), Schedule: w.nemesis.Injected, Records: w.trace.records(), History: h,
 		Reactions: w.cover.reactions(),
 	}
 	r.Verdicts, r.Kept = script.Judge(w.scenario, w.jobs, h, nil)

@@ -246,8 +246,8 @@ func (l said) output(p *promise.Process) (tail []byte, truncated bool) {
 func (w *world) result() *sim.Result {
 	h := w.history
 	r := &sim.Result{
-		Scenario: w.scenario.Name, Seed: w.seed, MustFail: len(w.scenario.MustBreaks) > 0, Stopped: h.Stopped, Virtual: h.End, Faults: len(w.nemesis.schedule),
-		Schedule: w.nemesis.schedule, History: h, Messages: uint64(len(h.Commits)), Probes: map[string]uint64{},
+		Scenario: w.scenario.Name, Seed: w.seed, MustFail: len(w.scenario.MustBreaks) > 0, Stopped: h.Stopped, Virtual: h.End, Faults: len(w.nemesis.injector.Injected),
+		Schedule: w.nemesis.injector.Injected, History: h, Messages: uint64(len(h.Commits)), Probes: map[string]uint64{},
 	}
 	r.Verdicts, r.Kept = script.Judge(w.scenario, w.jobs, h, unseen)
 	return r

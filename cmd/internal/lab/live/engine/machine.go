@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // machine is a member as the nemesis treats it: one action at a time.
@@ -94,6 +95,28 @@ func (m *machine) end(how func(context.Context) error) {
 	}
 }
 
+// upgrade shuts the agent down; the next one is the new build.
+func (m *machine) upgrade() {
+	m.stop()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.Upgrade(m.world.opts.Upgrade.Agent)
+}
+
+// whenBack calls f once the member has recovered from a fault of the given verb.
+func (m *machine) whenBack(v scenario.Verb, f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if v == scenario.Pause {
+		m.onResume = append(m.onResume, f)
+	} else {
+		m.onStart = append(m.onStart, f)
+	}
+}
+
+func (m *machine) fillDisk() { m.world.fail(m.FillDisk()) }
+func (m *machine) freeDisk() { m.world.fail(m.FreeDisk()) }
+
 // startNamesake starts another agent with the member's name, without any data.
 func (m *machine) startNamesake() {
 	m.mu.Lock()
@@ -131,7 +154,5 @@ func (m *machine) mend() {
 		m.crash()
 	}
 	m.start()
-	if err := m.FreeDisk(); err != nil {
-		m.world.fail(err)
-	}
+	m.freeDisk()
 }

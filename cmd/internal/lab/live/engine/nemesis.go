@@ -4,9 +4,7 @@ package engine
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,343 +15,197 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// nemesis injects the faults of the scenario and ends them. Targets and strengths are drawn from the seed,
-// separately for each line.
+// nemesis applies the faults of the scenario to real processes. It is the [script.Executor] of its
+// injector.
+//
+// mu is held during every call of the injector. Methods that wait for a process release it meanwhile,
+// so that faults can overlap.
 type nemesis struct {
-	world *world
-	user  *client // performs the steps
+	*world
+	user *client // performs the steps
 
-	script  *script.Script
-	drawing sync.Mutex // held while a fault is drawn, which may wait for the leader's name
-
-	mu       sync.Mutex     // also for the event counts of the script
-	lasting  map[int]func() // ends each current fault, by number
-	numbers  int
-	schedule []scenario.Fault
-	over     bool
+	mu       sync.Mutex
+	injector *script.Injector
 }
 
 func newNemesis(w *world) *nemesis {
-	n := &nemesis{world: w, lasting: map[int]func(){}, script: script.New(w.scenario, sight{w})}
-	n.user = w.newClient("user", 2*time.Second)
-	for i, f := range w.scenario.Faults {
-		n.script.Add(f, netsim.Stream(w.seed, fmt.Sprintf("nemesis/%d", i)))
-	}
+	n := &nemesis{world: w, user: w.newClient("user", 2*time.Second)}
+	n.injector = script.NewInjector(w.scenario, n)
+	n.injector.PollEvery = 100 * time.Millisecond
 	return n
 }
 
-// begin schedules everything with a fixed time.
+// begin schedules the faults and steps.
 func (n *nemesis) begin() {
-	for _, l := range n.script.Lines {
-		n.plan(l.Fault.When, l.Chance, func() { n.strike(l) })
-	}
-	for i, s := range n.world.scenario.Steps {
-		n.plan(s.When, netsim.Stream(n.world.seed, fmt.Sprintf("step/%d", i)), func() { n.user.step(s) })
-	}
-}
-
-// plan schedules act for the times given by when.
-func (n *nemesis) plan(when scenario.When, chance *rand.Rand, act func()) {
-	for _, at := range script.Moments(when, n.world.scenario.Lasts, chance) {
-		n.at(at, act)
-	}
-}
-
-// at schedules act for a time of the run. It is dropped if the last fault is over by then.
-func (n *nemesis) at(moment time.Duration, act func()) {
-	n.world.background(func() {
-		if n.world.sleep(moment-n.world.now()) && !n.isOver() {
-			act()
-		}
-	})
-}
-
-func (n *nemesis) isOver() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.over
-}
-
-// happened carries out what an event triggers. job is "" for events of a server.
-func (n *nemesis) happened(e scenario.Event, job string) {
-	n.mu.Lock()
-	faults, steps := n.script.Upon(e, job)
-	n.mu.Unlock()
-	for _, l := range faults {
-		n.at(0, func() { n.strike(l) })
+	for i, f := range n.scenario.Faults {
+		n.injector.AddFault(f, netsim.Stream(n.seed, fmt.Sprintf("nemesis/%d", i)))
 	}
-	for _, s := range steps {
-		n.at(0, func() { n.user.step(s) })
+	for i, s := range n.scenario.Steps {
+		n.injector.AddStep(s, netsim.Stream(n.seed, fmt.Sprintf("step/%d", i)), n.take)
 	}
 }
 
-// strike carries out a line of the scenario once.
-func (n *nemesis) strike(l *script.Line) {
-	n.drawing.Lock()
-	f, ok := n.script.Draw(l, n.world.now())
-	n.drawing.Unlock()
-	if !ok || n.isOver() {
-		return
-	}
-	n.mu.Lock()
-	n.schedule = append(n.schedule, f)
-	n.mu.Unlock()
-	n.do(f)
-}
-
-// sight is the cluster as the script sees it.
-type sight struct{ world *world }
-
-func (s sight) Members() []string       { return s.world.cluster.Names() }
-func (s sight) Server(name string) bool { return s.world.machines[name].Server }
-func (s sight) Up(name string) bool     { return s.world.machines[name].Up() }
-func (s sight) Paused(name string) bool { return s.world.machines[name].Paused() }
-func (s sight) Leader() string          { return s.world.leaderName() }
-
-// do carries out a concrete fault.
-func (n *nemesis) do(f scenario.Fault) {
-	w := n.world
-	one, other := script.Names(f.Targets), script.Names(f.Others)
-	if f.Verb != scenario.Heal {
-		w.say("✗ %s", f)
-	}
-	switch f.Verb {
-	case scenario.Partition, scenario.Clog:
-		pairs := live.Pairs(one, other)
-		if f.Cut == scenario.CutBoth {
-			pairs = append(pairs, live.Pairs(other, one)...)
-		}
-		mended := w.endured(f, slices.Concat(one, other))
-		name := n.name()
-		if f.Verb == scenario.Clog {
-			w.cluster.Links.Clog(name, pairs...)
-		} else {
-			w.cluster.Links.Cut(name, pairs...)
-		}
-		n.mendAfter(f, name, mended)
-	case scenario.Drop, scenario.Duplicate, scenario.Delay, scenario.Corrupt:
-		noise := live.Noise{}
-		switch f.Verb {
-		case scenario.Drop:
-			noise.Drop = uint32(f.Chance)
-		case scenario.Duplicate:
-			noise.Duplicate = uint32(f.Chance)
-		case scenario.Corrupt:
-			noise.Corrupt = uint32(f.Chance)
-		case scenario.Delay:
-			noise.Delay = live.Span{Lo: f.Amount.Lo, Hi: f.Amount.Hi}
-		}
-		mended := w.endured(f, nil)
-		name, all := n.name(), w.cluster.Names()
-		w.cluster.Links.Disturb(name, noise, live.Pairs(all, all)...)
-		n.mendAfter(f, name, mended)
-	case scenario.TransferLeader:
-		w.endured(f, nil)()
-		w.transferLeader()
-	case scenario.RollingRestart, scenario.Rekey:
-		n.rollingRestart(f)
-	case scenario.Heal:
-		if f.Core {
-			n.healCore(one)
-		} else {
-			n.heal()
-		}
-	case scenario.DiskFull:
-		n.fillDisks(f, one)
-	case scenario.Restart, scenario.Rejoin:
-		n.each(one, (*machine).start)
-	case scenario.Resume:
-		n.each(one, (*machine).resume)
-	case scenario.Pause:
-		n.downFor(f, one, (*machine).pause, "resume", (*machine).resume)
-	case scenario.Crash:
-		n.downFor(f, one, (*machine).crash, "restart", (*machine).start)
-	case scenario.PowerLoss:
-		n.downFor(f, one, (*machine).losePower, "restart", (*machine).start)
-	case scenario.Leave:
-		n.downFor(f, one, (*machine).leave, "join", (*machine).start)
-	case scenario.Namesake:
-		n.each(one, func(m *machine) {
-			mended := w.endured(f, []string{m.Name})
-			m.startNamesake()
-			n.forAWhile(f.For, func() {
-				w.say("  end of namesake %s", m.Name)
-				m.endNamesake()
-				mended()
-			})
-		})
-	case scenario.Upgrade:
-		f.For.Hi = max(f.For.Hi, restartTakes)
-		n.downFor(f, one, (*machine).stop, "start the new release of", func(m *machine) {
-			m.Upgrade(w.opts.Upgrade.Agent)
-			m.start()
-		})
-	default:
-		w.fail(fmt.Errorf("%s: no engine does this", f))
-	}
-}
-
-// restartTakes is how long a service manager takes to restart an agent.
-const restartTakes = time.Second
-
-// name returns a unique name for a network fault.
-func (n *nemesis) name() string {
+// trigger runs the faults and steps that wait for an event. job is "" for events of a server.
+func (n *nemesis) trigger(e scenario.Event, job string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.numbers++
-	return fmt.Sprintf("fault %d", n.numbers)
-}
-
-// forAWhile calls undo after the duration of a fault, or never if it has none.
-func (n *nemesis) forAWhile(lasts scenario.Range, undo func()) {
-	if lasts.Hi == 0 {
-		return
+	for _, action := range n.injector.Triggered(e, job, n.take) {
+		n.After(0, action)
 	}
+}
+
+// finish is the last heal: there are no more faults, and clients stop.
+func (n *nemesis) finish() {
 	n.mu.Lock()
-	n.numbers++
-	number := n.numbers
-	n.lasting[number] = undo
+	defer n.mu.Unlock()
+	if !n.injector.Stopped() {
+		n.injector.Stop()
+		n.injector.Heal(nil)
+		n.rests()
+	}
+}
+
+func (n *nemesis) unlocked(f func()) {
 	n.mu.Unlock()
-	n.world.background(func() {
-		if !n.world.sleep(lasts.Hi) {
-			return
-		}
-		n.mu.Lock()
-		_, on := n.lasting[number]
-		delete(n.lasting, number)
-		n.mu.Unlock()
-		if on {
-			undo()
-		}
-	})
+	defer n.mu.Lock()
+	f()
 }
 
-func (n *nemesis) mendAfter(f scenario.Fault, name string, mended func()) {
-	n.forAWhile(f.For, func() {
-		n.world.say("  end of %s", script.Text(f))
-		n.world.cluster.Links.Mend(name)
-		mended()
-	})
-}
-
+// each calls do for the members in parallel, and waits for all.
 func (n *nemesis) each(names []string, do func(*machine)) {
 	var all sync.WaitGroup
 	for _, name := range names {
-		all.Go(func() { do(n.world.machines[name]) })
+		all.Go(func() { do(n.machines[name]) })
 	}
-	all.Wait()
+	n.unlocked(all.Wait)
 }
 
-// downFor stops members in some way and brings them back after a while.
-func (n *nemesis) downFor(f scenario.Fault, names []string, down func(*machine), word string, up func(*machine)) {
-	n.each(names, func(m *machine) {
-		mended := n.world.endured(f, []string{m.Name})
-		m.mu.Lock()
-		if f.Verb == scenario.Pause {
-			m.onResume = append(m.onResume, mended)
-		} else {
-			m.onStart = append(m.onStart, mended)
+func (n *nemesis) take(s scenario.Step) { n.unlocked(func() { n.user.step(s) }) }
+
+func (n *nemesis) Members() []string         { return n.cluster.Names() }
+func (n *nemesis) Server(name string) bool   { return n.machines[name].Server }
+func (n *nemesis) Up(name string) bool       { return n.machines[name].Up() }
+func (n *nemesis) Paused(name string) bool   { return n.machines[name].Paused() }
+func (n *nemesis) Outdated(name string) bool { return n.machines[name].Outdated() }
+
+func (n *nemesis) Leader() (name string) {
+	n.unlocked(func() { name = n.leaderName() })
+	return name
+}
+
+func (n *nemesis) Now() time.Duration { return n.now() }
+
+func (n *nemesis) After(d time.Duration, f func()) {
+	n.background(func() {
+		if n.sleep(d) {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			f()
 		}
-		m.mu.Unlock()
-		down(m)
-	})
-	n.forAWhile(f.For, func() {
-		n.world.say("  %s %s", word, strings.Join(names, ", "))
-		n.each(names, up)
 	})
 }
 
-func (n *nemesis) fillDisks(f scenario.Fault, names []string) {
-	n.each(names, func(m *machine) {
-		mended := n.world.endured(f, []string{m.Name})
-		if err := m.FillDisk(); err != nil {
-			n.world.fail(err)
-		}
-		n.forAWhile(f.For, func() {
-			n.world.say("  there is room on the disk of %s", m.Name)
-			if err := m.FreeDisk(); err != nil {
-				n.world.fail(err)
-			}
-			mended()
+func (n *nemesis) Announce(f scenario.Fault) { n.say("✗ %s", f) }
+func (n *nemesis) Log(text string)           { n.say("  %s", text) }
+
+func (n *nemesis) Record(f scenario.Fault, members []string) (end func()) {
+	var i int
+	n.edit(func(h *promise.History) { i = h.Endure(script.Endured(f, members), n.now()) })
+	return func() { n.edit(func(h *promise.History) { h.Mend(i, n.now()) }) }
+}
+
+// actions maps verbs to what they do to a member.
+var actions = map[scenario.Verb]func(*machine){
+	scenario.Pause: (*machine).pause, scenario.Crash: (*machine).crash, scenario.PowerLoss: (*machine).losePower,
+	scenario.Leave: (*machine).leave, scenario.Upgrade: (*machine).upgrade,
+	scenario.Resume: (*machine).resume, scenario.Restart: (*machine).start, scenario.Rejoin: (*machine).start,
+}
+
+func (n *nemesis) TakeDown(f scenario.Fault) {
+	n.each(script.Names(f.Targets), func(m *machine) {
+		m.whenBack(f.Verb, n.Record(f, []string{m.Name}))
+		actions[f.Verb](m)
+	})
+}
+
+func (n *nemesis) BringUp(v scenario.Verb, members []string) { n.each(members, actions[v]) }
+func (n *nemesis) Shutdown(name string)                      { n.unlocked(n.machines[name].stop) }
+func (n *nemesis) TransferLeader()                           { n.unlocked(n.transferLeader) }
+func (n *nemesis) Rekey()                                    { n.cluster.Rekey() }
+
+// Start takes a member for ready once it knows a leader.
+func (n *nemesis) Start(name string) (ready func() bool) {
+	m := n.machines[name]
+	n.unlocked(m.start)
+	return func() (known bool) {
+		n.unlocked(func() {
+			leader, err := m.LeaderSeen(n.ctx)
+			known = err == nil && leader != ""
 		})
+		return known
+	}
+}
+
+func (n *nemesis) Cut(name string, v scenario.Verb, links []netsim.Link) {
+	var pairs []live.Pair
+	for _, l := range links {
+		pairs = append(pairs, live.Pair(l))
+	}
+	if v == scenario.Clog {
+		n.cluster.Links.Clog(name, pairs...)
+	} else {
+		n.cluster.Links.Cut(name, pairs...)
+	}
+}
+
+func (n *nemesis) Disturb(name string, noise netsim.Noise) {
+	same := live.Noise{Drop: noise.Drop, Duplicate: noise.Duplicate, Corrupt: noise.Corrupt, Delay: live.Span(noise.Delay)}
+	n.cluster.Links.Disturb(name, same, live.Pairs(n.Members(), n.Members())...)
+}
+
+func (n *nemesis) Restore(name string) { n.cluster.Links.Mend(name) }
+
+func (n *nemesis) Heal() {
+	n.cluster.Links.HealAll()
+	n.healMembers(n.Members())
+}
+
+func (n *nemesis) HealCore(core []string) {
+	n.injector.Stop()
+	n.cluster.Links.Heal(live.Pairs(core, core)...)
+	n.healMembers(core)
+	n.edit(func(h *promise.History) { h.Core = core })
+	n.rests()
+}
+
+func (n *nemesis) healMembers(names []string) {
+	n.each(n.Members(), (*machine).endNamesake)
+	n.each(names, (*machine).mend)
+	n.edit(func(h *promise.History) {
+		h.MendAll(n.now(), func(member string) bool { return slices.Contains(names, member) })
 	})
 }
 
-// rollPatience is how long a rolling restart waits for a member before it continues.
-const rollPatience = 30 * time.Second
-
-// rollingRestart restarts members one after the other, the leader last. It waits until each knows a
-// leader again, except for a new secret: that restarts all members, and there may be no leader
-// before a majority has it.
-func (n *nemesis) rollingRestart(f scenario.Fault) {
-	w, todo := n.world, script.Names(f.Targets)
-	if f.Verb == scenario.Rekey {
-		w.cluster.Rekey()
-		todo = w.cluster.Names()
+func (n *nemesis) Inject(f scenario.Fault) {
+	begin, undo := (*machine).startNamesake, (*machine).endNamesake
+	if f.Verb == scenario.DiskFull {
+		begin, undo = (*machine).fillDisk, (*machine).freeDisk
+	} else if f.Verb != scenario.Namesake {
+		n.fail(fmt.Errorf("%s: not supported by the live engine", f))
+		return
 	}
-	mended := w.endured(f, todo)
-	defer mended()
-	for len(todo) > 0 && !n.isOver() {
-		leader := w.leaderName()
-		i := max(0, slices.IndexFunc(todo, func(name string) bool { return name != leader }))
-		m := w.machines[todo[i]]
-		todo = slices.Delete(todo, i, i+1)
-		if f.Verb == scenario.Rekey && !m.Outdated() {
-			continue
-		}
-		w.say("  stop %s", m.Name)
-		m.stop()
-		if !w.sleep(max(f.For.Hi, restartTakes)) {
-			return
-		}
-		w.say("  start %s", m.Name)
-		m.start()
-		for end := w.now() + rollPatience; f.Verb != scenario.Rekey && w.now() < end && w.sleep(100*time.Millisecond); {
-			if seen, err := m.LeaderSeen(w.ctx); err == nil && seen != "" {
-				break
-			}
-		}
+	var ends []func()
+	for _, name := range script.Names(f.Targets) {
+		ends = append(ends, n.Record(f, []string{name}))
 	}
-}
-
-// heal ends all faults, and brings back all members.
-func (n *nemesis) heal() {
-	w := n.world
-	w.say("  heal")
-	n.mu.Lock()
-	clear(n.lasting)
-	n.mu.Unlock()
-	w.cluster.Links.HealAll()
-	n.each(w.cluster.Names(), (*machine).endNamesake)
-	n.each(w.cluster.Names(), (*machine).mend)
-	w.mendAll(func(string) bool { return true })
-}
-
-// healCore ends the run the hard way: the core is healed, including the links among its members;
-// everything else stays broken.
-func (n *nemesis) healCore(core []string) {
-	w := n.world
-	w.say("  heal core: %s", strings.Join(core, ", "))
-	n.mu.Lock()
-	n.over = true
-	clear(n.lasting)
-	n.mu.Unlock()
-	w.cluster.Links.Heal(live.Pairs(core, core)...)
-	n.each(w.cluster.Names(), (*machine).endNamesake)
-	n.each(core, (*machine).mend)
-	w.edit(func(h *promise.History) { h.Core = core })
-	w.mendAll(func(member string) bool { return slices.Contains(core, member) })
-	w.rests()
-}
-
-// end is the last heal: there are no more faults, and clients stop.
-func (n *nemesis) end() {
-	n.mu.Lock()
-	over := n.over
-	n.over = true
-	n.mu.Unlock()
-	if !over {
-		n.heal()
-		n.world.rests()
-	}
+	n.each(script.Names(f.Targets), begin)
+	n.injector.EndAfter(f.For.Hi, func() {
+		n.Log("end of " + script.Text(f))
+		n.each(script.Names(f.Targets), undo)
+		for _, end := range ends {
+			end()
+		}
+	})
 }

@@ -77,7 +77,7 @@ func (w *world) wrote(l ledger.Line) {
 			p.Ended = w.at(l.At)
 			p.Result = orrery.Result{Succeeded: l.Code == 0, ExitCode: l.Code, Reason: orrery.ReasonExit}
 		})
-		w.nemesis.happened(scenario.Finishing, l.Job)
+		w.nemesis.trigger(scenario.Finishing, l.Job)
 		return
 	}
 	p := promise.Process{
@@ -93,7 +93,7 @@ func (w *world) wrote(l ledger.Line) {
 	})
 	over := live.Gone(l.PID)
 	w.background(func() { w.attend(key, over) })
-	w.nemesis.happened(scenario.Starting, l.Job)
+	w.nemesis.trigger(scenario.Starting, l.Job)
 }
 
 // attend waits for the end of a process. If the process did not record its end, it was killed.
@@ -200,7 +200,7 @@ func (w *world) listen(m *live.Member, last uint64) uint64 {
 // told handles an event of the state.
 func (w *world) told(e api.Event) {
 	if event, ok := script.StateEvents[e.Kind]; ok {
-		w.nemesis.happened(event, e.JobName)
+		w.nemesis.trigger(event, e.JobName)
 	}
 	switch e.Kind {
 	case store.EventExecutionCreated:

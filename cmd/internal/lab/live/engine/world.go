@@ -154,6 +154,7 @@ func (w *world) run(ctx context.Context) (*sim.Result, error) {
 	if err := w.cluster.Start(); err != nil {
 		return nil, err
 	}
+	w.nemesis.begin()
 	w.background(w.watchLedger)
 	w.background(w.watchLeader)
 	w.background(w.followEvents)
@@ -162,10 +163,9 @@ func (w *world) run(ctx context.Context) (*sim.Result, error) {
 	for _, v := range w.visitors() {
 		w.background(v.visit)
 	}
-	w.nemesis.begin()
 	stopped := !w.until(ctx, func() bool { return w.now() >= w.scenario.Lasts || w.isOver() })
 	if !stopped {
-		w.nemesis.end()
+		w.nemesis.finish()
 		stopped = !w.rest(ctx)
 	}
 	w.end(stopped)
@@ -256,7 +256,7 @@ func (w *world) edit(f func(h *promise.History)) {
 	f(w.history)
 }
 
-// fail records an error that makes the run worthless.
+// fail records an error that invalidates the run. It ignores nil, as [errors.Join] does.
 func (w *world) fail(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -298,20 +298,6 @@ func (w *world) command(j scenario.Job) string {
 		words = append(words, "ignores-term")
 	}
 	return strings.Join(words, " ")
-}
-
-// endured records in the history that something is broken from now on. The returned function records its end.
-func (w *world) endured(f scenario.Fault, members []string) (mended func()) {
-	var i int
-	w.edit(func(h *promise.History) {
-		i = h.Endure(script.Endured(f, members), w.now())
-	})
-	return func() { w.edit(func(h *promise.History) { h.Mend(i, w.now()) }) }
-}
-
-// mendAll records the end of all faults that affected only healed members.
-func (w *world) mendAll(healed func(member string) bool) {
-	w.edit(func(h *promise.History) { h.MendAll(w.now(), healed) })
 }
 
 func (w *world) crashed(member string, power bool) {
