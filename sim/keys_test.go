@@ -1,15 +1,21 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// keysMissed has, for each key of a job and each setting of the cluster, a scenario in which a promise notices that the key
-// is ignored. Lines are added to a cluster of three servers and two agents.
-var keysMissed = map[string]string{
+// keyScenarios has, for the keys of a job and the settings of the cluster that affect a run, a scenario in which a promise
+// breaks if the key is ignored. Its lines are added to a cluster of three servers and two agents.
+var keyScenarios = map[string]string{
 	"job-schedule":              "job a every 10s",
 	"job-timezone":              "starts 2026-01-05T05:59:30Z\njob a cron \"0,30 * 7 * * *\" zone Europe/Berlin",
 	"job-gap":                   "starts 2026-03-29T00:58:30Z\njob a cron \"0 59 1,2 * * *\" zone Europe/Berlin gap skip",
@@ -42,6 +48,9 @@ var keysMissed = map[string]string{
 	"retry-max":                 "job a every 30s fails always retries 2 backoff 1s",
 	"retry-initial":             "job a every 40s fails always retries 1 backoff 20s",
 	"retry-max-backoff":         "job a every 2m fails always retries 3 backoff 2s factor 8 max 3s starts-at 10s",
+	"job-name":                  "job a every 10s",
+	"notify-on":                 "job a every 10s fails 50% notify-on failure\njob b every 10s notify-on never\njob c every 10s notify-on always",
+	"notify-before":             "job a every 10s notify-before",
 	"notify-when":               "job a at 10s takes 5m slow-after 2s",
 	"notify-slow-after":         "job a at 10s takes 5m slow-after 2s",
 	"notify-after":              "job a every 10s fails always slow-after 5s",
@@ -66,16 +75,23 @@ var keysMissed = map[string]string{
 	"cluster-notify-after":      "job a every 10s",
 }
 
-// keysUnjudged has those of which no promise notices that they are ignored, with the reason.
-var keysUnjudged = map[string]string{
-	"job-name": "the log cannot do without it", "job-display-name": "for people", "job-description": "for people", "job-owner": "for people",
-	"job-owner-email": "mail is none of the simulator's", "job-metadata": "for people", "job-labels": "for people",
-	"job-executor": "all processes are alike", "job-executor-config": "all processes are alike", "job-processors": "all processes are alike",
-	"notify-on": "the older form of notify.when; the language cannot say it", "notify-before": "the language cannot say it",
+// storedKeys are the keys that a simulated cluster only stores: it sends no mail, and all its processes are alike. The
+// promise jobs-linearizable breaks if a client reads the job back without the key. The value names the tests of the key's
+// other effects.
+var storedKeys = map[string]string{
+	"job-description":     "none: it has no other effect",
+	"job-display-name":    "store: searching and sorting lists of jobs",
+	"job-owner":           "store: filtering lists of jobs",
+	"job-metadata":        "store: filtering lists of jobs",
+	"job-labels":          "store: filtering lists of jobs",
+	"job-owner-email":     "cmd/internal/notify: mail to the owner",
+	"job-executor":        "actors: placement on members that have the executor; cmd/internal/executor: running it",
+	"job-executor-config": "cmd/internal/executor: the options of each executor",
+	"job-processors":      "cmd/internal/executor: processing of output",
 }
 
-// TestAnIgnoredKeyIsNoticed ignores each key of a job and each setting of the cluster: a promise notices it, or there is
-// a reason why none can. A new key needs a row.
+// TestAnIgnoredKeyIsNoticed ignores each key of a job and each setting of the cluster in turn, and expects a broken
+// promise. A new key needs a row in keyScenarios or storedKeys.
 func TestAnIgnoredKeyIsNoticed(t *testing.T) {
 	seen := map[string]bool{}
 	for _, k := range ignoredKnobs {
@@ -84,11 +100,12 @@ func TestAnIgnoredKeyIsNoticed(t *testing.T) {
 		}
 		seen[k.Name] = true
 		name := strings.TrimPrefix(k.Name, "ignore-")
-		text, judged := keysMissed[name]
-		if why := keysUnjudged[name]; judged == (why != "") {
-			t.Errorf("%s wants a scenario in which a promise misses it, or a reason why none does", name)
+		text, stored := keyScenarios[name], storedKeys[name] != ""
+		if stored == (text != "") {
+			t.Errorf("%s must be in exactly one of keyScenarios and storedKeys", name)
+			continue
 		}
-		if !judged || testing.Short() {
+		if testing.Short() {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -96,13 +113,48 @@ func TestAnIgnoredKeyIsNoticed(t *testing.T) {
 				text += "\nlasts 2m30s"
 			}
 			s := load(t, "members 3 servers, 2 agents\ntag m4 role=db\n"+text)
-			if r := run(t, s, 1, Options{}); !r.Kept {
-				t.Errorf("broken with the key: %v", r.Verdicts)
+			try := func() *Result {
+				if stored {
+					return writeAndReadBack(t, s)
+				}
+				return run(t, s, 1, Options{})
+			}
+			if r := try(); !r.Kept {
+				t.Errorf("broken although the key is used: %v", r.Verdicts)
 			}
 			s.Knobs = []scenario.Knob{{Name: k.Name}}
-			if r := run(t, s, 1, Options{}); r.Kept {
+			noticed := slices.ContainsFunc(try().Verdicts, func(v promise.Verdict) bool {
+				return !v.Kept() && (!stored || v.Promise == string(scenario.JobsLinearizable))
+			})
+			if !noticed {
 				t.Error("no promise notices that the key is ignored")
 			}
 		})
 	}
+	if rows := len(keyScenarios) + len(storedKeys); rows != len(seen) {
+		t.Errorf("%d rows for %d keys", rows, len(seen))
+	}
+}
+
+// writeAndReadBack runs s with a client that writes a job with all storedKeys and reads it back.
+func writeAndReadBack(t *testing.T, s *scenario.Scenario) *Result {
+	l, err := Open(s, 1, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	put := script.Put(orrery.Job{
+		Name: "a", Schedule: "@manually", DisplayName: "A", Description: "a job", Owner: "ops", OwnerEmail: "ops@example.org",
+		Metadata: map[string]string{"team": "ops"}, Labels: map[string]string{"tier": "1"},
+		Executor: "shell", ExecutorConfig: map[string]string{"command": "true"}, Processors: map[string]map[string]string{"log": {}},
+	})
+	get := &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "a", Consistent: true}}}
+	for _, r := range []*orrerypb.Request{put, get} {
+		l.Pass(5 * time.Second)
+		if err := l.Ask(r, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.Pass(5 * time.Second)
+	return l.Finish()
 }

@@ -51,6 +51,7 @@ func notified(t *trial) {
 			}
 		}
 		n.judgeWatched(x)
+		n.checkUnwanted(x)
 	}
 }
 
@@ -141,6 +142,23 @@ func (n notices) judgeNoticed(x *execution, owed owed) {
 	}
 	n.breach(owed.since, "execution %d of %s %s at %s, but %s was never told, in %d tries; the run ended at %s",
 		x.id, x.job.name, did[owed.kind], moment(owed.since), who, len(tries), moment(n.End))
+}
+
+// checkUnwanted checks that no start or end is reported that the job's notify.on excludes.
+func (n notices) checkUnwanted(x *execution) {
+	if x.version == nil || x.version.def.Notify.On == orrery.NotifyDefault {
+		return
+	}
+	n.judged++
+	for _, kind := range []string{store.NotificationBefore, store.NotificationAfter} {
+		for _, own := range []bool{true, false} {
+			tries := n.tries[telling{x.id, kind, own}]
+			if len(tries) > 0 && !slices.ContainsFunc(x.owed, func(o owed) bool { return o.kind == kind && o.own == own }) {
+				n.breach(tries[0].At, "a notification that execution %d of %s had %s was sent at %s, although notify.on excludes it",
+					x.id, x.job.name, did[kind], moment(tries[0].At))
+			}
+		}
+	}
 }
 
 // did describes what each kind of notification reports.

@@ -117,6 +117,7 @@ func drawJob(t *rapid.T) Job {
 		Delivery: drawMaybe(t, deliveries), OnLost: drawMaybe(t, onLosts), Everywhere: yes("everywhere"),
 		Zone: rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"), Gap: drawMaybe(t, gaps), Repeat: drawMaybe(t, repeats),
 		StartsAt: drawOptional(t), Expires: drawOptional(t), Disabled: yes("disabled"), Ephemeral: yes("ephemeral"), History: count("history"), Compat: drawMaybe(t, compats),
+		NotifyOn: drawMaybe(t, notifyOns), NotifyBefore: yes("notify-before"),
 	}
 	if yes("fails by chance") {
 		j.Fails = chance("fails")

@@ -38,7 +38,9 @@ type Job struct {
 	Timeout       time.Duration
 	Deadline      time.Duration
 	StartDeadline time.Duration
-	SlowAfter     time.Duration // also sends all news about the job to its own receiver
+	SlowAfter     time.Duration // also sends every kind of notification to the job's own webhook
+	NotifyOn      NotifyOn      // also gives the job its own webhook for ends
+	NotifyBefore  bool          // the job has its own webhook for starts
 	KillGrace     time.Duration
 	Delivery      Delivery
 	OnLost        OnLost
@@ -233,6 +235,18 @@ const (
 )
 
 var onLosts = vocabulary[OnLost]{kind: "rule for lost members", now: []OnLost{LostFails, LostRetries, LostWaits}}
+
+// NotifyOn selects the executions that cause notifications.
+type NotifyOn string
+
+// The values of notify-on.
+const (
+	NotifyAlways  NotifyOn = "always"
+	NotifyFailure NotifyOn = "failure"
+	NotifyNever   NotifyOn = "never"
+)
+
+var notifyOns = vocabulary[NotifyOn]{kind: "notification rule", now: []NotifyOn{NotifyAlways, NotifyFailure, NotifyNever}}
 
 // Gap is what happens to a due time that a change of clocks skips.
 type Gap string

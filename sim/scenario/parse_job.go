@@ -193,6 +193,8 @@ var jobOptions = []option[Job]{
 	duration("deadline", func(j *Job) *time.Duration { return &j.Deadline }),
 	duration("start-deadline", func(j *Job) *time.Duration { return &j.StartDeadline }),
 	duration("slow-after", func(j *Job) *time.Duration { return &j.SlowAfter }),
+	choice("notify-on", notifyOns, func(j *Job) *NotifyOn { return &j.NotifyOn }),
+	bare("notify-before", func(j *Job) *bool { return &j.NotifyBefore }),
 	duration("kill-grace", func(j *Job) *time.Duration { return &j.KillGrace }),
 	choice("delivery", deliveries, func(j *Job) *Delivery { return &j.Delivery }),
 	choice("on-lost", onLosts, func(j *Job) *OnLost { return &j.OnLost }),

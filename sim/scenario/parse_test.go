@@ -62,6 +62,8 @@ func TestOptionsOfJobsMeanWhatTheySay(t *testing.T) {
 		"deadline 5m":        {Deadline: 5 * time.Minute},
 		"start-deadline 1m":  {StartDeadline: time.Minute},
 		"slow-after 1m":      {SlowAfter: time.Minute},
+		"notify-on never":    {NotifyOn: NotifyNever},
+		"notify-before":      {NotifyBefore: true},
 		"kill-grace 5s":      {KillGrace: 5 * time.Second},
 		"delivery exclusive": {Delivery: Exclusive},
 		"on-lost wait":       {OnLost: LostWaits},

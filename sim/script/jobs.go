@@ -75,8 +75,15 @@ func Word(name string, j scenario.Job, start time.Time) orrery.Job {
 			Backoff: orrery.Backoff{Initial: j.Backoff.Initial, Factor: j.Backoff.Factor, Max: j.Backoff.Max, Jitter: int(j.Backoff.Jitter / 1000)},
 		},
 	}
+	webhook := orrery.Webhook{URL: "http://receivers.test/" + name}
 	if j.SlowAfter > 0 {
-		w.Notify = orrery.Notify{When: orrery.NewsAll, SlowAfter: j.SlowAfter, After: orrery.Webhook{URL: "http://receivers.test/" + name}}
+		w.Notify = orrery.Notify{When: orrery.NewsAll, SlowAfter: j.SlowAfter, After: webhook}
+	}
+	if j.NotifyOn != "" {
+		w.Notify.On, w.Notify.After = notifyOnWords[j.NotifyOn], webhook
+	}
+	if j.NotifyBefore {
+		w.Notify.Before = webhook
 	}
 	if j.Everywhere {
 		w.Targets = orrery.TargetsAll
@@ -132,6 +139,7 @@ var (
 	repeatWords     = map[scenario.Repeat]orrery.RepeatRule{scenario.RepeatLast: orrery.RepeatLast, scenario.RepeatBoth: orrery.RepeatBoth}
 	compatWords     = map[scenario.Compat]orrery.Compat{scenario.CompatNone: orrery.CompatNone, scenario.CompatDkron: orrery.CompatDkron}
 	newsWords       = map[scenario.News]orrery.News{scenario.NewsFailure: orrery.NewsFailure, scenario.NewsRecovery: orrery.NewsRecovery, scenario.NewsMissed: orrery.NewsMissed, scenario.NewsSlow: orrery.NewsSlow, scenario.NewsAll: orrery.NewsAll}
+	notifyOnWords   = map[scenario.NotifyOn]orrery.NotifyOn{scenario.NotifyAlways: orrery.NotifyAlways, scenario.NotifyFailure: orrery.NotifyFailure, scenario.NotifyNever: orrery.NotifyNever}
 	needWords       = map[scenario.Condition]orrery.NeedOn{scenario.OnFailure: orrery.NeedFailure, scenario.OnLoss: orrery.NeedLost, scenario.OnAlways: orrery.NeedAlways}
 )
 

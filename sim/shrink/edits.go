@@ -253,6 +253,8 @@ var jobDrops = []func(*scenario.Job){
 	func(j *scenario.Job) { j.Ephemeral = false },
 	func(j *scenario.Job) { j.History = 0 },
 	func(j *scenario.Job) { j.Compat = "" },
+	func(j *scenario.Job) { j.NotifyOn = "" },
+	func(j *scenario.Job) { j.NotifyBefore = false },
 }
 
 // jobLowerings reduce the remaining numbers and slow down the schedule.

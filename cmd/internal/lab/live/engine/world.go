@@ -279,6 +279,7 @@ func (w *world) some(chance *rand.Rand) *live.Member {
 func (w *world) word(name string, j scenario.Job) orrery.Job {
 	word := script.Word(name, j, w.scenario.Starts)
 	word.ExecutorConfig = map[string]string{"command": w.command(j)}
+	word.Notify.Before, word.Notify.After = orrery.Webhook{}, orrery.Webhook{} // there are no receivers
 	return word
 }
 
