@@ -1,6 +1,7 @@
 package orrery_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -8,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestEveryRuleIsHeld checks that what docs/dev/protocol.md names exists: each test, script
-// and scenario, and that each rule names at least one.
-func TestEveryRuleIsHeld(t *testing.T) {
+// TestEveryProtocolRuleHasATest checks that each rule in docs/dev/protocol.md names at least one test,
+// script or scenario, and that all of them exist.
+func TestEveryProtocolRuleHasATest(t *testing.T) {
 	text, err := os.ReadFile("docs/dev/protocol.md")
 	if err != nil {
 		t.Fatal(err)
@@ -25,11 +26,11 @@ func TestEveryRuleIsHeld(t *testing.T) {
 		rules++
 		names := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(cells[2], -1)
 		if len(names) == 0 {
-			t.Errorf("nothing holds the rule: %s", cells[1])
+			t.Errorf("no test for the rule: %s", cells[1])
 		}
 		for _, name := range names {
 			if !exists(tests, name[1]) {
-				t.Errorf("%s: there is no %s", strings.TrimSpace(cells[1]), name[1])
+				t.Errorf("%s: %s does not exist", strings.TrimSpace(cells[1]), name[1])
 			}
 		}
 	}
@@ -38,8 +39,7 @@ func TestEveryRuleIsHeld(t *testing.T) {
 	}
 }
 
-// exists says whether a name of the table stands for something: folder.TestName, a file,
-// or a scenario without its extension.
+// exists reports whether name is a test (folder.TestName), a file, or a scenario without its extension.
 func exists(tests map[string]bool, name string) bool {
 	if tests[name] {
 		return true
@@ -52,7 +52,7 @@ func exists(tests map[string]bool, name string) bool {
 	return false
 }
 
-// testsByFolder lists all tests of the module as folder.TestName; the root is "." too.
+// testsByFolder lists all tests of the module as folder.TestName; the root folder is ".".
 func testsByFolder(t *testing.T) map[string]bool {
 	tests := map[string]bool{}
 	for _, pattern := range []string{"*_test.go", "*/*_test.go", "*/*/*_test.go", "*/*/*/*_test.go", "*/*/*/*/*_test.go"} {
@@ -73,8 +73,8 @@ func testsByFolder(t *testing.T) map[string]bool {
 	return tests
 }
 
-// TestTheWayThroughTheCodeIsAsDescribed: each step of ARCHITECTURE.md names a file and functions in it.
-func TestTheWayThroughTheCodeIsAsDescribed(t *testing.T) {
+// TestArchitectureWalkthroughs checks that each step in ARCHITECTURE.md names a file, and functions in that file.
+func TestArchitectureWalkthroughs(t *testing.T) {
 	text, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
@@ -99,4 +99,71 @@ func TestTheWayThroughTheCodeIsAsDescribed(t *testing.T) {
 	if len(steps) < 14 {
 		t.Errorf("only %d steps were read: this test no longer sees the tables", len(steps))
 	}
+}
+
+var (
+	codeBlock    = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan     = regexp.MustCompile("`[^`\n]*`")
+	markdownLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	notInAnchor  = regexp.MustCompile(`[^\pL\pN_ -]`)
+)
+
+// TestLinksResolve checks every relative link and anchor in the Markdown pages.
+func TestLinksResolve(t *testing.T) {
+	pages := markdownPages(t)
+	links := 0
+	for page, text := range pages {
+		for _, link := range markdownLink.FindAllStringSubmatch(codeSpan.ReplaceAllString(text, ""), -1) {
+			if strings.Contains(link[1], "://") {
+				continue
+			}
+			links++
+			target, anchor, _ := strings.Cut(link[1], "#")
+			if target == "" {
+				target = filepath.Base(page)
+			}
+			target = filepath.Join(filepath.Dir(page), target)
+			if _, err := os.Stat(target); err != nil {
+				t.Errorf("%s: link to %s: %v", page, link[1], err)
+			} else if anchor != "" && !hasAnchor(pages[target], anchor) {
+				t.Errorf("%s: link to %s: no such heading", page, link[1])
+			}
+		}
+	}
+	if links < 100 {
+		t.Errorf("only %d links were read: this test no longer sees the pages", links)
+	}
+}
+
+// markdownPages returns the module's Markdown pages by path, without their code blocks.
+func markdownPages(t *testing.T) map[string]string {
+	pages := map[string]string{}
+	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (path == ".git" || path == "out" || entry.Name() == "testdata"):
+			return filepath.SkipDir
+		case filepath.Ext(path) != ".md":
+			return nil
+		}
+		text, err := os.ReadFile(path)
+		pages[path] = codeBlock.ReplaceAllString(string(text), "")
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pages
+}
+
+// hasAnchor reports whether the page has a heading with this anchor, as GitHub derives it.
+func hasAnchor(page, anchor string) bool {
+	for _, m := range heading.FindAllStringSubmatch(page, -1) {
+		if strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor {
+			return true
+		}
+	}
+	return false
 }
