@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,7 +57,9 @@ func TestTheExampleOfThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(page), "```go\n"+string(code)+"```\n") {
+	// Readers cannot import an internal package, so the page has them copy pluginpb into their module.
+	want := regexp.MustCompile(`"github.com/.*/pluginpb".*\n`).ReplaceAllString(string(code), "\"example.com/greet/pluginpb\"\n")
+	if !strings.Contains(string(page), "```go\n"+want+"```\n") {
 		t.Error("docs/plugins.md does not hold main.go as it is: copy it there")
 	}
 }
