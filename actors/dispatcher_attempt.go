@@ -233,7 +233,7 @@ func (d *Dispatcher) pursue(a *attempt) {
 			d.tellRun(a, m, nil) // it will not start it, but say whether it ever did
 		}
 	case a.cancelling != "":
-		d.tell(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling)})
+		d.tell(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling), Incarnation: a.incarnation})
 	case !a.held:
 		d.run(a, m)
 	case a.updated:

@@ -23,7 +23,7 @@ func (x *Executor) runAttempt(m *orrerypb.RunAttempt) {
 	}
 	if m.GetIncarnation() != x.env.Incarnation() && !x.env.Knob(KnobIgnoreIncarnation) {
 		x.env.Emit(ProbeForeignIncarnation)
-		x.refuseForeign(m)
+		x.refuseForeign(m.GetAttempt(), m.GetIncarnation())
 		return
 	}
 	if !x.mayStart(m) {
@@ -37,13 +37,13 @@ func (x *Executor) runAttempt(m *orrerypb.RunAttempt) {
 	x.begin(m)
 }
 
-// refuseForeign refuses an attempt that was assigned to another incarnation. The supervisor
-// would know it if an agent whose attempts it knows had begun it.
-func (x *Executor) refuseForeign(m *orrerypb.RunAttempt) {
-	if slices.Contains(x.boot.Former, m.GetIncarnation()) {
-		x.refuse(m.GetAttempt(), orrery.ReasonRefused)
+// refuseForeign refuses an attempt that was assigned to another incarnation and that the supervisor
+// does not have. It never started if the supervisor has outlived that incarnation; otherwise it may have.
+func (x *Executor) refuseForeign(ref *orrerypb.AttemptRef, incarnation uint64) {
+	if slices.Contains(x.boot.Former, incarnation) {
+		x.refuse(ref, orrery.ReasonRefused)
 	} else {
-		x.refuse(m.GetAttempt(), orrery.ReasonRestarted)
+		x.refuse(ref, orrery.ReasonRestarted)
 	}
 }
 
@@ -111,6 +111,8 @@ func (x *Executor) cancelAttempt(m *orrerypb.CancelAttempt) {
 	switch {
 	case h == nil && x.isOver(fence):
 		x.answerOver(m.GetAttempt())
+	case h == nil && m.GetIncarnation() != 0 && m.GetIncarnation() != x.env.Incarnation():
+		x.refuseForeign(m.GetAttempt(), m.GetIncarnation())
 	case h == nil:
 		x.env.Emit(ProbeCancelBeforeRun)
 		x.bar(m.GetAttempt(), orrery.Reason(m.GetReason()))

@@ -321,6 +321,17 @@ func TestACancelThatOvertakesItsAttemptBarsIt(t *testing.T) {
 	b.wantBegun(0)
 }
 
+// After a power loss the member cannot know whether the attempt ran, and must not say that it did not.
+func TestACancelForAnotherIncarnationDoesNotDenyTheStart(t *testing.T) {
+	b := newBench(t)
+	b.lead(benchTerm)
+	cancel := &orrerypb.CancelAttempt{Term: benchTerm, Attempt: attemptRef(1), Reason: "user", Incarnation: runOf(1).GetIncarnation() + 1}
+	for range 2 {
+		b.give(cancel)
+		b.want(b.taken(), refusedOf(1, orrery.ReasonRestarted))
+	}
+}
+
 func TestACancelEndsTheProcessOnceAndForItsReason(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)

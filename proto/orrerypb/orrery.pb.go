@@ -7292,6 +7292,7 @@ type CancelAttempt struct {
 	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
 	Attempt       *AttemptRef            `protobuf:"bytes,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Incarnation   uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // the one that the attempt was assigned to; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7345,6 +7346,13 @@ func (x *CancelAttempt) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *CancelAttempt) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
 }
 
 // UpdateAttempt: Dispatcher to Executor: a later edit changed whether a second start
@@ -11077,11 +11085,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"l\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x8e\x01\n" +
 	"\rCancelAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"v\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
+	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"v\n" +
 	"\rUpdateAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12 \n" +
