@@ -8,17 +8,17 @@ import (
 // ClusterConfig holds the settings that all members must share. They are part of the replicated
 // state. Zero fields mean their defaults.
 type ClusterConfig struct {
-	Zone            string        // of jobs without one; "" is UTC
+	Zone            string        // for jobs without a time zone; "" is UTC
 	LostAfter       time.Duration // silence after which a member's attempts are lost; 0 is 30 s
 	HeartbeatEvery  time.Duration // 0 is 1 s
 	MisfireAfter    time.Duration // younger due times simply fire late; 0 is 10 s
-	MaxClockSkew    time.Duration // the cluster's time is set in one step when it differs more from most members' clocks; 0 is 2 s
+	MaxClockSkew    time.Duration // the cluster's time is stepped when it differs more from most members' clocks; 0 is 2 s
 	HistoryMaxBytes int64         // over all jobs; 0 is 256 MB
 	HistoryMaxAge   time.Duration // 0 is 30 days
 	RequestsKept    int           // stored answers for retried writes; 0 is 50 000
 	RequestsMaxAge  time.Duration // 0 is 1 h
 	DkronPlacement  bool          // a job whose tags give no count runs on every matching member, as with CompatDkron
-	Compat          Compat        // of jobs without one; CompatDefault is CompatNone
+	Compat          Compat        // for jobs that set none; CompatDefault is CompatNone
 	Notify          ClusterNotify // what the members' own webhooks receive
 }
 
@@ -53,11 +53,11 @@ func setDefault[T comparable](field *T, value T) {
 }
 
 // Knob names a rule that a simulation breaks on purpose, to check that a promise detects it.
-// Production cannot turn one.
+// Knobs cannot be turned on in production.
 type Knob struct {
 	Name      string
-	Component string // that has the rule: Scheduler, Store, raft, …
-	Breaks    string // what goes wrong when it is turned
+	Component string // owner of the rule: Scheduler, Store, raft, …
+	Breaks    string // what goes wrong when it is on
 }
 
 // Knobs are the knobs of one package.

@@ -22,7 +22,7 @@ import (
 func NeedsShell(command string) (operator string, ok bool) {
 	words := splitCommand(command)
 	program, at := programOf(words)
-	interpreted := false // an interpreter stands before the word
+	interpreted := false // an interpreter precedes the word
 	for i, w := range words {
 		isScript := program == "ssh" || interpreted && scriptOption.MatchString(words[i-1].text)
 		if operator := operatorIn(words, i, program, at, isScript); operator != "" {
@@ -104,8 +104,8 @@ func splitCommand(command string) (words []commandWord) {
 	return words
 }
 
-// before are programs that run another program given as an argument.
-var before = []string{"sudo", "doas", "nohup", "nice", "ionice", "setsid", "env", "time", "timeout", "flock"}
+// launchers are programs that run another program given as an argument.
+var launchers = []string{"sudo", "doas", "nohup", "nice", "ionice", "setsid", "env", "time", "timeout", "flock"}
 
 var (
 	amount     = regexp.MustCompile(`^[\d.]+[smhd]?$`) // of nice, of timeout
@@ -122,7 +122,7 @@ var (
 func programOf(words []commandWord) (name string, at int) {
 	for i, w := range words {
 		name := path.Base(w.text)
-		if !strings.HasPrefix(name, "-") && !amount.MatchString(name) && !assignment.MatchString(w.text) && !slices.Contains(before, name) {
+		if !strings.HasPrefix(name, "-") && !amount.MatchString(name) && !assignment.MatchString(w.text) && !slices.Contains(launchers, name) {
 			return name, i
 		}
 	}
@@ -251,8 +251,8 @@ var (
 		sha256sum shred sort tail tar touch unlink unzip wc xz zcat zstd`)
 )
 
-// takesPattern reports whether the program reads a word as a pattern or a script with operators
-// of its own.
+// takesPattern reports whether the program reads a word as a pattern or a script, with its own
+// operators.
 func takesPattern(words []commandWord, i int, program string, at int) bool {
 	if i > 0 && patternOption.MatchString(words[i-1].text) {
 		return true
@@ -263,17 +263,17 @@ func takesPattern(words []commandWord, i int, program string, at int) bool {
 	return program == "expr" || !slices.ContainsFunc(words[at+1:i], func(w commandWord) bool { return !strings.HasPrefix(w.text, "-") })
 }
 
-// doubtCommand warns of a command that probably runs as something other than was meant. shell is
-// the option as written.
-func doubtCommand(command, shell string) string {
+// warnCommand warns of a command that probably does not run as intended. shell is the option as
+// written.
+func warnCommand(command, shell string) string {
 	if words, err := shellquote.Split(command); err == nil && len(words) == 1 && strings.Contains(words[0], " ") && !strings.HasPrefix(words[0], "/") {
-		return "command: its quotes make all of it the name of one program; remove them if it has arguments"
+		return "command: the quotes make the whole text the program's name; remove them if it has arguments"
 	}
-	if doubt := cmp.Or(doubtCharacters(command), doubtInterpreter(command, shell)); doubt != "" || shell != "" {
-		return doubt
+	if warning := cmp.Or(warnCharacters(command), warnInterpreter(command, shell)); warning != "" || shell != "" {
+		return warning
 	}
 	if operator, ok := NeedsShell(command); ok {
-		return fmt.Sprintf("command: runs in %s because of its %s; write shell: true to hide this warning, or shell: false to run it without a shell", DefaultShell, operator)
+		return fmt.Sprintf("command: runs in %s because it contains %s; write shell: true to hide this warning, or shell: false to run it without a shell", DefaultShell, operator)
 	}
 	if word := patternIn(command); word != "" {
 		program, _, _ := strings.Cut(command, " ")
@@ -282,34 +282,34 @@ func doubtCommand(command, shell string) string {
 	return ""
 }
 
-// otherLetters matches characters that word processors, web pages and input methods put in place of those of a
-// command: another space between its words, also one without a width; a dash before an option; and a program in
-// full-width letters. Within a text they may be meant.
-var otherLetters = regexp.MustCompile(`[!-~][\x{a0}\x{2000}-\x{200b}\x{202f}\x{2060}\x{3000}\x{feff}][-\w/.'"$]` +
+// lookAlikeChars matches look-alikes that word processors, web pages and input methods put into a
+// command: an unusual or zero-width space between words, a dash before an option, and a program
+// name in full-width letters. Elsewhere in a text they may be intended.
+var lookAlikeChars = regexp.MustCompile(`[!-~][\x{a0}\x{2000}-\x{200b}\x{202f}\x{2060}\x{3000}\x{feff}][-\w/.'"$]` +
 	`|(?:^|[\s;|&])[\x{2010}-\x{2015}\x{2212}\x{ff0d}][\x{2010}-\x{2015}\x{2212}\x{ff0d}\w]|^[\x{ff21}-\x{ff5a}]`)
 
 // control matches a control character other than a tab or a line end.
 var control = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]|\r[^\r\n]`)
 
-// doubtCharacters warns of characters that are invisible, or look like others.
-func doubtCharacters(command string) string {
+// warnCharacters warns of characters that are invisible, or look like others.
+func warnCharacters(command string) string {
 	if i := strings.IndexAny(command, "“”„‘’"); i >= 0 {
-		return fmt.Sprintf("command: %s is a letter to programs and shells, not a quotation mark; write \" or '", character(command[i:]))
+		return fmt.Sprintf("command: shells do not treat %s as a quotation mark; write \" or '", character(command[i:]))
 	}
-	if found := otherLetters.FindString(command); found != "" {
+	if found := lookAlikeChars.FindString(command); found != "" {
 		i := strings.IndexFunc(found, func(r rune) bool { return r > '~' })
 		r, _ := utf8.DecodeRuneInString(found[i:])
-		return fmt.Sprintf("command: has the character %U, which only looks like a space, a hyphen or a letter; type it again", r)
+		return fmt.Sprintf("command: contains %U, which only looks like a space, a hyphen or a letter; retype it", r)
 	}
 	if found := control.FindString(command); found != "" {
-		return fmt.Sprintf("command: has the control character %s, which YAML and JSON read from a backslash between double quotes; write the backslash twice to keep it", character(found))
+		return fmt.Sprintf("command: contains the control character %s, probably from a backslash in a double-quoted YAML or JSON string; double the backslash to keep it", character(found))
 	}
 	return ""
 }
 
-// doubtInterpreter warns of a command that is written for another interpreter than it gets. A
-// shell that is named, even /bin/sh, is taken to be the right one.
-func doubtInterpreter(command, shell string) string {
+// warnInterpreter warns of a command that is written for a different interpreter than the one
+// that runs it. An explicitly named shell, even /bin/sh, is assumed to be right.
+func warnInterpreter(command, shell string) string {
 	if name := path.Base(shell); ignoresScript(name) {
 		return fmt.Sprintf("shell: %s does not run a script that follows -c; save the script as a file and run that", name)
 	}
@@ -319,13 +319,13 @@ func doubtInterpreter(command, shell string) string {
 	}
 	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
 	if line, ok := strings.CutPrefix(first, "#!"); ok {
-		const says = "command: runs in " + DefaultShell + ", whatever its first line says; "
+		const prefix = "command: runs in " + DefaultShell + ", which ignores its #! line; "
 		program, options := interpreterOf(line)
 		switch name := path.Base(program); {
 		case options || !slices.Contains(shells, name) && !strings.HasPrefix(name, "python"):
-			return says + "save it as a file and run that"
+			return prefix + "save it as a file and run that"
 		case name != "sh":
-			return says + "write shell: " + program
+			return prefix + "write shell: " + program
 		}
 	}
 	syntax := bashSyntaxIn(command)

@@ -10,23 +10,23 @@ import (
 	"github.com/kballard/go-shellquote"
 )
 
-// Compat says by whose rules a job runs where schedulers differ.
+// Compat selects whose rules a job follows where schedulers differ.
 type Compat uint8
 
 const (
-	CompatDefault Compat = iota // by the cluster's
-	CompatNone                  // by our own
-	CompatDkron                 // by Dkron's: see docs/dkron.md
+	CompatDefault Compat = iota // the cluster's setting
+	CompatNone                  // Orrery's rules
+	CompatDkron                 // Dkron's rules: see docs/dkron.md
 )
 
 // Validate rejects a value without a name.
-func (w Compat) Validate() error { return compatWords.check(w) }
+func (w Compat) Validate() error { return compatNames.check(w) }
 
-// This file translates what a job for Dkron leaves unsaid into our settings, so that nothing else
-// needs to know Dkron's rules. The exceptions are in Placement, which also has an older setting, and
-// where the state counts runs: see store.
+// This file translates Dkron's implicit defaults into our settings, so that little else needs to
+// know Dkron's rules. The exceptions are Placement, which also has an older setting, and the run
+// counters in package store.
 
-// asDkron reports whether the job runs by Dkron's rules.
+// asDkron reports whether the job follows Dkron's rules.
 func (j Job) asDkron(cfg ClusterConfig) bool { return cmp.Or(j.Compat, cfg.Compat) == CompatDkron }
 
 // ignoresTimezone reports whether the job's Timezone has no effect on its schedule: Dkron only
@@ -38,7 +38,7 @@ func (j Job) ignoresTimezone(cfg ClusterConfig) bool {
 // dkronHistory is how many executions of a job Dkron keeps.
 const dkronHistory = 100
 
-// withDkronDefaults sets what Dkron does if a definition does not say otherwise.
+// withDkronDefaults sets unset fields to Dkron's defaults.
 func (j Job) withDkronDefaults() Job {
 	setDefault(&j.History, dkronHistory)
 	setDefault(&j.Retry.Node, RetrySame)
@@ -61,20 +61,20 @@ func (j Job) withDkronDefaults() Job {
 	return j
 }
 
-// dkronOptions are the options with which an executor does by default what it does in Dkron.
+// dkronOptions are the option values that reproduce the defaults of Dkron's executors.
 var dkronOptions = map[string]map[string]string{
 	ExecutorShell: {"shell": "false", "keep_children": "true"},
 	ExecutorHTTP:  {"expectCode": "100-599", "redirectPost": "true"},
 }
 
-// splitAsDkron makes a command that runs without a shell consist of the words that Dkron passes on.
-// One that Dkron cannot split is left as it is.
+// splitAsDkron requotes a command that runs without a shell, so that it has the arguments that
+// Dkron would pass. A command that Dkron cannot split is left unchanged.
 func (j *Job) splitAsDkron() {
 	if shell, err := strconv.ParseBool(j.ExecutorConfig["shell"]); err == nil && shell {
 		return
 	}
 	j.ExecutorConfig["shell"] = "false"
-	if words, ok := dkronWords(j.ExecutorConfig["command"]); ok && len(words) > 0 {
+	if words, ok := dkronSplit(j.ExecutorConfig["command"]); ok && len(words) > 0 {
 		j.ExecutorConfig["command"] = shellquote.Join(words...)
 	}
 }
@@ -95,23 +95,23 @@ func dkronVariables(text string) (object string, differs bool) {
 		}
 		values[p.Name] = p.Value
 	}
-	object, _ = compactJSON(values) // texts always succeed
+	object, _ = compactJSON(values) // cannot fail for strings
 	return object, differs
 }
 
-// doubtSplit warns of a command that was probably meant for a shell.
-func (j Job) doubtSplit() []string {
+// warnSplit warns of a command that was probably meant for a shell.
+func (j Job) warnSplit() []string {
 	operator, ok := NeedsShell(j.ExecutorConfig["command"])
 	if !ok || j.Executor != ExecutorShell || j.withDkronDefaults().ExecutorConfig["shell"] != "false" {
 		return nil
 	}
-	return []string{"executor_config: command: runs without a shell in spite of its " + operator + ", as in Dkron; write shell: true to have one"}
+	return []string{"executor_config: command: contains " + operator + " but runs without a shell, as in Dkron; write shell: true to use one"}
 }
 
-// dkronWords splits a command as Dkron does without a shell, whose rules are not a shell's: \t and \n
+// dkronSplit splits a command as Dkron does without a shell, whose rules are not a shell's: \t and \n
 // are a tab and a line break, a substitution is one word, and everything from the first operator on is
 // dropped. ok is false if Dkron fails to split it.
-func dkronWords(command string) (words []string, ok bool) {
+func dkronSplit(command string) (words []string, ok bool) {
 	var word strings.Builder
 	begun, escaped := false, false
 	var quote rune // ' or ", ` in a substitution, ) in one that begins with $(
@@ -169,15 +169,15 @@ func dkronWords(command string) (words []string, ok bool) {
 	return words, quote == 0 && !escaped
 }
 
-// followDkron gives the schedule Dkron's rules. A local time that a change of clocks skips is never due
-// there, and one that it repeats is due twice.
+// followDkron applies Dkron's DST rules: a skipped local time is never due, and a repeated one is
+// due twice.
 func (s *ScheduleSpec) followDkron() {
 	s.Compat = CompatDkron
 	setDefault(&s.DST, DST{Gap: GapSkip, Repeat: RepeatBoth})
 }
 
-// sumOf returns what Dkron draws the values of ~ from.
-func sumOf(name string) (sum uint64) {
+// dkronSeed returns the seed from which Dkron derives the values of ~.
+func dkronSeed(name string) (sum uint64) {
 	for _, r := range name {
 		sum += uint64(r)
 	}

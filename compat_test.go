@@ -28,17 +28,17 @@ func TestDkronWords(t *testing.T) {
 		`; a`:                    nil,
 		``:                       nil,
 	} {
-		words, ok := dkronWords(command)
+		words, ok := dkronSplit(command)
 		if !ok || !slices.Equal(words, want) {
 			t.Errorf("%s: %q, %v; want %q", command, words, ok, want)
 		}
-		again, ok := dkronWords(shellquote.Join(words...))
+		again, ok := dkronSplit(shellquote.Join(words...))
 		if !ok || !slices.Equal(again, want) {
 			t.Errorf("%s: split again: %q, want %q", command, again, want)
 		}
 	}
 	for _, command := range []string{`echo "a`, `echo 'a`, `(a)`, `a)`, `echo a\`, "echo `a"} {
-		if words, ok := dkronWords(command); ok {
+		if words, ok := dkronSplit(command); ok {
 			t.Errorf("%s: %q, want an error", command, words)
 		}
 	}
@@ -154,7 +154,7 @@ func TestOptionsThatDkronIgnores(t *testing.T) {
 // A command that was meant for a shell has none in Dkron, and is not told that it has one here.
 func TestACommandWithoutTheShellThatItNeeds(t *testing.T) {
 	j := Job{Name: "a", Schedule: "@manually", Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": "echo a; echo b"}}
-	want := []string{"executor_config: command: runs without a shell in spite of its ;, as in Dkron; write shell: true to have one"}
+	want := []string{"executor_config: command: contains ; but runs without a shell, as in Dkron; write shell: true to use one"}
 	if got := j.Warnings(ClusterConfig{Compat: CompatDkron}, time.Now()); !slices.Equal(got, want) {
 		t.Errorf("warnings %q, want %q", got, want)
 	}

@@ -76,8 +76,8 @@ type Decision struct {
 // from there, with the current time.
 //
 // If now is before head, because the caller is early or its clock is behind, the result is the
-// zero Decision with Next = head. So it is for a zero head, of a schedule that is never due
-// again.
+// zero Decision with Next = head. The same holds for a zero head, which means that the schedule
+// is never due again.
 //
 // The cost grows with the number of fires and p.Max, not with the length of the gap.
 func Decide(s *Schedule, p MisfirePolicy, head, now time.Time) Decision {
@@ -163,19 +163,18 @@ func latest(s *Schedule, head, at time.Time) time.Time {
 	return head
 }
 
-// Follow returns the due time of s that takes the place of next, where next was computed from
-// another release of the zone data, or in another zone: a job that was next due at nine by the old
-// clock is next due at nine by the new one. last is the latest due time that was decided; zero:
-// none was. written is when the job was last written.
+// Follow recomputes a job's next due time after its zone or the zone data changed: a job that was
+// next due at 09:00 under the old rules is next due at 09:00 under those of s. next is the old
+// due time, last the latest decided one (zero: none), and written the job's last write.
 //
-// What was decided does not come again, and what the old clock had not reached yet is not left
-// out, though it may have passed by now. Two runs that an hour parts can be one on that day: a
-// moment that was decided is decided. For a job that was written since, or whose due times are not
-// the former ones turned by some hours, the answer is what an edit would give: the next due time
-// after last and written. Where nothing changed it is next; zero: there is none.
+// No decided due time is repeated, and none that was still ahead under the old rules is dropped,
+// even if it has passed by now. Two runs an hour apart may merge on that day. If the job was
+// written after last, or its due times are not just shifted by a few hours, the result is the
+// same as for an edit: the first due time after last and written. If nothing changed, it is
+// next. Zero means none.
 //
-// moved says that next came of a Follow. Then last is of an older clock than next, which says
-// nothing about how far the clock is off now.
+// moved means that next is itself a result of Follow. last then stems from even older rules, and
+// says nothing about the current shift.
 func (s *Schedule) Follow(next, last, written time.Time, moved bool) time.Time {
 	if !written.Before(next) {
 		written = next.Add(-1) // the only due time, which had just passed when the job was written
@@ -183,33 +182,33 @@ func (s *Schedule) Follow(next, last, written time.Time, moved bool) time.Time {
 	if !last.After(written) {
 		return s.Next(written)
 	}
-	turns := s.zone.turnsBefore(next)
+	shifts := s.zone.shiftsBefore(next)
 	if moved {
-		turns = turns[:1] // it is not off
+		shifts = shifts[:1] // no shift
 	}
-	for _, turn := range turns {
-		at := next.Add(turn)
-		if at.After(last) && s.Next(at.Add(-1)).Equal(at) && s.Prev(at.Add(-1)).Sub(last).Abs() <= maxTurn {
+	for _, shift := range shifts {
+		at := next.Add(shift)
+		if at.After(last) && s.Next(at.Add(-1)).Equal(at) && s.Prev(at.Add(-1)).Sub(last).Abs() <= maxShift {
 			return at
 		}
 	}
 	return s.Next(last)
 }
 
-// maxTurn is by how much clocks are turned at most, but for zones that changed sides of the date line.
-const maxTurn = 3 * time.Hour
+// maxShift is the largest clock change, except in zones that moved across the date line.
+const maxShift = 3 * time.Hour
 
-// turnsBefore are the ways in which the clock may have been believed to be off at a moment: not at
-// all, then by as much as it differs from what it showed in the two years before. What older data
-// expect of a clock is that it goes on as it did.
-func (z *zone) turnsBefore(at time.Time) []time.Duration {
+// shiftsBefore returns the shifts by which older zone data may be wrong at an instant: zero, then
+// the difference to each offset of the previous two years. Older data assume that the zone keeps
+// its rules.
+func (z *zone) shiftsBefore(at time.Time) []time.Duration {
 	unix := at.Unix()
-	turns := []time.Duration{0}
+	shifts := []time.Duration{0}
 	last := z.spanAt(unix)
 	for i := last; i >= 0 && z.until(i) > unix-2*366*secondsPerDay; i-- {
-		if turn := time.Duration(z.spans[i].offset-z.spans[last].offset) * time.Second; !slices.Contains(turns, turn) {
-			turns = append(turns, turn)
+		if shift := time.Duration(z.spans[i].offset-z.spans[last].offset) * time.Second; !slices.Contains(shifts, shift) {
+			shifts = append(shifts, shift)
 		}
 	}
-	return turns
+	return shifts
 }

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// Code tells callers how to handle an error. The set is closed: the HTTP API maps each code to
-// a status, the command line to an exit code.
+// Code classifies an error by what the caller can do about it. The set is closed: the HTTP API
+// maps each code to a status, the command line to an exit code.
 type Code string
 
 const (
@@ -74,7 +74,7 @@ func checkInstant(field string, t time.Time, before int) error {
 	if t.IsZero() || t.Unix() > 0 && year < before {
 		return nil
 	}
-	return Invalidf("%s in the year %d: must be after 1970-01-01T00:00:00Z and before the year %d; leave it out for none", field, year, before)
+	return Invalidf("%s in the year %d: must be after 1970-01-01T00:00:00Z and before the year %d; omit the field for no limit", field, year, before)
 }
 
 func checkDuration(field string, d time.Duration) error {
@@ -85,12 +85,12 @@ func checkDuration(field string, d time.Duration) error {
 }
 
 // checkCount checks a number whose zero means the default.
-func checkCount(field string, n, most int) error {
+func checkCount(field string, n, limit int) error {
 	switch {
 	case n < 0:
 		return Invalidf("%s %d: must not be negative", field, n)
-	case n > most:
-		return Invalidf("%s %d: must be at most %d", field, n, most)
+	case n > limit:
+		return Invalidf("%s %d: must be at most %d", field, n, limit)
 	}
 	return nil
 }
@@ -162,31 +162,36 @@ func character(text string) string {
 
 func rfc3339(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
-// Nearest returns the known name that is most similar to name, counting typing mistakes, or ""
-// if none is similar. Among equals, the first wins.
+// Nearest returns the known name with the smallest [TypoDistance] to name, or "" if none is
+// close. It ignores case and separators. The first name wins a tie.
 func Nearest(name string, known []string) string {
 	plain := strings.NewReplacer("_", "", "-", "", ".", "", " ", "")
 	name = plain.Replace(strings.ToLower(name))
 	if len(name) > maxNameBytes {
 		return ""
 	}
-	nearest, least := "", 1+max(1, len(name)/3) // with more mistakes it is another word
+	nearest, least := "", 1+max(1, len(name)/3) // with more typos it is a different word
 	for _, k := range known {
-		if d := mistakes(name, plain.Replace(strings.ToLower(k))); d < least {
+		if d := TypoDistance(name, plain.Replace(strings.ToLower(k))); d < least {
 			nearest, least = k, d
 		}
 	}
 	return nearest
 }
 
-// mistakes counts missing, extra, changed and transposed bytes.
-func mistakes(a, b string) int {
-	before, row := make([]int, len(b)+1), make([]int, len(b)+1)
+// EditDistance returns the Levenshtein distance: the number of bytes to insert, delete or
+// replace to turn a into b.
+func EditDistance(a, b string) int { return editDistance(a, b, 2) }
+
+// TypoDistance is like [EditDistance], but counts a swap of two adjacent bytes as one edit.
+func TypoDistance(a, b string) int { return editDistance(a, b, 1) }
+
+func editDistance(a, b string, swapCost int) int {
+	before, row, next := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
 	for i := 1; i <= len(a); i++ {
-		next := make([]int, len(b)+1)
 		next[0] = i
 		for j := 1; j <= len(b); j++ {
 			cost := 1
@@ -195,10 +200,10 @@ func mistakes(a, b string) int {
 			}
 			next[j] = min(next[j-1]+1, row[j]+1, row[j-1]+cost)
 			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				next[j] = min(next[j], before[j-2]+1)
+				next[j] = min(next[j], before[j-2]+swapCost)
 			}
 		}
-		before, row = row, next
+		before, row, next = row, next, before
 	}
 	return row[len(b)]
 }

@@ -15,7 +15,7 @@ type ExecutionID uint64
 // AttemptID identifies one attempt of an execution on one of its slots.
 type AttemptID struct {
 	Execution ExecutionID
-	Slot      int // index among the chosen members, from 0; not one of the slots that bound what a member runs
+	Slot      int // index among the chosen members, from 0; unrelated to Candidate.Slots
 	N         int // from 1
 }
 
@@ -34,6 +34,7 @@ const (
 	CauseManual                     // requested by a user
 	CauseChain                      // the jobs it needs have ended
 	CauseBackfill                   // a user requested a past due time
+	CauseBoot                       // a member's machine booted; the execution runs on that member
 )
 
 // Outcome is how an execution, or one of its slots, ended. OutcomeNone means that it is still
@@ -84,12 +85,20 @@ const (
 	ReasonRefused       Reason = "refused"      // the member refused to start it
 	ReasonShutdown      Reason = "shutdown"     // the member was stopped
 	ReasonStartFailed   Reason = "start_failed" // the process could not be started
+	ReasonOver          Reason = "over"         // the job had expired, or was ephemeral and done
+	ReasonRestored      Reason = "restored"     // dropped by a restore: it may have run since the backup
+
+	// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member:
+	// none matches, or the matching ones are full. It also marks a due time that was skipped
+	// because it could wait no longer, or because another one was already waiting.
+	ReasonUnplaced Reason = "unplaced"
 )
 
 // Reasons lists all reasons except ReasonNone.
 var Reasons = []Reason{
 	ReasonExit, ReasonTimeout, ReasonDeadline, ReasonStartDeadline, ReasonUser, ReasonReplaced, ReasonOverlap, ReasonQueueFull, ReasonMisfire, ReasonUnplaced,
 	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff, ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
+	ReasonOver, ReasonRestored,
 }
 
 // Result is how an attempt ended, as reported by its member.
@@ -109,15 +118,6 @@ const MaxOutputTail = 1 << 10
 
 // MaxChainOutput is how many bytes of a parent's output its children receive.
 const MaxChainOutput = 4 << 10
-
-// CauseBoot is the cause of an execution started by the boot of a machine. The execution
-// belongs to the member on that machine.
-const CauseBoot CauseKind = CauseBackfill + 1
-
-// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member: none
-// matches, or the matching ones are full. It also applies to a due time that was skipped
-// because it could wait no longer, or not behind another one that waits.
-const ReasonUnplaced Reason = "unplaced"
 
 // UnplacedPolicy returns the job's policy for due times that find no member within
 // MisfireAfter. If the schedule has a Grace, they wait that long.
@@ -187,8 +187,8 @@ func (r Retry) Delay(n int, identity uint64) time.Duration {
 	return time.Duration(min(uint64(delay-spread)+drawn, math.MaxInt64))
 }
 
-// Patience returns how long an attempt that may only run on one member waits for it after the
-// back-off: as long as a back-off may last.
+// Patience returns how long an attempt that is pinned to one member waits for it after the
+// back-off: the maximum back-off.
 func (r Retry) Patience() time.Duration { return r.Backoff.WithDefaults().Max }
 
 // nominal returns the delay after attempt n without jitter. A delay of so few nanoseconds that

@@ -26,7 +26,7 @@ type Job struct {
 	Schedule  string // see ParseSchedule; "" only with Needs: the job runs after others
 	Timezone  string // IANA name; "" is the one that Schedule names, or the cluster's
 	DST       DST
-	StartsAt  time.Time // not due before it, nor run after others; the anchor of @every; zero: none
+	StartsAt  time.Time // no scheduled or chained runs before it; the anchor of @every; zero: none
 	ExpiresAt time.Time // no due time from then on; zero: none
 	Disabled  bool
 	Ephemeral bool // deleted after its first success
@@ -39,8 +39,8 @@ type Job struct {
 	Overlap     Overlap
 	QueueLimit  int // executions that may wait, with OverlapQueue; 0 is 1
 	QueueKeep   QueueKeep
-	MaxParallel int // executions at once, with OverlapAllow; 0 is no limit
-	Priority    int // of executions that wait for a member, the highest is placed first; -100 to 100
+	MaxParallel int // concurrent executions, with OverlapAllow; 0 is no limit
+	Priority    int // among executions waiting for a member, the highest is placed first; -100 to 100
 
 	Misfire       Misfire
 	MisfireWindow time.Duration // how far back a missed due time is still caught up; 0 is 24 h, NoTime is not at all
@@ -198,8 +198,8 @@ const (
 	defaultHistory       = 20
 )
 
-// NoHistory is the History of a job that keeps no closed execution but its latest failure. It is no number that
-// anybody writes by mistake.
+// NoHistory is the History of a job that keeps no closed execution except its latest failure.
+// The value is unlikely to be written by mistake.
 const NoHistory = math.MinInt32
 
 // WithDefaults returns j with all defaults explicit, so stored jobs keep their meaning when a
@@ -254,7 +254,7 @@ func CommandLine(executor string, option func(name string) string) string {
 // ScheduleSpec returns everything that determines the job's due times. created is when the job
 // was first accepted; zero means now. It anchors @every if the job has no start time, so edits
 // do not shift the phase. It is rounded down to whole seconds, so the first due time may come
-// up to a second early, but never at once.
+// up to a second early, but never immediately.
 func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) ScheduleSpec {
 	spec := ScheduleSpec{
 		Text:      j.Schedule,
@@ -278,7 +278,7 @@ func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) ScheduleSpec {
 // SameSchedule reports whether two versions of a job have the same due times. It compares what
 // the user wrote: equivalent schedules that are written differently count as different.
 func (j Job) SameSchedule(other Job) bool {
-	return j.Name == other.Name && // from which ~ draws
+	return j.Name == other.Name && // ~ derives its values from the name
 		j.Compat == other.Compat &&
 		j.Schedule == other.Schedule &&
 		j.Timezone == other.Timezone &&
@@ -287,8 +287,8 @@ func (j Job) SameSchedule(other Job) bool {
 		j.ExpiresAt.Equal(other.ExpiresAt)
 }
 
-// Location returns the zone by whose clock the job is due: its own, the one that its schedule names, or the
-// cluster's.
+// Location returns the time zone of the job's schedule: its Timezone, the zone that the schedule
+// names, or the cluster's.
 func (j Job) Location(cfg ClusterConfig) (*time.Location, error) {
 	_, named, _ := cutZone(strings.TrimSpace(j.Schedule))
 	return LoadZone(cmp.Or(j.Timezone, named, cfg.WithDefaults().Zone))
@@ -380,14 +380,14 @@ func ancestors(name string, needs func(string) []string) (all []string, set map[
 	return all, set
 }
 
-// Depths returns the length of the longest chain of needs below each job: those of depth 0 need
-// none, and a job is written after all that have less. needs has the jobs that each runs after.
-// A chain ends where it closes a cycle.
+// Depths returns the length of the longest dependency chain below each job. Jobs of depth 0 need
+// no others, so writing jobs by ascending depth writes parents first. needs maps each job to the
+// jobs it runs after. A chain ends where it closes a cycle.
 func Depths(needs map[string][]string) map[string]int {
 	depths := make(map[string]int, len(needs))
 	type visit struct {
 		job         string
-		next, depth int32 // the need to look at, and the depth by those before it
+		next, depth int32 // the next need to visit, and the depth from the earlier ones
 	}
 	var path []visit // recursion would take ten times the memory for a long chain
 	for _, job := range slices.Sorted(maps.Keys(needs)) {

@@ -16,10 +16,10 @@ import (
 // is full.
 type Notify struct {
 	On        NotifyOn
-	When      News          // 0: On decides; otherwise On is NotifyDefault, and people and After get only this
-	SlowAfter time.Duration // how long an execution may run before it is NewsSlow; 0: derived from earlier ones
+	When      News          // 0: On decides; otherwise On must be NotifyDefault, and After and alerting receivers get only these events
+	SlowAfter time.Duration // how long an execution may run before it is NewsSlow; 0: derived from earlier runs
 	Before    Webhook       // called when an execution starts: its first attempt is assigned
-	After     Webhook       // called when an execution that was not skipped ends, and for news
+	After     Webhook       // called when an execution that was not skipped ends, and for the events in When
 }
 
 // Webhook is a request to a receiver. Without a URL, none is sent. Its texts are templates; see
@@ -46,12 +46,12 @@ const (
 type ClusterNotify struct {
 	Before bool // starts
 	After  NotifyEnds
-	When   News // for receivers that only get news; 0: NewsFailure and NewsRecovery
+	When   News // for alerting receivers; 0: NewsFailure and NewsRecovery
 }
 
 // Validate returns nil, or an Error with code Invalid.
 func (c ClusterNotify) Validate() error {
-	return cmp.Or(notifyEndWords.check(c.After), Notify{When: c.When}.checkWhen())
+	return cmp.Or(notifyEndNames.check(c.After), Notify{When: c.When}.checkWhen())
 }
 
 // NotifyEnds selects the ends of executions that are reported.
@@ -63,28 +63,37 @@ const (
 	NotifyEndsAll
 )
 
-// TellsStart reports whether the start of an execution is sent to the job's own webhook, and to
-// those of the members.
-func (n Notify) TellsStart(c ClusterNotify) (own, members bool) {
-	told := n.On == NotifyDefault || n.On == NotifyAlways
-	return told && n.Before.URL != "", told && c.Before
+// NotifiesStart reports whether the start of an execution is sent to the job's own webhook, and
+// to those of the members.
+func (n Notify) NotifiesStart(c ClusterNotify) (own, members bool) {
+	on := n.On == NotifyDefault || n.On == NotifyAlways
+	return on && n.Before.URL != "", on && c.Before
 }
 
-// TellsEnd is like TellsStart, for the end of an execution that was not skipped, of a job
+// NotifiesEnd is like NotifiesStart, for the end of an execution that was not skipped, in a job
 // without When.
-func (n Notify) TellsEnd(c ClusterNotify, how Outcome) (own, members bool) {
+func (n Notify) NotifiesEnd(c ClusterNotify, how Outcome) (own, members bool) {
 	failed := how == OutcomeFailed || how == OutcomeLost
-	told := n.On == NotifyDefault || n.On == NotifyAlways || n.On == NotifyFailure && failed
+	on := n.On == NotifyDefault || n.On == NotifyAlways || n.On == NotifyFailure && failed
 	wanted := c.After == NotifyEndsAll || c.After == NotifyEndsFailure && (failed || n.On == NotifyAlways)
-	return told && n.After.URL != "", told && wanted
+	return on && n.After.URL != "", on && wanted
 }
+
+// Deprecated: Use [Notify.NotifiesStart].
+func (n Notify) TellsStart(c ClusterNotify) (own, members bool) { return n.NotifiesStart(c) }
+
+// Deprecated: Use [Notify.NotifiesEnd].
+func (n Notify) TellsEnd(c ClusterNotify, o Outcome) (own, members bool) { return n.NotifiesEnd(c, o) }
+
+// Deprecated: Use [Notify.Receivers].
+func (n Notify) Tells(c ClusterNotify, o Occasion) (bool, Audience) { return n.Receivers(c, o) }
 
 // maxWebhookBytes bounds the texts of one webhook; a long payload template is 2 KiB. A full
 // outbox, each entry with its webhook, takes 80 MB at most.
 const maxWebhookBytes = 8 << 10
 
 func (j Job) checkNotify(ClusterConfig) error {
-	return cmp.Or(notifyOnWords.check(j.Notify.On), j.Notify.checkWhen())
+	return cmp.Or(notifyOnNames.check(j.Notify.On), j.Notify.checkWhen())
 }
 
 func (j Job) checkSlowAfter(ClusterConfig) error {
@@ -109,33 +118,33 @@ func (h Webhook) validate(field string) error {
 	if err := h.check(field); err != nil {
 		return err
 	}
-	if err := checkTemplate(field+".url", h.URL, contextURL); err != nil {
+	if err := checkTemplate(field+".url", h.URL, escapeURL); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
-		if err := checkTemplate(field+".headers["+quoted(name)+"]", h.Headers[name], contextHeader); err != nil {
+		if err := checkTemplate(field+".headers["+quoted(name)+"]", h.Headers[name], escapeHeader); err != nil {
 			return err
 		}
 	}
-	return checkTemplate(field+".payload", h.Payload, contextText)
+	return checkTemplate(field+".payload", h.Payload, escapeText)
 }
 
 // Warnings lists, one per line, valid settings of a job's webhooks that are probably mistakes.
 func (n Notify) Warnings() (all []string) {
 	for field, hook := range map[string]Webhook{"notify.before": n.Before, "notify.after": n.After} {
-		if doubt := hook.doubt(); doubt != "" {
-			all = append(all, field+".payload: "+doubt)
+		if warning := hook.warning(); warning != "" {
+			all = append(all, field+".payload: "+warning)
 		}
 	}
-	if doubt := n.doubtWhen(); doubt != "" {
-		all = append(all, doubt)
+	if warning := n.warnWhen(); warning != "" {
+		all = append(all, warning)
 	}
 	slices.Sort(all)
 	return all
 }
 
-// doubt finds a body that is declared as JSON but is not.
-func (h Webhook) doubt() string {
+// warning finds a body that is declared as JSON but is not.
+func (h Webhook) warning() string {
 	if h.Payload == "" {
 		return ""
 	}
@@ -170,7 +179,7 @@ func (h Webhook) Receiver() string {
 func (h Webhook) check(field string) error {
 	if h.URL == "" {
 		if len(h.Headers) > 0 || h.Payload != "" {
-			return Invalidf("%s.url: missing: expected one, such as https://example.org/hook, where headers or a payload are given", field)
+			return Invalidf("%s.url: missing: headers and payload require a URL such as https://example.org/hook", field)
 		}
 		return nil
 	}
@@ -179,19 +188,19 @@ func (h Webhook) check(field string) error {
 		size += len(t.text)
 	}
 	if size > maxWebhookBytes {
-		return Invalidf("%s: %d bytes of texts: must be at most %d", field, size, maxWebhookBytes)
+		return Invalidf("%s: %d bytes of text: must be at most %d", field, size, maxWebhookBytes)
 	}
 	text, isSecret := h.plainURL()
 	u, err := url.Parse(text)
 	if err != nil || !isSecret && u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		return Invalidf("%s.url %s: expected one that begins with http:// or https:// and names a host", field, quoted(h.URL))
+		return Invalidf("%s.url %s: expected an http:// or https:// URL with a host", field, quoted(h.URL))
 	}
 	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
 		if !headerName(name) {
 			return Invalidf("%s.headers %s: expected a name of letters, digits and '-'", field, quoted(name))
 		}
 		if !headerValue(strings.TrimSpace(h.Headers[name])) {
-			return Invalidf("%s.headers[%s]: its value has a line break or another control character", field, quoted(name))
+			return Invalidf("%s.headers[%s]: the value contains a line break or another control character", field, quoted(name))
 		}
 	}
 	return nil
@@ -199,7 +208,7 @@ func (h Webhook) check(field string) error {
 
 // CheckPayload checks the payload in the given field, as [Webhook.Validate] does.
 func CheckPayload(field, text string) error {
-	if err := checkTemplate(field, text, contextText); err != nil {
+	if err := checkTemplate(field, text, escapeText); err != nil {
 		return err
 	}
 	return Webhook{Payload: text}.checkNoSecrets(field)
@@ -220,7 +229,7 @@ func headerName(name string) bool {
 	return name != ""
 }
 
-// headerValue never shows the value: it may be a secret.
+// headerValue reports whether a header value is free of control characters.
 func headerValue(value string) bool {
 	for i := range len(value) {
 		if b := value[i]; b < ' ' && b != '\t' || b == 0x7f {
@@ -238,51 +247,51 @@ func (h Webhook) appendTexts(all []fieldText, field string) []fieldText {
 	return appendPairs(all, field+".headers", h.Headers)
 }
 
-// News is the set of events of a job that are reported to people who only want to hear of
-// problems. The zero value is empty.
+// News is a set of alert events: the problems of a job, and its recovery. The zero value is
+// empty.
 type News uint8
 
 const (
 	NewsFailure  News = 1 << iota // an execution failed or was lost
-	NewsRecovery                  // the first success after other news
+	NewsRecovery                  // the first success after one of the other events
 	NewsMissed                    // an execution did not start in time
 	NewsSlow                      // an execution takes longer than it should; reported while it runs
 
 	NewsAll = 1<<iota - 1
 
-	// newsUsual applies if neither the job nor the cluster says otherwise.
-	newsUsual = NewsFailure | NewsRecovery
+	// defaultNews applies if neither the job nor the cluster says otherwise.
+	defaultNews = NewsFailure | NewsRecovery
 )
 
-// newsWords are the names in job definitions, in bit order.
-var newsWords = []string{"failure", "recovery", "missed", "slow"}
+// newsNames are the names in job definitions, in bit order.
+var newsNames = []string{"failure", "recovery", "missed", "slow"}
 
-// ParseNews parses words such as failure. Duplicates are allowed.
-func ParseNews(words []string) (all News, err error) {
-next:
-	for _, word := range words {
-		for i, known := range newsWords {
-			if word == known {
-				all |= 1 << i
-				continue next
-			}
+// ParseNews parses event names such as failure. Duplicates are allowed.
+func ParseNews(names []string) (all News, err error) {
+	for _, name := range names {
+		i := slices.Index(newsNames, name)
+		if i < 0 {
+			return 0, Invalidf("%s: expected %s", quoted(name), orList(newsNames))
 		}
-		return 0, Invalidf("%s: expected %s or %s", quoted(word), strings.Join(newsWords[:len(newsWords)-1], ", "), newsWords[len(newsWords)-1])
+		all |= 1 << i
 	}
 	return all, nil
 }
 
-// Words is the inverse of ParseNews; it returns nil for the empty set.
-func (n News) Words() (words []string) {
-	for i, word := range newsWords {
+// Names is the inverse of ParseNews; it returns nil for the empty set.
+func (n News) Names() (names []string) {
+	for i, name := range newsNames {
 		if n&(1<<i) != 0 {
-			words = append(words, word)
+			names = append(names, name)
 		}
 	}
-	return words
+	return names
 }
 
-func (n News) String() string { return strings.Join(n.Words(), ", ") }
+// Deprecated: Use [News.Names].
+func (n News) Words() []string { return n.Names() }
+
+func (n News) String() string { return strings.Join(n.Names(), ", ") }
 
 // Occasion is a reportable event of an execution: that it ended, did not start, or takes too
 // long.
@@ -292,7 +301,7 @@ type Occasion struct {
 	Ended    Outcome // OutcomeNone: not about an end
 }
 
-// wants reports whether n includes any news in o.
+// wants reports whether n includes any event in o.
 func (n News) wants(o Occasion) bool {
 	return n&o.News != 0 || n&NewsRecovery != 0 && n&o.Recovers != 0
 }
@@ -302,13 +311,13 @@ type Audience uint8
 
 const (
 	AudienceAll      Audience = iota
-	AudienceRegular           // all except those that only get news
+	AudienceRegular           // all except those that only get alerts
 	AudienceWatchers          // only those that track every execution themselves
 	AudienceNone
 )
 
 // StartAudience returns which of the members' receivers are notified of the start of an
-// execution, if TellsStart says that any are.
+// execution, if NotifiesStart says that any are.
 func (n Notify) StartAudience() Audience {
 	if n.When != 0 {
 		return AudienceWatchers
@@ -316,11 +325,11 @@ func (n Notify) StartAudience() Audience {
 	return AudienceAll
 }
 
-// Tells returns who is notified of an occasion: the job's own webhook, and the members'
-// receivers.
-func (n Notify) Tells(c ClusterNotify, o Occasion) (own bool, members Audience) {
+// Receivers reports whether the job's own webhook is notified of an occasion, and which of the
+// members' receivers are.
+func (n Notify) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
 	members = AudienceNone
-	wants := cmp.Or(n.When, c.When, newsUsual).wants(o)
+	wants := cmp.Or(n.When, c.When, defaultNews).wants(o)
 	switch {
 	case n.When != 0:
 		own = n.After.URL != "" && wants
@@ -331,13 +340,13 @@ func (n Notify) Tells(c ClusterNotify, o Occasion) (own bool, members Audience) 
 			members = AudienceWatchers
 		}
 	case o.Ended == OutcomeNone:
-		if told := n.On == NotifyDefault || n.On == NotifyAlways; told && wants && c.After != NotifyEndsNone {
+		if on := n.On == NotifyDefault || n.On == NotifyAlways; on && wants && c.After != NotifyEndsNone {
 			members = AudienceAll
 		}
 	default:
-		var told bool
-		own, told = n.TellsEnd(c, o.Ended)
-		if told {
+		var toMembers bool
+		own, toMembers = n.NotifiesEnd(c, o.Ended)
+		if toMembers {
 			members = AudienceRegular
 			if wants || n.On == NotifyAlways {
 				members = AudienceAll
@@ -348,14 +357,14 @@ func (n Notify) Tells(c ClusterNotify, o Occasion) (own bool, members Audience) 
 }
 
 // Slow returns how long an execution may run before it is reported as slow; 0 means no limit.
-// longest is what most recent executions stayed within, or 0 if unknown; usual reports that the
-// result was derived from it.
+// longest is the duration that most recent executions stayed within, or 0 if unknown; usual
+// reports that the result was derived from it.
 func (n Notify) Slow(longest time.Duration) (after time.Duration, usual bool) {
 	switch {
 	case n.SlowAfter > 0:
 		return n.SlowAfter, false
 	case longest > 0:
-		return max((slowFactor * longest).Round(time.Minute), slowLeast), true
+		return max((slowFactor * longest).Round(time.Minute), minSlow), true
 	}
 	return 0, false
 }
@@ -365,25 +374,25 @@ const (
 	// half on a busy day, but few double.
 	slowFactor = 2
 
-	// slowLeast is for jobs that take seconds: nobody wants to be woken because one took a
-	// minute.
-	slowLeast = 10 * time.Minute
+	// minSlow is the minimum, for jobs that take seconds: one run of a minute is not worth an
+	// alert.
+	minSlow = 10 * time.Minute
 )
 
 func (n Notify) checkWhen() error {
 	switch {
 	case n.When > NewsAll:
-		return Invalidf("notify.when: %d is no set of news", uint8(n.When))
+		return Invalidf("notify.when: %d is not a valid set of events", uint8(n.When))
 	case n.When != 0 && n.On != NotifyDefault:
-		return Invalidf("notify.on %s and notify.when both say what is told: give one of them", n.On)
+		return Invalidf("notify.on %s conflicts with notify.when; set only one of them", n.On)
 	}
 	return nil
 }
 
-func (n Notify) doubtWhen() string {
+func (n Notify) warnWhen() string {
 	switch {
 	case n.When == NewsRecovery:
-		return "notify.when: recovery only follows other news: add failure, missed or slow"
+		return "notify.when: recovery is only sent after another event; add failure, missed or slow"
 	case n.SlowAfter > 0 && n.When != 0 && n.When&NewsSlow == 0:
 		return "notify.slow_after has no effect: add slow to notify.when"
 	}
@@ -394,23 +403,23 @@ func (n Notify) doubtWhen() string {
 // values and payload can use {{.JobName}} and the other fields. The first group has Dkron's
 // names.
 type Notice struct {
-	Report        string // all of it, for people
+	Report        string // a human-readable summary
 	JobName       string
 	ReportingNode string // the leader
 	StartTime     time.Time
 	FinishedAt    time.Time // zero: still running
 	Success       bool
 	NodeName      string
-	Output        string // the tail that the record keeps; of each member, if several ended like this
+	Output        string // the tail that the record keeps; of each member, if several had this outcome
 
 	Kind      string // before, after, missed or slow
-	News      string // failure, recovery, missed or slow; "": it is none
+	News      string // failure, recovery, missed or slow; "": not an alert
 	Execution uint64
 	Outcome   string // none before its end
 	Reason    string
 	Cause     string
 	Due       time.Time // zero: it was not scheduled
-	Members   string    // how it ended on each of several members; "": it ran on one
+	Members   string    // the outcome on each of several members; "": it ran on one
 	Attempt   int
 	ExitCode  int // 0 only for a success or a start; 255: unknown
 }
@@ -458,12 +467,12 @@ func (h Webhook) FillSecrets(n Notice, secrets map[string]string) (Webhook, erro
 
 func (h Webhook) fill(n Notice, secrets secretValues) (filled Webhook, err error) {
 	filled = Webhook{Headers: map[string]string{}, Payload: n.summary()}
-	if filled.URL, err = fillLine(h.URL, contextURL, n, secrets); err != nil {
+	if filled.URL, err = fillLine(h.URL, escapeURL, n, secrets); err != nil {
 		return Webhook{}, Errorf(CodeOf(err), "url: %v", err)
 	}
 	given := "" // content type
 	for name, value := range h.Headers {
-		if filled.Headers[name], err = fillLine(value, contextHeader, n, secrets); err != nil {
+		if filled.Headers[name], err = fillLine(value, escapeHeader, n, secrets); err != nil {
 			return Webhook{}, Errorf(CodeOf(err), "headers[%s]: %v", quoted(name), err)
 		}
 		if strings.EqualFold(name, "Content-Type") {
@@ -492,18 +501,18 @@ func (h Webhook) fillPayload(n Notice, secrets secretValues, given string) (text
 		}
 		return text, kind, err
 	}
-	at := contextText
+	at := escapeText
 	if strings.HasPrefix(strings.ToLower(given), formType) {
-		at = contextForm
+		at = escapeForm
 	}
-	f, err := newFilling("payload", h.Payload, at)
+	f, err := parseTemplate("payload", h.Payload, at)
 	if err != nil {
 		return "", "", err
 	}
 	if f.json {
 		kind = "application/json"
 	}
-	if err := f.lookUp(secrets); err != nil {
+	if err := f.resolveSecrets(secrets); err != nil {
 		return "", "", Errorf(CodeOf(err), "payload: %v", err)
 	}
 	text, err = f.fill(n)
@@ -512,14 +521,14 @@ func (h Webhook) fillPayload(n Notice, secrets secretValues, given string) (text
 
 // fillLine executes the template of an address or a header. If that fails, the text is left
 // unchanged, unless a secret is missing.
-func fillLine(text string, at context, n Notice, secrets secretValues) (string, error) {
+func fillLine(text string, at escaping, n Notice, secrets secretValues) (string, error) {
 	if whole := secretWhole.FindStringSubmatch(text); whole != nil {
 		value, err := secrets(whole[1])
 		return strings.TrimSpace(value), err
 	}
 	if strings.Contains(text, "{{") {
-		if f, err := newFilling("webhook", text, at); err == nil {
-			if err := f.lookUp(secrets); err != nil {
+		if f, err := parseTemplate("webhook", text, at); err == nil {
+			if err := f.resolveSecrets(secrets); err != nil {
 				return "", err
 			}
 			if line, err := f.fill(n); err == nil {
@@ -531,13 +540,13 @@ func fillLine(text string, at context, n Notice, secrets secretValues) (string, 
 }
 
 // toJSON encodes a value as JSON. Invalid UTF-8 is replaced.
-func toJSON(value any) wholeJSON {
+func toJSON(value any) rawJSON {
 	text, err := compactJSON(value)
 	if err != nil {
-		return "null" // no value of a template is none of JSON's
+		return "null" // unreachable: every template value can be encoded
 	}
-	return wholeJSON(text)
+	return rawJSON(text)
 }
 
-// wholeJSON is a value that is already JSON.
-type wholeJSON string
+// rawJSON is a value that is already JSON.
+type rawJSON string

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 	"text/template/parse"
@@ -28,41 +29,41 @@ const (
 )
 
 var (
-	errTooLong = fmt.Errorf("the text is longer than %d bytes", maxFilled)
-	errTooMuch = errors.New("its functions make too much text")
-	errLayout  = fmt.Errorf("the layout of a time is longer than %d bytes", maxLayout)
+	errTooLong = fmt.Errorf("template output is longer than %d bytes", maxFilled)
+	errTooMuch = errors.New("template functions process too much text")
+	errLayout  = fmt.Errorf("time layout is longer than %d bytes", maxLayout)
 )
 
 // These functions wrap every value and every condition.
 const (
-	fillingName = "filled"
-	holdingName = "holds"
+	valueFunction     = "filled"
+	conditionFunction = "holds"
 )
 
-// layoutName is the function that wraps time layouts that are not constants.
-const layoutName = "layout"
+// layoutFunction is the function that wraps time layouts that are not constants.
+const layoutFunction = "layout"
 
-// context is where a template's values appear.
-type context uint8
+// escaping selects how a template's values are escaped, by where they appear.
+type escaping uint8
 
 const (
-	contextText context = iota
-	contextForm
-	contextURL
-	contextHeader
+	escapeText escaping = iota
+	escapeForm
+	escapeURL
+	escapeHeader
 )
 
-// filling is a parsed template that can be executed repeatedly.
-type filling struct {
+// hookTemplate is a parsed template that can be executed repeatedly.
+type hookTemplate struct {
 	name     string // for errors
 	template *template.Template
 	walked   templateWalk
-	context  context
+	escaping escaping
 	json     bool // the text around the values is JSON
 	secrets  map[string]secretText
 
 	written
-	mend bool // values outside JSON strings are encoded as JSON, and strings may contain line breaks
+	repair bool // encode values outside JSON strings as JSON, and escape line breaks inside strings
 }
 
 // written is the state of the output so far.
@@ -77,9 +78,9 @@ type written struct {
 // startsJSON matches the beginning of a JSON object, array or string.
 var startsJSON = regexp.MustCompile(`^\s*"|[{\[]\s*["{\[]`)
 
-// newFilling parses a template and wraps its values and conditions in our functions.
-func newFilling(name, text string, at context) (*filling, error) {
-	f := &filling{name: name, context: at, walked: templateWalk{name: name}}
+// parseTemplate parses a template and wraps its values and conditions in our functions.
+func parseTemplate(name, text string, at escaping) (*hookTemplate, error) {
+	f := &hookTemplate{name: name, escaping: at, walked: templateWalk{name: name}}
 	var err error
 	if f.template, err = template.New(name).Funcs(f.functions()).Parse(text); err != nil {
 		return nil, templateError(name, err)
@@ -87,33 +88,33 @@ func newFilling(name, text string, at context) (*filling, error) {
 	if f.walked.list(f.template.Tree.Root, true); f.walked.err == nil && len(f.template.Templates()) > 1 {
 		f.walked.refuse("define")
 	}
-	f.json = at <= contextForm && startsJSON.MatchString(f.walked.around.String())
+	f.json = at <= escapeForm && startsJSON.MatchString(f.walked.around.String())
 	return f, f.walked.err
 }
 
 // fill executes the template. If the result should be JSON but is not, it is tried again with
-// mend set.
-func (f *filling) fill(n Notice) (string, error) {
+// repair set.
+func (f *hookTemplate) fill(n Notice) (string, error) {
 	text, err := f.execute(n, false)
 	switch {
 	case err != nil:
 		return "", err
-	case f.context == contextHeader:
+	case f.escaping == escapeHeader:
 		return strings.TrimSpace(text), nil
-	case f.json && f.context == contextText && !json.Valid([]byte(text)):
-		if mended, err := f.execute(n, true); err == nil && json.Valid([]byte(mended)) {
-			return mended, nil
+	case f.json && f.escaping == escapeText && !json.Valid([]byte(text)):
+		if repaired, err := f.execute(n, true); err == nil && json.Valid([]byte(repaired)) {
+			return repaired, nil
 		}
 	}
 	return text, nil
 }
 
-func (f *filling) execute(n Notice, mend bool) (string, error) {
-	f.written, f.mend = written{}, mend
+func (f *hookTemplate) execute(n Notice, repair bool) (string, error) {
+	f.written, f.repair = written{}, repair
 	data := struct {
 		Notice
-		Success truth
-	}{n, truth(n.Success)}
+		Success textBool
+	}{n, textBool(n.Success)}
 	if err := f.template.Execute(f, data); err != nil {
 		return "", templateError(f.name, err)
 	}
@@ -121,15 +122,15 @@ func (f *filling) execute(n Notice, mend bool) (string, error) {
 }
 
 // Write receives the template's own text and the escaped values.
-func (f *filling) Write(b []byte) (int, error) {
+func (f *hookTemplate) Write(b []byte) (int, error) {
 	if f.text.Len()+len(b) > maxFilled {
 		return 0, errTooLong
 	}
 	for _, c := range b {
 		switch {
-		case f.context == contextURL:
+		case f.escaping == escapeURL:
 			f.query = f.query || c == '?'
-		case f.mend && f.quoted && c < ' ': // a literal line break
+		case f.repair && f.quoted && c < ' ': // a literal line break
 			f.text.WriteString(strings.Trim(string(toJSON(string(c))), `"`))
 			continue
 		case f.escaped:
@@ -145,7 +146,7 @@ func (f *filling) Write(b []byte) (int, error) {
 }
 
 // value escapes a value for its context.
-func (f *filling) value(value any) (string, error) {
+func (f *hookTemplate) value(value any) (string, error) {
 	if err := f.spend(value); err != nil {
 		return "", err
 	}
@@ -155,13 +156,13 @@ func (f *filling) value(value any) (string, error) {
 	}
 	_, isSecret := value.(secretText)
 	switch {
-	case f.context == contextURL && isSecret:
+	case f.escaping == escapeURL && isSecret:
 		return secretInURL(f.text.String(), text), nil
-	case f.context == contextURL && !f.query:
+	case f.escaping == escapeURL && !f.query:
 		return escapePath(text), nil
-	case f.context == contextURL, f.context == contextForm:
+	case f.escaping == escapeURL, f.escaping == escapeForm:
 		return escapeQuery(text), nil
-	case f.context == contextHeader:
+	case f.escaping == escapeHeader:
 		return strings.Map(func(r rune) rune {
 			if r < ' ' || r == 0x7f {
 				return ' '
@@ -172,15 +173,15 @@ func (f *filling) value(value any) (string, error) {
 	return text, nil
 }
 
-func (f *filling) inJSON(value any, text string) string {
-	if _, whole := value.(wholeJSON); whole {
+func (f *hookTemplate) inJSON(value any, text string) string {
+	if _, whole := value.(rawJSON); whole {
 		return text
 	}
 	quoted := string(toJSON(text))
 	switch value.(type) {
-	case truth, bool, int, int64, uint64, float64:
+	case textBool, bool, int, int64, uint64, float64:
 	default:
-		if f.mend && !f.quoted {
+		if f.repair && !f.quoted {
 			if strings.HasPrefix(text, `"`) && json.Valid([]byte(text)) {
 				return text
 			}
@@ -190,11 +191,11 @@ func (f *filling) inJSON(value any, text string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// truth is a boolean that also compares as text, as Dkron's fields are texts.
-type truth bool
+// textBool is a boolean that also compares as text, as Dkron's fields are texts.
+type textBool bool
 
-func (t truth) String() string               { return fmt.Sprint(bool(t)) }
-func (t truth) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
+func (t textBool) String() string               { return fmt.Sprint(bool(t)) }
+func (t textBool) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
 
 func textOf(value any) string {
 	if text, is := value.(string); is {
@@ -204,7 +205,7 @@ func textOf(value any) string {
 }
 
 // spend counts the bytes that functions are given.
-func (f *filling) spend(values ...any) error {
+func (f *hookTemplate) spend(values ...any) error {
 	for _, value := range values {
 		f.spent += 16 // for the work of each call
 		if v := reflect.ValueOf(value); v.Kind() == reflect.String {
@@ -219,7 +220,7 @@ func (f *filling) spend(values ...any) error {
 
 // functions returns Go's template functions that produce text, with their input counted, and
 // ours. Comparisons treat values as equal if they print the same, so .Success equals "true".
-func (f *filling) functions() template.FuncMap {
+func (f *hookTemplate) functions() template.FuncMap {
 	counted := func(do func(...any) string) func(...any) (string, error) {
 		return func(values ...any) (string, error) {
 			if err := f.spend(values...); err != nil {
@@ -240,27 +241,27 @@ func (f *filling) functions() template.FuncMap {
 		return false, f.spend(append(others, value)...)
 	}
 	return template.FuncMap{
-		fillingName:    f.value,
-		holdingName:    holds,
-		layoutName:     layoutOf,
-		secretFunction: func(name string) secretText { return f.secrets[name] },
-		"json":         func(value any) (wholeJSON, error) { return toJSON(value), f.spend(value) },
-		"eq":           equal,
-		"ne":           func(value, other any) (bool, error) { same, err := equal(value, other); return !same, err },
-		"not":          func(value any) bool { is, _ := template.IsTrue(holds(value)); return !is },
-		"slice":        cutText,
-		"print":        counted(fmt.Sprint),
-		"println":      counted(fmt.Sprintln),
-		"html":         counted(template.HTMLEscaper),
+		valueFunction:     f.value,
+		conditionFunction: condition,
+		layoutFunction:    layoutOf,
+		secretFunction:    func(name string) secretText { return f.secrets[name] },
+		"json":            func(value any) (rawJSON, error) { return toJSON(value), f.spend(value) },
+		"eq":              equal,
+		"ne":              func(value, other any) (bool, error) { same, err := equal(value, other); return !same, err },
+		"not":             func(value any) bool { is, _ := template.IsTrue(condition(value)); return !is },
+		"slice":           cutText,
+		"print":           counted(fmt.Sprint),
+		"println":         counted(fmt.Sprintln),
+		"html":            counted(template.HTMLEscaper),
 		"js": counted(func(values ...any) string {
 			if f.json {
-				return fmt.Sprint(values...) // it is escaped there, too
+				return fmt.Sprint(values...) // it is escaped later, as JSON
 			}
 			return template.JSEscaper(values...)
 		}),
 		"urlquery": counted(func(values ...any) string {
-			if f.context == contextURL || f.context == contextForm && !f.json {
-				return fmt.Sprint(values...) // it is escaped there, as the context wants
+			if f.escaping == escapeURL || f.escaping == escapeForm && !f.json {
+				return fmt.Sprint(values...) // it is escaped later, for its position
 			}
 			return template.URLQueryEscaper(values...)
 		}),
@@ -268,8 +269,8 @@ func (f *filling) functions() template.FuncMap {
 	}
 }
 
-// holds converts a value for use as a condition: a zero time is false.
-func holds(value any) any {
+// condition converts a value for use as a condition: a zero time is false.
+func condition(value any) any {
 	if at, is := value.(time.Time); is && at.IsZero() {
 		return nil
 	}
@@ -295,7 +296,7 @@ func cutText(value any, bounds ...int) (string, error) {
 		from = min(max(bounds[0], 0), to)
 	case 0:
 	default:
-		return "", errors.New("expected a text, where to begin and where to end")
+		return "", errors.New("expected a string, a start and an end")
 	}
 	return strings.ToValidUTF8(text[from:to], ""), nil
 }
@@ -303,7 +304,7 @@ func cutText(value any, bounds ...int) (string, error) {
 // wideVerb matches formats with excessive widths.
 var wideVerb = regexp.MustCompile(`%[^a-zA-Z%]*(\*|[0-9]{4})`)
 
-func (f *filling) printf(format string, values ...any) (string, error) {
+func (f *hookTemplate) printf(format string, values ...any) (string, error) {
 	if wideVerb.MatchString(format) {
 		return "", errTooLong
 	}
@@ -337,7 +338,7 @@ type templateWalk struct {
 
 // refuse rejects actions that could make a template run forever. No notification needs them.
 func (w *templateWalk) refuse(action string) {
-	w.err = Invalidf("%s: {{%s}} is not accepted: expected values, if, with and functions", w.name, action)
+	w.err = Invalidf("%s: {{%s}} is not supported; use fields, if, with and functions", w.name, action)
 }
 
 // list walks part of a template. whole reports whether the dot is the execution there.
@@ -352,7 +353,7 @@ func (w *templateWalk) list(list *parse.ListNode, whole bool) {
 		case *parse.ActionNode:
 			w.pipe(n.Pipe, whole)
 			if len(n.Pipe.Decl) == 0 {
-				through(n.Pipe, fillingName)
+				through(n.Pipe, valueFunction)
 			}
 		case *parse.IfNode:
 			w.branches(&n.BranchNode, whole, whole)
@@ -368,7 +369,7 @@ func (w *templateWalk) list(list *parse.ListNode, whole bool) {
 
 func (w *templateWalk) branches(n *parse.BranchNode, whole, within bool) {
 	w.pipe(n.Pipe, whole)
-	through(n.Pipe, holdingName)
+	through(n.Pipe, conditionFunction)
 	w.list(n.List, within)
 	w.list(n.ElseList, whole)
 }
@@ -388,7 +389,7 @@ func (w *templateWalk) pipe(p *parse.PipeNode, whole bool) {
 		for _, arg := range command.Args {
 			w.operand(arg, whole)
 		}
-		layout := parse.NewIdentifier(layoutName).SetPos(command.Pos)
+		layout := parse.NewIdentifier(layoutFunction).SetPos(command.Pos)
 		switch isFormat := callsFormat(command.Args[0]); {
 		case isFormat && len(command.Args) == 1 && i > 0:
 			commands = append(commands, commandOf(layout))
@@ -445,18 +446,13 @@ var makesBytes = regexp.MustCompile(`^(Append|Marshal|Gob)`)
 func (w *templateWalk) methods(names []string) {
 	for _, name := range names {
 		if makesBytes.MatchString(name) {
-			w.err = Invalidf("%s: .%s is not accepted: write a time by .Format", w.name, name)
+			w.err = Invalidf("%s: .%s is not supported; format times with .Format", w.name, name)
 		}
 	}
 }
 
 func (w *templateWalk) field(name string) {
-	for _, known := range noticeFields {
-		if name == known {
-			return
-		}
-	}
-	if w.unknown == "" {
+	if w.unknown == "" && !slices.Contains(noticeFields, name) {
 		w.unknown = name
 	}
 }
@@ -466,14 +462,14 @@ var templateAction = regexp.MustCompile(`\{\{.*?\}\}`)
 
 // checkTemplate checks a new template: its names, and its execution for several sample
 // executions.
-func checkTemplate(name, text string, at context) error {
+func checkTemplate(name, text string, at escaping) error {
 	if !strings.Contains(text, "{{") {
 		if err := checkSecrets(text, secretWithin); err != nil {
 			return Invalidf("%s: %v", name, err)
 		}
 		return nil
 	}
-	f, err := newFilling(name, text, at)
+	f, err := parseTemplate(name, text, at)
 	if err != nil {
 		return err
 	}
@@ -482,9 +478,9 @@ func checkTemplate(name, text string, at context) error {
 		if near := Nearest(unknown, noticeFields); near != "" {
 			expected = "did you mean ." + near + "?"
 		}
-		return Invalidf("%s: {{.%s}} is nothing that is known of an execution: %s", name, unknown, expected)
+		return Invalidf("%s: {{.%s}} is not a field of an execution: %s", name, unknown, expected)
 	}
-	if err := f.lookUp(noSecrets); err != nil {
+	if err := f.resolveSecrets(noSecrets); err != nil {
 		return err
 	}
 	for _, n := range sampleNotices {

@@ -156,16 +156,16 @@ func TestNoValueBreaksItsPayload(t *testing.T) {
 			t.Skip("JSON cannot say it")
 		}
 		n := failure(output)
-		var said struct{ Text, Whole string }
-		if err := json.Unmarshal([]byte(sent(t, `{"text": "{{.Output}}", "whole": {{json .Output}}}`, "application/json", n).Payload), &said); err != nil || said.Text != output || said.Whole != output {
-			t.Fatalf("%q arrives as %q and %q: %v", output, said.Text, said.Whole, err)
+		var printed struct{ Text, Whole string }
+		if err := json.Unmarshal([]byte(sent(t, `{"text": "{{.Output}}", "whole": {{json .Output}}}`, "application/json", n).Payload), &printed); err != nil || printed.Text != output || printed.Whole != output {
+			t.Fatalf("%q arrives as %q and %q: %v", output, printed.Text, printed.Whole, err)
 		}
 		form, err := url.ParseQuery(sent(t, `payload={"text": "{{.Output}}", "channel": "#foo"}`, formType, n).Payload)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := json.Unmarshal([]byte(form.Get("payload")), &said); err != nil || said.Text != output {
-			t.Fatalf("%q arrives in a form as %q: %v", output, said.Text, err)
+		if err := json.Unmarshal([]byte(form.Get("payload")), &printed); err != nil || printed.Text != output {
+			t.Fatalf("%q arrives in a form as %q: %v", output, printed.Text, err)
 		}
 	})
 }
@@ -179,27 +179,27 @@ func TestTemplatesThatAreRefused(t *testing.T) {
 	formats, piped := long+`{{.StartTime.Format $a}}`, long+`{{$a | (.StartTime).Format}}`
 	appended := `{{$a := "1"}}{{$b := ""}}` + strings.Repeat(`{{$b = $.Due.AppendFormat $b (print $b $b $b)}}`, 40)
 	for payload, want := range map[string]string{
-		"{{.Exitcode}}":                               "payload: {{.Exitcode}} is nothing that is known of an execution: did you mean .ExitCode?",
-		"{{if .Success}}{{else}}{{.Job}}{{end}}":      "payload: {{.Job}} is nothing that is known of an execution: expected one of .Report, .JobName, ",
-		"{{with .Output}}{{$.Rapport}}{{end}}":        "payload: {{.Rapport}} is nothing that is known of an execution: did you mean .Report?",
+		"{{.Exitcode}}":                               "payload: {{.Exitcode}} is not a field of an execution: did you mean .ExitCode?",
+		"{{if .Success}}{{else}}{{.Job}}{{end}}":      "payload: {{.Job}} is not a field of an execution: expected one of .Report, .JobName, ",
+		"{{with .Output}}{{$.Rapport}}{{end}}":        "payload: {{.Rapport}} is not a field of an execution: did you mean .Report?",
 		"{{with .Output}}{{.JobName}}{{end}}":         `payload:1:18: <.JobName>: can't evaluate field JobName in type string`,
 		"{{.Report":                                   "payload:1: unclosed action",
 		"{{upper .JobName}}":                          `payload:1: function "upper" not defined`,
-		"{{range 1000000000}}{{end}}":                 "payload: {{range}} is not accepted: expected values, if, with and functions",
-		`{{define "a"}}{{end}}x`:                      "payload: {{define}} is not accepted: expected values, if, with and functions",
-		`{{define "a"}}{{end}}`:                       "payload: {{define}} is not accepted: expected values, if, with and functions",
-		`{{if .Output}}{{template "payload"}}{{end}}`: "payload: {{template}} is not accepted: expected values, if, with and functions",
-		`{{printf "%300000d" 1}}`:                     "payload: the text is longer than 262144 bytes",
-		`{{printf "%*d" 300000 1}}`:                   "payload: the text is longer than 262144 bytes",
-		twice:                                         "payload: its functions make too much text",
-		escaped:                                       "payload: its functions make too much text",
-		whole:                                         "payload: its functions make too much text",
-		queried:                                       "payload: its functions make too much text",
-		formats:                                       "payload: the layout of a time is longer than 1024 bytes",
-		piped:                                         "payload: the layout of a time is longer than 1024 bytes",
-		appended:                                      "payload: .AppendFormat is not accepted: write a time by .Format",
-		"{{.Due.MarshalJSON}}":                        "payload: .MarshalJSON is not accepted: write a time by .Format",
-		strings.Repeat("{{.Output}}", 600):            "payload: the text is longer than 262144 bytes",
+		"{{range 1000000000}}{{end}}":                 "payload: {{range}} is not supported; use fields, if, with and functions",
+		`{{define "a"}}{{end}}x`:                      "payload: {{define}} is not supported; use fields, if, with and functions",
+		`{{define "a"}}{{end}}`:                       "payload: {{define}} is not supported; use fields, if, with and functions",
+		`{{if .Output}}{{template "payload"}}{{end}}`: "payload: {{template}} is not supported; use fields, if, with and functions",
+		`{{printf "%300000d" 1}}`:                     "payload: template output is longer than 262144 bytes",
+		`{{printf "%*d" 300000 1}}`:                   "payload: template output is longer than 262144 bytes",
+		twice:                                         "payload: template functions process too much text",
+		escaped:                                       "payload: template functions process too much text",
+		whole:                                         "payload: template functions process too much text",
+		queried:                                       "payload: template functions process too much text",
+		formats:                                       "payload: time layout is longer than 1024 bytes",
+		piped:                                         "payload: time layout is longer than 1024 bytes",
+		appended:                                      "payload: .AppendFormat is not supported; format times with .Format",
+		"{{.Due.MarshalJSON}}":                        "payload: .MarshalJSON is not supported; format times with .Format",
+		strings.Repeat("{{.Output}}", 600):            "payload: template output is longer than 262144 bytes",
 	} {
 		err := CheckPayload("payload", payload)
 		if err == nil || !strings.HasPrefix(err.Error(), want) || CodeOf(err) != Invalid {

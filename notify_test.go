@@ -12,12 +12,12 @@ func TestWhoIsTold(t *testing.T) {
 	type told struct{ own, members bool }
 	start := func(on NotifyOn, c ClusterNotify) (w told) {
 		n := Notify{On: on, Before: Webhook{URL: "http://h"}}
-		w.own, w.members = n.TellsStart(c)
+		w.own, w.members = n.NotifiesStart(c)
 		return w
 	}
 	end := func(on NotifyOn, c ClusterNotify, how Outcome) (w told) {
 		n := Notify{On: on, After: Webhook{URL: "http://h"}}
-		w.own, w.members = n.TellsEnd(c, how)
+		w.own, w.members = n.NotifiesEnd(c, how)
 		return w
 	}
 	failures, all := ClusterNotify{Before: true, After: NotifyEndsFailure}, ClusterNotify{Before: true, After: NotifyEndsAll}
@@ -44,7 +44,7 @@ func TestWhoIsTold(t *testing.T) {
 			t.Errorf("%s: told %+v, want %+v", name, test.got, test.want)
 		}
 	}
-	if own, _ := (Notify{On: NotifyAlways}).TellsEnd(all, OutcomeFailed); own {
+	if own, _ := (Notify{On: NotifyAlways}).NotifiesEnd(all, OutcomeFailed); own {
 		t.Error("a job without a webhook of its own has one told")
 	}
 }
@@ -105,7 +105,7 @@ func TestWhatIsToldOfAJob(t *testing.T) {
 		"that hears of no recovery, however": {Notify{When: NewsAll}, failures, again, true, AudienceNone},
 	} {
 		test.notify.After.URL = "http://h"
-		if own, members := test.notify.Tells(test.cluster, test.about); own != test.own || members != test.members {
+		if own, members := test.notify.Receivers(test.cluster, test.about); own != test.own || members != test.members {
 			t.Errorf("%s: told %t and %d, want %t and %d", name, own, members, test.own, test.members)
 		}
 	}

@@ -27,7 +27,7 @@ type OptionSet struct {
 	Ignored map[string]string
 
 	together func(*OptionValues) error    // errors between options that are each valid
-	doubts   func(*OptionValues) []string // valid values that are probably mistakes
+	warnings func(*OptionValues) []string // valid values that are probably mistakes
 }
 
 // Option is one option of a set. Its value is always text: see [OptionValue].
@@ -35,7 +35,7 @@ type Option struct {
 	Name     string
 	Kind     OptionKind
 	Required bool
-	Default  string   // as one would write it; "": none
+	Default  string   // as written in a definition; "": none
 	Words    []string // accepted values of an OptionWord
 	Schemes  []string // accepted schemes of an OptionURL or OptionServers; see there
 	Min, Max int      // of OptionNumber; Min also of OptionSize, when a job is written
@@ -128,8 +128,8 @@ func (s *OptionSet) Check(values map[string]string) error {
 	return nil
 }
 
-// problems yields the error of each wrong option. How the options go together is only checked
-// if each is valid, and none is missing if it may be the one whose name is wrong.
+// problems yields the error of each invalid option. Combinations are only checked if all options
+// are valid. Missing options are not reported next to an unknown name, which may be a typo.
 func (s *OptionSet) problems(values map[string]string) iter.Seq[error] {
 	return func(yield func(error) bool) {
 		values, valid, misnamed := s.current(values), true, false
@@ -173,12 +173,12 @@ func (s *OptionSet) checkOne(name string, values map[string]string) error {
 func (o *Option) checkOthers(values map[string]string) error {
 	for _, other := range o.With {
 		if values[other] == "" {
-			return Invalidf("%s: only with %s", o.Name, strings.Join(o.With, " and "))
+			return Invalidf("%s: requires %s", o.Name, strings.Join(o.With, " and "))
 		}
 	}
 	for _, other := range o.Not {
 		if values[other] != "" {
-			return Invalidf("%s and %s: give one of them", o.Name, other)
+			return Invalidf("%s and %s: set only one of them", o.Name, other)
 		}
 	}
 	return nil
@@ -221,15 +221,15 @@ func (j Job) OptionProblems() []error { return slices.Collect(j.optionProblems()
 func (j Job) optionProblems() iter.Seq[error] {
 	return func(yield func(error) bool) {
 		if j.Executor == ExecutorHTTP {
-			if _, err := ParseCall(j.ExecutorConfig["url"]); err == nil { // as Dkron's page on grpc has it
-				yield(Invalidf("executor: http calls no gRPC method such as that of its url: expected grpc"))
+			if _, err := ParseCall(j.ExecutorConfig["url"]); err == nil { // as in Dkron's documentation of grpc
+				yield(Invalidf("executor: the url names a gRPC method, which http cannot call: expected grpc"))
 				return
 			}
 		}
 		if set, ok := ExecutorOptions(j.Executor); ok {
 			config := j.ExecutorConfig
 			if j.Compat == CompatDkron {
-				config, _ = set.heeded(config)
+				config, _ = set.effective(config)
 			}
 			for err := range set.problems(config) {
 				if !yield(Invalidf("executor_config: %v", err)) {
@@ -249,18 +249,18 @@ func (j Job) optionProblems() iter.Seq[error] {
 	}
 }
 
-// heeded returns the options that have an effect on a job with CompatDkron, and the names of the
-// others: Dkron ignores those that it does not know, and some values.
-func (s *OptionSet) heeded(values map[string]string) (heeded map[string]string, without []string) {
+// effective returns the options that take effect in a job with CompatDkron, and the names of the
+// others: Dkron ignores unknown options and some invalid values.
+func (s *OptionSet) effective(values map[string]string) (effective map[string]string, without []string) {
 	current := s.current(values)
-	heeded = maps.Clone(current)
+	effective = maps.Clone(current)
 	for _, name := range slices.Sorted(maps.Keys(current)) {
 		if o := s.option(name); o == nil && !s.Later || o != nil && o.Was != "" && o.check(current[name]) != nil {
-			delete(heeded, name)
+			delete(effective, name)
 			without = append(without, name)
 		}
 	}
-	return heeded, without
+	return effective, without
 }
 
 // OptionWarnings lists, one per line, options of a valid job that are probably mistakes or have
@@ -268,7 +268,7 @@ func (s *OptionSet) heeded(values map[string]string) (heeded map[string]string, 
 func (j Job) OptionWarnings() (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
 		if set, ok := ProcessorOptions(name); !ok || set.Later {
-			all = append(all, "processors: "+quoted(name)+" is not part of this release: it only works on members with a plugin of that name")
+			all = append(all, "processors: "+quoted(name)+" is not built in: it only works on members with a plugin of that name")
 		}
 	}
 	set, ok := ExecutorOptions(j.Executor)
@@ -276,7 +276,7 @@ func (j Job) OptionWarnings() (all []string) {
 		return all
 	}
 	if j.Compat == CompatDkron {
-		_, without := set.heeded(j.ExecutorConfig)
+		_, without := set.effective(j.ExecutorConfig)
 		for _, name := range without {
 			all = append(all, "executor_config: "+quoted(name)+" is ignored, as in Dkron: "+set.Name+" has no such option or value")
 		}
@@ -286,17 +286,17 @@ func (j Job) OptionWarnings() (all []string) {
 			all = append(all, "executor_config: "+name+" is ignored: "+why)
 		}
 	}
-	for _, doubt := range set.doubtReferences(j.ExecutorConfig) {
-		all = append(all, "executor_config: "+doubt)
+	for _, warning := range set.warnReferences(j.ExecutorConfig) {
+		all = append(all, "executor_config: "+warning)
 	}
-	if set.doubts != nil {
+	if set.warnings != nil {
 		config := j.ExecutorConfig
 		if j.Compat == CompatDkron {
-			all = append(all, j.doubtSplit()...)
+			all = append(all, j.warnSplit()...)
 			config = j.withDkronDefaults().ExecutorConfig
 		}
-		for _, doubt := range set.doubts(set.Read(config)) {
-			all = append(all, "executor_config: "+doubt)
+		for _, warning := range set.warnings(set.Read(config)) {
+			all = append(all, "executor_config: "+warning)
 		}
 	}
 	return all
@@ -365,7 +365,7 @@ func (v *OptionValues) Shell(name string) string {
 
 // Duration reads an OptionDuration; 0 is no limit.
 func (v *OptionValues) Duration(name string) time.Duration {
-	return readOption(v, name, OptionDuration, parseSpan)
+	return readOption(v, name, OptionDuration, parseSeconds)
 }
 
 // Size reads an OptionSize, in bytes; 0 if it was not given.
@@ -433,7 +433,7 @@ func (v *OptionValues) Regexp(name string) *regexp.Regexp {
 func readOption[T any](v *OptionValues, name string, kind OptionKind, parse func(string) (T, error)) (value T) {
 	o := v.option(name)
 	if o.Kind != kind {
-		panic("orrery: option " + name + " of " + v.set.Name + " is no " + kind.form())
+		panic("orrery: option " + name + " of " + v.set.Name + " is not of the kind: " + kind.form())
 	}
 	text := v.Text(name)
 	if text == "" {
@@ -522,7 +522,7 @@ func variablesText(value any) (string, error) {
 func listText(value any, join func([]string) string) (string, error) {
 	list, ok := value.([]any)
 	if !ok {
-		return "", Invalidf("expected a text or a list of texts")
+		return "", Invalidf("expected a string or a list of strings")
 	}
 	var words []string
 	for _, inner := range list {

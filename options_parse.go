@@ -49,23 +49,23 @@ var optionForms = [...]string{
 	OptionNumber:    "whole number",
 	OptionWord:      "one word",
 	OptionMethod:    "method such as GET",
-	OptionURL:       "http or https address",
-	OptionCodes:     "codes, with commas between: 200, 2xx, 200-299",
+	OptionURL:       "http or https URL",
+	OptionCodes:     "comma-separated codes: 200, 2xx, 200-299",
 	OptionHeaders:   "JSON list of `Name: value`, object, or lines",
 	OptionVariables: "K=V,K=V, lines of K=V, or object",
 	OptionBase64:    "base64, in one line or several",
 	OptionRegexp:    "regular expression (RE2)",
 	OptionPath:      "path on the member",
-	OptionServers:   "addresses with commas between, or a list",
+	OptionServers:   "comma-separated addresses, or a list",
 	OptionJSON:      "JSON",
-	OptionCommand:   "command line, or a list of its words",
-	OptionStatuses:  "gRPC statuses by name or number, with commas between: OK, 5",
+	OptionCommand:   "command line, or a list of arguments",
+	OptionStatuses:  "comma-separated gRPC statuses, by name or number: OK, 5",
 }
 
 // Form briefly describes the values that the option accepts.
 func (o Option) Form() string {
 	if o.Kind == OptionURL && o.Schemes != nil {
-		return strings.Join(o.Schemes, " or ") + " address"
+		return strings.Join(o.Schemes, " or ") + " URL"
 	}
 	return o.Kind.form()
 }
@@ -93,7 +93,7 @@ func (o *Option) check(text string) error {
 	case OptionShell:
 		_, err = parseShell(text)
 	case OptionDuration:
-		_, err = parseSpan(text)
+		_, err = parseSeconds(text)
 	case OptionSize:
 		var size int64
 		if size, err = parseSize(text); err == nil && size < int64(o.Min) {
@@ -170,7 +170,7 @@ func parseShell(text string) (string, error) {
 	return "", Invalidf("expected true, false or the path of a shell without arguments, such as /bin/bash")
 }
 
-func parseSpan(text string) (time.Duration, error) {
+func parseSeconds(text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		text += "s"
@@ -207,7 +207,7 @@ func parseSize(text string) (int64, error) {
 	if bytes := n * factor; err == nil && bytes >= 1 && bytes < 1<<62 {
 		return int64(bytes), nil
 	}
-	return 0, Invalidf("expected a number above 0 and B, KB, MB, GB or TB, such as 512MB")
+	return 0, Invalidf("expected a positive size in B, KB, MB, GB or TB, such as 512MB")
 }
 
 func (o *Option) parseNumber(text string) (int, error) {
@@ -228,7 +228,7 @@ func (o *Option) parseWord(text string) (string, error) {
 func parseMethod(text string) (string, error) {
 	text = strings.ToUpper(strings.TrimSpace(text))
 	if !isToken(text) {
-		return "", Invalidf("expected one such as GET or POST")
+		return "", Invalidf("expected a method such as GET or POST")
 	}
 	return text, nil
 }
@@ -273,7 +273,7 @@ func checkRegexp(text string) error {
 		return Invalidf("%d bytes: expected at most %d", len(text), maxRegexpBytes)
 	}
 	if parsed, err := syntax.Parse(text, syntax.Perl); err == nil && partsOf(parsed) > maxRegexpParts {
-		return Invalidf("its repetitions make more than %d parts: expected smaller numbers in {}", maxRegexpParts)
+		return Invalidf("repetitions expand to more than %d parts; use smaller counts in {}", maxRegexpParts)
 	}
 	_, err := parseRegexp(text)
 	return err
@@ -295,7 +295,7 @@ func partsOf(r *syntax.Regexp) int {
 
 func checkNUL(text string) error {
 	if at := strings.IndexByte(text, 0); at >= 0 {
-		return Invalidf("a zero byte at byte %d: expected text", at)
+		return Invalidf("NUL byte at offset %d: expected text", at)
 	}
 	return nil
 }
@@ -366,9 +366,9 @@ func parseHeaders(text string) ([]Pair, error) {
 	for i, p := range all {
 		switch {
 		case !isToken(p.Name):
-			return nil, Invalidf(`entry %d has no name that a header can have: expected "Name: value"`, i+1)
+			return nil, Invalidf(`entry %d has no valid header name: expected "Name: value"`, i+1)
 		case !headerValue(p.Value):
-			return nil, Invalidf("the value of %s has a line break or another control character", quoted(p.Name))
+			return nil, Invalidf("the value of %s contains a line break or another control character", quoted(p.Name))
 		}
 	}
 	return all, nil
@@ -399,7 +399,7 @@ func parseVariables(text string) ([]Pair, error) {
 		case strings.TrimSpace(p.Name) == "" || strings.ContainsAny(p.Name, "=\x00"):
 			return nil, Invalidf("variable %d has no name: expected K=V,K=V, or an object", i+1)
 		case strings.Contains(p.Value, "\x00"):
-			return nil, Invalidf("the value of %s has a zero byte, which no variable can hold", quoted(p.Name))
+			return nil, Invalidf("the value of %s contains a NUL byte", quoted(p.Name))
 		}
 	}
 	return all, nil
@@ -421,7 +421,7 @@ func commaVariables(text string) (all []Pair) {
 	return all
 }
 
-// quotedVariable matches a first variable whose whole value is in quotes. Its commas end nothing.
+// quotedVariable matches a first variable whose whole value is quoted, so its commas do not split.
 var quotedVariable = regexp.MustCompile(`^([^=,]+=\s*(?:"[^"\\]*"|'[^']*'))\s*(?:,|$)`)
 
 // variableLines parses one variable per line, or returns nil if the text has another form. If
@@ -488,7 +488,7 @@ func parseJSONPairs(text, is string) (all []Pair, isJSON bool, err error) {
 		return nil, true, err
 	}
 	if d.More() {
-		return nil, true, Invalidf("there is more behind it")
+		return nil, true, Invalidf("unexpected text after the JSON value")
 	}
 	all, err = pairsOf(value, is)
 	return all, true, err
@@ -511,7 +511,7 @@ func pairsOf(value any, is string) (all []Pair, err error) {
 	case []any:
 		for _, inner := range value {
 			if _, isList := inner.([]any); isList {
-				return nil, Invalidf("a list within a list")
+				return nil, Invalidf("lists cannot be nested")
 			}
 			inner = named(inner)
 			more, err := pairsOf(inner, is)
@@ -522,7 +522,7 @@ func pairsOf(value any, is string) (all []Pair, err error) {
 		}
 		return all, nil
 	}
-	return nil, Invalidf("a number, true, false or null has no name")
+	return nil, Invalidf("an entry must be a string or an object")
 }
 
 // named converts {"name": "A", "value": "1"}, as in a Kubernetes list, to {"A": "1"}.
@@ -556,7 +556,7 @@ func scalarText(value any) (string, error) {
 	case string:
 		return value, nil
 	case map[string]any, []any:
-		return "", Invalidf("expected a text, a number, true or false")
+		return "", Invalidf("expected a string, a number, true or false")
 	}
 	text, err := json.Marshal(value)
 	return string(text), err
@@ -565,11 +565,11 @@ func scalarText(value any) (string, error) {
 // parseObject parses only {"K": "V"}.
 func parseObject(text string) ([]Pair, error) {
 	if !strings.HasPrefix(strings.TrimSpace(text), "{") {
-		return nil, Invalidf(`expected an object of texts, such as {"K": "V"}`)
+		return nil, Invalidf(`expected an object of strings, such as {"K": "V"}`)
 	}
 	all, _, err := parseJSONPairs(text, "")
 	if err != nil {
-		return nil, Invalidf(`expected an object of texts, such as {"K": "V"}: %v`, err)
+		return nil, Invalidf(`expected an object of strings, such as {"K": "V"}: %v`, err)
 	}
 	return all, nil
 }
@@ -590,7 +590,7 @@ func (o *Option) checkURL(text string) error {
 		return o.checkAddress(text)
 	}
 	if (Webhook{URL: text}).check("url") != nil {
-		return Invalidf("expected one that begins with http:// or https:// and names a host")
+		return Invalidf("expected an http:// or https:// URL with a host")
 	}
 	return nil
 }
@@ -625,12 +625,13 @@ func (o *Option) checkAddress(text string) error {
 	case err != nil || u.Hostname() == "" || strings.ContainsAny(text, " \t\r\n"):
 		return o.noAddress("")
 	case !hasScheme && u.User != nil:
-		return o.noAddress(", with its beginning where there is a user")
+		return o.noAddress("; an address with a user needs the scheme")
 	}
 	return nil
 }
 
-// noAddress omits the address, which may contain a password.
+// noAddress returns the error for an invalid address. It omits the address, which may contain a
+// password.
 func (o *Option) noAddress(hint string) error {
 	example := "host:port"
 	if len(o.Schemes) > 0 {

@@ -60,24 +60,24 @@ func TestOptionsAreChecked(t *testing.T) {
 		{"shell", map[string]string{"command": "date", "shell": "maybe"}, `shell "maybe": expected true, false or the path`},
 		{"shell", map[string]string{"command": "date", "env": "nonsense"}, "variable 1 has no name"},
 		{"shell", map[string]string{"command": "date", "payload": "*"}, "payload: expected base64"},
-		{"shell", map[string]string{"command": "date", "mem_limit": "much"}, `mem_limit "much": expected a number above 0`},
+		{"shell", map[string]string{"command": "date", "mem_limit": "much"}, `mem_limit "much": expected a positive size`},
 		{"shell", map[string]string{"command": "date", "mem_limit": "512"}, "512 bytes: expected at least 65536"},
 		{"shell", map[string]string{"command": "date", "payload": "hello"}, "payload: expected base64"},
 		{"shell", map[string]string{"command": "date", "payload": "hello world"}, "payload: expected base64"},
-		{"shell", map[string]string{"command": "it's"}, "command: expected words as a shell splits them"},
+		{"shell", map[string]string{"command": "it's"}, "command: cannot be split into arguments"},
 		{"shell", map[string]string{ // what a provider for Terraform sends with each job
 			"command": "date", "timeout": "9s", "project": "dms", "mem_limit_kb": "16384", "cwd": "", "shell": "false", "allowed_exitcodes": "0, 199, 255"}, ""},
-		{"shell", map[string]string{"command": "date", "mem_limit_kb": "lots"}, `mem_limit "lotsKB": expected a number`},
+		{"shell", map[string]string{"command": "date", "mem_limit_kb": "lots"}, `mem_limit "lotsKB": expected a positive size`},
 		{"http", map[string]string{"url": "http://localhost"}, ""},
 		{"http", map[string]string{"URL": "http://localhost"}, "did you mean url?"},
-		{"http", map[string]string{"url": "localhost:80/x"}, "url: expected one that begins with http://"},
+		{"http", map[string]string{"url": "localhost:80/x"}, "url: expected an http:// or https:// URL"},
 		{"http", map[string]string{"url": "http://localhost", "expectCode": "2xx"}, ""},
 		{"http", map[string]string{"url": "http://localhost", "expectCode": "ok"}, `expectCode "ok": expected codes such as 200`},
 		{"http", map[string]string{"url": "http://localhost", "expect_code": "200"}, "did you mean expectCode?"},
 		{"http", map[string]string{"url": "http://localhost", "expectBody": "("}, "expected a regular expression"},
-		{"http", map[string]string{"url": "http://localhost", "expectBody": strings.Repeat("x{1000}", 11)}, "its repetitions make more than 10000 parts: expected smaller numbers in {}"},
+		{"http", map[string]string{"url": "http://localhost", "expectBody": strings.Repeat("x{1000}", 11)}, "repetitions expand to more than 10000 parts; use smaller counts in {}"},
 		{"http", map[string]string{"url": "http://localhost", "expectBody": strings.Repeat("x", 5000)}, "5000 bytes: expected at most 4096"},
-		{"http", map[string]string{"url": "http://localhost", "headers": "token=secret"}, `headers: entry 1 has no name`},
+		{"http", map[string]string{"url": "http://localhost", "headers": "token=secret"}, `headers: entry 1 has no valid header name`},
 		{"kafka", map[string]string{"brokerAddress": "localhost:9092"}, "topic: missing"},
 		{"nats", map[string]string{"url": "nats://a:4222, tls://b,c:4222", "subject": "x"}, ""},
 		{"nats", map[string]string{"url": "secret://nats", "subject": "x"}, ""},
@@ -88,16 +88,16 @@ func TestOptionsAreChecked(t *testing.T) {
 		{"nats", map[string]string{"url": "nats://me:se/cret@a:4222", "subject": "x"}, "in a user or password, write %40 for @, %2F for / and so on"},
 		{"kafka", map[string]string{"brokerAddress": "a,b:9092, [::1]:9092", "topic": "x"}, ""},
 		{"kafka", map[string]string{"brokerAddress": "PLAINTEXT://a:9092", "topic": "x"}, "brokerAddress: expected host:port"},
-		{"kafka", map[string]string{"brokerAddress": "a", "topic": "x", "saslUsername": "me"}, "saslUsername: only with saslPassword and saslMechanism"},
+		{"kafka", map[string]string{"brokerAddress": "a", "topic": "x", "saslUsername": "me"}, "saslUsername: requires saslPassword and saslMechanism"},
 		{"kafka", map[string]string{"brokerAddress": "a", "topic": "x", "saslUsername": "me", "saslPassword": "x", "saslMechanism": "md5"}, "expected sha256 or sha512 or plain"},
 		{"rabbitmq", map[string]string{"url": "amqp://guest:guest@localhost:5672/%2Fshop", "queue.name": "x"}, ""},
 		{"rabbitmq", map[string]string{"url": `amqps://me:{{secret "pw"}}@a`, "queue.name": "x", "tlsRootCAsFile": "/ca.pem"}, ""},
 		{"rabbitmq", map[string]string{"url": "secret://mq", "queue.name": "x", "tlsRootCAsFile": "/ca.pem"}, ""},
-		{"rabbitmq", map[string]string{"url": "amqp://a", "queue.name": "x", "tlsRootCAsFile": "/ca.pem"}, "expected amqps:// with the options of TLS"},
+		{"rabbitmq", map[string]string{"url": "amqp://a", "queue.name": "x", "tlsRootCAsFile": "/ca.pem"}, "write amqps:// or remove the TLS options"},
 		{"rabbitmq", map[string]string{"url": "a:5672", "queue.name": "x"}, "url: expected amqp://host:port or amqps://…"},
 		{"rabbitmq", map[string]string{"url": "amqp://a", "queue": "x"}, "did you mean queue.name?"},
 		{"rabbitmq", map[string]string{"url": "amqp://a", "queue.name": "x", "message.base64": "eA=="}, "did you mean message.base64Body?"},
-		{"nats", map[string]string{"url": "me:pw@a", "subject": "x"}, "with its beginning where there is a user"},
+		{"nats", map[string]string{"url": "me:pw@a", "subject": "x"}, "an address with a user needs the scheme"},
 		{"grpc", map[string]string{"url": "localhost:9000/test.TestService/Test", "body": "", "headers": "[]", "timeout": "30", "expectCode": "0"}, ""},
 		{"grpc", map[string]string{"url": "[::1]:9000/shop.Orders.Close", "expectCode": "ok, NotFound, ALREADY_EXISTS"}, ""},
 		{"grpc", map[string]string{"url": "{{secret \"host\"}}/shop.Orders/Close"}, ""},
@@ -106,8 +106,8 @@ func TestOptionsAreChecked(t *testing.T) {
 		{"grpc", map[string]string{"url": "localhost:9000/shop.Orders/Close", "expectCode": "200"}, `expectCode "200": expected numbers from 0 to 16 or names`},
 		{"grpc", map[string]string{"url": "localhost:9000/shop.Orders/Close", "metadata": "a: b"}, "did you mean headers?"},
 		{"gcppubsub", map[string]string{"project": "shop", "topic": "orders", "attributes": `{"to":"world"}`}, ""},
-		{"gcppubsub", map[string]string{"project": "shop", "topic": "orders", "attributes": `[1]`}, "attributes: expected an object of texts"},
-		{"gcppubsub", map[string]string{"project": "shop", "topic": "orders"}, "data: missing: expected it or attributes"},
+		{"gcppubsub", map[string]string{"project": "shop", "topic": "orders", "attributes": `[1]`}, "attributes: expected an object of strings"},
+		{"gcppubsub", map[string]string{"project": "shop", "topic": "orders"}, "data: missing: expected data or attributes"},
 	}
 	for _, test := range tests {
 		t.Run(fmt.Sprint(test.executor, test.values), func(t *testing.T) {
@@ -145,7 +145,7 @@ func TestEachWrongOptionIsNamed(t *testing.T) {
 
 func TestGRPCJobAsDkronShowsIt(t *testing.T) {
 	j := Job{Executor: "http", ExecutorConfig: map[string]string{"url": "127.0.0.1:9000/test.TestService/Test", "body": `{"key": "value"}`, "timeout": "30", "expectCode": "0"}}
-	if err := j.CheckOptions(); err == nil || !strings.Contains(err.Error(), "executor: http calls no gRPC method such as that of its url: expected grpc") {
+	if err := j.CheckOptions(); err == nil || !strings.Contains(err.Error(), "executor: the url names a gRPC method, which http cannot call: expected grpc") {
 		t.Error(err)
 	}
 	if j.Executor = "grpc"; j.CheckOptions() != nil {
@@ -228,10 +228,10 @@ func TestOptionWarnings(t *testing.T) {
 		want string // a part of the only one; "": none
 	}{
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1,B=2"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "cp a b > /dev/null 2>&1"}}, "executor_config: command: runs in /bin/sh because of its >"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "cp a b > /dev/null 2>&1"}}, "executor_config: command: runs in /bin/sh because it contains >"},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "cp a b > c", "shell": "false"}}, ""},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "source venv/bin/activate && python x.py"}}, "command: runs in /bin/sh, which may not support source; write shell: /bin/bash"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "#!/bin/bash\ndate\nid"}}, "whatever its first line says; write shell: /bin/bash"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "#!/bin/bash\ndate\nid"}}, "which ignores its #! line; write shell: /bin/bash"},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rsync -a logs/* host:/b"}}, "command: rsync gets logs/* unexpanded; write shell: true"},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "find . -name *.log"}}, ""},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "LABELS=team=a,stage=b"}}, `env: the value of "LABELS" ends at the comma before "stage"`},
@@ -239,22 +239,22 @@ func TestOptionWarnings(t *testing.T) {
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": `{"LABELS":"team=a,stage=b"}`}}, ""},
 		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "headers": "Accept: text/plain, Authorization: Bearer x"}}, `headers: "Authorization" is part of the value of "Accept"`},
 		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "headers": "Accept: text/plain, */*"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "'hostname && whoami'", "shell": "true"}}, "command: its quotes make all of it the name of one program"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rm\u00a0-r /var/tmp/a"}}, "command: has the character U+00A0"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "tar \u2013czf a /etc"}}, "command: has the character U+2013"},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "\uff44\uff41\uff54\uff45"}}, "command: has the character U+FF44"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "'hostname && whoami'", "shell": "true"}}, "command: the quotes make the whole text the program's name"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rm\u00a0-r /var/tmp/a"}}, "command: contains U+00A0"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "tar \u2013czf a /etc"}}, "command: contains U+2013"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "\uff44\uff41\uff54\uff45"}}, "command: contains U+FF44"},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "echo 'termin\u00e9\u00a0! a \u2013 b \uff21\u3000\uff22'"}}, ""},
-		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "echo \u201ca\u201d"}}, "is a letter to programs and shells, not a quotation mark"},
+		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "echo \u201ca\u201d"}}, "as a quotation mark; write"},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1 B=2"}}, `env: "B" is part of the value of "A"`},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "env": "A=1;B=2"}}, `env: "B" is part of the value of "A"`},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "allowed_exitcodes": "0, 199"}}, "allowed_exitcodes is ignored"},
 		{Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "date", "allowed_exitcodes": "0", "project": "x"}}, ""},
 		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x"}}, "body: most servers ignore the body of a GET request"},
 		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "body": "x", "method": "post"}}, ""},
-		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "expectBody": "/success/"}}, "write success if they only delimit it"},
+		{Job{Executor: "http", ExecutorConfig: map[string]string{"url": "http://localhost", "expectBody": "/success/"}}, "write success if they are only delimiters"},
 		{Job{Executor: "rabbitmq", ExecutorConfig: map[string]string{"url": "amqp://a", "queue.name": "x", "queue.create": "true", "queue.exclusive": "true"}}, "executor_config: queue.exclusive: the queue and its message are deleted when the attempt ends"},
 		{Job{Executor: "plugin", Processors: map[string]map[string]string{"files": {"type": "files", "forward": "true"}}}, ""},
-		{Job{Executor: "plugin", Processors: map[string]map[string]string{"slack": nil, "log": nil}}, `processors: "slack" is not part of this release: it only works on members with a plugin of that name`},
+		{Job{Executor: "plugin", Processors: map[string]map[string]string{"slack": nil, "log": nil}}, `processors: "slack" is not built in: it only works on members with a plugin of that name`},
 	} {
 		got := test.job.OptionWarnings()
 		if test.want == "" && len(got) > 0 || test.want != "" && (len(got) != 1 || !strings.Contains(got[0], test.want)) {
@@ -317,8 +317,8 @@ func TestNoTextPanics(t *testing.T) {
 					t.Fatalf("%s.%s: %v", set.Name, set.Options[i].Name, err)
 				}
 			}
-			if set.doubts != nil {
-				set.doubts(set.Read(map[string]string{"command": text, "env": text, "headers": text, "expectBody": text}))
+			if set.warnings != nil {
+				set.warnings(set.Read(map[string]string{"command": text, "env": text, "headers": text, "expectBody": text}))
 			}
 		}
 		Nearest(text, []string{"command", "", "é"})
@@ -329,7 +329,7 @@ func TestNoTextPanics(t *testing.T) {
 // warning suggests is accepted and ends the warning.
 func TestCommandsForAnotherInterpreter(t *testing.T) {
 	for _, c := range []struct{ command, shell, want string }{
-		{"touch dump.$$.sql", "", "because of its $$"},
+		{"touch dump.$$.sql", "", "because it contains $$"},
 		{"grep \bword file", "true", `control character '\b'`},
 		{"sed s/\r// file", "true", `control character '\r'`},
 		{"date\r\nuptime\r\n", "true", ""},
@@ -371,7 +371,7 @@ func TestCommandsForAnotherInterpreter(t *testing.T) {
 
 // Variables as they are written for a shell or another tool work, or get a warning or an error.
 func TestVariablesAsPeopleWriteThem(t *testing.T) {
-	const asText = "is passed on as text"
+	const asText = "is passed as plain text"
 	for text, c := range map[string]struct {
 		want          []Pair
 		warns, refuse string
@@ -386,8 +386,8 @@ func TestVariablesAsPeopleWriteThem(t *testing.T) {
 
 		`A="a\"b"`:            {warns: "includes its quotes"},
 		"A=“b”":               {warns: "includes its quotes"},
-		"A=b # c":             {warns: "includes its #"},
-		"set A=b":             {warns: `the name "set A" has a space`},
+		"A=b # c":             {warns: "includes the #"},
+		"set A=b":             {warns: `the name "set A" contains a space`},
 		"A=secrets://db":      {warns: asText},
 		"A=secret:db":         {warns: asText},
 		"A=${{ secrets.DB }}": {warns: asText},

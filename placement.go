@@ -13,17 +13,17 @@ import (
 type Placement struct {
 	Tags     map[string]string // all must match, see Matches; "value:n" asks for n members; the smallest n counts
 	Targets  Targets
-	Executor string // which a member must offer; "" asks for none
+	Executor string // a member must offer it; "": any member
 }
 
 // Candidate is an alive member, as seen by Choose.
 type Candidate struct {
 	Member    string // unique among candidates
 	Tags      map[string]string
-	Running   int      // how many of its slots are taken
-	Slots     int      // its room: a process takes one of them; 0: no limit
+	Running   int      // slots in use
+	Slots     int      // its capacity, one slot per process; 0: no limit
 	Executors []string // that it offers; nil: all
-	Drains    bool     // it gets no new work
+	Drains    bool     // it is draining and gets no new work
 }
 
 // Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job whose tags
@@ -48,13 +48,13 @@ func (p Placement) Count() int {
 func (p Placement) asked() (smallest int) {
 	for _, tag := range p.Tags {
 		_, n, _ := splitTag(tag)
-		smallest = fewer(smallest, n)
+		smallest = minCount(smallest, n)
 	}
 	return smallest
 }
 
-// fewer returns the smaller of two member counts, where 0 means none is given.
-func fewer(a, b int) int {
+// minCount returns the smaller of two member counts, where 0 means none is given.
+func minCount(a, b int) int {
 	if a == 0 || b == 0 {
 		return a + b
 	}
@@ -67,27 +67,27 @@ func fewer(a, b int) int {
 // Two tags are implicit: "role: dkron" matches every member, as in Dkron, whatever its role;
 // "server: false" matches every member that is not a server.
 func (p Placement) Matches(tags map[string]string) bool {
-	has, _ := metByAll(p.wishes(), tags)
+	has, _ := matchAll(p.required(), tags)
 	return has
 }
 
-// Suits reports whether a candidate may run it, however busy it is.
+// Suits reports whether a candidate is eligible, however busy it is.
 func (p Placement) Suits(c Candidate) bool {
 	return p.Matches(c.Tags) && !c.Drains && c.offers(p.Executor)
 }
 
-// Choose returns the members to run on, or nil if there is no room now.
+// Choose returns the members to run on, or nil if too few have a free slot.
 //
 // With TargetsAll, it returns all matching candidates by name, however busy: each has its own
-// part of the work, which waits there for room.
+// part of the work, which waits there for a slot.
 //
 // Otherwise it returns Count of the matching candidates, or all if fewer match: those with the
-// fewest running attempts, and among equals those drawn by key. All must have room: an
-// execution waits for a busy cluster, and never runs on fewer members because of it. Members to
-// avoid are chosen only if no other matches, busy or not.
+// fewest running attempts, with ties broken by key. All must have a free slot: an execution
+// waits for a busy cluster, and never runs on fewer members because of load. Members to avoid
+// are chosen only if no other matches, busy or not.
 //
-// The result depends only on the arguments, not on the order of the candidates. Over many keys
-// it is even.
+// The result depends only on the arguments, not on the order of the candidates. Over many keys,
+// the choices are evenly distributed.
 func (p Placement) Choose(candidates []Candidate, key uint64, avoid ...string) []string {
 	if len(avoid) == 0 && p.Targets != TargetsAll {
 		if chosen, alone := p.chooseOne(candidates, key); alone {
@@ -104,7 +104,7 @@ func (p Placement) Choose(candidates []Candidate, key uint64, avoid ...string) [
 	}
 	asked := 0
 	for _, r := range matching {
-		asked = fewer(asked, r.asked)
+		asked = minCount(asked, r.asked)
 	}
 	wanted := min(max(asked, 1), len(matching))
 	free := slices.DeleteFunc(matching, func(r ranked) bool { return r.full })
@@ -118,14 +118,14 @@ func (p Placement) Choose(candidates []Candidate, key uint64, avoid ...string) [
 	return membersOf(free[:wanted])
 }
 
-// chooseOne is Choose for an execution on one member, as most are. It makes no list of the
+// chooseOne is the fast path of Choose for an execution on one member. It builds no list of
 // candidates. alone is false if a tag asks for several members.
 func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []string, alone bool) {
 	var best ranked
-	wishes := p.wishes()
+	required := p.required()
 	for i := range candidates {
 		c := &candidates[i]
-		has, asked := metByAll(wishes, c.Tags)
+		has, asked := matchAll(required, c.Tags)
 		switch {
 		case !has || c.Drains || !c.offers(p.Executor):
 			continue
@@ -157,9 +157,9 @@ type ranked struct {
 
 func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ranked {
 	matching := make([]ranked, 0, len(candidates))
-	wishes := p.wishes()
+	required := p.required()
 	for _, c := range candidates {
-		has, asked := metByAll(wishes, c.Tags)
+		has, asked := matchAll(required, c.Tags)
 		if !has || c.Drains || !c.offers(p.Executor) {
 			continue
 		}
@@ -179,7 +179,7 @@ func (c *Candidate) offers(executor string) bool {
 	return executor == "" || c.Executors == nil || slices.Contains(c.Executors, executor)
 }
 
-// compare orders by load, then as drawn by the key.
+// compare orders by load, then by a hash of the key.
 func (r ranked) compare(other ranked) int {
 	if r.running != other.running {
 		return cmp.Compare(r.running, other.running)
@@ -198,51 +198,51 @@ func membersOf(chosen []ranked) []string {
 	return members
 }
 
-// wished is a tag that a job requires of its members.
-type wished struct {
+// requiredTag is a tag that a job requires of its members.
+type requiredTag struct {
 	key   string
 	whole string // as written
 	value string // whole without the number
 	n     int    // member count; 0: none
 }
 
-func wish(key, tag string) wished {
+func requireTag(key, tag string) requiredTag {
 	value, n, _ := splitTag(tag)
-	return wished{strings.TrimSpace(key), strings.TrimSpace(tag), strings.TrimSpace(value), n}
+	return requiredTag{strings.TrimSpace(key), strings.TrimSpace(tag), strings.TrimSpace(value), n}
 }
 
-func (p Placement) wishes() []wished {
-	wishes := make([]wished, 0, len(p.Tags))
+func (p Placement) required() []requiredTag {
+	required := make([]requiredTag, 0, len(p.Tags))
 	for key, tag := range p.Tags {
-		wishes = append(wishes, wish(key, tag))
+		required = append(required, requireTag(key, tag))
 	}
-	return wishes
+	return required
 }
 
-// metBy reports whether a member with these tags has the required one, and how many members are
+// matchedBy reports whether a member with these tags has the required one, and how many members are
 // requested. A value may itself end like a count: if a member has "10.0.0.1:80", the text
 // matches it without a count.
-func (w wished) metBy(tags map[string]string) (has bool, n int) {
+func (w requiredTag) matchedBy(tags map[string]string) (has bool, n int) {
 	got, has := tagOf(tags, w.key)
 	switch {
-	case has && sameWord(got, w.whole):
+	case has && equalFold(got, w.whole):
 		return true, 0
-	case has && sameWord(got, w.value):
+	case has && equalFold(got, w.value):
 		return true, w.n
-	case sameWord(w.key, "role") && sameWord(w.value, "dkron"):
+	case equalFold(w.key, "role") && equalFold(w.value, "dkron"):
 		return true, w.n
 	}
-	return !has && sameWord(w.key, "server") && sameWord(w.value, "false"), w.n
+	return !has && equalFold(w.key, "server") && equalFold(w.value, "false"), w.n
 }
 
-// metByAll is metBy for several tags; n is the smallest count.
-func metByAll(wishes []wished, tags map[string]string) (has bool, n int) {
-	for _, w := range wishes {
-		has, asked := w.metBy(tags)
+// matchAll is matchedBy for several tags; n is the smallest count.
+func matchAll(required []requiredTag, tags map[string]string) (has bool, n int) {
+	for _, w := range required {
+		has, asked := w.matchedBy(tags)
 		if !has {
 			return false, 0
 		}
-		n = fewer(n, asked)
+		n = minCount(n, asked)
 	}
 	return true, n
 }
@@ -254,15 +254,15 @@ func tagOf(tags map[string]string, key string) (value string, has bool) {
 	}
 	found := ""
 	for name, v := range tags {
-		if sameWord(name, key) && (!has || name < found) { // the first of several, independent of map order
+		if equalFold(name, key) && (!has || name < found) { // the first of several, independent of map order
 			found, value, has = name, v, true
 		}
 	}
 	return value, has
 }
 
-// sameWord compares names and values, ignoring case and spaces.
-func sameWord(a, b string) bool {
+// equalFold compares names and values, ignoring case and spaces.
+func equalFold(a, b string) bool {
 	return a == b || strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b))
 }
 
@@ -299,43 +299,43 @@ func (p Placement) Shortfall(candidates []Candidate) string {
 	if len(candidates) == 0 {
 		return "no member is alive"
 	}
-	wishes := p.wishes()
-	slices.SortFunc(wishes, func(a, b wished) int { return strings.Compare(a.key, b.key) })
-	match := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool { has, _ := metByAll(wishes, c.Tags); return !has })
+	required := p.required()
+	slices.SortFunc(required, func(a, b requiredTag) int { return strings.Compare(a.key, b.key) })
+	match := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool { has, _ := matchAll(required, c.Tags); return !has })
 	if len(match) == 0 {
-		return lacking(wishes, candidates)
+		return lacking(required, candidates)
 	}
 	offer := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.offers(p.Executor) })
 	if len(offer) == 0 {
-		return "no member that matches offers the executor " + brief(p.Executor) + ": " + namesOf(match)
+		return "no matching member offers the executor " + brief(p.Executor) + ": " + namesOf(match)
 	}
 	if !slices.ContainsFunc(offer, func(c Candidate) bool { return !c.Drains }) {
-		return "every member that matches drains, and is given no new work: " + namesOf(offer)
+		return "every matching member is draining: " + namesOf(offer)
 	}
 	if p.Choose(candidates, 0) == nil {
-		return "no room now on " + namesOf(offer)
+		return "no free slot on " + namesOf(offer)
 	}
 	return ""
 }
 
-// Against says briefly what keeps a candidate from running the work, to follow its name:
-// "drains". It returns "" if nothing does.
+// Against returns why a candidate cannot run the work, as a phrase to follow its name, such as
+// "is full". It returns "" if the candidate can.
 func (p Placement) Against(c Candidate) string {
-	wishes := p.wishes()
-	slices.SortFunc(wishes, func(a, b wished) int { return strings.Compare(a.key, b.key) })
+	required := p.required()
+	slices.SortFunc(required, func(a, b requiredTag) int { return strings.Compare(a.key, b.key) })
 	var unmet []string
-	for _, w := range wishes {
-		if has, _ := w.metBy(c.Tags); !has {
+	for _, w := range required {
+		if has, _ := w.matchedBy(c.Tags); !has {
 			unmet = append(unmet, brief(w.key)+"="+brief(w.value))
 		}
 	}
 	switch {
 	case len(unmet) > 0:
-		return "lacks the tag " + join(unmet[:min(len(unmet), shownTags)]) + "; it has " + instead(wishes, c.Tags)
+		return "lacks the tag " + join(unmet[:min(len(unmet), shownTags)]) + "; it has " + instead(required, c.Tags)
 	case !c.offers(p.Executor):
 		return "lacks the executor " + brief(p.Executor)
 	case c.Drains:
-		return "drains"
+		return "is draining"
 	case c.Slots > 0 && c.Running >= c.Slots:
 		return "is full"
 	}
@@ -355,30 +355,30 @@ func namesOf(candidates []Candidate) string {
 	return join(names)
 }
 
-// lacking says which tags no member has, together if each exists alone, and what the nearest
-// members have.
-func lacking(wishes []wished, candidates []Candidate) string {
-	unmet := slices.DeleteFunc(slices.Clone(wishes), func(w wished) bool {
-		return slices.ContainsFunc(candidates, func(c Candidate) bool { has, _ := w.metBy(c.Tags); return has })
+// lacking describes the tags that no member has (all tags, if each exists on some member), and
+// what the closest members have instead.
+func lacking(required []requiredTag, candidates []Candidate) string {
+	unmet := slices.DeleteFunc(slices.Clone(required), func(w requiredTag) bool {
+		return slices.ContainsFunc(candidates, func(c Candidate) bool { has, _ := w.matchedBy(c.Tags); return has })
 	})
 	if len(unmet) == 0 {
-		unmet = wishes
+		unmet = required
 	}
 	var wanted []string
 	for _, w := range unmet[:min(len(unmet), shownTags)] {
 		wanted = append(wanted, brief(w.key)+"="+brief(w.value))
 	}
 	var have []string
-	for _, c := range nearest(wishes, unmet, candidates) {
-		have = append(have, c.Member+" has "+instead(wishes, c.Tags))
+	for _, c := range nearest(required, unmet, candidates) {
+		have = append(have, c.Member+" has "+instead(required, c.Tags))
 	}
 	return "no member has " + join(wanted) + "; " + strings.Join(have, "; ")
 }
 
 // nearest returns the candidates that match most tags, then those whose values are similar to
 // the requested ones, then those that have such a tag at all.
-func nearest(wishes, unmet []wished, candidates []Candidate) []Candidate {
-	meant := make([]string, min(len(unmet), shownTags)) // the most similar existing value for each unmet wish
+func nearest(required, unmet []requiredTag, candidates []Candidate) []Candidate {
+	meant := make([]string, min(len(unmet), shownTags)) // the most similar existing value for each unmet tag
 	for i := range meant {
 		values := map[string]bool{}
 		for _, c := range candidates {
@@ -395,8 +395,8 @@ func nearest(wishes, unmet []wished, candidates []Candidate) []Candidate {
 	var all []near
 	for _, c := range candidates {
 		n := near{Candidate: c}
-		for _, w := range wishes {
-			if has, _ := w.metBy(c.Tags); has {
+		for _, w := range required {
+			if has, _ := w.matchedBy(c.Tags); has {
 				n.met++
 			} else if _, other := tagOf(c.Tags, w.key); other {
 				n.other++
@@ -422,9 +422,9 @@ func nearest(wishes, unmet []wished, candidates []Candidate) []Candidate {
 }
 
 // instead lists a member's values for the requested tags, mismatches first.
-func instead(wishes []wished, tags map[string]string) string {
+func instead(required []requiredTag, tags map[string]string) string {
 	var wrong, right []string
-	for _, w := range wishes {
+	for _, w := range required {
 		name, value := w.key, ""
 		value, known := tagOf(tags, name)
 		if !known {
@@ -432,7 +432,7 @@ func instead(wishes []wished, tags map[string]string) string {
 				value, known = tags[name], true
 			}
 		}
-		switch met, _ := w.metBy(tags); {
+		switch met, _ := w.matchedBy(tags); {
 		case !known:
 			wrong = append(wrong, "no "+brief(w.key))
 		case met:

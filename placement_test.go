@@ -262,8 +262,8 @@ func TestShortfall(t *testing.T) {
 		"a name that nobody has":   {Placement{Tags: tags{"rak": "12", "role": "web"}}, cluster, "no member has rak=12; web1 has rack=12, role=web; web2 has no rak, role=web"},
 		"nothing like it":          {Placement{Tags: tags{"gpu": "yes"}}, lineup("a dc=dc1", "b dc=dc1"), "no member has gpu=yes; a has no gpu; b has no gpu"},
 		"a value of several words": {Placement{Tags: tags{"os": "Debian 12"}}, cluster[:1], `no member has os="Debian 12"; db1 has no os`},
-		"an executor":              {Placement{Tags: tags{"role": "db"}, Executor: "shell"}, http, "no member that matches offers the executor shell: db1"},
-		"all are full":             {Placement{}, full, "no room now on a, b, c and 2 more"},
+		"an executor":              {Placement{Tags: tags{"role": "db"}, Executor: "shell"}, http, "no matching member offers the executor shell: db1"},
+		"all are full":             {Placement{}, full, "no free slot on a, b, c and 2 more"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := test.placement.Shortfall(test.candidates); got != test.want {
@@ -310,7 +310,7 @@ func TestShortfallNamesThoseThatDrain(t *testing.T) {
 	p := Placement{Tags: map[string]string{"role": "web"}, Executor: "shell"}
 	web := map[string]string{"role": "web"}
 	a, b := Candidate{Member: "a", Tags: web, Drains: true}, Candidate{Member: "b", Tags: web}
-	if got, want := p.Shortfall([]Candidate{a}), "every member that matches drains, and is given no new work: a"; got != want {
+	if got, want := p.Shortfall([]Candidate{a}), "every matching member is draining: a"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	if got := p.Shortfall([]Candidate{a, b}); got != "" {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Redacted replaces text that may be a secret. Definitions that contain it where a secret may
-// stand are rejected: see [Job.CheckShown].
+// Redacted replaces text that may be a secret. Definitions that contain it in place of a secret
+// are rejected: see [Job.CheckShown].
 const Redacted = "[redacted]"
 
 const secretWords = `pass|pwd|secret|token|key|auth|credential|cookie|signature|session|dsn`
@@ -56,13 +56,13 @@ func RedactOptions(options map[string]string) map[string]string {
 	return mapValues(options, redactOption)
 }
 
-// sample stands for the mark while a definition is checked. No definition contains it.
+// sample replaces the Redacted marker while a definition is checked. No definition contains it.
 const sample = "0redacted0redacted0"
 
 // CheckShown rejects a definition that was read without permission to see its secrets: writing
 // it would destroy them. The error has code Invalid and names the first such text.
 func (j Job) CheckShown() error {
-	// If other text in place of the mark would be redacted, the mark stands for a secret.
+	// If other text in place of the marker would be redacted, the marker hides a secret.
 	marked := false
 	unmark := func(_, value string) string {
 		marked = marked || strings.Contains(value, Redacted)
@@ -82,7 +82,7 @@ func (j Job) CheckShown() error {
 	shown := j.ForReaders().texts()
 	for i, t := range j.texts() {
 		if strings.Count(t.text, sample) > strings.Count(shown[i].text, sample) {
-			return Invalidf("%s: has %s in place of a secret, for it was read with a token that may not write: read it with one of scope write, or give the value", t.name(), Redacted)
+			return Invalidf("%s: contains %s instead of a secret, because the job was read without the write scope; read it with that scope, or fill in the value", t.name(), Redacted)
 		}
 	}
 	return nil
@@ -155,8 +155,8 @@ func redactVariable(name, value string) string {
 	return hide(value)
 }
 
-// RedactNamed returns the value of a header, of metadata or of a label as shown to those who may
-// not see secrets. Most are not secret.
+// RedactNamed returns the value of a header, metadata entry or label as shown to clients that
+// may not see secrets. Most values are not secret.
 func RedactNamed(name, value string) string {
 	if LooksSecret(name) {
 		return hide(value)
@@ -233,9 +233,9 @@ func RedactURL(address string) string {
 func always(string, string) bool { return true }
 
 var (
-	assigned = regexp.MustCompile(`(?i)(?:^|[^\w.-])(?:-[\w-]*(?:` + secretWords + `)[\w-]*\s+|[\w.-]*(?:` + secretWords + `)[\w.-]*=)` + oneValue)
-	quotedly = regexp.MustCompile(`(?is)["'][\w.-]*(?:` + secretWords + `|pw|pin)[\w.-]*\\*["']\s*:\s*(` + reference + `|\[[^\]]*\]|\{[^}]*\}|\\+"(?:[^"\\]|\\+[^"\\])*\\+"|"(?:\\.|[^"\\])*"|'[^']*'|[^\s,}\]"']+)`)
-	headed   = regexp.MustCompile(`(?i)[\w-]*(?:` + secretWords + `)[\w-]*:\s+((?:` + reference + `|[^"'\n])+)`)
+	assigned   = regexp.MustCompile(`(?i)(?:^|[^\w.-])(?:-[\w-]*(?:` + secretWords + `)[\w-]*\s+|[\w.-]*(?:` + secretWords + `)[\w.-]*=)` + oneValue)
+	quotedPair = regexp.MustCompile(`(?is)["'][\w.-]*(?:` + secretWords + `|pw|pin)[\w.-]*\\*["']\s*:\s*(` + reference + `|\[[^\]]*\]|\{[^}]*\}|\\+"(?:[^"\\]|\\+[^"\\])*\\+"|"(?:\\.|[^"\\])*"|'[^']*'|[^\s,}\]"']+)`)
+	headerPair = regexp.MustCompile(`(?i)[\w-]*(?:` + secretWords + `)[\w-]*:\s+((?:` + reference + `|[^"'\n])+)`)
 )
 
 var (
@@ -268,8 +268,8 @@ func redactWithin(text string) string {
 		value = strings.Trim(value, `"'`)
 		return LooksSecret(name) && value != "" && !strings.ContainsRune("$/-", rune(value[0])) // a variable, a path, the next option
 	})
-	text = hideGroup(quotedly, text, func(name, value string) bool { return LooksSecret(name) && !plainValue.MatchString(value) })
-	return hideGroup(headed, text, func(name, _ string) bool { return LooksSecret(name) })
+	text = hideGroup(quotedPair, text, func(name, value string) bool { return LooksSecret(name) && !plainValue.MatchString(value) })
+	return hideGroup(headerPair, text, func(name, _ string) bool { return LooksSecret(name) })
 }
 
 // hideGroup hides the group of each match if wanted returns true for the text before it and the
@@ -305,19 +305,19 @@ func mapValues(values map[string]string, change func(name, value string) string)
 	return changed
 }
 
-// taker is a program that takes secrets in options whose names do not say so.
-type taker struct {
+// secretOptions is a program that takes secrets in options whose names do not suggest it.
+type secretOptions struct {
 	after    string // only after this word, as in docker login
-	short    string // letters of options
+	short    string // option letters
 	long     []string
-	attached bool // a short option's value follows at once, as in mysql -pX; else it may be the next word
-	starts   bool // another program, whose options follow
+	attached bool // a short option's value is attached, as in mysql -pX; otherwise it may be the next word
+	starts   bool // it starts another program, whose options follow
 }
 
 var (
-	registry = taker{after: "login", short: "p"}
-	mysql    = taker{short: "p", attached: true}
-	takers   = map[string]taker{
+	registry       = secretOptions{after: "login", short: "p"}
+	mysql          = secretOptions{short: "p", attached: true}
+	secretPrograms = map[string]secretOptions{
 		"curl": {short: "duUFbE", long: []string{
 			"--data", "--data-ascii", "--data-binary", "--data-raw", "--data-urlencode", "--json", "--form", "--form-string", "--user", "--proxy-user", "--cert", "--url-query",
 		}},
@@ -328,22 +328,14 @@ var (
 		"ldapsearch": {short: "w"}, "ldapmodify": {short: "w"}, "ipmitool": {short: "P"}, "zip": {short: "P"}, "unzip": {short: "P"}, "lftp": {short: "u"}, "smbclient": {short: "U"},
 	}
 
-	// speakers print their arguments, perhaps to a program that reads a password.
-	speakers = []string{"echo", "printf", "<<<"}
+	// printers print their arguments, perhaps to a program that reads a password.
+	printers = []string{"echo", "printf", "<<<"}
 
-	// askers read a password from their input.
-	askers = []string{"su", "kinit", "cryptsetup", "passwd", "chpasswd", "smbpasswd"}
+	// passwordReaders read a password from their input.
+	passwordReaders = []string{"su", "kinit", "cryptsetup", "passwd", "chpasswd", "smbpasswd"}
 
-	suspects = append(slices.Clone(speakers), takerNames()...)
+	suspects = append(slices.Clone(printers), slices.Sorted(maps.Keys(secretPrograms))...)
 )
-
-func takerNames() (all []string) {
-	for name := range takers {
-		all = append(all, name)
-	}
-	slices.Sort(all)
-	return all
-}
 
 var (
 	shellWord = regexp.MustCompile(`(?s)<<<|\|&?|[;&()\n]+|(?:` + reference + `|'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s"'\\|&;()<>])+`)
@@ -351,8 +343,8 @@ var (
 	within    = regexp.MustCompile(`[\w+.-]+://(?:` + reference + `|[^\s"'<>|;()\\])+`)
 )
 
-// redactCommand is redactWithin for what a program is given: it also hides what is secret by its
-// place, as in sshpass -pX, echo X | sudo -S, or the path of an address.
+// redactCommand is redactWithin for a command line: it also hides values that are secret by
+// their position, as in sshpass -pX, echo X | sudo -S, or the path of a URL.
 func redactCommand(text string) string {
 	if strings.Contains(text, "://") {
 		text = within.ReplaceAllStringFunc(text, RedactURL)
@@ -363,7 +355,7 @@ func redactCommand(text string) string {
 	return redactWithin(text)
 }
 
-// redactArguments hides arguments that are secret by their place.
+// redactArguments hides arguments that are secret by their position.
 func redactArguments(text string) string {
 	var shown strings.Builder
 	end := 0
@@ -375,37 +367,37 @@ func redactArguments(text string) string {
 	return shown.String() + text[end:]
 }
 
-// simpleCommand is one of the commands of a line while its words are read.
+// simpleCommand is the parser's state for one command of a pipeline or list.
 type simpleCommand struct {
-	name   string // the last program that is known: those before it start it, as sudo does
-	words  []string
-	said   [][2]int // what it prints, or is given by <<<
-	heard  [][2]int // what the command before it prints to it
-	asks   bool     // for a password
-	waits  bool     // the next word is a secret
-	spoken bool     // the next word is its input
+	name       string // the last known program; earlier ones launch it, as sudo does
+	words      []string
+	printed    [][2]int // arguments that it prints
+	input      [][2]int // its input, from <<< or the previous command
+	asks       bool     // it reads a password from its input
+	waits      bool     // the next word is a secret
+	hereString bool     // the next word is its input
 }
 
-// secretArguments returns the places of secrets in order, without overlaps.
+// secretArguments returns the byte ranges of secrets in order, without overlaps.
 func secretArguments(text string) (all [][2]int) {
 	var c simpleCommand
 	over := func() {
 		if c.asks {
-			all = append(all, c.heard...)
+			all = append(all, c.input...)
 		}
 	}
 	for _, at := range shellWord.FindAllStringIndex(text, -1) {
 		word := text[at[0]:at[1]]
 		switch {
 		case word == "<<<":
-			c.spoken = true
+			c.hereString = true
 		case word[0] == '|':
 			over()
-			c = simpleCommand{heard: c.said}
+			c = simpleCommand{input: c.printed}
 		case strings.Trim(word, ";&()\n") == "":
 			over()
 			c = simpleCommand{}
-		case strings.ContainsAny(word[:1], `"'`) && strings.ContainsAny(word, " \n") && !c.waits && c.name != "echo" && c.name != "printf" && !c.spoken: // perhaps a command, as in sh -c '…'
+		case strings.ContainsAny(word[:1], `"'`) && strings.ContainsAny(word, " \n") && !c.waits && c.name != "echo" && c.name != "printf" && !c.hereString: // perhaps a command, as in sh -c '…'
 			for _, inner := range secretArguments(word[1 : len(word)-1]) {
 				all = append(all, [2]int{at[0] + 1 + inner[0], at[0] + 1 + inner[1]})
 			}
@@ -420,39 +412,39 @@ func secretArguments(text string) (all [][2]int) {
 	return slices.CompactFunc(all, func(next, before [2]int) bool { return next[0] < before[1] })
 }
 
-// take reads the next word, which begins at a position. It returns where a secret begins that
-// reaches to the end of the word, or -1.
+// take reads the next word, which starts at offset at. It returns the offset of a secret that
+// extends to the end of the word, or -1.
 func (c *simpleCommand) take(word string, at int) int {
 	here := [2]int{at, at + len(word)}
 	switch {
 	case c.waits:
 		c.waits = false
 		return at
-	case c.spoken:
-		c.spoken = false
+	case c.hereString:
+		c.hereString = false
 		if !variable.MatchString(word) {
-			c.heard = append(c.heard, here)
+			c.input = append(c.input, here)
 		}
 		return -1
 	}
 	c.words = append(c.words, word)
 	name := path.Base(word)
 	if word[0] != '-' {
-		if _, known := takers[name]; known || c.name == "" && slices.Contains(speakers, name) {
+		if _, known := secretPrograms[name]; known || c.name == "" && slices.Contains(printers, name) {
 			c.name = name
 			return -1
 		}
-		if takers[c.name].starts {
+		if secretPrograms[c.name].starts {
 			c.name = ""
 		}
-		c.asks = c.asks || slices.Contains(askers, name)
-		if slices.Contains(speakers, c.name) && !variable.MatchString(word) {
-			c.said = append(c.said, here)
+		c.asks = c.asks || slices.Contains(passwordReaders, name)
+		if slices.Contains(printers, c.name) && !variable.MatchString(word) {
+			c.printed = append(c.printed, here)
 		}
 		return -1
 	}
 	c.asks = c.asks || LooksSecret(word) || slices.Contains(c.words, "sudo") && word[1:] != "" && word[1] != '-' && strings.Contains(word, "S")
-	t, known := takers[c.name]
+	t, known := secretPrograms[c.name]
 	if !known || t.after != "" && !slices.Contains(c.words, t.after) {
 		return -1
 	}
@@ -505,7 +497,7 @@ func hideArguments(option, value string) string {
 		return value
 	}
 	var shown strings.Builder
-	program, heredoc, hidden := true, false, false // hidden: the last word was
+	program, heredoc, hidden := true, false, false // hidden: the previous word was hidden
 	for rest := value; rest != ""; {
 		var space, word string
 		space, word, rest = nextWord(rest)
@@ -522,7 +514,7 @@ func hideArguments(option, value string) string {
 		heredoc = heredoc || strings.Contains(strings.ReplaceAll(word, "<<<", ""), "<<")
 		word, ends := strings.CutSuffix(word, ";")
 		safe := safeWord(word, program)
-		if !hidden || safe != Redacted { // one mark stands for several words
+		if !hidden || safe != Redacted { // one marker covers several words
 			shown.WriteString(space + safe)
 		}
 		if hidden = safe == Redacted && !ends; ends {
@@ -575,7 +567,7 @@ var (
 	separators = setOf(`| |& || && &`)
 	wrappers   = setOf(`sudo env exec nice nohup time chronic if then elif else while until do ! {`)
 
-	// commonWords are subcommands, options and shell syntax that nobody uses as a password.
+	// commonWords are subcommands, options and shell syntax that are not plausible passwords.
 	commonWords = setOf(`[ ] [[ ]] = != } . .. - -- * true false yes no on off in all
 		add apply artisan backup build check clean cleanup compose copy create daily delete down dump exec export fetch forget
 		get hourly image import install list login migrate monthly mtime mmin name now prune pull purge push refresh reload remove renew
@@ -594,7 +586,7 @@ var (
 		`(?:~|\.\.?|\$[A-Z_]+)?(?:/[a-z_.*-]*(?:\d{1,2}[a-z_.*-]*)?)+|[a-z_/-]+\.(?:sh|py|rb|pl|php|js|jar|sql|ya?ml|json|conf|service))$`)
 )
 
-// safeWord returns what is known to be harmless of a word, and a mark for the rest.
+// safeWord returns the harmless part of a word, and the marker for the rest.
 func safeWord(word string, program bool) string {
 	if word == "" || separators[word] || commonWords[word] || program && (wrappers[word] || programName.MatchString(word) && word[0] != '-' && word != sample) {
 		return word
@@ -606,7 +598,7 @@ func safeWord(word string, program bool) string {
 	case head != "" || len(word) < 2 || word[0] != '-' || harmlessValue.MatchString(word):
 	case shortOption.MatchString(word) || commonWords[word[1:]]:
 		return word
-	case shortOption.MatchString(word[:2]): // its value may follow at once
+	case shortOption.MatchString(word[:2]): // its value may be attached
 		return word[:2] + hideWord(word[2:])
 	}
 	return head + safeValue(word[len(head):])
@@ -628,7 +620,7 @@ func safeValue(value string) string {
 	return hideWord(value)
 }
 
-// hideWord returns the mark, except while a definition is checked and has the mark in a text of its own.
+// hideWord returns the marker. During CheckShown it keeps words that merely contain the marker.
 func hideWord(word string) string {
 	if word != sample && strings.Contains(word, sample) {
 		return word

@@ -108,7 +108,7 @@ func TestNoTextOfAJobShowsASecret(t *testing.T) {
 	if again := shown.Redacted(); !cmp.Equal(shown, again) {
 		t.Errorf("redacted twice it differs: %s", cmp.Diff(shown, again))
 	}
-	if err := shown.CheckShown(); err == nil || !strings.Contains(err.Error(), `metadata["api_token"]: has [redacted] in place of a secret`) || CodeOf(err) != Invalid {
+	if err := shown.CheckShown(); err == nil || !strings.Contains(err.Error(), `metadata["api_token"]: contains [redacted] instead of a secret`) || CodeOf(err) != Invalid {
 		t.Errorf("written back: %v", err)
 	}
 	if err := j.CheckShown(); err != nil {

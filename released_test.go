@@ -14,11 +14,11 @@ import (
 	"testing"
 )
 
-// The files below testdata/released list all that a program may use of the first release: exported
-// names, commands and flags, keys of the configuration, routes and scenarios. Whatever stands there
-// works in every later release. The other lists are read by the tests of their packages.
+// The files in testdata/released list what programs may rely on: the exported names of both
+// releases, and the commands, flags, configuration keys, routes and scenarios of the first. Every
+// later release must keep them. The other lists are read by the tests of their packages.
 
-// released is a list of the first release, a line each.
+// released returns the lines of one of these files.
 func released(t *testing.T, name string) []string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "released", name))

@@ -88,7 +88,7 @@ func ParseRepeatRule(word string) (RepeatRule, error) {
 }
 
 // ScheduleSpec is everything that determines a schedule: equal specs have equal due times on
-// every member, for ever. It is comparable, so it serves as a cache key.
+// every member, at any time. It is comparable, so it serves as a cache key.
 type ScheduleSpec struct {
 	Text                string // as written by the user
 	Zone                string // IANA name; "" = UTC, or the CRON_TZ= or TZ= prefix of Text, which Zone must not contradict
@@ -97,7 +97,7 @@ type ScheduleSpec struct {
 	Anchor              int64  // unix nanoseconds; the first due time of @every
 	StartsAt, ExpiresAt int64  // unix nanoseconds, 0 = none; each due time is ≥ StartsAt and < ExpiresAt
 	Stored              bool   // for stored jobs: ? means * in any field
-	Compat              Compat // with CompatDkron, too, and ~ has Dkron's values
+	Compat              Compat // with CompatDkron, ? means * too, and ~ has Dkron's values
 }
 
 // Schedule computes a job's due times. It is immutable, and its results depend only on its
@@ -118,7 +118,7 @@ type timetable interface {
 	next(after int64) (due moment, ok bool) // the earliest strictly after
 	prev(at int64) (due moment, ok bool)    // the latest not after
 	minutes(first, end int64, to *minutes)  // adds all in [first, end), in order
-	words() (words string, local bool)      // when it is due, for people; whether that depends on the zone
+	describe() (text string, local bool)    // the due times in English; whether they depend on the zone
 }
 
 // moment is a due time as computed by a timetable.
@@ -272,11 +272,11 @@ type calendar struct {
 // time without gaps or overlaps: a gap belongs to the span after it, a repeated hour to the
 // first span that has it.
 type window struct {
-	span        // that it belongs to
-	start, end  int64
-	opens       int64 // the local time at the span's first instant; start is below it if it covers a gap
-	before      int64 // what the clock would show at the first instant without the change
-	turnedAfter int64 // what the clock changes to at the end; the closing time if it does not
+	span       // that it belongs to
+	start, end int64
+	opens      int64 // the local time at the span's first instant; start is below it if it covers a gap
+	before     int64 // what the clock would show at the first instant without the change
+	changedTo  int64 // what the clock changes to at the end; the closing time if it does not
 }
 
 // window computes the window of a span. It assumes that every span lasts longer than the clock
@@ -285,12 +285,12 @@ type window struct {
 func (c *calendar) window(i int) window {
 	s, until := c.zone.spans[i], c.zone.until(i)
 	opens, closes := s.from+s.offset, until+s.offset
-	w := window{span: s, start: opens, end: closes, opens: opens, before: opens, turnedAfter: closes}
+	w := window{span: s, start: opens, end: closes, opens: opens, before: opens, changedTo: closes}
 	if i > 0 {
 		w.before = s.from + c.zone.spans[i-1].offset
 	}
 	if i+1 < len(c.zone.spans) {
-		w.turnedAfter = until + c.zone.spans[i+1].offset
+		w.changedTo = until + c.zone.spans[i+1].offset
 	}
 	if c.interval {
 		return w
@@ -300,7 +300,7 @@ func (c *calendar) window(i int) window {
 		w.start = w.before
 	}
 	if c.dst.Repeat == RepeatLast {
-		w.end = min(closes, w.turnedAfter)
+		w.end = min(closes, w.changedTo)
 	}
 	return w
 }
@@ -311,7 +311,7 @@ func (w window) moment(local int64) moment {
 	switch {
 	case local < w.opens:
 		m.touched = Shifted
-	case local < w.before || local >= w.turnedAfter:
+	case local < w.before || local >= w.changedTo:
 		m.touched = Repeated
 	}
 	return m
@@ -457,20 +457,20 @@ func (e everyDays) prev(at int64) (moment, bool) {
 	return e.rest.prev(at)
 }
 
-// every parses @every: a length of time, and optionally a start that replaces the job's anchor.
+// every parses @every: a duration, and optionally a start that replaces the job's anchor.
 func (p *scheduleParser) every(text string) (timetable, error) {
 	lengthText, fromText, from := strings.Cut(text, " from ")
 	period, ok := readLength(strings.TrimSpace(lengthText))
 	const day = int64(secondsPerDay * nanosPerSecond)
 	switch {
 	case !ok:
-		return nil, p.errorf("@every %q is not a length of time: expected one such as 90s, 1h30m or 3d, or 2w from 2027-01-31T17:00", lengthText)
+		return nil, p.errorf("@every %q is not a duration: expected a value such as 90s, 1h30m or 3d, or 2w from 2027-01-31T17:00", lengthText)
 	case period.elapsed < minEvery:
 		return nil, p.errorf("@every %s is too short: expected at least %s", lengthText, minEvery)
 	case period.months:
-		return nil, p.errorf("@every %s: months are not equally long; expected fields, such as 0 0 1 */3 * for the first of each third month", lengthText)
+		return nil, p.errorf("@every %s: months vary in length; use cron fields, such as 0 0 1 */3 * for the 1st of every third month", lengthText)
 	case period.days && int64(period.elapsed)%day != 0:
-		return nil, p.errorf("@every %s mixes days with hours: expected whole days, or @every %s", lengthText, spanWords(period.elapsed))
+		return nil, p.errorf("@every %s mixes days with hours: expected whole days, or @every %s", lengthText, formatDuration(period.elapsed))
 	}
 	anchor := p.spec.Anchor
 	if from {
@@ -493,7 +493,7 @@ func (p *scheduleParser) from(text string) (time.Time, error) {
 			return at, p.inCalendar("from", at)
 		}
 	}
-	return time.Time{}, p.errorf("from %q: expected a time such as 2027-01-31T08:00, which is by the clock in %s, or 2027-01-31T08:00:00Z", text, p.zone.location)
+	return time.Time{}, p.errorf("from %q: expected a time such as 2027-01-31T08:00 (local time in %s) or 2027-01-31T08:00:00Z", text, p.zone.location)
 }
 
 // several is a list of schedules, due whenever one of them is.

@@ -79,7 +79,7 @@ func BenchmarkWords(b *testing.B) {
 		b.Run(bench.name, func(b *testing.B) {
 			s := mustParse(b, bench.spec)
 			for b.Loop() {
-				s.Words()
+				s.Describe()
 			}
 		})
 	}

@@ -281,18 +281,18 @@ func floorMod(a, b int64) int64 {
 
 const nanosPerMinute = 60 * nanosPerSecond
 
-// DueMinute is a minute in which something is due.
+// DueMinute is a minute that contains due times.
 type DueMinute struct {
 	Minute  int64  // from 1970-01-01 in UTC
 	seconds uint64 // bit n: the second n
 }
 
-// Times is how often something is due in the minute.
+// Times returns the number of due times in the minute.
 func (m DueMinute) Times() int { return bits.OnesCount64(m.seconds) }
 
-// AppendMinutes appends the minutes from one time until before another in which the schedule is due, in their
-// order. They hold the due times that Next tells, at a cost that grows with the minutes alone: who looks at a
-// week of many jobs could not ask for each. Several within one second count once.
+// AppendMinutes appends the minutes in [from, until) in which the schedule is due, in order. They
+// hold the same due times that Next returns, but the cost grows only with the number of minutes,
+// which matters for a week of many jobs. Due times within one second count once.
 func (s *Schedule) AppendMinutes(to []DueMinute, from, until time.Time) []DueMinute {
 	if s.times == nil {
 		return to
@@ -312,10 +312,10 @@ func (s *Schedule) AppendMinutes(to []DueMinute, from, until time.Time) []DueMin
 	return found.all
 }
 
-// minutes takes due times in their order.
+// minutes collects due times in ascending order.
 type minutes struct {
 	all  []DueMinute
-	from int // before it they are another's
+	from int // earlier elements belong to the caller
 }
 
 func (m *minutes) add(minute int64, seconds uint64) {
@@ -332,7 +332,7 @@ func (m *minutes) addDue(unix int64) {
 	m.add(minute, 1<<((unix-minute*nanosPerMinute)/nanosPerSecond))
 }
 
-// addEach adds what is due from first until before end, one by one.
+// addEach adds the due times in [first, end) one by one.
 func (m *minutes) addEach(t timetable, first, end int64) {
 	for due, ok := t.next(first - 1); ok && due.unix < end; due, ok = t.next(due.unix) {
 		m.addDue(due.unix)
@@ -346,7 +346,7 @@ func (e every) minutes(first, end int64, to *minutes) {
 	due, ok := e.next(first - 1)
 	for at := due.unix; ok && at < end; at += e.period {
 		to.addDue(at)
-		ok = at <= end-e.period // it may be long
+		ok = at <= end-e.period // avoids overflow with a long period
 	}
 }
 
@@ -363,7 +363,7 @@ func (all several) minutes(first, end int64, to *minutes) {
 	}
 }
 
-// joined appends the minutes of two schedules in their order. What both have is one.
+// joined appends the sorted union of two schedules' minutes.
 func joined(to, x, y []DueMinute) []DueMinute {
 	for len(x) > 0 && len(y) > 0 {
 		switch {
@@ -379,14 +379,14 @@ func joined(to, x, y []DueMinute) []DueMinute {
 }
 
 func (c *calendar) minutes(first, end int64, to *minutes) {
-	from, until := -floorDiv(-first, nanosPerSecond), -floorDiv(-end, nanosPerSecond) // whole seconds, not before
+	from, until := -floorDiv(-first, nanosPerSecond), -floorDiv(-end, nanosPerSecond) // rounded up to seconds
 	for i := c.zone.spanAt(from); i < len(c.zone.spans) && c.zone.spans[i].from < until; i++ {
 		w := c.window(i)
-		if w.offset%60 != 0 { // the minutes of its clock are not those of UTC, as in Monrovia until 1972
+		if w.offset%60 != 0 { // local minutes are not aligned with UTC, as in Monrovia until 1972
 			to.addEach(c, max(first, w.from*nanosPerSecond), min(end, c.zone.until(i)*nanosPerSecond))
 			continue
 		}
-		if from <= w.from { // what a gap holds is due at its end
+		if from <= w.from { // times in a gap are due at its end
 			if _, moved := c.first(w.start, min(w.end, w.opens)); moved {
 				to.addDue(w.from * nanosPerSecond)
 			}
@@ -395,7 +395,7 @@ func (c *calendar) minutes(first, end int64, to *minutes) {
 	}
 }
 
-// local goes through local time from start until before stop, which lie in one span.
+// local adds the due times in the local time range [start, stop), which lies within one span.
 func (c *calendar) local(start, stop, offset int64, to *minutes) {
 	if start >= stop {
 		return

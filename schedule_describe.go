@@ -8,110 +8,113 @@ import (
 	"time"
 )
 
-// Words describes in plain English when the schedule is due, based on its parsed form: "at
-// 02:30 on weekdays, Europe/Berlin", "every 15 minutes from 08:00 to 17:45 on Monday, UTC",
-// "every 90 seconds". It names the zone if that matters, and is never empty.
+// Describe returns the schedule in plain English, based on its parsed form: "at 02:30 on
+// weekdays, Europe/Berlin", "every 15 minutes from 08:00 to 17:45 on Monday, UTC", "every 90
+// seconds". It names the zone if that matters, and is never empty.
 //
-// Two schedules with equal words and zone have equal due times, except for what the words omit:
-// the job's start and end, the anchor of @every, and the effect of clock changes (see DST).
-func (s *Schedule) Words() string {
-	var words string
+// Two schedules with equal descriptions and zones have equal due times, except for what the text
+// omits: the job's start and end, the anchor of @every, and the effect of DST.
+func (s *Schedule) Describe() string {
+	var text string
 	local := false
 	if s.times != nil {
-		words, local = s.times.words()
+		text, local = s.times.describe()
 	}
 	switch {
-	case s.onBoot && words != "":
-		words = bootWords + "; " + words
+	case s.onBoot && text != "":
+		text = bootText + "; " + text
 	case s.onBoot:
-		words = bootWords
+		text = bootText
 	case s.grace > 0:
-		words += ", or up to " + spanWords(s.grace) + " later"
-	case words == "":
-		words = "never by itself"
+		text += ", or up to " + formatDuration(s.grace) + " later"
+	case text == "":
+		text = "never by itself"
 	}
 	if local {
-		words += ", " + s.zone.location.String()
+		text += ", " + s.zone.location.String()
 	}
-	return words
+	return text
 }
 
-const bootWords = "when the member's machine starts"
+// Deprecated: Use [Schedule.Describe].
+func (s *Schedule) Words() string { return s.Describe() }
 
-func (o once) words() (string, bool) { return "once, on " + instantWords(int64(o)), false }
+const bootText = "when the member's machine starts"
 
-func (all several) words() (words string, local bool) {
+func (o once) describe() (string, bool) { return "once, on " + formatInstant(int64(o)), false }
+
+func (all several) describe() (text string, local bool) {
 	var each []string
 	for _, one := range all {
-		text, ofZone := one.words()
+		text, ofZone := one.describe()
 		each = append(each, text)
 		local = local || ofZone
 	}
 	return strings.Join(each, "; "), local
 }
 
-// words describes a period that fields could also express in the words of those, which begin
-// with the hour or minute.
-func (e every) words() (string, bool) {
+// describe notes the anchor if the period could be mistaken for cron fields, which count from
+// the full hour or minute.
+func (e every) describe() (string, bool) {
 	period := time.Duration(e.period)
-	words := everyWords(period)
+	text := formatEvery(period)
 	switch {
 	case e.from:
-		words += ", counted from " + instantWords(e.anchor)
+		text += ", counted from " + formatInstant(e.anchor)
 	case period%time.Second == 0 && time.Minute%period == 0, period%time.Minute == 0 && time.Hour%period == 0:
-		words += ", counted from its start"
+		text += ", counted from its start"
 	}
-	return words, false
+	return text, false
 }
 
-func (e everyDays) words() (string, bool) {
+func (e everyDays) describe() (string, bool) {
 	c := e.rest
-	period := countWords(int(c.dates.step), "day")
+	period := plural(int(c.dates.step), "day")
 	if c.dates.step%7 == 0 {
-		period = countWords(int(c.dates.step/7), "week")
+		period = plural(int(c.dates.step/7), "week")
 	}
 	second, _ := c.clock.from(0)
 	first := moment{unix: (c.dates.first - c.dates.step) * secondsPerDay * nanosPerSecond}.time()
-	return fmt.Sprintf("every %s from %s at %s", strings.TrimPrefix(period, "1 "), first.Format("Monday 2006-01-02"), timeWords(second)), true
+	return fmt.Sprintf("every %s from %s at %s", strings.TrimPrefix(period, "1 "), first.Format("Monday 2006-01-02"), formatTime(second)), true
 }
 
-func instantWords(unix int64) string {
+func formatInstant(unix int64) string {
 	at := moment{unix: unix}.time()
 	return at.Format("2006-01-02 at ") + strings.TrimSuffix(at.Format("15:04:05.999999999"), ":00") + " UTC"
 }
 
-func everyWords(period time.Duration) string {
-	return "every " + strings.TrimPrefix(spanWords(period), "1 ")
+func formatEvery(period time.Duration) string {
+	return "every " + strings.TrimPrefix(formatDuration(period), "1 ")
 }
 
-// spanWords formats a duration in the largest unit that gives a whole number: "1 hour", "90
+// formatDuration formats a duration in the largest unit that gives a whole number: "1 hour", "90
 // minutes", "1.5 seconds".
-func spanWords(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	for _, unit := range []struct {
 		length time.Duration
 		name   string
 	}{{time.Hour, "hour"}, {time.Minute, "minute"}, {time.Second, "second"}} {
 		if d%unit.length == 0 {
-			return countWords(int(d/unit.length), unit.name)
+			return plural(int(d/unit.length), unit.name)
 		}
 	}
 	fraction := strings.TrimRight(fmt.Sprintf("%09d", d%time.Second), "0")
 	return fmt.Sprintf("%d.%s seconds", d/time.Second, fraction)
 }
 
-func countWords(n int, name string) string {
+func plural(n int, name string) string {
 	if n == 1 {
 		return "1 " + name
 	}
 	return strconv.Itoa(n) + " " + name + "s"
 }
 
-func (c *calendar) words() (words string, local bool) {
-	words, anywhere := c.clock.words(c.interval)
-	if dates := c.dates.words(); dates != "" {
-		return words + " " + dates, true
+func (c *calendar) describe() (text string, local bool) {
+	text, anywhere := c.clock.describe(c.interval)
+	if dates := c.dates.describe(); dates != "" {
+		return text + " " + dates, true
 	}
-	return words, !anywhere
+	return text, !anywhere
 }
 
 const (
@@ -122,8 +125,8 @@ const (
 	allHours   = 1<<24 - 1
 )
 
-// words describes the times of day, and reports whether they are the same in every zone.
-func (c clock) words(interval bool) (words string, anywhere bool) {
+// describe describes the times of day, and reports whether they are the same in every zone.
+func (c clock) describe(interval bool) (text string, anywhere bool) {
 	count := bits.OnesCount64(c.second) * bits.OnesCount64(c.minute) * bits.OnesCount64(c.hour)
 	var stretches []progression
 	if interval {
@@ -131,34 +134,34 @@ func (c clock) words(interval bool) (words string, anywhere bool) {
 	}
 	switch {
 	case stretches != nil && c.hour == allHours && stretches[0].first == 0:
-		return everyWords(time.Duration(stretches[0].step) * time.Second), true
+		return formatEvery(time.Duration(stretches[0].step) * time.Second), true
 	case stretches != nil && c.hour != allHours && count >= minTimesEven:
 		var each []string
 		for _, p := range stretches {
-			each = append(each, "from "+timeWords(p.first)+" to "+timeWords(p.last))
+			each = append(each, "from "+formatTime(p.first)+" to "+formatTime(p.last))
 		}
-		return everyWords(time.Duration(stretches[0].step)*time.Second) + " " + join(each), false
+		return formatEvery(time.Duration(stretches[0].step)*time.Second) + " " + join(each), false
 	case count > maxTimesListed:
-		return c.fieldWords(), false
+		return c.describeFields(), false
 	}
 	var times []string
 	for at, ok := c.from(0); ok; at, ok = c.from(at + 1) {
-		times = append(times, timeWords(at))
+		times = append(times, formatTime(at))
 	}
 	return "at " + join(times), false
 }
 
-// fieldWords lists the values of each field: "at minutes 5 and 10 of every hour".
-func (c clock) fieldWords() string {
-	var words []string
+// describeFields lists the values of each field: "at minutes 5 and 10 of every hour".
+func (c clock) describeFields() string {
+	var text []string
 	add := func(name string, set, all uint64) {
 		switch {
 		case set == all:
-			words = append(words, "every "+name)
+			text = append(text, "every "+name)
 		case set&(set-1) == 0:
-			words = append(words, name+" "+series(members(set), strconv.Itoa))
+			text = append(text, name+" "+series(members(set), strconv.Itoa))
 		default:
-			words = append(words, name+"s "+series(members(set), strconv.Itoa))
+			text = append(text, name+"s "+series(members(set), strconv.Itoa))
 		}
 	}
 	if c.second != 1 {
@@ -168,16 +171,16 @@ func (c clock) fieldWords() string {
 	if c.minute != allMinutes || c.hour != allHours {
 		add("hour", c.hour, allHours)
 	}
-	return "at " + strings.Join(words, " of ")
+	return "at " + strings.Join(text, " of ")
 }
 
-// timeWords formats a second of the day as a clock time.
-func timeWords(second int64) string {
-	words := fmt.Sprintf("%02d:%02d", second/3600, second/60%60)
+// formatTime formats a second of the day as a clock time.
+func formatTime(second int64) string {
+	text := fmt.Sprintf("%02d:%02d", second/3600, second/60%60)
 	if second%60 != 0 {
-		words += fmt.Sprintf(":%02d", second%60)
+		text += fmt.Sprintf(":%02d", second%60)
 	}
-	return words
+	return text
 }
 
 // progression is every step-th value from first to last; step is 0 for a single value.
@@ -250,86 +253,86 @@ const (
 	weekend      = everyWeekday &^ workdays
 )
 
-// words describes the dates: "on the 1st of the month", "on weekdays in March"; "" for every
+// describe describes the dates: "on the 1st of the month", "on weekdays in March"; "" for every
 // day.
-func (d *dates) words() string {
+func (d *dates) describe() string {
 	of, in := " of the month", ""
 	if d.month != everyMonth {
 		months := series(members(d.month), func(n int) string { return time.Month(n).String() })
 		of, in = " of "+months, " in "+months
 	}
-	words := in
-	switch day, weekday := d.dayWords(), d.weekdayWords(); {
+	text := in
+	switch day, weekday := d.describeDays(), d.describeWeekdays(); {
 	case d.either && (day == "" || weekday == ""):
 	case d.either && in == "":
-		words = " on " + day + of + " and on " + weekday
+		text = " on " + day + of + " and on " + weekday
 	case d.either:
-		words = " on " + day + " and on " + weekday + in
+		text = " on " + day + " and on " + weekday + in
 	case day != "" && weekday != "":
-		words = " on " + weekday + " if it is " + day + of
+		text = " on " + weekday + " if it is " + day + of
 	case day != "":
-		words = " on " + day + of
+		text = " on " + day + of
 	case d.lastOf|d.nthOf != 0:
-		words = " on " + weekday + of
+		text = " on " + weekday + of
 	case weekday != "":
-		words = " on " + weekday + in
+		text = " on " + weekday + in
 	}
 	if d.years != nil {
-		words += " in " + series(d.years.members(), strconv.Itoa)
+		text += " in " + series(d.years.members(), strconv.Itoa)
 	}
-	return strings.TrimPrefix(words, " ")
+	return strings.TrimPrefix(text, " ")
 }
 
-// dayWords describes the days of the month; "" for every day.
-func (d *dates) dayWords() string {
+// describeDays describes the days of the month; "" for every day.
+func (d *dates) describeDays() string {
 	if d.day == everyDay {
 		return ""
 	}
-	var words []string
+	var text []string
 	if d.day != 0 {
-		words = append(words, "the "+series(members(d.day), ordinal))
+		text = append(text, "the "+series(members(d.day), ordinal))
 	}
 	for _, n := range members(d.nearest) {
-		words = append(words, "the weekday nearest to the "+ordinal(n))
+		text = append(text, "the weekday nearest to the "+ordinal(n))
 	}
 	for _, n := range members(d.fromLast) {
 		switch n {
 		case 0:
-			words = append(words, "the last day")
+			text = append(text, "the last day")
 		case 1:
-			words = append(words, "the day before the last")
+			text = append(text, "the day before the last")
 		default:
-			words = append(words, fmt.Sprintf("the day %d days before the last", n))
+			text = append(text, fmt.Sprintf("the day %d days before the last", n))
 		}
 	}
 	if d.lastWork {
-		words = append(words, "the last weekday")
+		text = append(text, "the last weekday")
 	}
-	return join(words)
+	return join(text)
 }
 
-// weekdayWords describes the days of the week; "" for every day.
-func (d *dates) weekdayWords() string {
+// describeWeekdays describes the days of the week; "" for every day.
+func (d *dates) describeWeekdays() string {
 	name := func(n int) string { return time.Weekday(n).String() }
-	var words []string
+	var text []string
 	switch d.weekday {
 	case everyWeekday:
 		return ""
 	case workdays:
-		words = append(words, "weekdays")
+		text = append(text, "weekdays")
 	case weekend:
-		words = append(words, "weekends")
+		text = append(text, "weekends")
 	case 0:
 	default:
-		words = append(words, series(members(d.weekday), name))
+		text = append(text, series(members(d.weekday), name))
 	}
 	for _, n := range members(d.nthOf) {
-		words = append(words, fmt.Sprintf("the %s %s", [...]string{"first", "second", "third", "fourth", "fifth"}[n/7], name(n%7)))
+		text = append(text, fmt.Sprintf("the %s %s", [...]string{"first", "second", "third", "fourth", "fifth"}[n/7], name(n%7)))
 	}
 	for _, n := range members(d.lastOf) {
-		words = append(words, "the last "+name(n))
+		text = append(text, "the last "+name(n))
 	}
-	return join(words)
+	return join(text)
 }
 
 // members lists a set in ascending order.
@@ -364,7 +367,7 @@ func series(values []int, name func(int) string) string {
 			return fmt.Sprintf("%s, %s … %s", name(values[0]), name(values[1]), name(values[n-1]))
 		}
 	}
-	var words []string
+	var text []string
 	for i := 0; i < len(values); {
 		end := i
 		for end+1 < len(values) && values[end+1] == values[end]+1 {
@@ -372,22 +375,22 @@ func series(values []int, name func(int) string) string {
 		}
 		if end < i+2 {
 			end = i
-			words = append(words, name(values[i]))
+			text = append(text, name(values[i]))
 		} else {
-			words = append(words, name(values[i])+" to "+name(values[end]))
+			text = append(text, name(values[i])+" to "+name(values[end]))
 		}
 		i = end + 1
 	}
-	return join(words)
+	return join(text)
 }
 
 // join formats a list with commas and "and".
-func join(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
+func join(text []string) string {
+	if len(text) < 2 {
+		return strings.Join(text, "")
 	}
-	last := len(words) - 1
-	return strings.Join(words[:last], ", ") + " and " + words[last]
+	last := len(text) - 1
+	return strings.Join(text[:last], ", ") + " and " + text[last]
 }
 
 // ordinal formats the number of a day of the month.

@@ -19,13 +19,13 @@ func TestWordsTellSchedulesApart(t *testing.T) {
 				continue // never due
 			}
 			found++
-			before, known := specs[s.Words()]
+			before, known := specs[s.Describe()]
 			if !known {
-				specs[s.Words()] = spec
+				specs[s.Describe()] = spec
 			} else if before != spec {
 				again++
 				if due, was := meaning(s.times), meaning(mustParse(t, before).times); due != was {
-					t.Fatalf("%q and %q are both %q", spec.Text, before.Text, s.Words())
+					t.Fatalf("%q and %q are both %q", spec.Text, before.Text, s.Describe())
 				}
 			}
 		}

@@ -81,7 +81,7 @@ func runScheduleText(t *testing.T, text string) string {
 // that periods of days count from the job's creation.
 func testCures(t *testing.T, spec ScheduleSpec, message string) {
 	t.Helper()
-	if turned := regexp.MustCompile(`range (\S+) runs backwards: write (\S+)`).FindStringSubmatch(message); turned != nil {
+	if turned := regexp.MustCompile(`range (\S+) is reversed: write (\S+)`).FindStringSubmatch(message); turned != nil {
 		message = fmt.Sprintf("write %q", strings.Replace(spec.Text, turned[1], turned[2], 1))
 	}
 	if _, zone, ok := strings.Cut(message, ", and timezone: "); ok {
@@ -95,10 +95,10 @@ func testCures(t *testing.T, spec ScheduleSpec, message string) {
 		}
 		other := spec
 		other.Text = cure
-		if cured, err := ParseSchedule(other); err != nil {
+		if withSuggestion, err := ParseSchedule(other); err != nil {
 			t.Errorf("%s\nits cure fails: %v", message, err)
-		} else if doubts := strings.Join(cured.Warnings(), "\n"); doubts != "" && !strings.Contains(doubts, "counts from the creation") {
-			t.Errorf("%s\nits cure is doubtful: %s", message, doubts)
+		} else if warnings := strings.Join(withSuggestion.Warnings(), "\n"); warnings != "" && !strings.Contains(warnings, "counts from the creation") {
+			t.Errorf("%s\nits cure is doubtful: %s", message, warnings)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func runScheduleCommand(t *testing.T, command, text string, several bool) string
 	case "parse":
 		return "ok\n"
 	case "words":
-		return fmt.Sprintf("%-24s  %s\n", text, s.Words())
+		return fmt.Sprintf("%-24s  %s\n", text, s.Describe())
 	case "warnings":
 		warnings := s.WarningsAt(time.Date(2027, 1, 31, 17, 0, 0, 0, time.UTC))
 		if len(warnings) == 0 {

@@ -40,20 +40,20 @@ const knownDescriptors = "@yearly, @annually, @monthly, @weekly, @daily, @midnig
 //	second minute hour day-of-month month day-of-week
 //	second minute hour day-of-month month day-of-week year
 //	@yearly @annually @monthly @weekly @daily @midnight @hourly @minutely
-//	@every 90s                           the Anchor and each period after it; a period is at least a second
-//	@every 3d  @every 2w                 the same by days: at the time that the zone's clock showed at the Anchor
-//	@every 2w from 2026-01-09T17:00      from another time on, which is in RFC 3339 or by the zone's clock
+//	@every 90s                           at the Anchor and each period after it; at least one second
+//	@every 3d  @every 2w                 the same in calendar days, at the Anchor's local time of day
+//	@every 2w from 2026-01-09T17:00      with an explicit anchor, in RFC 3339 or local time
 //	@at 2027-01-31T08:00:00Z             once; it may be past
 //	@after 2027-01-31T08:00:00Z <PT2H    once, or up to that much later: see Grace
-//	@reboot                              when the machine of a member has started
-//	@manually, or nothing                never by itself
+//	@reboot                              when a member's machine boots
+//	@manually, or nothing                only when started manually
 //
-// or a list of several, on lines of their own or with semicolons between them, in which @after and @manually have no
-// place: due whenever one of them is, and once where several are. All in at most 1024 bytes, at the start of which
-// CRON_TZ=<zone> or TZ=<zone> may stand. A field is a list, with commas, of
+// or a list of these, separated by newlines or semicolons. A list is due whenever one of its
+// schedules is, once per instant; it cannot contain @after or @manually. The text has at most 1024
+// bytes and may start with CRON_TZ=<zone> or TZ=<zone>. A field is a comma-separated list of
 //
 //	7  *  1-5  */10  5/10  1-30/5    one value, every, a range, each n-th; months and weekdays also by name, as Mon or March
-//	~  10~20  ~/15                   a value drawn from the job's name: of the field (days 1-28), of a range, the first of each n-th
+//	~  10~20  ~/15                   a value hashed from the job's name: in the field (days 1-28), in a range, as a step's offset
 //	?  L  L-3  15W  LW               day-of-month: any, the last, 3 before it, the weekday nearest to the 15th, the last weekday
 //	?  5L  MON#2                     day-of-week: any, the last Friday, the second Monday
 //
@@ -80,10 +80,10 @@ func ParseSchedule(spec ScheduleSpec) (*Schedule, error) {
 	p := &scheduleParser{spec: spec}
 	s, err := p.schedule()
 	switch {
-	case err != nil && (p.understood || p.zone == nil):
+	case err != nil && (p.semantic || p.zone == nil):
 		return nil, err
 	case err != nil:
-		return nil, cured(*p, err)
+		return nil, withSuggestion(*p, err)
 	}
 	return s, nil
 }
@@ -96,7 +96,7 @@ type scheduleParser struct {
 	dates    dates  // what sets of numbers cannot express: L, W, #, years
 	interval bool   // second, minute or hour has a *, a range or a step
 
-	understood bool // the error is not about syntax
+	semantic bool // the error is not about syntax
 }
 
 func (p *scheduleParser) errorf(format string, args ...any) error {
@@ -126,8 +126,8 @@ func (p *scheduleParser) schedule() (*Schedule, error) {
 		case err != nil:
 			return nil, err
 		case s.grace > 0 || times == nil && text != "@reboot":
-			p.understood = true
-			return nil, p.errorf("expected no other schedule beside it")
+			p.semantic = true
+			return nil, p.errorf("cannot be combined with other schedules")
 		case times != nil:
 			all = append(all, times)
 		}
@@ -165,12 +165,12 @@ func (p *scheduleParser) inZone(text string) (rest string, err error) {
 	case prefix != "" && rest == "":
 		return "", p.errorf("no schedule after %s%s: expected fields or a descriptor", prefix, name)
 	case p.zone != nil && name != "" && name != p.zone.location.String():
-		p.understood = true
-		return "", p.errorf("its prefix says %s and the list is read in %s: expected one zone for all", name, p.zone.location)
+		p.semantic = true
+		return "", p.errorf("the prefix names %s but the list uses %s; all schedules in a list share one zone", name, p.zone.location)
 	case p.zone != nil:
 		return rest, nil
 	case name != "" && p.spec.Zone != "" && name != p.spec.Zone:
-		return "", p.errorf("its prefix says %s and the job's timezone %s: expected one of them", name, p.spec.Zone)
+		return "", p.errorf("the prefix names %s but the job's timezone is %s; set only one of them", name, p.spec.Zone)
 	}
 	if p.zone, err = loadZone(cmp.Or(name, p.spec.Zone)); err != nil {
 		return "", p.errorf("%v", err)
@@ -210,7 +210,7 @@ func (p *scheduleParser) timetable(text string, s *Schedule) (timetable, error) 
 	case word == "@after":
 		return p.after(argument, s)
 	case strings.HasPrefix(text, "#"):
-		return nil, p.errorf("a schedule has no comments: expected them in the job's description")
+		return nil, p.errorf("comments are not allowed; put them in the job's description")
 	case strings.HasPrefix(text, "@"):
 		known := strings.FieldsFunc(knownDescriptors, func(r rune) bool { return r == ',' || r == ' ' })
 		known = slices.DeleteFunc(known, func(word string) bool { return word[0] != '@' })
@@ -225,7 +225,7 @@ func (p *scheduleParser) timetable(text string, s *Schedule) (timetable, error) 
 func (p *scheduleParser) at(text string) (timetable, error) {
 	due, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return nil, p.errorf("@at %q is not an RFC 3339 time: expected one such as 2027-01-31T08:00:00Z or 2027-01-31T08:00:00+01:00", text)
+		return nil, p.errorf("@at %q is not an RFC 3339 time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00:00+01:00", text)
 	}
 	return once(due.UnixNano()), p.inCalendar("@at", due)
 }
@@ -236,7 +236,7 @@ func (p *scheduleParser) after(text string, s *Schedule) (timetable, error) {
 	due, err := time.Parse(time.RFC3339, at)
 	late, ok := readLength(strings.TrimPrefix(grace, "<"))
 	if err != nil || !ok || grace[0] != '<' || late.elapsed <= 0 {
-		return nil, p.errorf("@after %q: expected an RFC 3339 time and how much later it may be, as 2027-01-31T08:00:00Z <PT2H", text)
+		return nil, p.errorf("@after %q: expected an RFC 3339 time and a grace period, such as 2027-01-31T08:00:00Z <PT2H", text)
 	}
 	s.grace = late.elapsed
 	return once(due.UnixNano()), p.inCalendar("@after", due)
@@ -261,7 +261,7 @@ func (p *scheduleParser) calendar(texts []string) (timetable, error) {
 	case 6, maxFields:
 	default:
 		return nil, p.errorf("%s: expected 5 (minute hour day-of-month month day-of-week), 6 (second first), 7 (year last), "+
-			"or a word such as @daily or @every 90s", countWords(len(texts), "field"))
+			"or a descriptor such as @daily or @every 90s", plural(len(texts), "field"))
 	}
 	var sets [6]uint64
 	open := false // a day field has a * or ? without a step
@@ -293,12 +293,12 @@ func (p *scheduleParser) calendar(texts []string) (timetable, error) {
 func (p *scheduleParser) everDue(c *calendar) error {
 	first, last := int64(calendarFrom/secondsPerDay), int64(calendarUntil/secondsPerDay-1)
 	if _, ok := c.dates.from(first, last); !ok {
-		p.understood = true
-		return p.errorf("never due: no date has such a day, month, weekday and year together")
+		p.semantic = true
+		return p.errorf("never due: no date matches this day, month, weekday and year")
 	}
 	if _, ok := c.next(calendarFrom*nanosPerSecond - 1); !ok {
-		p.understood = true
-		return p.errorf("never due: in %s the clock jumps over each of its times", c.zone.location)
+		p.semantic = true
+		return p.errorf("never due: clock changes in %s skip all of its times", c.zone.location)
 	}
 	return nil
 }
@@ -379,7 +379,7 @@ func (p *scheduleParser) years(text string) error {
 	set := new(yearSet)
 	for item := range strings.SplitSeq(text, ",") {
 		if strings.Contains(item, "~") {
-			return p.errorf("year %q: a year cannot be drawn; expected %s", item, yearField.expected())
+			return p.errorf("year %q: ~ is not allowed here; expected %s", item, yearField.expected())
 		}
 		v, err := p.values(yearField, item)
 		if err != nil {
@@ -408,9 +408,9 @@ func (p *scheduleParser) values(f scheduleField, item string) (v fieldValues, er
 	low, high, isRange := strings.Cut(base, "-")
 	switch {
 	case item == "":
-		return fieldValues{}, p.errorf("%s: a value is missing at a comma; expected %s", f.name, f.expected())
+		return fieldValues{}, p.errorf("%s: empty list item; expected %s", f.name, f.expected())
 	case base == "?" && f.name != dayField.name && f.name != weekdayField.name && !p.spec.Stored && p.spec.Compat != CompatDkron:
-		return fieldValues{}, p.errorf("%s %q: a ? leaves open a day and nothing else, and six fields are second minute hour day-of-month month day-of-week; expected *", f.name, item)
+		return fieldValues{}, p.errorf("%s %q: ? is only allowed in the day fields; expected * (six fields are second minute hour day-of-month month day-of-week)", f.name, item)
 	case base == "*" || base == "?":
 		v.low, v.high, v.star = f.min, f.open, true
 	case strings.Contains(base, "~"):
@@ -451,7 +451,7 @@ func (p *scheduleParser) drawn(f scheduleField, item string, step int, stepped b
 		}
 	}
 	if v.high < v.low {
-		return fieldValues{}, p.errorf("%s %s runs backwards: expected the smaller value before the ~", f.name, base)
+		return fieldValues{}, p.errorf("%s %s is reversed: expected the smaller value before the ~", f.name, base)
 	}
 	if !stepped {
 		v.low += p.draw(f, v.high-v.low+1)
@@ -467,10 +467,10 @@ func (p *scheduleParser) drawn(f scheduleField, item string, step int, stepped b
 }
 
 // draw returns a number below n that depends only on the job's name and the field: jobs that
-// use ~ are spread evenly, and each keeps its values for ever.
+// use ~ are spread evenly, and their values never change.
 func (p *scheduleParser) draw(f scheduleField, n int) int {
 	if p.spec.Compat == CompatDkron {
-		return int(sumOf(p.spec.Name) % uint64(n))
+		return int(dkronSeed(p.spec.Name) % uint64(n))
 	}
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s\x00%s", p.spec.Name, f.name)
@@ -489,7 +489,7 @@ func (p *scheduleParser) bounds(f scheduleField, lowText, highText, item string)
 		high = f.max // FRI-SUN
 	}
 	if high < low {
-		return 0, 0, p.errorf("%s range %s-%s runs backwards: write %d-%d,%d-%d", f.name, lowText, highText, low, f.open, f.min, high)
+		return 0, 0, p.errorf("%s range %s-%s is reversed: write %d-%d,%d-%d", f.name, lowText, highText, low, f.open, f.min, high)
 	}
 	return low, high, nil
 }
@@ -504,14 +504,14 @@ func (p *scheduleParser) value(f scheduleField, text, item string) (int, error) 
 	case !isNumber(text):
 		return 0, p.errorf("%s %q: expected %s", f.name, item, f.expected())
 	case n == f.max+1 && f.ofDay:
-		return 0, p.errorf("%s %s is out of range %d-%d: after %d comes 0", f.name, text, f.min, f.max, f.max)
+		return 0, p.errorf("%s %s is out of range %d-%d; use 0 instead", f.name, text, f.min, f.max)
 	case err != nil || n < f.min || n > f.max:
 		return 0, p.errorf("%s %s is out of range %d-%d", f.name, text, f.min, f.max)
 	}
 	return n, nil
 }
 
-// word returns the value that a word stands for; -1: it is none.
+// word returns the value of a month or weekday name, or -1.
 func (f scheduleField) word(text string) int {
 	for i, word := range f.words {
 		if len(text) >= 3 && len(text) <= len(word) && strings.EqualFold(text, word[:len(text)]) {
@@ -521,7 +521,7 @@ func (f scheduleField) word(text string) int {
 	return -1
 }
 
-// step reads what follows a slash. Steps longer than the field mean the same as one as long.
+// step parses the text after a slash. A step longer than the field is clamped to its length.
 func (p *scheduleParser) step(f scheduleField, text, item string) (int, error) {
 	n, err := strconv.Atoi(text)
 	switch {
@@ -535,7 +535,7 @@ func (p *scheduleParser) step(f scheduleField, text, item string) (int, error) {
 	return min(n, f.max+1), nil
 }
 
-// special reads a member of a list that means another day each month, into p.dates.
+// special parses a list item whose day depends on the month, into p.dates.
 func (p *scheduleParser) special(f scheduleField, item string) (ok bool, err error) {
 	item = strings.ToUpper(item)
 	switch f.name {
@@ -583,13 +583,13 @@ func (p *scheduleParser) specialWeekday(item string) (ok bool, err error) {
 		weekday, err := p.value(weekdayField, day, item)
 		n, _ := strconv.Atoi(nth)
 		if err != nil || !isNumber(nth) || n < 1 || n > 5 {
-			return false, p.errorf("day-of-week %q: expected a day, # and 1-5, as MON#2, the second Monday", item)
+			return false, p.errorf("day-of-week %q: expected a day, # and 1-5, such as MON#2 for the second Monday", item)
 		}
 		p.dates.nthOf |= 1 << (7*(n-1) + weekday%7)
 	case isLast:
 		weekday, err := p.value(weekdayField, last, item)
 		if err != nil {
-			return false, p.errorf("day-of-week %q: expected a day before the L, as 5L or FRIL, the last Friday", item)
+			return false, p.errorf("day-of-week %q: expected a day before the L, such as 5L or FRIL for the last Friday", item)
 		}
 		p.dates.lastOf |= 1 << (weekday % 7)
 	default:
@@ -598,13 +598,13 @@ func (p *scheduleParser) specialWeekday(item string) (ok bool, err error) {
 	return true, nil
 }
 
-// expected says what a field takes, for errors.
+// expected describes the values that a field accepts, for errors.
 func (f scheduleField) expected() string {
 	values := fmt.Sprintf("a value %d-%d", f.min, f.max)
 	if f.words != nil {
 		values += fmt.Sprintf(" or %s-%s", f.words[0][:3], f.words[len(f.words)-1][:3])
 	}
-	return values + ", a range of them, * or a list of these"
+	return values + ", a range, * or a list of these"
 }
 
 // isNumber reports whether a text is digits only: no sign, which strconv would take.

@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// turns are instants at which some zone turns its clock, one of each kind that we know of.
-var turns = []struct{ zone, at string }{
+// shifts are instants at which some zone turns its clock, one of each kind that we know of.
+var shifts = []struct{ zone, at string }{
 	{"America/New_York", "2026-03-08T07:00:00Z"},
 	{"America/New_York", "2026-11-01T06:00:00Z"},
 	{"Europe/Berlin", "2031-03-30T01:00:00Z"},
@@ -54,12 +54,12 @@ func drawDST(t *rapid.T) DST {
 
 // drawStretch draws a zone and a stretch of time around one of its turns.
 func drawStretch(t *rapid.T, longest time.Duration) (zone *time.Location, from, until time.Time) {
-	turn := rapid.SampledFrom(turns).Draw(t, "turn")
-	zone, err := LoadZone(turn.zone)
+	shift := rapid.SampledFrom(shifts).Draw(t, "turn")
+	zone, err := LoadZone(shift.zone)
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, err := time.Parse(time.RFC3339, turn.at)
+	at, err := time.Parse(time.RFC3339, shift.at)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +196,7 @@ func TestCrontabDays(t *testing.T) {
 // Seconds, in the hours around the turns of zones and times that counted seconds.
 func TestSecondsAcrossTurns(t *testing.T) {
 	for name, c := range map[string]struct {
-		zone, turn string
+		zone, shift string
 	}{
 		"New York leaves mean time": {"America/New_York", "1883-11-18T17:00:00Z"},
 		"Amsterdam drops 28 s":      {"Europe/Amsterdam", "1937-06-30T22:40:28Z"},
@@ -205,7 +205,7 @@ func TestSecondsAcrossTurns(t *testing.T) {
 		"Berlin in autumn":          {"Europe/Berlin", "2026-10-25T01:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			turn, err := time.Parse(time.RFC3339, c.turn)
+			shift, err := time.Parse(time.RFC3339, c.shift)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -219,7 +219,7 @@ func TestSecondsAcrossTurns(t *testing.T) {
 				timesModel(listField(modelRanges[0], 5, 31), listField(modelRanges[1], 0, 1, 30, 56, 58, 59), listField(modelRanges[2], 0, 1, 2, 3, 11, 12, 23)),
 			} {
 				for _, dst := range []DST{{}, {GapSkip, RepeatLast}, {GapShift, RepeatBoth}} {
-					from, until := turn.Add(-90*time.Minute), turn.Add(90*time.Minute)
+					from, until := shift.Add(-90*time.Minute), shift.Add(90*time.Minute)
 					want := m.due(zone, dst, from, until, time.Second)
 					if len(want) == 0 {
 						t.Fatalf("%s: the model has nothing to compare", m.text)

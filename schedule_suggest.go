@@ -12,7 +12,7 @@ import (
 
 // dialect is a schedule syntax used elsewhere.
 type dialect struct {
-	says string // what is different here
+	hint string // how our syntax differs
 
 	// translate returns the equivalent schedule here, or "" or an invalid one if the text is in
 	// another dialect.
@@ -21,37 +21,37 @@ type dialect struct {
 
 // dialects are tried in this order.
 var dialects = []dialect{
-	{"the values of one field have no blanks between them", withoutBlanks},
-	{"between two schedules there is a semicolon or a new line", fromList},
-	{"a value of the job's own, which Jenkins calls H, is ~", fromJenkins},
-	{"six fields are second minute hour day-of-month month day-of-week here, and minute to year in AWS", fromAWS},
-	{"six fields begin with the second", func(_ *scheduleParser, text string) string { return minuteFirst(strings.Fields(text)) }},
-	{"AWS' rate is @every here, and its at is @at", fromAWSCall},
-	{"a single time has @at before it and its distance from UTC behind it", fromTime},
-	{"times and dates go into fields, the minute first", fromClock},
-	{"common schedules have names behind an @, in small letters", fromName},
-	{"a period has @every before it", fromPeriod},
+	{"a field cannot contain spaces", withoutBlanks},
+	{"separate schedules with a semicolon or a newline", fromList},
+	{"Jenkins' H is ~ here", fromJenkins},
+	{"six fields are second minute hour day-of-month month day-of-week here, but minute to year in AWS", fromAWS},
+	{"six fields start with the second", func(_ *scheduleParser, text string) string { return minuteFirst(strings.Fields(text)) }},
+	{"AWS' rate() is @every here, and at() is @at", fromAWSCall},
+	{"a one-time schedule needs @at and a UTC offset", fromTime},
+	{"times and dates are given as cron fields, minute first", fromClock},
+	{"descriptors start with @ and are lower case", fromName},
+	{"an interval needs @every", fromPeriod},
 }
 
-// cured adds a suggestion to a parse error if the schedule is valid in another dialect and its
+// withSuggestion adds a suggestion to a parse error if the schedule is valid in another dialect and its
 // translation can be parsed. Any other error is returned unchanged. The parser is a copy, so
 // the original can stay on the stack.
-func cured(p scheduleParser, err error) error {
+func withSuggestion(p scheduleParser, err error) error {
 	if r, ok := readRecurrence(p.spec.Text); ok {
-		return p.cureRecurrence(r)
+		return p.recurrenceError(r)
 	}
 	prefix, zone, text := cutZone(strings.TrimSpace(p.text))
 	if prefix != "" {
 		prefix += zone + " "
 	}
 	if plain := cleaned(text); plain != text {
-		if text = plain; p.reads(prefix+text, p.spec.Zone) {
-			return p.errorf("it has quotes, backslashes or characters that only look like those of a schedule: write %q", prefix+text)
+		if text = plain; p.parses(prefix+text, p.spec.Zone) {
+			return p.errorf("contains quotes, backslashes or look-alike characters: write %q", prefix+text)
 		}
 	}
 	for _, d := range dialects {
-		if write := d.translate(&p, text); write != "" && p.reads(prefix+write, p.spec.Zone) {
-			return p.errorf("%s: write %q", d.says, prefix+write)
+		if write := d.translate(&p, text); write != "" && p.parses(prefix+write, p.spec.Zone) {
+			return p.errorf("%s: write %q", d.hint, prefix+write)
 		}
 	}
 	fields := strings.Fields(text)
@@ -59,13 +59,13 @@ func cured(p scheduleParser, err error) error {
 		schedule, rest := strings.Join(fields[:n], " "), strings.Join(fields[n:], " ")
 		if zone := zoneCalled(rest); zone != "" && prefix == "" {
 			for _, write := range []string{schedule, fromClock(&p, schedule)} {
-				if p.reads(write, zone) {
-					return p.errorf("a time zone stands in a field of its own: write %q, and timezone: %s", write, zone)
+				if p.parses(write, zone) {
+					return p.errorf("the time zone is a separate field: write %q, and timezone: %s", write, zone)
 				}
 			}
 		}
-		if isCommand(rest) && p.reads(prefix+schedule, p.spec.Zone) {
-			return p.errorf("%s is no part of it: write %q, and a command where its executor has it", quoted(rest), prefix+schedule)
+		if isCommand(rest) && p.parses(prefix+schedule, p.spec.Zone) {
+			return p.errorf("%s is not part of the schedule: write %q, and put any command in executor_config", quoted(rest), prefix+schedule)
 		}
 	}
 	return err
@@ -78,8 +78,8 @@ func isCommand(text string) bool {
 	return !slices.Contains([]string{"from", "at", "on"}, word) && !strings.ContainsAny(text[:1], "0123456789*?~") && strings.ContainsAny(text, " /.#")
 }
 
-// reads reports whether a text is a valid schedule in a zone.
-func (p *scheduleParser) reads(text, zone string) bool {
+// parses reports whether a text is a valid schedule in a zone.
+func (p *scheduleParser) parses(text, zone string) bool {
 	other := scheduleParser{spec: p.spec}
 	other.spec.Text, other.spec.Zone, other.spec.Stored = text, zone, false
 	_, err := other.schedule()
@@ -319,7 +319,7 @@ func zoneCalled(name string) string {
 	if zonesInUse().file(name) != nil {
 		return name
 	}
-	if zones := zonesMeant(name); zones != nil {
+	if zones := zonesByAlias(name); zones != nil {
 		return zones[0]
 	}
 	if whole := strings.Join(strings.Fields(name), "_"); whole != name {
@@ -372,22 +372,22 @@ func (r *recurrence) readStart(head, value string) bool {
 	return false
 }
 
-// cureRecurrence returns the error for a rule of iCalendar: its translation, or why there is
+// recurrenceError returns the error for a rule of iCalendar: its translation, or why there is
 // none.
-func (p *scheduleParser) cureRecurrence(r recurrence) error {
-	const says = "rules of iCalendar are not accepted"
+func (p *scheduleParser) recurrenceError(r recurrence) error {
+	const prefix = "iCalendar rules are not supported"
 	p.text = strings.TrimSpace(p.spec.Text) // its semicolons do not separate schedules
 	write, obstacle := r.translate()
 	zone := cmp.Or(r.zone, p.spec.Zone)
 	switch {
 	case obstacle != "":
-		return p.errorf("%s, and %s", says, obstacle)
-	case !p.reads(write, zone):
-		return p.errorf("%s, and this one has no equivalent: expected fields such as 30 9 * * MON,WED", says)
+		return p.errorf("%s, and %s", prefix, obstacle)
+	case !p.parses(write, zone):
+		return p.errorf("%s, and this one has no equivalent: expected fields such as 30 9 * * MON,WED", prefix)
 	case zone != p.spec.Zone:
-		return p.errorf("%s: write %q, and timezone: %s", says, write, zone)
+		return p.errorf("%s: write %q, and timezone: %s", prefix, write, zone)
 	}
-	return p.errorf("%s: write %q", says, write)
+	return p.errorf("%s: write %q", prefix, write)
 }
 
 // recurrencePeriods are the units of @every for the frequencies that have a fixed length.
@@ -402,7 +402,7 @@ func (r recurrence) translate() (schedule, obstacle string) {
 		case "BYSECOND", "BYMINUTE", "BYHOUR", "BYMONTHDAY", "BYMONTH", "BYDAY":
 			filters++
 		case "UNTIL", "COUNT":
-			return "", "a schedule has no " + key + ": remove it, and set expires_at"
+			return "", key + " has no equivalent; remove it and set expires_at"
 		default:
 			return "", quoted(key) + " has no equivalent: expected fields such as 30 9 * * MON#1"
 		}
@@ -412,15 +412,15 @@ func (r recurrence) translate() (schedule, obstacle string) {
 	case interval == "1":
 		return r.fields(), ""
 	case filters > 0 || unit == "":
-		return "", "its INTERVAL has no equivalent: expected a period such as @every 2w from 2027-01-31T17:00, or fields such as 0 9 1 */3 *"
+		return "", "this INTERVAL has no equivalent: expected an interval such as @every 2w from 2027-01-31T17:00, or fields such as 0 9 1 */3 *"
 	case r.start.IsZero():
 		return "@every " + interval + unit, ""
 	}
 	return "@every " + interval + unit + " from " + r.start.Format("2006-01-02T15:04:05"), ""
 }
 
-// fields translates a rule without an interval. What it leaves open below its frequency is that
-// of DTSTART, or midnight without one. It returns "" if fields cannot express the rule.
+// fields translates a rule without an interval. Unspecified units below its frequency come from
+// DTSTART, or from midnight without one. It returns "" if fields cannot express the rule.
 func (r recurrence) fields() string {
 	freq := r.parts["FREQ"]
 	rank := slices.Index([]string{"SECONDLY", "MINUTELY", "HOURLY", "DAILY", "WEEKLY", "MONTHLY", "YEARLY"}, freq)
@@ -479,24 +479,24 @@ func weekdaysFromICalendar(text string) string {
 	return strings.Join(days, ",")
 }
 
-// MistakeAt says at which byte of its text a schedule goes wrong that ParseSchedule refuses: where a value begins
-// that its field does not take, or the word behind an @. It is false where no position is to blame, as for a
-// field too few, and for a schedule that can be read.
+// MistakeAt returns the byte offset of the error in a schedule that ParseSchedule rejects: the
+// start of an invalid value or descriptor. known is false if the schedule is valid, or if the
+// error has no position, such as a missing field.
 func MistakeAt(spec ScheduleSpec) (at int, known bool) {
 	if len(spec.Text) > maxScheduleText {
 		return 0, false
 	}
 	p := &scheduleParser{spec: spec}
-	if _, err := p.schedule(); err == nil || p.understood || p.zone == nil {
+	if _, err := p.schedule(); err == nil || p.semantic || p.zone == nil {
 		return 0, false
 	}
 	wrong := strings.TrimSpace(p.text)
-	for _, text := range scheduleTexts(spec.Text) { // of which p.text is one, but for the zone before a list
+	for _, text := range scheduleTexts(spec.Text) { // p.text is one of these, minus the list's zone prefix
 		text = strings.TrimSpace(text)
 		at += strings.Index(spec.Text[at:], text)
 		if strings.HasSuffix(text, wrong) {
 			_, _, rest := cutZone(text)
-			within, known := p.mistakeIn(rest)
+			within, known := p.errorOffset(rest)
 			return at + len(text) - len(rest) + within, known
 		}
 		at += len(text)
@@ -504,8 +504,8 @@ func MistakeAt(spec ScheduleSpec) (at int, known bool) {
 	return 0, false
 }
 
-// mistakeIn is MistakeAt for one schedule without its zone.
-func (p *scheduleParser) mistakeIn(text string) (at int, known bool) {
+// errorOffset is MistakeAt for one schedule without its zone.
+func (p *scheduleParser) errorOffset(text string) (at int, known bool) {
 	fields := strings.Fields(text)
 	if strings.HasPrefix(text, "@") {
 		return 0, true

@@ -181,12 +181,12 @@ func TestMinutesAreThoseOfNext(t *testing.T) {
 		"@every 90s", "@every 1500ms", "@every 37s", "@every 5h", "@every 1d", "@every 2w", "30 2 * * *; */30 * * * *", "@every 40s; * 2 * * *; 30 2 * * *", "@at 2026-03-29T01:00:00Z", "@manually", "@reboot", "~ ~ * * *",
 	}
 	zones := []string{"UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Africa/Cairo", "Asia/Kathmandu", "Africa/Monrovia", "Pacific/Apia"}
-	turns := []time.Time{
+	shifts := []time.Time{
 		time.Date(2026, 3, 29, 1, 0, 0, 0, time.UTC), time.Date(2026, 10, 25, 1, 0, 0, 0, time.UTC), time.Date(2026, 3, 8, 7, 0, 0, 0, time.UTC), time.Date(2026, 11, 1, 6, 0, 0, 0, time.UTC),
 		time.Date(2026, 4, 4, 15, 0, 0, 0, time.UTC), time.Date(2026, 10, 3, 15, 30, 0, 0, time.UTC), time.Date(1972, 1, 7, 0, 44, 30, 0, time.UTC), time.Date(2011, 12, 30, 10, 0, 0, 0, time.UTC), time.Date(2026, 4, 23, 22, 0, 0, 0, time.UTC),
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		near := rapid.SampledFrom(turns).Draw(t, "turn").Add(time.Duration(rapid.Int64Range(-30*3600, 6*3600).Draw(t, "seconds")) * time.Second)
+		near := rapid.SampledFrom(shifts).Draw(t, "turn").Add(time.Duration(rapid.Int64Range(-30*3600, 6*3600).Draw(t, "seconds")) * time.Second)
 		if rapid.Bool().Draw(t, "between seconds") {
 			near = near.Add(300 * time.Millisecond)
 		}
@@ -302,7 +302,7 @@ func FuzzParseSchedule(f *testing.F) {
 			t.Fatalf("%q is accepted and never due", text)
 		}
 		s.Warnings()
-		if words := s.Words(); words == "" || len(words) > 20*maxScheduleText {
+		if words := s.Describe(); words == "" || len(words) > 20*maxScheduleText {
 			t.Fatalf("%q in words: %q", text, words)
 		}
 		at := time.Unix(second, 0)

@@ -10,8 +10,8 @@ import (
 )
 
 // Warnings lists, one per line, why the schedule may not be due when its author expects:
-// differences between dialects, steps that do not divide their field, and the like. See Words
-// for when it is due.
+// differences between dialects, steps that do not divide their field, and the like. See
+// [Schedule.Describe] for when it is due.
 func (s *Schedule) Warnings() []string { return s.WarningsAt(time.Time{}) }
 
 // WarningsAt is like Warnings. Where it suggests another schedule, it shows when that would be
@@ -42,7 +42,7 @@ func (s *Schedule) WarningsAt(now time.Time) []string {
 		}
 	}
 	if s.times != nil {
-		if _, local := s.times.words(); local {
+		if _, local := s.times.describe(); local {
 			w.zone(s.zone.location.String())
 		}
 	}
@@ -66,9 +66,9 @@ func (w *warner) zone(name string) {
 	hours, fixed := strings.CutPrefix(name, "Etc/GMT")
 	switch {
 	case name == "EST":
-		w.all = append(w.all, "timezone EST has no daylight saving; New York's is America/New_York")
+		w.all = append(w.all, "timezone EST has no DST; for New York time, use America/New_York")
 	case name == "MST":
-		w.all = append(w.all, "timezone MST has no daylight saving; Denver's is America/Denver")
+		w.all = append(w.all, "timezone MST has no DST; for Denver time, use America/Denver")
 	case fixed && len(hours) > 1 && hours != "+0" && hours != "-0":
 		side := map[byte]string{'+': "behind", '-': "ahead of"}[hours[0]]
 		w.all = append(w.all, fmt.Sprintf("timezone %s is %s hours %s UTC: its sign is reversed", name, hours[1:], side))
@@ -79,7 +79,7 @@ func (w *warner) zone(name string) {
 func (w *warner) period(e every, z *zone) {
 	const day = secondsPerDay * nanosPerSecond
 	if last := z.spans[len(z.spans)-1].from; e.period%day == 0 && last > calendarUntil-366*secondsPerDay {
-		w.warn("follows elapsed time, so its time of day shifts when clocks change in %s; to keep it, write \"@every %dd\"", z.location, e.period/day)
+		w.warn("counts elapsed hours, so its time of day shifts with DST in %s; to keep the time of day, write \"@every %dd\"", z.location, e.period/day)
 	}
 }
 
@@ -87,12 +87,12 @@ func (w *warner) period(e every, z *zone) {
 func (w *warner) capitalM() {
 	text, _, _ := strings.Cut(strings.TrimPrefix(w.text, "@every"), " from ")
 	if l, _ := readLength(strings.TrimSpace(text)); l.capitalM {
-		w.warn("M is minutes; to confirm that, write %q; months need fields, such as 0 0 1 */3 *", strings.Replace(w.text, "M", "m", 1))
+		w.warn("M means minutes; if you mean that, write %q; for months, use cron fields such as 0 0 1 */3 *", strings.Replace(w.text, "M", "m", 1))
 	}
 }
 
-// with returns the schedule with other values for some fields. Their numbers are those of six
-// fields: 0 is the second.
+// with returns the schedule with some fields replaced. The keys are positions among six fields:
+// 0 is the second.
 func (w *warner) with(values map[int]string) string {
 	texts := strings.Fields(w.text)
 	for i, value := range values {
@@ -103,11 +103,11 @@ func (w *warner) with(values map[int]string) string {
 
 func (w *warner) fields(texts []string, c *calendar) {
 	if other := minuteFirst(texts); other != "" && hourlyByMistake(texts) {
-		w.otherOrder("six fields begin with the second; if yours begins with the minute", other)
+		w.otherOrder("six fields start with the second; if yours starts with the minute", other)
 	}
 	crontab := len(texts) == 5
 	if crontab && texts[4] == "?" && texts[2] == "*" && texts[3] == "*" && strings.HasPrefix(texts[1], "0/") { // as only Quartz writes it
-		w.otherOrder("five fields begin with the minute; if yours begins with the second", quartzMinutes(texts))
+		w.otherOrder("five fields start with the minute; if yours starts with the second", quartzMinutes(texts))
 		return
 	}
 	if crontab {
@@ -116,7 +116,7 @@ func (w *warner) fields(texts []string, c *calendar) {
 	w.days(texts[3], texts[5], &c.dates, crontab)
 	w.everyUnit(c)
 	for i, f := range [5]scheduleField{secondField, minuteField, hourField, dayField, monthField} {
-		if f.name == dayField.name && c.dates.weekdayWords() != "" {
+		if f.name == dayField.name && c.dates.describeWeekdays() != "" {
 			continue
 		}
 		for item := range strings.SplitSeq(texts[i], ",") {
@@ -125,7 +125,7 @@ func (w *warner) fields(texts []string, c *calendar) {
 	}
 	for item := range strings.SplitSeq(texts[5], ",") {
 		if base, step, ok := strings.Cut(item, "/"); ok && base != "*" && step != "1" && !strings.ContainsAny(base, "-~") {
-			w.warn("day-of-week %s steps within a week; for every second week, write %q", item, "@every 2w from 2027-01-31T17:00")
+			w.warn("day-of-week %s steps through the days of one week; for every other week, write %q", item, "@every 2w from 2027-01-31T17:00")
 		}
 	}
 	if days := weekdaysFromOne(texts[5]); texts[3] == "?" && days != texts[5] {
@@ -133,9 +133,9 @@ func (w *warner) fields(texts []string, c *calendar) {
 	}
 }
 
-// minuteFirst reads six fields as if the first were the minute, as in a crontab with a field
-// more: the last is then the year if it is a * or has four digits, and else the second. It
-// returns that schedule as it is written here, or "" for another number of fields.
+// minuteFirst reads six fields as a crontab line with one extra field: the year if it is a * or
+// has four digits, and otherwise the second. It returns that schedule in our syntax, or "" for
+// another number of fields.
 func minuteFirst(texts []string) string {
 	switch {
 	case len(texts) != 6:
@@ -157,9 +157,9 @@ func quartzMinutes(texts []string) string {
 	return texts[0] + " " + texts[1] + " * * * ?"
 }
 
-// hourlyByMistake reports whether six fields look as if the first were not meant to be the
-// second: they say each hour, at minutes that may be hours, or count the days of the week in
-// steps, as people only count seconds.
+// hourlyByMistake reports whether six fields look as if the first were not meant as the second:
+// they run every hour at minutes that could be hours, or their last field has a step, which is
+// far more common for seconds than for weekdays.
 func hourlyByMistake(texts []string) bool {
 	if strings.HasPrefix(texts[5], "*/") {
 		return true
@@ -189,22 +189,22 @@ func (w *warner) otherOrder(why, text string) {
 	if next != "" {
 		next = "; next" + next[1:]
 	}
-	w.warn("%s, write %q (%s%s)", why, text, other.Words(), next)
+	w.warn("%s, write %q (%s%s)", why, text, other.Describe(), next)
 }
 
 // days warns of days that some months lack, and of two day fields, which dialects combine
 // differently.
 func (w *warner) days(day, weekday string, d *dates, crontab bool) {
-	if d.weekdayWords() == "" && d.dayWords() != "" && d.isSometimesLeftOut() {
+	if d.describeWeekdays() == "" && d.describeDays() != "" && d.skipsSomeMonths() {
 		w.warn("months without day-of-month %s are skipped; L is the last day of every month", day)
 	}
-	if d.dayWords() == "" || d.weekdayWords() == "" {
+	if d.describeDays() == "" || d.describeWeekdays() == "" {
 		return
 	}
 	last := d.fromLast == 1 && d.day == 0 // L
 	switch week := bits.TrailingZeros64(d.day) / 7; {
 	case !d.either:
-		w.warn("due on days that match both day-of-month %s and day-of-week %s, as in a crontab; with six fields, as in Dkron, either is enough", day, weekday)
+		w.warn("due only on days that match both day-of-month %s and day-of-week %s, as in a crontab; with six fields, as in Dkron, either is enough", day, weekday)
 	case !crontab && (day[0] == '*' || weekday[0] == '*'):
 		w.warn("due on days that match either day-of-month %s or day-of-week %s, as in Dkron; with five fields, as in a crontab, they must match both", day, weekday)
 	case bits.OnesCount64(d.weekday) != 1:
@@ -217,8 +217,8 @@ func (w *warner) days(day, weekday string, d *dates, crontab bool) {
 	}
 }
 
-// isSometimesLeftOut reports whether some of the months have none of the days while others do.
-func (d *dates) isSometimesLeftOut() bool {
+// skipsSomeMonths reports whether some of the months have none of the days while others do.
+func (d *dates) skipsSomeMonths() bool {
 	with, without := false, false
 	for _, month := range members(d.month) {
 		due := d.in(2027, month, dayNumber(2027, month, 1)) != 0
@@ -232,16 +232,16 @@ func (w *warner) everyUnit(c *calendar) {
 	t := c.clock
 	switch {
 	case t.second == allMinutes && (t.minute != allMinutes || t.hour != allHours):
-		w.warn("due every second of its minutes; for once a minute, set the second to 0")
+		w.warn("due every second of the matching minutes; for once a minute, set the second to 0")
 	case t.minute != allMinutes || t.second == allMinutes:
 	case apart(t.hour):
-		w.warn("due every minute of its hours; for once an hour, write %q", w.with(map[int]string{1: "0"}))
-	case t.hour == allHours && c.dates.words() != "" && (apart(c.dates.day) || apart(c.dates.weekday) || apart(c.dates.month)):
-		w.warn("due every minute of its days; for once a day, write %q", w.with(map[int]string{1: "0", 2: "0"}))
+		w.warn("due every minute of the matching hours; for once an hour, write %q", w.with(map[int]string{1: "0"}))
+	case t.hour == allHours && c.dates.describe() != "" && (apart(c.dates.day) || apart(c.dates.weekday) || apart(c.dates.month)):
+		w.warn("due every minute of the matching days; for once a day, write %q", w.with(map[int]string{1: "0", 2: "0"}))
 	}
 }
 
-// apart reports whether no two values of a set follow each other, as single days or hours do.
+// apart reports whether a set has no two adjacent values.
 func apart(set uint64) bool { return set&(set<<1) == 0 }
 
 // step warns of steps that do not divide their range.
@@ -253,11 +253,11 @@ func (w *warner) step(f scheduleField, item string) {
 	}
 	switch around, unit := f.around(); {
 	case f.name == hourField.name && n > hourField.max && n <= minuteField.max:
-		w.warn("hour %s is only hour 0; for every %d minutes, write \"@every %dm\"; for every %d hours, write \"@every %dh\"", item, n, n, n, n)
+		w.warn("hour %s matches only hour 0; for every %d minutes, write \"@every %dm\"; for every %d hours, write \"@every %dh\"", item, n, n, n, n)
 	case unit == "":
-		w.warn("%s %s starts over each %s", f.name, item, around)
+		w.warn("%s %s restarts each %s, so the intervals are uneven", f.name, item, around)
 	default:
-		w.warn("%s %s starts over each %s; for equal intervals, write \"@every %d%s\"", f.name, item, around, n, unit)
+		w.warn("%s %s restarts each %s; for equal intervals, write \"@every %d%s\"", f.name, item, around, n, unit)
 	}
 }
 

@@ -26,7 +26,7 @@ var (
 // CheckSecretName checks the name of a secret. The error has code Invalid.
 func CheckSecretName(name string) error {
 	if !isSecretName.MatchString(name) {
-		return Invalidf("secret %s: expected a name of 1 to 128 letters of ASCII, digits, '_', '-' and '.'", quoted(name))
+		return Invalidf("secret %s: expected a name of 1 to 128 ASCII letters, digits, '_', '-' and '.'", quoted(name))
 	}
 	return nil
 }
@@ -76,15 +76,15 @@ func fillSecrets(text string, within *regexp.Regexp, values secretValues, escape
 func checkSecrets(text string, within *regexp.Regexp) error {
 	const expected = `expected {{secret "NAME"}}, or secret://NAME as the whole value; names have letters, digits, '_', '-' and '.'`
 	if secretWholeNear.MatchString(text) && !secretWhole.MatchString(text) {
-		return Invalidf("its secret:// refers to no secret: %s", expected)
+		return Invalidf("malformed secret:// reference: %s", expected)
 	}
 	if near := secretMisspelt.FindString(within.ReplaceAllString(text, "")); near != "" {
-		return Invalidf("%s refers to no secret: %s", quoted(near), expected)
+		return Invalidf("malformed secret reference %s: %s", quoted(near), expected)
 	}
 	return nil
 }
 
-// mentionsSecret rules out most texts at once: those without a reference, well-formed or not.
+// mentionsSecret is a fast check for anything like a reference, well-formed or not.
 func mentionsSecret(text string) bool {
 	return strings.Contains(text, "secret") || secretWholeNear.MatchString(text)
 }
@@ -136,7 +136,7 @@ func (j Job) SecretNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// mayNameSecrets rules out most jobs at once.
+// mayNameSecrets is a fast check that rules out most jobs.
 func (j Job) mayNameSecrets() bool {
 	for _, text := range j.ExecutorConfig {
 		if strings.Contains(text, "secret") {
@@ -263,9 +263,9 @@ func (o *Option) checkSecrets(text string) (string, error) {
 	case !mentionsSecret(text):
 		return text, nil
 	case o.Kind == OptionCommand && (secretWhole.MatchString(text) || secretInJSON.MatchString(text)):
-		return "", Invalidf(`%s: a secret in a command can be read by everybody on the machine: put it into env, such as {"DB_PASSWORD": "secret://NAME"}, and write $DB_PASSWORD`, o.Name)
+		return "", Invalidf(`%s: every user of the machine could read a secret in a command; put it in env, such as {"DB_PASSWORD": "secret://NAME"}, and use $DB_PASSWORD`, o.Name)
 	case !o.Kind.takesSecrets() && refersToSecret(text):
-		return "", Invalidf("%s: takes no secret: expected %s", o.Name, o.Form())
+		return "", Invalidf("%s: cannot contain a secret: expected %s", o.Name, o.Form())
 	case !o.Kind.takesSecrets():
 		return text, nil
 	}
@@ -304,13 +304,13 @@ func (o *Option) checkReferences(text string) error {
 
 var secretWord = regexp.MustCompile(`(?:^|[\s"'=])(secret://` + secretName + `)(?:$|[\s"'])`)
 
-// doubtSecret warns of a reference in a command, where it has no effect.
-func doubtSecret(command string) string {
+// warnSecret warns of a reference in a command, where it has no effect.
+func warnSecret(command string) string {
 	if !strings.Contains(command, "secret://") {
 		return ""
 	}
 	if found := secretWord.FindStringSubmatch(command); found != nil {
-		return "command: " + found[1] + " is plain text here, not a secret: put it into env and use the variable"
+		return "command: " + found[1] + " is plain text here, not a secret; put it in env and use the variable"
 	}
 	return ""
 }
@@ -328,7 +328,7 @@ func (h Webhook) SecretNames() []string {
 		if whole := secretWhole.FindStringSubmatch(t.text); whole != nil {
 			names[whole[1]] = true
 		} else if strings.Contains(t.text, secretFunction) && strings.Contains(t.text, "{{") {
-			if f, err := newFilling("webhook", t.text, contextText); err == nil {
+			if f, err := parseTemplate("webhook", t.text, escapeText); err == nil {
 				for _, name := range f.walked.secrets {
 					names[name] = true
 				}
@@ -341,8 +341,8 @@ func (h Webhook) SecretNames() []string {
 // IsSecret reports whether the address refers to a secret; even its host may then be unknown.
 func (h Webhook) IsSecret() bool { return len(Webhook{URL: h.URL}.SecretNames()) > 0 }
 
-// lookUp resolves a template's secrets before it is executed.
-func (f *filling) lookUp(values secretValues) error {
+// resolveSecrets resolves a template's secrets before it is executed.
+func (f *hookTemplate) resolveSecrets(values secretValues) error {
 	f.secrets = map[string]secretText{}
 	for _, name := range f.walked.secrets {
 		value, err := values(name)
@@ -375,7 +375,7 @@ func (w *templateWalk) secret(command *parse.CommandNode) {
 // checkNoSecrets rejects references where no secrets are available.
 func (h Webhook) checkNoSecrets(field string) error {
 	if names := h.SecretNames(); len(names) > 0 {
-		return Invalidf("%s: secret %s: only webhooks of jobs know the cluster's secrets: write the value here, and let nobody else read the file", field, quoted(names[0]))
+		return Invalidf("%s: secret %s: only a job's own webhooks can use cluster secrets; write the value here and restrict access to this file", field, quoted(names[0]))
 	}
 	return nil
 }

@@ -68,18 +68,18 @@ func TestWebhooksWithWrongReferences(t *testing.T) {
 		{Webhook{URL: "http://h", Payload: "{{secret}}"}, `notify.after.payload: {{secret}}: expected {{secret "NAME"}}`},
 		{Webhook{URL: "http://h", Payload: `{{"a" | secret}}`}, `notify.after.payload: {{secret}}: expected {{secret "NAME"}}`},
 		{Webhook{URL: "http://h", Payload: `{{secret "a b"}}`}, `notify.after.payload: secret "a b": expected a name of `},
-		{Webhook{URL: "http://h", Headers: map[string]string{"X": "secret://a b"}}, `notify.after.headers["X"]: its secret:// refers to no secret: `},
-		{Webhook{URL: "secret://a/b"}, `notify.after.url "secret://a/b": expected one that begins with http:// or https://`},
-		{Webhook{URL: `secret://a/{{.JobName}}`}, `notify.after.url "secret://a/{{.JobName}}": expected one that begins with`},
+		{Webhook{URL: "http://h", Headers: map[string]string{"X": "secret://a b"}}, `notify.after.headers["X"]: malformed secret:// reference: `},
+		{Webhook{URL: "secret://a/b"}, `notify.after.url "secret://a/b": expected an http:// or https:// URL`},
+		{Webhook{URL: `secret://a/{{.JobName}}`}, `notify.after.url "secret://a/{{.JobName}}": expected an http://`},
 	} {
 		if err := test.hook.validate("notify.after"); err == nil || !strings.HasPrefix(err.Error(), test.want) {
 			t.Errorf("%+v: got %v, want %s", test.hook, err, test.want)
 		}
 	}
-	if err := (Webhook{URL: "http://h", Payload: `{{secret "a"}}`}).Validate("webhook"); err == nil || !strings.Contains(err.Error(), "only webhooks of jobs") {
+	if err := (Webhook{URL: "http://h", Payload: `{{secret "a"}}`}).Validate("webhook"); err == nil || !strings.Contains(err.Error(), "only a job's own webhooks") {
 		t.Errorf("a member's own webhook: %v", err)
 	}
-	if err := CheckPayload("payload", `{{secret "a"}}`); err == nil || !strings.Contains(err.Error(), "only webhooks of jobs") {
+	if err := CheckPayload("payload", `{{secret "a"}}`); err == nil || !strings.Contains(err.Error(), "only a job's own webhooks") {
 		t.Errorf("a member's own payload: %v", err)
 	}
 }
@@ -166,16 +166,16 @@ func TestASecretThatIsMissing(t *testing.T) {
 func TestReferencesThatAreRefused(t *testing.T) {
 	const form = `expected {{secret "NAME"}}, or secret://NAME as the whole value`
 	for _, test := range []struct{ executor, option, value, want string }{
-		{ExecutorShell, "command", `mysql -p{{secret "db"}}`, "command: a secret in a command can be read by everybody on the machine: put it into env"},
-		{ExecutorShell, "command", `curl -H "X: {{secret \"db\"}}"`, "command: a secret in a command"},
-		{ExecutorShell, "cwd", "secret://db", "cwd: takes no secret: expected path on the member"},
-		{ExecutorShell, "env", "A=1,PW={{secret 'db'}}", `env: PW: "{{secret 'db'}}" refers to no secret: ` + form},
-		{ExecutorShell, "env", "PW={{ secret db }}", `env: PW: "{{ secret db }}" refers to no secret: ` + form},
-		{ExecutorShell, "env", `PW={{secret "db"`, `env: PW: "{{secret \"db\"" refers to no secret: ` + form},
-		{ExecutorShell, "env", "PW=secret://my db", "env: PW: its secret:// refers to no secret: " + form},
+		{ExecutorShell, "command", `mysql -p{{secret "db"}}`, "command: every user of the machine could read a secret in a command; put it in env"},
+		{ExecutorShell, "command", `curl -H "X: {{secret \"db\"}}"`, "command: every user of the machine could read a secret in a command"},
+		{ExecutorShell, "cwd", "secret://db", "cwd: cannot contain a secret: expected path on the member"},
+		{ExecutorShell, "env", "A=1,PW={{secret 'db'}}", `env: PW: malformed secret reference "{{secret 'db'}}": ` + form},
+		{ExecutorShell, "env", "PW={{ secret db }}", `env: PW: malformed secret reference "{{ secret db }}": ` + form},
+		{ExecutorShell, "env", `PW={{secret "db"`, `env: PW: malformed secret reference "{{secret \"db\"": ` + form},
+		{ExecutorShell, "env", "PW=secret://my db", "env: PW: malformed secret:// reference: " + form},
 		{ExecutorShell, "env", "secret://db", "env: variable 1 has no name"},
-		{ExecutorHTTP, "headers", `Authorization: {{secret "a/b"}}`, `headers: Authorization: "{{secret \"a/b\"}}" refers to no secret: ` + form},
-		{ExecutorHTTP, "url", "secret://a b", "url: its secret:// refers to no secret: " + form},
+		{ExecutorHTTP, "headers", `Authorization: {{secret "a/b"}}`, `headers: Authorization: malformed secret reference "{{secret \"a/b\"}}": ` + form},
+		{ExecutorHTTP, "url", "secret://a b", "url: malformed secret:// reference: " + form},
 	} {
 		j := Job{Executor: test.executor, ExecutorConfig: map[string]string{"command": "true", "url": "http://h"}}
 		delete(j.ExecutorConfig, map[string]string{ExecutorShell: "url", ExecutorHTTP: "command"}[test.executor])

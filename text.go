@@ -7,42 +7,42 @@ import (
 	"time"
 )
 
-// vocabulary holds the names of an enumeration, in the order of its values. The API, the
-// command line, the log and traces all use these names; the numbers are internal.
-type vocabulary[W ~uint8] struct {
-	kind  string       // as in job definitions
-	texts []string     // by value
-	also  map[string]W // aliases, accepted but never written
+// enum holds the names of an enumeration, in the order of its values. The API, the command
+// line, the log and traces all use these names; the numbers are internal.
+type enum[W ~uint8] struct {
+	kind    string       // the field in job definitions
+	texts   []string     // by value
+	aliases map[string]W // accepted but never written
 }
 
 var (
-	overlapWords   = vocabulary[Overlap]{kind: "overlap", texts: []string{"allow", "skip", "queue", "replace"}, also: map[string]Overlap{"forbid": OverlapSkip}}
-	queueKeepWords = vocabulary[QueueKeep]{kind: "queue_keep", texts: []string{"first", "latest"}}
-	misfireWords   = vocabulary[Misfire]{kind: "misfire", texts: []string{"once", "skip", "all"}}
-	onLostWords    = vocabulary[OnLost]{kind: "on_lost", texts: []string{"retry", "fail", "wait"}}
-	deliveryWords  = vocabulary[Delivery]{kind: "delivery", texts: []string{"default", "exclusive", "at_least_once"}}
-	targetsWords   = vocabulary[Targets]{kind: "targets", texts: []string{"one", "all"}}
-	compatWords    = vocabulary[Compat]{kind: "compat", texts: []string{"default", "none", "dkron"}}
-	joinWords      = vocabulary[Join]{kind: "join", texts: []string{"all", "any"}}
-	needOnWords    = vocabulary[NeedOn]{kind: "needs.on", texts: []string{"success", "failure", "lost", "always"}}
-	retryOnWords   = vocabulary[RetryOn]{kind: "retry.on", texts: []string{"any", "failure", "lost"}}
-	retryNodeWords = vocabulary[RetryNode]{kind: "retry.node", texts: []string{"any", "same", "different"}}
-	notifyOnWords  = vocabulary[NotifyOn]{kind: "notify.on", texts: []string{"default", "always", "failure", "never"}}
-	notifyEndWords = vocabulary[NotifyEnds]{kind: "notify.after", texts: []string{"none", "failure", "all"}}
-	causeWords     = vocabulary[CauseKind]{kind: "cause", texts: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot"}}
-	outcomeWords   = vocabulary[Outcome]{kind: "outcome", texts: []string{"none", "succeeded", "failed", "lost", "cancelled", "skipped"}}
-	stateWords     = vocabulary[State]{kind: "state", texts: []string{"queued", "running", "backoff", "cancelling", "closed"}}
+	overlapNames   = enum[Overlap]{kind: "overlap", texts: []string{"allow", "skip", "queue", "replace"}, aliases: map[string]Overlap{"forbid": OverlapSkip}}
+	queueKeepNames = enum[QueueKeep]{kind: "queue_keep", texts: []string{"first", "latest"}}
+	misfireNames   = enum[Misfire]{kind: "misfire", texts: []string{"once", "skip", "all"}}
+	onLostNames    = enum[OnLost]{kind: "on_lost", texts: []string{"retry", "fail", "wait"}}
+	deliveryNames  = enum[Delivery]{kind: "delivery", texts: []string{"default", "exclusive", "at_least_once"}}
+	targetsNames   = enum[Targets]{kind: "targets", texts: []string{"one", "all"}}
+	compatNames    = enum[Compat]{kind: "compat", texts: []string{"default", "none", "dkron"}}
+	joinNames      = enum[Join]{kind: "join", texts: []string{"all", "any"}}
+	needOnNames    = enum[NeedOn]{kind: "needs.on", texts: []string{"success", "failure", "lost", "always"}}
+	retryOnNames   = enum[RetryOn]{kind: "retry.on", texts: []string{"any", "failure", "lost"}}
+	retryNodeNames = enum[RetryNode]{kind: "retry.node", texts: []string{"any", "same", "different"}}
+	notifyOnNames  = enum[NotifyOn]{kind: "notify.on", texts: []string{"default", "always", "failure", "never"}}
+	notifyEndNames = enum[NotifyEnds]{kind: "notify.after", texts: []string{"none", "failure", "all"}}
+	causeNames     = enum[CauseKind]{kind: "cause", texts: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot"}}
+	outcomeNames   = enum[Outcome]{kind: "outcome", texts: []string{"none", "succeeded", "failed", "lost", "cancelled", "skipped"}}
+	stateNames     = enum[State]{kind: "state", texts: []string{"queued", "running", "backoff", "cancelling", "closed"}}
 )
 
 // text shows out-of-range values instead of failing.
-func (v *vocabulary[W]) text(w W) string {
+func (v *enum[W]) text(w W) string {
 	if v.check(w) != nil {
 		return fmt.Sprintf("%s(%d)", v.kind, uint8(w))
 	}
 	return v.texts[w]
 }
 
-func (v *vocabulary[W]) marshal(w W) ([]byte, error) {
+func (v *enum[W]) marshal(w W) ([]byte, error) {
 	if err := v.check(w); err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (v *vocabulary[W]) marshal(w W) ([]byte, error) {
 
 // unmarshal leaves *w unchanged on error. The empty text is the zero value, for a field that
 // was not given.
-func (v *vocabulary[W]) unmarshal(w *W, text []byte) error {
+func (v *enum[W]) unmarshal(w *W, text []byte) error {
 	if len(text) == 0 {
 		*w = 0
 		return nil
@@ -62,109 +62,110 @@ func (v *vocabulary[W]) unmarshal(w *W, text []byte) error {
 			return nil
 		}
 	}
-	if also, ok := v.also[string(text)]; ok {
-		*w = also
+	if alias, ok := v.aliases[string(text)]; ok {
+		*w = alias
 		return nil
 	}
-	return Invalidf("%s %s: expected %s", v.kind, quoted(string(text)), v.list())
+	return Invalidf("%s %s: expected %s", v.kind, quoted(string(text)), orList(v.texts))
 }
 
 // check rejects a value without a name.
-func (v *vocabulary[W]) check(w W) error {
+func (v *enum[W]) check(w W) error {
 	if int(w) < len(v.texts) {
 		return nil
 	}
-	return Invalidf("%s %d: expected %s", v.kind, uint8(w), v.list())
+	return Invalidf("%s %d: expected %s", v.kind, uint8(w), orList(v.texts))
 }
 
-func (v *vocabulary[W]) list() string {
-	last := len(v.texts) - 1
-	return strings.Join(v.texts[:last], ", ") + " or " + v.texts[last]
+// orList formats two or more alternatives: "a, b or c".
+func orList(names []string) string {
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " or " + names[last]
 }
 
-func (w Overlap) String() string                { return overlapWords.text(w) }
-func (w Overlap) MarshalText() ([]byte, error)  { return overlapWords.marshal(w) }
-func (w *Overlap) UnmarshalText(b []byte) error { return overlapWords.unmarshal(w, b) }
+func (w Overlap) String() string                { return overlapNames.text(w) }
+func (w Overlap) MarshalText() ([]byte, error)  { return overlapNames.marshal(w) }
+func (w *Overlap) UnmarshalText(b []byte) error { return overlapNames.unmarshal(w, b) }
 
-func (w QueueKeep) String() string                { return queueKeepWords.text(w) }
-func (w QueueKeep) MarshalText() ([]byte, error)  { return queueKeepWords.marshal(w) }
-func (w *QueueKeep) UnmarshalText(b []byte) error { return queueKeepWords.unmarshal(w, b) }
+func (w QueueKeep) String() string                { return queueKeepNames.text(w) }
+func (w QueueKeep) MarshalText() ([]byte, error)  { return queueKeepNames.marshal(w) }
+func (w *QueueKeep) UnmarshalText(b []byte) error { return queueKeepNames.unmarshal(w, b) }
 
-func (w Misfire) String() string                { return misfireWords.text(w) }
-func (w Misfire) MarshalText() ([]byte, error)  { return misfireWords.marshal(w) }
-func (w *Misfire) UnmarshalText(b []byte) error { return misfireWords.unmarshal(w, b) }
+func (w Misfire) String() string                { return misfireNames.text(w) }
+func (w Misfire) MarshalText() ([]byte, error)  { return misfireNames.marshal(w) }
+func (w *Misfire) UnmarshalText(b []byte) error { return misfireNames.unmarshal(w, b) }
 
-func (w OnLost) String() string                { return onLostWords.text(w) }
-func (w OnLost) MarshalText() ([]byte, error)  { return onLostWords.marshal(w) }
-func (w *OnLost) UnmarshalText(b []byte) error { return onLostWords.unmarshal(w, b) }
+func (w OnLost) String() string                { return onLostNames.text(w) }
+func (w OnLost) MarshalText() ([]byte, error)  { return onLostNames.marshal(w) }
+func (w *OnLost) UnmarshalText(b []byte) error { return onLostNames.unmarshal(w, b) }
 
-func (w Delivery) String() string                { return deliveryWords.text(w) }
-func (w Delivery) MarshalText() ([]byte, error)  { return deliveryWords.marshal(w) }
-func (w *Delivery) UnmarshalText(b []byte) error { return deliveryWords.unmarshal(w, b) }
+func (w Delivery) String() string                { return deliveryNames.text(w) }
+func (w Delivery) MarshalText() ([]byte, error)  { return deliveryNames.marshal(w) }
+func (w *Delivery) UnmarshalText(b []byte) error { return deliveryNames.unmarshal(w, b) }
 
-func (w Targets) String() string                { return targetsWords.text(w) }
-func (w Targets) MarshalText() ([]byte, error)  { return targetsWords.marshal(w) }
-func (w *Targets) UnmarshalText(b []byte) error { return targetsWords.unmarshal(w, b) }
+func (w Targets) String() string                { return targetsNames.text(w) }
+func (w Targets) MarshalText() ([]byte, error)  { return targetsNames.marshal(w) }
+func (w *Targets) UnmarshalText(b []byte) error { return targetsNames.unmarshal(w, b) }
 
-func (w Compat) String() string                { return compatWords.text(w) }
-func (w Compat) MarshalText() ([]byte, error)  { return compatWords.marshal(w) }
-func (w *Compat) UnmarshalText(b []byte) error { return compatWords.unmarshal(w, b) }
+func (w Compat) String() string                { return compatNames.text(w) }
+func (w Compat) MarshalText() ([]byte, error)  { return compatNames.marshal(w) }
+func (w *Compat) UnmarshalText(b []byte) error { return compatNames.unmarshal(w, b) }
 
-func (w Join) String() string                { return joinWords.text(w) }
-func (w Join) MarshalText() ([]byte, error)  { return joinWords.marshal(w) }
-func (w *Join) UnmarshalText(b []byte) error { return joinWords.unmarshal(w, b) }
+func (w Join) String() string                { return joinNames.text(w) }
+func (w Join) MarshalText() ([]byte, error)  { return joinNames.marshal(w) }
+func (w *Join) UnmarshalText(b []byte) error { return joinNames.unmarshal(w, b) }
 
-func (w NeedOn) String() string                { return needOnWords.text(w) }
-func (w NeedOn) MarshalText() ([]byte, error)  { return needOnWords.marshal(w) }
-func (w *NeedOn) UnmarshalText(b []byte) error { return needOnWords.unmarshal(w, b) }
+func (w NeedOn) String() string                { return needOnNames.text(w) }
+func (w NeedOn) MarshalText() ([]byte, error)  { return needOnNames.marshal(w) }
+func (w *NeedOn) UnmarshalText(b []byte) error { return needOnNames.unmarshal(w, b) }
 
-func (w RetryOn) String() string                { return retryOnWords.text(w) }
-func (w RetryOn) MarshalText() ([]byte, error)  { return retryOnWords.marshal(w) }
-func (w *RetryOn) UnmarshalText(b []byte) error { return retryOnWords.unmarshal(w, b) }
+func (w RetryOn) String() string                { return retryOnNames.text(w) }
+func (w RetryOn) MarshalText() ([]byte, error)  { return retryOnNames.marshal(w) }
+func (w *RetryOn) UnmarshalText(b []byte) error { return retryOnNames.unmarshal(w, b) }
 
-func (w RetryNode) String() string                { return retryNodeWords.text(w) }
-func (w RetryNode) MarshalText() ([]byte, error)  { return retryNodeWords.marshal(w) }
-func (w *RetryNode) UnmarshalText(b []byte) error { return retryNodeWords.unmarshal(w, b) }
+func (w RetryNode) String() string                { return retryNodeNames.text(w) }
+func (w RetryNode) MarshalText() ([]byte, error)  { return retryNodeNames.marshal(w) }
+func (w *RetryNode) UnmarshalText(b []byte) error { return retryNodeNames.unmarshal(w, b) }
 
-func (w NotifyOn) String() string                { return notifyOnWords.text(w) }
-func (w NotifyOn) MarshalText() ([]byte, error)  { return notifyOnWords.marshal(w) }
-func (w *NotifyOn) UnmarshalText(b []byte) error { return notifyOnWords.unmarshal(w, b) }
+func (w NotifyOn) String() string                { return notifyOnNames.text(w) }
+func (w NotifyOn) MarshalText() ([]byte, error)  { return notifyOnNames.marshal(w) }
+func (w *NotifyOn) UnmarshalText(b []byte) error { return notifyOnNames.unmarshal(w, b) }
 
-func (w NotifyEnds) String() string                { return notifyEndWords.text(w) }
-func (w NotifyEnds) MarshalText() ([]byte, error)  { return notifyEndWords.marshal(w) }
-func (w *NotifyEnds) UnmarshalText(b []byte) error { return notifyEndWords.unmarshal(w, b) }
+func (w NotifyEnds) String() string                { return notifyEndNames.text(w) }
+func (w NotifyEnds) MarshalText() ([]byte, error)  { return notifyEndNames.marshal(w) }
+func (w *NotifyEnds) UnmarshalText(b []byte) error { return notifyEndNames.unmarshal(w, b) }
 
-func (w CauseKind) String() string                { return causeWords.text(w) }
-func (w CauseKind) MarshalText() ([]byte, error)  { return causeWords.marshal(w) }
-func (w *CauseKind) UnmarshalText(b []byte) error { return causeWords.unmarshal(w, b) }
+func (w CauseKind) String() string                { return causeNames.text(w) }
+func (w CauseKind) MarshalText() ([]byte, error)  { return causeNames.marshal(w) }
+func (w *CauseKind) UnmarshalText(b []byte) error { return causeNames.unmarshal(w, b) }
 
-func (w Outcome) String() string                { return outcomeWords.text(w) }
-func (w Outcome) MarshalText() ([]byte, error)  { return outcomeWords.marshal(w) }
-func (w *Outcome) UnmarshalText(b []byte) error { return outcomeWords.unmarshal(w, b) }
+func (w Outcome) String() string                { return outcomeNames.text(w) }
+func (w Outcome) MarshalText() ([]byte, error)  { return outcomeNames.marshal(w) }
+func (w *Outcome) UnmarshalText(b []byte) error { return outcomeNames.unmarshal(w, b) }
 
-func (w State) String() string                { return stateWords.text(w) }
-func (w State) MarshalText() ([]byte, error)  { return stateWords.marshal(w) }
-func (w *State) UnmarshalText(b []byte) error { return stateWords.unmarshal(w, b) }
+func (w State) String() string                { return stateNames.text(w) }
+func (w State) MarshalText() ([]byte, error)  { return stateNames.marshal(w) }
+func (w *State) UnmarshalText(b []byte) error { return stateNames.unmarshal(w, b) }
 
-// NoTime is the shortest duration. In fields whose zero value means a default, it stands for a 0 that was
-// written: a KillGrace of NoTime kills at once.
+// NoTime is the shortest duration. In fields where zero means the default, it stands for an
+// explicit 0: a KillGrace of NoTime kills immediately.
 const NoTime time.Duration = 1
 
-// ParseDuration parses a length of time as people write it: 90s, 1h30m, 5 min, 1.5 hours, 2d and
-// PT5M. A day has 24 hours. Months and years are refused, as they are not equally long, and so
-// is 3M, which may be either months or minutes. The error says what would be accepted.
+// ParseDuration parses a duration such as 90s, 1h30m, 5 min, 1.5 hours, 2d or PT5M. A day has
+// 24 hours. Months and years are rejected because their length varies, and so is 3M, which may
+// mean months or minutes. The error says what would be accepted.
 func ParseDuration(text string) (time.Duration, error) {
 	l, ok := readLength(strings.TrimSpace(text))
 	if !ok || l.months {
 		return 0, Invalidf("%s: expected a duration such as 90s, 10m, 1h30m or 2d", quoted(text))
 	}
 	if l.capitalM {
-		return 0, Invalidf("%s: M may mean minutes or months: expected m for minutes, or days such as 30d", quoted(text))
+		return 0, Invalidf("%s: M may mean minutes or months; use m for minutes, or days such as 30d", quoted(text))
 	}
 	return l.elapsed, nil
 }
 
-// length is a length of time as people write it.
+// length is a parsed duration, with the kind of units it was written in.
 type length struct {
 	elapsed time.Duration // a day has 24 hours, a month 30 days, a year 365
 	days    bool          // given in days, weeks or longer units
@@ -173,11 +174,10 @@ type length struct {
 	capitalM bool // its only unit is an M, read as minutes
 }
 
-// lengthUnits are the units of a length without the plural s: the unit in Go's durations, and
-// how many of them.
+// lengthUnits maps each unit, in the singular, to a unit of [time.ParseDuration] and a factor.
 var lengthUnits = map[string]struct {
-	unit string
-	many int64
+	unit   string
+	factor int64
 }{
 	"ms": {"ms", 1}, "millisecond": {"ms", 1},
 	"s": {"s", 1}, "sec": {"s", 1}, "second": {"s", 1},
@@ -189,7 +189,7 @@ var lengthUnits = map[string]struct {
 	"y": {"h", 365 * 24}, "year": {"h", 365 * 24},
 }
 
-// readLength parses a length of time: 1h30m, 2w, PT90M, 1 hour 30 minutes.
+// readLength parses a duration: 1h30m, 2w, PT90M, 1 hour 30 minutes.
 func readLength(text string) (length, bool) {
 	if elapsed, err := time.ParseDuration(text); err == nil {
 		return length{elapsed: elapsed}, true
@@ -224,12 +224,12 @@ func (l *length) add(number, unit string) bool {
 		u, known = lengthUnits[strings.TrimSuffix(unit, "s")]
 	}
 	one, err := time.ParseDuration(number + u.unit)
-	if !known || err != nil || int64(one) > (math.MaxInt64-int64(l.elapsed))/u.many {
+	if !known || err != nil || int64(one) > (math.MaxInt64-int64(l.elapsed))/u.factor {
 		return false
 	}
-	l.elapsed += one * time.Duration(u.many)
-	l.days = l.days || u.many > 1
-	l.months = l.months || u.many >= 30*24
+	l.elapsed += one * time.Duration(u.factor)
+	l.days = l.days || u.factor > 1
+	l.months = l.months || u.factor >= 30*24
 	return true
 }
 

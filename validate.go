@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Limits of a job: far above what anyone needs, but low enough to protect the cluster, as every
-// server holds all jobs and one log entry may carry hundreds.
+// Limits of a job: far above normal use, but low enough to protect the cluster, as every server
+// holds all jobs and one log entry may carry hundreds.
 const (
 	maxJobBytes   = 64 << 10 // of all texts together
 	maxNeeds      = 64
@@ -85,8 +85,8 @@ var jobChecks = []func(Job, ClusterConfig) error{
 // what depends on the cluster, such as whether a member matches the job's tags.
 func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	j.Compat = cmp.Or(j.Compat, cfg.Compat)
-	if doubt := doubtName(j.Name); doubt != "" {
-		all = append(all, doubt)
+	if warning := warnName(j.Name); warning != "" {
+		all = append(all, warning)
 	}
 	if schedule, err := ParseSchedule(j.ScheduleSpec(cfg, time.Time{})); err == nil {
 		all = append(all, schedule.WarningsAt(now)...)
@@ -99,9 +99,9 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 		}
 	}
 	if j.Schedule != "" && len(j.Needs) > 0 {
-		all = append(all, "schedule: beside needs it means or: the job runs at its due times, and also after the jobs that it needs")
+		all = append(all, "schedule: combined with needs, the job runs both at its due times and after the jobs it needs")
 	}
-	return slices.Concat(all, j.doubtOwner(), j.OptionWarnings(), j.Notify.Warnings())
+	return slices.Concat(all, j.warnOwner(), j.OptionWarnings(), j.Notify.Warnings())
 }
 
 func (j Job) checkTexts(ClusterConfig) error {
@@ -111,7 +111,7 @@ func (j Job) checkTexts(ClusterConfig) error {
 	size := 0
 	for _, t := range j.texts() {
 		if size += len(t.text); size > maxJobBytes {
-			return Invalidf("%s: with this the texts of the job are longer than %d bytes together", t.name(), maxJobBytes)
+			return Invalidf("%s: too long: a job's text fields may total at most %d bytes", t.name(), maxJobBytes)
 		}
 		if !utf8.ValidString(t.text) {
 			return checkUTF8(t.name(), t.text)
@@ -122,7 +122,7 @@ func (j Job) checkTexts(ClusterConfig) error {
 
 func (j Job) checkSchedule(cfg ClusterConfig) error {
 	if j.Schedule == "" && len(j.Needs) == 0 {
-		return Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually, or needs`)
+		return Invalidf(`schedule: missing: expected a schedule such as "0 30 2 * * *", @every 90s or @manually, or the field needs`)
 	}
 	if _, err := LoadZone(j.Timezone); err != nil {
 		return Invalidf("timezone: %v", err)
@@ -152,11 +152,11 @@ func (j Job) checkSpan() error {
 	return nil
 }
 
-func (j Job) checkCompat(ClusterConfig) error { return compatWords.check(j.Compat) }
+func (j Job) checkCompat(ClusterConfig) error { return compatNames.check(j.Compat) }
 
 func (j Job) checkTags(ClusterConfig) error {
 	if len(j.Tags) > maxTags {
-		return Invalidf("tags: %d of them: must be at most %d", len(j.Tags), maxTags)
+		return Invalidf("tags: %d entries: must be at most %d", len(j.Tags), maxTags)
 	}
 	for _, key := range slices.Sorted(maps.Keys(j.Tags)) {
 		_, n, err := splitTag(j.Tags[key])
@@ -164,25 +164,25 @@ func (j Job) checkTags(ClusterConfig) error {
 			return Invalidf("tags[%s] %v", quoted(key), err)
 		}
 		if n > 0 && j.Targets == TargetsAll {
-			return Invalidf("tags[%s] %s: asks for %d members and targets for all: give one of them", quoted(key), quoted(j.Tags[key]), n)
+			return Invalidf("tags[%s] %s: a count of %d conflicts with targets all; remove one of them", quoted(key), quoted(j.Tags[key]), n)
 		}
 	}
-	return targetsWords.check(j.Targets)
+	return targetsNames.check(j.Targets)
 }
 
 func (j Job) checkOverlap(ClusterConfig) error {
-	if err := cmp.Or(overlapWords.check(j.Overlap), queueKeepWords.check(j.QueueKeep)); err != nil {
+	if err := cmp.Or(overlapNames.check(j.Overlap), queueKeepNames.check(j.QueueKeep)); err != nil {
 		return err
 	}
 	switch {
 	case j.Overlap != OverlapQueue && j.QueueLimit != 0:
-		return Invalidf("queue_limit %d: only with overlap queue, not %s", j.QueueLimit, j.Overlap)
+		return Invalidf("queue_limit %d: requires overlap queue, not %s", j.QueueLimit, j.Overlap)
 	case j.Overlap != OverlapQueue && j.QueueKeep != QueueKeepFirst:
-		return Invalidf("queue_keep %s: only with overlap queue, not %s", j.QueueKeep, j.Overlap)
+		return Invalidf("queue_keep %s: requires overlap queue, not %s", j.QueueKeep, j.Overlap)
 	case j.Overlap != OverlapAllow && j.MaxParallel != 0:
-		return Invalidf("max_parallel %d: only with overlap allow, not %s", j.MaxParallel, j.Overlap)
+		return Invalidf("max_parallel %d: requires overlap allow, not %s", j.MaxParallel, j.Overlap)
 	case j.Overlap == OverlapReplace && j.OnLost == OnLostWait:
-		return Invalidf("overlap replace: not with on_lost wait, or a silent member would hold up every newer execution: expected on_lost retry or fail")
+		return Invalidf("overlap replace: conflicts with on_lost wait, as a silent member would block every newer execution; use on_lost retry or fail")
 	}
 	if j.Priority < -maxPriority || j.Priority > maxPriority {
 		return Invalidf("priority %d: expected -%d to %d", j.Priority, maxPriority, maxPriority)
@@ -192,7 +192,7 @@ func (j Job) checkOverlap(ClusterConfig) error {
 
 func (j Job) checkMisfire(ClusterConfig) error {
 	return cmp.Or(
-		misfireWords.check(j.Misfire),
+		misfireNames.check(j.Misfire),
 		checkDuration("misfire_window", j.MisfireWindow),
 		checkCount("misfire_max", j.MisfireMax, maxMisfireMax),
 	)
@@ -204,8 +204,8 @@ func (j Job) checkRetry(ClusterConfig) error {
 		checkCount("retry.max", j.Retry.Max, maxRetries),
 		checkDuration("retry.backoff.initial", b.Initial),
 		checkDuration("retry.backoff.max", b.Max),
-		retryOnWords.check(j.Retry.On),
-		retryNodeWords.check(j.Retry.Node),
+		retryOnNames.check(j.Retry.On),
+		retryNodeNames.check(j.Retry.Node),
 	)
 	switch {
 	case err != nil:
@@ -237,32 +237,32 @@ func (j Job) checkLimits(cfg ClusterConfig) error {
 }
 
 func (j Job) checkOnLost(ClusterConfig) error {
-	return cmp.Or(onLostWords.check(j.OnLost), deliveryWords.check(j.Delivery))
+	return cmp.Or(onLostNames.check(j.OnLost), deliveryNames.check(j.Delivery))
 }
 
 func (j Job) checkNeeds(ClusterConfig) error {
 	if len(j.Needs) > maxNeeds {
-		return Invalidf("needs: %d of them: must be at most %d", len(j.Needs), maxNeeds)
+		return Invalidf("needs: %d entries: must be at most %d", len(j.Needs), maxNeeds)
 	}
 	seen := map[string]bool{}
 	for _, need := range j.Needs {
-		if err := cmp.Or(checkName("needs", need.Job), needOnWords.check(need.On)); err != nil {
+		if err := cmp.Or(checkName("needs", need.Job), needOnNames.check(need.On)); err != nil {
 			return err
 		}
 		switch {
 		case need.Job == j.Name:
 			return Invalidf("needs %q: a job cannot run after itself", need.Job)
 		case seen[need.Job]:
-			return Invalidf("needs %q: given twice", need.Job)
+			return Invalidf("needs %q: listed twice", need.Job)
 		}
 		seen[need.Job] = true
 	}
-	return joinWords.check(j.Join)
+	return joinNames.check(j.Join)
 }
 
 func (j Job) checkExecutor(ClusterConfig) error {
 	if j.Executor == "" {
-		return Invalidf("executor: missing: expected one that a member offers, such as %s or %s", ExecutorShell, ExecutorHTTP)
+		return Invalidf("executor: missing: expected an executor such as %s or %s", ExecutorShell, ExecutorHTTP)
 	}
 	if j.History == NoHistory {
 		return nil
@@ -288,7 +288,7 @@ func checkName(field, name string) error {
 	case len(name) > maxNameBytes:
 		return Invalidf("%s %s of %d bytes: must be at most %d", field, quoted(name), len(name), maxNameBytes)
 	case name == "." || name == "..":
-		return Invalidf("%s %q: means a folder in every path: expected a letter or a digit in it", field, name)
+		return Invalidf("%s %q: is a directory name in paths; add a letter or a digit", field, name)
 	}
 	before := ' '
 	for i, r := range name {
@@ -298,7 +298,7 @@ func checkName(field, name string) error {
 		before = r
 	}
 	if plain := plainName(name); plain != name {
-		return Invalidf("%s %s: has characters that look like others: write %s", field, quoted(name), quoted(plain))
+		return Invalidf("%s %s: contains look-alike characters; write %s", field, quoted(name), quoted(plain))
 	}
 	return nil
 }
@@ -326,8 +326,8 @@ func nameRune(r, before rune) bool {
 func plainName(name string) string {
 	var plain strings.Builder
 	for _, r := range name {
-		if stands := norm.NFKC.String(string(r)); r >= utf8.RuneSelf && isASCII(stands) {
-			plain.WriteString(stands)
+		if ascii := norm.NFKC.String(string(r)); r >= utf8.RuneSelf && isASCII(ascii) {
+			plain.WriteString(ascii)
 		} else {
 			plain.WriteRune(r)
 		}
@@ -347,9 +347,9 @@ var likeScripts = []struct {
 	letters *unicode.RangeTable
 }{{"Greek", unicode.Greek}, {"Cyrillic", unicode.Cyrillic}, {"Latin", unicode.Latin}}
 
-// doubtName warns of a word that mixes scripts that look alike: backup with a Cyrillic а is not
+// warnName warns of a word that mixes scripts that look alike: backup with a Cyrillic а is not
 // the job backup.
-func doubtName(name string) string {
+func warnName(name string) string {
 	for _, word := range strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }) {
 		scripts, disguised, fewest := 0, "", len(word)
 		for _, script := range likeScripts {
@@ -368,7 +368,7 @@ func doubtName(name string) string {
 			}
 		}
 		if scripts > 1 && disguised != "" {
-			return "name: " + quoted(word) + " has " + disguised + " letters that look like those around them"
+			return "name: " + quoted(word) + " mixes scripts: some of its letters are " + disguised + " look-alikes"
 		}
 	}
 	return ""
@@ -381,8 +381,8 @@ const MaxOwners = 10
 const mailWord = `[^\s@<>()"\\:.]+`
 
 var (
-	// mailAddress matches an address, or a mailbox without a domain. A mailbox that begins with #
-	// is rather the channel of a chat.
+	// mailAddress matches an address, or a mailbox without a domain. A name that starts with #
+	// is more likely a chat channel.
 	mailAddress = regexp.MustCompile(`^(?:` + mailWord + `(?:\.` + mailWord + `)*@` + mailWord + `(?:\.` + mailWord + `)*|[\pL\pN_][\pL\pN_.+-]*)$`)
 	mailNamed   = regexp.MustCompile(`^([^<>]*)<\s*([^<>]*?)\s*>$`)
 	mailQuoted  = regexp.MustCompile(`"[^"]*"\s*<`)
@@ -416,7 +416,7 @@ func MailAddresses(text string) (all []string, err error) {
 	return all, nil
 }
 
-// checkOwner accepts any text from jobs with Dkron's rules: see doubtOwner.
+// checkOwner accepts any text from jobs with Dkron's rules: see warnOwner.
 func (j Job) checkOwner(cfg ClusterConfig) error {
 	if _, err := MailAddresses(j.OwnerEmail); err != nil && !j.asDkron(cfg) {
 		return Invalidf("owner_email %v", err)
@@ -424,16 +424,16 @@ func (j Job) checkOwner(cfg ClusterConfig) error {
 	return nil
 }
 
-// doubtOwner warns of an owner_email that was accepted although it is invalid.
-func (j Job) doubtOwner() []string {
+// warnOwner warns of an owner_email that was accepted although it is invalid.
+func (j Job) warnOwner() []string {
 	if _, err := MailAddresses(j.OwnerEmail); err != nil {
 		return []string{"owner_email " + err.Error() + "; no mail is sent"}
 	}
 	return nil
 }
 
-// Checks get stricter between releases. What a stored job already has does not keep its other
-// fields from being changed.
+// Validation gets stricter between releases. A value that a stored job already has must not
+// block edits of its other fields.
 
 // ValidateEdit is Validate for a job that replaces stored, which is zero if there is none. It
 // accepts an invalid owner_email or webhook that is unchanged.

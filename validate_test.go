@@ -288,9 +288,9 @@ func TestOneWayToWriteAName(t *testing.T) {
 func TestLettersInDisguise(t *testing.T) {
 	for name, want := range map[string]string{
 		"backup": "", "резервная-backup": "", "отчётPDF": "", "αβγ-test": "",
-		"bаckup":       `name: "bаckup" has Cyrillic letters that look like those around them`,
-		"nightly-Αpi":  `name: "Αpi" has Greek letters that look like those around them`,
-		"копия-Pесурс": `name: "Pесурс" has Latin letters that look like those around them`,
+		"bаckup":       `name: "bаckup" mixes scripts: some of its letters are Cyrillic look-alikes`,
+		"nightly-Αpi":  `name: "Αpi" mixes scripts: some of its letters are Greek look-alikes`,
+		"копия-Pесурс": `name: "Pесурс" mixes scripts: some of its letters are Latin look-alikes`,
 	} {
 		job := validJob()
 		job.Name, job.ExecutorConfig = name, map[string]string{"command": "date"}

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// embeddedZones is the IANA time zone database, which is in the public domain, as `make
-// zoneinfo` packs its newest release. It is embedded for hosts that have none.
+// embeddedZones is the IANA time zone database (public domain), for hosts that have none.
+// `make zoneinfo` updates it.
 //
 //go:embed zoneinfo.zip
 var embeddedZones string
@@ -57,7 +57,7 @@ func UseZones(archive string) error {
 			_, err = time.LoadLocationFromTZData(file.Name, data)
 		}
 		if err != nil {
-			return Invalidf("the zone %s cannot be read: %v", file.Name, err)
+			return Invalidf("read zone %s: %v", file.Name, err)
 		}
 	}
 	for _, file := range zonesInUse().files {
@@ -132,7 +132,7 @@ func (db *zoneDatabase) read(name string) (*time.Location, error) {
 	}
 	data, err := readZipped(file)
 	if err != nil {
-		panic(fmt.Sprintf("orrery: the zone %s cannot be read: %v", name, err))
+		panic(fmt.Sprintf("orrery: read zone %s: %v", name, err))
 	}
 	location, err := time.LoadLocationFromTZData(name, data)
 	if err != nil {
@@ -167,7 +167,7 @@ func readZipped(file *zip.File) ([]byte, error) {
 func openZones(archive string) (*zoneDatabase, error) {
 	all, err := zip.NewReader(strings.NewReader(archive), int64(len(archive)))
 	if err != nil {
-		return nil, Invalidf("the archive of zones cannot be read: %v", err)
+		return nil, Invalidf("read zone archive: %v", err)
 	}
 	db := new(zoneDatabase)
 	for _, file := range all.File {
@@ -175,7 +175,7 @@ func openZones(archive string) (*zoneDatabase, error) {
 		case file.Name == zoneRelease:
 			text, err := readZipped(file)
 			if err != nil {
-				return nil, Invalidf("the release of the zones cannot be read: %v", err)
+				return nil, Invalidf("read the zone archive's release: %v", err)
 			}
 			db.release = strings.TrimSpace(string(text))
 		case !strings.HasSuffix(file.Name, "/"):
@@ -183,7 +183,7 @@ func openZones(archive string) (*zoneDatabase, error) {
 		}
 	}
 	if db.release == "" || len(db.files) == 0 {
-		return nil, Invalidf("the archive has no zones, or does not name their release in %s", zoneRelease)
+		return nil, Invalidf("the archive has no zones, or no %s file with their release", zoneRelease)
 	}
 	db.sort()
 	return db, nil
@@ -206,7 +206,7 @@ func spansOf(location *time.Location) []span {
 		case end.Unix() > at:
 			at = end.Unix()
 		default:
-			// Where a rule continues the table, package time ends the last stretch of a year
+			// For years beyond the transition table, package time ends a year's last span
 			// after 365 days, which makes no progress on 31 December of a leap year.
 			at += secondsPerDay
 		}
@@ -251,7 +251,7 @@ func nearestZones(name string) []string {
 	if len(name) > maxZoneGuess {
 		return wellKnownZones
 	}
-	if zones := zonesMeant(name); zones != nil {
+	if zones := zonesByAlias(name); zones != nil {
 		return zones
 	}
 	type candidate struct {
@@ -284,31 +284,9 @@ func nearestZones(name string) []string {
 
 var wellKnownZones = []string{"Europe/Berlin", "UTC"}
 
-// EditDistance returns the Levenshtein distance: the number of bytes to insert, delete or
-// replace to turn a into b. Errors use it for suggestions.
-func EditDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replace := diagonal
-			if a[i] != b[j] {
-				replace++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replace, row[j+1]+1, row[j]+1)
-		}
-	}
-	return row[len(b)]
-}
-
-// zonesMeant returns the IANA names for an informal name of a time zone, most likely first: for
+// zonesByAlias returns the IANA names for an informal name of a time zone, most likely first: for
 // GMT+8, PST, Asia/Beijing or W. Europe Standard Time. It returns nil for unknown names.
-func zonesMeant(name string) []string {
+func zonesByAlias(name string) []string {
 	offset, key := offsetKey(name), zoneKey(path.Base(name))
 	for line := range strings.Lines(zoneNames) {
 		known, zones, _ := strings.Cut(strings.TrimSpace(line), " = ")
@@ -345,307 +323,9 @@ func offsetKey(name string) string {
 	return sign + digits[:2] + ":" + digits[2:]
 }
 
-// zoneNames maps informal names of time zones to IANA names: offsets from UTC, in standard
-// time; abbreviations, except those that are IANA names themselves, such as CET; cities without
-// a zone of their own; and Windows names, from the table windowsZones in Unicode's CLDR.
-const zoneNames = `
--12:00 = Etc/GMT+12
--11:00 = Pacific/Pago_Pago
--10:00 = Pacific/Honolulu
--09:30 = Pacific/Marquesas
--09:00 = America/Anchorage
--08:00 = America/Los_Angeles
--07:00 = America/Denver America/Phoenix
--06:00 = America/Chicago America/Mexico_City
--05:00 = America/New_York America/Bogota
--04:00 = America/Halifax America/Puerto_Rico
--03:30 = America/St_Johns
--03:00 = America/Sao_Paulo America/Argentina/Buenos_Aires
--02:00 = America/Noronha
--01:00 = Atlantic/Azores Atlantic/Cape_Verde
-+00:00 = UTC Europe/London
-+01:00 = Europe/Berlin Africa/Lagos
-+02:00 = Europe/Helsinki Africa/Johannesburg
-+03:00 = Europe/Istanbul Africa/Nairobi
-+03:30 = Asia/Tehran
-+04:00 = Asia/Dubai
-+04:30 = Asia/Kabul
-+05:00 = Asia/Karachi
-+05:30 = Asia/Kolkata
-+05:45 = Asia/Kathmandu
-+06:00 = Asia/Dhaka
-+06:30 = Asia/Yangon
-+07:00 = Asia/Bangkok Asia/Jakarta
-+08:00 = Asia/Singapore Asia/Shanghai
-+08:45 = Australia/Eucla
-+09:00 = Asia/Tokyo
-+09:30 = Australia/Adelaide Australia/Darwin
-+10:00 = Australia/Sydney Australia/Brisbane
-+10:30 = Australia/Lord_Howe
-+11:00 = Pacific/Guadalcanal
-+12:00 = Pacific/Auckland Pacific/Fiji
-+12:45 = Pacific/Chatham
-+13:00 = Pacific/Apia
-+14:00 = Pacific/Kiritimati
-
-ACDT = Australia/Adelaide
-ACST = Australia/Adelaide Australia/Darwin
-ADT = America/Halifax
-AEDT = Australia/Sydney
-AEST = Australia/Sydney Australia/Brisbane
-AET = Australia/Sydney
-AKDT = America/Anchorage
-AKST = America/Anchorage
-ART = America/Argentina/Buenos_Aires
-AST = America/Halifax America/Puerto_Rico Asia/Riyadh
-AWST = Australia/Perth
-BRT = America/Sao_Paulo
-BST = Europe/London
-CAT = Africa/Maputo
-CDT = America/Chicago
-CEST = Europe/Berlin
-MEST = Europe/Berlin
-CHST = Pacific/Guam
-CLT = America/Santiago
-COT = America/Bogota
-CST = America/Chicago Asia/Shanghai
-CT = America/Chicago
-EAT = Africa/Nairobi
-EDT = America/New_York
-EEST = Europe/Helsinki
-ET = America/New_York
-GST = Asia/Dubai
-HDT = America/Adak
-HKT = Asia/Hong_Kong
-ICT = Asia/Bangkok
-IDT = Asia/Jerusalem
-IST = Asia/Kolkata Asia/Jerusalem Europe/Dublin
-JST = Asia/Tokyo
-KST = Asia/Seoul
-MDT = America/Denver
-MESZ = Europe/Berlin
-MEZ = Europe/Berlin
-MSK = Europe/Moscow
-MT = America/Denver
-MYT = Asia/Kuala_Lumpur
-NDT = America/St_Johns
-NPT = Asia/Kathmandu
-NST = America/St_Johns
-NZDT = Pacific/Auckland
-NZST = Pacific/Auckland
-PDT = America/Los_Angeles
-PHT = Asia/Manila
-PKT = Asia/Karachi
-PST = America/Los_Angeles Asia/Manila
-PT = America/Los_Angeles
-SAST = Africa/Johannesburg
-SGT = Asia/Singapore
-SST = Pacific/Pago_Pago
-TRT = Europe/Istanbul
-WAT = Africa/Lagos
-WEST = Europe/Lisbon
-WIB = Asia/Jakarta
-WIT = Asia/Jayapura
-WITA = Asia/Makassar
-Z = UTC
-
-Abu_Dhabi = Asia/Dubai
-Abuja = Africa/Lagos
-Ahmedabad = Asia/Kolkata
-Ankara = Europe/Istanbul
-Atlanta = America/New_York
-Austin = America/Chicago
-Bangalore = Asia/Kolkata
-Barcelona = Europe/Madrid
-Basel = Europe/Zurich
-Beijing = Asia/Shanghai
-Bengaluru = Asia/Kolkata
-Bern = Europe/Zurich
-Bombay = Asia/Kolkata
-Boston = America/New_York
-Brasilia = America/Sao_Paulo
-Cape_Town = Africa/Johannesburg
-Charlotte = America/New_York
-Chennai = Asia/Kolkata
-Cologne = Europe/Berlin
-Dallas = America/Chicago
-Delhi = Asia/Kolkata
-Edinburgh = Europe/London
-Frankfurt = Europe/Berlin
-Geneva = Europe/Zurich
-Guangzhou = Asia/Shanghai
-Haifa = Asia/Jerusalem
-Hamburg = Europe/Berlin
-Hanoi = Asia/Ho_Chi_Minh
-Houston = America/Chicago
-Hyderabad = Asia/Kolkata
-Islamabad = Asia/Karachi
-Jeddah = Asia/Riyadh
-Krakow = Europe/Warsaw
-Las_Vegas = America/Los_Angeles
-Lyon = Europe/Paris
-Madras = Asia/Kolkata
-Manchester = Europe/London
-Marseille = Europe/Paris
-Miami = America/New_York
-Milan = Europe/Rome
-Minneapolis = America/Chicago
-Mumbai = Asia/Kolkata
-Munich = Europe/Berlin
-New_Delhi = Asia/Kolkata
-New_Orleans = America/Chicago
-Osaka = Asia/Tokyo
-Ottawa = America/Toronto
-Peking = Asia/Shanghai
-Philadelphia = America/New_York
-Portland = America/Los_Angeles
-Pretoria = Africa/Johannesburg
-Pune = Asia/Kolkata
-Rio_de_Janeiro = America/Sao_Paulo
-Rotterdam = Europe/Amsterdam
-Saint_Petersburg = Europe/Moscow
-Salt_Lake_City = America/Denver
-San_Diego = America/Los_Angeles
-San_Francisco = America/Los_Angeles
-Seattle = America/Los_Angeles
-Shenzhen = Asia/Shanghai
-Silicon_Valley = America/Los_Angeles
-The_Hague = Europe/Amsterdam
-Turin = Europe/Rome
-Washington = America/New_York
-Washington_DC = America/New_York
-Wellington = Pacific/Auckland
-
-AUS Central Standard Time = Australia/Darwin
-AUS Eastern Standard Time = Australia/Sydney
-Afghanistan Standard Time = Asia/Kabul
-Alaskan Standard Time = America/Anchorage
-Aleutian Standard Time = America/Adak
-Altai Standard Time = Asia/Barnaul
-Arab Standard Time = Asia/Riyadh
-Arabian Standard Time = Asia/Dubai
-Arabic Standard Time = Asia/Baghdad
-Argentina Standard Time = America/Argentina/Buenos_Aires
-Astrakhan Standard Time = Europe/Astrakhan
-Atlantic Standard Time = America/Halifax
-Aus Central W. Standard Time = Australia/Eucla
-Azerbaijan Standard Time = Asia/Baku
-Azores Standard Time = Atlantic/Azores
-Bahia Standard Time = America/Bahia
-Bangladesh Standard Time = Asia/Dhaka
-Belarus Standard Time = Europe/Minsk
-Bougainville Standard Time = Pacific/Bougainville
-Canada Central Standard Time = America/Regina
-Cape Verde Standard Time = Atlantic/Cape_Verde
-Caucasus Standard Time = Asia/Yerevan
-Cen. Australia Standard Time = Australia/Adelaide
-Central America Standard Time = America/Guatemala
-Central Asia Standard Time = Asia/Bishkek
-Central Brazilian Standard Time = America/Cuiaba
-Central Europe Standard Time = Europe/Budapest
-Central European Standard Time = Europe/Warsaw
-Central Pacific Standard Time = Pacific/Guadalcanal
-Central Standard Time = America/Chicago
-Central Standard Time (Mexico) = America/Mexico_City
-Chatham Islands Standard Time = Pacific/Chatham
-China Standard Time = Asia/Shanghai
-Cuba Standard Time = America/Havana
-Dateline Standard Time = Etc/GMT+12
-E. Africa Standard Time = Africa/Nairobi
-E. Australia Standard Time = Australia/Brisbane
-E. Europe Standard Time = Europe/Chisinau
-E. South America Standard Time = America/Sao_Paulo
-Easter Island Standard Time = Pacific/Easter
-Eastern Standard Time = America/New_York
-Eastern Standard Time (Mexico) = America/Cancun
-Egypt Standard Time = Africa/Cairo
-Ekaterinburg Standard Time = Asia/Yekaterinburg
-FLE Standard Time = Europe/Kyiv
-Fiji Standard Time = Pacific/Fiji
-GMT Standard Time = Europe/London
-GTB Standard Time = Europe/Bucharest
-Georgian Standard Time = Asia/Tbilisi
-Greenland Standard Time = America/Nuuk
-Greenwich Standard Time = Atlantic/Reykjavik
-Haiti Standard Time = America/Port-au-Prince
-Hawaiian Standard Time = Pacific/Honolulu
-India Standard Time = Asia/Kolkata
-Iran Standard Time = Asia/Tehran
-Israel Standard Time = Asia/Jerusalem
-Jordan Standard Time = Asia/Amman
-Kaliningrad Standard Time = Europe/Kaliningrad
-Korea Standard Time = Asia/Seoul
-Libya Standard Time = Africa/Tripoli
-Line Islands Standard Time = Pacific/Kiritimati
-Lord Howe Standard Time = Australia/Lord_Howe
-Magadan Standard Time = Asia/Magadan
-Magallanes Standard Time = America/Punta_Arenas
-Marquesas Standard Time = Pacific/Marquesas
-Mauritius Standard Time = Indian/Mauritius
-Middle East Standard Time = Asia/Beirut
-Montevideo Standard Time = America/Montevideo
-Morocco Standard Time = Africa/Casablanca
-Mountain Standard Time = America/Denver
-Mountain Standard Time (Mexico) = America/Mazatlan
-Myanmar Standard Time = Asia/Yangon
-N. Central Asia Standard Time = Asia/Novosibirsk
-Namibia Standard Time = Africa/Windhoek
-Nepal Standard Time = Asia/Kathmandu
-New Zealand Standard Time = Pacific/Auckland
-Newfoundland Standard Time = America/St_Johns
-Norfolk Standard Time = Pacific/Norfolk
-North Asia East Standard Time = Asia/Irkutsk
-North Asia Standard Time = Asia/Krasnoyarsk
-North Korea Standard Time = Asia/Pyongyang
-Omsk Standard Time = Asia/Omsk
-Pacific SA Standard Time = America/Santiago
-Pacific Standard Time = America/Los_Angeles
-Pacific Standard Time (Mexico) = America/Tijuana
-Pakistan Standard Time = Asia/Karachi
-Paraguay Standard Time = America/Asuncion
-Qyzylorda Standard Time = Asia/Qyzylorda
-Romance Standard Time = Europe/Paris
-Russia Time Zone 10 = Asia/Srednekolymsk
-Russia Time Zone 11 = Asia/Kamchatka
-Russia Time Zone 3 = Europe/Samara
-Russian Standard Time = Europe/Moscow
-SA Eastern Standard Time = America/Cayenne
-SA Pacific Standard Time = America/Bogota
-SA Western Standard Time = America/La_Paz
-SE Asia Standard Time = Asia/Bangkok
-Saint Pierre Standard Time = America/Miquelon
-Sakhalin Standard Time = Asia/Sakhalin
-Samoa Standard Time = Pacific/Apia
-Sao Tome Standard Time = Africa/Sao_Tome
-Saratov Standard Time = Europe/Saratov
-Singapore Standard Time = Asia/Singapore
-South Africa Standard Time = Africa/Johannesburg
-South Sudan Standard Time = Africa/Juba
-Sri Lanka Standard Time = Asia/Colombo
-Sudan Standard Time = Africa/Khartoum
-Syria Standard Time = Asia/Damascus
-Taipei Standard Time = Asia/Taipei
-Tasmania Standard Time = Australia/Hobart
-Tocantins Standard Time = America/Araguaina
-Tokyo Standard Time = Asia/Tokyo
-Tomsk Standard Time = Asia/Tomsk
-Tonga Standard Time = Pacific/Tongatapu
-Transbaikal Standard Time = Asia/Chita
-Turkey Standard Time = Europe/Istanbul
-Turks And Caicos Standard Time = America/Grand_Turk
-US Eastern Standard Time = America/Indiana/Indianapolis
-US Mountain Standard Time = America/Phoenix
-Ulaanbaatar Standard Time = Asia/Ulaanbaatar
-Venezuela Standard Time = America/Caracas
-Vladivostok Standard Time = Asia/Vladivostok
-Volgograd Standard Time = Europe/Volgograd
-W. Australia Standard Time = Australia/Perth
-W. Central Africa Standard Time = Africa/Lagos
-W. Europe Standard Time = Europe/Berlin
-W. Mongolia Standard Time = Asia/Hovd
-West Asia Standard Time = Asia/Tashkent
-West Bank Standard Time = Asia/Hebron
-West Pacific Standard Time = Pacific/Port_Moresby
-Yakutsk Standard Time = Asia/Yakutsk
-Yukon Standard Time = America/Whitehorse
-`
+// zoneNames maps informal names of time zones to IANA names: UTC offsets in standard time;
+// abbreviations, except those that are IANA names themselves, such as CET; cities that no zone
+// is named after; and Windows names, from the windowsZones table in Unicode's CLDR.
+//
+//go:embed zonenames.txt
+var zoneNames string

@@ -113,6 +113,17 @@ func TestEditDistance(t *testing.T) {
 	}
 }
 
+func TestTypoDistanceCountsASwapOnce(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		want int
+	}{{"ab", "ba", 1}, {"comamnd", "command", 1}, {"ca", "abc", 3}, {"kitten", "sitting", 3}} {
+		if got := TypoDistance(c.a, c.b); got != c.want {
+			t.Errorf("TypoDistance(%q, %q) = %d, want %d", c.a, c.b, got, c.want)
+		}
+	}
+}
+
 func TestNearestZones(t *testing.T) {
 	for wrong, want := range map[string][]string{
 		"berlin":                  {"Europe/Berlin"},
@@ -160,7 +171,7 @@ func TestZoneNames(t *testing.T) {
 	for name, z := range allZones(t) {
 		for _, at := range []time.Time{winter, summer} {
 			short, _ := at.In(z.location).Zone()
-			if _, err := LoadZone(short); err != nil && zonesMeant(short) == nil && strings.Trim(short, "+-0123456789") != "" {
+			if _, err := LoadZone(short); err != nil && zonesByAlias(short) == nil && strings.Trim(short, "+-0123456789") != "" {
 				t.Errorf("%s, the time of %s, is not in the table", short, name)
 			}
 		}

@@ -39,7 +39,7 @@ func EncodeEnvelope(e *orrerypb.Envelope, msg proto.Message) ([]byte, error) {
 	name := msg.ProtoReflect().Descriptor().FullName()
 	k, ok := kindOf[name]
 	if !ok {
-		return nil, orrery.Invalidf("encode envelope: %s is no message between members", name)
+		return nil, orrery.Invalidf("encode envelope: %s is not a message between members", name)
 	}
 	if err := checkAddress(e, k); err != nil {
 		return nil, orrery.Invalidf("encode envelope: %v", err)
@@ -110,7 +110,7 @@ func decode(what string, b []byte, m proto.Message) error {
 }
 
 var (
-	errNoSender   = errors.New("from_member is empty, which would pass for the receiver's own")
+	errNoSender   = errors.New("from_member is empty, so the message would pass for a local one")
 	errNoReceiver = errors.New("to_member is empty, want the receiver's name")
 )
 

@@ -150,7 +150,7 @@ func TestEncodeEnvelopeRefuses(t *testing.T) {
 		want string
 	}{
 		"what members do not exchange": {
-			address("store"), &orrerypb.StateMeta{}, "encode envelope: orrery.v1.StateMeta is no message between members"},
+			address("store"), &orrerypb.StateMeta{}, "encode envelope: orrery.v1.StateMeta is not a message between members"},
 		"an actor that does not take it": {
 			address("store"), heartbeat(), `encode envelope: Heartbeat goes to dispatcher, not to actor "store"`},
 		"an actor that is not there": {

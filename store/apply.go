@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// command executes a command, once for each request id.
-func (c *change) command(command *orrerypb.Command) *orrerypb.Answer {
+// command executes a command, at most once per request id.
+func (c *transaction) command(command *orrerypb.Command) *orrerypb.Answer {
 	c.at, c.author = command.AtNs, command.Author
 	c.meta.LastAtNs = max(c.meta.LastAtNs, c.at)
 	c.s.applied++
@@ -32,7 +32,7 @@ func (c *change) command(command *orrerypb.Command) *orrerypb.Answer {
 }
 
 // run executes a command by its kind.
-func (c *change) run(command *orrerypb.Command) *orrerypb.Answer {
+func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 	if refused := c.checkRaised(command); refused != nil {
 		return refused
 	}
@@ -92,7 +92,9 @@ func (c *change) run(command *orrerypb.Command) *orrerypb.Answer {
 	return answer
 }
 
-// refuse answers a command that has no effect.
+// refuse answers a command that has no effect. Unless the code is Unavailable, the answer is
+// stored for retries and so enters the state's hash: its text must not change once the command's
+// version is released.
 func refuse(code orrery.Code, format string, args ...any) *orrerypb.Answer {
 	return &orrerypb.Answer{Code: string(code), Text: orrery.Errorf(code, format, args...).Text}
 }
@@ -106,17 +108,15 @@ func outdated(format string, args ...any) *orrerypb.Answer {
 // unchanged answers a late or duplicate command.
 func unchanged() *orrerypb.Answer { return &orrerypb.Answer{} }
 
-// about answers a command that changed a job.
-func about(j *job) *orrerypb.Answer {
+// changedJob answers a command that changed a job.
+func changedJob(j *job) *orrerypb.Answer {
 	return &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Changed: true}
 }
 
 // answered returns the earlier answer to a request, or nil if it is new. Answers below the
 // floor may be forgotten, so the outcome is unknown.
-func (c *change) answered(command *orrerypb.Command) *orrerypb.Answer {
-	if value, ok := c.t.get(requestKey(command.RequestId)); ok {
-		record := new(orrerypb.RequestRecord)
-		decode(value, record)
+func (c *transaction) answered(command *orrerypb.Command) *orrerypb.Answer {
+	if record := load[orrerypb.RequestRecord](c.t, requestKey(command.RequestId)); record != nil {
 		return record.Answer
 	}
 	if command.IssuedNs < c.meta.RequestFloorNs {
@@ -127,7 +127,7 @@ func (c *change) answered(command *orrerypb.Command) *orrerypb.Answer {
 
 // remember stores the answer to a request for retries. Outdated commands are not stored: they
 // are sent again with the same id.
-func (c *change) remember(command *orrerypb.Command, answer *orrerypb.Answer) {
+func (c *transaction) remember(command *orrerypb.Command, answer *orrerypb.Answer) {
 	if orrery.Code(answer.Code) == orrery.Unavailable {
 		return
 	}
@@ -139,7 +139,7 @@ func (c *change) remember(command *orrerypb.Command, answer *orrerypb.Answer) {
 }
 
 // names returns the names of the given jobs, sorted.
-func (c *change) names(uids []uint64) []string {
+func (c *transaction) names(uids []uint64) []string {
 	var names []string
 	for _, uid := range uids {
 		names = append(names, c.job(uid).Name)
@@ -148,33 +148,33 @@ func (c *change) names(uids []uint64) []string {
 	return names
 }
 
-// This file contains panics. One in a command is a bug of this release, which every server meets
-// at the same entry, and again at each start. So it costs that command alone: the entry is rolled
-// back and applied again without it. The answer is Internal, and an event says where it panicked.
+// A panic in a command is a bug that every server hits at the same entry, and again at each
+// start. So it only costs that command: the entry is rolled back and applied again without it.
+// The answer is Internal, and an event reports where it panicked.
 //
-// Where a command decides about many executions, only those fail for which it panics.
+// If a command covers many executions, only those fail for which it panics.
 //
-// A server that cannot obey its log still stops: see TooOld and unknown.
+// A server that cannot apply its log still stops: see TooOld and unknown.
 
 // fault is a panic in an entry.
 type fault struct {
-	at     int // position of the command; the number of commands: they were executed, but not saved
+	at     int // index of the command; len(commands) if the panic came while saving
 	reason string
 }
 
 // execute executes the commands of an entry as one transaction.
 func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*orrerypb.Event) {
 	answers := make([]*orrerypb.Answer, len(commands))
-	c := newChange(s, nil)
+	c := newTransaction(s, nil)
 	if f := c.execute(commands, answers, false); f != nil {
-		return s.executeOthers(commands, f)
+		return s.executeAround(commands, f)
 	}
 	return answers, c.events
 }
 
-// execute executes and saves commands. If one of them panics, the state is as before. careful
-// saves each command at once, which shows whose records cannot be saved.
-func (c *change) execute(commands []*orrerypb.Command, answers []*orrerypb.Answer, careful bool) (f *fault) {
+// execute executes and saves commands. If one of them panics, the state is unchanged. careful
+// saves after each command, which shows whose records cannot be saved.
+func (c *transaction) execute(commands []*orrerypb.Command, answers []*orrerypb.Answer, careful bool) (f *fault) {
 	at := 0
 	if c.s.kv.bare == nil { // a bare state cannot be rolled back
 		applied := c.s.applied
@@ -186,7 +186,7 @@ func (c *change) execute(commands []*orrerypb.Command, answers []*orrerypb.Answe
 			default:
 				c.s.applied = applied
 				c.undo()
-				f = &fault{at, fmt.Sprintf("%v, at %s", reason, whence())}
+				f = &fault{at, fmt.Sprintf("%v, at %s", reason, panicLocation())}
 			}
 		}()
 	}
@@ -202,19 +202,19 @@ func (c *change) execute(commands []*orrerypb.Command, answers []*orrerypb.Answe
 		c.flush()
 	})
 	c.s.ends.settle()
-	c.s.followed.streaks.settle(&c.s.followed)
+	c.s.jobIndex.streaks.settle(&c.s.jobIndex)
 	return nil
 }
 
-// part is a command of an entry, or what it decides about one job or execution.
+// part is a command of an entry, or one item of it: a single job or execution.
 type part struct {
-	of      int // position of the command
+	of      int // index of the command
 	command *orrerypb.Command
 }
 
-// executeOthers executes what does not panic of an entry that was rolled back because of f. Each
-// pass finds one more panic: only bugs pay for it.
-func (s *State) executeOthers(commands []*orrerypb.Command, f *fault) ([]*orrerypb.Answer, []*orrerypb.Event) {
+// executeAround reapplies an entry that was rolled back because of f, without the parts that
+// panic. Each pass finds one more panic, so only bugs pay for it.
+func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrerypb.Answer, []*orrerypb.Event) {
 	parts := make([]part, len(commands))
 	for i, command := range commands {
 		parts[i] = part{i, command}
@@ -229,8 +229,8 @@ func (s *State) executeOthers(commands []*orrerypb.Command, f *fault) ([]*orrery
 			failed := parts[i]
 			smaller := split(failed)
 			if smaller == nil {
-				answers[failed.of] = refuse(orrery.Internal, "a bug of this release ended the command, which had no effect: %s", f.reason)
-				faults = append(faults, s.faulty(failed.command, f.reason))
+				answers[failed.of] = refuse(orrery.Internal, "the command hit a bug and had no effect: %s", f.reason)
+				faults = append(faults, s.panicEvent(failed.command, f.reason))
 			}
 			parts = slices.Replace(parts, i, i+1, smaller...)
 		}
@@ -258,7 +258,7 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, careful b
 	for i, p := range parts {
 		commands[i] = p.command
 	}
-	each, c := make([]*orrerypb.Answer, len(parts)), newChange(s, nil)
+	each, c := make([]*orrerypb.Answer, len(parts)), newTransaction(s, nil)
 	if f := c.execute(commands, each, careful); f != nil {
 		return f, nil
 	}
@@ -270,8 +270,7 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, careful b
 	return nil, c.events
 }
 
-// split returns a command of the leader's as one command for each job or execution that it
-// decides about, or nil if there is at most one.
+// split returns one command for each item of a leader's command, or nil if there is at most one.
 func split(whole part) (parts []part) {
 	add := func() *orrerypb.Command {
 		c := &orrerypb.Command{AtNs: whole.command.AtNs, IssuedNs: whole.command.IssuedNs, Author: whole.command.Author}
@@ -302,9 +301,8 @@ func split(whole part) (parts []part) {
 	return parts
 }
 
-// faulty returns the event for a command that panicked, with the job or execution that it is
-// about.
-func (s *State) faulty(c *orrerypb.Command, reason string) *orrerypb.Event {
+// panicEvent returns the event for a command that panicked, with its job or execution.
+func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	body := c.ProtoReflect()
 	kind := body.WhichOneof(body.Descriptor().Oneofs().ByName("body")).Name()
 	run := c.GetTrigger()
@@ -333,20 +331,20 @@ func first[T any](items []*T) *T {
 	return items[0]
 }
 
-// framesNamed is how many functions say where a panic comes from.
-const framesNamed = 4
+// panicFrames is how many stack frames locate a panic.
+const panicFrames = 4
 
-// whence names the lines of code that led to the panic that is being recovered from, the latest
-// first. Unlike a whole stack, they are the same on all servers.
-func whence() string {
+// panicLocation returns the source lines that led to the current panic, innermost first. Unlike a full
+// stack trace, they are the same on all servers.
+func panicLocation() string {
 	pcs := make([]uintptr, 64)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
 	var lines []string
-	for more := true; more && len(lines) < framesNamed; {
+	for more := true; more && len(lines) < panicFrames; {
 		var f runtime.Frame
 		f, more = frames.Next()
 		switch {
-		case f.Function == "runtime.gopanic": // what follows panicked, and what came before recovers
+		case f.Function == "runtime.gopanic": // earlier frames belong to the recovery
 			lines = nil
 		case !strings.HasPrefix(f.Function, "runtime."):
 			lines = append(lines, fmt.Sprintf("%s:%d", path.Base(f.File), f.Line))

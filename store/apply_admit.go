@@ -8,20 +8,19 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// This file implements the overlap policies. An execution occupies its job from the moment it
-// may start until it closes: while it waits for a member, runs or is in back-off, and while its
-// member is silent.
+// The overlap policies. An execution occupies its job from the moment it may start until it
+// closes: while it waits for a member, runs or is in back-off, and while its member is silent.
 
 // admit starts, queues or skips a new execution, as the current overlap policy says. One that
 // may start is assigned to members if any were chosen; admit reports whether they were used.
-func (c *change) admit(j *job, x *execution, members []*orrerypb.Place) bool {
-	c.tellExecution(x, &orrerypb.Event{
+func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) bool {
+	c.emitExecution(x, &orrerypb.Event{
 		Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Parent: x.Parent, Root: x.Root,
 	})
 	lane := laneOf(x.ExecutionRecord)
-	c.makeWay(j, lane)
+	c.endStranded(j, lane)
 	switch policy := overlapOf(j.def, c.raisedTo(versionEnds)); {
-	case c.permits(j, lane), byHandAsDkron(j, x): // if permitted, nothing in the lane waits: see release
+	case c.permits(j, lane), bypassesOverlap(j, x): // if permitted, nothing in the lane waits: see release
 		return c.start(x, members)
 	case lane == laneSerial:
 		c.save(x)
@@ -36,7 +35,7 @@ func (c *change) admit(j *job, x *execution, members []*orrerypb.Place) bool {
 }
 
 // permits reports whether another execution in a lane may start now.
-func (c *change) permits(j *job, lane string) bool {
+func (c *transaction) permits(j *job, lane string) bool {
 	return mayStart(j.JobState, j.def, overlapOf(j.def, c.raisedTo(versionEnds)), lane) || c.s.knobs["no-overlap-check"]
 }
 
@@ -54,30 +53,30 @@ func mayStart(j *orrerypb.JobState, def *Definition, policy orrery.Overlap, lane
 }
 
 // start lets an execution run on the chosen members, or once some are found.
-func (c *change) start(x *execution, members []*orrerypb.Place) bool {
+func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
 	x.Ready = true
-	if c.job(x.Uid).deserted && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
+	if c.job(x.Uid).noMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
 		x.Reason = string(orrery.ReasonUnplaced) // it waits for the same reason as the previous one
 	}
 	if len(members) > 0 {
-		c.fixSlots(x, members)
+		c.createSlots(x, members)
 	}
 	c.save(x)
 	if len(members) == 0 {
-		c.tellExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Cause: x.Cause, Rank: x.Rank})
+		c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Cause: x.Cause, Rank: x.Rank})
 	}
 	return len(members) > 0
 }
 
 // skip closes a new or waiting execution in favour of another.
-func (c *change) skip(x *execution, reason orrery.Reason, blocker uint64) {
+func (c *transaction) skip(x *execution, reason orrery.Reason, blocker uint64) {
 	x.Blocker = blocker
 	c.close(x, orrery.OutcomeSkipped, reason)
 }
 
 // enqueue makes an execution wait for its turn. The limit only counts the current lane:
 // catch-ups and backfills are limited where they are requested.
-func (c *change) enqueue(j *job, x *execution) {
+func (c *transaction) enqueue(j *job, x *execution) {
 	limit := uint64(max(1, j.def.Job.QueueLimit))
 	for j.Waiting-j.SerialWaiting >= limit {
 		if j.def.Job.QueueKeep == orrery.QueueKeepFirst {
@@ -92,13 +91,13 @@ func (c *change) enqueue(j *job, x *execution) {
 
 // replace cancels the executions that occupy the job, and makes the new one wait for them to
 // end. Others that wait are skipped. Waiting catch-ups keep their turn.
-func (c *change) replace(j *job, x *execution, members []*orrerypb.Place) bool {
+func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) bool {
 	for _, id := range allIDs(c.t, lanePrefix(j.Uid, laneCurrent)) {
 		c.skip(c.execution(id), orrery.ReasonReplaced, x.Id)
 	}
 	for _, id := range openIDs(c.t, j.Uid) {
 		if other := c.execution(id); !waits(other.ExecutionRecord) {
-			c.bar(other, orrery.ReasonReplaced)
+			c.stopAttempts(other, orrery.ReasonReplaced)
 		}
 	}
 	if c.permits(j, laneCurrent) {
@@ -110,8 +109,8 @@ func (c *change) replace(j *job, x *execution, members []*orrerypb.Place) bool {
 }
 
 // release starts waiting executions, oldest first, as far as the current policy permits.
-func (c *change) release(j *job) {
-	for !j.Deleted && !j.retiring && j.Waiting > 0 {
+func (c *transaction) release(j *job) {
+	for !j.Deleted && !j.blocked && j.Waiting > 0 {
 		x := c.nextWaiting(j)
 		if x == nil {
 			return
@@ -122,7 +121,7 @@ func (c *change) release(j *job) {
 
 // nextWaiting returns the oldest waiting execution that may start, or nil. Each lane is served
 // in order, and does not block the other.
-func (c *change) nextWaiting(j *job) *execution {
+func (c *transaction) nextWaiting(j *job) *execution {
 	var next uint64
 	for _, lane := range []string{laneCurrent, laneSerial} {
 		id, ok := firstID(c.t, lanePrefix(j.Uid, lane))
@@ -137,38 +136,37 @@ func (c *change) nextWaiting(j *job) *execution {
 }
 
 // oldestOpen returns the execution to report as the blocker, or 0.
-func (c *change) oldestOpen(j *job) uint64 {
+func (c *transaction) oldestOpen(j *job) uint64 {
 	id, _ := firstID(c.t, openPrefix(j.Uid))
 	return id
 }
 
-// This file handles executions for which the leader finds no member in time. For a due time,
-// that is a missed one, subject to the misfire policy; all others keep waiting. The record's
-// reason says why an execution waits.
+// If the leader finds no member in time, a due time counts as missed and follows the misfire
+// policy; all other executions keep waiting. The record's reason says why an execution waits.
 
 // KnowsUnplaced reports whether a state of that version handles executions without a member.
 func KnowsUnplaced(version uint32) bool { return version >= versionPlacement }
 
 // unplaced handles the leader's report that no member could take an execution that may start.
 // Its start deadline applies separately, whatever the misfire policy.
-func (c *change) unplaced(x *execution) bool {
+func (c *transaction) unplaced(x *execution) bool {
 	if !c.raisedTo(versionPlacement) || !x.Ready || len(x.Slots) > 0 {
 		return false
 	}
-	j, told := c.job(x.Uid), isUnplaced(x)
-	if ofDueTime(x) && x.def.Job.StartDeadline == 0 {
-		if told && !c.tooOld(x, j.def.Job.UnplacedPolicy(c.s.Config())) {
+	j, reported := c.job(x.Uid), isUnplaced(x)
+	if hasDueTime(x) && x.def.Job.StartDeadline == 0 {
+		if reported && !c.tooOld(x, j.def.Job.UnplacedPolicy(c.s.Config())) {
 			return false
 		}
 		c.miss(j, x, 0)
 		return true
 	}
-	if !told {
-		c.tellMissed(j, x, orrery.ReasonUnplaced)
+	if !reported {
+		c.reportMissed(j, x, orrery.ReasonUnplaced)
 	}
 	x.Reason = string(orrery.ReasonUnplaced)
 	c.save(x)
-	return !told
+	return !reported
 }
 
 // isUnplaced reports whether an open execution has not found a member in time.
@@ -176,25 +174,25 @@ func isUnplaced(x *execution) bool {
 	return len(x.Slots) == 0 && x.Reason == string(orrery.ReasonUnplaced)
 }
 
-// ofDueTime reports whether an execution was created for a due time.
-func ofDueTime(x *execution) bool {
+// hasDueTime reports whether an execution was created for a due time.
+func hasDueTime(x *execution) bool {
 	cause := orrery.CauseKind(x.Cause)
 	return cause == orrery.CauseScheduled || cause == orrery.CauseCatchUp
 }
 
 // tooOld reports whether a missed due time is too old to catch up.
-func (c *change) tooOld(x *execution, p orrery.MisfirePolicy) bool {
+func (c *transaction) tooOld(x *execution, p orrery.MisfirePolicy) bool {
 	return c.at-x.DueNs > int64(p.Window)
 }
 
 // miss applies the current misfire policy to a due time without a member. It is skipped, or
 // waits as a catch-up; only the latest ones stay, as many as the policy allows. Catch-ups start
 // one at a time, so a returning member is not flooded.
-func (c *change) miss(j *job, x *execution, blocker uint64) {
-	c.tellMissed(j, x, orrery.ReasonUnplaced)
+func (c *transaction) miss(j *job, x *execution, blocker uint64) {
+	c.reportMissed(j, x, orrery.ReasonUnplaced)
 	p := j.def.Job.UnplacedPolicy(c.s.Config())
 	leave, stay := c.latest(c.missed(j, x), p)
-	j.retiring = true // until it is known which ones stay
+	j.blocked = true // until it is known which ones stay
 	for _, other := range slices.Backward(leave) {
 		switch {
 		case other == x && len(stay) == 0:
@@ -209,13 +207,13 @@ func (c *change) miss(j *job, x *execution, blocker uint64) {
 		x.Cause, x.Ready, x.Reason = uint32(orrery.CauseCatchUp), false, ""
 		c.save(x)
 	}
-	j.retiring, j.deserted = false, true
+	j.blocked, j.noMember = false, true
 	c.release(j)
-	j.deserted = false
+	j.noMember = false
 }
 
 // latest splits missed due times, oldest first, into those to skip and those to keep.
-func (c *change) latest(missed []*execution, p orrery.MisfirePolicy) (leave, stay []*execution) {
+func (c *transaction) latest(missed []*execution, p orrery.MisfirePolicy) (leave, stay []*execution) {
 	first := max(0, len(missed)-p.Waiting())
 	for first < len(missed) && c.tooOld(missed[first], p) {
 		first++
@@ -224,22 +222,22 @@ func (c *change) latest(missed []*execution, p orrery.MisfirePolicy) (leave, sta
 }
 
 // missed returns the catch-ups of a job that have not started, and x, which becomes one, by id.
-func (c *change) missed(j *job, x *execution) []*execution {
+func (c *transaction) missed(j *job, x *execution) []*execution {
 	all := []*execution{x}
 	for _, id := range allIDs(c.t, lanePrefix(j.Uid, laneSerial)) {
 		if other := c.execution(id); other != x && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
 			all = append(all, other)
 		}
 	}
-	if other := c.serialInForce(j); other != nil && other != x && isUnplaced(other) && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
+	if other := c.activeSerial(j); other != nil && other != x && isUnplaced(other) && orrery.CauseKind(other.Cause) == orrery.CauseCatchUp {
 		all = append(all, other)
 	}
 	slices.SortFunc(all, func(a, b *execution) int { return cmp.Compare(a.Id, b.Id) })
 	return all
 }
 
-// serialInForce returns the catch-up or backfill of a job whose turn it is, or nil.
-func (c *change) serialInForce(j *job) (found *execution) {
+// activeSerial returns the job's active catch-up or backfill, or nil.
+func (c *transaction) activeSerial(j *job) (found *execution) {
 	if j.Serial == j.SerialWaiting {
 		return nil
 	}
@@ -255,13 +253,13 @@ func (c *change) serialInForce(j *job) (found *execution) {
 // admitDue is admit for a due time. It is also missed if all executions that occupy its job
 // wait for a member: otherwise the overlap policy would skip it because of something that does
 // not even run.
-func (c *change) admitDue(j *job, x *execution, members []*orrerypb.Place) bool {
-	c.makeWay(j, laneOf(x.ExecutionRecord))
+func (c *transaction) admitDue(j *job, x *execution, members []*orrerypb.Place) bool {
+	c.endStranded(j, laneOf(x.ExecutionRecord))
 	blocker := c.stuck(j, laneOf(x.ExecutionRecord))
 	if blocker == nil {
 		return c.admit(j, x, members)
 	}
-	c.tellExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Root: x.Root})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Root: x.Root})
 	c.miss(j, x, blocker.Id)
 	return false
 }
@@ -269,7 +267,7 @@ func (c *change) admitDue(j *job, x *execution, members []*orrerypb.Place) bool 
 // stuck returns the oldest execution that blocks a new one, if none of the blocking ones has
 // found a member in time; otherwise nil. Replacing needs no member. Its cost does not depend on
 // how many wait behind them.
-func (c *change) stuck(j *job, lane string) (oldest *execution) {
+func (c *transaction) stuck(j *job, lane string) (oldest *execution) {
 	if !c.raisedTo(versionPlacement) || j.def.Job.Overlap == orrery.OverlapReplace || c.permits(j, lane) {
 		return nil
 	}

@@ -184,7 +184,7 @@ func TestADueTimeDoesNotLookAtAllThatWait(t *testing.T) {
 	}
 	for _, first := range []string{"it is to get a member", "it has found none"} {
 		s.state.kv.update(func(kv *tx) {
-			c := newChange(s.state, kv)
+			c := newTransaction(s.state, kv)
 			c.stuck(c.named("job"), laneCurrent)
 			if len(c.executions) != 1 {
 				t.Errorf("while %s, %d executions were read", first, len(c.executions))

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -15,9 +16,9 @@ import (
 const attemptsKept = 10
 
 // assign assigns slots to members: all slots of an execution that may start, or single ones
-// after their back-off. An item without slots reports that no member was found in time, one
-// without members that those of all remaining slots are not there.
-func (c *change) assign(command *orrerypb.Assign) *orrerypb.Answer {
+// after their back-off. An item without slots reports that no member was found in time. One
+// without members reports that the members of all remaining slots are absent.
+func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 	answer := unchanged()
 	for _, item := range command.Items {
 		x := c.execution(item.Execution)
@@ -31,7 +32,7 @@ func (c *change) assign(command *orrerypb.Assign) *orrerypb.Answer {
 	return answer
 }
 
-func (c *change) assignExecution(x *execution, slots []*orrerypb.SlotAssignment) bool {
+func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	if len(x.Slots) == 0 {
 		places, whole := firstPlaces(slots)
 		if !whole || waits(x.ExecutionRecord) {
@@ -41,7 +42,7 @@ func (c *change) assignExecution(x *execution, slots []*orrerypb.SlotAssignment)
 			c.skipLate(x)
 			return true
 		}
-		c.fixSlots(x, places)
+		c.createSlots(x, places)
 		c.save(x)
 		return true
 	}
@@ -74,8 +75,8 @@ func firstPlaces(slots []*orrerypb.SlotAssignment) (places []*orrerypb.Place, wh
 	return places, len(places) > 0
 }
 
-// fixSlots creates the slots of an execution, one per member, and starts their first attempts.
-func (c *change) fixSlots(x *execution, places []*orrerypb.Place) {
+// createSlots creates the slots of an execution, one per member, and starts their first attempts.
+func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 	x.StartedNs, x.Ready = c.at, false
 	x.Slots = make([]*orrerypb.SlotRecord, len(places))
 	for i, place := range places {
@@ -87,7 +88,7 @@ func (c *change) fixSlots(x *execution, places []*orrerypb.Place) {
 }
 
 // beginAttempt assigns a slot's next attempt to a member, with a new fence.
-func (c *change) beginAttempt(x *execution, i int, place *orrerypb.Place) {
+func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	slot := x.Slots[i]
 	x.Reason = ""
 	slot.N++
@@ -99,12 +100,12 @@ func (c *change) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	if surplus := len(slot.Attempts) - attemptsKept; surplus > 0 {
 		slot.Attempts = slot.Attempts[surplus:]
 	}
-	c.tellAttempt(x, i, attempt, &orrerypb.Event{
+	c.emitAttempt(x, i, attempt, &orrerypb.Event{
 		Kind: EventAttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs,
 	})
 }
 
-func (c *change) nextFence(slot *orrerypb.SlotRecord) uint64 {
+func (c *transaction) nextFence(slot *orrerypb.SlotRecord) uint64 {
 	switch {
 	case c.s.knobs["fence-reuse"]:
 		return uint64(slot.N)
@@ -116,7 +117,7 @@ func (c *change) nextFence(slot *orrerypb.SlotRecord) uint64 {
 }
 
 // finish records the results of attempts, and decides what follows.
-func (c *change) finish(command *orrerypb.Finish) *orrerypb.Answer {
+func (c *transaction) finish(command *orrerypb.Finish) *orrerypb.Answer {
 	answer := unchanged()
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
@@ -137,7 +138,7 @@ func (c *change) finish(command *orrerypb.Finish) *orrerypb.Answer {
 
 // attempt looks up an attempt by identity and fence, or returns nil. Only the newest attempt of
 // a slot can be without an outcome.
-func (c *change) attempt(ref *orrerypb.AttemptRef) (*execution, int, *orrerypb.AttemptRecord) {
+func (c *transaction) attempt(ref *orrerypb.AttemptRef) (*execution, int, *orrerypb.AttemptRecord) {
 	x := c.execution(ref.GetExecution())
 	if x == nil || int(ref.Slot) >= len(x.Slots) {
 		return nil, 0, nil
@@ -151,24 +152,24 @@ func (c *change) attempt(ref *orrerypb.AttemptRef) (*execution, int, *orrerypb.A
 }
 
 // endAttempt ends the running attempt with the result of its member.
-func (c *change) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
-	how := howEnded(result)
-	if c.neverBegan(result) {
+func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
+	how := outcomeOf(result)
+	if c.missedStart(result) {
 		how = orrery.OutcomeSkipped
-		c.tellMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
+		c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
 	}
 	a.EndedNs, a.Outcome, a.Reason, a.Result = c.at, uint32(how), result.GetReason(), withTail(result)
 	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 {
 		x.StartedNs = result.StartedNs
 	}
-	c.tellAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
 	c.keepSpan(x, how, result)
-	c.follow(x, i, how)
+	c.afterAttempt(x, i, how)
 }
 
 // attachLate records the result of an attempt that was declared lost. It changes no outcome,
 // counter or chain.
-func (c *change) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
+func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
 	a.Result, a.Late = withTail(result), true
 	if a.Result == nil {
 		a.Result = &orrerypb.Result{}
@@ -178,12 +179,12 @@ func (c *change) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, resu
 		c.saveJob(c.job(x.Uid))
 	}
 	c.save(x)
-	c.tellAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded, Late: true})
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded, Late: true})
 }
 
-// howEnded returns the outcome for a result. A process ended by its machine, lease or agent did
+// outcomeOf returns the outcome for a result. A process ended by its machine, lease or agent did
 // not fail: it is lost.
-func howEnded(result *orrerypb.Result) orrery.Outcome {
+func outcomeOf(result *orrerypb.Result) orrery.Outcome {
 	if result.GetSucceeded() {
 		return orrery.OutcomeSucceeded
 	}
@@ -206,14 +207,14 @@ func withTail(result *orrerypb.Result) *orrerypb.Result {
 }
 
 // lost gives up attempts whose member is silent, or will never finish them.
-func (c *change) lost(command *orrerypb.Lost) *orrerypb.Answer {
+func (c *transaction) lost(command *orrerypb.Lost) *orrerypb.Answer {
 	answer := unchanged()
 	for _, item := range command.Items {
 		x, i, attempt := c.attempt(item.Attempt)
 		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
 			continue
 		}
-		if c.startedNothing(item) {
+		if c.neverStarted(item) {
 			c.withdraw(x, i, item.Reason)
 			answer.Changed = true
 			continue
@@ -222,38 +223,38 @@ func (c *change) lost(command *orrerypb.Lost) *orrerypb.Answer {
 			continue // the job waits for its member, however long it takes
 		}
 		attempt.EndedNs, attempt.Outcome, attempt.Reason = c.at, uint32(orrery.OutcomeLost), item.Reason
-		c.tellAttempt(x, i, attempt, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: x.Slots[i].Incarnation})
-		c.follow(x, i, orrery.OutcomeLost)
+		c.emitAttempt(x, i, attempt, &orrerypb.Event{Kind: EventAttemptLost, Incarnation: x.Slots[i].Incarnation})
+		c.afterAttempt(x, i, orrery.OutcomeLost)
 		answer.Changed = true
 	}
 	return answer
 }
 
-// follow decides what follows an attempt: another one, or the end of its slot.
-func (c *change) follow(x *execution, i int, how orrery.Outcome) {
+// afterAttempt decides what follows an attempt: a retry, or the end of its slot.
+func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 	slot := x.Slots[i]
-	if c.again(x, slot, how) {
+	if c.shouldRetry(x, slot, how) {
 		c.backOff(x, i)
 		c.save(x)
 		return
 	}
 	if how != orrery.OutcomeSucceeded && x.Cancelling != "" {
-		how = barredOutcome(x.Cancelling)
+		how = stoppedOutcome(x.Cancelling)
 	}
 	slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(how)
 	c.conclude(x)
 }
 
-// again reports whether a slot gets another attempt.
-func (c *change) again(x *execution, slot *orrerypb.SlotRecord, how orrery.Outcome) bool {
+// shouldRetry reports whether a slot gets another attempt.
+func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how orrery.Outcome) bool {
 	if how == orrery.OutcomeSucceeded {
 		return false
 	}
 	if c.s.knobs["retry-for-ever"] {
 		return true
 	}
-	barred := x.Cancelling != "" && !c.s.knobs["ignore-cancel"]
-	if barred || c.job(x.Uid).Deleted || c.startedSince(x) {
+	stopped := x.Cancelling != "" && !c.s.knobs["ignore-cancel"]
+	if stopped || c.job(x.Uid).Deleted || c.bootedSince(x) {
 		return false
 	}
 	if how == orrery.OutcomeLost && x.def.Job.OnLost == orrery.OnLostFail {
@@ -264,7 +265,7 @@ func (c *change) again(x *execution, slot *orrerypb.SlotRecord, how orrery.Outco
 
 // backOff makes a slot wait for its next attempt. The state stores a duration, so a change of
 // leaders and clocks at most doubles the wait.
-func (c *change) backOff(x *execution, i int) {
+func (c *transaction) backOff(x *execution, i int) {
 	slot := x.Slots[i]
 	slot.State = uint32(orrery.StateBackoff)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, backoffFor(x.def, x.Id, i, slot.N), c.s.term
@@ -272,7 +273,7 @@ func (c *change) backOff(x *execution, i int) {
 		slot.BackoffForNs = 0
 	}
 	last := slot.Attempts[len(slot.Attempts)-1]
-	c.tellAttempt(x, i, last, &orrerypb.Event{Kind: EventBackoffSet, ForNs: slot.BackoffForNs})
+	c.emitAttempt(x, i, last, &orrerypb.Event{Kind: EventBackoffSet, ForNs: slot.BackoffForNs})
 }
 
 // backoffFor returns the delay after the n-th attempt of a slot, in nanoseconds. Its jitter is
@@ -283,7 +284,7 @@ func backoffFor(def *Definition, execution uint64, slot int, n uint32) int64 {
 
 // cancel prevents further attempts of an execution, on request or because one of its deadlines
 // has passed by the leader's clock.
-func (c *change) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
+func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if x == nil {
 		return refuse(orrery.NotFound, "no execution %d", command.Execution)
@@ -306,33 +307,33 @@ func (c *change) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 		return refuse(orrery.Invalid, "cancel reason %q; user, deadline and start_deadline are accepted", command.Reason)
 	}
 	answer := &orrerypb.Answer{Uid: x.Uid, Version: x.JobVersion, Execution: x.Id}
-	answer.Changed = c.bar(x, reason)
+	answer.Changed = c.stopAttempts(x, reason)
 	return answer
 }
 
-// bar prevents further attempts of an execution. It ends at once, or after its running
+// stopAttempts prevents further attempts of an execution. It ends immediately, or after its running
 // attempts. The first reason is kept.
-func (c *change) bar(x *execution, reason orrery.Reason) bool {
+func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 	if x.Cancelling != "" {
 		return false
 	}
 	x.Cancelling = string(reason)
-	outcome := barredOutcome(x.Cancelling)
+	outcome := stoppedOutcome(x.Cancelling)
 	if len(x.Slots) == 0 {
 		c.close(x, outcome, reason)
 		return true
 	}
 	closeBackoffs(x, outcome)
 	if runs(x.ExecutionRecord) {
-		c.tellExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
+		c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
 	}
 	c.conclude(x)
 	return true
 }
 
-// barredOutcome returns the outcome of a slot without further attempts: failed if it took too
-// long, as nobody cancelled it.
-func barredOutcome(reason string) orrery.Outcome {
+// stoppedOutcome returns the outcome of a slot without further attempts: failed after a deadline,
+// otherwise cancelled.
+func stoppedOutcome(reason string) orrery.Outcome {
 	switch orrery.Reason(reason) {
 	case orrery.ReasonDeadline, orrery.ReasonStartDeadline:
 		return orrery.OutcomeFailed
@@ -348,114 +349,99 @@ func closeBackoffs(x *execution, outcome orrery.Outcome) {
 	}
 }
 
-// This file handles attempts that certainly never started. They were no attempts: they use no
-// retry, are not recorded, and their slots are placed again.
+// An attempt that certainly never started is withdrawn: it uses no retry, is not recorded, and
+// its slot is placed again.
 
-// versionWithdrawn is the version from which such attempts are placed again.
-const versionWithdrawn = 6
-
-// startedNothing reports whether an attempt that is given up certainly never started. That of a
-// restored state may have, whatever its member knows: the state that knew its end was replaced.
-func (c *change) startedNothing(item *orrerypb.LostItem) bool {
-	return c.raisedTo(versionWithdrawn) && item.Unstarted && item.Attempt.GetFence()/far == c.meta.LastFence/far
+// neverStarted reports whether a lost attempt certainly never started. One from a restored
+// backup may have, whatever its member says: its result may be in the replaced state.
+func (c *transaction) neverStarted(item *orrerypb.LostItem) bool {
+	return c.raisedTo(versionWithdrawn) && item.Unstarted && item.Attempt.GetFence()/restoreGap == c.meta.LastFence/restoreGap
 }
 
 // withdraw takes back the newest attempt of a slot.
-func (c *change) withdraw(x *execution, i int, reason string) {
+func (c *transaction) withdraw(x *execution, i int, reason string) {
 	slot := x.Slots[i]
 	last := len(slot.Attempts) - 1
 	a := slot.Attempts[last]
 	a.Reason = reason
-	c.tellAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptWithdrawn, Incarnation: slot.Incarnation})
+	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptWithdrawn, Incarnation: slot.Incarnation})
 	slot.Attempts = slot.Attempts[:last]
 	slot.N, slot.Fence, slot.Incarnation = slot.N-1, 0, 0
 	if former := lastAttempt(slot); former != nil {
 		slot.Member, slot.Fence = former.Member, former.Fence
 	}
-	if !hasBegun(x) {
+	if !hasStarted(x) {
 		x.StartedNs = 0
 	}
 	slot.State = uint32(orrery.StateBackoff)
 	slot.BackoffSetNs, slot.BackoffForNs, slot.BackoffTerm = c.at, 0, c.s.term
 	switch {
 	case x.Cancelling != "":
-		closeBackoffs(x, barredOutcome(x.Cancelling))
+		closeBackoffs(x, stoppedOutcome(x.Cancelling))
 		c.conclude(x)
 	case c.job(x.Uid).Deleted:
 		c.save(x)
 		c.abandon(x)
-	case !hasBegun(x) && orrery.CauseKind(x.Cause) != orrery.CauseBoot:
-		c.placeAnew(x)
+	case !hasStarted(x) && orrery.CauseKind(x.Cause) != orrery.CauseBoot:
+		c.requeue(x)
 	default:
 		c.save(x)
 	}
 }
 
-// hasBegun reports whether any attempt of an execution may have started.
-func hasBegun(x *execution) bool {
-	for _, slot := range x.Slots {
-		if slot.N > 0 {
-			return true
-		}
-	}
-	return false
+// hasStarted reports whether any attempt of an execution may have started.
+func hasStarted(x *execution) bool {
+	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
 }
 
-// placeAnew makes an execution wait for members as before its first assignment. If it was due
+// requeue makes an execution wait for members as before its first assignment. If it was due
 // too long ago, that is a missed due time.
-func (c *change) placeAnew(x *execution) {
+func (c *transaction) requeue(x *execution) {
 	x.Slots, x.Watch, x.Ready = nil, nil, true
 	if c.tooLate(x) {
 		c.skipLate(x)
 		return
 	}
 	c.save(x)
-	if late := c.at - x.DueNs; ofDueTime(x) && x.def.Job.StartDeadline == 0 && late >= int64(c.s.Config().MisfireAfter) {
+	if late := c.at - x.DueNs; hasDueTime(x) && x.def.Job.StartDeadline == 0 && late >= int64(c.s.Config().MisfireAfter) {
 		c.miss(c.job(x.Uid), x, 0)
 		return
 	}
-	c.tellExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Cause: x.Cause, Rank: x.Rank})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Cause: x.Cause, Rank: x.Rank})
 }
 
-// This file skips executions that did not start within the start_deadline of their job: nothing
-// else runs because of them, but for jobs that need them to end in any way. For a due time, the
-// limit counts from that, however late it was decided.
-
-// versionStartDeadline is the version from which such executions are skipped, not failed.
-const versionStartDeadline = 6
+// An execution that does not start within its job's start_deadline is skipped. It only triggers
+// dependents that accept any outcome. For a due time, the deadline counts from that time, however
+// late it was decided.
 
 // tooLate reports whether a due time has passed for so long that its execution may not start.
-func (c *change) tooLate(x *execution) bool {
+func (c *transaction) tooLate(x *execution) bool {
 	limit := int64(x.def.Job.StartDeadline)
-	return c.raisedTo(versionStartDeadline) && limit > 0 && ofDueTime(x) && c.at > after(x.DueNs, limit)
+	return c.raisedTo(versionStartDeadline) && limit > 0 && hasDueTime(x) && c.at > after(x.DueNs, limit)
 }
 
 // skipLate closes an execution that did not start in time.
-func (c *change) skipLate(x *execution) {
-	c.tellMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
+func (c *transaction) skipLate(x *execution) {
+	c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
 	c.skip(x, orrery.ReasonStartDeadline, 0)
 }
 
-// neverBegan reports whether a member did not start an attempt because it was too late.
-func (c *change) neverBegan(result *orrerypb.Result) bool {
+// missedStart reports whether a member did not start an attempt because it was too late.
+func (c *transaction) missedStart(result *orrerypb.Result) bool {
 	return c.raisedTo(versionStartDeadline) && result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0
 }
 
-// This file handles executions whose remaining attempts may only run on members that are not
-// there: the parts of a job that runs on all members, and runs for the start of a machine. They
-// wait for their member, but nothing else waits for them: they end when the job is to run again,
-// or when they have waited as long as the job's back-off may last.
+// An execution is stranded if its remaining attempts can only run on absent members: slots of a
+// job that runs on all members, and @reboot runs. It waits for its members but blocks nothing: it
+// ends when the job is due to run again, or after the job's maximum back-off.
 
-// versionStranded is the version from which such parts end.
-const versionStranded = 6
-
-// Strands reports whether a state of that version ends parts whose member does not return.
+// Strands reports whether a state of that version ends slots whose member does not return.
 func Strands(version uint32) bool { return version >= versionStranded }
 
-// strand handles the leader's report that the members of all remaining slots are not there. The
+// strand handles the leader's report that the members of all remaining slots are absent. The
 // slots are given with their next attempt and no member.
-func (c *change) strand(x *execution, slots []*orrerypb.SlotAssignment) bool {
-	if !c.raisedTo(versionStranded) || !remain(x, slots) {
+func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment) bool {
+	if !c.raisedTo(versionStranded) || !namesOpenSlots(x, slots) {
 		return false
 	}
 	if c.job(x.Uid).Waiting > 0 || c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
@@ -470,15 +456,14 @@ func (c *change) strand(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	return true
 }
 
-// isStranded reports whether the members of all remaining slots of an open execution are not
-// there.
+// isStranded reports whether the members of all remaining slots of an open execution are absent.
 func isStranded(x *execution) bool {
 	return len(x.Slots) > 0 && x.Reason == string(orrery.ReasonUnplaced)
 }
 
-// remain reports whether an assignment without members names exactly the open slots of an
+// namesOpenSlots reports whether an assignment without members names exactly the open slots of an
 // execution, and each waits for the given attempt.
-func remain(x *execution, slots []*orrerypb.SlotAssignment) bool {
+func namesOpenSlots(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	left := make(map[uint32]uint32, len(slots))
 	for _, s := range slots {
 		if s.Place.GetMember() != "" {
@@ -499,15 +484,15 @@ func remain(x *execution, slots []*orrerypb.SlotAssignment) bool {
 	return open > 0 && open == len(left)
 }
 
-// StrandedUntil returns how long an execution waits for the members of its remaining slots if
-// its job is not to run again before; told is false if the state does not know that they are not
-// there.
-func (je JobExecution) StrandedUntil() (until time.Time, told bool) {
+// StrandedUntil returns how long an execution waits for the members of its remaining slots,
+// unless its job is due to run earlier. recorded reports whether the state knows that they are
+// absent.
+func (je JobExecution) StrandedUntil() (until time.Time, recorded bool) {
 	patience := int64(je.Definition.Job.Retry.Patience())
 	return wire.Time(after(waitsSince(je.Execution), patience)), je.Execution.Reason == string(orrery.ReasonUnplaced)
 }
 
-// waitsSince returns when the last back-off of an execution was over.
+// waitsSince returns when the last back-off of an execution ended.
 func waitsSince(x *orrerypb.ExecutionRecord) (latest int64) {
 	for _, slot := range x.Slots {
 		if slot.State == uint32(orrery.StateBackoff) {
@@ -519,7 +504,7 @@ func waitsSince(x *orrerypb.ExecutionRecord) (latest int64) {
 
 // giveUp ends the slots that wait for their next attempt, each with the outcome of its last
 // one.
-func (c *change) giveUp(x *execution) {
+func (c *transaction) giveUp(x *execution) {
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateBackoff) {
 			continue
@@ -532,9 +517,8 @@ func (c *change) giveUp(x *execution) {
 	c.conclude(x)
 }
 
-// makeWay ends executions that only wait for members that are not there, if a new one could not
-// start because of them.
-func (c *change) makeWay(j *job, lane string) {
+// endStranded ends stranded executions if they would block a new one.
+func (c *transaction) endStranded(j *job, lane string) {
 	if !c.raisedTo(versionStranded) || c.permits(j, lane) {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 
 // fire decides due times of jobs. Each item applies only if its job is as the leader saw it,
 // independently of the others.
-func (c *change) fire(command *orrerypb.Fire) *orrerypb.Answer {
+func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 	if c.meta.Paused && !c.s.knobs["ignore-pause"] {
 		return outdated("the scheduler is paused: due times are not fired")
 	}
@@ -31,7 +31,7 @@ func (c *change) fire(command *orrerypb.Fire) *orrerypb.Answer {
 }
 
 // current reports whether an item was computed from the job's current state.
-func (c *change) current(j *job, item *orrerypb.FireItem) bool {
+func (c *transaction) current(j *job, item *orrerypb.FireItem) bool {
 	if j.Deleted || j.Disabled {
 		return false
 	}
@@ -40,7 +40,7 @@ func (c *change) current(j *job, item *orrerypb.FireItem) bool {
 
 // checkSettle rejects a write that would lose due times: it must decide those that have passed
 // by the writer's clock, and the next one must be later.
-func (c *change) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
+func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
 	head, decided := dueOf(j.JobState), max(j.LastDecidedNs, notBefore)
 	if decides(settle) {
 		if refused := checkDecision(j, settle); refused != nil {
@@ -61,7 +61,7 @@ func (c *change) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore 
 }
 
 // settle decides the due times before a write of the job.
-func (c *change) settle(j *job, settle *orrerypb.Decision) {
+func (c *transaction) settle(j *job, settle *orrerypb.Decision) {
 	if decides(settle) {
 		c.decide(j, settle, nil)
 	}
@@ -73,11 +73,11 @@ func decides(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 
 // decide applies a decision: it records skips, creates executions and moves the head. Due times
 // are decided nowhere else.
-func (c *change) decide(j *job, d *orrerypb.Decision, members []*orrerypb.Place) {
+func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.Place) {
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
 	j.NextNs = d.NextNs
 	c.saveJob(j)
-	c.tellJob(j, &orrerypb.Event{
+	c.emitJob(j, &orrerypb.Event{
 		Kind: EventDecided, DueNs: d.DueNs, NextNs: d.NextNs,
 		SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason, Count: uint64(len(d.Fires)),
 	})
@@ -91,7 +91,7 @@ func (c *change) decide(j *job, d *orrerypb.Decision, members []*orrerypb.Place)
 		}
 		x.DueNs = fire.DueNs
 		if c.tooLate(x) {
-			c.tellExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Root: x.Root})
+			c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Root: x.Root})
 			c.skipLate(x)
 			continue
 		}
@@ -133,18 +133,18 @@ func lastOf(d *orrerypb.Decision) int64 {
 }
 
 // recordSkipped records a gap of due times in a single record. No job runs after it.
-func (c *change) recordSkipped(j *job, d *orrerypb.Decision) {
+func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 	x := c.newExecution(j, orrery.CauseScheduled)
 	x.DueNs, x.SkippedToNs = d.SkippedFromNs, d.SkippedToNs
-	if !makesUp(j, d) && d.SkippedReason != string(ReasonRestored) {
-		c.tellMissed(j, x, orrery.Reason(d.SkippedReason))
+	if !makesUp(j, d) && d.SkippedReason != string(orrery.ReasonRestored) {
+		c.reportMissed(j, x, orrery.Reason(d.SkippedReason))
 	}
 	c.close(x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))
 }
 
 // newExecution returns an execution under the current version of a job. It is its own root
 // unless changed.
-func (c *change) newExecution(j *job, cause orrery.CauseKind) *execution {
+func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
 	c.meta.LastExecution++
 	x := &execution{def: j.def, ExecutionRecord: &orrerypb.ExecutionRecord{
 		Id: c.meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
@@ -158,7 +158,7 @@ func (c *change) newExecution(j *job, cause orrery.CauseKind) *execution {
 }
 
 // trigger creates an execution without a due time.
-func (c *change) trigger(command *orrerypb.Trigger, request string) *orrerypb.Answer {
+func (c *transaction) trigger(command *orrerypb.Trigger, request string) *orrerypb.Answer {
 	switch cause := command.Cause.(type) {
 	case *orrerypb.Trigger_Manual:
 		return c.runManually(cause.Manual, request)
@@ -167,18 +167,18 @@ func (c *change) trigger(command *orrerypb.Trigger, request string) *orrerypb.An
 	case *orrerypb.Trigger_Backfill:
 		return c.backfill(cause.Backfill, request)
 	case *orrerypb.Trigger_Boot:
-		return c.noteStart(cause.Boot)
+		return c.recordBoot(cause.Boot)
 	}
 	panic("store: trigger without a cause")
 }
 
 // runManually applies the overlap policy as for a due time. Disabled jobs can be run manually.
-func (c *change) runManually(command *orrerypb.Manual, request string) *orrerypb.Answer {
+func (c *transaction) runManually(command *orrerypb.Manual, request string) *orrerypb.Answer {
 	j := c.named(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
-	if refused := refusedAsDkron(j); refused != nil {
+	if refused := refuseDisabled(j); refused != nil {
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
@@ -190,7 +190,7 @@ func (c *change) runManually(command *orrerypb.Manual, request string) *orrerypb
 // backfillMax is how many due times one backfill may run: as many as one decision fires.
 const backfillMax = orrery.MaxFires
 
-func (c *change) backfill(command *orrerypb.Backfill, request string) *orrerypb.Answer {
+func (c *transaction) backfill(command *orrerypb.Backfill, request string) *orrerypb.Answer {
 	j := c.named(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
@@ -212,7 +212,7 @@ func (c *change) backfill(command *orrerypb.Backfill, request string) *orrerypb.
 
 // created answers a command that created an execution.
 func created(j *job, x *execution) *orrerypb.Answer {
-	answer := about(j)
+	answer := changedJob(j)
 	answer.Execution = x.Id
 	return answer
 }
@@ -224,15 +224,14 @@ func withDisabled(definition *orrerypb.Job, disabled bool) *orrerypb.Job {
 	return changed
 }
 
-// This file runs jobs that are due when a machine starts. The state stores the last known start
-// of each member, whether or not a job was due: each start is handled once under any leader,
-// and jobs written later do not run for it.
+// The state stores the last known boot of each member, whether or not an @reboot job was due. So
+// each boot is handled once under any leader, and jobs written later do not run for it.
 
-// noteStart records the start of a member's machine, and runs the jobs due there. An empty
-// start removes a member that has left for good.
-func (c *change) noteStart(b *orrerypb.Boot) *orrerypb.Answer {
+// recordBoot records the boot of a member's machine, and runs its @reboot jobs. An empty boot id
+// removes a member that has left for good.
+func (c *transaction) recordBoot(b *orrerypb.Boot) *orrerypb.Answer {
 	key := bootKey(b.GetPlace().GetMember())
-	noted := lastStart(c.t, key)
+	noted := lastBoot(c.t, key)
 	switch {
 	case noted == b.Boot:
 		return unchanged()
@@ -256,13 +255,13 @@ func (c *change) noteStart(b *orrerypb.Boot) *orrerypb.Answer {
 	return &orrerypb.Answer{Changed: true}
 }
 
-// runOnBoot runs a job on the member that started. It does not queue, as it would run long
-// after the start.
-func (c *change) runOnBoot(j *job, place *orrerypb.Place) {
+// runOnBoot runs a job on the member that booted. It does not queue, as it would run long after
+// the boot.
+func (c *transaction) runOnBoot(j *job, place *orrerypb.Place) {
 	x := c.newExecution(j, orrery.CauseBoot)
-	c.tellExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, Root: x.Root})
-	c.endFormerStart(j, place.Member)
-	c.makeWay(j, laneCurrent)
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, Root: x.Root})
+	c.endEarlierBoot(j, place.Member)
+	c.endStranded(j, laneCurrent)
 	if c.permits(j, laneCurrent) {
 		c.start(x, []*orrerypb.Place{place})
 		return
@@ -270,57 +269,47 @@ func (c *change) runOnBoot(j *job, place *orrerypb.Place) {
 	c.skip(x, orrery.ReasonOverlap, c.oldestOpen(j))
 }
 
-// endFormerStart ends what waits for its next attempt since an earlier start of a member's
-// machine: the job runs for the new one instead.
-func (c *change) endFormerStart(j *job, member string) {
+// endEarlierBoot ends executions of a member's earlier boot that wait for a retry: the job runs
+// for the new boot instead.
+func (c *transaction) endEarlierBoot(j *job, member string) {
 	if !c.raisedTo(versionStranded) {
 		return
 	}
 	for _, id := range openIDs(c.t, j.Uid) {
-		if x := c.execution(id); isForStart(x, member) && !runs(x.ExecutionRecord) {
+		if x := c.execution(id); isForBoot(x, member) && !runs(x.ExecutionRecord) {
 			c.giveUp(x)
 		}
 	}
 }
 
-// startedSince reports whether the machine has started anew since the start that an execution
-// is for, and the job ran for that.
-func (c *change) startedSince(x *execution) bool {
+// bootedSince reports whether the job has run for a later boot than the one that x is for.
+func (c *transaction) bootedSince(x *execution) bool {
 	if !c.raisedTo(versionStranded) || orrery.CauseKind(x.Cause) != orrery.CauseBoot {
 		return false
 	}
 	for _, id := range append(openIDs(c.t, x.Uid), pastIDs(c.t, x.Uid)...) {
-		if id > x.Id && isForStart(c.execution(id), x.Slots[0].Member) {
+		if id > x.Id && isForBoot(c.execution(id), x.Slots[0].Member) {
 			return true
 		}
 	}
 	return false
 }
 
-// isForStart reports whether an execution runs because a member's machine started.
-func isForStart(x *execution, member string) bool {
+// isForBoot reports whether an execution runs because a member's machine booted.
+func isForBoot(x *execution, member string) bool {
 	return x != nil && orrery.CauseKind(x.Cause) == orrery.CauseBoot && len(x.Slots) > 0 && x.Slots[0].Member == member
 }
 
-// lastStart returns the last recorded start of a member, or "".
-func lastStart(t *tx, key string) string {
-	value, known := t.get(key)
-	if !known {
-		return ""
-	}
-	b := new(orrerypb.Boot)
-	decode(value, b)
-	return b.Boot
-}
+// lastBoot returns the last recorded boot of a member, or "".
+func lastBoot(t *tx, key string) string { return load[orrerypb.Boot](t, key).GetBoot() }
 
-// onBootText occurs in every schedule that is due at a machine's start; the scheduler
-// interprets it.
+// onBootText occurs in every schedule that is due at boot; the scheduler interprets it.
 const onBootText = "@reboot"
 
-// NewStarts compares the starts of machines, by member, with the state. It returns those not
-// recorded yet; the enabled jobs that may be due then, if there are new starts and the schedule
-// is not paused, which is the only expensive part; and the members with a recorded start. It
-// returns nothing if the state's version does not support starts.
+// NewStarts compares boot ids, by member, with the state. news has the members whose boot is not
+// recorded yet. jobs are the enabled @reboot jobs; finding them is expensive, so it is only done
+// if there are new boots and the schedule is not paused. noted lists the members with a recorded
+// boot. All are empty if the state's version has no @reboot.
 func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs []*Definition, noted []string) {
 	news = make(map[string]bool)
 	if s.meta.Version < versionBoot {
@@ -328,7 +317,7 @@ func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs 
 	}
 	s.kv.view(func(t *tx) {
 		for member, boot := range starts {
-			if lastStart(t, bootKey(member)) != boot {
+			if lastBoot(t, bootKey(member)) != boot {
 				news[member] = true
 			}
 		}
@@ -343,7 +332,7 @@ func (s *State) NewStarts(starts map[string]string) (news map[string]bool, jobs 
 	return news, jobs, noted
 }
 
-// onBoot returns the enabled jobs whose schedule mentions a start, by name.
+// onBoot returns the enabled jobs whose schedule contains @reboot, by name.
 func (s *State) onBoot(t *tx) (jobs []*Definition) {
 	t.scan(nameSpace, "", func(_, value string) bool {
 		uid := parseNumber(value)
@@ -361,14 +350,14 @@ func (s *State) onBoot(t *tx) (jobs []*Definition) {
 	return jobs
 }
 
-// This file has the rules of jobs with orrery.CompatDkron that no setting of a job can express.
+// Rules of jobs with orrery.CompatDkron that no job setting can express.
 
 func (d *Definition) asDkron() bool {
 	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == orrery.CompatDkron
 }
 
-// partly reports whether an execution counts as partially failed: it succeeded, but not at each of its
-// attempts or on each member. No job runs after it.
+// partly reports whether an execution partially failed: it succeeded, but some attempt or member
+// failed. It triggers no dependents that need a success.
 func partly(x *execution) bool {
 	succeeded, failed := tallied(x)
 	return succeeded > 0 && failed > 0
@@ -396,15 +385,15 @@ func tallied(x *execution) (successes, errors uint64) {
 	return successes, errors
 }
 
-// byHandAsDkron reports whether a new execution starts whatever else runs.
-func byHandAsDkron(j *job, x *execution) bool {
+// bypassesOverlap reports whether a manual run bypasses the overlap policy, as in Dkron.
+func bypassesOverlap(j *job, x *execution) bool {
 	return j.def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual
 }
 
-// refusedAsDkron refuses to run a disabled job by hand. Dkron only does so if the job has a schedule.
-func refusedAsDkron(j *job) *orrerypb.Answer {
+// refuseDisabled refuses a manual run of a disabled job. Dkron only does so if the job has a schedule.
+func refuseDisabled(j *job) *orrerypb.Answer {
 	if j.def.asDkron() && j.Disabled && len(j.def.Job.Needs) == 0 {
-		return refuse(orrery.NotFound, "job %q is disabled, and has compat: dkron: expected it to be enabled", j.Name)
+		return refuse(orrery.NotFound, "job %q is disabled; with compat: dkron it must be enabled to run", j.Name)
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 
 // putJob writes a version of a job. Due times before it are decided first, under the old
 // version.
-func (c *change) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
+func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	if c.writesPaused() {
 		return refusedByPause()
 	}
@@ -32,21 +32,21 @@ func (c *change) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 			return refused
 		}
 	}
-	return about(c.write(command))
+	return changedJob(c.write(command))
 }
 
 // write writes a version of a job after all checks.
-func (c *change) write(command *orrerypb.PutJob) *job {
+func (c *transaction) write(command *orrerypb.PutJob) *job {
 	j := c.named(command.Job.GetName())
 	if j == nil {
 		j = c.newJob(command.Job.GetName())
-		c.takeTally(j, command.Tally)
+		c.importTally(j, command.Tally)
 	}
 	c.settle(j, command.Settle)
 	c.setVersion(j, &orrerypb.JobRecord{
 		Job: command.Job, Secrets: command.Secrets, Admin: c.raisedTo(versionSecrets) && c.author.GetAdmin(),
 	}, command.NextNs)
-	c.tellWritten(j, EventJobPut)
+	c.emitWritten(j, EventJobPut)
 	c.trim(j)
 	c.release(j)
 	return j
@@ -54,7 +54,7 @@ func (c *change) write(command *orrerypb.PutJob) *job {
 
 // check rejects a write if the job is not as expected: first by the client's condition, then by
 // the version that the leader computed it from.
-func (c *change) check(name string, j *job, want uint64, base *orrerypb.JobBase) *orrerypb.Answer {
+func (c *transaction) check(name string, j *job, want uint64, base *orrerypb.JobBase) *orrerypb.Answer {
 	var uid, version uint64
 	if j != nil {
 		uid, version = j.Uid, j.Version
@@ -71,7 +71,7 @@ func (c *change) check(name string, j *job, want uint64, base *orrerypb.JobBase)
 }
 
 // newJob returns a job without a version.
-func (c *change) newJob(name string) *job {
+func (c *transaction) newJob(name string) *job {
 	c.meta.LastUid++
 	j := &job{JobState: &orrerypb.JobState{Uid: c.meta.LastUid, Name: name}}
 	if c.raisedTo(versionClearHistory) {
@@ -84,7 +84,7 @@ func (c *change) newJob(name string) *job {
 }
 
 // setVersion makes a new version of a job current. record has the definition and its author.
-func (c *change) setVersion(j *job, record *orrerypb.JobRecord, next int64) {
+func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64) {
 	record.Uid, record.Version = j.Uid, j.Version+1
 	record.CreatedNs, record.UpdatedNs, record.Index = c.at, c.at, c.s.index
 	if c.raisedTo(versionFormer) {
@@ -103,17 +103,17 @@ func (c *change) setVersion(j *job, record *orrerypb.JobRecord, next int64) {
 	c.setEdges(j, former)
 	c.t.put(defKey(j.Uid, j.Version), encode(record))
 	c.s.versions.put(j.def)
-	delete(c.s.followed.known, j.Uid)
+	delete(c.s.jobIndex.known, j.Uid)
 	c.saveJob(j)
 	if former != nil {
 		c.keepFormer(j, former.Record.Version)
-		c.letGo(former.Job.Needs)
+		c.deleteUnneeded(former.Job.Needs)
 	}
 }
 
 // setEdges updates the indices of a job's needs and secrets from its former version to the
 // current one.
-func (c *change) setEdges(j *job, former *Definition) {
+func (c *transaction) setEdges(j *job, former *Definition) {
 	if former != nil {
 		for _, need := range former.Job.Needs {
 			c.t.del(edgeKey(need.Job, j.Uid))
@@ -133,8 +133,8 @@ func (c *change) setEdges(j *job, former *Definition) {
 	}
 }
 
-// deleteJob hides a job at once. Running executions may finish; waiting ones are cancelled.
-func (c *change) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
+// deleteJob hides a job immediately. Running executions may finish; waiting ones are cancelled.
+func (c *transaction) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
 	j := c.named(command.Name)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Name)
@@ -150,17 +150,17 @@ func (c *change) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
 	}
 	c.settle(j, command.Settle)
 	c.remove(j, orrery.ReasonDeleted)
-	return about(j)
+	return changedJob(j)
 }
 
 // remove hides a job, and ends those of its executions that have not started or wait for
 // another attempt.
-func (c *change) remove(j *job, reason orrery.Reason) {
+func (c *transaction) remove(j *job, reason orrery.Reason) {
 	j.Deleted, j.NextNs = true, 0
 	c.t.del(nameKey(j.Name))
 	c.setEdges(j, j.def)
 	c.saveJob(j)
-	c.tellJob(j, &orrerypb.Event{Kind: EventJobDeleted, Reason: string(reason)})
+	c.emitJob(j, &orrerypb.Event{Kind: EventJobDeleted, Reason: string(reason)})
 	for _, id := range openIDs(c.t, j.Uid) {
 		c.abandon(c.execution(id))
 	}
@@ -168,12 +168,12 @@ func (c *change) remove(j *job, reason orrery.Reason) {
 		c.releaseVersion(j, version)
 	}
 	c.releaseJob(j)
-	c.letGo(j.def.Job.Needs)
+	c.deleteUnneeded(j.def.Job.Needs)
 }
 
 // abandon closes the slots in back-off of a deleted job's execution, and the execution unless
 // an attempt is running.
-func (c *change) abandon(x *execution) {
+func (c *transaction) abandon(x *execution) {
 	if len(x.Slots) == 0 {
 		c.close(x, orrery.OutcomeCancelled, orrery.ReasonDeleted)
 		return
@@ -184,7 +184,7 @@ func (c *change) abandon(x *execution) {
 
 // setEnabled enables or disables a job, as a new version of it. Before it is disabled, its past
 // due times are decided; after it is enabled, none are caught up.
-func (c *change) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer {
+func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer {
 	j := c.named(command.Name)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Name)
@@ -206,15 +206,15 @@ func (c *change) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer {
 	c.setVersion(j, &orrerypb.JobRecord{
 		Job: withDisabled(j.def.Record.Job, !command.Enabled), Secrets: j.def.Record.Secrets, Admin: j.def.Record.Admin,
 	}, next)
-	c.tellWritten(j, kind)
-	return about(j)
+	c.emitWritten(j, kind)
+	return changedJob(j)
 }
 
-// tellWritten emits the event for a new version.
-func (c *change) tellWritten(j *job, kind string) {
-	c.tellJob(j, &orrerypb.Event{Kind: kind, NextNs: dueOf(j.JobState)})
+// emitWritten emits the event for a new version.
+func (c *transaction) emitWritten(j *job, kind string) {
+	c.emitJob(j, &orrerypb.Event{Kind: kind, NextNs: dueOf(j.JobState)})
 	if j.Over {
-		c.tellJob(j, &orrerypb.Event{Kind: EventJobOver})
+		c.emitJob(j, &orrerypb.Event{Kind: EventJobOver})
 	}
 }
 
@@ -225,7 +225,7 @@ const (
 )
 
 // keepFormer keeps the previous version, and drops old ones beyond the limits.
-func (c *change) keepFormer(j *job, former uint64) {
+func (c *transaction) keepFormer(j *job, former uint64) {
 	if !c.raisedTo(versionFormer) {
 		c.releaseVersion(j, former)
 		return
@@ -252,9 +252,9 @@ func (c *change) keepFormer(j *job, former uint64) {
 // KnowsTally reports whether a state of that version keeps counts that a job imports.
 func KnowsTally(version uint32) bool { return version >= versionTally }
 
-// takeTally imports the counts of a new job from Dkron or another cluster. An existing job
+// importTally imports the counts of a new job from Dkron or another cluster. An existing job
 // keeps its own, so an export can be restored twice, and over jobs that have run since.
-func (c *change) takeTally(j *job, t *orrerypb.Tally) {
+func (c *transaction) importTally(j *job, t *orrerypb.Tally) {
 	if t == nil || !c.raisedTo(versionTally) {
 		return
 	}
@@ -274,21 +274,21 @@ func latestOutcome(t *orrerypb.Tally) orrery.Outcome {
 	return orrery.OutcomeNone
 }
 
-// KnowsLists reports whether a state of that version can write a list of jobs at once.
+// KnowsLists reports whether a state of that version can write a list of jobs atomically.
 func KnowsLists(version uint32) bool { return version >= versionLists }
 
 // writeJobs writes and deletes jobs, all or none. Only the result must be valid: for some
 // chains, no order of single writes leads to the wanted one.
 //
 // All checks come first, so nothing must be undone.
-func (c *change) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
+func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	if refused := c.checkList(command); refused != nil {
 		return refused
 	}
 	answer := &orrerypb.Answer{Changed: len(command.Puts) > 0, Memo: command.Memo}
-	c.holds = true
+	c.deferDeletes = true
 	for _, put := range command.Puts {
-		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_PutJob{PutJob: put}}, about(c.write(put)))
+		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_PutJob{PutJob: put}}, changedJob(c.write(put)))
 	}
 	for _, d := range command.Deletes {
 		j := c.named(d.Name)
@@ -298,26 +298,26 @@ func (c *change) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		answer.Changed = true
 		c.settle(j, d.Settle)
 		c.remove(j, orrery.ReasonDeleted)
-		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, about(j))
+		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, changedJob(j))
 	}
-	c.holds = false
-	c.letGo(c.held)
-	c.held = nil
+	c.deferDeletes = false
+	c.deleteUnneeded(c.deferred)
+	c.deferred = nil
 	return answer
 }
 
 // checkList rejects a list if any of its changes must not be made.
-func (c *change) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
+func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	if len(command.Puts) > 0 && c.writesPaused() {
 		return refusedByPause()
 	}
-	if name, twice := twiceIn(command); twice {
-		return refuse(orrery.Invalid, "job %q is in the list twice", name)
+	if name, twice := duplicateIn(command); twice {
+		return refuse(orrery.Invalid, "job %q is listed twice", name)
 	}
 	for _, put := range command.Puts {
 		j := c.named(put.Job.GetName())
 		if j != nil && put.CheckVersion == wire.NoJob {
-			return refuse(orrery.Conflict, "job %q was created meanwhile", j.Name)
+			return refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
 		}
 		if refused := c.check(put.Job.GetName(), j, put.CheckVersion, put.Base); refused != nil {
 			return refused
@@ -347,7 +347,7 @@ func (c *change) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	return c.checkChains(command)
 }
 
-func twiceIn(command *orrerypb.WriteJobs) (name string, twice bool) {
+func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {
 	seen := map[string]bool{}
 	for _, put := range command.Puts {
 		if name = put.Job.GetName(); seen[name] {
@@ -372,7 +372,7 @@ func inList(job string, refused *orrerypb.Answer) *orrerypb.Answer {
 
 // checkChains rejects a list after which the needs of a job would be missing, form a cycle, or
 // never be satisfied together.
-func (c *change) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer {
+func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer {
 	puts, deleted := map[string]*orrerypb.Job{}, map[string]bool{}
 	for _, put := range command.Puts {
 		puts[put.Job.GetName()] = put.Job
@@ -431,7 +431,7 @@ func needed(needs []*orrerypb.Need) (names []string) {
 	return names
 }
 
-// This file decides when a job is over, from version 3 on.
+// When a job is over, from version 3 on:
 //
 // After its expires_at, a job is no longer due and no longer runs after others. It stays, with
 // its history, until it is deleted.
@@ -445,11 +445,11 @@ func needed(needs []*orrerypb.Need) (names []string) {
 //
 // Before version 3 the Janitor deleted both kinds some time later.
 
-// ReasonOver means that a job was over: past its expires_at, or ephemeral and done.
-const ReasonOver orrery.Reason = "over"
+// Deprecated: Use [orrery.ReasonOver].
+const ReasonOver = orrery.ReasonOver
 
 // fulfils reports whether a successful execution completes its ephemeral job.
-func (c *change) fulfils(j *job, x *execution) bool {
+func (c *transaction) fulfils(j *job, x *execution) bool {
 	return c.raisedTo(versionEnds) && !j.Deleted && j.def.Record.Job.Ephemeral && !c.s.knobs["ephemeral-goes-on"] &&
 		x.def.Job.SameWork(j.def.Job)
 }
@@ -462,29 +462,29 @@ func staysOver(former, next *Definition) bool {
 }
 
 // retire ends an ephemeral job.
-func (c *change) retire(j *job) {
+func (c *transaction) retire(j *job) {
 	if _, needed := firstID(c.t, edgePrefix(j.Name)); !needed {
-		c.remove(j, ReasonOver)
+		c.remove(j, orrery.ReasonOver)
 		return
 	}
 	if !j.Over {
-		c.tellJob(j, &orrerypb.Event{Kind: EventJobOver})
+		c.emitJob(j, &orrerypb.Event{Kind: EventJobOver})
 	}
-	j.Over, j.NextNs, j.retiring = true, 0, true
+	j.Over, j.NextNs, j.blocked = true, 0, true
 	c.saveJob(j)
 	for _, id := range openIDs(c.t, j.Uid) {
 		if x := c.execution(id); !runs(x.ExecutionRecord) {
-			c.bar(x, ReasonOver)
+			c.stopAttempts(x, orrery.ReasonOver)
 		}
 	}
-	j.retiring = false
+	j.blocked = false
 }
 
-// letGo deletes those of the needed jobs that are over and no longer needed by others. While a
-// list is written, it waits for all of it.
-func (c *change) letGo(needs []orrery.Need) {
-	if c.holds {
-		c.held = append(c.held, needs...)
+// deleteUnneeded deletes those of the needed jobs that are over and no longer needed by others. While a
+// list is written, that is deferred to its end.
+func (c *transaction) deleteUnneeded(needs []orrery.Need) {
+	if c.deferDeletes {
+		c.deferred = append(c.deferred, needs...)
 		return
 	}
 	for _, need := range needs {
@@ -493,18 +493,18 @@ func (c *change) letGo(needs []orrery.Need) {
 			continue
 		}
 		if _, needed := firstID(c.t, edgePrefix(j.Name)); !needed {
-			c.remove(j, ReasonOver)
+			c.remove(j, orrery.ReasonOver)
 		}
 	}
 }
 
-// expiresNone reports whether jobs are never deleted for their age.
-func (c *change) expiresNone() bool {
+// keepsExpired reports whether expired jobs are kept.
+func (c *transaction) keepsExpired() bool {
 	return c.raisedTo(versionEnds) && !c.s.knobs["expiry-deletes"]
 }
 
-// runsAfterNone reports whether a job is past the time in which it runs after others.
-func (c *change) runsAfterNone(j *job) bool {
+// isOver reports whether a job is over, and so no longer runs after others.
+func (c *transaction) isOver(j *job) bool {
 	expires := j.def.Record.Job.ExpiresAtNs
 	return c.raisedTo(versionEnds) && (j.Over || expires != 0 && expires <= c.at)
 }
@@ -517,9 +517,9 @@ func overlapOf(def *Definition, raisedToEnds bool) orrery.Overlap {
 	return def.Job.Overlap
 }
 
-// takeOverExpiries keeps the jobs that version 2 was about to delete, except ephemeral ones
-// that have succeeded in their current form.
-func (c *change) takeOverExpiries() {
+// migrateExpiries keeps the jobs that version 2 was about to delete, except ephemeral ones
+// that have succeeded in their current version.
+func (c *transaction) migrateExpiries() {
 	var rows []string
 	var done []*job
 	c.t.scan(expirySpace, "", func(key, _ string) bool {

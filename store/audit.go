@@ -57,7 +57,7 @@ const (
 )
 
 // audit writes the row of a command that changed the state.
-func (c *change) audit(command *orrerypb.Command, answer *orrerypb.Answer) {
+func (c *transaction) audit(command *orrerypb.Command, answer *orrerypb.Answer) {
 	if command.Author == nil || !answer.Changed || !c.raisedTo(versionAudit) {
 		return
 	}
@@ -74,7 +74,7 @@ func (c *change) audit(command *orrerypb.Command, answer *orrerypb.Answer) {
 }
 
 // actionOf returns what a command did, and to what, or nil if no client can request it.
-func (c *change) actionOf(command *orrerypb.Command, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answer) *orrerypb.AuditRecord {
 	switch body := command.Body.(type) {
 	case *orrerypb.Command_PutJob:
 		action := ActionUpdateJob
@@ -128,7 +128,7 @@ func either(first bool, yes, no string) string {
 }
 
 // note changes nothing except the audit log.
-func (c *change) note() *orrerypb.Answer { return &orrerypb.Answer{Changed: true} }
+func (c *transaction) note() *orrerypb.Answer { return &orrerypb.Answer{Changed: true} }
 
 // surplusAudit returns the key of the oldest row if it is too old.
 func surplusAudit(t *tx, f *orrerypb.Forget) (key string, ok bool) {
@@ -142,12 +142,12 @@ var (
 	authorWho   = fieldOf((*orrerypb.Author)(nil), "who")
 )
 
-// seenAudit is a stored row that a query examines.
-type seenAudit struct{ record string }
+// lazyAudit is a stored row that a query examines.
+type lazyAudit struct{ record string }
 
-func (*seenAudit) forget() {} // the index has it anyway
+func (*lazyAudit) forget() {} // the index holds the record anyway
 
-func (r *seenAudit) text(at ...protowire.Number) string {
+func (r *lazyAudit) text(at ...protowire.Number) string {
 	text := r.record
 	for _, field := range at {
 		text = peekBytes(text, field)
@@ -158,32 +158,32 @@ func (r *seenAudit) text(at ...protowire.Number) string {
 // audit lists the audit log by time.
 func (q query) audit(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err error) {
 	if req.ToNs != 0 && req.FromNs > req.ToNs {
-		return orrery.Invalidf("list: from %d lies after to %d, want nanoseconds that do not go back", req.FromNs, req.ToNs)
+		return orrery.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
 	}
-	l := list[*seenAudit]{
-		each:  func(descending bool, fn func(*seenAudit) bool) { q.eachAudit(req, descending, fn) },
+	l := list[*lazyAudit]{
+		each:  func(descending bool, fn func(*lazyAudit) bool) { q.eachAudit(req, descending, fn) },
 		total: q.s.kv.count(auditSpace), descending: !req.Ascending, page: page{req.Start, req.Limit},
-		show: func(row *seenAudit) {
+		show: func(row *lazyAudit) {
 			record := new(orrerypb.AuditRecord)
 			decode(row.record, record)
 			r.Audit = append(r.Audit, record)
 		},
 	}
 	if req.Job != "" {
-		l.keep = append(l.keep, func(row *seenAudit) bool { return row.text(auditJob) == req.Job })
+		l.keep = append(l.keep, func(row *lazyAudit) bool { return row.text(auditJob) == req.Job })
 	}
 	if req.Who != "" {
-		l.keep = append(l.keep, func(row *seenAudit) bool { return row.text(auditAuthor, authorWho) == req.Who })
+		l.keep = append(l.keep, func(row *lazyAudit) bool { return row.text(auditAuthor, authorWho) == req.Who })
 	}
 	if req.FromNs != 0 || req.ToNs != 0 {
-		l.keep = append(l.keep, func(*seenAudit) bool { return true }) // makes total count only the matching rows
+		l.keep = append(l.keep, func(*lazyAudit) bool { return true }) // makes total count only the matching rows
 	}
 	r.Total, err = l.run()
 	return err
 }
 
 // eachAudit calls fn for the rows in the requested span until it returns false.
-func (q query) eachAudit(req *orrerypb.ListAuditRequest, descending bool, fn func(*seenAudit) bool) {
+func (q query) eachAudit(req *orrerypb.ListAuditRequest, descending bool, fn func(*lazyAudit) bool) {
 	scan, from, upTo := q.t.scan, "", ""
 	if req.FromNs != 0 {
 		from = auditKey(req.FromNs, 0)
@@ -197,11 +197,11 @@ func (q query) eachAudit(req *orrerypb.ListAuditRequest, descending bool, fn fun
 	}
 	scan(auditSpace, begin, func(key, value string) bool {
 		switch {
-		case key < from: // and so do all that follow
+		case key < from: // so are all further keys
 			return false
 		case upTo != "" && key >= upTo:
 			return descending
 		}
-		return fn(&seenAudit{value})
+		return fn(&lazyAudit{value})
 	})
 }

@@ -15,7 +15,7 @@ import (
 // is one transaction.
 
 // chain adds the jobs that run after a closed execution to the outbox.
-func (c *change) chain(x *execution) {
+func (c *transaction) chain(x *execution) {
 	tree, dependents := c.tree(x)
 	if tree == nil {
 		return
@@ -27,7 +27,7 @@ func (c *change) chain(x *execution) {
 		child := c.job(uid)
 		needs := child.def.Job.Needs
 		if len(needs) == 1 && matches(needs[0].On, orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && partly(x)) {
-			c.owe(tree, child, x.Id, tree.Ended[len(tree.Ended)-1:])
+			c.queueChild(tree, child, x.Id, tree.Ended[len(tree.Ended)-1:])
 		}
 	}
 	tree.Open--
@@ -43,7 +43,7 @@ func (c *change) chain(x *execution) {
 
 // tree returns the tree of an execution, and the jobs that run after it. A root without such
 // jobs has no tree.
-func (c *change) tree(x *execution) (*orrerypb.TreeRecord, []uint64) {
+func (c *transaction) tree(x *execution) (*orrerypb.TreeRecord, []uint64) {
 	dependents := dependentIDs(c.t, x.JobName)
 	if c.raisedTo(versionOwnChildren) && c.job(x.Uid).Deleted {
 		dependents = nil // they need the job that has the name now
@@ -58,20 +58,18 @@ func (c *change) tree(x *execution) (*orrerypb.TreeRecord, []uint64) {
 }
 
 // treeOf returns the tree of a root that has open executions.
-func (c *change) treeOf(root uint64) *orrerypb.TreeRecord {
-	value, ok := c.t.get(treeKey(root))
-	if !ok {
-		panic("store: an execution of a chain without its tree")
+func (c *transaction) treeOf(root uint64) *orrerypb.TreeRecord {
+	tree := load[orrerypb.TreeRecord](c.t, treeKey(root))
+	if tree == nil {
+		panic("store: chained execution has no tree")
 	}
-	tree := new(orrerypb.TreeRecord)
-	decode(value, tree)
 	return tree
 }
 
 // decideJoins decides the jobs with several needs, each once per root, when nothing in the tree
 // is open. Its decisions reopen the tree; jobs that are not satisfied yet may be when it closes
 // again.
-func (c *change) decideJoins(tree *orrerypb.TreeRecord) {
+func (c *transaction) decideJoins(tree *orrerypb.TreeRecord) {
 	for _, ended := range tree.Ended {
 		for _, uid := range dependentIDs(c.t, ended.Job) {
 			child := c.job(uid)
@@ -79,7 +77,7 @@ func (c *change) decideJoins(tree *orrerypb.TreeRecord) {
 				continue
 			}
 			if parents, ok := joined(child.def.Job, tree.Ended); ok {
-				c.owe(tree, child, tree.Root, parents)
+				c.queueChild(tree, child, tree.Root, parents)
 			}
 		}
 	}
@@ -121,9 +119,9 @@ func matches(on orrery.NeedOn, outcome orrery.Outcome) bool {
 	return on == orrery.NeedAlways
 }
 
-// owe adds a decision for a child to the outbox. It contains everything that the child needs
+// queueChild adds a decision for a child to the outbox. It contains everything that the child needs
 // from its parents, which may then be forgotten.
-func (c *change) owe(tree *orrerypb.TreeRecord, child *job, parent uint64, parents []*orrerypb.Parent) {
+func (c *transaction) queueChild(tree *orrerypb.TreeRecord, child *job, parent uint64, parents []*orrerypb.Parent) {
 	row := &orrerypb.OutboxRow{
 		Key:  &orrerypb.OutboxKey{Parent: parent, Child: child.Uid},
 		Root: tree.Root, Parents: parents, CreatedNs: c.at,
@@ -135,7 +133,7 @@ func (c *change) owe(tree *orrerypb.TreeRecord, child *job, parent uint64, paren
 	if !c.s.knobs["forget-outbox"] {
 		c.t.put(outboxKey(parent, child.Uid), encode(row))
 	}
-	c.tellJob(child, &orrerypb.Event{Kind: EventOutboxAdded, Parent: parent, Root: tree.Root})
+	c.emitJob(child, &orrerypb.Event{Kind: EventOutboxAdded, Parent: parent, Root: tree.Root})
 }
 
 // asParent returns the part of an execution that its children see.
@@ -154,7 +152,7 @@ func outputOf(x *orrerypb.ExecutionRecord) []byte {
 
 // runAfter takes a decision from the outbox and carries it out: the child runs subject to its
 // overlap policy, or a skipped execution records why it does not.
-func (c *change) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
+func (c *transaction) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
 	j, x := c.takeFromOutbox(key)
 	if x == nil {
 		return unchanged() // already taken
@@ -164,8 +162,8 @@ func (c *change) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
 		c.skip(x, orrery.ReasonDeleted, 0)
 	case j.Disabled:
 		c.skip(x, orrery.ReasonDisabled, 0)
-	case c.runsAfterNone(j):
-		c.skip(x, ReasonOver, 0)
+	case c.isOver(j):
+		c.skip(x, orrery.ReasonOver, 0)
 	case c.raisedTo(versionEarly) && j.def.Record.Job.StartsAtNs > c.at:
 		c.skip(x, orrery.ReasonEarly, 0)
 	default:
@@ -176,13 +174,11 @@ func (c *change) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
 
 // takeFromOutbox removes a row, and returns its child with a new execution, or nil if there is
 // no such row.
-func (c *change) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution) {
-	value, ok := c.t.get(outboxKey(key.GetParent(), key.GetChild()))
-	if !ok {
+func (c *transaction) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution) {
+	row := load[orrerypb.OutboxRow](c.t, outboxKey(key.GetParent(), key.GetChild()))
+	if row == nil {
 		return nil, nil
 	}
-	row := new(orrerypb.OutboxRow)
-	decode(value, row)
 	j := c.job(row.Key.Child)
 	if c.s.knobs["keep-outbox-row"] {
 		tree := c.treeOf(row.Root)
@@ -196,14 +192,14 @@ func (c *change) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution) {
 	x := c.newExecution(j, orrery.CauseChain)
 	x.Root, x.Parents = row.Root, row.Parents
 	x.Parent = row.Parents[len(row.Parents)-1].Execution
-	c.tellExecution(x, &orrerypb.Event{Kind: EventOutboxSettled, Parent: row.Key.Parent, Root: row.Root})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventOutboxSettled, Parent: row.Key.Parent, Root: row.Root})
 	return j, x
 }
 
 // checkNeeds rejects a definition whose needs do not exist, form a cycle, or can never be
 // satisfied together. Only writes of jobs are checked, so if two writes together form a cycle,
 // the second is rejected.
-func (c *change) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
+func (c *transaction) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
 	for _, need := range definition.Needs {
 		if _, ok := lookupName(c.t, need.Job); !ok && need.Job != definition.Name {
 			return refuse(orrery.NotFound, "specified parent job not found: %q", need.Job)
@@ -222,27 +218,21 @@ func (c *change) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
 }
 
 // needsWith returns the needs of all jobs as if the definition were current.
-func (c *change) needsWith(definition *orrerypb.Job) func(name string) []string {
+func (c *transaction) needsWith(definition *orrerypb.Job) func(name string) []string {
 	return func(name string) []string {
-		var needs []string
 		if name == definition.Name {
-			for _, need := range definition.Needs {
-				needs = append(needs, need.Job)
-			}
-			return needs
+			return needed(definition.Needs)
 		}
 		if j := c.named(name); j != nil {
-			for _, need := range j.def.Job.Needs {
-				needs = append(needs, need.Job)
-			}
+			return needed(j.def.Record.Job.Needs)
 		}
-		return needs
+		return nil
 	}
 }
 
 // descendants returns a job and all jobs that run after it, at any distance. There must be no
 // cycle.
-func (c *change) descendants(name string) []string {
+func (c *transaction) descendants(name string) []string {
 	all := []string{name}
 	for i := 0; i < len(all); i++ {
 		for _, uid := range dependentIDs(c.t, all[i]) {
@@ -254,21 +244,21 @@ func (c *change) descendants(name string) []string {
 	return all
 }
 
-// mostLinked bounds the number of jobs in one answer about a chain.
-const mostLinked = 1000
+// maxLinked bounds the number of jobs in one answer about a chain.
+const maxLinked = 1000
 
 // chain lists the jobs connected to one by needs in either direction, nearest first. Their
 // definitions only contain what determines when they run.
 func (q query) chain(req *orrerypb.ChainRequest, r *orrerypb.Response) error {
-	if req.Limit == 0 || req.Limit > mostLinked {
-		return orrery.Invalidf("chain: limit %d, want 1 to %d", req.Limit, mostLinked)
+	if req.Limit == 0 || req.Limit > maxLinked {
+		return orrery.Invalidf("chain: limit %d, want 1 to %d", req.Limit, maxLinked)
 	}
 	uid, ok := lookupName(q.t, req.Name)
 	if !ok {
 		return noJob(req.Name)
 	}
 	all, known := []uint64{uid}, map[uint64]bool{uid: true}
-	meet := func(uid uint64) {
+	add := func(uid uint64) {
 		switch {
 		case known[uid]:
 		case uint64(len(all)) == req.Limit:
@@ -278,25 +268,25 @@ func (q query) chain(req *orrerypb.ChainRequest, r *orrerypb.Response) error {
 		}
 	}
 	for i := 0; i < len(all); i++ {
-		seen := seenJob{q: q, uid: all[i]}
+		seen := lazyJob{q: q, uid: all[i]}
 		view := seen.brief()
 		view.Record = seen.linked()
 		r.Jobs = append(r.Jobs, view)
 		for _, need := range view.Record.Job.Needs {
 			if parent, ok := lookupName(q.t, need.Job); ok {
-				meet(parent)
+				add(parent)
 			}
 		}
 		q.t.scan(edgePrefix(view.State.Name), "", func(key, _ string) bool {
-			meet(lastNumber(key))
+			add(lastNumber(key))
 			return !r.Cut
 		})
 	}
 	return nil
 }
 
-// linked returns what in the job's definition says when it runs.
-func (j *seenJob) linked() *orrerypb.JobRecord {
+// linked returns the parts of the job's definition that determine when it runs.
+func (j *lazyJob) linked() *orrerypb.JobRecord {
 	job, record := new(orrerypb.Job), new(orrerypb.JobRecord)
 	decode(j.job(), job)
 	created := int64(peekNumber(j.definition, recordCreated))

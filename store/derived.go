@@ -12,21 +12,21 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// followed caches properties of jobs by uid, so that lists examine few of them. It is derived
+// jobIndex indexes jobs by their properties, so that lists examine few of them. It is derived
 // from the records.
-type followed struct {
-	disabled btree.Set[uint64]
-	failing  btree.Set[uint64] // the last run failed or was lost
-	unsure   btree.Set[uint64] // the latest due time may have found no member
-	known    map[uint64]*known // filled by searches; missing ones are looked up
-	streaks  streaks
+type jobIndex struct {
+	disabled      btree.Set[uint64]
+	failing       btree.Set[uint64] // the last run failed or was lost
+	maybeUnplaced btree.Set[uint64] // the latest due time may have found no member
+	known         map[uint64]*known // filled by searches; missing ones are looked up
+	streaks       streaks
 }
 
-// follow updates the cache after a job was written.
-func (f *followed) follow(j *orrerypb.JobState) {
-	belongs(&f.disabled, j.Uid, j.Disabled && !j.Deleted)
-	belongs(&f.failing, j.Uid, isFailure(j.LastOutcome) && !j.Deleted)
-	belongs(&f.unsure, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted)
+// update updates the index after a job was written.
+func (f *jobIndex) update(j *orrerypb.JobState) {
+	setMembership(&f.disabled, j.Uid, j.Disabled && !j.Deleted)
+	setMembership(&f.failing, j.Uid, isFailure(j.LastOutcome) && !j.Deleted)
+	setMembership(&f.maybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted)
 	if !isFailure(j.LastOutcome) || j.Deleted {
 		delete(f.streaks.of, j.Uid)
 	}
@@ -35,8 +35,8 @@ func (f *followed) follow(j *orrerypb.JobState) {
 	}
 }
 
-func belongs(to *btree.Set[uint64], uid uint64, does bool) {
-	if does {
+func setMembership(to *btree.Set[uint64], uid uint64, member bool) {
+	if member {
 		to.Insert(uid)
 	} else {
 		to.Delete(uid)
@@ -46,14 +46,14 @@ func belongs(to *btree.Set[uint64], uid uint64, does bool) {
 // known is the searchable text of a job.
 type known struct {
 	owner, executor string
-	text            string // name, display name, owner and what it runs, in lower case
-	shown           string // likewise, without what may be a secret; "" until it is asked for
+	text            string // name, display name, owner and command, in lower case
+	shown           string // likewise, without possible secrets; "" until it is needed
 }
 
 // known is computed once per version of a job: a search box requests all of them with each
 // keystroke.
-func (j *seenJob) known() *known {
-	all := &j.q.s.followed
+func (j *lazyJob) known() *known {
+	all := &j.q.s.jobIndex
 	if k := all.known[j.uid]; k != nil {
 		return k
 	}
@@ -61,13 +61,13 @@ func (j *seenJob) known() *known {
 		all.known = map[uint64]*known{}
 	}
 	k := &known{owner: strings.Clone(j.text(jobOwner)), executor: strings.Clone(j.text(jobExecutor))}
-	k.text = j.words(k, func(_, value string) string { return value })
+	k.text = j.searchText(k, func(_, value string) string { return value })
 	all.known[j.uid] = k
 	return k
 }
 
-// words returns the searchable texts, one per line.
-func (j *seenJob) words(k *known, show func(option, value string) string) string {
+// searchText returns the searchable texts, one per line.
+func (j *lazyJob) searchText(k *known, show func(option, value string) string) string {
 	command := orrery.CommandLine(k.executor, func(name string) string {
 		value, _ := peekEntry(j.job(), jobOptions, name)
 		return show(name, value)
@@ -77,15 +77,15 @@ func (j *seenJob) words(k *known, show func(option, value string) string) string
 
 // has reports whether a lower-case text occurs in the job's searchable text. masked hides
 // possible secrets from the search.
-func (j *seenJob) has(small string, masked bool) bool {
+func (j *lazyJob) has(lower string, masked bool) bool {
 	k := j.known()
-	if !strings.Contains(k.text, small) || !masked {
-		return strings.Contains(k.text, small)
+	if !strings.Contains(k.text, lower) || !masked {
+		return strings.Contains(k.text, lower)
 	}
 	if k.shown == "" {
-		k.shown = j.words(k, orrery.OptionForReaders)
+		k.shown = j.searchText(k, orrery.OptionForReaders)
 	}
-	return strings.Contains(k.shown, small)
+	return strings.Contains(k.shown, lower)
 }
 
 const (
@@ -99,7 +99,7 @@ const (
 // are available.
 type ends struct {
 	minutes [endMinutes + 4]endCount // ring buffer by minute; the extra ones allow for clock differences
-	cut     int64                    // before this, some may be missing; 0: never
+	cut     int64                    // counts before this time may be incomplete; 0: all are complete
 	fresh   []end                    // of the entry that is being applied, which may be rolled back
 }
 
@@ -110,7 +110,7 @@ type end struct {
 }
 
 type endCount struct {
-	begun int64 // in minutes
+	begun int64 // in minutes since 1970
 	by    [orrery.OutcomeSkipped + 1]uint64
 }
 
@@ -163,7 +163,7 @@ func (e *ends) before(now int64) (by []uint64, cut bool) {
 }
 
 // failuresBefore counts the executions that failed or were lost in each minute of the last hour,
-// the current one first. It includes what the clock of a leader put a little ahead.
+// the current one first. Stamps that are slightly in the future count for the current minute.
 func (e *ends) failuresBefore(now int64) []uint64 {
 	by := make([]uint64, endMinutes)
 	for _, c := range e.minutes {
@@ -203,7 +203,7 @@ type failure struct {
 func (s *streaks) add(f failure) { s.fresh = append(s.fresh, f) }
 
 // settle counts the failures of an entry that was applied.
-func (s *streaks) settle(jobs *followed) {
+func (s *streaks) settle(jobs *jobIndex) {
 	for _, f := range s.fresh {
 		if !jobs.failing.Contains(f.uid) {
 			continue // it succeeded or was deleted later in the entry
@@ -245,8 +245,8 @@ func (s *streaks) recall(t *tx, j *orrerypb.JobState) {
 }
 
 // streak returns the job's streak; ok is false unless its last run failed or was lost.
-func (j *seenJob) streak() (s streak, ok bool) {
-	all := &j.q.s.followed
+func (j *lazyJob) streak() (s streak, ok bool) {
+	all := &j.q.s.jobIndex
 	if !all.failing.Contains(j.uid) {
 		return s, false
 	}
@@ -257,7 +257,7 @@ func (j *seenJob) streak() (s streak, ok bool) {
 }
 
 // streakRecord returns the job's streak for clients, or nil if it is not failing.
-func (j *seenJob) streakRecord() *orrerypb.Streak {
+func (j *lazyJob) streakRecord() *orrerypb.Streak {
 	s, ok := j.streak()
 	if !ok {
 		return nil
@@ -266,30 +266,29 @@ func (j *seenJob) streakRecord() *orrerypb.Streak {
 }
 
 // byFailingSince orders jobs by when their streak began. Jobs that are not failing come first.
-func (j *seenJob) byFailingSince() sortKey {
+func (j *lazyJob) byFailingSince() sortKey {
 	s, _ := j.streak()
 	return sortKey{number: s.since, text: j.name()}
 }
 
-// spansKept is the maximum number of spans counted for a job. Then all counts are halved, so
-// that recent ones weigh most and each fits a byte.
+// spansKept is the maximum number of durations in a job's histograms. At that point all counts are
+// halved, so that recent ones weigh most and each fits a byte.
 const spansKept = 200
 
-// Ran returns how many attempts the job's record has spans of: up to 200, weighted towards
+// Ran returns how many attempts the job's duration histograms hold: up to 200, weighted towards
 // recent ones. Both are 0 if the job has not run since the cluster was raised to version 5 of
 // Apply.
 func Ran(j *orrerypb.JobState) (succeeded, failed int) {
 	return total(j.GetSucceeded()), total(j.GetFailed())
 }
 
-// Quantile returns the span that the given percentage of those counted did not exceed: 95 % of
-// a job's successful attempts ran no longer than Quantile(j.Succeeded, 95). It is accurate to
-// 25 %, and 0 if none are counted.
+// Quantile returns a percentile of a histogram: 95 % of a job's successful attempts ran no longer
+// than Quantile(j.Succeeded, 95). It is accurate to 25 %, and 0 for an empty histogram.
 func Quantile(s *orrerypb.Spans, percent int) time.Duration {
 	rank := (total(s)*min(max(percent, 0), 100) + 99) / 100
 	for i, n := range s.GetCounts() {
 		if rank -= int(n); rank <= 0 && n > 0 {
-			from, to := stepBegins(int(s.First)+i), stepBegins(int(s.First)+i+1)
+			from, to := bucketStart(int(s.First)+i), bucketStart(int(s.First)+i+1)
 			return to - (to-from)*time.Duration(-rank)/time.Duration(n)
 		}
 	}
@@ -303,23 +302,23 @@ func total(s *orrerypb.Spans) (n int) {
 	return n
 }
 
-// stepOf returns the bucket of a span: one per millisecond up to 3, then four per doubling. So
+// bucketOf returns the bucket of a duration: one per millisecond up to 3, then four per doubling. So
 // the error is at most 25 %, from milliseconds to days.
-func stepOf(d time.Duration) int {
+func bucketOf(d time.Duration) int {
 	ms := uint64(max(d, 0) / time.Millisecond)
 	doublings := max(bits.Len64(ms)-3, 0)
 	return 4*doublings + int(ms>>doublings)
 }
 
-// stepBegins returns the shortest span in a bucket.
-func stepBegins(step int) time.Duration {
+// bucketStart returns the shortest duration in a bucket.
+func bucketStart(step int) time.Duration {
 	doublings := max(step/4-1, 0)
 	return time.Duration(step-4*doublings) << doublings * time.Millisecond
 }
 
-// count adds a span.
+// count adds a duration to a histogram.
 func count(s *orrerypb.Spans, d time.Duration) *orrerypb.Spans {
-	step := stepOf(d)
+	step := bucketOf(d)
 	if s == nil {
 		s = &orrerypb.Spans{First: uint32(step)}
 	}
@@ -333,7 +332,7 @@ func count(s *orrerypb.Spans, d time.Duration) *orrerypb.Spans {
 	return s
 }
 
-// addSpan adds the span of an attempt that succeeded or failed.
+// addSpan adds the duration of an attempt that succeeded or failed.
 func addSpan(succeeded, failed *orrerypb.Spans, how orrery.Outcome, ran time.Duration) (_, _ *orrerypb.Spans) {
 	if how == orrery.OutcomeSucceeded {
 		succeeded = count(succeeded, ran)
@@ -348,8 +347,8 @@ func addSpan(succeeded, failed *orrerypb.Spans, how orrery.Outcome, ran time.Dur
 }
 
 // halve halves the counts of several buckets. Remainders carry over to the next one, which
-// preserves the sum and the quantiles. A single one at the end is dropped: the longest span or
-// the only failure should not be reported for ever.
+// preserves the sum and the quantiles. The last remainder is dropped, so that the longest duration
+// or the only failure eventually ages out.
 func halve(all ...*orrerypb.Spans) {
 	left := 1
 	for _, s := range all {
@@ -399,9 +398,9 @@ func (s *State) Spans(j *orrerypb.JobState) (succeeded, failed *orrerypb.Spans) 
 
 // keepSpan records how long an attempt ran, by its member's clock. Lost and cancelled attempts
 // are ignored: they do not predict the next.
-func (c *change) keepSpan(x *execution, how orrery.Outcome, result *orrerypb.Result) {
-	stopped := x.Cancelling != "" && barredOutcome(x.Cancelling) == orrery.OutcomeCancelled
-	if !c.raisedTo(versionSpans) || c.s.forgets || stopped || how == orrery.OutcomeLost {
+func (c *transaction) keepSpan(x *execution, how orrery.Outcome, result *orrerypb.Result) {
+	stopped := x.Cancelling != "" && stoppedOutcome(x.Cancelling) == orrery.OutcomeCancelled
+	if !c.raisedTo(versionSpans) || c.s.noHistory || stopped || how == orrery.OutcomeLost {
 		return
 	}
 	j, ran := c.job(x.Uid), time.Duration(0)
@@ -412,10 +411,10 @@ func (c *change) keepSpan(x *execution, how orrery.Outcome, result *orrerypb.Res
 	c.saveJob(j)
 }
 
-// SpansWithout returns spans as they were before an attempt that ran for d was counted, or nil if it was the
-// only one. Once counts have been halved it is an estimate. It returns s if no such attempt is counted.
+// SpansWithout returns the histogram without one attempt that ran for d, or nil if that was the only
+// one. Once counts have been halved it is an estimate. It returns s if no such attempt is counted.
 func SpansWithout(s *orrerypb.Spans, d time.Duration) *orrerypb.Spans {
-	i := stepOf(d) - int(s.GetFirst())
+	i := bucketOf(d) - int(s.GetFirst())
 	if i < 0 || i >= len(s.GetCounts()) || s.Counts[i] == 0 {
 		return s
 	}

@@ -211,7 +211,7 @@ func TestABugCostsOneJob(t *testing.T) {
 			t.Errorf("told\n%s\nwant %q in it", got, want)
 		}
 	}
-	if got := s.run("fire b fires=10s next=20s"); !strings.HasPrefix(got, "internal: a bug of this release ended the command, which had no effect: no b, at fault_test.go:") {
+	if got := s.run("fire b fires=10s next=20s"); !strings.HasPrefix(got, "internal: the command hit a bug and had no effect: no b, at fault_test.go:") {
 		t.Errorf("told %s", got)
 	}
 	if due, _ := s.state.Due(epoch.Add(s.now), 10); len(due) != 1 || due[0].Job.Name != "b" {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -9,14 +10,14 @@ import (
 
 // conclude closes an execution if all its slots have ended, and saves it otherwise. The outcome
 // is the first that applies: cancelled, failed, lost, succeeded.
-func (c *change) conclude(x *execution) {
+func (c *transaction) conclude(x *execution) {
 	worst := x.Slots[0]
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateClosed) {
 			c.save(x)
 			return
 		}
-		if gravity(slot) > gravity(worst) {
+		if severity(slot) > severity(worst) {
 			worst = slot
 		}
 	}
@@ -24,9 +25,9 @@ func (c *change) conclude(x *execution) {
 	c.close(x, outcome, c.reasonOf(x, worst))
 }
 
-// gravity orders the outcomes of slots: the highest is that of the execution. It was skipped if
-// nothing of it has started.
-func gravity(slot *orrerypb.SlotRecord) int {
+// severity orders the outcomes of slots: the highest is that of the execution. So it only counts
+// as skipped if no slot started.
+func severity(slot *orrerypb.SlotRecord) int {
 	switch orrery.Outcome(slot.Outcome) {
 	case orrery.OutcomeCancelled:
 		return 3
@@ -42,12 +43,12 @@ func gravity(slot *orrerypb.SlotRecord) int {
 
 // reasonOf returns the reason for the outcome of the decisive slot: why it was barred, or the
 // reason of its last attempt.
-func (c *change) reasonOf(x *execution, slot *orrerypb.SlotRecord) orrery.Reason {
+func (c *transaction) reasonOf(x *execution, slot *orrerypb.SlotRecord) orrery.Reason {
 	last := lastAttempt(slot)
 	switch {
 	case slot.Outcome == uint32(orrery.OutcomeSucceeded):
 		return orrery.ReasonNone
-	case x.Cancelling != "" && slot.Outcome == uint32(barredOutcome(x.Cancelling)):
+	case x.Cancelling != "" && slot.Outcome == uint32(stoppedOutcome(x.Cancelling)):
 		return orrery.Reason(x.Cancelling)
 	case slot.Outcome == uint32(orrery.OutcomeCancelled):
 		return orrery.ReasonDeleted
@@ -59,13 +60,13 @@ func (c *change) reasonOf(x *execution, slot *orrerypb.SlotRecord) orrery.Reason
 
 // close sets the outcome of an execution, and everything that follows: counters, history,
 // chains, notifications, and waiting executions.
-func (c *change) close(x *execution, outcome orrery.Outcome, reason orrery.Reason) {
+func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.Reason) {
 	j := c.job(x.Uid)
 	c.setSkipsApart(j)
 	x.Outcome, x.Reason = uint32(outcome), string(reason)
 	x.ClosedNs, x.ClosedIndex, x.Ready = c.at, c.s.index, false
 	switch {
-	case c.s.forgets:
+	case c.s.noHistory:
 		c.drop(x)
 	case outcome == orrery.OutcomeSkipped && c.raisedTo(versionSkips):
 		c.keepSkip(j, x)
@@ -76,7 +77,7 @@ func (c *change) close(x *execution, outcome orrery.Outcome, reason orrery.Reaso
 	c.count(j, x)
 	c.countDay(outcome)
 	c.s.ends.add(c.at, outcome, 1)
-	c.tellClosed(x)
+	c.emitClosed(x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
 		c.chain(x)
 	}
@@ -92,13 +93,13 @@ func (c *change) close(x *execution, outcome orrery.Outcome, reason orrery.Reaso
 }
 
 // count adds an end to the counters of a job. Skips do not count, as the job did not run.
-func (c *change) count(j *job, x *execution) {
+func (c *transaction) count(j *job, x *execution) {
 	outcome := orrery.Outcome(x.Outcome)
 	if outcome == orrery.OutcomeSkipped {
 		return
 	}
 	if isFailure(x.Outcome) {
-		c.s.followed.streaks.add(failure{uid: j.Uid, at: c.at, first: !isFailure(j.LastOutcome)})
+		c.s.jobIndex.streaks.add(failure{uid: j.Uid, at: c.at, first: !isFailure(j.LastOutcome)})
 	}
 	successes, errors := tallied(x)
 	j.LastOutcome, j.Partly = uint32(outcome), successes > 0 && errors > 0
@@ -124,8 +125,8 @@ const day = int64(24 * time.Hour)
 
 // countDay counts the end of an execution on the day of the leader's stamp. The counts are for
 // the whole cluster: deleting or clearing a job does not reduce them.
-func (c *change) countDay(outcome orrery.Outcome) {
-	if !c.raisedTo(versionDayCounts) || c.s.forgets {
+func (c *transaction) countDay(outcome orrery.Outcome) {
+	if !c.raisedTo(versionDayCounts) || c.s.noHistory {
 		return
 	}
 	switch outcome {
@@ -137,28 +138,25 @@ func (c *change) countDay(outcome orrery.Outcome) {
 }
 
 // today returns the count for the day of the current command.
-func (c *change) today() *orrerypb.DayCount {
-	begun := c.at - ((c.at%day)+day)%day
-	if c.day != nil && c.day.DayNs == begun {
+func (c *transaction) today() *orrerypb.DayCount {
+	start := c.at - ((c.at%day)+day)%day
+	if c.day != nil && c.day.DayNs == start {
 		return c.day
 	}
 	c.flushDay()
-	c.day = &orrerypb.DayCount{DayNs: begun}
-	if value, ok := c.t.get(dayKey(begun)); ok {
-		decode(value, c.day)
-	}
+	c.day = cmp.Or(load[orrerypb.DayCount](c.t, dayKey(start)), &orrerypb.DayCount{DayNs: start})
 	return c.day
 }
 
 // flushDay writes the current count, and drops the oldest if there are too many.
-func (c *change) flushDay() {
+func (c *transaction) flushDay() {
 	if c.day == nil {
 		return
 	}
 	c.t.put(dayKey(c.day.DayNs), encode(c.day))
 	c.day = nil
 	if c.t.kv.count(daySpace) > daysKept {
-		c.t.del(dayKey(firstTime(c.t, daySpace)))
+		c.t.del(firstKey(c.t, daySpace))
 	}
 }
 
@@ -172,7 +170,7 @@ const skipsKept = 20
 
 // setSkipsApart reorders a history from before version 3 when it first changes: a raise cannot
 // process all histories at once.
-func (c *change) setSkipsApart(j *job) {
+func (c *transaction) setSkipsApart(j *job) {
 	if j.SkipsApart || !c.raisedTo(versionSkips) {
 		return
 	}
@@ -197,7 +195,7 @@ func (c *change) setSkipsApart(j *job) {
 
 // keepSkip adds a skip to the history. It extends the previous record if they only differ in
 // their due times and no job runs after this one.
-func (c *change) keepSkip(j *job, x *execution) {
+func (c *transaction) keepSkip(j *job, x *execution) {
 	j.SkipCount++
 	j.LastSkipNs = c.at
 	created := x.share == share{} // by the command that skips it
@@ -227,8 +225,8 @@ func continues(last, x *orrerypb.ExecutionRecord) bool {
 }
 
 // trim cuts a job's history to its limit. That of a deleted job just expires.
-func (c *change) trim(j *job) {
-	for c.setSkipsApart(j); !j.Deleted && !c.s.forgets; {
+func (c *transaction) trim(j *job) {
+	for c.setSkipsApart(j); !j.Deleted && !c.s.noHistory; {
 		id, ok := c.surplus(j)
 		if !ok {
 			return
@@ -241,7 +239,7 @@ func (c *change) trim(j *job) {
 func runsKept(def *Definition) uint64 { return uint64(max(def.Job.History, 0)) }
 
 // surplus returns the oldest closed execution of a job beyond its limit.
-func (c *change) surplus(j *job) (id uint64, ok bool) {
+func (c *transaction) surplus(j *job) (id uint64, ok bool) {
 	history := runsKept(j.def)
 	switch {
 	case c.s.knobs["skips-push-runs"] && j.Kept > history && j.Kept > j.SkipsKept:
@@ -264,7 +262,7 @@ func (c *change) surplus(j *job) (id uint64, ok bool) {
 // outcomes. Open executions stay, and count when they end.
 //
 // It drops as many as a job may keep, as an edit that shortens the history does.
-func (c *change) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
+func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
 	j := c.named(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
@@ -281,23 +279,23 @@ func (c *change) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
 	j.SkipCount, j.LastSkipNs = 0, 0
 	j.CountsSinceNs = c.at
 	c.saveJob(j)
-	c.tellJob(j, &orrerypb.Event{Kind: EventHistoryCleared, Count: uint64(len(past))})
-	return about(j)
+	c.emitJob(j, &orrerypb.Event{Kind: EventHistoryCleared, Count: uint64(len(past))})
+	return changedJob(j)
 }
 
 // counts reports whether a job has any record of how its executions ended.
 func counts(j *job) bool { return j.LastOutcome != 0 || j.SuccessCount+j.ErrorCount+j.SkipCount > 0 }
 
-// forgetAtOnce is how many records one Forget drops: about a millisecond's work, so that it
+// forgetBatch is how many records one Forget drops: about a millisecond's work, so that it
 // does not delay other entries.
-const forgetAtOnce = 1000
+const forgetBatch = 1000
 
 // forget drops what retention no longer keeps, up to the total limit: expired jobs, then the
 // oldest history, answers and audit rows. The answer says whether there is more.
-func (c *change) forget(command *orrerypb.Forget) *orrerypb.Answer {
+func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
 	limit := command.Limit
 	if limit == 0 {
-		limit = forgetAtOnce
+		limit = forgetBatch
 	}
 	var jobs, records, more uint32
 	for _, expired := range command.Expired[:min(len(command.Expired), int(limit))] {
@@ -341,16 +339,16 @@ func (c *change) forget(command *orrerypb.Forget) *orrerypb.Answer {
 		c.t.del(key)
 	}
 	if dropped > 0 {
-		c.tell(&orrerypb.Event{Kind: EventHistoryForgotten, Count: uint64(dropped)})
+		c.emit(&orrerypb.Event{Kind: EventHistoryForgotten, Count: uint64(dropped)})
 	}
 	return &orrerypb.Answer{Changed: jobs+records > 0, More: more}
 }
 
 // expire deletes a job that is over, unless it changed, or has work, dependents or undecided
 // due times.
-func (c *change) expire(expired *orrerypb.ExpiredJob) bool {
+func (c *transaction) expire(expired *orrerypb.ExpiredJob) bool {
 	j := c.job(expired.Uid)
-	if j == nil || j.Version != expired.Version || !over(c.t, j.JobState, expiryOf(j.JobState, j.def, c.expiresNone()), c.at) {
+	if j == nil || j.Version != expired.Version || !over(c.t, j.JobState, expiryOf(j.JobState, j.def, c.keepsExpired()), c.at) {
 		return false
 	}
 	c.remove(j, orrery.ReasonDeleted)
@@ -391,7 +389,7 @@ func surplusRequest(t *tx, meta *orrerypb.StateMeta, f *orrerypb.Forget) (asked 
 
 // forgetRequest drops an answer and raises the floor above it: retries of older requests get
 // the answer Unknown.
-func (c *change) forgetRequest(asked string) {
+func (c *transaction) forgetRequest(asked string) {
 	id := asked[len(askedSpace)+17:]
 	c.t.del(asked)
 	c.t.del(requestKey(id))
@@ -399,8 +397,8 @@ func (c *change) forgetRequest(asked string) {
 	c.meta.RequestFloorNs = max(c.meta.RequestFloorNs, timeOf(askedSpace, asked)+1)
 }
 
-// expiredAtOnce is how many expired jobs one Forget names.
-const expiredAtOnce = 100
+// expiredBatch is how many expired jobs one Forget names.
+const expiredBatch = 100
 
 // Retention returns the command that drops what is too old or too much at now, by the current
 // settings, or nil. If one command is not enough, call it again.
@@ -412,7 +410,7 @@ func (s *State) Retention(now time.Time) *orrerypb.Forget {
 		RequestsBeforeNs: now.Add(-config.RequestsMaxAge).UnixNano(),
 		RequestsKept:     int64(config.RequestsKept),
 		AuditBeforeNs:    now.Add(-AuditMaxAge).UnixNano(),
-		Limit:            forgetAtOnce,
+		Limit:            forgetBatch,
 	}
 	var history, requests, audit bool
 	s.kv.view(func(t *tx) {
@@ -428,13 +426,12 @@ func (s *State) Retention(now time.Time) *orrerypb.Forget {
 }
 
 // expired returns the ephemeral jobs to delete after a success, before version 3; see
-// apply_job.go. Former releases also deleted jobs past their expires_at; these now stay, as
-// they do in later versions. Jobs with work or dependents are examined again each time; there
-// are few.
+// apply_job.go. Jobs past their expires_at stay, as they do in later versions, although servers of
+// version 2 delete them. Jobs with work or dependents are examined again each time; there are few.
 func (s *State) expired(t *tx, now int64) []*orrerypb.ExpiredJob {
 	var expired []*orrerypb.ExpiredJob
 	t.scan(expirySpace, "", func(key, _ string) bool {
-		if timeOf(expirySpace, key) > now || len(expired) == expiredAtOnce {
+		if timeOf(expirySpace, key) > now || len(expired) == expiredBatch {
 			return false
 		}
 		j := loadJob(t, lastNumber(key))

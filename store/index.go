@@ -2,6 +2,7 @@ package store
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -9,20 +10,11 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// This file derives index keys and counters from single records. Every change compares the
-// values before and after, so the indices always agree with the records.
+// Index keys and counters are derived from single records. Every change compares the values
+// before and after, so the indices always agree with the records.
 
 // indexKey is one key of an index and its value.
 type indexKey struct{ key, value string }
-
-func stands(keys []indexKey, p indexKey) bool {
-	for _, other := range keys {
-		if other == p {
-			return true
-		}
-	}
-	return false
-}
 
 // indexKeysOf returns the index keys of an execution. def is the version that it fired under; closed
 // executions need none.
@@ -150,12 +142,7 @@ func waits(x *orrerypb.ExecutionRecord) bool { return len(x.Slots) == 0 && !x.Re
 
 // runs reports whether an open execution has a running attempt.
 func runs(x *orrerypb.ExecutionRecord) bool {
-	for _, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateRunning) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.State == uint32(orrery.StateRunning) })
 }
 
 // serialCause reports whether executions with this cause run one at a time, whatever the
@@ -212,15 +199,15 @@ func (t Turn) Rank() uint32 { return uint32(t >> idBits) }
 // Execution returns the id of the execution.
 func (t Turn) Execution() orrery.ExecutionID { return orrery.ExecutionID(t & (1<<idBits - 1)) }
 
-// usualRank is the rank of jobs without a priority. Executions from before ranks existed have 0
+// defaultRank is the rank of jobs without a priority. Executions from before ranks existed have 0
 // and come first, as they are older.
-const usualRank = 128
+const defaultRank = 128
 
 // rankOf converts a job's priority to a rank from 28 to 228.
-func rankOf(priority int) uint32 { return uint32(usualRank - priority) }
+func rankOf(priority int) uint32 { return uint32(defaultRank - priority) }
 
-// This file answers queries of the leader's actors: what is due, waiting or still to be done.
-// The cost of an answer depends on its size, not on that of the state.
+// Queries of the leader's actors: due jobs, timers and pending work. The cost of an answer depends
+// on its size, not on that of the state.
 
 // Due returns up to limit jobs whose head is not after now, earliest first, and the head of the
 // first one left out, or zero.
@@ -242,11 +229,11 @@ func (s *State) Due(now time.Time, limit int) (due []DueJob, next time.Time) {
 	return due, next
 }
 
-// NextDues examines up to limit jobs after the given uid, and returns those with a next due
-// time, and those of which due times were decided that have not come. last is the highest uid
+// NextDues examines up to limit jobs after the given uid. It returns those with a next due time,
+// and those with decided due times that are still in the future. last is the highest uid
 // examined, or 0 if there are no more.
 func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orrery.UID) {
-	looked := 0
+	examined := 0
 	s.kv.view(func(t *tx) {
 		t.scan(jobSpace, jobKey(uint64(after)+1), func(key, value string) bool {
 			j := new(orrerypb.JobState)
@@ -258,11 +245,11 @@ func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orr
 					Moved: j.MovedNs == head,
 				})
 			}
-			looked, last = looked+1, orrery.UID(j.Uid)
-			return looked < limit
+			examined, last = examined+1, orrery.UID(j.Uid)
+			return examined < limit
 		})
 	})
-	if looked < limit {
+	if examined < limit {
 		last = 0
 	}
 	return found, last
@@ -279,7 +266,7 @@ func (s *State) Timers(by LeaderTime, limit int) (timers []Timer, next time.Time
 	s.kv.view(func(t *tx) {
 		t.scan(timerSpace, "", func(key, value string) bool {
 			timer := parseTimer(key, value)
-			switch at := by.goesOff(timer); {
+			switch at := by.expiresAt(timer); {
 			case len(timers) >= limit:
 				wait(at)
 				return false
@@ -422,7 +409,7 @@ type NextDue struct {
 	*Definition           // current version
 	Head        time.Time // zero: none
 	Last        time.Time // latest decided due time; zero: none
-	Moved       bool      // to Head, from its value when Last was decided
+	Moved       bool      // Head was moved since Last was decided
 }
 
 // TimerKind says what a timer is for.
@@ -447,7 +434,7 @@ type Timer struct {
 	Term      uint64 // of the leader that set it
 }
 
-// LeaderTime is the time by which a leader judges timers.
+// LeaderTime is the time against which a leader evaluates timers.
 type LeaderTime struct {
 	Now    time.Time     // its own time
 	Term   uint64        // in which it is the leader
@@ -455,10 +442,10 @@ type LeaderTime struct {
 	Ahead  time.Duration // how far the stamps of earlier leaders were ahead of its own time then; at least 0
 }
 
-// goesOff returns when t expires in the leader's time. A timer that this leader set expires at
+// expiresAt returns when t expires in the leader's time. A timer that this leader set expires at
 // At. One set by another leader, whose clock may have been ahead, expires at the latest once
 // this leader has led for its whole duration.
-func (l LeaderTime) goesOff(t Timer) time.Time {
+func (l LeaderTime) expiresAt(t Timer) time.Time {
 	if waited := l.Gained.Add(t.For); t.Term != l.Term && waited.Before(t.At) {
 		return waited
 	}

@@ -19,7 +19,7 @@ import (
 // violations, or nil. It reads the whole state: it is for tests and simulations, not for
 // servers.
 func (s *State) CheckInvariants() error {
-	a := audit{
+	a := checker{
 		s: s, index: make(map[string]string), want: make(map[string]string),
 		shares: make(map[uint64]share), rows: make(map[uint64]uint64),
 		trees: make(map[uint64]uint64), fences: make(map[uint64]uint64),
@@ -43,8 +43,8 @@ func (s *State) CheckInvariants() error {
 	return errors.Join(a.wrong...)
 }
 
-// audit is one run of the checks.
-type audit struct {
+// checker is one run of CheckInvariants.
+type checker struct {
 	s *State
 	t *tx
 
@@ -68,19 +68,19 @@ type audit struct {
 	wrong  []error
 }
 
-func (a *audit) fail(format string, args ...any) {
+func (a *checker) fail(format string, args ...any) {
 	a.wrong = append(a.wrong, fmt.Errorf(format, args...))
 }
 
-// must adds a finding unless holds is true.
-func (a *audit) must(holds bool, format string, args ...any) {
-	if !holds {
+// must adds a finding unless ok is true.
+func (a *checker) must(ok bool, format string, args ...any) {
+	if !ok {
 		a.fail(format, args...)
 	}
 }
 
 // read separates records from index keys.
-func (a *audit) read() {
+func (a *checker) read() {
 	a.t.scan("", "", func(key, value string) bool {
 		space, _, _ := strings.Cut(key, "/")
 		switch space + "/" {
@@ -103,24 +103,24 @@ func (a *audit) read() {
 			a.notifications++
 		case daySpace:
 			d := readRecord(a, key, value, new(orrerypb.DayCount), func(d *orrerypb.DayCount) string { return dayKey(d.DayNs) })
-			a.must(d.DayNs%day == 0 && d.Succeeded+d.Failed > 0, "the count of the day %d counts nothing, or no day", d.DayNs)
+			a.must(d.DayNs%day == 0 && d.Succeeded+d.Failed > 0, "day count %d is empty or does not start at midnight", d.DayNs)
 			a.days++
 		case bootSpace:
 			b := readRecord(a, key, value, new(orrerypb.Boot), func(b *orrerypb.Boot) string { return bootKey(b.GetPlace().GetMember()) })
-			a.must(b.Boot != "" && a.s.meta.Version >= versionBoot, "the start of %q is noted, and is none or in a state of version %d", b.Place.Member, a.s.meta.Version)
+			a.must(b.Boot != "" && a.s.meta.Version >= versionBoot, "boot record of %q is empty, or exists in a state of version %d", b.Place.Member, a.s.meta.Version)
 		case secretSpace:
 			s := readRecord(a, key, value, new(orrerypb.SecretRecord), func(s *orrerypb.SecretRecord) string { return secretKey(s.Name) })
-			a.must(!s.Admin || s.Author.GetAdmin(), "the secret %q is for jobs of admins, and none set it", s.Name)
+			a.must(!s.Admin || s.Author.GetAdmin(), "secret %q is restricted to admins but was not set by one", s.Name)
 			a.secrets++
 		case auditSpace:
 			r := readRecord(a, key, value, new(orrerypb.AuditRecord), func(r *orrerypb.AuditRecord) string { return auditKey(r.AtNs, r.Id) })
-			a.must(r.Author != nil && r.Action != "" && r.Id <= a.s.meta.LastAudit, "the row %d of who did what says not who or what, or was never drawn", r.Id)
+			a.must(r.Author != nil && r.Action != "" && r.Id <= a.s.meta.LastAudit, "audit row %d has no author or action, or its id was never issued", r.Id)
 			a.auditRows++
 		case defSpace:
 			readRecord(a, key, value, new(orrerypb.JobRecord), func(r *orrerypb.JobRecord) string { return defKey(r.Uid, r.Version) })
 			a.index[key] = ""
 		case metaKey + "/":
-			a.must(encode(a.s.meta) == value, "the settings in memory are not those of the state")
+			a.must(encode(a.s.meta) == value, "the cached settings differ from the stored ones")
 		default:
 			a.index[key] = value
 		}
@@ -129,18 +129,18 @@ func (a *audit) read() {
 }
 
 // readRecord decodes a record and compares its key with its content.
-func readRecord[R proto.Message](a *audit, key, value string, record R, keyOf func(R) string) R {
+func readRecord[R proto.Message](a *checker, key, value string, record R, keyOf func(R) string) R {
 	decode(value, record)
-	a.must(keyOf(record) == key, "the record at %s says that it is %s", key, keyOf(record))
+	a.must(keyOf(record) == key, "the record at %s belongs at %s", key, keyOf(record))
 	return record
 }
 
 // checkExecution checks the fields of one execution against each other.
-func (a *audit) checkExecution(x *orrerypb.ExecutionRecord) {
+func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 	def := a.s.definition(a.t, x.Uid, x.JobVersion)
 	open := x.Outcome == 0
-	a.must(x.Id <= a.s.meta.LastExecution, "execution %d was never drawn", x.Id)
-	a.must(x.State == uint32(stateOf(x)), "execution %d says state %d and is in %d", x.Id, x.State, stateOf(x))
+	a.must(x.Id <= a.s.meta.LastExecution, "execution %d: its id was never issued", x.Id)
+	a.must(x.State == uint32(stateOf(x)), "execution %d has state %d, want %d", x.Id, x.State, stateOf(x))
 	a.must(open == (x.ClosedNs == 0 && x.ClosedIndex == 0), "execution %d: outcome and end do not agree", x.Id)
 	if open && def == nil {
 		a.fail("execution %d is open and version %d of its job is gone", x.Id, x.JobVersion)
@@ -167,19 +167,19 @@ func (a *audit) checkExecution(x *orrerypb.ExecutionRecord) {
 	a.must(len(x.Slots) == 0 || open == (running > 0), "execution %d: %d of its slots are open, its outcome is %d", x.Id, running, x.Outcome)
 }
 
-func (a *audit) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, slot *orrerypb.SlotRecord) {
+func (a *checker) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, slot *orrerypb.SlotRecord) {
 	name := fmt.Sprintf("slot %d of execution %d", i, x.Id)
 	if len(slot.Attempts) == 0 {
-		a.must(slot.N == 0 && slot.Fence == 0 && slot.State != uint32(orrery.StateRunning), "%s has no attempt, and is at %d", name, slot.N)
+		a.must(slot.N == 0 && slot.Fence == 0 && slot.State != uint32(orrery.StateRunning), "%s has no attempt but is at attempt %d", name, slot.N)
 		return
 	}
 	last := slot.Attempts[len(slot.Attempts)-1]
-	a.must(last.N == slot.N && last.Fence == slot.Fence && last.Member == slot.Member, "%s is not where its last attempt is", name)
+	a.must(last.N == slot.N && last.Fence == slot.Fence && last.Member == slot.Member, "%s does not match its last attempt", name)
 	for k, attempt := range slot.Attempts {
 		a.must(attempt.N == slot.N-uint32(len(slot.Attempts)-1-k), "%s: its attempts are not numbered in order", name)
 		under := attempt == last && slot.State == uint32(orrery.StateRunning)
 		a.must(under == (attempt.Outcome == 0), "%s: attempt %d has outcome %d", name, attempt.N, attempt.Outcome)
-		a.must(attempt.Fence <= a.s.meta.LastFence, "%s: fence %d was never drawn", name, attempt.Fence)
+		a.must(attempt.Fence <= a.s.meta.LastFence, "%s: fence %d was never issued", name, attempt.Fence)
 		a.must(a.fences[attempt.Fence] == 0, "%s: fence %d is also that of execution %d", name, attempt.Fence, a.fences[attempt.Fence])
 		a.fences[attempt.Fence] = x.Id
 	}
@@ -189,7 +189,7 @@ func (a *audit) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, s
 	}
 	a.must(int(slot.N) <= 1+def.Job.Retry.Max, "%s is at attempt %d of %d", name, slot.N, 1+def.Job.Retry.Max)
 	if slot.State == uint32(orrery.StateBackoff) {
-		a.must(x.Cancelling == "", "%s waits for another attempt and is barred from it", name)
+		a.must(x.Cancelling == "", "%s waits for another attempt although it is being cancelled", name)
 		withdrawn := slot.BackoffForNs == 0 && a.s.meta.Version >= versionWithdrawn // the next attempt, which never started
 		a.must(withdrawn || slot.BackoffForNs == backoffFor(def, x.Id, i, slot.N), "%s waits for %d ns", name, slot.BackoffForNs)
 		a.must(int(slot.N) <= def.Job.Retry.Max, "%s waits for an attempt it may not have", name)
@@ -197,7 +197,7 @@ func (a *audit) checkSlot(x *orrerypb.ExecutionRecord, def *Definition, i int, s
 }
 
 // checkDecisions checks that a job's due times are decided in order, each once.
-func (a *audit) checkDecisions() {
+func (a *checker) checkDecisions() {
 	decided := make(map[uint64]int64)
 	for _, x := range a.executions {
 		cause := orrery.CauseKind(x.Cause)
@@ -205,18 +205,18 @@ func (a *audit) checkDecisions() {
 			continue
 		}
 		before, some := decided[x.Uid]
-		a.must(!some || x.DueNs > before, "execution %d: a due time of its job was decided after it was decided up to a later one", x.Id)
+		a.must(!some || x.DueNs > before, "execution %d: its due time was decided out of order", x.Id)
 		decided[x.Uid] = max(x.DueNs, x.SkippedToNs)
 	}
 	for _, j := range a.jobs {
 		latest, some := decided[j.Uid]
-		a.must(!some || latest <= j.LastDecidedNs, "job %q: an execution is due after all that was decided", j.Name)
-		a.must(dueOf(j) == 0 || j.NextNs > j.LastDecidedNs, "job %q: its next due time was decided before", j.Name)
+		a.must(!some || latest <= j.LastDecidedNs, "job %q: an execution is due after the last decided time", j.Name)
+		a.must(dueOf(j) == 0 || j.NextNs > j.LastDecidedNs, "job %q: its next due time is already decided", j.Name)
 	}
 }
 
 // checkCauses checks that there is one execution per request and job, and per parent and child.
-func (a *audit) checkCauses() {
+func (a *checker) checkCauses() {
 	seen := make(map[string]uint64)
 	for _, x := range a.executions {
 		var cause string
@@ -236,7 +236,7 @@ func (a *audit) checkCauses() {
 }
 
 // checkOutbox checks the counts of open executions and rows in trees.
-func (a *audit) checkOutbox() {
+func (a *checker) checkOutbox() {
 	for _, row := range a.rowRecords {
 		a.rows[row.Key.Child]++
 		a.trees[row.Root]++
@@ -247,35 +247,35 @@ func (a *audit) checkOutbox() {
 		delete(a.trees, tree.Root)
 	}
 	for _, root := range slices.Sorted(maps.Keys(a.trees)) {
-		a.fail("the tree of %d has %d open, and is not followed", root, a.trees[root])
+		a.fail("the tree of %d has %d open but no record", root, a.trees[root])
 	}
 }
 
 // checkJob compares one job with its executions and indices.
-func (a *audit) checkJob(j *orrerypb.JobState) {
+func (a *checker) checkJob(j *orrerypb.JobState) {
 	counted := share{open: j.Open, waiting: j.Waiting, serial: j.Serial, serialWaiting: j.SerialWaiting, kept: j.Kept, skips: j.SkipsKept}
 	a.must(counted == a.shares[j.Uid], "job %q counts %+v, and has %+v", j.Name, counted, a.shares[j.Uid])
 	a.must(j.Outbox == a.rows[j.Uid], "job %q counts %d chain decisions, and has %d", j.Name, j.Outbox, a.rows[j.Uid])
 	delete(a.shares, j.Uid)
 	delete(a.rows, j.Uid)
-	a.must(j.CountsSinceNs == 0 || a.s.meta.Version >= versionClearHistory, "job %q says since when it counts, in a state of version %d", j.Name, a.s.meta.Version)
-	a.must(j.Uid <= a.s.meta.LastUid, "job %q: uid %d was never drawn", j.Name, j.Uid)
+	a.must(j.CountsSinceNs == 0 || a.s.meta.Version >= versionClearHistory, "job %q has counts_since in a state of version %d", j.Name, a.s.meta.Version)
+	a.must(j.Uid <= a.s.meta.LastUid, "job %q: uid %d was never issued", j.Name, j.Uid)
 	if j.Deleted {
-		a.must(j.Open+j.Kept+j.Outbox > 0, "job %q is deleted, and nothing of it is left", j.Name)
-		a.must(j.Waiting == 0, "job %q is deleted, and executions of it wait", j.Name)
+		a.must(j.Open+j.Kept+j.Outbox > 0, "job %q is deleted and unreferenced but still has a record", j.Name)
+		a.must(j.Waiting == 0, "job %q is deleted but has waiting executions", j.Name)
 		return
 	}
 	def := a.s.definition(a.t, j.Uid, j.Version)
 	if def == nil {
-		a.fail("job %q: version %d, the one in force, is gone", j.Name, j.Version)
+		a.fail("job %q: its current version %d is missing", j.Name, j.Version)
 		return
 	}
-	a.must(def.Record.Job.Name == j.Name && def.Record.Job.Disabled == j.Disabled, "job %q is not what its version %d says", j.Name, j.Version)
+	a.must(def.Record.Job.Name == j.Name && def.Record.Job.Disabled == j.Disabled, "job %q does not match its version %d", j.Name, j.Version)
 	a.must(!j.Disabled || j.NextNs == 0, "job %q is disabled and has a next due time", j.Name)
 	a.checkHistory(j, def)
 	a.checkOverlap(j, def)
 	_, needed := firstID(a.t, edgePrefix(j.Name))
-	a.must(!j.Over || j.NextNs == 0 && needed && def.Record.Job.Ephemeral, "job %q is over, and due or in nobody's way", j.Name)
+	a.must(!j.Over || j.NextNs == 0 && needed && def.Record.Job.Ephemeral, "job %q is over but is due, not needed or not ephemeral", j.Name)
 	a.must(j.Version-j.Oldest < versionsKept || j.Oldest == 0, "job %q keeps its versions from %d to %d", j.Name, j.Oldest, j.Version)
 	for version := cmp.Or(j.Oldest, j.Version); version <= j.Version; version++ {
 		a.want[defKey(j.Uid, version)] = ""
@@ -297,11 +297,11 @@ func (a *audit) checkJob(j *orrerypb.JobState) {
 
 // checkHistory checks that runs and skips are stored separately, that the latest failure is
 // kept, and that the job's references to its latest ones are right.
-func (a *audit) checkHistory(j *orrerypb.JobState, def *Definition) {
+func (a *checker) checkHistory(j *orrerypb.JobState, def *Definition) {
 	history := runsKept(def)
 	a.must(j.SkipsKept <= min(history, skipsKept), "job %q keeps %d records of skips", j.Name, j.SkipsKept)
 	for _, id := range allIDs(a.t, pastPrefix(j.Uid)) {
-		a.must(!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped), "job %q: the skip %d stands among its runs", j.Name, id)
+		a.must(!j.SkipsApart || loadExecution(a.t, id).Outcome != uint32(orrery.OutcomeSkipped), "job %q: skip %d is stored among its runs", j.Name, id)
 	}
 	if oldest, ok := firstID(a.t, pastPrefix(j.Uid)); ok && oldest == j.LastFailure {
 		history++
@@ -311,11 +311,11 @@ func (a *audit) checkHistory(j *orrerypb.JobState, def *Definition) {
 	if j.LastFailure != 0 {
 		x := loadExecution(a.t, j.LastFailure)
 		a.must(x.GetUid() == j.Uid && (x.GetOutcome() == uint32(orrery.OutcomeFailed) || x.GetOutcome() == uint32(orrery.OutcomeLost)),
-			"job %q says that execution %d failed last", j.Name, j.LastFailure)
+			"job %q: its last failure %d is not one of its failed executions", j.Name, j.LastFailure)
 	}
 	if j.LastSkip != 0 {
 		x := loadExecution(a.t, j.LastSkip)
-		a.must(x.GetUid() == j.Uid && x.GetSkips() > 0, "job %q says that execution %d was skipped last", j.Name, j.LastSkip)
+		a.must(x.GetUid() == j.Uid && x.GetSkips() > 0, "job %q: its last skip %d is not one of its skips", j.Name, j.LastSkip)
 		newest, _ := lastID(a.t, openPrefix(j.Uid))
 		a.must(newest < j.LastSkip, "job %q: execution %d came after the skip %d, which the next may join", j.Name, newest, j.LastSkip)
 	}
@@ -324,7 +324,7 @@ func (a *audit) checkHistory(j *orrerypb.JobState, def *Definition) {
 
 // checkOverlap checks that no execution waits that may start, and that the overlap policy is
 // not exceeded. The latter only applies if all open executions fired under the current version.
-func (a *audit) checkOverlap(j *orrerypb.JobState, def *Definition) {
+func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	ends := a.s.meta.Version >= versionEnds
 	for _, lane := range []string{laneCurrent, laneSerial} {
 		_, waiting := firstID(a.t, lanePrefix(j.Uid, lane))
@@ -339,37 +339,37 @@ func (a *audit) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	if def.Job.Overlap != orrery.OverlapAllow {
 		limit = 1
 	}
-	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy lets %d", j.Name, j.Open-j.Waiting, limit)
+	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d", j.Name, j.Open-j.Waiting, limit)
 	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups or backfills run at once", j.Name, j.Serial-j.SerialWaiting)
 }
 
-func (a *audit) checkRequests() {
+func (a *checker) checkRequests() {
 	for _, r := range a.requests {
 		a.want[askedKey(r.IssuedNs, r.RequestId)] = ""
 	}
 }
 
-// checkFollowed compares the cached properties of jobs with their records.
-func (a *audit) checkFollowed() {
-	var want followed
+// checkJobIndex compares the cached properties of jobs with their records.
+func (a *checker) checkJobIndex() {
+	var want jobIndex
 	for _, j := range a.jobs {
-		want.follow(j)
+		want.update(j)
 	}
-	is := &a.s.followed
+	is := &a.s.jobIndex
 	for name, sets := range map[string][2][]uint64{
-		"disabled": {is.disabled.Keys(), want.disabled.Keys()}, "failing": {is.failing.Keys(), want.failing.Keys()}, "unsure": {is.unsure.Keys(), want.unsure.Keys()},
+		"disabled": {is.disabled.Keys(), want.disabled.Keys()}, "failing": {is.failing.Keys(), want.failing.Keys()}, "unsure": {is.maybeUnplaced.Keys(), want.maybeUnplaced.Keys()},
 	} {
-		a.must(slices.Equal(sets[0], sets[1]), "the jobs %v are taken for %s, and %v are", sets[0], name, sets[1])
+		a.must(slices.Equal(sets[0], sets[1]), "the index of %s jobs has %v, want %v", name, sets[0], sets[1])
 	}
 	for uid, k := range is.known {
-		j := &seenJob{q: query{s: a.s, t: a.t}, uid: uid}
-		a.must(k.text == j.words(k, func(_, value string) string { return value }), "job %d is known by what it was", uid)
+		j := &lazyJob{q: query{s: a.s, t: a.t}, uid: uid}
+		a.must(k.text == j.searchText(k, func(_, value string) string { return value }), "job %d has a stale search text", uid)
 	}
 }
 
 // checkMeta compares the global counters with the content.
-func (a *audit) checkMeta() {
-	a.checkFollowed()
+func (a *checker) checkMeta() {
+	a.checkJobIndex()
 	for _, fault := range a.s.faults {
 		a.fail("%s", fault)
 	}
@@ -380,22 +380,22 @@ func (a *audit) checkMeta() {
 	a.must(m.Notifications <= notificationsKept, "%d notifications wait", m.Notifications)
 	a.must(a.days <= daysKept, "%d days are counted", a.days)
 	a.must(a.days == 0 || m.Version >= versionDayCounts, "days are counted in a state of version %d", m.Version)
-	a.must(a.auditRows <= auditKept, "%d rows say who did what", a.auditRows)
+	a.must(a.auditRows <= auditKept, "the audit log has %d rows", a.auditRows)
 	a.must(a.secrets <= secretsKept, "%d secrets are kept", a.secrets)
 	a.must(a.secrets == 0 || m.Version >= versionSecrets, "there are secrets in a state of version %d", m.Version)
 	for _, uid := range slices.Sorted(maps.Keys(a.shares)) {
-		a.fail("there are executions of job %d, and no such job", uid)
+		a.fail("job %d has executions but no record", uid)
 	}
 	for _, uid := range slices.Sorted(maps.Keys(a.rows)) {
-		a.fail("there are chain decisions for job %d, and no such job", uid)
+		a.fail("job %d has chain decisions but no record", uid)
 	}
 }
 
 // checkIndices compares the existing index keys with the expected ones.
-func (a *audit) checkIndices() {
+func (a *checker) checkIndices() {
 	for _, key := range slices.Sorted(maps.Keys(a.index)) {
 		value, wanted := a.want[key]
-		a.must(wanted && value == a.index[key], "the index key %s should not be there, or not as it is", key)
+		a.must(wanted && value == a.index[key], "the index key %s is unexpected or has the wrong value", key)
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.want)) {
 		_, there := a.index[key]

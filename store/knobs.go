@@ -67,7 +67,7 @@ func (p *Snapshot) mutate(knobs map[string]bool) {
 		p.without = append(p.without, requestSpace, askedSpace)
 	}
 	p.cut.blind = knobs["snapshot-of-now"]
-	p.believed = p.cut.blind || len(p.without) > 0
+	p.unchecked = p.cut.blind || len(p.without) > 0
 }
 
 // keepOldRows copies records that only the former content has into the restored one. Indices

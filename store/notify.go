@@ -13,72 +13,72 @@ import (
 const (
 	NotificationBefore = "before" // an execution starts: its first attempt is assigned
 	NotificationAfter  = "after"  // one that was not skipped has closed
-	NotificationClosed = "closed" // likewise, in version 1: regardless of who wants it
+	NotificationClosed = "closed" // likewise, in version 1: whether or not it is wanted
 	NotificationMissed = "missed" // one did not start in time
 	NotificationSlow   = "slow"   // one takes too long
 )
 
-// notificationsKept bounds the outbox if nothing drains it: a channel that was down that long
-// only receives the newest.
+// notificationsKept bounds the outbox if nothing drains it: a receiver that was down that long
+// only gets the newest.
 const notificationsKept = 10_000
 
 // notifyStart adds a row to the outbox for each receiver of the start of an execution.
-func (c *change) notifyStart(x *execution) {
+func (c *transaction) notifyStart(x *execution) {
 	if !c.raisedTo(versionNotify) {
 		return
 	}
 	notify := x.def.Job.Notify
-	own, members := notify.TellsStart(wire.ToConfig(c.meta.Config).Notify)
+	own, members := notify.NotifiesStart(wire.ToConfig(c.meta.Config).Notify)
 	if own {
-		c.owesNotice(x, &orrerypb.Notification{Kind: NotificationBefore, Webhook: x.def.Record.Job.Notify.Before})
+		c.queueNotice(x, &orrerypb.Notification{Kind: NotificationBefore, Webhook: x.def.Record.Job.Notify.Before})
 	}
 	if members {
 		n := &orrerypb.Notification{Kind: NotificationBefore}
 		if c.raisedTo(versionNews) {
 			n.Audience = uint32(notify.StartAudience())
 		}
-		c.owesNotice(x, n)
+		c.queueNotice(x, n)
 	}
 }
 
 // notifyEnd is like notifyStart, for the end of an execution that was not skipped.
-func (c *change) notifyEnd(x *execution, end orrery.Occasion) {
+func (c *transaction) notifyEnd(x *execution, end orrery.Occasion) {
 	switch {
 	case !c.raisedTo(versionNotify):
 		c.putNotice(&orrerypb.Notification{Kind: NotificationClosed, Job: x.JobName, Execution: x.Id, Outcome: x.Outcome})
 		return
 	case c.raisedTo(versionNews):
-		c.tellNews(x, NotificationAfter, orrery.Reason(x.Reason), end)
+		c.notifyOccasion(x, NotificationAfter, orrery.Reason(x.Reason), end)
 		return
 	}
 	notify := x.def.Job.Notify
-	own, members := notify.TellsEnd(wire.ToConfig(c.meta.Config).Notify, orrery.Outcome(x.Outcome))
+	own, members := notify.NotifiesEnd(wire.ToConfig(c.meta.Config).Notify, orrery.Outcome(x.Outcome))
 	if own {
-		c.owesNotice(x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason, Webhook: x.def.Record.Job.Notify.After})
+		c.queueNotice(x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason, Webhook: x.def.Record.Job.Notify.After})
 	}
 	if members {
-		c.owesNotice(x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason})
+		c.queueNotice(x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason})
 	}
 }
 
-// owesNotice adds a row with everything needed to send it. Its webhook is that of the version
+// queueNotice adds a row with everything needed to send it. Its webhook is that of the version
 // that the execution fired under, or nil for the members' own.
-func (c *change) owesNotice(x *execution, n *orrerypb.Notification) {
+func (c *transaction) queueNotice(x *execution, n *orrerypb.Notification) {
 	n.Job, n.Uid, n.Execution, n.Outcome = x.JobName, x.Uid, x.Id, x.Outcome
-	if c.raisedTo(versionToldRecord) {
-		n.Record = c.gistOf(x)
+	if c.raisedTo(versionNoticeRecord) {
+		n.Record = c.summaryOf(x)
 		n.Admin = n.Webhook != nil && x.def.Record.Admin
 	}
 	c.putNotice(n)
 }
 
-// partsTold is how many parts of an execution a notification tells of at most.
-const partsTold = 100
+// maxNoticeSlots is the maximum number of slots in a notification.
+const maxNoticeSlots = 100
 
-// gistOf returns the part of an execution that notifications report: how each part ended, and the output of
-// the first that ended with the same outcome. It is no longer than what a record keeps. Before version 6 it
-// has only that part.
-func (c *change) gistOf(x *execution) *orrerypb.ExecutionRecord {
+// summaryOf returns the part of an execution that notifications report: the outcome of each slot, and
+// the output of the first slot with the execution's outcome. It is never larger than the record.
+// Before version 6 it has only that slot.
+func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	gist := &orrerypb.ExecutionRecord{
 		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
 		SkippedToNs: x.SkippedToNs, Watch: x.Watch,
@@ -86,19 +86,19 @@ func (c *change) gistOf(x *execution) *orrerypb.ExecutionRecord {
 	if len(x.Slots) == 0 {
 		return gist
 	}
-	telling := max(0, slices.IndexFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Outcome == x.Outcome }))
+	decisive := max(0, slices.IndexFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Outcome == x.Outcome }))
 	for i, slot := range x.Slots {
-		if i != telling && (!c.raisedTo(versionToldParts) || len(gist.Slots) >= partsTold) {
+		if i != decisive && (!c.raisedTo(versionNoticeSlots) || len(gist.Slots) >= maxNoticeSlots) {
 			continue
 		}
-		told := &orrerypb.SlotRecord{N: slot.N, Member: slot.Member, Outcome: slot.Outcome}
+		copied := &orrerypb.SlotRecord{N: slot.N, Member: slot.Member, Outcome: slot.Outcome}
 		if last := lastAttempt(slot); last != nil {
-			told.Attempts = []*orrerypb.AttemptRecord{last}
-			if i != telling {
-				told.Attempts[0] = withoutOutput(last)
+			copied.Attempts = []*orrerypb.AttemptRecord{last}
+			if i != decisive {
+				copied.Attempts[0] = withoutOutput(last)
 			}
 		}
-		gist.Slots = append(gist.Slots, told)
+		gist.Slots = append(gist.Slots, copied)
 	}
 	return gist
 }
@@ -113,7 +113,7 @@ func withoutOutput(a *orrerypb.AttemptRecord) *orrerypb.AttemptRecord {
 }
 
 // putNotice adds a row, and drops the oldest if there are too many.
-func (c *change) putNotice(n *orrerypb.Notification) {
+func (c *transaction) putNotice(n *orrerypb.Notification) {
 	c.meta.LastNotification++
 	c.meta.Notifications++
 	n.Id, n.AtNs = c.meta.LastNotification, c.at
@@ -121,13 +121,13 @@ func (c *change) putNotice(n *orrerypb.Notification) {
 	if c.meta.Notifications > notificationsKept {
 		oldest, _ := firstID(c.t, noteSpace)
 		dropped := c.forgetNotification(oldest)
-		c.tell(&orrerypb.Event{
+		c.emit(&orrerypb.Event{
 			Kind: EventNotificationDropped, Job: dropped.Job, Uid: dropped.Uid, Execution: dropped.Execution, Notification: dropped.Id,
 		})
 	}
 }
 
-func (c *change) drained(command *orrerypb.Drained) *orrerypb.Answer {
+func (c *transaction) drained(command *orrerypb.Drained) *orrerypb.Answer {
 	answer := unchanged()
 	for _, id := range command.Notification {
 		if c.forgetNotification(id) != nil {
@@ -138,29 +138,27 @@ func (c *change) drained(command *orrerypb.Drained) *orrerypb.Answer {
 }
 
 // forgetNotification removes a row from the outbox and returns it, or nil.
-func (c *change) forgetNotification(id uint64) *orrerypb.Notification {
-	value, ok := c.t.get(noteKey(id))
-	if !ok {
+func (c *transaction) forgetNotification(id uint64) *orrerypb.Notification {
+	n := load[orrerypb.Notification](c.t, noteKey(id))
+	if n == nil {
 		return nil
 	}
 	c.t.del(noteKey(id))
 	c.meta.Notifications--
-	n := new(orrerypb.Notification)
-	decode(value, n)
 	return n
 }
 
-// What follows decides what is reported as news of a job, from version 5 on.
+// Alerts about a job (orrery.News), from version 5 on.
 //
 // Problems are remembered until an execution succeeds while no other is slow: that is the
-// recovery. They are remembered whether or not anybody was notified.
+// recovery. They are remembered whether or not a notification was sent.
 //
 // An execution is missed if its due time passed and nothing makes up for it, if no member was
-// found in time, or if it was too late to start. Skips by an overlap policy do not count: if
-// the blocking execution is slow, that is news.
+// found in time, or if it was too late to start. Skips by an overlap policy do not count: if the
+// blocking execution is slow, that causes an alert.
 
 // endOf returns what to report about an end, and records it in the job.
-func (c *change) endOf(j *job, x *execution) orrery.Occasion {
+func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 	o := orrery.Occasion{Ended: orrery.Outcome(x.Outcome)}
 	if !c.raisedTo(versionNews) || o.Ended == orrery.OutcomeSkipped {
 		return o
@@ -172,7 +170,7 @@ func (c *change) endOf(j *job, x *execution) orrery.Occasion {
 			o.News |= orrery.NewsMissed
 		}
 		c.trouble(j, o.News)
-	case o.Ended == orrery.OutcomeSucceeded && !c.slowBeside(j, x) && !c.s.knobs["forget-trouble"]:
+	case o.Ended == orrery.OutcomeSucceeded && !c.otherIsSlow(j, x) && !c.s.knobs["forget-trouble"]:
 		o.Recovers, j.Trouble, j.MissedNs = TroubleOf(j.JobState), 0, 0
 	}
 	return o
@@ -187,13 +185,13 @@ func TroubleOf(j *orrerypb.JobState) orrery.News {
 	return orrery.News(j.Trouble)
 }
 
-func (c *change) trouble(j *job, news orrery.News) {
+func (c *transaction) trouble(j *job, news orrery.News) {
 	j.Trouble = uint32(TroubleOf(j.JobState) | news)
 	c.saveJob(j)
 }
 
-// slowBeside reports whether another open execution of the job was reported as slow.
-func (c *change) slowBeside(j *job, x *execution) bool {
+// otherIsSlow reports whether another open execution of the job was reported as slow.
+func (c *transaction) otherIsSlow(j *job, x *execution) bool {
 	if orrery.News(j.Trouble)&orrery.NewsSlow == 0 {
 		return false
 	}
@@ -205,24 +203,24 @@ func (c *change) slowBeside(j *job, x *execution) bool {
 	return false
 }
 
-// MissedAgain is how long after a job was reported as missed it is reported again if it still has not
-// succeeded. One that is due every minute must not send a message every minute. It is shorter than a
-// day: each miss of a daily job is reported, and alerts that end after a day are renewed.
+// MissedAgain is the interval at which a job that keeps missing its runs is reported again, so that
+// a job that is due every minute does not send a message every minute. It is shorter than a day,
+// so that each miss of a daily job is reported and alerts that expire after a day are renewed.
 const MissedAgain = 20 * time.Hour
 
-// tellMissed reports once that an execution did not start in time, whatever happens to it
+// reportMissed reports once that an execution did not start in time, whatever happens to it
 // later.
-func (c *change) tellMissed(j *job, x *execution, reason orrery.Reason) {
+func (c *transaction) reportMissed(j *job, x *execution, reason orrery.Reason) {
 	if !c.raisedTo(versionNews) || x.Missed {
 		return
 	}
 	x.Missed = true
 	c.trouble(j, orrery.NewsMissed)
-	c.tellExecution(x, &orrerypb.Event{Kind: EventMissed, Reason: string(reason), DueNs: x.DueNs, SkippedToNs: x.SkippedToNs})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventMissed, Reason: string(reason), DueNs: x.DueNs, SkippedToNs: x.SkippedToNs})
 	if j.MissedNs != 0 && c.at-j.MissedNs < int64(MissedAgain) {
 		return
 	}
-	if c.tellNews(x, NotificationMissed, reason, orrery.Occasion{News: orrery.NewsMissed}) {
+	if c.notifyOccasion(x, NotificationMissed, reason, orrery.Occasion{News: orrery.NewsMissed}) {
 		j.MissedNs = c.at
 		c.saveJob(j)
 	}
@@ -236,35 +234,35 @@ func makesUp(j *job, d *orrerypb.Decision) bool {
 
 // watch sets how long a starting execution may run until it is slow, if that is known and
 // wanted.
-func (c *change) watch(x *execution) {
+func (c *transaction) watch(x *execution) {
 	if !c.raisedTo(versionNews) {
 		return
 	}
 	notify := x.def.Job.Notify
-	own, members := notify.Tells(wire.ToConfig(c.meta.Config).Notify, orrery.Occasion{News: orrery.NewsSlow})
+	own, members := notify.Receivers(wire.ToConfig(c.meta.Config).Notify, orrery.Occasion{News: orrery.NewsSlow})
 	if !own && members == orrery.AudienceNone {
 		return
 	}
 	if after, usual := notify.Slow(longest(c.job(x.Uid).JobState)); after > 0 {
 		x.Watch = &orrerypb.Watch{SetNs: c.at, Term: c.s.term, ForNs: int64(after), Usual: usual}
-		c.tellExecution(x, &orrerypb.Event{Kind: EventWatched, ForNs: x.Watch.ForNs})
+		c.emitExecution(x, &orrerypb.Event{Kind: EventWatched, ForNs: x.Watch.ForNs})
 	}
 }
 
-// fewest is how many successes it takes to tell what is usual for a job.
-const fewest = 5
+// minSamples is the number of successes needed to estimate a job's usual duration.
+const minSamples = 5
 
-// longest returns what 95 % of a job's recent successful attempts stayed within, or 0 if there
-// were too few.
+// longest returns the 95th percentile of the durations of a job's recent successful attempts, or 0
+// if there were too few.
 func longest(j *orrerypb.JobState) time.Duration {
-	if succeeded, _ := Ran(j); succeeded < fewest {
+	if succeeded, _ := Ran(j); succeeded < minSamples {
 		return 0
 	}
 	return Quantile(j.Succeeded, 95)
 }
 
 // slow handles the leader's report that an execution takes too long.
-func (c *change) slow(command *orrerypb.Slow) *orrerypb.Answer {
+func (c *transaction) slow(command *orrerypb.Slow) *orrerypb.Answer {
 	x := c.execution(command.Execution)
 	if x == nil || x.closed() || x.Watch == nil || x.Watch.Slow {
 		return unchanged()
@@ -272,19 +270,19 @@ func (c *change) slow(command *orrerypb.Slow) *orrerypb.Answer {
 	x.Watch.Slow = true
 	c.save(x)
 	c.trouble(c.job(x.Uid), orrery.NewsSlow)
-	c.tellExecution(x, &orrerypb.Event{Kind: EventSlow, ForNs: x.Watch.ForNs})
-	c.tellNews(x, NotificationSlow, "", orrery.Occasion{News: orrery.NewsSlow})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventSlow, ForNs: x.Watch.ForNs})
+	c.notifyOccasion(x, NotificationSlow, "", orrery.Occasion{News: orrery.NewsSlow})
 	return &orrerypb.Answer{Changed: true}
 }
 
-// tellNews adds a row to the outbox for each receiver of an occasion, and reports whether there is one.
-func (c *change) tellNews(x *execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
-	own, members := x.def.Job.Notify.Tells(wire.ToConfig(c.meta.Config).Notify, o)
+// notifyOccasion adds a row to the outbox for each receiver of an occasion, and reports whether there is one.
+func (c *transaction) notifyOccasion(x *execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
+	own, members := x.def.Job.Notify.Receivers(wire.ToConfig(c.meta.Config).Notify, o)
 	if own {
-		c.owesNotice(x, &orrerypb.Notification{Kind: kind, Reason: string(reason), Webhook: x.def.Record.Job.Notify.After, Recovers: uint32(o.Recovers)})
+		c.queueNotice(x, &orrerypb.Notification{Kind: kind, Reason: string(reason), Webhook: x.def.Record.Job.Notify.After, Recovers: uint32(o.Recovers)})
 	}
 	if members != orrery.AudienceNone {
-		c.owesNotice(x, &orrerypb.Notification{Kind: kind, Reason: string(reason), Audience: uint32(members), Recovers: uint32(o.Recovers)})
+		c.queueNotice(x, &orrerypb.Notification{Kind: kind, Reason: string(reason), Audience: uint32(members), Recovers: uint32(o.Recovers)})
 	}
 	return own || members != orrery.AudienceNone
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Log is one server's view of the replicated log. Calls return at once; results arrive as
+// Log is one server's view of the replicated log. Calls return immediately; results arrive as
 // messages: those marked (Store) go to the Store actor, in log order; those marked (Proposer)
 // and (Dispatcher) to these actors.
 //
@@ -54,7 +54,7 @@ type Log interface {
 }
 
 // LocalLog is a Log within one process, such as that of a rehearsal: it takes entries as they
-// are, and returns them as Committed.Local. Nobody may modify them.
+// are, and returns them as Committed.Local. They must not be modified.
 type LocalLog interface {
 	Log
 	ProposeLocal(seq, term uint64, entry *orrerypb.Entry)
@@ -63,7 +63,7 @@ type LocalLog interface {
 // Committed is one entry of the log. (Store)
 type Committed struct {
 	Index, Term uint64
-	Entry       []byte          // empty for entries of the log's own
+	Entry       []byte          // empty for the log's internal entries
 	Local       *orrerypb.Entry // instead, from a LocalLog
 }
 
@@ -74,7 +74,7 @@ type LeadershipGained struct{ Term uint64 }
 // LeadershipLost: this server no longer leads in Term. (Store)
 type LeadershipLost struct{ Term uint64 }
 
-// LeaderChanged: as far as this server knows, Leader leads in Term; "" means nobody. (Store)
+// LeaderChanged: as far as this server knows, Leader leads in Term; "" means no leader. (Store)
 type LeaderChanged struct {
 	Term   uint64
 	Leader string
@@ -120,7 +120,7 @@ type Restore struct {
 	From        io.Reader
 }
 
-// Disk stores small records of a member by key. Calls return at once; the answer is a DiskDone
+// Disk stores small records of a member by key. Calls return immediately; the answer is a DiskDone
 // message to the actor that owns the key space. Records present at boot are passed to the
 // owner's constructor.
 //
@@ -129,7 +129,7 @@ type Restore struct {
 // reveals that, so it reads as absent or old, never as something else. Unconfirmed operations
 // may also survive. A crash of the agent alone loses nothing.
 //
-// The Executor of the first release had its records there. No actor has any now.
+// No actor uses it; it remains for programs built against earlier releases.
 type Disk interface {
 	Put(key string, value []byte)
 	Delete(key string)

@@ -84,41 +84,38 @@ func bodyName(req *orrerypb.Request) string {
 
 // recall returns the answer that an earlier request got if it succeeded.
 func (q query) recall(request string, r *orrerypb.Response) error {
-	record := new(orrerypb.RequestRecord)
-	if value, ok := q.t.get(requestKey(request)); ok {
-		decode(value, record)
-	}
-	if record.Answer == nil || record.Answer.Code != "" {
+	record := load[orrerypb.RequestRecord](q.t, requestKey(request))
+	if record.GetAnswer() == nil || record.Answer.Code != "" {
 		return orrery.Errorf(orrery.NotFound, "request %q is unknown, or failed", request)
 	}
 	r.Answer = record.Answer
 	return nil
 }
 
-// readyLooked is how many of the executions that wait for members are examined, oldest first.
-const readyLooked = 1000
+// maxReadyExamined is how many of the executions that wait for members are examined, oldest first.
+const maxReadyExamined = 1000
 
 // count returns totals at a constant cost.
 func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 	count := func(space string) uint64 { return uint64(q.s.kv.count(space)) }
 	c := &orrerypb.Count{
-		Jobs: count(nameSpace), Disabled: uint64(q.s.followed.disabled.Len()),
+		Jobs: count(nameSpace), Disabled: uint64(q.s.jobIndex.disabled.Len()),
 		Running: count(assignedSpace), Held: count(queueSpace), Ready: count(readySpace),
 	}
 	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready
 	c.Ends, c.Cut = q.s.ends.before(req.NowNs)
 	c.Failures = q.s.ends.failuresBefore(req.NowNs)
-	looked, at := 0, map[string]*orrerypb.ReadyJob{}
+	examined, at := 0, map[string]*orrerypb.ReadyJob{}
 	q.t.scan(readySpace, "", func(key, _ string) bool {
-		x := &seenExecution{q: q, id: uint64(Turn(lastNumber(key)).Execution())}
+		x := &lazyExecution{q: q, id: uint64(Turn(lastNumber(key)).Execution())}
 		name := peekBytes(x.stored(), executionJob)
 		if at[name] == nil {
 			at[name] = &orrerypb.ReadyJob{Name: name}
 			c.ReadyJobs = append(c.ReadyJobs, at[name])
 		}
 		at[name].Count++
-		looked++
-		return looked < readyLooked
+		examined++
+		return examined < maxReadyExamined
 	})
 	return c
 }
@@ -152,7 +149,7 @@ type list[T interface{ forget() }] struct {
 	// each calls fn for the candidates in index order until fn returns false.
 	each       func(descending bool, fn func(T) bool)
 	total      int             // of candidates
-	begins     bool            // each only yields the first candidates, up to the page; total counts all
+	begins     bool            // each only yields the candidates up to the end of the page; total counts all
 	keep       []func(T) bool  // conditions that must all hold, cheap ones first
 	key        func(T) sortKey // nil: index order
 	show       func(T)         // receives the page, in order
@@ -260,7 +257,7 @@ func (p page) ends(position int) bool { return uint64(position) >= p.start && !p
 // is empty, as clients that read page by page may ask for it.
 func (p page) check(total int) error {
 	if p.start > uint64(total) {
-		return orrery.Invalidf("list: start %d lies behind the %d found, want at most that", p.start, total)
+		return orrery.Invalidf("list: start %d is past the %d results", p.start, total)
 	}
 	return nil
 }

@@ -12,34 +12,34 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// seenExecution is a stored execution that a query examines. It is decoded only as far as
+// lazyExecution is a stored execution that a query examines. It is decoded only as far as
 // needed.
-type seenExecution struct {
+type lazyExecution struct {
 	q      query
 	id     uint64
 	record string // "" until it is asked for
 }
 
-func (x *seenExecution) forget() { x.record = "" }
+func (x *lazyExecution) forget() { x.record = "" }
 
-func (x *seenExecution) stored() string {
+func (x *lazyExecution) stored() string {
 	if x.record == "" {
 		x.record, _ = x.q.t.get(execKey(x.id))
 	}
 	return x.record
 }
 
-func (x *seenExecution) number(at protowire.Number) int64 { return int64(peekNumber(x.stored(), at)) }
+func (x *lazyExecution) number(at protowire.Number) int64 { return int64(peekNumber(x.stored(), at)) }
 
 // skipped reports whether a policy kept the execution from running.
-func (x *seenExecution) skipped() bool {
+func (x *lazyExecution) skipped() bool {
 	return x.number(executionOutcome) == int64(orrery.OutcomeSkipped)
 }
 
 // attempts returns the number of the latest attempt on any slot.
-func (x *seenExecution) attempts() int64 { return int64(peekMost(x.stored(), executionSlots, slotN)) }
+func (x *lazyExecution) attempts() int64 { return int64(peekMax(x.stored(), executionSlots, slotN)) }
 
-func (x *seenExecution) decoded() *orrerypb.ExecutionRecord {
+func (x *lazyExecution) decoded() *orrerypb.ExecutionRecord {
 	record := new(orrerypb.ExecutionRecord)
 	decode(x.stored(), record)
 	return record
@@ -48,7 +48,7 @@ func (x *seenExecution) decoded() *orrerypb.ExecutionRecord {
 func (q query) execution(id uint64, r *orrerypb.Response) error {
 	x := loadExecution(q.t, id)
 	if x == nil {
-		return orrery.Errorf(orrery.NotFound, "no execution %d; it never was, or it is no longer kept", id)
+		return orrery.Errorf(orrery.NotFound, "no execution %d; it never existed or is no longer kept", id)
 	}
 	r.Executions = []*orrerypb.ExecutionRecord{x}
 	return nil
@@ -72,9 +72,9 @@ func (q query) executions(req *orrerypb.ListExecutionsRequest, r *orrerypb.Respo
 	if err != nil {
 		return err
 	}
-	l := list[*seenExecution]{
+	l := list[*lazyExecution]{
 		each: each, total: total, keep: keep, key: key,
-		show:       func(x *seenExecution) { r.Executions = append(r.Executions, x.decoded()) },
+		show:       func(x *lazyExecution) { r.Executions = append(r.Executions, x.decoded()) },
 		descending: !req.Ascending, page: page{req.Start, req.Limit},
 	}
 	r.Total, err = l.run()
@@ -82,7 +82,7 @@ func (q query) executions(req *orrerypb.ListExecutionsRequest, r *orrerypb.Respo
 }
 
 // eachExecution calls fn for executions by id until it returns false.
-type eachExecution func(descending bool, fn func(x *seenExecution) bool)
+type eachExecution func(descending bool, fn func(x *lazyExecution) bool)
 
 // executionsOf returns the executions that the request is about, before filters, and their
 // number. For all jobs without skips, that number includes skips from before version 3: they
@@ -99,7 +99,7 @@ func (q query) executionsOf(req *orrerypb.ListExecutionsRequest) (each eachExecu
 		return nil, 0, err
 	}
 	if req.Real && !req.Open {
-		ids = slices.DeleteFunc(ids, func(id uint64) bool { return (&seenExecution{q: q, id: id}).skipped() })
+		ids = slices.DeleteFunc(ids, func(id uint64) bool { return (&lazyExecution{q: q, id: id}).skipped() })
 	}
 	return q.listed(ids), len(ids), nil
 }
@@ -123,28 +123,28 @@ func (q query) idsOf(req *orrerypb.ListExecutionsRequest) (ids []uint64, err err
 }
 
 // allRuns iterates over all executions except skips.
-func (q query) allRuns(descending bool, fn func(x *seenExecution) bool) {
-	q.allExecutions(descending, func(x *seenExecution) bool { return x.skipped() || fn(x) })
+func (q query) allRuns(descending bool, fn func(x *lazyExecution) bool) {
+	q.allExecutions(descending, func(x *lazyExecution) bool { return x.skipped() || fn(x) })
 }
 
-func (q query) allExecutions(descending bool, fn func(x *seenExecution) bool) {
+func (q query) allExecutions(descending bool, fn func(x *lazyExecution) bool) {
 	scan := q.t.scan
 	if descending {
 		scan = q.t.scanDown
 	}
 	scan(execSpace, "", func(key, value string) bool {
-		return fn(&seenExecution{q: q, id: lastNumber(key), record: value})
+		return fn(&lazyExecution{q: q, id: lastNumber(key), record: value})
 	})
 }
 
 // listed iterates over ascending ids.
 func (q query) listed(ids []uint64) eachExecution {
-	return func(descending bool, fn func(x *seenExecution) bool) {
+	return func(descending bool, fn func(x *lazyExecution) bool) {
 		if descending {
 			slices.Reverse(ids)
 		}
 		for _, id := range ids {
-			if !fn(&seenExecution{q: q, id: id}) {
+			if !fn(&lazyExecution{q: q, id: id}) {
 				return
 			}
 		}
@@ -153,34 +153,34 @@ func (q query) listed(ids []uint64) eachExecution {
 
 // executionOrders are the orders of ListExecutionsRequest; nil is index order. Missing start
 // and end times sort last; executions without a due time sort by their creation.
-var executionOrders = []named[func(x *seenExecution) sortKey]{
+var executionOrders = []named[func(x *lazyExecution) sortKey]{
 	{"", nil},
 	{"id", nil},
-	{"started_at", func(x *seenExecution) sortKey { return sortKey{number: orLast(x.number(executionStarted))} }},
-	{"finished_at", func(x *seenExecution) sortKey { return sortKey{number: orLast(x.number(executionClosed))} }},
-	{"due", func(x *seenExecution) sortKey {
+	{"started_at", func(x *lazyExecution) sortKey { return sortKey{number: orLast(x.number(executionStarted))} }},
+	{"finished_at", func(x *lazyExecution) sortKey { return sortKey{number: orLast(x.number(executionClosed))} }},
+	{"due", func(x *lazyExecution) sortKey {
 		return sortKey{number: cmp.Or(x.number(executionDue), x.number(executionCreated))}
 	}},
-	{"attempt", func(x *seenExecution) sortKey { return sortKey{number: x.attempts()} }},
+	{"attempt", func(x *lazyExecution) sortKey { return sortKey{number: x.attempts()} }},
 }
 
-func executionConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*seenExecution) bool, err error) {
+func executionConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*lazyExecution) bool, err error) {
 	if req.Outcome > uint32(orrery.OutcomeSkipped) {
 		return nil, orrery.Invalidf("list: outcome %d, want 0 for any, or up to %d", req.Outcome, orrery.OutcomeSkipped)
 	}
 	if req.ToNs != 0 && req.FromNs > req.ToNs {
-		return nil, orrery.Invalidf("list: from %d lies after to %d, want nanoseconds that do not go back", req.FromNs, req.ToNs)
+		return nil, orrery.Invalidf("list: from %d is after to %d", req.FromNs, req.ToNs)
 	}
 	if req.Outcome != 0 {
-		keep = append(keep, func(x *seenExecution) bool {
+		keep = append(keep, func(x *lazyExecution) bool {
 			return x.number(executionOutcome) == int64(req.Outcome)
 		})
 	}
 	if req.FromNs != 0 {
-		keep = append(keep, func(x *seenExecution) bool { return x.number(executionCreated) >= req.FromNs })
+		keep = append(keep, func(x *lazyExecution) bool { return x.number(executionCreated) >= req.FromNs })
 	}
 	if req.ToNs != 0 {
-		keep = append(keep, func(x *seenExecution) bool { return x.number(executionCreated) < req.ToNs })
+		keep = append(keep, func(x *lazyExecution) bool { return x.number(executionCreated) < req.ToNs })
 	}
 	return keep, nil
 }
@@ -193,8 +193,8 @@ func executionConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*seen
 // from some time on therefore ends after this many consecutive records that are too old by more
 // than the clock difference, and not at a few from a leader with a wrong clock.
 const (
-	oldInARow    = 1000
-	stampsDiffer = time.Minute
+	oldInARow  = 1000
+	clockSlack = time.Minute
 )
 
 // recent lists executions backwards from the newest, or from the one in the request.
@@ -208,19 +208,19 @@ func (q query) recent(req *orrerypb.ListExecutionsRequest, r *orrerypb.Response)
 	if err != nil {
 		return err
 	}
-	looked, before, old := uint64(0), uint64(0), 0
-	each(func(x *seenExecution) bool {
-		if looked == req.Looks || req.Limit > 0 && uint64(len(r.Executions)) == req.Limit {
+	examined, before, old := uint64(0), uint64(0), 0
+	each(func(x *lazyExecution) bool {
+		if examined == req.Looks || req.Limit > 0 && uint64(len(r.Executions)) == req.Limit {
 			r.More = before
 			return false
 		}
-		looked, before = looked+1, x.id
-		if req.FromNs != 0 && x.number(executionCreated) < req.FromNs-int64(stampsDiffer) {
+		examined, before = examined+1, x.id
+		if req.FromNs != 0 && x.number(executionCreated) < req.FromNs-int64(clockSlack) {
 			old++
 			return old < oldInARow
 		}
 		old = 0
-		if !slices.ContainsFunc(keep, func(holds func(*seenExecution) bool) bool { return !holds(x) }) {
+		if !slices.ContainsFunc(keep, func(matches func(*lazyExecution) bool) bool { return !matches(x) }) {
 			r.Executions = append(r.Executions, x.decoded())
 		}
 		return true
@@ -229,7 +229,7 @@ func (q query) recent(req *orrerypb.ListExecutionsRequest, r *orrerypb.Response)
 }
 
 // downFrom iterates over the candidates, newest first.
-func (q query) downFrom(req *orrerypb.ListExecutionsRequest) (each func(fn func(*seenExecution) bool), err error) {
+func (q query) downFrom(req *orrerypb.ListExecutionsRequest) (each func(fn func(*lazyExecution) bool), err error) {
 	last := uint64(math.MaxUint64)
 	if req.Before > 0 {
 		last = req.Before - 1
@@ -238,63 +238,63 @@ func (q query) downFrom(req *orrerypb.ListExecutionsRequest) (each func(fn func(
 	case req.Job != "", req.Open:
 		ids, err := q.idsOf(req)
 		ids = slices.DeleteFunc(ids, func(id uint64) bool { return id > last })
-		return func(fn func(*seenExecution) bool) { q.listed(ids)(true, fn) }, err
+		return func(fn func(*lazyExecution) bool) { q.listed(ids)(true, fn) }, err
 	case len(req.Outcomes) > 0 && !slices.ContainsFunc(req.Outcomes, func(outcome uint32) bool { return !isUnsuccessful(outcome) }):
-		return func(fn func(*seenExecution) bool) {
-			q.s.unsuccessful.Descend(last, func(id uint64) bool { return fn(&seenExecution{q: q, id: id}) })
+		return func(fn func(*lazyExecution) bool) {
+			q.s.unsuccessful.Descend(last, func(id uint64) bool { return fn(&lazyExecution{q: q, id: id}) })
 		}, nil
 	}
-	return func(fn func(*seenExecution) bool) {
+	return func(fn func(*lazyExecution) bool) {
 		q.t.scanDown(execSpace, execKey(last), func(key, value string) bool {
-			return fn(&seenExecution{q: q, id: lastNumber(key), record: value})
+			return fn(&lazyExecution{q: q, id: lastNumber(key), record: value})
 		})
 	}, nil
 }
 
 // recentConditions are the additional filters of this list.
-func recentConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*seenExecution) bool) {
+func recentConditions(req *orrerypb.ListExecutionsRequest) (keep []func(*lazyExecution) bool) {
 	if len(req.Outcomes) > 0 {
-		keep = append(keep, func(x *seenExecution) bool { return slices.Contains(req.Outcomes, uint32(x.number(executionOutcome))) })
+		keep = append(keep, func(x *lazyExecution) bool { return slices.Contains(req.Outcomes, uint32(x.number(executionOutcome))) })
 	}
 	if req.Real {
-		keep = append(keep, func(x *seenExecution) bool { return !x.skipped() })
+		keep = append(keep, func(x *lazyExecution) bool { return !x.skipped() })
 	}
 	if len(req.Causes) > 0 {
-		keep = append(keep, func(x *seenExecution) bool { return slices.Contains(req.Causes, uint32(x.number(executionCause))+1) })
+		keep = append(keep, func(x *lazyExecution) bool { return slices.Contains(req.Causes, uint32(x.number(executionCause))+1) })
 	}
 	if len(req.Reasons) > 0 {
-		keep = append(keep, func(x *seenExecution) bool {
+		keep = append(keep, func(x *lazyExecution) bool {
 			return slices.Contains(req.Reasons, peekBytes(x.stored(), executionReason))
 		})
 	}
 	if req.Member != "" {
-		keep = append(keep, func(x *seenExecution) bool {
+		keep = append(keep, func(x *lazyExecution) bool {
 			return peekAny(x.stored(), req.Member, executionSlots, slotAttempts, attemptMember)
 		})
 	}
 	return keep
 }
 
-// isUnsuccessful reports whether the execution did not achieve its purpose.
+// isUnsuccessful reports whether an outcome is failed, lost or cancelled.
 func isUnsuccessful(outcome uint32) bool {
 	return isFailure(outcome) || orrery.Outcome(outcome) == orrery.OutcomeCancelled
 }
 
-// isFailure reports whether an outcome is unwanted.
+// isFailure reports whether an outcome is failed or lost.
 func isFailure(outcome uint32) bool {
 	return orrery.Outcome(outcome) == orrery.OutcomeFailed || orrery.Outcome(outcome) == orrery.OutcomeLost
 }
 
-// mostRuns bounds one request to a few milliseconds, during which everything else waits.
-const mostRuns = 5000
+// maxRuns bounds one request to a few milliseconds, during which everything else waits.
+const maxRuns = 5000
 
 // runs lists the latest runs of the given jobs.
 func (q query) runs(req *orrerypb.ListRunsRequest, r *orrerypb.Response) error {
-	if looks := len(req.Uids) * int(max(req.Latest, 1)); looks > mostRuns {
-		return orrery.Invalidf("list: the latest %d runs of %d jobs, want at most %d in all", req.Latest, len(req.Uids), mostRuns)
+	if looks := len(req.Uids) * int(max(req.Latest, 1)); looks > maxRuns {
+		return orrery.Invalidf("list: the latest %d runs of %d jobs, want at most %d in all", req.Latest, len(req.Uids), maxRuns)
 	}
 	for _, uid := range req.Uids {
-		j := &seenJob{q: q, uid: uid}
+		j := &lazyJob{q: q, uid: uid}
 		if j.stored() != "" {
 			r.Runs = append(r.Runs, j.runs(int(req.Latest)))
 		}
@@ -303,11 +303,11 @@ func (q query) runs(req *orrerypb.ListRunsRequest, r *orrerypb.Response) error {
 }
 
 // runs returns the job's running executions and its latest runs.
-func (j *seenJob) runs(latest int) *orrerypb.JobRuns {
+func (j *lazyJob) runs(latest int) *orrerypb.JobRuns {
 	all := &orrerypb.JobRuns{Uid: j.uid, Streak: j.streakRecord()}
 	if j.number(stateOpen) > 0 {
 		for _, id := range openIDs(j.q.t, j.uid) {
-			x := &seenExecution{q: j.q, id: id}
+			x := &lazyExecution{q: j.q, id: id}
 			if x.attempts() == 0 {
 				all.Waiting++
 				continue
@@ -321,7 +321,7 @@ func (j *seenJob) runs(latest int) *orrerypb.JobRuns {
 		if past == latest {
 			return false
 		}
-		if x := (&seenExecution{q: j.q, id: lastNumber(key)}); !x.skipped() { // before version 3 skips stand here, too
+		if x := (&lazyExecution{q: j.q, id: lastNumber(key)}); !x.skipped() { // before version 3, skips are here too
 			all.Runs = append(all.Runs, x.run())
 			past++
 		}
@@ -333,7 +333,7 @@ func (j *seenJob) runs(latest int) *orrerypb.JobRuns {
 }
 
 // run summarizes the execution. It does not read the output.
-func (x *seenExecution) run() *orrerypb.Run {
+func (x *lazyExecution) run() *orrerypb.Run {
 	run := &orrerypb.Run{Id: x.id}
 	for f, record := (field{}), x.stored(); record != ""; {
 		switch f, record = nextField(record); f.at {

@@ -153,7 +153,7 @@ func TestRunsOfJobs(t *testing.T) {
 	if c := r[2]; c.Running != 0 || c.Waiting != 1 || len(c.Runs) != 0 {
 		t.Errorf("of c: %v", c)
 	}
-	if r := ask(mostRuns, 1, 2); r.GetAnswer().GetCode() != string(orrery.Invalid) {
+	if r := ask(maxRuns, 1, 2); r.GetAnswer().GetCode() != string(orrery.Invalid) {
 		t.Errorf("too many: answered %v", r.GetAnswer())
 	}
 }

@@ -11,30 +11,30 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// seenJob is a stored job that a query examines. It is decoded only as far as needed.
-type seenJob struct {
+// lazyJob is a stored job that a query examines. It is decoded only as far as needed.
+type lazyJob struct {
 	q          query
 	uid        uint64
 	state      string // JobState; "" until it is asked for
-	definition string // JobRecord in force, likewise
+	definition string // current JobRecord, likewise
 }
 
-func (j *seenJob) forget() { j.state, j.definition = "", "" }
+func (j *lazyJob) forget() { j.state, j.definition = "", "" }
 
-func (j *seenJob) stored() string {
+func (j *lazyJob) stored() string {
 	if j.state == "" {
 		j.state, _ = j.q.t.get(jobKey(j.uid))
 	}
 	return j.state
 }
 
-func (j *seenJob) name() string                     { return peekBytes(j.stored(), stateName) }
-func (j *seenJob) number(at protowire.Number) int64 { return int64(peekNumber(j.stored(), at)) }
-func (j *seenJob) text(at protowire.Number) string  { return peekBytes(j.job(), at) }
-func (j *seenJob) version() uint64                  { return peekNumber(j.stored(), stateVersion) }
+func (j *lazyJob) name() string                     { return peekBytes(j.stored(), stateName) }
+func (j *lazyJob) number(at protowire.Number) int64 { return int64(peekNumber(j.stored(), at)) }
+func (j *lazyJob) text(at protowire.Number) string  { return peekBytes(j.job(), at) }
+func (j *lazyJob) version() uint64                  { return peekNumber(j.stored(), stateVersion) }
 
 // job returns the encoded current definition.
-func (j *seenJob) job() string {
+func (j *lazyJob) job() string {
 	if j.definition == "" {
 		j.definition, _ = j.q.t.get(defKey(j.uid, j.version()))
 	}
@@ -42,7 +42,7 @@ func (j *seenJob) job() string {
 }
 
 // hasAll reports whether a map in the definition contains every entry of want.
-func (j *seenJob) hasAll(at protowire.Number, want map[string]string) bool {
+func (j *lazyJob) hasAll(at protowire.Number, want map[string]string) bool {
 	for key, value := range want {
 		if got, ok := peekEntry(j.job(), at, key); !ok || got != value {
 			return false
@@ -51,9 +51,9 @@ func (j *seenJob) hasAll(at protowire.Number, want map[string]string) bool {
 	return true
 }
 
-// unplaced reports whether the job's latest due time passed without a member to run it, and
-// nothing of the job is running. With overlap replace, it made room for the next one instead.
-func (j *seenJob) unplaced() bool {
+// unplaced reports whether the job's latest due time passed without a member to run it, and none
+// of its executions is running. With overlap replace, that execution was replaced instead.
+func (j *lazyJob) unplaced() bool {
 	ran := max(j.number(stateLastSuccess), j.number(stateLastError))
 	if j.number(stateOpen) == 0 && j.number(stateLastSkip) <= ran {
 		return false // nearly all jobs; costs nothing
@@ -62,7 +62,7 @@ func (j *seenJob) unplaced() bool {
 	if len(past) == 0 {
 		return false
 	}
-	last := &seenExecution{q: j.q, id: slices.Max(past)}
+	last := &lazyExecution{q: j.q, id: slices.Max(past)}
 	switch orrery.Reason(peekBytes(last.stored(), executionReason)) {
 	case orrery.ReasonUnplaced, orrery.ReasonStartDeadline:
 	case orrery.ReasonReplaced:
@@ -72,18 +72,18 @@ func (j *seenJob) unplaced() bool {
 	default:
 		return false
 	}
-	return !slices.ContainsFunc(openIDs(j.q.t, j.uid), func(id uint64) bool { return (&seenExecution{q: j.q, id: id}).attempts() > 0 })
+	return !j.runsNow()
 }
 
 // brief decodes the part of a job that changes while its definition does not.
-func (j *seenJob) brief() *orrerypb.JobView {
+func (j *lazyJob) brief() *orrerypb.JobView {
 	v := &orrerypb.JobView{State: new(orrerypb.JobState)}
 	decode(j.stored(), v.State)
 	return v
 }
 
 // view decodes the job. Lists use the cache of versions, but do not evict entries.
-func (j *seenJob) view() *orrerypb.JobView {
+func (j *lazyJob) view() *orrerypb.JobView {
 	v := j.brief()
 	if def := j.q.s.versions.get(j.uid, v.State.Version); def != nil {
 		v.Record = def.Record
@@ -94,7 +94,7 @@ func (j *seenJob) view() *orrerypb.JobView {
 		return v
 	}
 	for _, uid := range dependentIDs(j.q.t, v.State.Name) {
-		dependent := seenJob{q: j.q, uid: uid}
+		dependent := lazyJob{q: j.q, uid: uid}
 		v.Dependents = append(v.Dependents, dependent.name())
 	}
 	slices.Sort(v.Dependents)
@@ -106,7 +106,7 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 	if !ok {
 		return noJob(req.GetName())
 	}
-	seen := seenJob{q: q, uid: uid}
+	seen := lazyJob{q: q, uid: uid}
 	view := seen.view()
 	if oldest := view.State.Oldest; req.GetFormer() && oldest != 0 {
 		for version := view.State.Version - 1; version >= oldest; version-- {
@@ -121,7 +121,7 @@ func (q query) job(req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
 // must not be modified.
 func (s *State) View(uid uint64) (view *orrerypb.JobView) {
 	s.kv.view(func(t *tx) {
-		seen := seenJob{q: query{s: s, t: t}, uid: uid}
+		seen := lazyJob{q: query{s: s, t: t}, uid: uid}
 		if seen.stored() != "" && seen.number(stateDeleted) == 0 {
 			view = seen.view()
 		}
@@ -147,7 +147,7 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 	case ok:
 		each = q.jobsOf(few)
 		if key == nil {
-			key = (*seenJob).byName
+			key = (*lazyJob).byName
 		}
 	case key != nil:
 		each = q.jobsByUID
@@ -156,15 +156,15 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 		}
 	}
 	if req.After != "" && (key != nil || req.Descending) {
-		return orrery.Invalidf("list: after %q, want no sort but by name, ascending", req.After)
+		return orrery.Invalidf("list: after %q requires ascending order by name", req.After)
 	}
-	view := (*seenJob).view
+	view := (*lazyJob).view
 	if req.Brief {
-		view = (*seenJob).brief
+		view = (*lazyJob).brief
 	}
-	l := list[*seenJob]{
+	l := list[*lazyJob]{
 		each: each, total: q.s.kv.count(nameSpace), begins: begins, keep: keep, key: key,
-		show:       func(j *seenJob) { r.Jobs = append(r.Jobs, view(j)) },
+		show:       func(j *lazyJob) { r.Jobs = append(r.Jobs, view(j)) },
 		descending: req.Descending, page: page{req.Start, req.Limit},
 	}
 	r.Total, err = l.run()
@@ -172,8 +172,8 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 }
 
 // jobsByName iterates over the index of names, after a given one; "" starts at the first.
-func (q query) jobsByName(after string) func(descending bool, fn func(j *seenJob) bool) {
-	return func(descending bool, fn func(j *seenJob) bool) {
+func (q query) jobsByName(after string) func(descending bool, fn func(j *lazyJob) bool) {
+	return func(descending bool, fn func(j *lazyJob) bool) {
 		scan, from := q.t.scan, ""
 		if descending {
 			scan = q.t.scanDown
@@ -181,7 +181,7 @@ func (q query) jobsByName(after string) func(descending bool, fn func(j *seenJob
 		if after != "" {
 			from = nameKey(after) + "\x00" // greater than the key, less than any other
 		}
-		seen := &seenJob{q: q} // reused, as a list in index order keeps no records
+		seen := &lazyJob{q: q} // reused, as a list in index order keeps no records
 		scan(nameSpace, from, func(_, value string) bool {
 			seen.forget()
 			seen.uid = parseNumber(value)
@@ -191,22 +191,22 @@ func (q query) jobsByName(after string) func(descending bool, fn func(j *seenJob
 }
 
 // jobsByUID iterates over the records directly, without index look-ups.
-func (q query) jobsByUID(_ bool, fn func(j *seenJob) bool) {
+func (q query) jobsByUID(_ bool, fn func(j *lazyJob) bool) {
 	q.t.scan(jobSpace, "", func(key, value string) bool {
-		j := &seenJob{q: q, uid: lastNumber(key), state: value}
+		j := &lazyJob{q: q, uid: lastNumber(key), state: value}
 		return j.number(stateDeleted) != 0 || fn(j)
 	})
 }
 
-// fewJobs returns the only candidates for the requested page, if an index can tell; ok is false
-// if all jobs are candidates.
+// fewJobs returns the only candidates for the requested page, if an index narrows them down; ok
+// is false if all jobs are candidates.
 func (q query) fewJobs(req *orrerypb.ListJobsRequest) (uids []uint64, ok bool) {
-	all := &q.s.followed
+	all := &q.s.jobIndex
 	switch {
 	case req.Status == statusFailed:
 		return all.failing.Keys(), true
 	case req.Status == statusUnplaced:
-		return all.unsure.Keys(), true
+		return all.maybeUnplaced.Keys(), true
 	case req.Disabled == onlyDisabled:
 		return all.disabled.Keys(), true
 	case req.Running, req.Status == statusRunning:
@@ -248,10 +248,10 @@ func (q query) openJobs() (uids []uint64) {
 	return uids
 }
 
-func (q query) jobsOf(uids []uint64) func(bool, func(j *seenJob) bool) {
-	return func(_ bool, fn func(j *seenJob) bool) {
+func (q query) jobsOf(uids []uint64) func(bool, func(j *lazyJob) bool) {
+	return func(_ bool, fn func(j *lazyJob) bool) {
 		for _, uid := range uids {
-			if j := (&seenJob{q: q, uid: uid}); j.number(stateDeleted) == 0 && !fn(j) {
+			if j := (&lazyJob{q: q, uid: uid}); j.number(stateDeleted) == 0 && !fn(j) {
 				return
 			}
 		}
@@ -259,19 +259,19 @@ func (q query) jobsOf(uids []uint64) func(bool, func(j *seenJob) bool) {
 }
 
 // partly reports whether the job's last execution counts as partially failed.
-func (j *seenJob) partly() bool { return j.number(statePartly) != 0 }
+func (j *lazyJob) partly() bool { return j.number(statePartly) != 0 }
 
 // runsNow reports whether an execution of the job is running.
-func (j *seenJob) runsNow() bool {
-	return slices.ContainsFunc(openIDs(j.q.t, j.uid), func(id uint64) bool { return (&seenExecution{q: j.q, id: id}).attempts() > 0 })
+func (j *lazyJob) runsNow() bool {
+	return slices.ContainsFunc(openIDs(j.q.t, j.uid), func(id uint64) bool { return (&lazyExecution{q: j.q, id: id}).attempts() > 0 })
 }
 
-func (j *seenJob) byName() sortKey { return sortKey{text: j.name()} }
+func (j *lazyJob) byName() sortKey { return sortKey{text: j.name()} }
 
 // jobOrders are the orders of ListJobsRequest; nil is index order. Ties are ordered by name.
 // Jobs without a next due time come last; those that never succeeded, or never failed, come
 // first.
-var jobOrders = []named[func(j *seenJob) sortKey]{
+var jobOrders = []named[func(j *lazyJob) sortKey]{
 	{"", nil},
 	{"name", nil},
 	{"display_name", byText(jobDisplayName)},
@@ -281,19 +281,19 @@ var jobOrders = []named[func(j *seenJob) sortKey]{
 	{"error_count", byNumber(stateErrors)},
 	{"last_success", byNumber(stateLastSuccess)},
 	{"last_error", byNumber(stateLastError)},
-	{"last_run", func(j *seenJob) sortKey {
+	{"last_run", func(j *lazyJob) sortKey {
 		return sortKey{number: max(j.number(stateLastSuccess), j.number(stateLastError)), text: j.name()}
 	}},
-	{"failing_since", (*seenJob).byFailingSince},
-	{"next", func(j *seenJob) sortKey { return sortKey{number: orLast(j.number(stateNext)), text: j.name()} }},
+	{"failing_since", (*lazyJob).byFailingSince},
+	{"next", func(j *lazyJob) sortKey { return sortKey{number: orLast(j.number(stateNext)), text: j.name()} }},
 }
 
-func byNumber(at protowire.Number) func(j *seenJob) sortKey {
-	return func(j *seenJob) sortKey { return sortKey{number: j.number(at), text: j.name()} }
+func byNumber(at protowire.Number) func(j *lazyJob) sortKey {
+	return func(j *lazyJob) sortKey { return sortKey{number: j.number(at), text: j.name()} }
 }
 
-func byText(at protowire.Number) func(j *seenJob) sortKey {
-	return func(j *seenJob) sortKey { return sortKey{text: j.text(at), then: j.name()} }
+func byText(at protowire.Number) func(j *lazyJob) sortKey {
+	return func(j *lazyJob) sortKey { return sortKey{text: j.text(at), then: j.name()} }
 }
 
 // orLast sorts a missing instant last.
@@ -329,7 +329,7 @@ const (
 	onlyEnabled  = 2
 )
 
-func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*seenJob) bool, err error) {
+func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*lazyJob) bool, err error) {
 	outcomes, err := choice("status", req.Status, jobStatuses)
 	if err != nil {
 		return nil, err
@@ -337,45 +337,45 @@ func jobConditions(req *orrerypb.ListJobsRequest) (keep []func(*seenJob) bool, e
 	switch req.Disabled {
 	case 0:
 	case onlyDisabled, onlyEnabled:
-		keep = append(keep, func(j *seenJob) bool { return (j.number(stateDisabled) != 0) == (req.Disabled == onlyDisabled) })
+		keep = append(keep, func(j *lazyJob) bool { return (j.number(stateDisabled) != 0) == (req.Disabled == onlyDisabled) })
 	default:
 		return nil, orrery.Invalidf("list: disabled %d, want 0 for any, %d for disabled or %d for enabled jobs", req.Disabled, onlyDisabled, onlyEnabled)
 	}
 	switch req.Status {
 	case statusUnplaced:
-		keep = append(keep, (*seenJob).unplaced)
+		keep = append(keep, (*lazyJob).unplaced)
 	case statusRunning:
-		keep = append(keep, (*seenJob).runsNow)
+		keep = append(keep, (*lazyJob).runsNow)
 	case statusPartly:
-		keep = append(keep, (*seenJob).partly)
+		keep = append(keep, (*lazyJob).partly)
 	}
 	if outcomes != nil {
-		keep = append(keep, func(j *seenJob) bool {
+		keep = append(keep, func(j *lazyJob) bool {
 			return !j.partly() && slices.Contains(outcomes, orrery.Outcome(j.number(stateLastOutcome)))
 		})
 	}
 	if req.Query != "" {
-		keep = append(keep, func(j *seenJob) bool {
+		keep = append(keep, func(j *lazyJob) bool {
 			return strings.Contains(j.name(), req.Query) || strings.Contains(j.text(jobDisplayName), req.Query)
 		})
 	}
 	if req.Running {
-		keep = append(keep, (*seenJob).runsNow)
+		keep = append(keep, (*lazyJob).runsNow)
 	}
 	if req.Executor != "" {
-		keep = append(keep, func(j *seenJob) bool { return j.known().executor == req.Executor })
+		keep = append(keep, func(j *lazyJob) bool { return j.known().executor == req.Executor })
 	}
 	if req.Owner != "" {
-		keep = append(keep, func(j *seenJob) bool { return j.known().owner == req.Owner })
+		keep = append(keep, func(j *lazyJob) bool { return j.known().owner == req.Owner })
 	}
 	if search := strings.ToLower(req.Search); search != "" {
-		keep = append(keep, func(j *seenJob) bool { return j.has(search, req.Masked) })
+		keep = append(keep, func(j *lazyJob) bool { return j.has(search, req.Masked) })
 	}
 	if len(req.Metadata) > 0 {
-		keep = append(keep, func(j *seenJob) bool { return j.hasAll(jobMetadata, req.Metadata) })
+		keep = append(keep, func(j *lazyJob) bool { return j.hasAll(jobMetadata, req.Metadata) })
 	}
 	if len(req.Labels) > 0 {
-		keep = append(keep, func(j *seenJob) bool { return j.hasAll(jobLabels, req.Labels) })
+		keep = append(keep, func(j *lazyJob) bool { return j.hasAll(jobLabels, req.Labels) })
 	}
 	return keep, nil
 }

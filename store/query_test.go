@@ -240,7 +240,7 @@ func (c *clients) listJobs(t *rapid.T) {
 	r := c.s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: req}})
 	want, ok := paged(all, p)
 	if !ok {
-		wantRefused(t, r, orrery.Invalid, fmt.Sprintf("list: start %d lies behind the %d found, want at most that", p.start, len(all)))
+		wantRefused(t, r, orrery.Invalid, fmt.Sprintf("list: start %d is past the %d results", p.start, len(all)))
 		return
 	}
 	if diff := gocmp.Diff(want, r.Jobs, protocmp.Transform(), cmpopts.EquateEmpty()); diff != "" {
@@ -311,7 +311,7 @@ func (c *clients) compareJobs(order string, a, b *orrerypb.JobView) int {
 	case "last_run":
 		return cmp.Compare(max(a.State.LastSuccessNs, a.State.LastErrorNs), max(b.State.LastSuccessNs, b.State.LastErrorNs))
 	case "failing_since":
-		streaks := c.s.followed.streaks.of
+		streaks := c.s.jobIndex.streaks.of
 		return cmp.Compare(streaks[a.State.Uid].since, streaks[b.State.Uid].since)
 	case "next":
 		return cmp.Compare(never(a.State.NextNs), never(b.State.NextNs))
@@ -336,7 +336,7 @@ func (c *clients) listExecutions(t *rapid.T) {
 	_, state := c.s.InForce(req.Job)
 	switch {
 	case req.ToNs != 0 && req.FromNs > req.ToNs:
-		wantRefused(t, r, orrery.Invalid, fmt.Sprintf("list: from %d lies after to %d, want nanoseconds that do not go back", req.FromNs, req.ToNs))
+		wantRefused(t, r, orrery.Invalid, fmt.Sprintf("list: from %d is after to %d", req.FromNs, req.ToNs))
 		return
 	case req.Job != "" && state == nil:
 		wantRefused(t, r, orrery.NotFound, fmt.Sprintf("no job %q", req.Job))
@@ -353,7 +353,7 @@ func (c *clients) listExecutions(t *rapid.T) {
 	}
 	want, ok := paged(all, p)
 	if !ok {
-		wantRefused(t, r, orrery.Invalid, fmt.Sprintf("list: start %d lies behind the %d found, want at most that", p.start, len(all)))
+		wantRefused(t, r, orrery.Invalid, fmt.Sprintf("list: start %d is past the %d results", p.start, len(all)))
 		return
 	}
 	if diff := gocmp.Diff(want, r.Executions, protocmp.Transform(), cmpopts.EquateEmpty()); diff != "" {
@@ -448,7 +448,7 @@ func TestAnswerRefuses(t *testing.T) {
 			"read put_job: the state only answers get_job, list_jobs, list_executions, get_execution, list_secrets, list_audit, stats and status"},
 		"a job that never was":        {getJob("nobody"), orrery.NotFound, `no job "nobody"`},
 		"a job that was deleted":      {getJob("gone"), orrery.NotFound, `no job "gone"`},
-		"an execution that never was": {getExecution(99), orrery.NotFound, "no execution 99; it never was, or it is no longer kept"},
+		"an execution that never was": {getExecution(99), orrery.NotFound, "no execution 99; it never existed or is no longer kept"},
 		"executions of no job":        {executions(&orrerypb.ListExecutionsRequest{Job: "gone"}), orrery.NotFound, `no job "gone"`},
 		"an order of jobs": {list(&orrerypb.ListJobsRequest{Sort: "colour"}), orrery.Invalid,
 			`list: unknown sort "colour", want one of name, display_name, schedule, owner, success_count, error_count, last_success, last_error, last_run, failing_since, next`},
@@ -457,15 +457,15 @@ func TestAnswerRefuses(t *testing.T) {
 		"a kind of disabled": {list(&orrerypb.ListJobsRequest{Disabled: 3}), orrery.Invalid,
 			"list: disabled 3, want 0 for any, 1 for disabled or 2 for enabled jobs"},
 		"a page of jobs behind the list": {list(&orrerypb.ListJobsRequest{Start: 3}), orrery.Invalid,
-			"list: start 3 lies behind the 2 found, want at most that"},
+			"list: start 3 is past the 2 results"},
 		"the greatest page there is": {list(&orrerypb.ListJobsRequest{Start: math.MaxUint64, Limit: math.MaxUint64}), orrery.Invalid,
-			"list: start 18446744073709551615 lies behind the 2 found, want at most that"},
+			"list: start 18446744073709551615 is past the 2 results"},
 		"an order of executions": {executions(&orrerypb.ListExecutionsRequest{Sort: "name"}), orrery.Invalid,
 			`list: unknown sort "name", want one of id, started_at, finished_at, due, attempt`},
 		"an outcome": {executions(&orrerypb.ListExecutionsRequest{Outcome: 6}), orrery.Invalid,
 			"list: outcome 6, want 0 for any, or up to 5"},
 		"a time that goes back": {executions(&orrerypb.ListExecutionsRequest{FromNs: 2, ToNs: 1}), orrery.Invalid,
-			"list: from 2 lies after to 1, want nanoseconds that do not go back"},
+			"list: from 2 is after to 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := some(t)

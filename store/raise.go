@@ -32,10 +32,10 @@ type Raised struct {
 	// Pauses are those of the replaced state. They are kept, and so are those of the backup.
 	Pauses Pauses
 
-	// Work is what has run in the replaced state. It does not run again.
+	// Work is what has already run in the replaced state. It does not run again.
 	Work Work
 
-	// SkipMissed also leaves out what may have run elsewhere: all due times up to Floor, and the
+	// SkipMissed also drops work that may have run elsewhere: all due times up to Floor, and the
 	// executions that were open. Without it, they follow each job's misfire and on_lost.
 	SkipMissed bool
 }
@@ -43,13 +43,13 @@ type Raised struct {
 // Pauses says what is paused.
 type Pauses struct{ Schedule, Writes bool }
 
-// Restoration is what a restore does besides replacing the state.
+// Restoration describes the effects of a restore, besides replacing the state.
 type Restoration struct {
 	Pauses Pauses   // afterwards
 	Missed []Missed // by job name
 }
 
-// Replaced is other information about a state that is replaced manually.
+// Replaced is what [Raise] needs to know about the state that a backup replaces.
 type Replaced struct {
 	Counters Counters
 	Audit    []*orrerypb.AuditRecord // by time
@@ -57,10 +57,10 @@ type Replaced struct {
 	Work     Work
 }
 
-// far is the gap above the counters of both states: the cluster that wrote the snapshot may
+// restoreGap is the gap above the counters of both states: the cluster that wrote the snapshot may
 // have run for another year at two thousand attempts a second. A hundred thousand restores stay
 // below 2^53, the largest exact integer in many JSON parsers.
-const far = 1 << 36
+const restoreGap = 1 << 36
 
 // ReadCounters reads the counters from a complete snapshot. Its errors are those of
 // [State.Restore].
@@ -114,11 +114,11 @@ func Raise(to io.Writer, from io.Reader, as Raised) error {
 // jobs whose only due time has passed, as they may have run since the backup.
 func (s *State) Adapt(as Raised) Restoration {
 	m := protobuf.CloneOf(s.meta)
-	m.LastUid = far + max(m.LastUid, as.Above.UID)
-	m.LastExecution = far + max(m.LastExecution, as.Above.Execution)
-	m.LastFence = far + max(m.LastFence, as.Above.Fence)
-	m.LastNotification = far + max(m.LastNotification, as.Above.Notification)
-	m.LastAudit = far + max(m.LastAudit, as.Above.Audit)
+	m.LastUid = restoreGap + max(m.LastUid, as.Above.UID)
+	m.LastExecution = restoreGap + max(m.LastExecution, as.Above.Execution)
+	m.LastFence = restoreGap + max(m.LastFence, as.Above.Fence)
+	m.LastNotification = restoreGap + max(m.LastNotification, as.Above.Notification)
+	m.LastAudit = restoreGap + max(m.LastAudit, as.Above.Audit)
 	m.RequestFloorNs = max(m.RequestFloorNs, as.Floor.UnixNano())
 	m.Paused = m.Paused || as.Pauses.Schedule
 	m.WritesPaused = m.WritesPaused || as.Pauses.Writes
@@ -153,15 +153,14 @@ func (s *State) keepAudit(rows []*orrerypb.AuditRecord) {
 	})
 }
 
-// A backup knows what was still to run, not what has run since. This file decides what happens
-// to that work when the backup is restored: due times that have passed, open executions, and
-// jobs that were about to run after others. Nobody is notified: the operator gets the list.
+// A backup knows which work was pending, but not what has run since. The functions below settle
+// that work on a restore: past due times, open executions, and pending chain decisions. No
+// notifications are sent: the operator gets the list.
 
-// ReasonRestored means that a restore of a backup left an execution out, as it may have run
-// since the backup was taken.
-const ReasonRestored orrery.Reason = "restored"
+// ReasonRestored is [orrery.ReasonRestored].
+const ReasonRestored = orrery.ReasonRestored
 
-// Missed is the work of one job that a backup has ahead of it, and whose time has come.
+// Missed is the work of one job that is pending in a backup and overdue by now.
 type Missed struct {
 	Job      string
 	From, To time.Time // first and last due time that has passed; zero: none
@@ -169,7 +168,7 @@ type Missed struct {
 	Runs     int       // how many executions start or continue without [Raised.SkipMissed]
 }
 
-// Work is what the replaced state knows to have run. The zero value knows nothing.
+// Work records which executions a state has run. The zero value is empty.
 type Work struct {
 	executions map[uint64]progress
 	lastRun    map[string]int64  // by job name: the latest due time that has an execution
@@ -194,7 +193,7 @@ func progressOf(x *orrerypb.ExecutionRecord) progress {
 	return p
 }
 
-// work returns what has run in this state.
+// work returns the executions that this state has run.
 func (s *State) work() Work {
 	w := Work{executions: map[uint64]progress{}, lastRun: map[string]int64{}, starts: map[string]string{}}
 	s.kv.view(func(t *tx) {
@@ -215,8 +214,8 @@ func (s *State) work() Work {
 	return w
 }
 
-// continues reports whether an open execution of the backup is just as far in the replaced
-// state: nothing of it can be repeated.
+// continues reports whether an open execution of the backup is at the same point in the replaced
+// state, so that no attempt can be repeated.
 func (w Work) continues(x *execution) bool {
 	return w.executions[x.Id] == progressOf(x.ExecutionRecord)
 }
@@ -226,20 +225,20 @@ func (w Work) passed(x *execution) bool {
 	return w.executions[x.Id].created == x.CreatedNs || x.DueNs != 0 && x.DueNs <= w.lastRun[x.JobName]
 }
 
-// settling is the change that leaves missed work out.
+// settling is the transaction that drops missed work.
 type settling struct {
-	*change
+	*transaction
 	as     Raised
 	missed map[string]*Missed
 }
 
-// settleMissed leaves out what has run in the replaced state, or with as.SkipMissed all that
-// may have. It returns what was missed, by job name.
+// settleMissed drops the work that has run in the replaced state, or with as.SkipMissed all that
+// may have. It returns the missed work, by job name.
 func (s *State) settleMissed(as Raised) []Missed {
 	heads, _ := s.Due(as.Floor, math.MaxInt)
 	config, missed := s.Config(), map[string]*Missed{}
 	s.kv.update(func(t *tx) {
-		c := settling{newChange(s, t), as, missed}
+		c := settling{newTransaction(s, t), as, missed}
 		c.at = as.Floor.UnixNano()
 		notified, owed := c.meta.LastNotification, c.outbox()
 		c.settleOpen()
@@ -269,7 +268,7 @@ func (c settling) of(job string) *Missed {
 	return c.missed[job]
 }
 
-// settleOpen cancels open executions. Their attempts end at once: nobody runs them.
+// settleOpen cancels open executions. Their attempts end immediately, as no member runs them.
 func (c settling) settleOpen() {
 	for _, id := range allIDs(c.t, openSpace) {
 		x := c.execution(id)
@@ -283,12 +282,12 @@ func (c settling) settleOpen() {
 				continue
 			}
 		}
-		c.bar(x, ReasonRestored)
+		c.stopAttempts(x, orrery.ReasonRestored)
 		for i, slot := range x.Slots {
 			if slot.State == uint32(orrery.StateRunning) {
 				a := lastAttempt(slot)
-				a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), string(ReasonRestored)
-				c.follow(x, i, orrery.OutcomeLost)
+				a.EndedNs, a.Outcome, a.Reason = c.at, uint32(orrery.OutcomeLost), string(orrery.ReasonRestored)
+				c.afterAttempt(x, i, orrery.OutcomeLost)
 			}
 		}
 	}
@@ -306,8 +305,8 @@ func (c settling) outbox() map[string]*orrerypb.OutboxKey {
 	return keys
 }
 
-// settleOutbox skips the jobs that would run after what was left out, and after those in turn.
-// owed are the rows of the backup itself.
+// settleOutbox skips the jobs that would run after the dropped work, transitively. owed are the
+// rows of the backup itself.
 func (c settling) settleOutbox(owed map[string]*orrerypb.OutboxKey) {
 	for _, key := range owed {
 		m := c.of(c.job(key.Child).Name)
@@ -322,7 +321,7 @@ func (c settling) settleOutbox(owed map[string]*orrerypb.OutboxKey) {
 		}
 		for _, key := range slices.Sorted(maps.Keys(rows)) {
 			_, x := c.takeFromOutbox(rows[key])
-			c.skip(x, ReasonRestored, 0)
+			c.skip(x, orrery.ReasonRestored, 0)
 		}
 	}
 }
@@ -334,8 +333,8 @@ func (c settling) settleDue(due DueJob, config orrery.ClusterConfig) {
 		return
 	}
 	policy := due.Job.MisfirePolicy(config)
-	all := orrery.Settle(schedule, due.Head, now, ReasonRestored)
-	ran := orrery.Settle(schedule, due.Head, wire.Time(min(c.as.Work.lastRun[j.Name], c.at)), ReasonRestored)
+	all := orrery.Settle(schedule, due.Head, now, orrery.ReasonRestored)
+	ran := orrery.Settle(schedule, due.Head, wire.Time(min(c.as.Work.lastRun[j.Name], c.at)), orrery.ReasonRestored)
 	if OnlyDue(schedule).Equal(due.Head) && now.Sub(due.Head) >= schedule.Misfire(policy).After {
 		ran = all // it may have run, and must never run twice
 		if !c.as.SkipMissed {

@@ -39,7 +39,7 @@ func TestRaise(t *testing.T) {
 	if now, _ := got.Rows(); now != was {
 		t.Errorf("it has %d records, the backup %d", now, was)
 	}
-	want := Counters{UID: far + 9, Execution: far + 8, Fence: far + 7, Notification: far + 6, Audit: far}
+	want := Counters{UID: restoreGap + 9, Execution: restoreGap + 8, Fence: restoreGap + 7, Notification: restoreGap + 6, Audit: restoreGap}
 	counters, err := ReadCounters(bytes.NewReader(raised.Bytes()))
 	if err != nil || counters != want {
 		t.Errorf("counters %+v (%v), want %+v", counters, err, want)
@@ -54,7 +54,7 @@ func TestRaise(t *testing.T) {
 		t.Fatal(err)
 	}
 	counters, err = ReadCounters(bytes.NewReader(twice.Bytes()))
-	if want.UID += far; err != nil || counters.UID != want.UID {
+	if want.UID += restoreGap; err != nil || counters.UID != want.UID {
 		t.Errorf("uid %d (%v), want %d", counters.UID, err, want.UID)
 	}
 	if err := got.Restore(bytes.NewReader(twice.Bytes())); err != nil || got.Meta().RequestFloorNs != floor.UnixNano() {
@@ -107,7 +107,7 @@ func TestWhatHasPassedDoesNotRunAgainWhenItIsRestored(t *testing.T) {
 		t.Errorf("due are %v, want %v", names, want)
 	}
 	history := got.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: "payment"}}})
-	if x := history.Executions; len(x) != 1 || x[0].Outcome != uint32(orrery.OutcomeSkipped) || x[0].Reason != "misfire" || x[0].Id <= far {
+	if x := history.Executions; len(x) != 1 || x[0].Outcome != uint32(orrery.OutcomeSkipped) || x[0].Reason != "misfire" || x[0].Id <= restoreGap {
 		t.Errorf("of the payment is told %v", x)
 	}
 }

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+	"encoding/binary"
 	"strconv"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -25,13 +27,23 @@ func decode(value string, into proto.Message) {
 	must(proto.Unmarshal([]byte(value), into))
 }
 
+// load returns the record at key, or nil.
+func load[T any, P interface {
+	*T
+	proto.Message
+}](t *tx, key string) P {
+	value, ok := t.get(key)
+	if !ok {
+		return nil
+	}
+	record := P(new(T))
+	decode(value, record)
+	return record
+}
+
 // loadMeta returns the settings and counters of the whole state.
 func loadMeta(t *tx) *orrerypb.StateMeta {
-	m := &orrerypb.StateMeta{Version: 1}
-	if value, ok := t.get(metaKey); ok {
-		decode(value, m)
-	}
-	return m
+	return cmp.Or(load[orrerypb.StateMeta](t, metaKey), &orrerypb.StateMeta{Version: firstVersion})
 }
 
 // lookupName returns the uid of the job that currently has the name.
@@ -45,36 +57,16 @@ func lookupName(t *tx, name string) (uid uint64, ok bool) {
 
 // loadJob returns the state of a job, or nil. Deleted jobs are included while some of their
 // records are kept.
-func loadJob(t *tx, uid uint64) *orrerypb.JobState {
-	value, ok := t.get(jobKey(uid))
-	if !ok {
-		return nil
-	}
-	j := new(orrerypb.JobState)
-	decode(value, j)
-	return j
-}
+func loadJob(t *tx, uid uint64) *orrerypb.JobState { return load[orrerypb.JobState](t, jobKey(uid)) }
 
 // loadDefinition returns a version of a job, or nil if it is no longer kept.
 func loadDefinition(t *tx, uid, version uint64) *orrerypb.JobRecord {
-	value, ok := t.get(defKey(uid, version))
-	if !ok {
-		return nil
-	}
-	r := new(orrerypb.JobRecord)
-	decode(value, r)
-	return r
+	return load[orrerypb.JobRecord](t, defKey(uid, version))
 }
 
 // loadExecution returns an execution, open or closed, or nil.
 func loadExecution(t *tx, id uint64) *orrerypb.ExecutionRecord {
-	value, ok := t.get(execKey(id))
-	if !ok {
-		return nil
-	}
-	x := new(orrerypb.ExecutionRecord)
-	decode(value, x)
-	return x
+	return load[orrerypb.ExecutionRecord](t, execKey(id))
 }
 
 // firstID returns the number at the end of the first key with the prefix.
@@ -104,15 +96,6 @@ func firstKey(t *tx, space string) (first string) {
 	return first
 }
 
-// firstTime returns the instant in the first key of a space ordered by time.
-func firstTime(t *tx, space string) (at int64) {
-	t.scan(space, "", func(key, _ string) bool {
-		at = timeOf(space, key)
-		return false
-	})
-	return at
-}
-
 // allIDs returns the numbers at the ends of the keys with the prefix, in key order.
 func allIDs(t *tx, prefix string) []uint64 {
 	var ids []uint64
@@ -140,29 +123,29 @@ func dependentIDs(t *tx, name string) []uint64 { return allIDs(t, edgePrefix(nam
 //
 //	R meta                             StateMeta
 //	R job/<uid>                        JobState
-//	R def/<uid>/<version>              JobRecord: the version in force, those of open executions, and the latest of before
+//	R def/<uid>/<version>              JobRecord: the current version, those of open executions, and recent ones
 //	R exec/<id>                        ExecutionRecord
 //	R outbox/<parent>/<child uid>      OutboxRow
 //	R tree/<root>                      TreeRecord
 //	R request/<request id>             RequestRecord
 //	R note/<id>                        Notification
-//	R day/<begin>                      DayCount
-//	R boot/<member>                    Boot: the last start of its machine that was acted on
+//	R day/<start>                      DayCount
+//	R boot/<member>                    Boot: the last boot of its machine that was handled
 //	R secret/<name>                    SecretRecord
 //	R audit/<time>/<id>                AuditRecord
-//	  name/<name>                      uid of the job that bears it now
+//	  name/<name>                      uid of the job that currently has the name
 //	  edge/<parent name>/<child uid>   jobs that run after one, while they exist
 //	  uses/<secret>/<uid>              jobs that refer to a secret, set or not, while they exist
 //	  due/<next>/<uid>                 heads of the due times: the scheduler's heap
 //	  expiry/<time>/<uid>              jobs to delete from then on; none from version 3 on
 //	  open/<uid>/<version>/<id>        executions not closed; in the order of their ids, since versions grow
-//	  past/<uid>/<id>                  closed executions of a job but for skips
-//	  skip/<uid>/<id>                  those that were skipped; before version 3 they stand in past
+//	  past/<uid>/<id>                  closed executions of a job, except skips
+//	  skip/<uid>/<id>                  skipped executions; before version 3 they are in past
 //	  closed/<time>/<id>               closed executions of all jobs, by end
 //	  queue/<uid>/<lane>/<id>          executions that overlap keeps waiting
 //	  ready/<turn>                     executions that wait for members
-//	  assigned/<id>                    executions with an attempt under way
-//	  timer/<time>/<id>/<kind>/<slot>  moments that executions wait for: set, for, n
+//	  assigned/<id>                    executions with a running attempt
+//	  timer/<time>/<id>/<kind>/<slot>  timers of executions: set, for, n
 //	  asked/<issued>/<request id>      requests by age
 const (
 	metaKey       = "meta"
@@ -234,7 +217,7 @@ func execKey(id uint64) string          { return execSpace + number(id) }
 func treeKey(root uint64) string        { return treeSpace + number(root) }
 func requestKey(id string) string       { return requestSpace + id }
 func noteKey(id uint64) string          { return noteSpace + number(id) }
-func dayKey(begun int64) string         { return daySpace + instant(begun) }
+func dayKey(start int64) string         { return daySpace + instant(start) }
 func bootKey(member string) string      { return bootSpace + member }
 func secretKey(name string) string      { return secretSpace + name }
 func nameKey(name string) string        { return nameSpace + name }
@@ -363,24 +346,22 @@ func nextField(record string) (f field, rest string) {
 		var length uint64
 		length, record = varint(record)
 		f.bytes, record = record[:length], record[length:]
-	case protowire.Fixed32Type: // not ours, but perhaps of a later version
+	case protowire.Fixed32Type: // unused today, but a later version may write it
 		record = record[4:]
 	case protowire.Fixed64Type:
 		record = record[8:]
 	default:
-		panic("store: record with a field of a type that protobuf no longer writes")
+		panic("store: record has a field of a deprecated wire type")
 	}
 	return f, record
 }
 
 func varint(s string) (v uint64, rest string) {
-	for i := range len(s) {
-		v |= uint64(s[i]&0x7f) << (7 * i)
-		if s[i] < 0x80 {
-			return v, s[i+1:]
-		}
+	v, n := binary.Uvarint([]byte(s[:min(len(s), binary.MaxVarintLen64)])) // does not allocate
+	if n <= 0 {
+		panic("store: record has a malformed number")
 	}
-	panic("store: record that ends inside a number")
+	return v, s[n:]
 }
 
 // peekNumber returns a number in a stored record, or 0.
@@ -427,8 +408,8 @@ func peekAny(record, text string, path ...protowire.Number) bool {
 	return false
 }
 
-// peekMost returns the greatest value of a field in a list of messages.
-func peekMost(record string, list, at protowire.Number) (most uint64) {
+// peekMax returns the greatest value of a field in a list of messages.
+func peekMax(record string, list, at protowire.Number) (most uint64) {
 	for f := (field{}); record != ""; {
 		if f, record = nextField(record); f.at == list {
 			most = max(most, peekNumber(f.bytes, at))
@@ -447,9 +428,9 @@ type Definition struct {
 	// server's zone data does not support it, unlike that of the server that accepted the job.
 	Schedule   *orrery.Schedule
 	Unreadable error
-	Zone       string // of the cluster, by which Schedule was read; "": it was not yet
+	Zone       string // the cluster's zone that Schedule was parsed with; "": not parsed yet
 
-	Compat orrery.Compat // of the cluster, by which Job has its defaults
+	Compat orrery.Compat // the cluster's setting that Job's defaults came from
 }
 
 // versionsCached is how many decoded versions are cached: enough for all jobs due in the same
@@ -459,7 +440,7 @@ const versionsCached = 4096
 // versions caches decoded versions of jobs with the clock algorithm: versions used since the
 // last pass are spared once. It only affects performance.
 type versions struct {
-	at   map[[2]uint64]int // uid, version → position on the clock
+	at   map[[2]uint64]int // uid, version → position in dial
 	dial []cached
 	hand int
 }
@@ -532,7 +513,7 @@ func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
 	return define(record, c.Compat).under(c)
 }
 
-// Base returns what a write that was computed from this version must name; d may be nil.
+// Base returns the base to name in a write that was computed from this version; d may be nil.
 func (d *Definition) Base() *orrerypb.JobBase {
 	if d == nil {
 		return &orrerypb.JobBase{}
@@ -566,7 +547,7 @@ func (s *State) definition(t *tx, uid, version uint64) *Definition {
 	return def
 }
 
-// compat returns by whose rules jobs run that do not say it.
+// compat returns the rules for jobs that set none.
 func (s *State) compat() orrery.Compat { return orrery.Compat(s.meta.GetConfig().GetCompat()) }
 
 // scheduled is like definition, with the schedule parsed.

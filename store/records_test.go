@@ -39,7 +39,7 @@ func TestPeekSeesWhatDecodingSees(t *testing.T) {
 			"outcome": {int64(peekNumber(record, executionOutcome)), int64(x.Outcome)},
 			"started": {int64(peekNumber(record, executionStarted)), x.StartedNs},
 			"closed":  {int64(peekNumber(record, executionClosed)), x.ClosedNs},
-			"n":       {int64(peekMost(record, executionSlots, slotN)), int64(most)},
+			"n":       {int64(peekMax(record, executionSlots, slotN)), int64(most)},
 		} {
 			if check.got != check.want {
 				t.Fatalf("peek sees %s %d; decoding sees %d", name, check.got, check.want)

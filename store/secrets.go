@@ -16,7 +16,7 @@ import (
 const secretsKept = 1000
 
 // putSecret sets a secret. Only admins can set one that is restricted to their jobs.
-func (c *change) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
+func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 	former := loadSecret(c.t, command.Name)
 	switch {
 	case former == nil && c.t.kv.count(secretSpace) >= secretsKept:
@@ -27,7 +27,7 @@ func (c *change) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 	c.t.put(secretKey(command.Name), encode(&orrerypb.SecretRecord{
 		Name: command.Name, Sealed: command.Sealed, Admin: command.Admin, SetNs: c.at, Author: c.author,
 	}))
-	c.tell(&orrerypb.Event{Kind: EventSecretSet})
+	c.emit(&orrerypb.Event{Kind: EventSecretSet})
 	return &orrerypb.Answer{Changed: true}
 }
 
@@ -37,7 +37,7 @@ func refuseSecret(name string) *orrerypb.Answer {
 
 // removeSecret removes a secret. Jobs that refer to it would fail, so that must be requested
 // explicitly.
-func (c *change) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Answer {
+func (c *transaction) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Answer {
 	former := loadSecret(c.t, command.Name)
 	users := allIDs(c.t, usesPrefix(command.Name))
 	switch {
@@ -49,7 +49,7 @@ func (c *change) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Answer {
 		return refuse(orrery.Conflict, "secret %q: jobs refer to it, and would fail without: %s", command.Name, listed(c.names(users)))
 	}
 	c.t.del(secretKey(command.Name))
-	c.tell(&orrerypb.Event{Kind: EventSecretRemoved})
+	c.emit(&orrerypb.Event{Kind: EventSecretRemoved})
 	return &orrerypb.Answer{Changed: true}
 }
 
@@ -65,7 +65,7 @@ func listed(names []string) string {
 
 // checkSecrets rejects a job that refers to a secret it may not use. Secrets that are not set
 // yet are accepted.
-func (c *change) checkSecrets(command *orrerypb.PutJob) *orrerypb.Answer {
+func (c *transaction) checkSecrets(command *orrerypb.PutJob) *orrerypb.Answer {
 	for _, name := range command.Secrets {
 		if loadSecret(c.t, name).GetAdmin() && !c.author.GetAdmin() {
 			return refuse(orrery.Invalid, "secret %q is for jobs of admins alone: expected one that may be used with the scope write, or a write with the scope admin", name)
@@ -76,13 +76,7 @@ func (c *change) checkSecrets(command *orrerypb.PutJob) *orrerypb.Answer {
 
 // loadSecret returns a secret, or nil if it is not set.
 func loadSecret(t *tx, name string) *orrerypb.SecretRecord {
-	value, ok := t.get(secretKey(name))
-	if !ok {
-		return nil
-	}
-	r := new(orrerypb.SecretRecord)
-	decode(value, r)
-	return r
+	return load[orrerypb.SecretRecord](t, secretKey(name))
 }
 
 // Secrets returns the sealed values of the named secrets, as in RunAttempt: a secret that is

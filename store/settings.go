@@ -25,11 +25,11 @@ func refusedByPause() *orrerypb.Answer {
 // KnowsPauseOfWrites reports whether a state of that version has two pauses.
 func KnowsPauseOfWrites(version uint32) bool { return version >= versionPauseWrites }
 
-func (c *change) writesPaused() bool {
+func (c *transaction) writesPaused() bool {
 	return c.meta.WritesPaused && !c.s.knobs["ignore-writes-paused"]
 }
 
-func (c *change) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
+func (c *transaction) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
 	m := c.meta
 	schedule, writes, one := m.Paused, m.WritesPaused, m.OnePause
 	switch {
@@ -49,22 +49,22 @@ func (c *change) setPaused(command *orrerypb.SetPaused) *orrerypb.Answer {
 }
 
 // pause sets both pauses, and emits events for what changes.
-func (c *change) pause(schedule, writes bool) {
-	tell := func(former, now bool, paused, unpaused string) {
+func (c *transaction) pause(schedule, writes bool) {
+	emit := func(former, now bool, paused, unpaused string) {
 		switch {
 		case now && !former:
-			c.tell(&orrerypb.Event{Kind: paused})
+			c.emit(&orrerypb.Event{Kind: paused})
 		case former && !now:
-			c.tell(&orrerypb.Event{Kind: unpaused})
+			c.emit(&orrerypb.Event{Kind: unpaused})
 		}
 	}
-	tell(c.meta.Paused, schedule, EventPaused, EventUnpaused)
-	tell(c.meta.WritesPaused, writes, EventWritesPaused, EventWritesUnpaused)
+	emit(c.meta.Paused, schedule, EventPaused, EventUnpaused)
+	emit(c.meta.WritesPaused, writes, EventWritesPaused, EventWritesUnpaused)
 	c.meta.Paused, c.meta.WritesPaused = schedule, writes
 }
 
-// takeOverPause converts the single pause of version 2.
-func (c *change) takeOverPause() {
+// migratePause converts the single pause of version 2.
+func (c *transaction) migratePause() {
 	if c.meta.Paused {
 		c.pause(true, true)
 		c.meta.OnePause = true
@@ -79,8 +79,8 @@ func (s *State) FollowsZones(release string) bool {
 }
 
 // moveDue moves the next due times of jobs that are as the leader saw them, if the cluster's
-// zone is unchanged. They always stay after the decided ones, unless these have not come yet.
-func (c *change) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
+// zone is unchanged. They always stay after the decided ones, unless those are in the future.
+func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer := unchanged()
 	if command.ZoneSet != c.meta.ZoneSet {
 		return answer
@@ -91,12 +91,12 @@ func (c *change) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 			continue
 		}
 		decided := moved.NextNs != 0 && moved.NextNs <= j.LastDecidedNs
-		if (decided || moved.DueNs == 0) && !c.takeBack(j, moved.NextNs) {
+		if (decided || moved.DueNs == 0) && !c.undecide(j, moved.NextNs) {
 			continue
 		}
 		j.NextNs, j.MovedNs = moved.NextNs, moved.NextNs
 		c.saveJob(j)
-		c.tellJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
+		c.emitJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
 		answer.Changed = true
 	}
 	if command.Zones != "" && c.meta.Zones != command.Zones {
@@ -106,7 +106,7 @@ func (c *change) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	return answer
 }
 
-func (c *change) setClusterConfig(command *orrerypb.SetClusterConfig) *orrerypb.Answer {
+func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orrerypb.Answer {
 	former, until := int64(c.s.Config().LostAfter), c.meta.FormerUntilNs
 	if c.at < until {
 		former = max(former, c.meta.FormerLostAfterNs)
@@ -117,26 +117,26 @@ func (c *change) setClusterConfig(command *orrerypb.SetClusterConfig) *orrerypb.
 		c.s.versions.clear()
 	}
 	if otherRules || c.meta.Config.GetZone() != command.Config.GetZone() {
-		c.meta.Zones = "" // for jobs without a setting of their own
+		c.meta.Zones = "" // affects jobs that use the cluster's setting
 		if c.raisedTo(versionMoveDue) {
 			c.meta.ZoneSet = c.s.index
 		}
 	}
 	c.meta.Config = command.Config
-	c.tell(&orrerypb.Event{Kind: EventConfigSet})
+	c.emit(&orrerypb.Event{Kind: EventConfigSet})
 	return &orrerypb.Answer{Changed: true}
 }
 
-// The state measures by the stamps of the leaders, which follow most members' clocks. If these
-// were wrong and are set right, the leader's time steps. This file keeps the step from ending a
-// wait early or late, and takes back what was decided for a time that had not come.
+// The state measures time by the leaders' stamps, which follow most members' clocks. When wrong
+// clocks are corrected, the leader's time steps. The functions below keep that step from ending a
+// wait early or late, and undo decisions about due times that are now in the future.
 
 // KnowsSetClock reports whether a state of that version can follow a step of the leader's time.
 func KnowsSetClock(version uint32) bool { return version >= versionSetClock }
 
-// setClock moves the start of everything that is measured, so that the same time is left of
-// it. No start is later than now.
-func (c *change) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
+// setClock shifts the start of every timer, so that its remaining time is unchanged. No start
+// ends up in the future.
+func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	if command.ClockSet != c.meta.ClockSet {
 		return unchanged()
 	}
@@ -161,16 +161,16 @@ func (c *change) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		c.meta.FormerUntilNs = min(c.meta.FormerUntilNs+by, now+c.meta.FormerLostAfterNs)
 	}
 	if c.meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
-		c.meta.Zones = "" // have the leader look for due times that were decided and have not come
+		c.meta.Zones = "" // make the leader search for decided due times that are now in the future
 	}
 	c.meta.LastAtNs, c.meta.ClockSet = now, c.s.index
-	c.tell(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
+	c.emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
 	return &orrerypb.Answer{Changed: true}
 }
 
-// takeBack makes the due times of a job undecided that have not come, if next is the first of
-// them. What ran for them came early, and is marked.
-func (c *change) takeBack(j *job, next int64) bool {
+// undecide makes a job's future due times undecided again, if next is the first of them.
+// Executions that already ran for them are marked as early.
+func (c *transaction) undecide(j *job, next int64) bool {
 	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs || j.Disabled || j.Deleted || j.Over {
 		return false
 	}

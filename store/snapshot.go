@@ -36,8 +36,8 @@ type Snapshot struct {
 	begun   bool
 	ended   bool
 
-	without  []string // knobs: spaces to leave out
-	believed bool     // knobs: skip the check of what was written
+	without   []string // knobs: spaces to leave out
+	unchecked bool     // knobs: skip the check of what was written
 }
 
 // Snapshot opens a snapshot of the current state, which costs nothing yet. It stays valid when
@@ -73,7 +73,7 @@ func (p *Snapshot) Next(max int) (piece []byte, last bool) {
 	if !done {
 		return piece, false
 	}
-	if p.believed {
+	if p.unchecked {
 		p.whole.Records, p.whole.Hash = p.written.Records, p.written.Hash
 	}
 	if p.written.Records != p.whole.Records || p.written.Hash != p.whole.Hash {
@@ -179,25 +179,23 @@ func (r *frameReader) read() (kind byte, body []byte, err error) {
 	content, seal := b[:1+length], binary.LittleEndian.Uint32(b[1+length:])
 	sum := crc32.Update(crc32.Checksum(prefix, castagnoli), castagnoli, content)
 	if sum != seal {
-		return 0, nil, r.invalid("a frame with checksum %08x, its end says %08x", sum, seal)
+		return 0, nil, r.invalid("frame checksum is %08x, want %08x", sum, seal)
 	}
 	return content[0], content[1:], nil
 }
 
-func (r *frameReader) length() (length uint64, err error) {
-	for shift := 0; ; shift += 7 {
-		b, err := r.from.ReadByte()
-		if err != nil {
-			return 0, r.broken(err)
-		}
-		length |= uint64(b&0x7f) << shift
-		if length > maxFrame || shift > 28 {
-			return 0, r.invalid("a frame of %d bytes or more, at most %d are accepted", length, maxFrame)
-		}
-		if b < 0x80 {
-			return length, nil
-		}
+// length reads the varint that starts a frame.
+func (r *frameReader) length() (uint64, error) {
+	head, err := r.from.Peek(binary.MaxVarintLen32) // every frame is longer
+	if err != nil {
+		return 0, r.broken(err)
 	}
+	length, n := binary.Uvarint(head)
+	if n <= 0 || length > maxFrame {
+		return 0, r.invalid("frame is longer than %d bytes", maxFrame)
+	}
+	_, err = r.from.Discard(n)
+	return length, err
 }
 
 // end checks that nothing follows.
@@ -208,7 +206,7 @@ func (r *frameReader) end() error {
 	case err == io.EOF:
 		return nil
 	case err == nil:
-		return r.invalid("more bytes behind the trailer")
+		return r.invalid("unexpected data after the trailer")
 	default:
 		return r.broken(err)
 	}
@@ -222,15 +220,15 @@ func (r *frameReader) invalid(format string, args ...any) error {
 // broken distinguishes a truncated snapshot from a read error.
 func (r *frameReader) broken(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return r.invalid("the snapshot ends before its trailer does")
+		return r.invalid("the snapshot is truncated")
 	}
 	return orrery.Errorf(orrery.Unavailable, "restore snapshot: at byte %d: %v", r.at, err)
 }
 
 // cut is a point-in-time view of a kv, read in ascending order and in pieces while the kv
 // changes. When a change overwrites a record beyond the cursor for the first time, the cut
-// keeps the old value: its memory grows with the changes, not with the content, and it blocks
-// nobody.
+// keeps the old value: its memory grows with the changes, not with the content, and it does not
+// block writers.
 type cut struct {
 	kv     *kv
 	cursor string // all keys up to it have been read; "" before the first
@@ -242,7 +240,7 @@ type cut struct {
 // former is the value of a key when the cut was made.
 type former struct {
 	key, value string
-	had        bool // false: the key was not there
+	had        bool // false: the key did not exist
 }
 
 // cut opens a view of the current content.
@@ -359,9 +357,9 @@ func (s *State) Restore(r io.Reader) error {
 	return nil
 }
 
-// RestoreAt is like Restore for a snapshot that the log has taken after the given entry. It
-// counts if the snapshot names another one, as those of former releases may: there, two backups
-// restored at once left one behind.
+// RestoreAt is like Restore for a snapshot that the log took after the given entry. index and term
+// override those in the snapshot, which can differ in snapshots of earlier releases, after two
+// backups were restored concurrently.
 func (s *State) RestoreAt(index, term uint64, r io.Reader) error {
 	if err := s.Restore(r); err != nil {
 		return err
@@ -400,7 +398,7 @@ func (in *restoring) run() error {
 			}
 			return in.checkVersion()
 		default:
-			return in.frames.invalid("a frame of kind %d, want a chunk (%d) or the trailer (%d)", kind, frameChunk, frameTrailer)
+			return in.frames.invalid("frame of kind %d, want a chunk (%d) or the trailer (%d)", kind, frameChunk, frameTrailer)
 		}
 	}
 }
@@ -411,10 +409,10 @@ func (in *restoring) readHeader() error {
 		return err
 	}
 	if kind != frameHeader {
-		return in.frames.invalid("a frame of kind %d, want the header (%d)", kind, frameHeader)
+		return in.frames.invalid("frame of kind %d, want the header (%d)", kind, frameHeader)
 	}
 	if err := proto.Unmarshal(body, &in.header); err != nil {
-		return in.frames.invalid("the header: %v", err)
+		return in.frames.invalid("invalid header: %v", err)
 	}
 	if got := in.header.Format; got == 0 || got > snapshotFormat {
 		return in.frames.invalid("snapshot format %d, this version reads up to %d", got, snapshotFormat)
@@ -425,17 +423,17 @@ func (in *restoring) readHeader() error {
 func (in *restoring) chunk(body []byte) error {
 	var c orrerypb.SnapshotChunk
 	if err := proto.Unmarshal(body, &c); err != nil {
-		return in.frames.invalid("a chunk: %v", err)
+		return in.frames.invalid("invalid chunk: %v", err)
 	}
 	if len(c.Keys) != len(c.Values) {
-		return in.frames.invalid("a chunk with %d keys and %d values, want as many", len(c.Keys), len(c.Values))
+		return in.frames.invalid("chunk has %d keys but %d values", len(c.Keys), len(c.Values))
 	}
 	var err error
 	in.into.update(func(t *tx) {
 		for i := range c.Keys {
 			key := string(c.Keys[i])
 			if key <= in.last {
-				err = in.frames.invalid("key %q after %q, want them ascending", key, in.last)
+				err = in.frames.invalid("key %q after %q, want ascending order", key, in.last)
 				return
 			}
 			t.put(key, string(c.Values[i]))
@@ -449,7 +447,7 @@ func (in *restoring) chunk(body []byte) error {
 func (in *restoring) trailer(body []byte) error {
 	var want orrerypb.SnapshotTrailer
 	if err := proto.Unmarshal(body, &want); err != nil {
-		return in.frames.invalid("the trailer: %v", err)
+		return in.frames.invalid("invalid trailer: %v", err)
 	}
 	if in.records != want.Records {
 		return in.frames.invalid("%d records were read, the trailer says %d", in.records, want.Records)
@@ -482,9 +480,8 @@ var recordTypes = map[string]proto.Message{
 	auditSpace: (*orrerypb.AuditRecord)(nil),
 }
 
-// Rewrite copies a snapshot. change receives each record with its message type, and may return
-// other bytes to replace it. Errors are those of [State.Restore] for an invalid snapshot, or
-// those of w.
+// Rewrite copies a snapshot. change receives each record with its message type, and may modify its
+// bytes in place. Errors are those of [State.Restore] for an invalid snapshot, or those of w.
 func Rewrite(w io.Writer, r io.Reader, change func(record []byte, is protoreflect.MessageDescriptor)) error {
 	in := restoring{frames: frameReader{from: bufio.NewReader(r)}}
 	if err := in.readHeader(); err != nil {
@@ -505,7 +502,7 @@ func Rewrite(w io.Writer, r io.Reader, change func(record []byte, is protoreflec
 		}
 		var c orrerypb.SnapshotChunk
 		if err := proto.Unmarshal(body, &c); err != nil || len(c.Keys) != len(c.Values) {
-			return in.frames.invalid("a chunk that cannot be read: %v", err)
+			return in.frames.invalid("invalid chunk: %v", err)
 		}
 		changed := make([]byte, 0, len(body))
 		for i, key := range c.Keys {

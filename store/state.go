@@ -1,10 +1,10 @@
 // Package store implements the replicated state of the scheduler: its records, the function
 // that changes them, queries, and the interfaces to the log and the disk.
 //
-// The state depends only on the applied entries and their order. Apply uses neither clocks nor
-// randomness; commands contain whatever is not in the state. Each command names what it was
-// computed from (uid, version, head, fence) and is rejected without effect if that is outdated,
-// so late and duplicate commands are harmless.
+// The state depends only on the applied entries and their order. [State.Apply] uses neither
+// clocks nor randomness; commands carry whatever is not in the state. Each command names what it
+// was computed from (uid, version, head, fence) and is rejected without effect if that is
+// outdated, so late and duplicate commands are harmless.
 //
 // The package starts nothing, sends nothing and waits for nothing: changes are reported as
 // events, and handled elsewhere.
@@ -24,36 +24,35 @@ import (
 // State is the replicated state of one server. Only Apply and Restore change it. It belongs to
 // one actor and is not safe for concurrent use.
 type State struct {
-	kv       *kv
-	offers   uint32 // newest version of Apply that it can be raised to
-	forgets  bool   // see OpenBare
-	index    uint64 // of the last applied entry
-	term     uint64
-	meta     *orrerypb.StateMeta
-	versions versions
-	knobs    map[string]bool       // rules that are broken on purpose
-	applied  uint64                // commands since Open; for the knob "diverge" alone
-	bug      func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
-	faults   []string              // why commands had no effect, for CheckInvariants alone
+	kv        *kv
+	offers    uint32 // newest version of Apply that it can be raised to
+	noHistory bool   // keeps no history, see OpenBare
+	index     uint64 // of the last applied entry
+	term      uint64
+	meta      *orrerypb.StateMeta
+	versions  versions
+	knobs     map[string]bool       // rules that are broken on purpose
+	applied   uint64                // commands since Open; only for the knob "diverge"
+	bug       func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
+	faults    []string              // panics of commands; only for CheckInvariants
 
 	// unsuccessful contains the closed executions that neither succeeded nor were skipped. It
 	// is an index, as these are rare but often searched for. It is derived from the records.
 	unsuccessful btree.Set[uint64]
 
-	// followed caches properties of jobs, and ends how executions ended recently. Both are
-	// derived as well.
-	followed followed
+	// jobIndex caches properties of jobs, and ends counts recent outcomes. Both are derived too.
+	jobIndex jobIndex
 	ends     ends
 }
 
 // Open returns an empty in-memory state that offers Version. Close it, or a goroutine leaks.
 func Open() (*State, error) { return OpenAs(Version) }
 
-// OpenBare is like Open, for a temporary state that is only asked about what is to come: it
-// keeps no ended executions, and does not count them. It decides as any other, at a third of
-// the cost, but a panic in Apply leaves it broken.
+// OpenBare is like Open, for a temporary state that is only used to look ahead: it neither keeps
+// nor counts closed executions. It makes the same decisions at a third of the cost, but a panic
+// in Apply leaves it broken.
 func OpenBare() *State {
-	s := &State{offers: Version, forgets: true}
+	s := &State{offers: Version, noHistory: true}
 	s.adopt(openBare(), 0, 0)
 	return s
 }
@@ -62,7 +61,7 @@ func OpenBare() *State {
 func (s *State) adopt(records *kv, index, term uint64) {
 	s.kv, s.index, s.term = records, index, term
 	s.versions.clear()
-	s.unsuccessful, s.followed, s.ends = btree.Set[uint64]{}, followed{}, ends{}
+	s.unsuccessful, s.jobIndex, s.ends = btree.Set[uint64]{}, jobIndex{}, ends{}
 	records.view(func(t *tx) {
 		s.meta = loadMeta(t)
 		s.ends.cut = s.meta.LastAtNs
@@ -76,9 +75,9 @@ func (s *State) adopt(records *kv, index, term uint64) {
 		j := new(orrerypb.JobState)
 		t.scan(jobSpace, "", func(_, value string) bool {
 			decode(value, j)
-			s.followed.follow(j)
-			if s.followed.failing.Contains(j.Uid) {
-				s.followed.streaks.recall(t, j)
+			s.jobIndex.update(j)
+			if s.jobIndex.failing.Contains(j.Uid) {
+				s.jobIndex.streaks.recall(t, j)
 			}
 			return true
 		})
@@ -132,7 +131,7 @@ func (s *State) WritesPaused() bool { return s.meta.WritesPaused }
 //
 // The result depends only on the state and the arguments. An entry that was proposed in another
 // term than it was committed in has no effect, as its commands were computed under another
-// leader. Neither has a command that panics, see apply.go.
+// leader. A command that panics has no effect either; its answer is Internal.
 //
 // Apply panics if an entry needs a later version than the state offers, or if the index does not
 // increase.

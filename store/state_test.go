@@ -210,7 +210,7 @@ func TestTimersGoOffByTheLeadersOwnTime(t *testing.T) {
 		"another's, by a clock that was ahead by little": {set(6, time.Second, time.Minute), time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := leader.goesOff(tt.timer).Sub(gained); got != tt.want {
+			if got := leader.expiresAt(tt.timer).Sub(gained); got != tt.want {
 				t.Errorf("goes off %v after the gain, want %v", got, tt.want)
 			}
 		})

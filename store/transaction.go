@@ -1,13 +1,15 @@
 package store
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// change applies one entry. It decodes each record once, however many commands use it. Each
+// transaction applies one entry. It decodes each record once, however many commands use it. Each
 // save updates the indices and counters; the records are written at the end of the entry.
-type change struct {
+type transaction struct {
 	s      *State
 	t      *tx
 	meta   *orrerypb.StateMeta
@@ -19,23 +21,23 @@ type change struct {
 	executions map[uint64]*execution
 	unsaved    []*job // records to write, in the order of their first save
 	unwritten  []*execution
-	day        *orrerypb.DayCount // counted last; nil: written
+	day        *orrerypb.DayCount // the day being counted; nil once written
 
-	holds bool          // letGo waits: a list is being written
-	held  []orrery.Need // what it waits with
+	deferDeletes bool          // a list is being written, so deleteUnneeded is deferred
+	deferred     []orrery.Need // the arguments of the deferred calls
 }
 
-// job is a job within a change.
+// job is a job within a transaction.
 type job struct {
 	*orrerypb.JobState
 	def         *Definition // current version; nil once deleted and no longer kept
 	due, expiry int64       // its positions in these indices; 0: none
 	dirty, gone bool
-	retiring    bool // no waiting execution may start
-	deserted    bool // its catch-ups find no member
+	blocked     bool // no waiting execution may start
+	noMember    bool // its catch-ups find no member
 }
 
-// execution is an execution within a change.
+// execution is an execution within a transaction.
 type execution struct {
 	*orrerypb.ExecutionRecord
 	def         *Definition // version that it fired under; nil: closed, and no longer kept
@@ -45,15 +47,15 @@ type execution struct {
 	dirty, gone bool
 }
 
-func newChange(s *State, t *tx) *change {
-	return &change{
+func newTransaction(s *State, t *tx) *transaction {
+	return &transaction{
 		s: s, t: t, meta: s.meta,
 		jobs: make(map[uint64]*job), executions: make(map[uint64]*execution),
 	}
 }
 
-// job returns a job by uid, or nil if nothing of it is kept.
-func (c *change) job(uid uint64) *job {
+// job returns a job by uid, or nil if it has no record.
+func (c *transaction) job(uid uint64) *job {
 	if j, ok := c.jobs[uid]; ok {
 		if j.gone {
 			return nil
@@ -65,7 +67,7 @@ func (c *change) job(uid uint64) *job {
 		return nil
 	}
 	j := &job{JobState: state, def: c.s.definition(c.t, uid, state.Version)}
-	j.due, j.expiry = dueOf(state), expiryOf(state, j.def, c.expiresNone())
+	j.due, j.expiry = dueOf(state), expiryOf(state, j.def, c.keepsExpired())
 	c.jobs[uid] = j
 	if c.s.knobs["old-record-drops-field"] && c.raisedTo(versionSkips) && !j.SkipsApart {
 		j.NextNs = 0
@@ -75,7 +77,7 @@ func (c *change) job(uid uint64) *job {
 }
 
 // named returns the job that currently has the name, or nil.
-func (c *change) named(name string) *job {
+func (c *transaction) named(name string) *job {
 	uid, ok := lookupName(c.t, name)
 	if !ok {
 		return nil
@@ -84,7 +86,7 @@ func (c *change) named(name string) *job {
 }
 
 // execution returns an execution by id, or nil.
-func (c *change) execution(id uint64) *execution {
+func (c *transaction) execution(id uint64) *execution {
 	if x, ok := c.executions[id]; ok {
 		if x.gone {
 			return nil
@@ -107,12 +109,12 @@ func (c *change) execution(id uint64) *execution {
 }
 
 // saveJob updates the indices of a job and schedules its record for writing.
-func (c *change) saveJob(j *job) {
+func (c *transaction) saveJob(j *job) {
 	if due := dueOf(j.JobState); due != j.due {
 		c.move(dueKey, j.Uid, j.due, due)
 		j.due = due
 	}
-	if expiry := expiryOf(j.JobState, j.def, c.expiresNone()); expiry != j.expiry {
+	if expiry := expiryOf(j.JobState, j.def, c.keepsExpired()); expiry != j.expiry {
 		c.move(expiryKey, j.Uid, j.expiry, expiry)
 		j.expiry = expiry
 	}
@@ -123,7 +125,7 @@ func (c *change) saveJob(j *job) {
 }
 
 // move changes the position of a number in an index ordered by time. 0 means none.
-func (c *change) move(key func(int64, uint64) string, id uint64, from, to int64) {
+func (c *transaction) move(key func(int64, uint64) string, id uint64, from, to int64) {
 	if from != 0 {
 		c.t.del(key(from, id))
 	}
@@ -134,7 +136,7 @@ func (c *change) move(key func(int64, uint64) string, id uint64, from, to int64)
 
 // save updates the indices of an execution and the counters of its job, and schedules its
 // record for writing.
-func (c *change) save(x *execution) {
+func (c *transaction) save(x *execution) {
 	x.State = uint32(stateOf(x.ExecutionRecord))
 	c.reindex(x, indexKeysOf(x.ExecutionRecord, x.def))
 	c.charge(x, shareOf(x.ExecutionRecord))
@@ -145,14 +147,14 @@ func (c *change) save(x *execution) {
 }
 
 // reindex replaces the index keys of an execution.
-func (c *change) reindex(x *execution, indexKeys []indexKey) {
+func (c *transaction) reindex(x *execution, indexKeys []indexKey) {
 	for _, p := range x.indexKeys {
-		if !stands(indexKeys, p) {
+		if !slices.Contains(indexKeys, p) {
 			c.t.del(p.key)
 		}
 	}
 	for _, p := range indexKeys {
-		if !stands(x.indexKeys, p) {
+		if !slices.Contains(x.indexKeys, p) {
 			c.t.put(p.key, p.value)
 		}
 	}
@@ -160,7 +162,7 @@ func (c *change) reindex(x *execution, indexKeys []indexKey) {
 }
 
 // charge replaces an execution's contribution to the counters of its job.
-func (c *change) charge(x *execution, to share) {
+func (c *transaction) charge(x *execution, to share) {
 	if x.share == to {
 		return
 	}
@@ -174,7 +176,7 @@ func (c *change) charge(x *execution, to share) {
 }
 
 // drop removes a closed execution from the history.
-func (c *change) drop(x *execution) {
+func (c *transaction) drop(x *execution) {
 	j := c.job(x.Uid)
 	if j.LastFailure == x.Id {
 		j.LastFailure = 0
@@ -191,30 +193,30 @@ func (c *change) drop(x *execution) {
 	c.releaseJob(j)
 }
 
-// undo makes what the state keeps beside its records fit them again, after the transaction of
-// the change was rolled back. It costs as much as the change.
-func (c *change) undo() {
+// undo resets the derived data to match the records after a rollback. Its cost is proportional
+// to the transaction.
+func (c *transaction) undo() {
 	s := c.s
 	s.versions.clear()
-	s.ends.fresh, s.followed.streaks.fresh = s.ends.fresh[:0], s.followed.streaks.fresh[:0]
+	s.ends.fresh, s.jobIndex.streaks.fresh = s.ends.fresh[:0], s.jobIndex.streaks.fresh[:0]
 	s.kv.view(func(t *tx) {
 		s.meta = loadMeta(t)
 		for id := range c.executions {
 			value, _ := t.get(execKey(id))
-			belongs(&s.unsuccessful, id, isUnsuccessful(uint32(peekNumber(value, executionOutcome))))
+			setMembership(&s.unsuccessful, id, isUnsuccessful(uint32(peekNumber(value, executionOutcome))))
 		}
 		for uid := range c.jobs {
 			j := loadJob(t, uid)
 			if j == nil {
 				j = &orrerypb.JobState{Uid: uid, Deleted: true}
 			}
-			s.followed.follow(j)
+			s.jobIndex.update(j)
 		}
 	})
 }
 
 // flush writes the saved records.
-func (c *change) flush() {
+func (c *transaction) flush() {
 	for _, x := range c.unwritten {
 		x.dirty = false
 		if x.gone {
@@ -235,15 +237,15 @@ func (c *change) flush() {
 		if !j.gone {
 			c.t.put(jobKey(j.Uid), encode(j.JobState))
 		}
-		c.s.followed.follow(j.JobState)
+		c.s.jobIndex.update(j.JobState)
 	}
 	c.unwritten, c.unsaved = c.unwritten[:0], c.unsaved[:0]
 	c.flushDay()
 	c.t.put(metaKey, encode(c.meta))
 }
 
-// releaseJob forgets a deleted job once nothing of it is left.
-func (c *change) releaseJob(j *job) {
+// releaseJob removes the record of a deleted job once nothing refers to it.
+func (c *transaction) releaseJob(j *job) {
 	if j.Deleted && j.Open == 0 && j.Kept == 0 && j.Outbox == 0 {
 		c.t.del(jobKey(j.Uid))
 		j.gone = true
@@ -252,7 +254,7 @@ func (c *change) releaseJob(j *job) {
 
 // releaseVersion drops a version of a job unless it is current or recent, or an open execution
 // fired under it.
-func (c *change) releaseVersion(j *job, version uint64) {
+func (c *transaction) releaseVersion(j *job, version uint64) {
 	if !j.Deleted && (j.Version == version || j.Oldest != 0 && j.Oldest <= version) {
 		return
 	}
@@ -264,12 +266,12 @@ func (c *change) releaseVersion(j *job, version uint64) {
 
 func (x *execution) closed() bool { return x.Outcome != uint32(orrery.OutcomeNone) }
 
-// The kinds of events, a closed list. In addition to the fields listed here, each event has an
-// index, its number among the events of its entry, and a stamp; if it is about a job, the job, uid and version; and if it is about an
-// execution, its cause.
+// The kinds of events, a closed list. Besides the fields listed here, each event has an index, its
+// position among the events of its entry, and a stamp. An event about a job has the job, uid and
+// version, and one about an execution also its cause.
 const (
 	EventJobPut      = "job_put"      // next
-	EventJobDeleted  = "job_deleted"  // reason: over, if nobody requested it
+	EventJobDeleted  = "job_deleted"  // reason: over, if no client requested it
 	EventJobOver     = "job_over"     // ephemeral and done; stays for jobs that need it, and is not due
 	EventJobEnabled  = "job_enabled"  // next
 	EventJobDisabled = "job_disabled" //
@@ -311,11 +313,11 @@ const (
 	EventSecretSet        = "secret_set"        // or replaced
 	EventSecretRemoved    = "secret_removed"    //
 
-	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and the job or execution that it is about
+	EventCommandPanicked = "command_panicked" // a bug: the command had no effect. reason, and its job or execution
 )
 
-// tell adds an event.
-func (c *change) tell(e *orrerypb.Event) {
+// emit adds an event.
+func (c *transaction) emit(e *orrerypb.Event) {
 	if c.s.bug != nil {
 		c.s.bug(e)
 	}
@@ -323,30 +325,30 @@ func (c *change) tell(e *orrerypb.Event) {
 	c.events = append(c.events, e)
 }
 
-// tellJob adds an event about a job.
-func (c *change) tellJob(j *job, e *orrerypb.Event) {
+// emitJob adds an event about a job.
+func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
 	e.Job, e.Uid, e.Version = j.Name, j.Uid, j.Version
-	c.tell(e)
+	c.emit(e)
 }
 
-// tellExecution adds an event about an execution, with its cause, under the version it fired
+// emitExecution adds an event about an execution, with its cause, under the version it fired
 // under.
-func (c *change) tellExecution(x *execution, e *orrerypb.Event) {
+func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
 	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
-	c.tell(e)
+	c.emit(e)
 }
 
-// tellAttempt adds an event about the current or an earlier attempt of a slot.
-func (c *change) tellAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
+// emitAttempt adds an event about the current or an earlier attempt of a slot.
+func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
 	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
 	e.Member, e.Outcome, e.Reason = a.Member, a.Outcome, a.Reason
-	c.tellExecution(x, e)
+	c.emitExecution(x, e)
 }
 
-func (c *change) tellClosed(x *execution) {
+func (c *transaction) emitClosed(x *execution) {
 	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Root: x.Root}
 	if x.Outcome == uint32(orrery.OutcomeSkipped) {
 		e.Kind, e.SkippedToNs, e.Parent = EventSkipped, x.SkippedToNs, x.Blocker
 	}
-	c.tellExecution(x, e)
+	c.emitExecution(x, e)
 }

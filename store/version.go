@@ -8,67 +8,73 @@ import (
 )
 
 // Version is the newest version of Apply that this build offers. Every change to the effect of
-// an entry increases it. A server stops at an entry that needs a later version than it offers:
-// to skip it would make its state differ from the others.
+// an entry needs a new version. A server stops at an entry that needs a later version than it
+// offers: skipping the entry would make its state diverge.
 //
-// The behaviour of Apply depends on the version that the state was raised to, never on what the
-// server offers: servers of two releases that apply the same entries have the same state. The
-// version is raised once all servers offer the next one.
+// Apply behaves according to the version that the state was raised to, never the one that the
+// server offers, so servers of two releases that apply the same entries have the same state. The
+// leader raises the state to the lowest version that the servers offer.
 //
-// A command that panics has no effect, see apply.go. So mending its cause changes the effect of
-// an entry and needs a new version, below which the command still panics. Only what releases up
-// to version 5 panicked at needs none: it ended those servers, and nobody has a state from
-// after such an entry.
+// A command that panics has no effect. Fixing such a bug therefore changes the effect of an entry
+// and needs a new version, below which the command still panics. Panics in releases up to version
+// 5 are exempt: they crashed the server, so no state exists from after such an entry.
 //
-//	1  everything not listed below
-//	2  ClearHistory; jobs record since when they count; counts by day; notifications of
-//	   starts, and only of wanted ends
-//	3  skips are kept and counted separately from runs; the latest failure is kept; expired
-//	   jobs are kept; ephemeral jobs end with their first success; writes of jobs can be paused
-//	   separately; jobs can import their counters; @reboot jobs; due times without a member in
-//	   time count as missed; notifications contain what they report; an audit log; secrets
-//	4  next due times follow newer zone data and the cluster's zone; former versions of jobs
-//	   are kept with their authors
-//	5  jobs record how long attempts ran and how many failed; waiting executions are placed
-//	   by priority; news of jobs: not started, slow, recovered
-//	6  attempts that never started are placed again; parts whose member does not return end;
-//	   what did not start within start_deadline is skipped; lists of jobs are written at
-//	   once; the cluster's time can be set; jobs can run by Dkron's rules; no job runs after
-//	   others before its starts_at; jobs can keep no history; notifications say how each part of
-//	   an execution ended
+//	1  a new state, before its first raise
+//	2  released
+//	3  never released; part of 5
+//	4  never released; part of 5
+//	5  released
+//	6  this build; new rules can join it until it is released
 const Version = 6
 
-// FormerVersions are the versions that the releases in use offer, from which clusters are
-// upgraded.
+// FormerVersions are the released versions, from which clusters are upgraded.
 var FormerVersions = []uint32{2, 5}
 
-// The versions by feature.
+// FormerVersion is the oldest released version.
+//
+// Deprecated: Use [FormerVersions].
+const FormerVersion = 2
+
+const firstVersion = 1
+
+// Features of version 2.
 const (
-	firstVersion        = 1
-	versionClearHistory = 2
-	versionDayCounts    = 2
-	versionNotify       = 2
-	versionSkips        = 3
-	versionEnds         = 3 // of jobs: by expires_at, and of ephemeral ones
-	versionPauseWrites  = 3
-	versionTally        = 3
-	versionBoot         = 3
-	versionPlacement    = 3
-	versionToldRecord   = 3
-	versionAudit        = 3
-	versionSecrets      = 3
-	versionMoveDue      = 4
-	versionFormer       = 4
-	versionSpans        = 5
-	versionPriority     = 5
-	versionNews         = 5
-	versionLists        = 6
-	versionOwnChildren  = 6 // a deleted job has none
-	versionSetClock     = 6
-	versionCompat       = 6
-	versionEarly        = 6 // a job does not run after others before its starts_at
-	versionNoHistory    = 6
-	versionToldParts    = 6 // notifications say how each part ended
+	versionClearHistory = 2 // ClearHistory; jobs record when their counters start
+	versionDayCounts    = 2 // counts by day
+	versionNotify       = 2 // notifications of starts, and only of wanted ends
+)
+
+// Features of version 5. No cluster of released servers is ever at 3 or 4, but these numbers must
+// stay: servers of version 5 write them into log entries and into the stored text of [CheckRaised].
+const (
+	versionSkips        = 3 // skips are kept and counted apart from runs; the latest failure is kept
+	versionEnds         = 3 // expired jobs are kept; ephemeral jobs end with their first success
+	versionPauseWrites  = 3 // writes of jobs can be paused separately
+	versionTally        = 3 // jobs can import their counters
+	versionBoot         = 3 // @reboot jobs
+	versionPlacement    = 3 // a due time that finds no member in time is missed
+	versionNoticeRecord = 3 // notifications contain the execution that they report
+	versionAudit        = 3 // the audit log
+	versionSecrets      = 3 // secrets
+	versionMoveDue      = 4 // next due times follow new zone data and the cluster's zone
+	versionFormer       = 4 // earlier versions of jobs are kept, with their authors
+	versionSpans        = 5 // jobs record how long their attempts ran
+	versionPriority     = 5 // waiting executions are placed by priority
+	versionNews         = 5 // alerts: missed, slow, recovered
+)
+
+// Features of version 6.
+const (
+	versionWithdrawn     = 6 // attempts that never started are placed again
+	versionStranded      = 6 // slots whose member does not return are ended
+	versionStartDeadline = 6 // executions past their start_deadline are skipped, not failed
+	versionLists         = 6 // a list of jobs is written atomically
+	versionOwnChildren   = 6 // a deleted job triggers no dependents
+	versionSetClock      = 6 // the cluster's time can be stepped
+	versionCompat        = 6 // jobs can follow Dkron's rules
+	versionEarly         = 6 // a job does not run after others before its starts_at
+	versionNoHistory     = 6 // jobs can keep no history
+	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 )
 
 // TooOld is the value with which Apply panics if the cluster was raised to a version that this
@@ -79,8 +85,7 @@ type TooOld string
 func (t TooOld) Error() string { return string(t) }
 
 // OpenAs is like Open for a release that offered the given version of Apply: the state behaves
-// as it did there, and stops at later versions. The error is Invalid if no known release
-// offered that version.
+// as it did there, and stops at later versions. The error is Invalid for an unknown version.
 func OpenAs(version uint32) (*State, error) {
 	if version < firstVersion || version > Version {
 		return nil, orrery.Invalidf("open the state: version %d of apply, want %d to %d", version, firstVersion, Version)
@@ -159,19 +164,19 @@ func CheckRaised(c *orrerypb.Command, raised uint32) error {
 }
 
 // raisedTo reports whether the state has at least that version.
-func (c *change) raisedTo(version uint32) bool {
+func (c *transaction) raisedTo(version uint32) bool {
 	return version <= c.meta.Version || version <= c.s.offers && c.s.knobs["apply-new-early"]
 }
 
-// unknown is the value with which Apply panics at a command that this release does not know. As
-// with [TooOld], the server stops.
+// unknown is the panic value for a command that this release does not know. As with [TooOld],
+// the server stops.
 type unknown string
 
-const unknownCommand unknown = "store: command without a body, or of a kind this version should know and does not"
+const unknownCommand unknown = "store: command has no body, or one that this version should know but does not"
 
 // checkRaised rejects a command that needs a later version than the state has. A version that
 // this server does not offer would have arrived without a body.
-func (c *change) checkRaised(command *orrerypb.Command) *orrerypb.Answer {
+func (c *transaction) checkRaised(command *orrerypb.Command) *orrerypb.Answer {
 	needs := NeedsVersion(command)
 	if c.raisedTo(needs) {
 		return nil
@@ -183,7 +188,7 @@ func (c *change) checkRaised(command *orrerypb.Command) *orrerypb.Answer {
 	return &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
 }
 
-func (c *change) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Answer {
+func (c *transaction) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Answer {
 	if command.Version > c.s.offers {
 		panic(TooOld(fmt.Sprintf("store: the cluster was raised to version %d of apply, this server offers %d", command.Version, c.s.offers)))
 	}
@@ -192,15 +197,15 @@ func (c *change) raiseVersion(command *orrerypb.RaiseVersion) *orrerypb.Answer {
 	}
 	former := c.meta.Version
 	c.meta.Version = command.Version
-	c.tell(&orrerypb.Event{Kind: EventVersionRaised, Version: uint64(command.Version)})
+	c.emit(&orrerypb.Event{Kind: EventVersionRaised, Version: uint64(command.Version)})
 	if former < versionPauseWrites && c.raisedTo(versionPauseWrites) {
-		c.takeOverPause()
+		c.migratePause()
 	}
 	if former < versionSetClock && c.raisedTo(versionSetClock) && c.meta.LastAtNs > c.at {
-		c.setClock(&orrerypb.SetClock{ClockSet: c.meta.ClockSet}) // the clock of a former leader was ahead
+		c.setClock(&orrerypb.SetClock{ClockSet: c.meta.ClockSet}) // an earlier leader's clock was ahead
 	}
-	if former < versionEnds && c.expiresNone() {
-		c.takeOverExpiries()
+	if former < versionEnds && c.keepsExpired() {
+		c.migrateExpiries()
 	}
 	return &orrerypb.Answer{Changed: true}
 }

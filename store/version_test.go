@@ -33,7 +33,7 @@ func TestAFormerReleaseStopsAtWhatItDoesNotKnow(t *testing.T) {
 	}{
 		"an entry that says so":        {&orrerypb.Entry{NeedsVersion: 2}, "store: entry 2 needs version 2 of apply, this server offers 1"},
 		"a raise over its head":        {entryOf(raising(2)), "store: the cluster was raised to version 2 of apply, this server offers 1"},
-		"a command that it never knew": {entryOf(putCommand(2), clearing), "store: command without a body, or of a kind this version should know and does not"},
+		"a command that it never knew": {entryOf(putCommand(2), clearing), "store: command has no body, or one that this version should know but does not"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openAs(t, 1)

@@ -62,7 +62,7 @@ func TestMessages(t *testing.T) {
 			config: map[string]string{"project": "shop", "topic": "order", "data": "aGVsbG8="},
 			err:    "send to projects/shop/topics/order: ",
 		},
-		"no message": {config: map[string]string{"project": "shop", "topic": "orders"}, err: "data: missing: expected it or attributes"},
+		"no message": {config: map[string]string{"project": "shop", "topic": "orders"}, err: "data: missing: expected data or attributes"},
 		"no base64":  {config: map[string]string{"project": "shop", "topic": "orders", "data": "hello!"}, err: "data: expected base64"},
 	} {
 		t.Run(name, func(t *testing.T) {

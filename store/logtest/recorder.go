@@ -9,27 +9,26 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// T is what the recorder needs of a test.
+// T is the part of testing.T that the recorder uses.
 type T interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// Entry is an entry of the log as a Store was given it.
+// Entry is a log entry as delivered to a Store.
 type Entry struct {
 	Index, Term uint64
 	Data        string
 }
 
-// Recorder stands in for the Stores, the Proposers and the verifiers of all servers. It
-// keeps what it is given and fails the test as soon as one of the port's promises is
-// broken.
+// Recorder stands in for the Stores, Proposers and verifiers of all servers. It records the
+// messages of the logs, and fails the test as soon as one breaks the contract of [store.Log].
 type Recorder struct {
 	t       T
 	log     func(server int) store.Log
 	servers []*Server
 
-	agreed    []Entry // the log, from index 1, as whoever was given an entry first saw it
+	agreed    []Entry // the log from index 1, as first delivered to any server
 	indexes   map[string]uint64
 	refused   map[string]bool
 	gains     []gain
@@ -38,23 +37,23 @@ type Recorder struct {
 	checks    map[uint64]*Check
 }
 
-// Server is what the recorder knows of one life of a server.
+// Server is the recorder's view of one run of a server.
 type Server struct {
-	Applied  []Entry // all that its state is made of
+	Applied  []Entry // the entries in its state
 	Leading  uint64  // term in which it leads, 0 while it does not
 	Leader   store.LeaderChanged
-	Restores int  // so often its state was replaced by a snapshot
-	Taken    int  // so many snapshots were taken from it to the end
-	Hold     bool // the Store is busy: it takes messages and answers none
+	Restores int  // how often its state was replaced by a snapshot
+	Taken    int  // how many snapshots it completed
+	Hold     bool // the Store is busy: it queues messages and answers none
 
 	inbox     []any
 	delivered uint64
-	told      uint64 // last Applied
+	reported  uint64 // index of the last call of Applied
 	restored  uint64 // id of the last snapshot that replaced the state
 	snapshot  snapshot
 }
 
-// Proposal is an entry on its way.
+// Proposal is a proposed entry and its fate.
 type Proposal struct {
 	Server  int
 	Term    uint64
@@ -63,7 +62,7 @@ type Proposal struct {
 	Unknown bool
 }
 
-// Check is a quorum check on its way.
+// Check is a quorum check and its answer.
 type Check struct {
 	Server   int
 	Term     uint64
@@ -72,7 +71,7 @@ type Check struct {
 	outdated bool // a later term had a leader before the check began
 }
 
-// gain is one leadership, with what its Store had been given when it began.
+// gain is one leadership, with the last index delivered when it began.
 type gain struct {
 	server    int
 	term      uint64
@@ -85,7 +84,8 @@ type snapshot struct {
 	rest      []byte
 }
 
-// NewRecorder returns a recorder for so many servers; log is the log of one that is up.
+// NewRecorder returns a recorder for the given number of servers. log returns the log of a running
+// server.
 func NewRecorder(t T, servers int, log func(server int) store.Log) *Recorder {
 	r := &Recorder{
 		t: t, log: log, indexes: map[string]uint64{}, refused: map[string]bool{},
@@ -103,13 +103,13 @@ func (r *Recorder) Begin(server int) { r.servers[server] = &Server{} }
 // End is called when a server crashes.
 func (r *Recorder) End(server int) { r.servers[server] = nil }
 
-// Server is what is known of a server, nil while it is down.
+// Server returns the state of a server, or nil while it is down.
 func (r *Recorder) Server(i int) *Server { return r.servers[i] }
 
-// Agreed is the log as far as any server was given it.
+// Agreed returns the log, as far as it was delivered to any server.
 func (r *Recorder) Agreed() []Entry { return r.agreed }
 
-// Deliver takes a message of the port. What the actors answer waits for React.
+// Deliver receives a message from a log. The actors' answers wait for React.
 func (r *Recorder) Deliver(server int, msg any) {
 	r.t.Helper()
 	s := r.servers[server]
@@ -140,7 +140,7 @@ func (r *Recorder) Deliver(server int, msg any) {
 	}
 }
 
-// committed holds an entry against what the others were given.
+// committed compares an entry with the one delivered to the other servers.
 func (r *Recorder) committed(server int, s *Server, m store.Committed) {
 	r.t.Helper()
 	e := Entry{m.Index, m.Term, string(m.Entry)}
@@ -157,11 +157,11 @@ func (r *Recorder) committed(server int, s *Server, m store.Committed) {
 	r.agree(server, e)
 }
 
-// agree takes an entry that no server was given before.
+// agree records an entry that is delivered for the first time.
 func (r *Recorder) agree(server int, e Entry) {
 	r.t.Helper()
 	if e.Index != uint64(len(r.agreed))+1 {
-		r.t.Fatalf("server %d was given %+v, and nobody what is before it: the log ends at %d", server, e, len(r.agreed))
+		r.t.Fatalf("server %d was given %+v, but no server got the entries before it: the log ends at %d", server, e, len(r.agreed))
 	}
 	if len(r.agreed) > 0 && e.Term < r.agreed[len(r.agreed)-1].Term {
 		r.t.Fatalf("server %d was given %+v after %+v: terms do not go back", server, e, r.agreed[len(r.agreed)-1])
@@ -207,7 +207,7 @@ func (r *Recorder) gained(server int, s *Server, term uint64) {
 	r.gains = append(r.gains, gain{server, term, s.delivered})
 }
 
-// Propose proposes an entry that no other is equal to.
+// Propose proposes a unique entry.
 func (r *Recorder) Propose(server int, term uint64) *Proposal {
 	r.lastSeq++
 	p := &Proposal{Server: server, Term: term, Data: fmt.Sprintf("entry %d of server %d in term %d", r.lastSeq, server, term)}
@@ -235,7 +235,7 @@ func (r *Recorder) LastTerm() uint64 {
 	return last
 }
 
-// React lets the actors of all servers answer what they were given.
+// React lets the actors of all servers answer their queued messages.
 func (r *Recorder) React() {
 	r.t.Helper()
 	for i, s := range r.servers {
@@ -243,9 +243,9 @@ func (r *Recorder) React() {
 			msg := s.inbox[0]
 			s.inbox = s.inbox[1:]
 			r.react(i, s, msg)
-			if len(s.inbox) == 0 && s.told < uint64(len(s.Applied)) {
-				s.told = uint64(len(s.Applied))
-				r.log(i).Applied(s.told)
+			if len(s.inbox) == 0 && s.reported < uint64(len(s.Applied)) {
+				s.reported = uint64(len(s.Applied))
+				r.log(i).Applied(s.reported)
 			}
 		}
 	}
@@ -271,11 +271,11 @@ func (r *Recorder) react(i int, s *Server, msg any) {
 		r.verified(i, m)
 	case store.LeadershipGained, store.LeadershipLost, store.LeaderChanged:
 	default:
-		r.t.Fatalf("server %d was given %T%+v, which is no message of the port", i, msg, msg)
+		r.t.Fatalf("server %d was given %T%+v, which is not a message of a log", i, msg, msg)
 	}
 }
 
-// chunkBytes makes some chunks of every snapshot.
+// chunkBytes is small, so that every snapshot has several chunks.
 const chunkBytes = 4 << 10
 
 func (r *Recorder) chunk(i int, s *Server) {
@@ -292,14 +292,14 @@ func (r *Recorder) chunk(i int, s *Server) {
 func (r *Recorder) restore(i int, s *Server, m store.Restore) {
 	r.t.Helper()
 	if m.ID == s.restored {
-		r.t.Fatalf("server %d is to restore a snapshot by id %d, which says nothing or was another's", i, m.ID)
+		r.t.Fatalf("server %d is to restore a snapshot with id %d, which is zero or was used before", i, m.ID)
 	}
 	s.restored = m.ID
 	data, err := io.ReadAll(m.From)
 	if err != nil {
 		r.t.Fatalf("server %d reads a snapshot: %v", i, err)
 	}
-	s.Applied, s.told = decode(data), m.Index
+	s.Applied, s.reported = decode(data), m.Index
 	s.Restores++
 	if n := len(s.Applied); n == 0 || s.Applied[n-1].Index != m.Index || s.Applied[n-1].Term != m.Term {
 		r.t.Fatalf("server %d restores a snapshot of %d entries that should end with index %d, term %d", i, n, m.Index, m.Term)
@@ -332,12 +332,12 @@ func (r *Recorder) verified(i int, m store.Verified) {
 		r.t.Fatalf("server %d is answered quorum check %d, which it did not begin or was answered before: %+v", i, m.Seq, c)
 	}
 	if m.OK && c.outdated {
-		r.t.Fatalf("server %d is told that it led in term %d, when a later term had a leader before it asked", i, c.Term)
+		r.t.Fatalf("server %d was verified in term %d, although a later term had a leader before the check", i, c.Term)
 	}
 	c.Answered, c.OK = true, m.OK
 }
 
-// Committed reports where p stands in the log, if it was delivered anywhere.
+// Committed returns the index of p in the log, if it was delivered to any server.
 func (r *Recorder) Committed(p *Proposal) (index uint64, ok bool) {
 	index = r.indexes[p.Data]
 	return index, index != 0
@@ -354,7 +354,7 @@ func encode(entries []Entry) []byte {
 	return b
 }
 
-// decode reads what encode wrote, as far as it makes sense.
+// decode is the inverse of encode. It stops at malformed input.
 func decode(b []byte) (entries []Entry) {
 	for len(b) > 0 {
 		var fields [3]uint64

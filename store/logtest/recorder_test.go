@@ -113,7 +113,7 @@ func TestRecorderNotices(t *testing.T) {
 			r.Deliver(1, store.LeadershipGained{Term: 3})
 			r.Verify(0, 2)
 			r.Deliver(0, store.Verified{Seq: store.VerifySeq(store.VerifierGateway, 1), OK: true})
-		}, "when a later term had a leader before it asked"},
+		}, "although a later term had a leader before the check"},
 		"a check that nobody began": {func(r *Recorder) { r.Deliver(0, store.Verified{Seq: 5}) }, "which it did not begin"},
 		"a snapshot of what it has": {func(r *Recorder) {
 			r.Deliver(0, entry(1, 1, "a"))
@@ -132,9 +132,9 @@ func TestRecorderNotices(t *testing.T) {
 			r.Deliver(1, store.Restore{ID: 1, Index: 1, Term: 1, From: bytes.NewReader(encode([]Entry{{1, 1, "a"}}))})
 			r.React()
 			r.Deliver(1, store.Restore{ID: 1, Index: 2, Term: 1, From: bytes.NewReader(encode([]Entry{{1, 1, "a"}, {2, 1, "b"}}))})
-		}, "by id 1, which says nothing or was another's"},
+		}, "with id 1, which is zero or was used before"},
 		"a word to the dead": {func(r *Recorder) { r.End(1); r.Deliver(1, entry(1, 1, "a")) }, "server 1 is down"},
-		"a word of its own":  {func(r *Recorder) { r.Deliver(1, "hello") }, "no message of the port"},
+		"a word of its own":  {func(r *Recorder) { r.Deliver(1, "hello") }, "not a message of a log"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

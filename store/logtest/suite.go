@@ -1,8 +1,7 @@
-// Package logtest holds what [store.Log] promises as tests, to be run against every
-// implementation: the model that simulations use and the adapter of the real raft.
+// Package logtest is the conformance suite for [store.Log]. It runs against every implementation:
+// the model that simulations use, and the adapter of the real raft.
 //
-// It knows logs only by their port: it refuses to look inside, and to know what a
-// network, a disk or a term is made of.
+// It uses a log only through its interface, and assumes nothing about its network or disk.
 package logtest
 
 import (
@@ -13,61 +12,61 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Cluster is some servers, each with a log, and the clock that they live by. Servers are
-// numbered from 0 and down at first.
+// Cluster is a set of servers, each with a log, and their clock. Servers are numbered from 0 and
+// are initially down.
 type Cluster interface {
-	// Listen says who is given what the logs deliver, to whichever actor of the server. It
-	// is called once, before all else. Messages come only during Until, one at a time and
-	// in the log's order; while one is taken, no method of the cluster or its logs is called.
+	// Listen sets the function that receives the logs' messages, for all actors of a server. It
+	// is called once, first. Messages only arrive during Until, one at a time and in log order.
+	// deliver calls no method of the cluster or its logs.
 	Listen(deliver func(server int, msg any))
 
-	// Start starts the server, for the first time or after a crash. Log is the log of
-	// this life of it.
+	// Start starts the server, for the first time or after a crash. Log returns the log of its
+	// current run.
 	Start(server int)
 	Log(server int) store.Log
 
-	// Crash ends the server's life at once. What was to be delivered to it is lost.
+	// Crash stops the server immediately. Its undelivered messages are lost.
 	Crash(server int)
 
-	// Partition lets the servers of different sides hear nothing of each other until
-	// Heal; a further one replaces it.
+	// Partition cuts all communication between the sides until Heal. A second call replaces the
+	// first.
 	Partition(sides ...[]int)
 	Heal()
 
-	// Until lets time pass, looks at cond after everything that happens, and stops when
-	// it holds; false when it does not within so long.
+	// Until advances time and checks cond after every event. It returns true when cond holds, and
+	// false if it does not within the given time.
 	Until(within time.Duration, cond func() bool) bool
 }
 
 // MaxAhead bounds how many entries a log delivers beyond what the Store has applied.
 const MaxAhead = 256
 
-// Run runs the suite. newCluster returns a cluster of so many servers that nobody has
-// used; it cleans up by t.Cleanup.
+// Run runs the suite. newCluster returns a fresh cluster with the given number of servers, and
+// cleans up with t.Cleanup.
 func Run(t *testing.T, newCluster func(t *testing.T, servers int) Cluster) {
 	tests := []struct {
 		promise string
 		test    func(s *suite)
 	}{
-		{"one order for all, without a gap", testOneOrder},
-		{"one server is cluster enough", testAlone},
-		{"leadership is gained after all of earlier terms", testGainedAfterEarlier},
-		{"what one server was given outlives its leader", testOutlives},
-		{"what is refused is never applied", testRefused},
-		{"what is unknown is applied once or never", testUnknown},
+		{"all servers get the same entries, without gaps", testOneOrder},
+		{"a single server is a cluster", testAlone},
+		{"leadership is gained after all entries of earlier terms", testGainedAfterEarlier},
+		{"a delivered entry survives its leader", testOutlives},
+		{"a refused entry is never applied", testRefused},
+		{"an entry with unknown outcome is applied at most once", testUnknown},
 		{"a term has one leader", testOneLeader},
 		{"a leader that is cut off loses leadership", testCutOff},
 		{"a quorum check proves leadership", testVerify},
 		{"leadership is handed over on request", testTransfer},
 		{"a snapshot and a tail equal the replay", testSnapshot},
-		{"a server far behind is given a snapshot", testFarBehind},
-		{"a restart goes on where the log was", testRestart},
-		{"the Store is not run over", testFlow},
+		{"a server far behind gets a snapshot", testFarBehind},
+		{"the log continues after a restart", testRestart},
+		{"a busy Store is not flooded", testFlow},
 	}
 	for _, test := range tests {
 		t.Run(test.promise, func(t *testing.T) {
 			servers := 3
-			if test.promise == "one server is cluster enough" {
+			if test.promise == "a single server is a cluster" {
 				servers = 1
 			}
 			s := &suite{T: t, cluster: newCluster(t, servers), servers: servers}
@@ -81,11 +80,11 @@ func Run(t *testing.T, newCluster func(t *testing.T, servers int) Cluster) {
 	}
 }
 
-// patience is how long anything that has to happen may take: an election after a crash,
-// with room for several that come to nothing.
+// patience is the timeout for anything that must happen: an election after a crash, with time for
+// several failed rounds.
 const patience = 30 * time.Second
 
-// suite is one test: a cluster and the recorder that sits on it.
+// suite is one test: a cluster and its recorder.
 type suite struct {
 	*testing.T
 	*Recorder
@@ -103,11 +102,11 @@ func (s *suite) crash(i int) {
 	s.End(i)
 }
 
-// reaches lets time pass until cond holds.
+// reaches advances time until cond holds.
 func (s *suite) reaches(what string, cond func() bool) {
 	s.Helper()
 	if !s.within(patience, cond) {
-		s.Fatalf("after %v %s has not come about", patience, what)
+		s.Fatalf("timed out after %v waiting for %s", patience, what)
 	}
 }
 
@@ -148,7 +147,7 @@ func (s *suite) others(than int) []int {
 	return slices.DeleteFunc(s.all(), func(i int) bool { return i == than })
 }
 
-// propose makes n proposals where server i leads, all at once.
+// propose makes n concurrent proposals on server i, the leader.
 func (s *suite) propose(i, n int) []*Proposal {
 	list := make([]*Proposal, n)
 	for k := range list {
@@ -157,12 +156,12 @@ func (s *suite) propose(i, n int) []*Proposal {
 	return list
 }
 
-// applied waits until all of the servers have applied the proposals. A log may elect at any
-// moment: what failed with the leadership that it was made in is proposed again in the next,
-// and takes the other's place in proposals.
+// applied waits until the given servers have applied the proposals. A log may hold an election at
+// any time: proposals that failed because their term ended are repeated in the next, and replaced
+// in proposals.
 func (s *suite) applied(proposals []*Proposal, by ...int) {
 	s.Helper()
-	s.reaches("that all servers apply all proposals", func() bool { return s.haveApplied(proposals, by...) })
+	s.reaches("all servers to apply all proposals", func() bool { return s.haveApplied(proposals, by...) })
 }
 
 func (s *suite) haveApplied(proposals []*Proposal, by ...int) bool {
@@ -181,7 +180,7 @@ func (s *suite) haveApplied(proposals []*Proposal, by ...int) bool {
 	return true
 }
 
-// again proposes what failed because leadership ended where somebody leads now.
+// again repeats, on the current leader, the proposals that failed because their term ended.
 func (s *suite) again(proposals []*Proposal) {
 	leads := slices.IndexFunc(s.all(), s.leads)
 	if leads < 0 {
@@ -202,18 +201,18 @@ func (s *suite) leads(i int) bool {
 	return server != nil && server.Leading > 0 && server.Leading == s.LastTerm()
 }
 
-// same fails unless the servers' states are equal to the log as far as they go.
+// same fails unless each server's state is a prefix of the log.
 func (s *suite) same(servers ...int) {
 	s.Helper()
 	for _, i := range servers {
 		if applied := s.Server(i).Applied; !slices.Equal(applied, s.Agreed()[:len(applied)]) {
-			s.Fatalf("the state of server %d is not the log", i)
+			s.Fatalf("the state of server %d differs from the log", i)
 		}
 	}
 }
 
-// fill proposes a few at a time where one of the servers leads until cond holds, and leaves
-// the logs time for what they do beside.
+// fill proposes small batches on the leader until cond holds, with pauses for the logs'
+// background work.
 func (s *suite) fill(what string, cond func() bool, among ...int) {
 	s.Helper()
 	const most, few, pause = 50_000, 50, 20 * time.Millisecond
@@ -224,7 +223,7 @@ func (s *suite) fill(what string, cond func() bool, among ...int) {
 			return
 		}
 	}
-	s.Fatalf("after %d entries %s has not come about", most, what)
+	s.Fatalf("still waiting for %s after %d entries", what, most)
 }
 
 func testOneOrder(s *suite) {
@@ -236,12 +235,12 @@ func testOneOrder(s *suite) {
 	}
 	s.applied(proposals, s.all()...)
 	s.same(s.all()...)
-	before := map[uint64]uint64{} // by term: where the proposal before stands
+	before := map[uint64]uint64{} // index of the previous proposal, by term
 	for seq := range s.lastSeq {
 		p := s.proposals[seq+1]
 		if index, ok := s.Committed(p); ok {
 			if index <= before[p.Term] {
-				s.Fatalf("%q stands at %d, and one that its leader was given before at %d", p.Data, index, before[p.Term])
+				s.Fatalf("%q is at index %d, but an earlier proposal of its term is at %d", p.Data, index, before[p.Term])
 			}
 			before[p.Term] = index
 		}
@@ -263,9 +262,9 @@ func testGainedAfterEarlier(s *suite) {
 	for range 3 {
 		leader := s.leader(s.all()...)
 		s.propose(leader, 40)
-		s.pass(time.Millisecond) // some are on their way, none is known to all
+		s.pass(time.Millisecond) // some are in flight, none has reached all servers
 		s.crash(leader)
-		s.leader(s.others(leader)...) // the recorder holds what it was given against the log
+		s.leader(s.others(leader)...) // the recorder checks the new leader's entries
 		s.start(leader)
 	}
 	s.applied(s.propose(s.leader(s.all()...), 1), s.all()...)
@@ -282,7 +281,7 @@ func testOutlives(s *suite) {
 	s.same(s.all()...)
 }
 
-// never is how far a term is away that no test comes to.
+// never is a distance in terms that no test reaches.
 const never = 1 << 20
 
 func testRefused(s *suite) {
@@ -294,7 +293,7 @@ func testRefused(s *suite) {
 		s.Propose(leader, term-1),
 		s.Propose(leader, term+never),
 	}
-	s.reaches("that all are refused", func() bool {
+	s.reaches("all proposals to be refused", func() bool {
 		return !slices.ContainsFunc(refused, func(p *Proposal) bool { return !p.Refused })
 	})
 	// The recorder fails should one of them be applied after all.
@@ -320,10 +319,10 @@ func testUnknown(s *suite) {
 		if refused < 0 {
 			return
 		}
-		// A leadership that ended before it took them, as on a machine that stands still for
-		// a moment, does know.
+		// A refusal is correct if the leadership had already ended, as it can on a machine that
+		// stalls for a moment.
 	}
-	s.Fatalf("proposal %d to a leader that was cut off was refused, time and again, by who may not know", refused)
+	s.Fatalf("a partitioned leader repeatedly refused proposal %d, although it cannot know the outcome", refused)
 }
 
 func testOneLeader(s *suite) {
@@ -336,7 +335,7 @@ func testOneLeader(s *suite) {
 			s.Fatalf("a leader of term %d after one of term %d", s.Server(next).Leading, term)
 		}
 		s.start(leader)
-		s.reaches("that the old leader hears of the new one", func() bool {
+		s.reaches("the old leader to learn of the new one", func() bool {
 			heard := s.Server(leader).Leader
 			return heard.Term > term && heard.Leader != ""
 		})
@@ -357,8 +356,8 @@ func testVerify(s *suite) {
 	old := s.leader(s.all()...)
 	term := s.Server(old).Leading
 	checks := []*Check{s.Verify(old, term), s.Verify(old, term)}
-	s.reaches("that the leader is verified", func() bool {
-		// Who leads no longer is not. Then it is the next one's turn.
+	s.reaches("the leader to be verified", func() bool {
+		// If the leader changed, verify the new one.
 		if i := slices.IndexFunc(s.all(), s.leads); i >= 0 && s.Server(i).Leading != term {
 			old, term = i, s.Server(i).Leading
 			checks = []*Check{s.Verify(old, term), s.Verify(old, term)}
@@ -367,7 +366,7 @@ func testVerify(s *suite) {
 	})
 
 	no := []*Check{s.Verify(s.others(old)[0], term), s.Verify(old, term+never)}
-	s.reaches("that who does not lead is not verified", func() bool { return no[0].Answered && no[1].Answered })
+	s.reaches("the answers to checks of non-leaders", func() bool { return no[0].Answered && no[1].Answered })
 	if no[0].OK || no[1].OK {
 		s.Fatalf("verified: a follower %v, a leader in a later term than its own %v", no[0].OK, no[1].OK)
 	}
@@ -376,7 +375,7 @@ func testVerify(s *suite) {
 	cut := s.Verify(old, term)
 	s.leader(s.others(old)...)
 	late := s.Verify(old, term)
-	s.reaches("that the old leader knows", func() bool { return cut.Answered && late.Answered })
+	s.reaches("the answers to the old leader's checks", func() bool { return cut.Answered && late.Answered })
 	if cut.OK || late.OK {
 		s.Fatalf("a leader that is cut off is verified: before the election %v, after it %v", cut.OK, late.OK)
 	}
@@ -390,7 +389,7 @@ func testTransfer(s *suite) {
 	handed := func() bool {
 		return slices.ContainsFunc(s.gains, func(g gain) bool { return g.server != old && g.term > term })
 	}
-	for range 10 { // nothing may come of a request
+	for range 10 { // a request may have no effect
 		s.cluster.Log(old).TransferLeadership()
 		if s.within(patience/10, handed) {
 			break
@@ -399,14 +398,14 @@ func testTransfer(s *suite) {
 	if !handed() {
 		s.Fatalf("server %d does not hand leadership over", old)
 	}
-	next := s.leader(s.all()...) // which it may have come back from
+	next := s.leader(s.all()...) // may be the old one again
 	s.applied(append(proposals, s.propose(next, 5)...), s.all()...)
 	s.same(s.all()...)
 }
 
 func testSnapshot(s *suite) {
 	leader := s.leader(s.all()...)
-	// A server that takes its second one has kept the first, which may take a while.
+	// A server that takes its second snapshot has stored the first, which may take a while.
 	s.fill("two snapshots of every server", func() bool {
 		return !slices.ContainsFunc(s.all(), func(i int) bool { return s.Server(i).Taken < 2 })
 	}, s.all()...)
@@ -417,12 +416,12 @@ func testSnapshot(s *suite) {
 		s.start(i)
 		s.applied(tail, i)
 		if s.Server(i).Restores == 0 {
-			s.Fatalf("server %d took a snapshot and began without one", i)
+			s.Fatalf("server %d took a snapshot but restarted without one", i)
 		}
 	}
 	s.same(s.all()...)
 
-	// Nobody asked for this: it changes nothing.
+	// An unrequested chunk is ignored.
 	s.cluster.Log(leader).SnapshotChunk(1<<40, 1, []byte("nothing"), true)
 	s.applied(s.propose(leader, 5), s.all()...)
 	s.same(s.all()...)
@@ -439,7 +438,7 @@ func testFarBehind(s *suite) {
 	s.cluster.Heal()
 	s.applied(s.propose(s.leader(s.all()...), 5), s.all()...)
 	if s.Server(away).Restores == 0 {
-		s.Fatalf("server %d was away for three snapshots and was sent all the log", away)
+		s.Fatalf("server %d missed three snapshots but was sent the whole log", away)
 	}
 	s.same(s.all()...)
 }
@@ -473,31 +472,31 @@ func testFlow(s *suite) {
 		if ahead = s.within(patience, func() bool { return s.haveApplied(proposals, s.others(busy)...) }); ahead {
 			break
 		}
-		// The log may have chosen it for its leader: then all wait for its Store.
+		// The log may have elected the busy server: then all wait for its Store.
 		s.Server(busy).Hold = false
 		s.applied(proposals, s.all()...)
 	}
 	if !ahead {
-		s.Fatalf("the other servers do not go on without a Store that is busy")
+		s.Fatalf("the other servers make no progress while one Store is busy")
 	}
 	given := func() (entries, snapshots int) {
 		for _, msg := range s.Server(busy).inbox {
 			switch msg.(type) {
 			case store.Committed:
 				entries++
-			case store.Restore: // the others may be so far ahead before it has heard of any entry
+			case store.Restore: // the others may be this far ahead before it gets any entry
 				snapshots++
 			}
 		}
 		return
 	}
-	s.reaches("that a Store that is busy is given something", func() bool {
+	s.reaches("a delivery to the busy Store", func() bool {
 		entries, snapshots := given()
 		return entries+snapshots > 0
 	})
 	s.pass(time.Second)
 	if entries, snapshots := given(); entries > MaxAhead || snapshots > 1 {
-		s.Fatalf("a Store that is busy was given %d entries and %d snapshots, want at most %d and 1", entries, snapshots, MaxAhead)
+		s.Fatalf("a busy Store was given %d entries and %d snapshots, want at most %d and 1", entries, snapshots, MaxAhead)
 	}
 	s.Server(busy).Hold = false
 	s.applied(proposals, busy)

@@ -124,7 +124,7 @@ func TestADrainedMemberGetsNoWork(t *testing.T) {
 	waits := func() {
 		t.Helper()
 		r.until("reason to wait", func() bool {
-			return strings.Contains(r.must("GET", "/v1/executions?job=later", nil), "every member that matches drains, and is given no new work: n1")
+			return strings.Contains(r.must("GET", "/v1/executions?job=later", nil), "every matching member is draining: n1")
 		})
 	}
 	waits()

@@ -48,7 +48,7 @@ func TestDefinitionsThatAreNone(t *testing.T) {
 		"- name: a\n  retry: {tries: 3}\n":       `a.yml:2:11: unknown field "tries"`,
 		"name: a\nretries: many\n":               `a.yml:2:10: retries: "many": expected a whole number`,
 		"- name: a\n  timeout: 5 moments\n":      `a.yml:2:12: timeout: "5 moments": expected a duration such as 90s, 10m, 1h30m or 2d`,
-		"name: a\nexecutor_config: {env: [1]}\n": "a.yml:2:18: executor_config: env: a number, true, false or null has no name",
+		"name: a\nexecutor_config: {env: [1]}\n": "a.yml:2:18: executor_config: env: an entry must be a string or an object",
 		"just words\n":                           "a.yml:1:1: expected a job or a list of jobs",
 		"- backup\n":                             "a.yml:1:3: expected the fields of a job, such as name: hello",
 		"jobs:\n  a: {schedule: x}\n":            "a.yml:2:3: jobs: expected a list: begin each job with - name: and its name",

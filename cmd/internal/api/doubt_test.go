@@ -109,7 +109,7 @@ func TestTwoCommandsAreRefused(t *testing.T) {
 func TestWhatIsIgnoredIsTold(t *testing.T) {
 	for text, want := range map[string]string{
 		"schedule: '@daily'\nparent_job: b":                                     "schedule: ignored, as parent_job says when the job runs; with needs: [{job: b}]",
-		"schedule: '@daily'\nneeds: [{job: b}]":                                 "schedule: beside needs it means or",
+		"schedule: '@daily'\nneeds: [{job: b}]":                                 "schedule: combined with needs",
 		"parent_job: b":                                                         "",
 		"needs: [{job: b}]":                                                     "",
 		"schedule: '@daily'\nexecutor: http\ncommand: date":                     "command: ignored, as the executor is http",

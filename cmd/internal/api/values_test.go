@@ -101,8 +101,8 @@ func TestProcessorsOptionsToo(t *testing.T) {
 func TestOptionsOfNoUse(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"executor_config": "date"}`:                            `line 1, column 21: executor_config: found a JSON string: expected an object of texts`,
-		`{"executor_config": {"env": [1]}}`:                      `executor_config: env: a number, true, false or null has no name`,
-		`{"executor_config": {"headers": {"A": {"B": "C"}}}}`:    `executor_config: headers: "A": expected a text, a number, true or false`,
+		`{"executor_config": {"env": [1]}}`:                      `executor_config: env: an entry must be a string or an object`,
+		`{"executor_config": {"headers": {"A": {"B": "C"}}}}`:    `executor_config: headers: "A": expected a string, a number, true or false`,
 		`{"processors": {"log": {"forward": true}, "x": "yes"}}`: `processors: found a JSON string: expected an object of texts`,
 	} {
 		if _, err := Decode([]byte(body), new(Job)); orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), want) {

@@ -14,7 +14,7 @@ func TestExplain(t *testing.T) {
 	due := time.Date(2026, 12, 1, 3, 0, 0, 0, time.UTC)
 	at := func(s int) int64 { return due.Add(time.Duration(s) * time.Second).UnixNano() }
 	job := orrery.Job{Name: "a", Executor: "shell", Overlap: orrery.OverlapSkip, Retry: orrery.Retry{Max: 2}, StartDeadline: 5 * time.Second, Tags: map[string]string{"role": "db"}}
-	const drains = "every member that matches drains, and is given no new work: h3."
+	const drains = "every matching member is draining: h3."
 	members := []orrery.Candidate{
 		{Member: "h1", Tags: map[string]string{"role": "web"}}, {Member: "h2", Tags: map[string]string{"role": "db"}, Executors: []string{"http"}},
 		{Member: "h3", Tags: map[string]string{"role": "db"}, Drains: true},
@@ -63,7 +63,7 @@ func TestExplain(t *testing.T) {
 	for _, m := range Explain(&orrerypb.ExecutionRecord{Ready: true}, job, orrery.ClusterConfig{}, members).Members {
 		lacks = append(lacks, m.Name+" "+m.Against)
 	}
-	const want = "h1 lacks the tag role=db; it has role=web\nh2 lacks the executor shell\nh3 drains"
+	const want = "h1 lacks the tag role=db; it has role=web\nh2 lacks the executor shell\nh3 is draining"
 	if got := strings.Join(lacks, "\n"); got != want {
 		t.Errorf("of the members it says\n%s\nwant\n%s", got, want)
 	}

@@ -89,7 +89,7 @@ func TestCallsEndAsTheyAreAnswered(t *testing.T) {
 		"a url of a file":              {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected one such as https://host/path"},
 		"no such method":               {map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`},
 		"headers as lines":             {map[string]string{"url": "/echo", "headers": "X-Own: y"}, "", "own=y"},
-		"a header, no name":            {map[string]string{"url": "/ok", "headers": `[": y"]`}, "start_failed", "headers: entry 1 has no name"},
+		"a header, no name":            {map[string]string{"url": "/ok", "headers": `[": y"]`}, "start_failed", "headers: entry 1 has no valid header name"},
 		"a duration":                   {map[string]string{"url": "/ok", "timeout": "10s"}, "", "all is well"},
 		"timeout, no span":             {map[string]string{"url": "/ok", "timeout": "soon"}, "start_failed", `timeout "soon": expected a duration`},
 		"a class of codes":             {map[string]string{"url": "/status/404", "expectCode": "2xx,404"}, "", ""},

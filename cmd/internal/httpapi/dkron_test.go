@@ -87,7 +87,7 @@ func TestADisabledJobIsWrittenThoughItDoesNotRun(t *testing.T) {
 	w := newWorld(t)
 	for range 2 {
 		r := w.a.ask("POST", "/v1/jobs?runoncreate", job("off", "true", `"disabled":true,"compat":"dkron"`)).want(201, `"name":"off"`)
-		if text := r.header.Get("Warning"); !strings.Contains(text, "is disabled, and has compat: dkron") {
+		if text := r.header.Get("Warning"); !strings.Contains(text, "is disabled; with compat: dkron") {
 			t.Errorf("warned %q", text)
 		}
 	}

@@ -39,7 +39,7 @@ func TestPagesOfAListThatMoves(t *testing.T) {
 				limit = math.MaxInt32
 			}
 			if start > uint64(len(list)) {
-				return nil, 0, orrery.Invalidf("list: start %d lies behind the %d found", start, len(list))
+				return nil, 0, orrery.Invalidf("list: start %d is past the %d results", start, len(list))
 			}
 			page := slices.Clone(list[start:min(start+limit, uint64(len(list)))])
 			if len(page) > fits+1 { // a page of one and its overlap always fit

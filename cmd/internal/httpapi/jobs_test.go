@@ -171,7 +171,7 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 	} {
 		warnings := strings.Join(r.header.Values("Warning"), "\n")
 		for _, name := range []string{"slack", "splunk"} {
-			if !strings.Contains(warnings, `job a: processors: \"`+name+`\" is not part of this release: it only works on members with a plugin of that name`) {
+			if !strings.Contains(warnings, `job a: processors: \"`+name+`\" is not built in: it only works on members with a plugin of that name`) {
 				t.Errorf("the warnings are %s", warnings)
 			}
 		}

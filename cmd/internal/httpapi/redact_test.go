@@ -77,7 +77,7 @@ func TestWhatWasReadWithoutSecretsIsNotWrittenBack(t *testing.T) {
 	read, write := "Authorization: Bearer "+secret+"read", "Authorization: Bearer "+secret+"write"
 	w.a.ask("POST", "/v1/jobs", secretive, write).want(201, "")
 	shown := w.a.ask("GET", "/v1/jobs/a", "", read).want(200, "").body
-	const why = "in place of a secret, for it was read with a token that may not write"
+	const why = "instead of a secret, because the job was read without the write scope"
 	w.a.ask("POST", "/v1/jobs", shown, write).want(400, why)
 	w.a.ask("PUT", "/v1/jobs/a", shown, write).want(400, why)
 	w.a.ask("POST", "/v1/jobs:apply", "["+shown+"]", write).want(400, why)

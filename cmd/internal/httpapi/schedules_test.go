@@ -32,7 +32,7 @@ func TestAScheduleIsChecked(t *testing.T) {
 		t.Errorf("no due time in a year is marked as shifted: %v", got.Next)
 	}
 	check(w, "0 0 1 1 *").want(200, "UTC") // the cluster's zone
-	check(w, "*/7 * * * *").want(200, "starts over each hour")
+	check(w, "*/7 * * * *").want(200, "restarts each hour")
 	check(w, "@at 2001-01-01T00:00:00Z").want(200, `"next":[]`)
 	check(w, "").want(400, "schedule: missing")
 	check(w, "@daily", "timezone", "Berlin").want(400, "Berlin")

@@ -182,9 +182,9 @@ func TestParseHeaders(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"s3cret":                   `header 2: expected "Name: value"`,
-		"X-Token: s3cret\nEvil: 1": `header 2: ["X-Token"]: its value has a line break or another control character`,
+		"X-Token: s3cret\nEvil: 1": `header 2: ["X-Token"]: the value contains a line break or another control character`,
 		"X Token: s3cret":          `header 2:  "X Token": expected a name of letters, digits and '-'`,
-		"X-Job: {{.Job}}":          `header 2: ["X-Job"]: {{.Job}} is nothing that is known of an execution`,
+		"X-Job: {{.Job}}":          `header 2: ["X-Job"]: {{.Job}} is not a field of an execution`,
 	} {
 		if _, err := ParseHeaders([]string{"A: b", line}); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %s", line, err, want)

@@ -607,7 +607,7 @@ func TestBackupIsRestored(t *testing.T) {
 
 			damaged := append(bytes.Clone(backup.Bytes()), "more"...)
 			err := do("the restore of a damaged backup", func(l *Log) error { return l.Restore(ctx, bytes.NewReader(damaged), false) })
-			if orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), "more bytes behind the trailer") {
+			if orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), "unexpected data after the trailer") {
 				t.Errorf("a damaged backup: %v", err)
 			}
 			if diff := cmp.Diff(before, states[0].state.Meta(), protocmp.Transform()); diff != "" {
