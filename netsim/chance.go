@@ -10,9 +10,9 @@ import (
 // Million is the denominator of all probabilities, which are integers in parts per million.
 const Million = 1_000_000
 
-// Stream returns the random numbers for the concern called name under seed. Streams of one seed are
-// independent, so a concern that is new or draws more does not affect the others. The same arguments give
-// the same stream on every machine and in every release; saved scenarios rely on it.
+// Stream returns the random stream called name under seed. Streams of one seed are independent, so adding a stream or
+// drawing more from one does not affect the others. The same arguments give the same stream on every machine and in
+// every release; saved scenarios rely on that.
 func Stream(seed uint64, name string) *rand.Rand { return rand.New(Source(seed, name)) }
 
 // Source returns the source of [Stream], for callers that want to restart it later.
@@ -26,8 +26,8 @@ func Source(seed uint64, name string) *rand.PCG {
 	for _, b := range []byte(name) {
 		hash = (hash ^ uint64(b)) * prime
 	}
-	// Scatter the seed before combining it with the hash. People use nearby seeds, and FNV gives nearby hashes
-	// to names that differ only in the last letter.
+	// Scatter the seed before combining it with the hash: seeds are often consecutive, and FNV gives nearby hashes to
+	// names that differ only in the last letter.
 	state := scatter(seed+golden) ^ hash
 	hi := state + golden
 	lo := hi + golden
@@ -48,15 +48,15 @@ func PPM(r *rand.Rand, ppm uint32) bool { return hits(r.Uint64(), ppm) }
 // again and so changes everything that follows. It panics if n is 0.
 func Below(r *rand.Rand, n uint64) uint64 {
 	if n == 0 {
-		panic("netsim: no number is below 0")
+		panic("netsim: Below(0): want a positive bound")
 	}
 	return scale(r.Uint64(), n)
 }
 
 // Between returns a duration in [lo, hi], which may be negative. It draws once. It panics if hi < lo.
 func Between(r *rand.Rand, lo, hi time.Duration) time.Duration {
-	if hi < lo || hi-lo < 0 { // the second: a width beyond 292 years
-		panic(fmt.Sprintf("netsim: nothing is between %v and %v", lo, hi))
+	if hi < lo || hi-lo < 0 { // hi-lo overflows beyond 292 years
+		panic(fmt.Sprintf("netsim: invalid range %v..%v", lo, hi))
 	}
 	return within(r.Uint64(), Range{lo, hi})
 }

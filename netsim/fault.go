@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Any, as an end of a [Link] with a fault, stands for every endpoint except the other end, including
-// endpoints that come up later.
+// Any, as an end of a fault's [Link], matches every endpoint except the other end, including endpoints that come up later.
 const Any = "*"
 
 // Link is one direction between two endpoints.
@@ -50,7 +49,7 @@ func (a Noise) minus(b Noise) Noise {
 	return Noise{a.Drop - b.Drop, a.Duplicate - b.Duplicate, a.Corrupt - b.Corrupt, Range{a.Delay.Lo - b.Delay.Lo, a.Delay.Hi - b.Delay.Hi}}
 }
 
-// fault is a fault on some links. Faults have names, so that overlapping ones can end independently.
+// fault affects a set of links. Faults have names, so that overlapping ones can end independently.
 type fault struct {
 	name  string
 	cut   bool
@@ -61,12 +60,12 @@ type fault struct {
 	wild  []Link // links with Any, which also match new endpoints
 }
 
-// Cut loses every frame that is sent or would arrive on the links, until [Net.Mend] ends the fault called
-// name. It panics if there is already a fault with that name.
+// Cut drops every frame that is sent or would arrive on the links, until [Net.EndFault] is called with name. It
+// panics if the name is in use.
 func (n *Net) Cut(name string, links ...Link) { n.begin(&fault{name: name, cut: true}, links) }
 
-// Partition cuts all links between different sides in both directions, until [Net.Mend] ends the fault
-// called name. Endpoints on no side are not affected.
+// Partition cuts all links between different sides in both directions, until [Net.EndFault] is called with name.
+// Endpoints on no side are not affected.
 func (n *Net) Partition(name string, sides ...[]string) {
 	var links []Link
 	for i, a := range sides {
@@ -79,30 +78,30 @@ func (n *Net) Partition(name string, sides ...[]string) {
 	n.Cut(name, links...)
 }
 
-// Clog holds every frame that would arrive on the links, until [Net.Mend] ends the fault called name and
-// returns them. It panics if there is already a fault with that name.
+// Clog holds every frame that would arrive on the links, until [Net.EndFault] is called with name and returns them.
+// It panics if the name is in use.
 func (n *Net) Clog(name string, links ...Link) { n.begin(&fault{name: name, clog: true}, links) }
 
-// MaxThin is the size in bytes of the largest frame that passes a narrowed link: what fits into one packet of a tunnel.
+// MaxThin is the size in bytes of the largest frame that passes a narrowed link: a typical tunnel MTU.
 const MaxThin = 1400
 
-// Narrow loses every frame larger than [MaxThin] that is sent on the links, until [Net.Mend] ends the fault called name. Routers
-// do so that drop packets which are too large for the next link without a word. It panics if there is already a fault with that name.
+// Narrow drops every frame larger than [MaxThin] that is sent on the links, like an MTU black hole, until
+// [Net.EndFault] is called with name. It panics if the name is in use.
 func (n *Net) Narrow(name string, links ...Link) { n.begin(&fault{name: name, thin: true}, links) }
 
-// Disturb adds noise to the links until [Net.Mend] ends the fault called name. It panics if there is
-// already a fault with that name or if noise is invalid.
+// Disturb adds noise to the links until [Net.EndFault] is called with name. It panics if the name is in use or noise
+// is invalid.
 func (n *Net) Disturb(name string, noise Noise, links ...Link) {
 	noise.Delay.check("delay")
 	if max(noise.Drop, noise.Duplicate, noise.Corrupt) > Million {
-		panic(fmt.Sprintf("netsim: noise %+v is more than certain: want at most %d in a million", noise, Million))
+		panic(fmt.Sprintf("netsim: invalid noise %+v: want probabilities of at most %d", noise, Million))
 	}
 	n.begin(&fault{name: name, noise: noise}, links)
 }
 
-// Mend ends the fault called name, whatever its kind, and appends to dst the frames that no clog holds any
-// longer, due now. It is a no-op if there is no such fault, as it may have been healed before.
-func (n *Net) Mend(dst []Delivery, now time.Duration, name string) []Delivery {
+// EndFault ends the fault called name, of any kind, and appends to dst the frames that are no longer held, due now.
+// It is a no-op if there is no such fault, because it may have been healed already.
+func (n *Net) EndFault(dst []Delivery, now time.Duration, name string) []Delivery {
 	i := slices.IndexFunc(n.faults, func(f *fault) bool { return f.name == name })
 	if i < 0 {
 		return dst
@@ -115,9 +114,15 @@ func (n *Net) Mend(dst []Delivery, now time.Duration, name string) []Delivery {
 	return dst
 }
 
-// Heal removes every fault from the links, and returns held frames like [Net.Mend]. The faults remain on
-// other links, keep their names until they are mended, and still apply to new endpoints if they are on
-// [Any].
+// Mend ends the fault called name.
+//
+// Deprecated: Use [Net.EndFault].
+func (n *Net) Mend(dst []Delivery, now time.Duration, name string) []Delivery {
+	return n.EndFault(dst, now, name)
+}
+
+// Heal removes every fault from the links, and returns held frames like [Net.EndFault]. The faults remain on other
+// links, keep their names until they are ended, and still apply to new endpoints if they are on [Any].
 func (n *Net) Heal(dst []Delivery, now time.Duration, links ...Link) []Delivery {
 	healed, _ := n.resolve(links)
 	for _, f := range n.faults {
@@ -135,12 +140,12 @@ func (n *Net) Heal(dst []Delivery, now time.Duration, links ...Link) []Delivery 
 // HealAll ends all faults. Endpoints that are down stay down.
 func (n *Net) HealAll(dst []Delivery, now time.Duration) []Delivery {
 	for len(n.faults) > 0 {
-		dst = n.Mend(dst, now, n.faults[0].name)
+		dst = n.EndFault(dst, now, n.faults[0].name)
 	}
 	return dst
 }
 
-// Faults returns the names of the current faults, in the order in which they began.
+// Faults returns the names of the current faults, oldest first.
 func (n *Net) Faults() []string {
 	names := make([]string, len(n.faults))
 	for i, f := range n.faults {
@@ -159,17 +164,17 @@ func (n *Net) Connected(from, to string) bool {
 
 func (n *Net) begin(f *fault, links []Link) {
 	if slices.Contains(n.Faults(), f.name) {
-		panic(fmt.Sprintf("netsim: fault %q is on already: mend it first or give this one another name", f.name))
+		panic(fmt.Sprintf("netsim: fault %q is already active: end it first or use another name", f.name))
 	}
 	f.links, f.wild = n.resolve(links)
 	for _, on := range f.links {
-		n.lay(f, on)
+		n.apply(f, on)
 	}
 	n.faults = append(n.faults, f)
 }
 
-// lay applies f to one link; lift removes it.
-func (n *Net) lay(f *fault, on pair) {
+// apply applies f to one link; lift removes it.
+func (n *Net) apply(f *fault, on pair) {
 	l := n.link(on)
 	if f.cut {
 		l.cuts++
@@ -204,7 +209,7 @@ func (n *Net) lift(dst []Delivery, now time.Duration, f *fault, on pair) []Deliv
 
 // resolve returns the existing links, sorted and without duplicates, and the links with Any.
 func (n *Net) resolve(links []Link) (known []pair, wild []Link) {
-	for _, l := range links { // two passes, because naming an endpoint may add it, and a wild link covers all
+	for _, l := range links { // first pass: naming an endpoint may add it, and a wildcard must match it
 		for _, name := range [...]string{l.From, l.To} {
 			if name != Any {
 				n.intern(name)
@@ -239,12 +244,12 @@ func (n *Net) matching(name string) []int32 {
 	return all
 }
 
-// welcome applies a fault on Any to the links of a new endpoint.
-func (n *Net) welcome(f *fault, newcomer int32) {
+// extend applies a fault on Any to the links of a new endpoint.
+func (n *Net) extend(f *fault, added int32) {
 	all, _ := n.resolve(f.wild)
 	for _, on := range all {
-		if on.from == newcomer || on.to == newcomer {
-			n.lay(f, on)
+		if on.from == added || on.to == added {
+			n.apply(f, on)
 			f.links = append(f.links, on)
 		}
 	}

@@ -1,23 +1,23 @@
-// Package netsim simulates a network that misbehaves, always in the same way for the same seed.
+// Package netsim simulates a faulty network, deterministically for a given seed.
 //
-// It is a data structure without a clock, goroutines or randomness of its own; the caller supplies time and
-// random numbers. The owner of the event queue (the world in package sim) calls [Net.Send] to get the
-// deliveries of a frame, schedules them by (time, order of return), and calls [Net.Arrives] for the verdict
-// on each one when it is due.
+// It is a pure data structure with no clock, goroutines or random source; the caller supplies time and random
+// numbers. The owner of the event queue (the world in package sim) calls [Net.Send] to get a frame's deliveries,
+// schedules them by time and then by order of return, and calls [Net.Arrives] for the verdict on each one when it is
+// due.
 //
 // Code on top of this package must cope with all of this:
 //
-//   - a frame takes time: a latency from a range, sometimes from a long tail, and more when earlier
-//     frames fill the bandwidth;
+//   - a frame is delayed by a latency from a range, sometimes from a long tail, and further when earlier frames use
+//     up the bandwidth;
 //   - it is dropped silently;
 //   - it is duplicated; the second copy arrives with the first or any time later;
-//   - it is delayed further; packets are then overtaken, while a stream makes everything behind it wait;
+//   - it is delayed by noise; packets are then overtaken, while a stream blocks everything behind it;
 //   - a bit is flipped, in one copy or in both ([Unseal] detects it);
-//   - a cut loses it, when it is sent or when it would arrive. Cuts have a direction, so A may hear B while B
-//     does not hear A. They can overlap and end independently;
+//   - a cut drops it, when it is sent or when it would arrive. Cuts are directional, so A may reach B while B does
+//     not reach A. They can overlap and end independently;
 //   - a clog holds it back and later releases it in one burst with everything else held there;
-//   - the queue of its link is full and refuses it, bulk sooner than control;
-//   - its receiver crashes: frames for the earlier life never reach the next one;
+//   - its link's queue is full and rejects it, bulk frames sooner than control frames;
+//   - its receiver crashes: stream frames for one life (run) of an endpoint never reach the next;
 //   - its sender crashes: frames already on the wire still arrive, perhaps after frames of its next life.
 //
 // The network never delivers a frame that was not sent, before it was sent, more than twice, or across a
@@ -36,15 +36,15 @@ import (
 
 // Config describes every link without faults. The zero value is a perfect network: instant and unlimited.
 type Config struct {
-	// Latency is the range from which the time on the wire is drawn uniformly.
+	// Latency is the range from which a frame's transit time is drawn uniformly.
 	Latency Range
-	// TailPPM of a million frames take TailTimes their drawn latency.
+	// With a probability of TailPPM, a frame's latency is multiplied by TailTimes.
 	TailPPM   uint32
 	TailTimes int
-	// Bandwidth of each link in bytes a second; 0 is unbounded.
+	// Bandwidth of each link in bytes per second; 0 is unlimited.
 	Bandwidth int64
-	// MaxQueue limits the deliveries in progress on one link, including held ones; 0 is unlimited. Bulk is
-	// refused at three quarters of it, which leaves room for control.
+	// MaxQueue limits the deliveries in flight on one link, including held ones; 0 is unlimited. Bulk frames are
+	// rejected at three quarters of it, to leave space for control frames.
 	MaxQueue int
 }
 
@@ -56,7 +56,7 @@ func LAN() Config {
 		// on a link this fast: 20 ms to 200 ms.
 		TailPPM:   1_000,
 		TailTimes: 100,
-		// A gigabit a second: a snapshot of 100 MB takes most of a second, long enough to be in the way.
+		// 1 Gbit/s: a snapshot of 100 MB takes most of a second, long enough to delay other traffic.
 		Bandwidth: 125_000_000,
 		// More than a healthy member ever needs, but few enough to fill up during a clog of seconds.
 		MaxQueue: 4_096,
@@ -78,7 +78,7 @@ type Net struct {
 	index  map[string]int32 // name to index in ends
 	ends   []endpoint
 	links  [][]link // by sender, then receiver; square
-	faults []*fault // in the order in which they began
+	faults []*fault // oldest first
 	stats  Stats
 	held   int // frames held by clogs
 }
@@ -98,7 +98,7 @@ func New(config Config) *Net {
 		panic(fmt.Sprintf("netsim: negative number in %+v", config))
 	}
 	if config.TailPPM > 0 && config.TailTimes == 0 {
-		panic(fmt.Sprintf("netsim: %d frames in a million have a tail of 0 times their latency: want at least 1", config.TailPPM))
+		panic(fmt.Sprintf("netsim: TailPPM is %d, but TailTimes is 0: want at least 1", config.TailPPM))
 	}
 	return &Net{config: config, index: make(map[string]int32)}
 }
@@ -124,8 +124,7 @@ func (n *Net) IsUp(name string) bool {
 	return ok && n.ends[i].up
 }
 
-// intern returns the index of name, and makes room for its links if it is new. Faults on [Any] apply to the
-// new endpoint too.
+// intern returns the index of name, and adds its links if it is new. Faults on [Any] apply to the new endpoint too.
 func (n *Net) intern(name string) int32 {
 	if i, ok := n.index[name]; ok {
 		return i
@@ -141,7 +140,7 @@ func (n *Net) intern(name string) int32 {
 	}
 	n.links = append(n.links, make([]link, len(n.ends)))
 	for _, f := range n.faults {
-		n.welcome(f, i)
+		n.extend(f, i)
 	}
 	return i
 }
@@ -188,15 +187,15 @@ type Stats struct {
 	Corrupt  uint64           // copies with a flipped bit
 }
 
-// UnderWay returns the number of deliveries in progress, including held ones.
+// UnderWay returns the number of deliveries in flight, including held ones.
 func (s Stats) UnderWay() uint64 {
-	promised := s.Sends[Sent] + s.Doubled
+	inFlight := s.Sends[Sent] + s.Doubled
 	for v, count := range s.Arrivals {
 		if Verdict(v) != Held {
-			promised -= count
+			inFlight -= count
 		}
 	}
-	return promised
+	return inFlight
 }
 
 // Stats returns the counts so far.
@@ -209,8 +208,8 @@ type Frame struct {
 
 	// Bulk marks data that may wait, such as output and snapshots. Control frames go first.
 	Bulk bool
-	// Packet marks a frame that travels alone, as over UDP: without order or connection, to whatever endpoint is
-	// up under the name when it arrives. Other frames travel in streams, as over TCP.
+	// Packet marks a datagram, as over UDP: it is unordered, and goes to whichever life of the endpoint is up when it
+	// arrives. Other frames travel in streams, as over TCP.
 	Packet bool
 
 	// Bytes must not be changed after sending, by the sender or a receiver, because both copies of a duplicated
@@ -230,7 +229,7 @@ type Delivery struct {
 
 	on    pair
 	conn  connection
-	burst uint32 // number of the burst from a clog that it belongs to, which goes before other frames of that time; 0: none
+	burst uint32 // the clog release that it belongs to, which precedes other frames due at that time; 0 if none
 }
 
 // castagnoli is the polynomial of iSCSI and ext4. A 32-bit CRC detects every single flipped bit and every burst
@@ -245,17 +244,16 @@ const SealSize = crc32.Size
 // Seal appends the checksum for [Unseal] to b. Like append, it may write into b's spare capacity.
 func Seal(b []byte) []byte { return SealFor(0, b) }
 
-// Unseal returns the sealed bytes without copying, or an error if [Seal] did not return this value.
+// Unseal verifies and strips the checksum that [Seal] appended, without copying.
 func Unseal(sealed []byte) ([]byte, error) { return UnsealFor(0, sealed) }
 
-// SealFor seals b so that only [UnsealFor] with the same cluster accepts it, by including the cluster's number
-// in the checksum. It stands for the secret that real clusters share.
+// SealFor seals b so that only [UnsealFor] with the same cluster number accepts it. The number stands in for the
+// secret that the members of a real cluster share.
 func SealFor(cluster uint32, b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Update(cluster, castagnoli, b))
 }
 
-// UnsealFor returns the bytes sealed for the cluster without copying, or an error if [SealFor] did not return
-// this value for it.
+// UnsealFor verifies and strips the checksum that [SealFor] appended for the same cluster, without copying.
 func UnsealFor(cluster uint32, sealed []byte) ([]byte, error) {
 	end := len(sealed) - SealSize
 	if end < 0 {

@@ -261,7 +261,7 @@ func (m *machine) Partition(t *rapid.T) {
 	m.faults = append(m.faults, f)
 }
 
-func (m *machine) Mend(t *rapid.T) {
+func (m *machine) EndFault(t *rapid.T) {
 	if len(m.faults) == 0 {
 		return
 	}
@@ -336,7 +336,7 @@ func TestNetAgainstModel(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"send": m.Send, "send more": m.Send, "send still more": m.Send,
 			"run": m.Run, "jump": m.Jump, "step": m.Step, "step more": m.Step,
-			"begin": m.Begin, "partition": m.Partition, "mend": m.Mend, "heal": m.Heal,
+			"begin": m.Begin, "partition": m.Partition, "mend": m.EndFault, "heal": m.Heal,
 			"down": m.Down, "up": m.Up,
 			"": m.Check,
 		})

@@ -14,7 +14,7 @@ type link struct {
 
 	conn      connection
 	lanes     [2]lane
-	underWay  int        // returned by Send and not yet passed to Arrives
+	inFlight  int        // returned by Send and not yet passed to Arrives
 	held      []Delivery // by a clog, in order of arrival
 	burst     uint32     // number of releases from clogs
 	returning int        // frames of the last burst that have not arrived yet
@@ -39,14 +39,14 @@ type pair struct{ from, to int32 }
 
 func (n *Net) link(p pair) *link { return &n.links[p.from][p.to] }
 
-// dice has all the random numbers that a frame can need. They are drawn first, so that no setting, fault
-// or fate of one frame affects the next.
+// dice holds all the random numbers that a frame can need. They are drawn up front, so that no setting, fault or
+// outcome of one frame affects the next.
 type dice struct {
 	drop, double uint64
 	copies       [2]struct{ latency, tail, delay, corrupt, bit uint64 }
 }
 
-func throw(r *rand.Rand) (d dice) {
+func roll(r *rand.Rand) (d dice) {
 	d.drop, d.double = r.Uint64(), r.Uint64()
 	for i := range d.copies {
 		c := &d.copies[i]
@@ -59,7 +59,7 @@ func throw(r *rand.Rand) (d dice) {
 // the verdict is not [Sent]. Deliveries due at the same time must be handled in the order in which the
 // network returned them. Each call draws the same number of times from chance.
 func (n *Net) Send(dst []Delivery, now time.Duration, chance *rand.Rand, f Frame) ([]Delivery, Verdict) {
-	d := throw(chance)
+	d := roll(chance)
 	on, v := n.admit(f)
 	if v == Sent {
 		dst, v = n.carry(dst, now, &d, on, f)
@@ -77,9 +77,9 @@ func (n *Net) admit(f Frame) (pair, Verdict) {
 	}
 	on := pair{i, j}
 	from, to, l := &n.ends[i], &n.ends[j], n.link(on)
-	room := n.config.MaxQueue
+	limit := n.config.MaxQueue
 	if f.Bulk {
-		room -= room / 4
+		limit -= limit / 4
 	}
 	switch {
 	case !from.known || !to.known:
@@ -88,13 +88,13 @@ func (n *Net) admit(f Frame) (pair, Verdict) {
 		return on, Down
 	case l.cuts > 0, l.thins > 0 && len(f.Bytes) > MaxThin:
 		return on, Cut
-	case room > 0 && l.underWay >= room:
+	case limit > 0 && l.inFlight >= limit:
 		return on, Full
 	}
 	return on, Sent
 }
 
-// carry sends an admitted frame over the wire, according to its dice.
+// carry sends an admitted frame over the wire, as its dice decide.
 func (n *Net) carry(dst []Delivery, now time.Duration, d *dice, on pair, f Frame) ([]Delivery, Verdict) {
 	l := n.link(on)
 	if conn := (connection{n.ends[on.from].life, n.ends[on.to].life}); conn != l.conn {
@@ -105,13 +105,13 @@ func (n *Net) carry(dst []Delivery, now time.Duration, d *dice, on pair, f Frame
 	if f.Bulk {
 		class = bulk
 	}
-	gone := l.transmit(now, class, n.cost(len(f.Bytes)))
+	departure := l.transmit(now, class, n.cost(len(f.Bytes)))
 	if hits(d.drop, l.noise.Drop) { // lost on the wire, so it still used bandwidth
 		return dst, Dropped
 	}
 
 	first := n.copyOf(f, d, 0, on)
-	first.At += gone
+	first.At += departure
 	if !f.Packet {
 		first.At = max(first.At, l.lanes[class].last)
 		l.lanes[class].last = first.At
@@ -123,9 +123,9 @@ func (n *Net) carry(dst []Delivery, now time.Duration, d *dice, on pair, f Frame
 		second.Double = true
 		dst = append(dst, second)
 		n.stats.Doubled++
-		l.underWay++
+		l.inFlight++
 	}
-	l.underWay++
+	l.inFlight++
 	return dst, Sent
 }
 
@@ -155,8 +155,8 @@ func (n *Net) cost(size int) time.Duration {
 	return time.Duration(int64(size) * int64(time.Second) / n.config.Bandwidth)
 }
 
-// transmit returns when a frame with the given cost has been sent. Control goes before waiting bulk, which
-// is delayed accordingly.
+// transmit returns when a frame with the given cost has left the sender. Control frames overtake queued bulk frames,
+// which are delayed accordingly.
 func (l *link) transmit(now time.Duration, class int, cost time.Duration) time.Duration {
 	first, later := &l.lanes[control].free, &l.lanes[bulk].free
 	if class == bulk {
@@ -175,28 +175,28 @@ func (l *link) transmit(now time.Duration, class int, cost time.Duration) time.D
 // delivery for the same time, behind earlier frames that are just being released from a clog.
 func (n *Net) Arrives(dst []Delivery, now time.Duration, d Delivery) ([]Delivery, Verdict) {
 	l := n.link(d.on)
-	if now < d.At || l.underWay == 0 {
-		panic(fmt.Sprintf("netsim: frame %d is due once at %v, was judged again or early at %v", d.Frame.ID, d.At, now))
+	if now < d.At || l.inFlight == 0 {
+		panic(fmt.Sprintf("netsim: frame %d is due at %v, but Arrives was called early or twice, at %v", d.Frame.ID, d.At, now))
 	}
-	if l.behind(&d) {
+	if l.queueBehindBurst(&d) {
 		d.At = now
 		n.stats.Arrivals[Held]++
 		return append(dst, d), Held
 	}
-	v := n.judge(l, &d)
+	v := n.verdict(l, &d)
 	n.stats.Arrivals[v]++
 	if v == Held {
 		l.held = append(l.held, d)
 		n.held++
 	} else {
-		l.underWay--
+		l.inFlight--
 	}
 	return dst, v
 }
 
-// behind reports whether d must wait for frames that are just being released from a clog, and if so adds
-// it after them. Otherwise d, which was scheduled first, would overtake them.
-func (l *link) behind(d *Delivery) bool {
+// queueBehindBurst reports whether d must wait for frames that a clog is releasing, and if so queues it after them.
+// Otherwise d, which was scheduled first, would overtake them.
+func (l *link) queueBehindBurst(d *Delivery) bool {
 	if l.returning == 0 {
 		return false
 	}
@@ -209,7 +209,7 @@ func (l *link) behind(d *Delivery) bool {
 	return true
 }
 
-func (n *Net) judge(l *link, d *Delivery) Verdict {
+func (n *Net) verdict(l *link, d *Delivery) Verdict {
 	to := &n.ends[d.on.to]
 	switch {
 	case l.clogs > 0:
@@ -224,8 +224,8 @@ func (n *Net) judge(l *link, d *Delivery) Verdict {
 	return Delivered
 }
 
-// release returns everything a clog held, all at once. If an earlier burst was clogged again before all of
-// it had arrived, the rest of it follows this one.
+// release returns all frames that a clog held, as one burst. If an earlier burst was clogged again before all of it
+// had arrived, its remainder follows this one.
 func (l *link) release(dst []Delivery, now time.Duration) []Delivery {
 	if len(l.held) == 0 {
 		return dst

@@ -64,7 +64,7 @@ func (w *world) send(f Frame) Verdict {
 
 func (w *world) mend(name string) {
 	w.t.Helper()
-	w.file(w.net.Mend(nil, w.now, name))
+	w.file(w.net.EndFault(nil, w.now, name))
 }
 
 // run lets time pass until then.

@@ -9,19 +9,19 @@ import (
 type state uint8
 
 const (
-	opening   state = iota // we sent a SYN
-	answering              // we had a SYN and answered it
-	open                   // both ends know of it; either may have finished sending
-	gone                   // no more segments: finished, failed or closed
+	synSent     state = iota // we sent a SYN
+	synReceived              // we received a SYN and answered it
+	open                     // either end may have finished sending
+	gone                     // no more segments: finished, failed or closed
 )
 
-// never is a deadline that does not come.
+// never is an infinite deadline.
 const never = time.Duration(1<<63 - 1)
 
 // Conn is one end of a stream.
 //
-//	Dial → opening ──SYN, ACK──▶ open ──FIN and its ACK both ways──▶ gone
-//	  SYN → answering ──ACK──────▲  └──RST, time-out, data after Close──▲
+//	Dial → synSent ───SYN, ACK──▶ open ──FIN and its ACK both ways──▶ gone
+//	 SYN → synReceived ──ACK──────▲  └──RST, timeout, data after Close──▲
 type Conn struct {
 	stack    *Stack
 	id       uint64
@@ -32,14 +32,14 @@ type Conn struct {
 	err      error     // why it failed
 	ready    func()
 
-	in  inflow
-	out outflow
+	in  recvState
+	out sendState
 
 	// Deadlines, all served by one timer. It may fire early and is then set again, which is cheaper
 	// than a new timer for each segment.
-	retryAt time.Duration // to repeat what was not acknowledged, or to ask for the window
-	ackAt   time.Duration // to send an acknowledgement that no data carried along
-	endAt   time.Duration // to give up waiting for the peer's FIN after Close
+	retryAt time.Duration // retransmit, or probe the window
+	ackAt   time.Duration // send a delayed acknowledgement
+	endAt   time.Duration // stop waiting for the peer's FIN after Close
 	armedAt time.Duration // when the timer fires
 	disarm  func()        // of the timer; nil if armedAt is never
 }
@@ -49,14 +49,14 @@ type Conn struct {
 func (s *Stack) Dial(to Address) *Conn {
 	port, err := s.freePort(func(port uint16) bool {
 		at := peer{port, to}
-		_, finished := s.finished.recall(s.host.Now(), at)
+		_, finished := s.finished.lookup(s.host.Now(), at)
 		return s.listeners[port] != nil || s.conns[at] != nil || finished || to == Address{s.name, port}
 	})
 	if err != nil {
 		return &Conn{stack: s, at: peer{0, to}, state: gone, err: err}
 	}
 	c := s.newConn(peer{port, to})
-	c.sayHello(flagSYN)
+	c.sendSYN(flagSYN)
 	c.arm()
 	return c
 }
@@ -90,8 +90,8 @@ func (c *Conn) CanRead() bool {
 	return c.in.unread() > 0 || c.in.done || c.state == gone || c.closed
 }
 
-// CanWrite reports whether there is enough room to write, or Write would fail immediately. As on Linux, a third of
-// the buffer must be free, so that a writer does not wake up for each acknowledged segment.
+// CanWrite reports whether there is enough buffer space to write, or Write would fail immediately. As on Linux, a
+// third of the buffer must be free, so that a writer does not wake up for each acknowledged segment.
 func (c *Conn) CanWrite() bool {
 	return c.state == gone || c.closed || c.state == open && (c.out.fin || c.out.waiting() <= c.stack.buffer-c.stack.buffer/3)
 }
@@ -105,7 +105,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if n := min(len(p), c.in.unread()); n > 0 || len(p) == 0 {
 		c.in.get(c.in.read, p[:n])
 		c.in.read += uint64(n)
-		c.tellWindow()
+		c.updateWindow()
 		return n, nil
 	}
 	switch {
@@ -140,8 +140,8 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// CloseWrite tells the peer that no more data follows. Reading still works. It is a no-op if there is no
-// connection or if it was called before.
+// CloseWrite sends a FIN: no more data follows. Reading still works. It is a no-op if the connection is not open or
+// CloseWrite was called before.
 func (c *Conn) CloseWrite() {
 	if c.state != open || c.out.fin {
 		return
@@ -171,15 +171,15 @@ func (c *Conn) Close() {
 	c.in.ring = nil
 }
 
-// watched runs f, and then calls Ready's function if f has made the connection readable or writable.
-func (c *Conn) watched(f func()) {
+// update runs f, and then calls the Ready function if f has made the connection readable or writable.
+func (c *Conn) update(f func()) {
 	couldRead, couldWrite := c.CanRead(), c.CanWrite()
-	waited := c.state == answering && c.listener != nil
+	waited := c.state == synReceived && c.listener != nil
 	f()
 	c.arm()
 	switch {
 	case waited && c.state == open:
-		c.listener.welcome(c)
+		c.listener.enqueue(c)
 	case c.ready != nil && (c.CanRead() && !couldRead || c.CanWrite() && !couldWrite):
 		c.ready()
 	}
@@ -193,7 +193,7 @@ func (c *Conn) fail(err error) {
 
 // abort ends the connection and resets the peer, if there is one.
 func (c *Conn) abort() {
-	if c.state != opening && c.state != gone {
+	if c.state != synSent && c.state != gone {
 		c.emit(flagRST|flagACK, c.out.max, 0)
 	}
 	c.leave()
@@ -202,7 +202,7 @@ func (c *Conn) abort() {
 // finish ends the connection once both sides have sent and acknowledged everything.
 func (c *Conn) finish() {
 	if c.state == open && c.out.fin && c.out.una == c.out.end+1 && c.in.done {
-		c.stack.finished.add(c.stack.host.Now(), c.at, farewell{seq: c.out.max, ack: c.in.next, first: c.in.first})
+		c.stack.finished.add(c.stack.host.Now(), c.at, timeWait{seq: c.out.max, ack: c.in.next, first: c.in.first})
 		c.leave()
 	}
 }
@@ -212,8 +212,8 @@ func (c *Conn) leave() {
 	if c.state == gone {
 		return
 	}
-	if c.state == answering && c.listener != nil {
-		c.listener.begun--
+	if c.state == synReceived && c.listener != nil {
+		c.listener.pending--
 	}
 	c.state = gone
 	c.retryAt, c.ackAt, c.endAt, c.armedAt = never, never, never, never
@@ -225,17 +225,17 @@ func (c *Conn) leave() {
 	delete(c.stack.conns, c.at)
 }
 
-// Time-outs as on Linux.
+// Timeouts as on Linux.
 const (
-	helloAfter  = time.Second            // before the first SYN is repeated
-	retryLeast  = 200 * time.Millisecond // minimum that a time-out adds to the round trip
-	retryMost   = 2 * time.Minute        // maximum between two tries
-	helloTries  = 6                      // SYNs after the first: gives up after 127 s
-	answerTries = 5                      // answers to a SYN after the first: 63 s
-	dataTries   = 15                     // tries after the first, about 15 minutes
-	orphanTries = 8                      // the same after Close: under two minutes
-	ackDelay    = 40 * time.Millisecond  // how long an acknowledgement waits for data that can carry it
-	orphanFor   = time.Minute            // how long a closed connection waits for the peer's FIN
+	synTimeout    = time.Second            // before the first SYN is retransmitted
+	minRTO        = 200 * time.Millisecond // minimum that a timeout adds to the round trip
+	maxRTO        = 2 * time.Minute        // maximum between two tries
+	synRetries    = 6                      // SYNs after the first: gives up after 127 s
+	synAckRetries = 5                      // SYN-ACKs after the first: 63 s
+	dataRetries   = 15                     // retransmissions, about 15 minutes
+	orphanRetries = 8                      // the same after Close: under two minutes
+	ackDelay      = 40 * time.Millisecond  // how long an acknowledgement waits to piggyback on data
+	finTimeout    = time.Minute            // how long a closed connection waits for the peer's FIN
 )
 
 // arm makes sure that the timer fires no later than the first deadline.
@@ -254,7 +254,7 @@ func (c *Conn) arm() {
 // wake handles the timer.
 func (c *Conn) wake() {
 	c.armedAt, c.disarm = never, nil
-	c.watched(func() {
+	c.update(func() {
 		now := c.stack.host.Now()
 		if now >= c.endAt {
 			c.leave()
@@ -269,44 +269,44 @@ func (c *Conn) wake() {
 	})
 }
 
-// retry repeats what was not answered in time, or gives up.
+// retry retransmits what was not acknowledged in time, or gives up.
 func (c *Conn) retry(now time.Duration) {
 	c.out.tries++
 	switch {
-	case c.out.tries > c.triesMost():
+	case c.out.tries > c.maxRetries():
 		c.fail(ErrTimedOut)
-	case c.state == opening:
-		c.sayHello(flagSYN)
-	case c.state == answering:
-		c.sayHello(flagSYN | flagACK)
+	case c.state == synSent:
+		c.sendSYN(flagSYN)
+	case c.state == synReceived:
+		c.sendSYN(flagSYN | flagACK)
 	default:
 		if c.out.max != c.out.una {
-			c.retryAt = now + min(c.out.timeout<<c.out.tries, retryMost)
+			c.retryAt = now + min(c.out.timeout<<c.out.tries, maxRTO)
 			c.out.collapse()
 			c.push()
 			return
 		}
-		c.out.asked = min(c.out.asked+1, dataTries)
-		c.retryAt = now + min(c.out.timeout<<c.out.asked, retryMost)
+		c.out.probes = min(c.out.probes+1, dataRetries)
+		c.retryAt = now + min(c.out.timeout<<c.out.probes, maxRTO)
 		c.emit(flagACK, c.out.una-1, 0) // outside the peer's window, so the peer answers with its current window
 	}
 }
 
-func (c *Conn) triesMost() int {
+func (c *Conn) maxRetries() int {
 	switch {
-	case c.state == opening:
-		return helloTries
-	case c.state == answering:
-		return answerTries
+	case c.state == synSent:
+		return synRetries
+	case c.state == synReceived:
+		return synAckRetries
 	case c.closed:
-		return orphanTries
+		return orphanRetries
 	}
-	return dataTries
+	return dataRetries
 }
 
 // orphan sets a deadline for a closed connection if only the peer's FIN is missing.
 func (c *Conn) orphan() {
 	if c.state == open && c.out.fin && c.out.una == c.out.end+1 && c.endAt == never {
-		c.endAt = c.stack.host.Now() + orphanFor
+		c.endAt = c.stack.host.Now() + finTimeout
 	}
 }

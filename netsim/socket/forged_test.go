@@ -22,10 +22,10 @@ func TestDataBeyondTheWindowIsCut(t *testing.T) {
 
 func TestPiecesOutOfOrderAreBounded(t *testing.T) {
 	w, _, b := connected(t)
-	for i := range uint64(2 * holesMax) {
+	for i := range uint64(2 * maxHoles) {
 		forge(b, "x", 2*i+1)
 	}
-	if n := len(b.in.early); n != holesMax {
+	if n := len(b.in.early); n != maxHoles {
 		t.Errorf("%d pieces are kept", n)
 	}
 	forge(b, "y", 0)

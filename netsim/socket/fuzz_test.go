@@ -49,7 +49,7 @@ func FuzzReceive(f *testing.F) {
 			_, _ = b.Write(buffer)
 			_, _ = b.Read(buffer)
 			_, _, _ = packets.ReceiveFrom(buffer)
-			if b.in.unread() < 0 || b.in.unread() > bufferMax || len(b.in.early) > holesMax {
+			if b.in.unread() < 0 || b.in.unread() > bufferMax || len(b.in.early) > maxHoles {
 				t.Fatalf("%d bytes unread, %d holes", b.in.unread(), len(b.in.early))
 			}
 			w.Pass(10 * time.Millisecond)

@@ -2,19 +2,19 @@ package socket
 
 import "time"
 
-// sayHello sends a SYN, and sets the time to repeat it.
-func (c *Conn) sayHello(flags uint8) {
+// sendSYN sends a SYN and schedules its retransmission.
+func (c *Conn) sendSYN(flags uint8) {
 	c.emit(flags, c.out.first, 0)
-	c.retryAt = c.stack.host.Now() + helloAfter<<c.out.tries
+	c.retryAt = c.stack.host.Now() + synTimeout<<c.out.tries
 }
 
 // receive handles a segment.
 func (c *Conn) receive(g *segment) {
 	switch c.state {
-	case opening:
-		c.receiveAnswer(g)
-	case answering:
-		if c.receiveLast(g) {
+	case synSent:
+		c.receiveSynSent(g)
+	case synReceived:
+		if c.receiveSynReceived(g) {
 			c.receiveOpen(g)
 		}
 	case open:
@@ -22,8 +22,8 @@ func (c *Conn) receive(g *segment) {
 	}
 }
 
-// receiveAnswer handles a segment while we wait for the answer to our SYN.
-func (c *Conn) receiveAnswer(g *segment) {
+// receiveSynSent handles a segment in state SYN-SENT.
+func (c *Conn) receiveSynSent(g *segment) {
 	if g.has(flagACK) && g.ack != c.out.max {
 		c.stack.refuse(c.at.remote.Host, g) // it belongs to another connection with these ports
 		return
@@ -38,17 +38,17 @@ func (c *Conn) receiveAnswer(g *segment) {
 		c.in.start(g)
 		c.established(g)
 		c.acknowledge()
-	default: // both ends dialed each other
+	default: // simultaneous open
 		c.in.start(g)
-		c.state = answering
+		c.state = synReceived
 		c.out.tries = 0
-		c.sayHello(flagSYN | flagACK)
+		c.sendSYN(flagSYN | flagACK)
 	}
 }
 
-// receiveLast handles a segment while we wait for the acknowledgement of our answer to a SYN. It
-// returns true if the connection is now open and the segment may have more to process.
-func (c *Conn) receiveLast(g *segment) bool {
+// receiveSynReceived handles a segment in state SYN-RECEIVED. It returns true if the connection has opened and the
+// segment may have more to process.
+func (c *Conn) receiveSynReceived(g *segment) bool {
 	switch {
 	case g.has(flagRST):
 		if c.in.wants(g.seq) {
@@ -82,18 +82,18 @@ func (c *Conn) established(g *segment) {
 	c.out.right = g.ack + uint64(g.window)
 }
 
-// backlog limits the connections of a listener that were not accepted yet. Further SYNs are
-// dropped, and the peer tries again, as on Linux, where 128 was the limit for twenty years.
+// backlog limits a listener's unaccepted connections. Further SYNs are dropped and the peer retries, as on Linux,
+// where 128 was the default for twenty years.
 const backlog = 128
 
 // Listener accepts connections to a port.
 type Listener struct {
-	stack  *Stack
-	port   uint16
-	queue  []*Conn // open, but not accepted
-	begun  int     // number of connections in the queue or in a handshake
-	ready  func()
-	closed bool
+	stack   *Stack
+	port    uint16
+	queue   []*Conn // open, but not accepted
+	pending int     // number of connections in the queue or in a handshake
+	ready   func()
+	closed  bool
 }
 
 // Listen opens a port for connections; 0 means any free port. It fails with [ErrInUse].
@@ -126,7 +126,7 @@ func (l *Listener) Accept() (*Conn, error) {
 	c := l.queue[0]
 	l.queue[0] = nil
 	l.queue = l.queue[1:]
-	l.begun--
+	l.pending--
 	c.listener = nil
 	return c, nil
 }
@@ -149,62 +149,62 @@ func (l *Listener) Close() {
 	}
 }
 
-// greet answers a SYN.
-func (l *Listener) greet(at peer, g *segment) {
-	if l.begun >= backlog {
+// acceptSYN answers a SYN.
+func (l *Listener) acceptSYN(at peer, g *segment) {
+	if l.pending >= backlog {
 		return
 	}
-	l.begun++
+	l.pending++
 	c := l.stack.newConn(at)
 	c.listener = l
-	c.state = answering
+	c.state = synReceived
 	c.in.start(g)
-	c.sayHello(flagSYN | flagACK)
+	c.sendSYN(flagSYN | flagACK)
 	c.arm()
 }
 
-// welcome adds an open connection to the queue.
-func (l *Listener) welcome(c *Conn) {
+// enqueue adds an open connection to the queue.
+func (l *Listener) enqueue(c *Conn) {
 	l.queue = append(l.queue, c)
 	if len(l.queue) == 1 && l.ready != nil {
 		l.ready()
 	}
 }
 
-// rememberFor is how long a finished connection is remembered, to acknowledge the peer's FIN again if the
-// first acknowledgement was lost: TIME_WAIT, as long as on Linux.
-const rememberFor = time.Minute
+// timeWaitFor is how long a finished connection stays in TIME_WAIT, as on Linux, so that it can acknowledge the
+// peer's FIN again if the first acknowledgement was lost.
+const timeWaitFor = time.Minute
 
-// rememberMax limits the finished connections that are remembered; the oldest ones are dropped. If
-// the peer of a dropped one sends again, it gets a reset, but it has received everything by then.
-const rememberMax = 4096
+// maxTimeWait limits the connections in TIME_WAIT; the oldest are dropped. If the peer of a dropped one sends again,
+// it gets a reset, but it has received everything by then.
+const maxTimeWait = 4096
 
-// farewell is the remaining state of a finished connection.
-type farewell struct {
+// timeWait is the state of a connection in TIME_WAIT.
+type timeWait struct {
 	until    time.Duration
 	seq, ack uint64 // of the last acknowledgement
 	first    uint64 // the sequence number of the peer's SYN
 }
 
-// farewells are the finished connections. They need no timer, because adding one removes the expired ones.
-type farewells struct {
-	by    map[peer]farewell
-	order []leaving // oldest first; some may have been replaced since
+// timeWaits holds the finished connections. They need no timer, because adding one removes the expired ones.
+type timeWaits struct {
+	by    map[peer]timeWait
+	order []expiry // oldest first; some may have been replaced since
 }
 
-type leaving struct {
+type expiry struct {
 	at    peer
 	until time.Duration
 }
 
-func (f *farewells) add(now time.Duration, at peer, w farewell) {
+func (f *timeWaits) add(now time.Duration, at peer, w timeWait) {
 	if f.by == nil {
-		f.by = make(map[peer]farewell)
+		f.by = make(map[peer]timeWait)
 	}
-	w.until = now + rememberFor
+	w.until = now + timeWaitFor
 	f.by[at] = w
-	f.order = append(f.order, leaving{at, w.until})
-	for f.order[0].until <= now || len(f.order) > rememberMax {
+	f.order = append(f.order, expiry{at, w.until})
+	for f.order[0].until <= now || len(f.order) > maxTimeWait {
 		if old := f.order[0]; f.by[old.at].until == old.until {
 			delete(f.by, old.at)
 		}
@@ -212,24 +212,24 @@ func (f *farewells) add(now time.Duration, at peer, w farewell) {
 	}
 }
 
-// recall returns the remaining state of a connection, unless it has expired.
-func (f *farewells) recall(now time.Duration, at peer) (w farewell, found bool) {
+// lookup returns the remaining state of a connection, unless it has expired.
+func (f *timeWaits) lookup(now time.Duration, at peer) (w timeWait, found bool) {
 	w, found = f.by[at]
 	return w, found && now < w.until
 }
 
-// receive answers a segment of a finished connection. It returns false if there is no such
-// connection, or if the segment begins a new one.
-func (f *farewells) receive(s *Stack, at peer, g *segment) bool {
-	w, found := f.recall(s.host.Now(), at)
+// receive answers a segment of a finished connection. It returns false if there is no such connection, or if the
+// segment starts a new one.
+func (f *timeWaits) receive(s *Stack, at peer, g *segment) bool {
+	w, found := f.lookup(s.host.Now(), at)
 	switch {
 	case !found:
 		return false
 	case g.has(flagRST):
 		return true
 	case g.has(flagSYN):
-		// Drop a late copy of the connection's own SYN. Any other SYN begins a new connection. An
-		// answer to a late copy of our SYN is refused by the caller.
+		// Drop a late copy of the connection's own SYN. Any other SYN starts a new connection. The caller rejects an
+		// answer to a late copy of our SYN.
 		return !g.has(flagACK) && g.seq == w.first
 	case g.has(flagFIN) || len(g.data) > 0:
 		ack := segment{flags: flagACK, from: g.to, to: g.from, seq: w.seq, ack: w.ack, stamp: stamp(s.host.Now()), echo: g.stamp}

@@ -16,8 +16,8 @@ const (
 	waitingPackets = 512
 )
 
-// Each frame begins with a header in big endian: kind, source port, destination port, packet number,
-// packet size, and index of the fragment. Data follows; all fragments but the last are full.
+// Each frame starts with a big-endian header: kind, source port, destination port, packet number, packet size and
+// fragment index. Data follows; all fragments but the last are full.
 const (
 	fragmentHeader = 1 + 2 + 2 + 4 + 2 + 1
 	fragmentMax    = frameMax - fragmentHeader

@@ -22,8 +22,8 @@ const (
 	flagRST
 )
 
-// A segment begins with a header in big endian: kind, flags, source port, destination port,
-// sequence number, acknowledgement, window, time stamp and echo. Data follows.
+// A segment starts with a big-endian header: kind, flags, source port, destination port, sequence number,
+// acknowledgement, window, timestamp and echo. Data follows.
 const streamHeader = 1 + 1 + 2 + 2 + 8 + 8 + 4 + 4 + 4
 
 // mss is the maximum data of a segment.
@@ -45,7 +45,7 @@ func (g *segment) has(flag uint8) bool { return g.flags&flag != 0 }
 // end returns the sequence number after the data, which is that of a FIN.
 func (g *segment) end() uint64 { return g.seq + uint64(len(g.data)) }
 
-// frame returns a new frame with g's header and room for n bytes of data.
+// frame returns a new frame with g's header and space for n bytes of data.
 func (g *segment) frame(n int) []byte {
 	b := make([]byte, streamHeader+n)
 	b[0], b[1] = kindStream, g.flags
@@ -62,12 +62,12 @@ func (g *segment) frame(n int) []byte {
 // Seen is what an observer on the network can read from a frame.
 type Seen struct {
 	From, To uint16 // ports
-	Begins   bool   // first segment of a connection, or the answer to it
+	Begins   bool   // a SYN or SYN-ACK
 	Data     []byte // of a stream; must not be changed
 }
 
-// Look reads a frame in transit. It returns false if the frame is incomplete or not from a Stack.
-func Look(frame []byte) (Seen, bool) {
+// Inspect reads a frame in transit. It returns false if the frame is incomplete or not from a Stack.
+func Inspect(frame []byte) (Seen, bool) {
 	if g, ok := parseSegment(frame); ok {
 		return Seen{From: g.from, To: g.to, Begins: g.has(flagSYN), Data: g.data}, true
 	}
@@ -76,6 +76,11 @@ func Look(frame []byte) (Seen, bool) {
 	}
 	return Seen{From: binary.BigEndian.Uint16(frame[1:]), To: binary.BigEndian.Uint16(frame[3:])}, true
 }
+
+// Look reads a frame in transit.
+//
+// Deprecated: Use [Inspect].
+func Look(frame []byte) (Seen, bool) { return Inspect(frame) }
 
 // parseSegment parses a frame of a stream. The data aliases b.
 func parseSegment(b []byte) (g segment, ok bool) {
@@ -95,7 +100,7 @@ func parseSegment(b []byte) (g segment, ok bool) {
 	}, true
 }
 
-// stamp converts a time to a time stamp, which wraps after 71 minutes.
+// stamp converts a time to a timestamp, which wraps after 71 minutes.
 func stamp(now time.Duration) uint32 { return uint32(now / time.Microsecond) }
 
 // before and after compare sequence numbers, which may wrap.

@@ -23,7 +23,7 @@ func TestLookAtFrames(t *testing.T) {
 		"empty":         {nil, Seen{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if seen, ok := Look(c.frame); ok != c.ok || !reflect.DeepEqual(seen, c.want) {
+			if seen, ok := Inspect(c.frame); ok != c.ok || !reflect.DeepEqual(seen, c.want) {
 				t.Errorf("%+v, %v; want %+v, %v", seen, ok, c.want, c.ok)
 			}
 		})

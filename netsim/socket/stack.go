@@ -1,17 +1,17 @@
 // Package socket is the network stack of a simulated machine. It has listeners, streams and packets that behave like
 // TCP and UDP on Linux, over frames that a network may lose, duplicate, reorder and delay.
 //
-// It implements a real protocol. A lost segment costs a time-out, a paused reader closes the window, and a machine
-// that lost its power leaves its peers with half-open connections until they send. So programs written for Linux face
-// the same problems here.
+// It implements a real protocol. A lost segment costs a timeout, a paused reader closes the window, and a machine
+// that lost power leaves its peers with half-open connections until they send. Programs written for Linux face the
+// same problems here.
 //
 // Differences from Linux:
 //
-//   - Sequence numbers have 64 bits, so data of an old connection is never taken for that of a new one.
+//   - Sequence numbers have 64 bits, so data of an old connection is never mistaken for that of a new one.
 //   - There is no selective acknowledgment. If several segments of a window are lost, each costs a round trip.
 //   - There are no keepalives. An idle connection needs no timers.
 //   - The death of a process resets its connections; see [Stack.Reset].
-//   - Finished connections are remembered for a minute without a timer. Old ones are dropped when others finish.
+//   - TIME_WAIT has no timer. Expired connections are dropped when others finish.
 //
 // The package is driven by calls from one goroutine, and the caller provides all random numbers. The same calls
 // produce the same segments.
@@ -33,19 +33,19 @@ type Host interface {
 	// After calls f once after d, unless stop is called first. It is a timer of the machine's kernel, so it continues
 	// while the agent is paused. It never calls f directly.
 	After(d time.Duration, f func()) (stop func())
-	// Send sends a segment of at most 1,400 bytes to another endpoint. It may be lost, duplicated, late or reordered. The
-	// host may keep the segment, and nobody may change it afterwards. Send must not call the stack.
+	// Send sends a segment of at most 1,400 bytes to another endpoint. It may be lost, duplicated, late or reordered.
+	// The host may keep the segment, which must not be changed afterwards. Send must not call the stack.
 	Send(to string, segment []byte)
 }
 
-// The range of free ports, as on Linux. Dial and port 0 use it.
+// The ephemeral port range, as on Linux. Dial and port 0 use it.
 const (
 	firstFreePort = 32768
 	freePorts     = 28232
 )
 
-// bufferMax is the size of each connection's two buffers, in bytes. Linux lets them grow to some
-// megabytes, but a quarter of one is enough to fill any link of the simulated network.
+// bufferMax is the size of each connection's two buffers, in bytes. Linux lets them grow to several megabytes, but
+// this is enough to saturate any link of the simulated network.
 const bufferMax = 256 << 10
 
 // loopDelay is the latency of frames that a machine sends to itself. It is not 0, so that an
@@ -61,7 +61,7 @@ type peer struct {
 	remote Address
 }
 
-// Stack has the sockets of one machine.
+// Stack holds the sockets of one machine.
 type Stack struct {
 	name   string
 	host   Host
@@ -71,7 +71,7 @@ type Stack struct {
 	conns     map[peer]*Conn // without finished ones
 	listeners map[uint16]*Listener
 	packets   map[uint16]*Packets
-	finished  farewells
+	finished  timeWaits
 	partial   []*partial // packets with missing fragments, oldest first
 	packetID  uint32     // of the last packet
 	lastID    uint64     // of the last connection; connections are reset in the order of their ids
@@ -85,16 +85,16 @@ type Stack struct {
 // New returns the stack of the machine called name, without sockets. chance is its only source of randomness.
 func New(name string, host Host, chance *rand.Rand) *Stack {
 	s := &Stack{name: name, host: host, chance: chance, buffer: bufferMax}
-	s.forget()
+	s.init()
 	return s
 }
 
-// forget resets s to a new stack.
-func (s *Stack) forget() {
+// init gives s the state of a new stack.
+func (s *Stack) init() {
 	s.conns = make(map[peer]*Conn)
 	s.listeners = make(map[uint16]*Listener)
 	s.packets = make(map[uint16]*Packets)
-	s.finished = farewells{}
+	s.finished = timeWaits{}
 	s.partial, s.loop = nil, nil
 	s.packetID = s.chance.Uint32()
 	s.nextPort = s.chance.Uint32N(freePorts)
@@ -120,14 +120,14 @@ func (s *Stack) Receive(from string, frame []byte) {
 func (s *Stack) receiveSegment(from string, g *segment) {
 	at := peer{g.to, Address{from, g.from}}
 	if c := s.conns[at]; c != nil {
-		c.watched(func() { c.receive(g) })
+		c.update(func() { c.receive(g) })
 		return
 	}
 	if s.finished.receive(s, at, g) {
 		return
 	}
 	if l := s.listeners[g.to]; l != nil && g.flags&(flagSYN|flagACK|flagRST) == flagSYN {
-		l.greet(at, g)
+		l.acceptSYN(at, g)
 		return
 	}
 	s.refuse(from, g)
@@ -162,13 +162,13 @@ func (s *Stack) send(to string, frame []byte) {
 	case len(s.loop) < loopMax:
 		s.loop = append(s.loop, frame)
 		if s.stopLoop == nil {
-			s.stopLoop = s.host.After(loopDelay, s.goRound)
+			s.stopLoop = s.host.After(loopDelay, s.deliverLoopback)
 		}
 	}
 }
 
-// goRound delivers the frames that this machine sent to itself.
-func (s *Stack) goRound() {
+// deliverLoopback delivers the frames that this machine sent to itself.
+func (s *Stack) deliverLoopback() {
 	frames, life := s.loop, s.life
 	s.loop, s.stopLoop = nil, nil
 	for _, frame := range frames {
@@ -202,9 +202,9 @@ func (s *Stack) freePort(taken func(port uint16) bool) (uint16, error) {
 	return 0, ErrInUse
 }
 
-// Reset acts like the kernel when the process that owns all sockets has died. It resets the connections in the order in
-// which they began, and closes everything else. Connections that the process had already closed end normally. No Ready
-// function is called. After that, the stack can be used by the next process.
+// Reset acts like the kernel when the process that owns all sockets has died. It resets the connections, oldest
+// first, and closes everything else. Connections that the process had already closed end normally. No Ready function
+// is called. The stack is then ready for the next process.
 //
 // Linux would instead close the connections normally and deliver written data. Here, peers notice the death immediately,
 // and data in transit may be lost.
@@ -242,7 +242,7 @@ func (s *Stack) PowerLoss() {
 		s.stopLoop = nil
 	}
 	s.life++
-	s.forget()
+	s.init()
 }
 
 func (s *Stack) inOrder() []*Conn {

@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// holesMax limits the separate pieces that are kept while earlier data is missing. It is enough for
-// a window in which every second segment was lost. Data beyond it is dropped and sent again.
-const holesMax = 128
+// maxHoles limits the out-of-order ranges that are buffered. It is enough for a window in which every second segment
+// was lost. Further data is dropped and retransmitted.
+const maxHoles = 128
 
-// span is a piece of the stream, [from, to).
+// span is a range of the stream, [from, to).
 type span struct{ from, to uint64 }
 
-// inflow is the receiving side of a connection. Its positions are sequence numbers.
-type inflow struct {
+// recvState is the receiving side of a connection. Its positions are sequence numbers.
+type recvState struct {
 	ring
-	first  uint64 // the sequence number of the peer's SYN
-	read   uint64 // end of what was read
-	next   uint64 // end of what has arrived without gaps
-	right  uint64 // end of what the peer may send
-	early  []span // what has arrived beyond next: sorted, with gaps between them
-	hasFIN bool
-	fin    uint64 // position of the peer's FIN, if hasFIN
-	done   bool   // everything has arrived, including the FIN
-	owed   int    // segments not yet acknowledged
-	now    bool   // acknowledge them at once
-	acked  uint64 // the last acknowledgement sent
-	recent uint32 // the time stamp to echo
+	first   uint64 // the sequence number of the peer's SYN
+	read    uint64 // end of what was read
+	next    uint64 // end of what has arrived without gaps
+	right   uint64 // end of what the peer may send
+	early   []span // out-of-order data beyond next: sorted and disjoint
+	hasFIN  bool
+	fin     uint64 // position of the peer's FIN, if hasFIN
+	done    bool   // everything has arrived, including the FIN
+	unacked int    // segments not yet acknowledged
+	now     bool   // acknowledge them immediately
+	acked   uint64 // the last acknowledgement sent
+	recent  uint32 // the timestamp to echo
 }
 
 // start initializes the state from the peer's SYN.
-func (in *inflow) start(g *segment) {
+func (in *recvState) start(g *segment) {
 	in.first = g.seq
 	in.read, in.next, in.right, in.acked = g.seq+1, g.seq+1, g.seq+1, g.seq+1
 	in.recent = g.stamp
 }
 
 // unread returns the number of bytes that can be read.
-func (in *inflow) unread() int {
+func (in *recvState) unread() int {
 	end := in.next
 	if in.done {
 		end = in.fin
@@ -47,32 +47,32 @@ func (in *inflow) unread() int {
 
 // wants reports whether the peer may use a sequence number now. A FIN may be at the end of the
 // window, and a RST right after it.
-func (in *inflow) wants(seq uint64) bool { return !before(seq, in.next) && !after(seq, in.right+1) }
+func (in *recvState) wants(seq uint64) bool { return !before(seq, in.next) && !after(seq, in.right+1) }
 
-// window extends the window as far as a buffer of limit bytes allows, and returns its size. It never shrinks
-// it, and only extends it by a worthwhile amount, so that the peer need not send many small segments.
-func (in *inflow) window(limit int) uint32 {
+// window extends the window as far as a buffer of limit bytes allows, and returns its size. The window never shrinks,
+// and grows only by a worthwhile amount, to avoid the silly window syndrome.
+func (in *recvState) window(limit int) uint32 {
 	if right := in.read + uint64(limit); int64(right-in.next) >= int64(min(mss, limit/2)) {
 		in.right = latest(in.right, right)
 	}
-	if after(in.next, in.right) { // because of a FIN, which needs no room
+	if after(in.next, in.right) { // a FIN needs no buffer space
 		return 0
 	}
 	return uint32(in.right - in.next)
 }
 
 // take stores the data of a segment, and records a FIN.
-func (in *inflow) take(g *segment) {
+func (in *recvState) take(g *segment) {
 	if g.has(flagFIN) && !in.hasFIN && in.wants(g.end()) {
 		in.hasFIN, in.fin = true, g.end()
 	}
 	if len(g.data) > 0 || g.has(flagFIN) {
-		in.owed++
-		in.now = in.now || g.has(flagFIN) || g.seq != in.next || len(in.early) > 0 || in.owed > 1
+		in.unacked++
+		in.now = in.now || g.has(flagFIN) || g.seq != in.next || len(in.early) > 0 || in.unacked > 1
 	}
 	seq, data := in.trim(g)
 	if len(data) > 0 {
-		in.keep(seq, data)
+		in.store(seq, data)
 	}
 	if in.hasFIN && !in.done && !before(in.next, in.fin) {
 		in.done, in.next, in.early = true, in.fin+1, nil
@@ -80,7 +80,7 @@ func (in *inflow) take(g *segment) {
 }
 
 // trim returns the part of a segment that is new and within the window, and its position.
-func (in *inflow) trim(g *segment) (uint64, []byte) {
+func (in *recvState) trim(g *segment) (uint64, []byte) {
 	if in.done {
 		return 0, nil
 	}
@@ -97,8 +97,8 @@ func (in *inflow) trim(g *segment) (uint64, []byte) {
 	return from, g.data[from-g.seq : to-g.seq]
 }
 
-// keep stores data that lies within the window.
-func (in *inflow) keep(seq uint64, data []byte) {
+// store buffers data that lies within the window.
+func (in *recvState) store(seq uint64, data []byte) {
 	piece := span{seq, seq + uint64(len(data))}
 	i, _ := slices.BinarySearchFunc(in.early, piece, func(a, b span) int { return int(int64(a.to - b.from)) }) // the first that ends there or later
 	j := i
@@ -106,14 +106,14 @@ func (in *inflow) keep(seq uint64, data []byte) {
 		piece.from = earliest(piece.from, in.early[j].from)
 		piece.to = latest(piece.to, in.early[j].to)
 	}
-	if seq != in.next && i == j && len(in.early) >= holesMax {
+	if seq != in.next && i == j && len(in.early) >= maxHoles {
 		return
 	}
 	last := in.next
 	if len(in.early) > 0 {
 		last = in.early[len(in.early)-1].to
 	}
-	in.hold(in.read, last, int(seq+uint64(len(data))-in.read))
+	in.grow(in.read, last, int(seq+uint64(len(data))-in.read))
 	in.put(seq, data)
 	if seq != in.next {
 		in.early = slices.Replace(in.early, i, j, piece)
@@ -136,14 +136,14 @@ func earliest(a, b uint64) uint64 {
 // acknowledge sends a segment without data.
 func (c *Conn) acknowledge() { c.emit(flagACK, c.out.max, 0) }
 
-// tellWindow informs the peer of free space, once there is enough to be worth a segment.
-func (c *Conn) tellWindow() {
+// updateWindow advertises free space, once there is enough to be worth a segment.
+func (c *Conn) updateWindow() {
 	if c.state != open || c.in.done {
 		return
 	}
 	left := int64(c.in.right - c.in.next)
-	room := int64(c.in.read + uint64(c.stack.buffer) - c.in.next)
-	if room >= 2*left && room-left >= int64(min(mss, c.stack.buffer/2)) {
+	space := int64(c.in.read + uint64(c.stack.buffer) - c.in.next)
+	if space >= 2*left && space-left >= int64(min(mss, c.stack.buffer/2)) {
 		c.acknowledge()
 	}
 }
@@ -165,19 +165,19 @@ func (c *Conn) receiveOpen(g *segment) {
 		c.acknowledge()
 		return
 	}
-	c.in.note(g)
+	c.in.updateEcho(g)
 	c.receiveACK(g)
 	if c.closed && len(g.data) > 0 && after(g.end(), c.in.next) {
-		c.abort() // nobody will read it
+		c.abort() // the data will never be read
 		return
 	}
 	c.in.take(g)
 	c.push()
-	asksAgain := len(g.data) == 0 && !g.has(flagFIN) && g.seq == c.in.next-1 && !c.in.done
+	isProbe := len(g.data) == 0 && !g.has(flagFIN) && g.seq == c.in.next-1 && !c.in.done
 	switch {
-	case c.in.owed > 0 && c.in.now || asksAgain:
+	case c.in.unacked > 0 && c.in.now || isProbe:
 		c.acknowledge()
-	case c.in.owed > 0 && c.ackAt == never:
+	case c.in.unacked > 0 && c.ackAt == never:
 		c.ackAt = c.stack.host.Now() + ackDelay
 	}
 	c.in.now = false
@@ -187,68 +187,67 @@ func (c *Conn) receiveOpen(g *segment) {
 	c.finish()
 }
 
-// note updates the stamp that the next acknowledgement echoes: that of the first segment it acknowledges.
-func (in *inflow) note(g *segment) {
+// updateEcho sets the timestamp that the next acknowledgement echoes: that of the first segment it acknowledges.
+func (in *recvState) updateEcho(g *segment) {
 	if !after(g.seq, in.acked) && int32(g.stamp-in.recent) >= 0 {
 		in.recent = g.stamp
 	}
 }
 
-// Congestion control follows RFC 5681 and 6582: slow start, fast retransmit, fast recovery, and a
-// single segment after a time-out.
+// Congestion control follows RFC 5681 and 6582: slow start, fast retransmit, fast recovery, and a single segment
+// after a timeout.
 const (
-	firstFlight = 10 * mss // RFC 6928
-	flightMost  = 4 << 20
-	dupsMost    = 3 // this many duplicate acknowledgements mean a loss
+	initialCwnd  = 10 * mss // RFC 6928
+	maxCwnd      = 4 << 20
+	dupThreshold = 3 // this many duplicate acknowledgements signal a loss
 )
 
-// outflow is the sending side of a connection. Its positions are sequence numbers, and its ring
-// holds [una, end).
-type outflow struct {
+// sendState is the sending side of a connection. Its positions are sequence numbers, and its ring holds [una, end).
+type sendState struct {
 	ring
 	first uint64 // of our SYN
 	una   uint64 // end of what was acknowledged
 	next  uint64 // next to send
-	max   uint64 // end of what was ever sent; beyond next after a time-out
+	max   uint64 // end of what was ever sent; beyond next after a timeout
 	end   uint64 // end of what was written
 	right uint64 // end of what the peer accepts
 	fin   bool   // writing is finished; a FIN follows end
 
-	flight    int // the congestion window, in bytes
-	threshold int // of the congestion window, where slow start ends
-	dups      int
-	repairing bool   // after a fast retransmit, until una reaches mark
-	mark      uint64 // max at the last loss
+	cwnd       int // the congestion window, in bytes
+	ssthresh   int // the slow start threshold
+	dups       int
+	recovering bool   // in fast recovery, until una reaches mark
+	mark       uint64 // max at the last loss
 
-	trip, spread time.Duration // smoothed round trip and its variation; 0 before the first sample
+	srtt, rttvar time.Duration // smoothed round-trip time and its variation; 0 before the first sample
 	timeout      time.Duration // for the next try
-	tries        int           // time-outs since the peer last answered
-	asked        int           // requests for a window since the last one was received
+	tries        int           // timeouts since the peer last answered
+	probes       int           // window probes since the last window update
 }
 
-func (o *outflow) start(first uint64) {
+func (o *sendState) start(first uint64) {
 	o.first, o.una = first, first
 	o.next, o.max, o.end = first+1, first+1, first+1
 	o.mark = first
-	o.flight, o.threshold = firstFlight, flightMost
-	o.timeout = helloAfter
+	o.cwnd, o.ssthresh = initialCwnd, maxCwnd
+	o.timeout = synTimeout
 }
 
 // waiting returns the number of bytes written but not acknowledged.
-func (o *outflow) waiting() int { return max(0, int(int64(o.end-o.una))) }
+func (o *sendState) waiting() int { return max(0, int(int64(o.end-o.una))) }
 
-func (o *outflow) append(p []byte) {
-	o.hold(o.una, o.end, o.waiting()+len(p))
+func (o *sendState) append(p []byte) {
+	o.grow(o.una, o.end, o.waiting()+len(p))
 	o.put(o.end, p)
 	o.end += uint64(len(p))
 }
 
-// emit sends a segment with n bytes from seq, and the current acknowledgement unless we are still opening.
+// emit sends a segment with n bytes from seq, and the current acknowledgement unless it is the first SYN.
 func (c *Conn) emit(flags uint8, seq uint64, n int) {
 	g := segment{flags: flags, from: c.at.port, to: c.at.remote.Port, seq: seq, stamp: stamp(c.stack.host.Now())}
-	if c.state != opening {
+	if c.state != synSent {
 		g.ack, g.window, g.echo = c.in.next, c.in.window(c.stack.buffer), c.in.recent
-		c.in.acked, c.in.owed = c.in.next, 0
+		c.in.acked, c.in.unacked = c.in.next, 0
 		c.ackAt = never
 	}
 	frame := g.frame(n)
@@ -263,7 +262,7 @@ func (c *Conn) push() {
 	}
 	o := &c.out
 	for {
-		n, fin := o.piece()
+		n, fin := o.nextSegment()
 		if n == 0 && !fin {
 			break
 		}
@@ -287,18 +286,18 @@ func (c *Conn) emitData(seq uint64, n int, fin bool) {
 	c.emit(flags, seq, n)
 }
 
-// piece returns how many bytes to send next, and whether the FIN goes with them.
-func (o *outflow) piece() (n int, fin bool) {
+// nextSegment returns how many bytes to send next, and whether the FIN goes with them.
+func (o *sendState) nextSegment() (n int, fin bool) {
 	pending := int64(o.end - o.next)
 	if pending < 0 {
 		return 0, false
 	}
-	room := min(int64(o.una+uint64(o.flight)-o.next), int64(o.right-o.next))
-	send := min(pending, room, mss)
+	space := min(int64(o.una+uint64(o.cwnd)-o.next), int64(o.right-o.next))
+	send := min(pending, space, mss)
 	switch {
 	case send < 0, send == 0 && pending > 0:
 		return 0, false
-	case send < mss && send < pending && o.next != o.una: // wait for more room instead of sending small segments
+	case send < mss && send < pending && o.next != o.una: // wait for more window instead of sending small segments
 		return 0, false
 	}
 	return int(send), o.fin && send == pending
@@ -314,13 +313,13 @@ func (c *Conn) receiveACK(g *segment) {
 	opened := after(g.ack+uint64(g.window), o.right)
 	if opened {
 		o.right = g.ack + uint64(g.window)
-		o.asked = 0
+		o.probes = 0
 	}
 	switch {
 	case g.ack != o.una:
 		o.sample(stamp(c.stack.host.Now()) - g.echo)
 		if o.advance(g.ack) {
-			c.again()
+			c.retransmit()
 		}
 		c.retryAt = never
 		if o.max != o.una {
@@ -332,85 +331,84 @@ func (c *Conn) receiveACK(g *segment) {
 		}
 	case !opened && len(g.data) == 0 && !g.has(flagFIN):
 		if o.duplicate() {
-			c.again()
+			c.retransmit()
 		}
 	}
 }
 
-// again resends the first unacknowledged segment.
-func (c *Conn) again() {
+// retransmit resends the first unacknowledged segment.
+func (c *Conn) retransmit() {
 	o := &c.out
 	n := max(0, min(mss, int64(o.end-o.una), int64(o.max-o.una)))
 	c.emitData(o.una, int(n), o.fin && o.una+uint64(n) == o.end && after(o.max, o.end))
 }
 
 // advance handles an acknowledgement of new data. It returns true if the next segment was lost too.
-func (o *outflow) advance(ack uint64) bool {
+func (o *sendState) advance(ack uint64) bool {
 	n := int(ack - o.una)
 	o.una = ack
 	o.next = latest(o.next, ack)
 	switch {
-	case o.repairing && before(ack, o.mark):
-		o.flight = max(o.flight-n+mss, mss)
+	case o.recovering && before(ack, o.mark):
+		o.cwnd = max(o.cwnd-n+mss, mss)
 		return true
-	case o.repairing:
-		o.repairing = false
-		o.flight = o.threshold
-	case o.flight < o.threshold:
-		o.flight += min(n, 2*mss)
+	case o.recovering:
+		o.recovering = false
+		o.cwnd = o.ssthresh
+	case o.cwnd < o.ssthresh:
+		o.cwnd += min(n, 2*mss)
 	default:
-		o.flight += max(1, mss*mss/o.flight)
+		o.cwnd += max(1, mss*mss/o.cwnd)
 	}
-	o.flight = min(o.flight, flightMost)
+	o.cwnd = min(o.cwnd, maxCwnd)
 	o.dups = 0
 	return false
 }
 
 // duplicate counts a duplicate acknowledgement. It returns true if that means a loss.
-func (o *outflow) duplicate() bool {
+func (o *sendState) duplicate() bool {
 	o.dups++
-	if o.repairing {
-		o.flight = min(o.flight+mss, flightMost)
+	if o.recovering {
+		o.cwnd = min(o.cwnd+mss, maxCwnd)
 		return false
 	}
-	if o.dups != dupsMost || before(o.una, o.mark) {
+	if o.dups != dupThreshold || before(o.una, o.mark) {
 		return false
 	}
 	o.lost()
-	o.repairing = true
-	o.flight = o.threshold + dupsMost*mss
+	o.recovering = true
+	o.cwnd = o.ssthresh + dupThreshold*mss
 	return true
 }
 
-func (o *outflow) lost() {
-	o.threshold = max(int(o.max-o.una)/2, 2*mss)
+func (o *sendState) lost() {
+	o.ssthresh = max(int(o.max-o.una)/2, 2*mss)
 	o.mark = o.max
 	o.dups = 0
 }
 
-// collapse restarts with a single segment after a time-out.
-func (o *outflow) collapse() {
+// collapse restarts with a single segment after a timeout.
+func (o *sendState) collapse() {
 	o.lost()
-	o.repairing = false
-	o.flight = mss
+	o.recovering = false
+	o.cwnd = mss
 	o.next = o.una
 }
 
-// sample updates the time-out from a round trip in microseconds, as in RFC 6298, but with the
-// minimum of Linux.
-func (o *outflow) sample(micros uint32) {
-	trip := time.Duration(micros) * time.Microsecond
-	if trip > retryMost { // implausible: we would have given up by then
+// sample updates the timeout from a round trip in microseconds, as in RFC 6298, but with Linux's minimum.
+func (o *sendState) sample(micros uint32) {
+	srtt := time.Duration(micros) * time.Microsecond
+	if srtt > maxRTO { // implausible: we would have given up by then
 		return
 	}
-	if o.trip == 0 {
-		o.trip, o.spread = trip, trip/2
+	if o.srtt == 0 {
+		o.srtt, o.rttvar = srtt, srtt/2
 	} else {
-		off := o.trip - trip
-		o.spread += (max(off, -off) - o.spread) / 4
-		o.trip += (trip - o.trip) / 8
+		off := o.srtt - srtt
+		o.rttvar += (max(off, -off) - o.rttvar) / 4
+		o.srtt += (srtt - o.srtt) / 8
 	}
-	o.timeout = min(o.trip+max(retryLeast, 4*o.spread), retryMost)
+	o.timeout = min(o.srtt+max(minRTO, 4*o.rttvar), maxRTO)
 }
 
 // ring holds bytes by sequence number. Its size is a power of two, or 0.
@@ -419,8 +417,8 @@ type ring []byte
 // ringMin is the initial size of a ring. It is small, because most connections carry little data at a time.
 const ringMin = 2 << 10
 
-// hold makes room for the bytes [lo, lo+size), and keeps those of [lo, hi).
-func (r *ring) hold(lo, hi uint64, size int) {
+// grow makes space for the bytes [lo, lo+size), and keeps those of [lo, hi).
+func (r *ring) grow(lo, hi uint64, size int) {
 	if size <= len(*r) {
 		return
 	}

@@ -1,5 +1,5 @@
-// Package worldtest is a minimal world for tests of simulated components: a clock, a network, and
-// agents that pause and end.
+// Package worldtest is a minimal world for tests of simulated components: a clock, a network, and agents that pause
+// and crash.
 package worldtest
 
 import (
@@ -15,25 +15,24 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
-// Clock stands still until a test lets time pass. Then it jumps from timer to timer. The zero value is a
-// clock at 0.
+// Clock is a virtual clock. When a test advances it, it jumps from timer to timer. The zero value is a clock at 0.
 type Clock struct {
 	Now    time.Duration
 	timers timers
-	made   int
+	seq    int
 }
 
 type timer struct {
-	at   time.Duration
-	made int
-	f    func() // nil: stopped
+	at  time.Duration
+	seq int
+	f   func() // nil if stopped
 }
 
 // After calls f after d, unless stop is called first. Timers that are due at the same time fire in
 // the order in which they were set.
 func (c *Clock) After(d time.Duration, f func()) (stop func()) {
-	c.made++
-	t := &timer{c.Now + max(d, 0), c.made, f}
+	c.seq++
+	t := &timer{c.Now + max(d, 0), c.seq, f}
 	heap.Push(&c.timers, t)
 	return func() { t.f = nil }
 }
@@ -50,7 +49,7 @@ func (c *Clock) Step(limit time.Duration) bool {
 	return false
 }
 
-// Pass lets time pass.
+// Pass advances the clock by d.
 func (c *Clock) Pass(d time.Duration) {
 	limit := c.Now + d
 	for c.Step(limit) {
@@ -72,7 +71,7 @@ type timers []*timer
 
 func (q timers) Len() int { return len(q) }
 func (q timers) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(q[i].at, q[j].at), cmp.Compare(q[i].made, q[j].made)) < 0
+	return cmp.Or(cmp.Compare(q[i].at, q[j].at), cmp.Compare(q[i].seq, q[j].seq)) < 0
 }
 func (q timers) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q *timers) Push(t any)   { *q = append(*q, t.(*timer)) }
@@ -121,10 +120,15 @@ func (n *Net) File(deliveries []netsim.Delivery) {
 	}
 }
 
-// Mend ends a fault.
-func (n *Net) Mend(name string) { n.File(n.Net.Mend(nil, n.Now, name)) }
+// EndFault ends a fault.
+func (n *Net) EndFault(name string) { n.File(n.Net.EndFault(nil, n.Now, name)) }
 
-// Agent is a process that can pause, end and start again.
+// Mend ends a fault.
+//
+// Deprecated: Use [Net.EndFault].
+func (n *Net) Mend(name string) { n.EndFault(name) }
+
+// Agent is a process that can pause, crash and restart.
 type Agent struct {
 	Life   int // from 1; 0 while it is down
 	Lives  int // number of lives so far
@@ -167,15 +171,15 @@ type T interface {
 	Fatalf(format string, args ...any)
 }
 
-// SameSeed fails unless run returns the same for the same seed, and something else for another.
+// SameSeed fails unless run returns the same result for the same seed, and a different one for another seed.
 func SameSeed[R any](t T, run func(seed uint64) R) {
 	t.Helper()
 	first := fmt.Sprint(run(1))
 	if fmt.Sprint(run(1)) != first {
-		t.Fatalf("one seed, two runs")
+		t.Fatalf("the same seed gave different runs")
 	}
 	if fmt.Sprint(run(2)) == first {
-		t.Fatalf("two seeds, one run")
+		t.Fatalf("different seeds gave the same run")
 	}
 }
 
@@ -197,7 +201,7 @@ func WantOutcomes(t T, seen map[string]int, want ...string) {
 	}
 }
 
-// The latencies of a disk for [SyncsTake], where one sync in four is slow.
+// Disk latencies for [SyncsTake], where one sync in four is slow.
 var (
 	Quick = netsim.Range{Lo: time.Millisecond, Hi: 2 * time.Millisecond}
 	Slow  = netsim.Range{Lo: 20 * time.Millisecond, Hi: 50 * time.Millisecond}

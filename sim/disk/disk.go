@@ -1,11 +1,10 @@
-// Package disk is a model of a machine's disk that stores small records by key, in order.
-// Records are durable once a sync has returned. A power loss drops unsynced records and
-// may tear the one being written. The disk can be slow, full and broken. Its only clock is
-// the host's timers.
+// Package disk models a machine's disk as an ordered store of small records by key. Records are durable once a sync
+// has returned. A power loss drops unsynced records and may tear the one being written. The disk can be slow, full or
+// broken. Its only clock is the host's timers.
 //
-// As the comments of store.Disk allow, a sync may take any time. It may fail: each record
-// then has the old or the new value, and may seem to have the new one until the power
-// fails. The disk may also keep more than it has confirmed.
+// As the contract of store.Disk allows, a sync may take any time or fail. After a failure each record has the old or
+// the new value, and may appear to have the new one until the power fails. The disk may also keep more than it has
+// confirmed.
 //
 // It never loses a record that it reported as durable, and never returns anything for a
 // key except a value that was written there, or nothing.
@@ -43,7 +42,7 @@ type Config struct {
 	SlowPPM uint32       // probability in parts per million that a sync takes Slow instead
 	Slow    netsim.Range
 	FailPPM uint32 // probability in parts per million that a sync fails
-	RotPPM  uint32 // probability in parts per million that a record has a wrong bit when it is read
+	RotPPM  uint32 // probability in parts per million that a record is corrupt when it is read
 	Full    bool   // every sync fails and leaves the old records
 	Lies    bool   // records reported as durable are only in memory, which no real disk does
 }
@@ -66,7 +65,7 @@ func (c Config) check() {
 	}
 }
 
-// Errors of failed syncs, in the words of Linux.
+// Errors of failed syncs, with Linux's messages. They appear in traces.
 const (
 	errBroken = "input/output error"
 	errFull   = "no space left on device"
@@ -88,7 +87,7 @@ type Disk struct {
 	cached  map[string]Record // left only in memory by a failed sync; lost with the power
 	syncing []write           // being synced together
 	waiting []write           // written during a sync
-	stop    func()            // of the sync that runs
+	stop    func()            // cancels the running sync
 	during  func()            // called during the next sync; may be nil
 }
 
@@ -140,7 +139,7 @@ func (d *Disk) DuringNextSync(f func()) { d.during = f }
 // finish ends a sync. It starts the next one before it calls any done, so that records
 // written by done have to wait.
 func (d *Disk) finish() {
-	over := d.syncing
+	finished := d.syncing
 	d.syncing, d.stop = nil, nil
 	failure := ""
 	switch broken := netsim.PPM(d.chance, d.config.FailPPM); {
@@ -149,7 +148,7 @@ func (d *Disk) finish() {
 	case broken:
 		failure = errBroken
 	}
-	for _, w := range over {
+	for _, w := range finished {
 		for _, r := range w.records {
 			d.settle(r, failure)
 		}
@@ -157,23 +156,23 @@ func (d *Disk) finish() {
 	if len(d.waiting) > 0 {
 		d.sync()
 	}
-	for _, w := range over {
+	for _, w := range finished {
 		w.done(failure)
 	}
 }
 
-// settle decides the result of a sync for one record. If the sync failed, the record may
-// still be on the disk, or only be visible in memory until the power fails, or be gone.
+// settle decides the result of a sync for one record. If the sync failed, the record may be on the disk, visible only
+// in memory until the power fails, or gone.
 func (d *Disk) settle(r Record, failure string) {
-	reached, seen := failure == "" && !d.config.Lies, d.config.Lies
+	durable, visible := failure == "" && !d.config.Lies, d.config.Lies
 	if failure == errBroken {
-		reached, seen = netsim.PPM(d.chance, netsim.Million/2), netsim.PPM(d.chance, netsim.Million/2)
+		durable, visible = netsim.PPM(d.chance, netsim.Million/2), netsim.PPM(d.chance, netsim.Million/2)
 	}
 	switch {
-	case reached:
+	case durable:
 		delete(d.cached, r.Key)
 		put(d.synced, r)
-	case seen:
+	case visible:
 		d.cached[r.Key] = r
 	}
 }
@@ -186,24 +185,23 @@ func put(into map[string][]byte, r Record) {
 	}
 }
 
-// Records returns what a newly started process finds under keys with the given prefix, by
-// key: everything written, synced or not, since the machine is still up. It is slow, and
-// meant for boots.
+// Records returns, sorted by key, the records with the given prefix as a newly started process finds them: synced or
+// not, because the machine is still up. It is slow, and meant for boots.
 func (d *Disk) Records(prefix string) []Record {
 	found := map[string][]byte{}
-	see := func(r Record) {
+	add := func(r Record) {
 		if strings.HasPrefix(r.Key, prefix) {
 			put(found, r)
 		}
 	}
 	for key, value := range d.synced {
-		see(Record{Key: key, Value: value})
+		add(Record{Key: key, Value: value})
 	}
 	for _, r := range d.cached { // one per key, so order does not matter
-		see(r)
+		add(r)
 	}
 	for _, r := range d.pending() {
-		see(r)
+		add(r)
 	}
 	records := make([]Record, 0, len(found))
 	for key, value := range found {
@@ -213,7 +211,7 @@ func (d *Disk) Records(prefix string) []Record {
 	return records
 }
 
-// Rotten reports whether a process that reads all records now finds one whose checksum is wrong, and returns its key.
+// Rotten reports whether a process that reads all records finds one with a bad checksum, and returns its key.
 func (d *Disk) Rotten() (key string, found bool) {
 	if d.config.RotPPM == 0 {
 		return "", false
@@ -238,10 +236,9 @@ func (d *Disk) pending() []Record {
 	return all
 }
 
-// PowerLoss cuts the power. Of the unconfirmed records, a random number of the first ones
-// is on the disk. The next one may be torn; a checksum detects that, and its key keeps the
-// old value, because a store does not overwrite in place. Records only visible in memory
-// are gone. No done is called.
+// PowerLoss cuts the power. A random prefix of the unconfirmed records is on the disk. The next record may be torn; a
+// checksum detects that, and its key keeps the old value, because a store does not overwrite in place. Records
+// visible only in memory are gone. No done function is called.
 func (d *Disk) PowerLoss() {
 	pending := d.pending()
 	for _, r := range pending[:netsim.Below(d.chance, uint64(len(pending)+1))] {

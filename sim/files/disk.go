@@ -1,25 +1,24 @@
-// Package files is a model of a machine's disk as a file system: files and directories in
-// memory, with realistic effects of a power loss. Its only clock is the host's timers.
-// Package sim/disk does the same for records by key and shares the Config.
+// Package files models a machine's disk as a file system: files and directories in memory, with the realistic effects
+// of a power loss. Its only clock is the host's timers. Package sim/disk does the same for records by key, and shares
+// its Config.
 //
-// Writes are visible to all readers at once, even after the agent crashed, since the machine
-// is still up. A power loss leaves what was synced, and a random part of the rest, like ext4
-// in data=ordered mode, but slightly harsher where POSIX allows it.
+// Writes are immediately visible to all readers, even after the agent crashed, because the machine is still up. A
+// power loss leaves what was synced and a random part of the rest, like ext4 in data=ordered mode, but slightly
+// harsher where POSIX allows it.
 //
 // The disk may:
 //
 //   - take any time for a sync, or fail it. The data is then on the disk, or only in memory but marked
 //     clean: the next sync reports no error, and a power loss drops it. Linux does the same.
-//   - forget names, sizes and removals that were not synced. They are journaled, and a power loss keeps
-//     the first part of the journal. So a file whose name was not synced may be gone, be back, or have
-//     its old name.
+//   - lose names, sizes and removals that were not synced. They are journaled, and a power loss keeps a prefix of the
+//     journal. So a file whose name was not synced may be gone, be back, or have its old name.
 //   - keep the new name of a file, but not its bytes. To replace a file by renaming another one over it,
 //     sync that one first.
 //   - keep any unsynced blocks of 4 KiB and not others, in any order and any version that they had.
 //     Elsewhere the old data remains, or zeros. One block may be torn between two sectors of 512 bytes.
 //     A file that grew may have grown partially.
-//   - forget a rename even though the renamed file was synced after it. Only a sync of one of the two
-//     directories, or of anything journaled later, makes a rename durable.
+//   - lose a rename even though the renamed file was synced after it. Only a sync of one of the two directories, or
+//     of anything journaled later, makes a rename durable.
 //   - keep more than was synced, at any time.
 //   - be full. Operations that need no new block still work: overwrite, truncate, remove, rename, sync. A
 //     short write returns how much was written.
@@ -60,23 +59,23 @@ type Disk struct {
 	host   Host
 	chance *rand.Rand
 	config disk.Config
-	space  int64 // blocks that there are
+	space  int64 // capacity in blocks
 
 	root  *node
 	last  uint64 // number of the newest node
 	nodes int    // number of nodes, without the root
-	used  int64  // blocks of them
+	used  int64  // blocks in use
 	life  uint64 // number of power losses, which invalidate all handles
 
 	journal   []change // not yet durable, in order
 	committed uint64   // number of durable changes; journal[0] is the next one
 	sealed    uint64   // changes up to this one belong to the running sync
 
-	syncing []request // part of the running sync
-	flying  []capture // what they carry
-	waiting []request // requested during a sync
-	stop    func()    // of the running sync, or nil
-	during  func()    // called during the next sync; may be nil
+	syncing  []request // part of the running sync
+	inFlight []capture // the blocks that it writes
+	waiting  []request // requested during a sync
+	stop     func()    // cancels the running sync; nil if there is none
+	during   func()    // called during the next sync; may be nil
 }
 
 // New returns an empty disk with a root directory. chance is its only source of randomness. It panics if
@@ -131,7 +130,7 @@ const (
 	NotSupported                  // for callers: features that this package lacks, such as links
 )
 
-// texts are the words of Linux.
+// texts are Linux's messages.
 var texts = [...]string{
 	NotExist:     "no such file or directory",
 	Exist:        "file exists",
@@ -151,5 +150,5 @@ func (e Error) Error() string {
 	if int(e) < len(texts) && texts[e] != "" {
 		return texts[e]
 	}
-	return "unknown error of a file system"
+	return "unknown file system error"
 }

@@ -17,7 +17,7 @@ type File struct {
 	listing []Entry // the snapshot that Entries returns
 }
 
-// Flags returns the flags of the call of Open.
+// Flags returns the flags that the file was opened with.
 func (f *File) Flags() Flags { return f.flags }
 
 // use returns an error unless the file is open with the needed flags.
@@ -142,17 +142,16 @@ func (f *File) Entries(skip uint64) ([]Entry, error) {
 	return f.listing[min(skip, uint64(len(f.listing))):], nil
 }
 
-// Sync makes everything written so far durable: for a file its bytes, size and original
-// name, for a directory its names and its own. done is called once, later, from the host's
-// timer and never from within a call of this package, with nil, IO or BadHandle. It is not
-// called after a power loss. Writes are included if they happen before the disk starts the
-// sync. The file may be closed in the meantime.
+// Sync makes everything written so far durable: for a file its bytes, size and original name; for a directory its
+// entries and its own name. done is called once, with nil, IO or BadHandle, from the host's timer and never from
+// within a call of this package. It is not called after a power loss. Writes are included if they happen before the
+// disk starts the sync. The file may be closed in the meantime.
 func (f *File) Sync(done func(error)) {
 	if err := f.use(0); err != nil {
 		f.disk.host.After(0, func() { done(err) })
 		return
 	}
-	f.disk.ask(request{f.node, done})
+	f.disk.enqueue(request{f.node, done})
 }
 
 // Close closes the file. If it was removed, its space becomes free. Errors: BadHandle.
@@ -172,7 +171,7 @@ type request struct {
 	done func(error)
 }
 
-// capture is a block as it was when a sync began.
+// capture is a block as it was when a sync started.
 type capture struct {
 	node  *node
 	index int64
@@ -184,7 +183,7 @@ type capture struct {
 // later call replaces one that has not happened yet.
 func (d *Disk) DuringNextSync(f func()) { d.during = f }
 
-func (d *Disk) ask(r request) {
+func (d *Disk) enqueue(r request) {
 	d.waiting = append(d.waiting, r)
 	if d.stop == nil {
 		d.begin()
@@ -216,14 +215,14 @@ func (d *Disk) capture(n *node) {
 	for _, index := range n.dirty {
 		p := n.pages[index]
 		p.shared = true
-		d.flying = append(d.flying, capture{n, index, p, kept{p.data, n.cut}})
+		d.inFlight = append(d.inFlight, capture{n, index, p, kept{p.data, n.cut}})
 	}
 }
 
 // finish ends a sync. It starts the next one before it reports this one, so that new
 // requests have to wait.
 func (d *Disk) finish() {
-	over := d.syncing
+	finished := d.syncing
 	var failure error
 	switch broken := netsim.PPM(d.chance, d.config.FailPPM); {
 	case broken:
@@ -232,38 +231,38 @@ func (d *Disk) finish() {
 	case !d.config.Lies:
 		d.succeed()
 	}
-	clear(d.flying)
-	d.syncing, d.flying, d.stop = nil, d.flying[:0], nil
+	clear(d.inFlight)
+	d.syncing, d.inFlight, d.stop = nil, d.inFlight[:0], nil
 	if len(d.waiting) > 0 {
 		d.begin()
 	}
-	for _, r := range over {
+	for _, r := range finished {
 		r.done(failure)
 	}
 }
 
 func (d *Disk) succeed() {
 	d.commit(d.sealed)
-	for _, c := range d.flying {
-		c.node.kepts[c.index] = c.kept
+	for _, c := range d.inFlight {
+		c.node.diskBlocks[c.index] = c.kept
 	}
-	d.cleanse()
+	d.markClean()
 }
 
 // fail ends a failed sync: each block either reaches the disk or stays only in memory,
 // marked clean. The journal does not change.
 func (d *Disk) fail() {
-	for _, c := range d.flying {
+	for _, c := range d.inFlight {
 		if netsim.PPM(d.chance, netsim.Million/2) && c.page.born <= d.committed {
-			c.node.kepts[c.index] = c.kept
+			c.node.diskBlocks[c.index] = c.kept
 		}
 	}
-	d.cleanse()
+	d.markClean()
 }
 
-// cleanse marks the written pages as clean, unless they have changed since.
-func (d *Disk) cleanse() {
-	for _, c := range d.flying {
+// markClean marks the written pages as clean, unless they have changed since.
+func (d *Disk) markClean() {
+	for _, c := range d.inFlight {
 		if c.page.data == c.data {
 			c.page.dirty = false
 		}

@@ -16,7 +16,7 @@ const maxJournal = 1024
 // change is one entry of the journal. Changes reach the disk completely or not at all, and in order.
 type change struct {
 	kind   changeKind
-	dir    *node // that has the name
+	dir    *node // the directory that has the name
 	name   string
 	toDir  *node // renamed only
 	toName string
@@ -76,10 +76,10 @@ func (c *change) apply(number uint64) {
 		delete(c.dir.kept, c.name)
 		c.toDir.kept[c.toName] = c.node
 	case grown:
-		c.node.keptSize = c.size
+		c.node.diskSize = c.size
 	case resized:
-		shorter := c.size < c.node.keptSize
-		c.node.keptSize = c.size
+		shorter := c.size < c.node.diskSize
+		c.node.diskSize = c.size
 		if shorter { // otherwise clip could remove blocks written after this change that reached the disk before it
 			c.node.clip(number)
 		}
@@ -89,27 +89,26 @@ func (c *change) apply(number uint64) {
 // clip removes from the disk everything beyond the end of a file that was truncated by the change with
 // the given number. It keeps data that was written after the truncation and reached the disk first.
 func (n *node) clip(number uint64) {
-	first := blocks(n.keptSize)
-	for index := range n.kepts {
+	first := blocks(n.diskSize)
+	for index := range n.diskBlocks {
 		if index >= first {
-			delete(n.kepts, index)
+			delete(n.diskBlocks, index)
 		}
 	}
-	if last := n.kepts[first-1]; last.data != nil && last.cut < number && n.keptSize%blockSize != 0 {
+	if last := n.diskBlocks[first-1]; last.data != nil && last.cut < number && n.diskSize%blockSize != 0 {
 		own := *last.data // the block may be shared
-		clear(own[n.keptSize%blockSize:])
-		n.kepts[first-1] = kept{&own, last.cut}
+		clear(own[n.diskSize%blockSize:])
+		n.diskBlocks[first-1] = kept{&own, last.cut}
 	}
 }
 
-// PowerLoss cuts the power, with the effects in the package comment. Open files become
-// invalid, and running syncs never report. The disk can be used again at once, by the next
-// boot.
+// PowerLoss cuts the power, with the effects described in the package comment. Open files become invalid, and running
+// syncs never complete. The next boot can use the disk immediately.
 func (d *Disk) PowerLoss() {
 	if d.stop != nil {
 		d.stop()
 	}
-	d.syncing, d.waiting, d.flying, d.stop = nil, nil, nil, nil
+	d.syncing, d.waiting, d.inFlight, d.stop = nil, nil, nil, nil
 	d.keepChanges()
 	alive := d.reachable()
 	d.keepBlocks(alive)
@@ -129,7 +128,7 @@ func (d *Disk) keepChanges() {
 		c := d.journal[0]
 		first, steps := c.from/blockSize, (c.size-1)/blockSize-c.from/blockSize
 		if step := int64(netsim.Below(d.chance, uint64(steps+1))); step > 0 {
-			c.node.keptSize = (first + step) * blockSize
+			c.node.diskSize = (first + step) * blockSize
 		}
 	}
 	clear(d.journal)
@@ -169,9 +168,9 @@ func (d *Disk) keepBlocks(alive []*node) {
 	for i, c := range dirty {
 		switch keep := netsim.PPM(d.chance, share); {
 		case uint64(i) == torn:
-			c.node.kepts[c.index] = kept{data: d.tear(c.node.kepts[c.index].data, c.data)}
+			c.node.diskBlocks[c.index] = kept{data: d.tear(c.node.diskBlocks[c.index].data, c.data)}
 		case keep:
-			c.node.kepts[c.index] = c.kept
+			c.node.diskBlocks[c.index] = c.kept
 		}
 	}
 }
@@ -195,16 +194,16 @@ func (d *Disk) tear(old, new *block) *block {
 
 // boot resets a node to what is on the disk.
 func (n *node) boot() {
-	n.open, n.covers, n.nameless = 0, 0, false
+	n.open, n.covers, n.orphaned = 0, 0, false
 	if n.kind == Directory {
 		n.names = maps.Clone(n.kept)
 		return
 	}
 	n.clip(math.MaxUint64)
-	n.size, n.cut, n.dirty = n.keptSize, 0, nil
-	n.pages = make(map[int64]*page, len(n.kepts))
-	for index, k := range n.kepts {
+	n.size, n.cut, n.dirty = n.diskSize, 0, nil
+	n.pages = make(map[int64]*page, len(n.diskBlocks))
+	for index, k := range n.diskBlocks {
 		n.pages[index] = &page{data: k.data, shared: true}
-		n.kepts[index] = kept{data: k.data} // numbers of lost truncations are used again, so cut would mislead
+		n.diskBlocks[index] = kept{data: k.data} // numbers of lost truncations are used again, so cut would mislead
 	}
 }

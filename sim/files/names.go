@@ -50,7 +50,7 @@ func (d *Disk) Open(path string, flags Flags) (*File, error) {
 	return &File{disk: d, node: at.node, flags: flags, life: d.life}, nil
 }
 
-// create makes a file or directory where there is nothing.
+// create creates a file or directory at an unused name.
 func (d *Disk) create(at target, kind Kind) (*node, error) {
 	if d.config.Full || d.nodes >= maxNodes {
 		return nil, NoSpace
@@ -118,13 +118,13 @@ func (d *Disk) unlink(at target) {
 
 // drop handles a node that has lost its name.
 func (d *Disk) drop(n *node) {
-	n.nameless = true
+	n.orphaned = true
 	d.release(n)
 }
 
 // release frees the space of an unreachable node.
 func (d *Disk) release(n *node) {
-	if n.nameless && n.open == 0 {
+	if n.orphaned && n.open == 0 {
 		d.nodes--
 		d.used -= int64(len(n.pages))
 	}

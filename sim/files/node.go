@@ -15,8 +15,8 @@ const (
 	// MaxSize is the size of the largest file, in bytes, as in ext4.
 	MaxSize = 16 << 40
 
-	// earlyPPM is the probability, in parts per million, that a dirty block reaches the disk before it is
-	// changed again. Linux writes blocks whenever it likes.
+	// earlyPPM is the probability, in parts per million, that a dirty block reaches the disk before it is changed
+	// again. Linux may write blocks back at any time.
 	earlyPPM = 10_000
 )
 
@@ -67,7 +67,7 @@ type node struct {
 	kind     Kind
 	times    Times
 	open     int
-	nameless bool
+	orphaned bool
 	covers   uint64 // the last change that a sync of this node makes durable
 
 	// For directories.
@@ -76,12 +76,12 @@ type node struct {
 	kept   map[string]*node // on the disk
 
 	// For files.
-	size     int64
-	keptSize int64 // on the disk
-	pages    map[int64]*page
-	kepts    map[int64]kept // on the disk; may reach beyond keptSize
-	dirty    []int64        // pages that the next sync must write, in any order
-	cut      uint64         // the last truncation that removed pages
+	size       int64
+	diskSize   int64 // on the disk
+	pages      map[int64]*page
+	diskBlocks map[int64]kept // on the disk; may reach beyond diskSize
+	dirty      []int64        // pages that the next sync must write, in any order
+	cut        uint64         // the last truncation that removed pages
 }
 
 func newNode(number uint64, kind Kind) *node {
@@ -89,7 +89,7 @@ func newNode(number uint64, kind Kind) *node {
 	if kind == Directory {
 		n.names, n.kept = map[string]*node{}, map[string]*node{}
 	} else {
-		n.pages, n.kepts = map[int64]*page{}, map[int64]kept{}
+		n.pages, n.diskBlocks = map[int64]*page{}, map[int64]kept{}
 	}
 	return n
 }
@@ -135,7 +135,7 @@ func (d *Disk) write(n *node, b []byte, offset int64) (written int, err error) {
 		part := b[written:min(len(b), written+int(blockSize-at%blockSize))]
 		p := n.pages[at/blockSize]
 		if p == nil {
-			if p = d.allot(n, at/blockSize); p == nil {
+			if p = d.addPage(n, at/blockSize); p == nil {
 				err = NoSpace
 				break
 			}
@@ -143,7 +143,7 @@ func (d *Disk) write(n *node, b []byte, offset int64) (written int, err error) {
 			d.writeEarly(n, at/blockSize, p)
 		}
 		p.put(part, int(at%blockSize))
-		n.soil(at/blockSize, p)
+		n.markDirty(at/blockSize, p)
 		written += len(part)
 	}
 	if end := offset + int64(written); written > 0 && end > n.size {
@@ -152,8 +152,8 @@ func (d *Disk) write(n *node, b []byte, offset int64) (written int, err error) {
 	return written, err
 }
 
-// allot adds a block of zeros to a file. It returns nil if the disk is full.
-func (d *Disk) allot(n *node, index int64) *page {
+// addPage adds a block of zeros to a file. It returns nil if the disk is full.
+func (d *Disk) addPage(n *node, index int64) *page {
 	if d.config.Full || d.used >= d.space {
 		return nil
 	}
@@ -166,7 +166,7 @@ func (d *Disk) allot(n *node, index int64) *page {
 // writeEarly sometimes writes a block to the disk before a sync asks for it.
 func (d *Disk) writeEarly(n *node, index int64, p *page) {
 	if netsim.PPM(d.chance, earlyPPM) && !p.shared && p.born <= d.committed {
-		n.kepts[index] = kept{p.data, n.cut}
+		n.diskBlocks[index] = kept{p.data, n.cut}
 		p.shared = true
 	}
 }
@@ -188,8 +188,8 @@ func (p *page) put(part []byte, at int) {
 	copy(p.data[at:], part)
 }
 
-// soil marks a page as not yet on the disk.
-func (n *node) soil(index int64, p *page) {
+// markDirty marks a page as not yet on the disk.
+func (n *node) markDirty(index int64, p *page) {
 	if !p.dirty {
 		p.dirty = true
 		n.dirty = append(n.dirty, index)
@@ -232,7 +232,7 @@ func (d *Disk) cutPages(n *node, size int64) {
 	n.dirty = slices.DeleteFunc(n.dirty, func(index int64) bool { return index >= first })
 	if p := n.pages[first-1]; p != nil && p.data != nil && size%blockSize != 0 {
 		p.put(zeros[size%blockSize:], int(size%blockSize))
-		n.soil(first-1, p)
+		n.markDirty(first-1, p)
 	}
 }
 
@@ -256,7 +256,7 @@ func (d *Disk) allocate(n *node, offset, length int64) error {
 	}
 	for index := first; index < end; index++ {
 		if n.pages[index] == nil {
-			n.soil(index, d.allot(n, index))
+			n.markDirty(index, d.addPage(n, index))
 		}
 	}
 	if end := offset + length; end > n.size {

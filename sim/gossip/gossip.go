@@ -1,22 +1,19 @@
-// Package gossip is a model of serf. Members find, ping and suspect each other, refute
-// suspicions, and exchange news over packets that may be lost. It follows SWIM (Das, Gupta,
-// Motivala, 2002): each member sends one ping per round, whatever the size of the cluster,
-// and news travel with the pings.
+// Package gossip is a model of serf. Members find, ping and suspect each other, refute suspicions, and exchange
+// updates over packets that may be lost. It follows SWIM (Das, Gupta, Motivala, 2002): each member sends one ping per
+// round, whatever the size of the cluster, and updates piggyback on the pings.
 //
-// As allowed by actors.Membership, it may report a dead member as alive for some seconds, or
-// a living one as suspect or failed. It may tell members different things in different
-// order, repeat old news after new ones, forget tags for a while, or report a new
-// incarnation of a member without having reported its failure. Most of this follows from
-// lost packets. The rest is random; see tell.
+// As actors.Membership allows, it may report a dead member as alive for a few seconds, or a live one as suspect or
+// failed. It may report different things in different orders to different members, repeat an old update after a newer
+// one, drop tags for a while, or report a member's new incarnation without having reported its failure. Most of this
+// follows from lost packets. The rest is injected at random.
 //
-// Wrong information never persists between members that can reach each other. After a
-// partition heals, they agree within about 15 s; see Reconnect.
+// Wrong information never persists between members that can reach each other. After a partition heals, they agree
+// within about 15 s; see [Config.Reconnect].
 package gossip
 
 import (
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
@@ -28,11 +25,10 @@ type Host interface {
 	Now() time.Duration
 	After(d time.Duration, f func()) (stop func()) // never calls f after a crash
 	Send(to string, packet []byte)                 // may be lost, late, duplicated or reordered
-	Changed(m actors.Member)                       // informs the member's Roster
+	Changed(m actors.Member)                       // notifies the member's Roster
 }
 
-// Config has the identity and the timing of a node. The zero value of a time is its
-// default.
+// Config holds the identity and the timing of a node. A zero duration selects the default.
 type Config struct {
 	Self        string
 	Incarnation uint64 // of the agent
@@ -40,8 +36,8 @@ type Config struct {
 	Tags        map[string]string
 	Join        []string // members to contact first; the node's own name is ignored
 
-	ProbeEvery   time.Duration // interval between pings, as memberlist calls it; 0 is 1 s, as there on a LAN
-	ProbeTimeout time.Duration // time until others are asked to ping; 0 is 500 ms
+	ProbeEvery   time.Duration // interval between pings; 0 is 1 s, memberlist's default on a LAN
+	ProbeTimeout time.Duration // time until indirect pings; 0 is 500 ms
 	Suspicion    time.Duration // time to refute, in a cluster of up to 7; 0 is 3 s, so a failure is known within about 5 s
 	SyncEvery    time.Duration // interval between full exchanges with one member; 0 is 30 s
 	Reconnect    time.Duration // interval between attempts to reach lost members; 0 is 5 s
@@ -62,14 +58,14 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// helpers is how many members are asked at a time, to ping an unresponsive member, to join
-// or to reconnect. All of these packets are rarely lost.
-const helpers = 3
+// fanout is how many members are contacted at a time for an indirect ping, a join or a reconnect. It is rare for all
+// of these packets to be lost.
+const fanout = 3
 
-// peer is what this node knows about a member; see learn.
+// peer is what this node knows about a member; see apply.
 type peer struct {
-	news
-	encoded       []byte // the encoded news
+	update
+	encoded       []byte // the encoded update
 	stopSuspicion func()
 }
 
@@ -83,12 +79,12 @@ type Node struct {
 	names   []string         // of peers, sorted
 	rumors  []rumor
 	seq     uint64
-	pinging map[uint64]*pinged // in progress, by sequence number
-	asked   map[uint64]asker   // pings sent for others
-	round   []string           // members to ping next, in a new random order each round
-	lost    []string           // lost members to try next, in a new random order each time through
-	joined  bool               // a full exchange has taken place
-	gone    bool               // Leave was called
+	pinging map[uint64]*pendingPing // in progress, by sequence number
+	asked   map[uint64]requester    // pings sent for others
+	round   []string                // members to ping next, in a new random order each round
+	lost    []string                // lost members to try next, in a new random order each time through
+	joined  bool                    // a full exchange has taken place
+	gone    bool                    // Leave was called
 }
 
 var _ actors.Membership = (*Node)(nil)
@@ -97,11 +93,11 @@ var _ actors.Membership = (*Node)(nil)
 func New(host Host, chance *rand.Rand, config Config) *Node {
 	n := &Node{
 		host: host, chance: chance, config: config.withDefaults(),
-		peers: map[string]*peer{}, pinging: map[uint64]*pinged{}, asked: map[uint64]asker{},
+		peers: map[string]*peer{}, pinging: map[uint64]*pendingPing{}, asked: map[uint64]requester{},
 	}
 	// Answers to the previous run must not match pings of this one.
 	n.seq = netsim.Below(chance, 1<<32)
-	n.learn(news{Member: actors.Member{
+	n.apply(update{Member: actors.Member{
 		Name: config.Self, Incarnation: config.Incarnation, Server: config.Server, Tags: ownTags(config.Tags),
 	}, version: 1})
 	return n
@@ -115,7 +111,7 @@ func ownTags(tags map[string]string) map[string]string {
 	return maps.Clone(tags)
 }
 
-// Start contacts some members of Join and begins to ping.
+// Start contacts some members of Join and starts pinging.
 func (n *Node) Start() {
 	n.host.Changed(n.self().Member)
 	n.join()
@@ -133,14 +129,14 @@ func (n *Node) after(d time.Duration, f func()) (stop func()) {
 	})
 }
 
-// about returns a duration near d, so that members do not act in lockstep.
-func (n *Node) about(d time.Duration) time.Duration {
+// jitter returns a duration near d, so that members do not act in lockstep.
+func (n *Node) jitter(d time.Duration) time.Duration {
 	return netsim.Between(n.chance, d*9/10, d*11/10)
 }
 
 // every calls f repeatedly.
 func (n *Node) every(d time.Duration, f func()) {
-	n.after(n.about(d), func() {
+	n.after(n.jitter(d), func() {
 		f()
 		n.every(d, f)
 	})
@@ -162,10 +158,10 @@ func (n *Node) Len() int { return len(n.names) }
 
 // SetTags changes the member's own tags.
 func (n *Node) SetTags(tags map[string]string) {
-	if own := n.self().news; !n.gone && !maps.Equal(own.Tags, tags) {
+	if own := n.self().update; !n.gone && !maps.Equal(own.Tags, tags) {
 		own.Tags = ownTags(tags)
 		own.version++
-		n.learn(own)
+		n.apply(own)
 	}
 }
 
@@ -175,11 +171,11 @@ func (n *Node) Leave() {
 	if n.gone {
 		return
 	}
-	own := n.self().news
+	own := n.self().update
 	own.Status = actors.MemberLeft
 	own.version++
-	n.learn(own)
-	for _, name := range n.some(n.others(actors.MemberAlive), helpers) {
+	n.apply(own)
+	for _, name := range n.sample(n.others(actors.MemberAlive), fanout) {
 		n.sync(name, all)
 	}
 	n.gone = true
@@ -191,16 +187,16 @@ func (n *Node) Receive(from string, bytes []byte) {
 	if err != nil || n.gone {
 		return
 	}
-	for _, s := range p.news {
-		n.hear(s, p.kind)
+	for _, s := range p.updates {
+		n.merge(s, p.kind)
 	}
 	n.answer(from, p)
 }
 
-// ReceiveOfNamesake handles a packet from a node that uses another member's name. That node
-// gets an answer with the known members, but nothing it says is believed.
+// ReceiveOfNamesake handles a packet from a node that uses another member's name. That node gets the member list in
+// response, but its updates are ignored.
 func (n *Node) ReceiveOfNamesake(from string, bytes []byte) {
-	if p, err := decode(bytes); err == nil && !n.gone && p.kind == allAndAsk {
+	if p, err := decode(bytes); err == nil && !n.gone && p.kind == pushPull {
 		n.answer(from, p)
 	}
 }
@@ -210,18 +206,18 @@ func (n *Node) answer(from string, p packet) {
 	switch p.kind {
 	case ping:
 		n.send(from, packet{kind: pong, seq: p.seq, target: n.config.Self})
-	case pingFor:
-		n.pingOnBehalf(asker{from, p.seq}, p.target)
+	case pingReq:
+		n.pingOnBehalf(requester{from, p.seq}, p.target)
 	case pong:
 		n.answered(p)
-	case allAndAsk:
+	case pushPull:
 		n.sync(from, all)
 	case all:
 		n.joined = true
 	}
 }
 
-// others lists the other members of a status, by name.
+// others lists the other members with a status, by name.
 func (n *Node) others(status actors.MemberStatus) []string {
 	var list []string
 	for _, name := range n.names {
@@ -232,8 +228,8 @@ func (n *Node) others(status actors.MemberStatus) []string {
 	return list
 }
 
-// some returns up to k random names.
-func (n *Node) some(names []string, k int) []string {
+// sample returns up to k random names. It reorders names.
+func (n *Node) sample(names []string, k int) []string {
 	k = min(k, len(names))
 	for i := range k {
 		j := i + int(netsim.Below(n.chance, uint64(len(names)-i)))
@@ -241,6 +237,3 @@ func (n *Node) some(names []string, k int) []string {
 	}
 	return names[:k]
 }
-
-// has says whether name is in names.
-func has(names []string, name string) bool { return slices.Contains(names, name) }

@@ -121,7 +121,7 @@ func TestHeal(t *testing.T) {
 				if w.wrong() == "" {
 					t.Fatalf("seed %d: nobody noticed the partition", seed)
 				}
-				w.Mend("split")
+				w.EndFault("split")
 				longest = max(longest, w.mustAgree(15*time.Second))
 			}
 			t.Logf("at most %v", longest)
@@ -134,7 +134,7 @@ func TestHealOfOneWay(t *testing.T) {
 	each(t, func(t *testing.T, w *world) {
 		w.Cut("deaf", netsim.Link{From: netsim.Any, To: "m3"})
 		w.Pass(time.Minute)
-		w.Mend("deaf")
+		w.EndFault("deaf")
 		w.mustAgree(15 * time.Second)
 	})
 }
@@ -146,7 +146,7 @@ func TestCutFromTheStart(t *testing.T) {
 		w.Partition("split", []string{"m1", "m2"}, []string{"m3", "m4", "m5"})
 		w.start()
 		w.Pass(time.Minute)
-		w.Mend("split")
+		w.EndFault("split")
 		w.mustAgree(15 * time.Second)
 	}
 }
@@ -160,7 +160,7 @@ func TestRestartBehindPartition(t *testing.T) {
 		w.Pass(time.Second)
 		w.members[0].start()
 		w.Pass(time.Minute)
-		w.Mend("split")
+		w.EndFault("split")
 		w.mustAgree(15 * time.Second)
 	})
 }
@@ -329,7 +329,7 @@ func (w *world) deed(t *rapid.T) {
 			Drop: 300_000, Duplicate: 100_000, Corrupt: 50_000, Delay: netsim.Range{Lo: 0, Hi: 300 * ms},
 		}, netsim.Everywhere)
 	case deed == "mend" && len(faults) > 0:
-		w.Mend(rapid.SampledFrom(faults).Draw(t, "fault"))
+		w.EndFault(rapid.SampledFrom(faults).Draw(t, "fault"))
 	}
 }
 

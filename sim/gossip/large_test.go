@@ -23,7 +23,7 @@ func TestLargeCluster(t *testing.T) {
 	names := w.names()
 	w.Partition("split", names[:100], names[100:])
 	w.Pass(20 * time.Second)
-	w.Mend("split")
+	w.EndFault("split")
 	t.Logf("a partition is healed after %v", w.mustAgree(60*time.Second))
 	if w.largest > maxSync {
 		t.Errorf("a packet of %d bytes", w.largest)

@@ -13,59 +13,59 @@ import (
 type kind uint8
 
 const (
-	ping      kind = iota + 1 // are you there?
-	pong                      // the answer to ping, about target
-	pingFor                   // ping target for me, and tell me
-	allAndAsk                 // all I know; tell me all you know
-	all                       // all I know, or some of it
+	ping     kind = iota + 1 // asks for a pong
+	pong                     // answers a ping of target
+	pingReq                  // asks for an indirect ping of target
+	pushPull                 // the sender's member list; asks for the receiver's
+	all                      // the sender's member list, or part of it
 )
 
-// packet is what nodes send to each other: a header, then news up to the end.
+// packet is what nodes send each other: a header followed by updates.
 type packet struct {
-	kind   kind
-	seq    uint64
-	target string
-	news   []news
+	kind    kind
+	seq     uint64
+	target  string
+	updates []update
 }
 
 // format is the version of the encoding, its first byte.
 const format = 1
 
 const (
-	// maxPacket keeps a ping and its news within one Ethernet frame, including the headers of IP
-	// and UDP. Larger news are sent alone.
+	// maxPacket keeps a ping and its updates within one Ethernet frame, including the IP and UDP headers. A larger
+	// update is sent alone.
 	maxPacket = 1400
 
 	// maxSync keeps a full exchange within one UDP datagram, which has at most 65 507 bytes. A
 	// member takes about 30 bytes plus its tags.
 	maxSync = 60_000
 
-	// maxVersion limits how many statements a member makes about itself in one incarnation. It is
-	// enough for one a second for a hundred years, and keeps refutations from overflowing.
+	// maxVersion limits a member's updates about itself in one incarnation. It is enough for one per second for a
+	// hundred years, and keeps refutations from overflowing.
 	maxVersion = 1 << 32
 )
 
 // noTags are the tags of a member without any. They must not be changed.
 var noTags = map[string]string{}
 
-var errPacket = errors.New("gossip: the packet does not decode")
+var errPacket = errors.New("gossip: invalid packet")
 
 // encode returns the complete packet, as decode reads it.
 func (p packet) encode() []byte {
 	b := p.header()
-	for _, s := range p.news {
+	for _, s := range p.updates {
 		b = s.append(b)
 	}
 	return b
 }
 
-// header returns the encoded packet without its news.
+// header returns the encoded packet without its updates.
 func (p packet) header() []byte {
 	b := append(make([]byte, 0, 128), format, byte(p.kind))
 	return appendText(binary.AppendUvarint(b, p.seq), p.target)
 }
 
-func (n news) append(b []byte) []byte {
+func (n update) append(b []byte) []byte {
 	b = appendText(b, n.Name)
 	b = binary.AppendUvarint(b, n.Incarnation)
 	b = binary.AppendUvarint(b, n.version)
@@ -138,7 +138,7 @@ func decode(b []byte) (packet, error) {
 		return packet{}, errPacket
 	}
 	for len(r.rest) > 0 {
-		p.news = append(p.news, r.news())
+		p.updates = append(p.updates, r.update())
 	}
 	if r.bad {
 		return packet{}, errPacket
@@ -146,8 +146,8 @@ func decode(b []byte) (packet, error) {
 	return p, nil
 }
 
-func (r *reader) news() news {
-	var s news
+func (r *reader) update() update {
+	var s update
 	s.Name, s.Incarnation, s.version = r.text(), r.uvarint(), r.uvarint()
 	status, server := r.byte(), r.byte()
 	if s.Name == "" || s.version < 1 || s.version > maxVersion || status > byte(actors.MemberLeft) || server > 1 {

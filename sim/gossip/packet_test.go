@@ -14,17 +14,17 @@ import (
 
 // samples are one packet of each kind.
 func samples() map[string]packet {
-	alive := news{Member: actors.Member{Name: "m1", Incarnation: 1_790_000_000, Server: true, Tags: noTags}, version: 1}
-	left := news{
+	alive := update{Member: actors.Member{Name: "m1", Incarnation: 1_790_000_000, Server: true, Tags: noTags}, version: 1}
+	left := update{
 		Member:  actors.Member{Name: "m2", Incarnation: 7, Status: actors.MemberLeft, Tags: map[string]string{"role": "db", "": "x"}},
 		version: maxVersion,
 	}
 	return map[string]packet{
 		"ping":     {kind: ping, seq: 1},
-		"pong":     {kind: pong, seq: 1<<64 - 1, target: "m2", news: []news{alive}},
-		"ping for": {kind: pingFor, seq: 3, target: "m3"},
-		"all, ask": {kind: allAndAsk, news: []news{alive, left}},
-		"all":      {kind: all, news: []news{left}},
+		"pong":     {kind: pong, seq: 1<<64 - 1, target: "m2", updates: []update{alive}},
+		"ping for": {kind: pingReq, seq: 3, target: "m3"},
+		"all, ask": {kind: pushPull, updates: []update{alive, left}},
+		"all":      {kind: all, updates: []update{left}},
 	}
 }
 
@@ -41,12 +41,12 @@ func TestPacketsComeThrough(t *testing.T) {
 
 func TestWhatDoesNotDecode(t *testing.T) {
 	header := packet{kind: ping}.header()
-	member := func(change func(*news)) []byte {
-		n := news{Member: actors.Member{Name: "m1", Incarnation: 1}, version: 1}
+	member := func(change func(*update)) []byte {
+		n := update{Member: actors.Member{Name: "m1", Incarnation: 1}, version: 1}
 		change(&n)
-		return packet{kind: all, news: []news{n}}.encode()
+		return packet{kind: all, updates: []update{n}}.encode()
 	}
-	plain := member(func(*news) {})
+	plain := member(func(*update) {})
 	server := len(plain) - 2 // before the count of tags
 	tests := map[string][]byte{
 		"nothing":                 nil,
@@ -56,10 +56,10 @@ func TestWhatDoesNotDecode(t *testing.T) {
 		"no sequence number":      {format, byte(ping)},
 		"an endless number":       append([]byte{format, byte(ping)}, bytes.Repeat([]byte{0xff}, 11)...),
 		"a target that ends":      {format, byte(ping), 0, 5, 'm'},
-		"a member without name":   member(func(n *news) { n.Name = "" }),
-		"a status beyond left":    member(func(n *news) { n.Status = actors.MemberLeft + 1 }),
-		"a member that said none": member(func(n *news) { n.version = 0 }),
-		"a version out of bounds": member(func(n *news) { n.version = maxVersion + 1 }),
+		"a member without name":   member(func(n *update) { n.Name = "" }),
+		"a status beyond left":    member(func(n *update) { n.Status = actors.MemberLeft + 1 }),
+		"a member that said none": member(func(n *update) { n.version = 0 }),
+		"a version out of bounds": member(func(n *update) { n.version = maxVersion + 1 }),
 		"neither server nor not":  append(append(bytes.Clone(plain[:server]), 2), 0),
 		"more tags than bytes":    append(bytes.Clone(plain[:len(plain)-1]), 0xff, 0xff, 0xff, 0xff, 0x0f),
 		"something behind":        append(bytes.Clone(plain), 0),
@@ -78,7 +78,7 @@ func TestWhatDoesNotDecode(t *testing.T) {
 		whole := p.encode()
 		for i := range whole {
 			got, err := decode(whole[:i])
-			if err == nil && len(got.news) >= len(p.news) && len(p.news) > 0 {
+			if err == nil && len(got.updates) >= len(p.updates) && len(p.updates) > 0 {
 				t.Errorf("%s: %d of its %d bytes decode", name, i, len(whole))
 			}
 		}
@@ -97,7 +97,7 @@ func FuzzDecode(f *testing.F) {
 		n.Receive("m2", b)
 		n.Receive("m2", b)
 		if self := n.self(); self.Status != actors.MemberAlive || self.Incarnation != 7 {
-			t.Fatalf("the node takes itself for %+v", self.news)
+			t.Fatalf("the node takes itself for %+v", self.update)
 		}
 		p, err := decode(b)
 		if err != nil {
@@ -131,7 +131,7 @@ func TestPacketsAreBounded(t *testing.T) {
 			out := &collector{}
 			n := New(out, netsim.Stream(1, "size"), Config{Self: "self", Incarnation: 1})
 			for i := range test.members - 1 {
-				n.learn(news{Member: actors.Member{
+				n.apply(update{Member: actors.Member{
 					Name: fmt.Sprintf("m%d", i), Incarnation: 1_790_000_000,
 					Tags: map[string]string{"role": strings.Repeat("x", test.tag)},
 				}, version: 1})
@@ -145,14 +145,14 @@ func TestPacketsAreBounded(t *testing.T) {
 				}
 			}
 			out.packets = nil
-			n.sync("m1", allAndAsk)
+			n.sync("m1", pushPull)
 			told := map[string]bool{}
 			for i, b := range out.packets {
 				p, err := decode(b)
-				if err != nil || len(b) > maxSync || (p.kind == allAndAsk) != (i == 0) {
+				if err != nil || len(b) > maxSync || (p.kind == pushPull) != (i == 0) {
 					t.Fatalf("packet %d: kind %d, %d bytes, %v", i, p.kind, len(b), err)
 				}
-				for _, s := range p.news {
+				for _, s := range p.updates {
 					told[s.Name] = true
 				}
 			}
@@ -176,7 +176,7 @@ func TestNewsThatAreTooLargeGoAlone(t *testing.T) {
 	out := &collector{}
 	n := New(out, netsim.Stream(1, "size"), Config{Self: "self", Incarnation: 1})
 	n.SetTags(map[string]string{"a": strings.Repeat("x", 2*maxPacket)})
-	n.learn(news{Member: actors.Member{Name: "m1"}, version: 1})
+	n.apply(update{Member: actors.Member{Name: "m1"}, version: 1})
 	told := map[string]int{}
 	for range 50 {
 		n.send("m2", packet{kind: ping})
@@ -186,10 +186,10 @@ func TestNewsThatAreTooLargeGoAlone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(p.news) > 1 && len(b) > maxPacket {
-			t.Errorf("%d news in %d bytes", len(p.news), len(b))
+		if len(p.updates) > 1 && len(b) > maxPacket {
+			t.Errorf("%d news in %d bytes", len(p.updates), len(b))
 		}
-		for _, s := range p.news {
+		for _, s := range p.updates {
 			told[s.Name]++
 		}
 	}
@@ -206,31 +206,31 @@ func TestWhoIsDoubtedIsTold(t *testing.T) {
 	} {
 		out := &collector{}
 		n := New(out, netsim.Stream(1, "doubt"), Config{Self: "self", Incarnation: 1})
-		n.learn(news{Member: actors.Member{Name: "m1", Status: status, Tags: noTags}, version: 1})
+		n.apply(update{Member: actors.Member{Name: "m1", Status: status, Tags: noTags}, version: 1})
 		for range 100 {
 			n.send("m1", packet{kind: pong})
 		}
 		p, _ := decode(out.packets[99])
-		if got := len(p.news) == 1 && p.news[0].Name == "m1" && p.news[0].Status == status; got != want {
-			t.Errorf("status %d: the last packet says %+v", status, p.news)
+		if got := len(p.updates) == 1 && p.updates[0].Name == "m1" && p.updates[0].Status == status; got != want {
+			t.Errorf("status %d: the last packet says %+v", status, p.updates)
 		}
 	}
 }
 
 // TestWhatBeatsWhat holds the order of news.
 func TestWhatBeatsWhat(t *testing.T) {
-	of := func(incarnation, version uint64, status actors.MemberStatus) news {
-		return news{Member: actors.Member{Name: "m", Incarnation: incarnation, Status: status}, version: version}
+	of := func(incarnation, version uint64, status actors.MemberStatus) update {
+		return update{Member: actors.Member{Name: "m", Incarnation: incarnation, Status: status}, version: version}
 	}
-	order := []news{
+	order := []update{
 		of(1, 1, actors.MemberAlive), of(1, 1, actors.MemberSuspect), of(1, 1, actors.MemberFailed),
 		of(1, 2, actors.MemberAlive), of(1, 2, actors.MemberFailed), of(1, 3, actors.MemberLeft),
 		of(2, 1, actors.MemberAlive), of(2, 1, actors.MemberSuspect), of(3, 1, actors.MemberAlive),
 	}
 	for i, a := range order {
 		for j, b := range order {
-			if a.beats(b) != (i > j) {
-				t.Errorf("%+v beats %+v: %v", a, b, a.beats(b))
+			if a.supersedes(b) != (i > j) {
+				t.Errorf("%+v beats %+v: %v", a, b, a.supersedes(b))
 			}
 		}
 	}
@@ -270,15 +270,15 @@ func TestHear(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			n := New(silent{}, netsim.Stream(1, "hear"), Config{Self: "self", Incarnation: 1})
-			say := func(w word) news {
-				return news{Member: actors.Member{Name: test.of, Incarnation: w.incarnation, Status: w.status, Tags: noTags}, version: w.version}
+			say := func(w word) update {
+				return update{Member: actors.Member{Name: test.of, Incarnation: w.incarnation, Status: w.status, Tags: noTags}, version: w.version}
 			}
-			n.learn(say(test.known))
+			n.apply(say(test.known))
 			n.rumors = nil
-			n.hear(say(test.heard), test.in)
+			n.merge(say(test.heard), test.in)
 			got := n.peers[test.of]
 			if (word{got.Incarnation, got.version, got.Status}) != test.want {
-				t.Errorf("known then: %+v, want %+v", got.news, test.want)
+				t.Errorf("known then: %+v, want %+v", got.update, test.want)
 			}
 			if spread := len(n.rumors) > 0; spread != (test.known != test.want) {
 				t.Errorf("passed on: %v", spread)

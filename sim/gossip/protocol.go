@@ -11,15 +11,15 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
-// pinged is a member that has not answered yet. It is pinged directly, then through others,
-// and judged before the next round begins.
-type pinged struct {
+// pendingPing is a ping that has not been answered. The target is pinged directly, then indirectly, and suspected
+// before the next round starts.
+type pendingPing struct {
 	target string
 	stop   func() // cancels the next step
 }
 
-// asker is the member that requested a ping and gets its answer.
-type asker struct {
+// requester is the member that asked for an indirect ping and gets its answer.
+type requester struct {
 	name string
 	seq  uint64
 }
@@ -31,10 +31,10 @@ func (n *Node) pingNext() {
 		return
 	}
 	n.seq++
-	seq, p := n.seq, &pinged{target: name}
+	seq, p := n.seq, &pendingPing{target: name}
 	n.pinging[seq] = p
 	n.send(name, packet{kind: ping, seq: seq})
-	p.stop = n.after(n.config.ProbeTimeout, func() { n.askOthers(seq, p) })
+	p.stop = n.after(n.config.ProbeTimeout, func() { n.pingIndirectly(seq, p) })
 }
 
 // next returns the next member to ping. Each member that seems present is pinged once per round.
@@ -47,47 +47,47 @@ func (n *Node) next() (string, bool) {
 				return name, true
 			}
 		}
-		n.round = n.some(slices.Concat(n.others(actors.MemberAlive), n.others(actors.MemberSuspect)), len(n.peers))
+		n.round = n.sample(slices.Concat(n.others(actors.MemberAlive), n.others(actors.MemberSuspect)), len(n.peers))
 	}
 	return "", false
 }
 
 // enroll adds a member that has returned at a random position of the current round.
 func (n *Node) enroll(name string) {
-	if name != n.config.Self && !has(n.round, name) {
+	if name != n.config.Self && !slices.Contains(n.round, name) {
 		at := int(netsim.Below(n.chance, uint64(len(n.round)+1)))
 		n.round = slices.Insert(n.round, at, name)
 	}
 }
 
-// askOthers asks some other members to ping one that has not answered.
-func (n *Node) askOthers(seq uint64, p *pinged) {
+// pingIndirectly asks some other members to ping one that has not answered.
+func (n *Node) pingIndirectly(seq uint64, p *pendingPing) {
 	others := slices.DeleteFunc(n.others(actors.MemberAlive), func(name string) bool { return name == p.target })
-	for _, name := range n.some(others, helpers) {
-		n.send(name, packet{kind: pingFor, seq: seq, target: p.target})
+	for _, name := range n.sample(others, fanout) {
+		n.send(name, packet{kind: pingReq, seq: seq, target: p.target})
 	}
-	p.stop = n.after(n.config.ProbeEvery*9/10-n.config.ProbeTimeout, func() { n.judge(seq, p) })
+	p.stop = n.after(n.config.ProbeEvery*9/10-n.config.ProbeTimeout, func() { n.suspect(seq, p) })
 }
 
-// judge suspects a member that nobody has reached, and informs it, as it may be alive.
-func (n *Node) judge(seq uint64, p *pinged) {
+// suspect suspects a member that no ping has reached, and notifies it so that it can refute.
+func (n *Node) suspect(seq uint64, p *pendingPing) {
 	delete(n.pinging, seq)
-	known := n.peers[p.target].news
+	known := n.peers[p.target].update
 	if known.Status == actors.MemberAlive {
 		known.Status = actors.MemberSuspect
-		n.learn(known)
+		n.apply(known)
 		n.send(p.target, packet{kind: ping, seq: seq})
 	}
 }
 
 // pingOnBehalf pings a member for another one.
-func (n *Node) pingOnBehalf(who asker, target string) {
+func (n *Node) pingOnBehalf(from requester, target string) {
 	if p, ok := n.peers[target]; !ok || p == n.self() {
 		return
 	}
 	n.seq++
 	seq := n.seq
-	n.asked[seq] = who
+	n.asked[seq] = from
 	n.send(target, packet{kind: ping, seq: seq})
 	n.after(n.config.ProbeEvery, func() { delete(n.asked, seq) })
 }
@@ -104,21 +104,21 @@ func (n *Node) answered(answer packet) {
 	}
 }
 
-// send sends a packet with as much news as fits.
+// send sends a packet with as many updates as fit.
 func (n *Node) send(to string, p packet) {
-	n.host.Send(to, n.ride(p.header(), to))
+	n.host.Send(to, n.piggyback(p.header(), to))
 }
 
-// news is a statement about a member. version counts the statements of the member about
-// itself in one incarnation. It refutes others' statements with a higher one.
-type news struct {
+// An update is a statement about a member. version counts the member's statements about itself in one incarnation. A
+// member refutes what others say about it with a higher version.
+type update struct {
 	actors.Member
 	version uint64
 }
 
-// beats reports whether n replaces known: it has a newer incarnation, or a later version,
-// or the same version and a worse status.
-func (n news) beats(known news) bool {
+// supersedes reports whether n replaces known: it has a newer incarnation, or a later version, or the same version
+// and a worse status.
+func (n update) supersedes(known update) bool {
 	return cmp.Or(
 		cmp.Compare(n.Incarnation, known.Incarnation),
 		cmp.Compare(n.version, known.version),
@@ -126,35 +126,33 @@ func (n news) beats(known news) bool {
 	) > 0
 }
 
-// hear processes news from others.
+// merge processes an update from another node.
 //
-// The node never accepts news about itself. It refutes wrong statements about its current
-// incarnation with a higher version. It cannot judge news about another incarnation under
-// its name; the older agent will find out because nobody answers it.
+// The node never accepts updates about itself. It refutes wrong ones about its current incarnation with a higher
+// version. It ignores those about another incarnation of its name; the older agent finds out because it gets no
+// answers.
 //
-// A member that sends everything it knows may just be coming out of a partition. Members
-// that it calls failed, but that are alive here, become suspect first, so that they can
-// refute.
-func (n *Node) hear(s news, in kind) {
+// The sender of a full member list may just be coming out of a partition. Members that it calls failed, but that are
+// alive here, become suspect first, so that they can refute.
+func (n *Node) merge(s update, in kind) {
 	if s.Name == n.config.Self {
-		if own := n.self().news; s.Incarnation == own.Incarnation && s.beats(own) {
+		if own := n.self().update; s.Incarnation == own.Incarnation && s.supersedes(own) {
 			own.version = s.version + 1
-			n.learn(own)
+			n.apply(own)
 		}
 		return
 	}
 	known, ok := n.peers[s.Name]
-	if ok && !s.beats(known.news) {
+	if ok && !s.supersedes(known.update) {
 		return
 	}
-	if ok && known.Status == actors.MemberAlive && s.Status == actors.MemberFailed && in >= allAndAsk {
+	if ok && known.Status == actors.MemberAlive && s.Status == actors.MemberFailed && in >= pushPull {
 		s.Status = actors.MemberSuspect
 	}
-	n.learn(s)
+	n.apply(s)
 }
 
-// learn stores news that are newer than what is known, passes them on, and informs the
-// Roster of changes.
+// apply stores an update that supersedes the known state, spreads it, and notifies the Roster of changes.
 //
 //	       ping not answered              not refuted in time
 //	alive ────────────────────▶ suspect ──────────────────────▶ failed
@@ -163,12 +161,11 @@ func (n *Node) hear(s news, in kind) {
 //	  │                                                           │
 //	  └──── new incarnation ──── left ◀──── Leave, from any ──────┘
 //
-// These transitions apply to the node's own findings and to news alike. Refuting and
-// leaving are higher versions from the member itself; whoever thinks it suspect or failed
-// says so in every packet to it. A new incarnation leads from any state to the one it is
-// announced in, and the first news about a member may have any state. Within one
-// incarnation, nothing follows left.
-func (n *Node) learn(s news) {
+// These transitions apply to the node's own findings and to received updates alike. Refuting and leaving are higher
+// versions from the member itself; a node that considers it suspect or failed says so in every packet to it. A new
+// incarnation leads from any state to the one it is announced in, and the first update about a member may have any
+// state. Within one incarnation, nothing follows left.
+func (n *Node) apply(s update) {
 	p, ok := n.peers[s.Name]
 	if !ok {
 		p = &peer{stopSuspicion: func() {}}
@@ -176,51 +173,50 @@ func (n *Node) learn(s news) {
 		at, _ := slices.BinarySearch(n.names, s.Name)
 		n.names = slices.Insert(n.names, at, s.Name)
 	}
-	former := p.news
-	p.news, p.encoded = s, s.append(nil)
+	previous := p.update
+	p.update, p.encoded = s, s.append(nil)
 	p.stopSuspicion()
 	p.stopSuspicion = func() {}
 	n.spread(s.Name)
 	switch s.Status {
 	case actors.MemberSuspect:
-		n.doubt(p)
+		n.startSuspicion(p)
 	case actors.MemberAlive:
 		n.enroll(s.Name)
 	}
-	if ok && !former.sameMember(s) || !ok && s.Name != n.config.Self { // Start has already reported the node itself
-		n.tell(former.Member, s.Member)
+	if ok && !previous.sameMember(s) || !ok && s.Name != n.config.Self { // Start has already reported the node itself
+		n.notify(previous.Member, s.Member)
 	}
 }
 
-func (n news) sameMember(o news) bool {
+func (n update) sameMember(o update) bool {
 	return n.Incarnation == o.Incarnation && n.Status == o.Status && n.Server == o.Server && maps.Equal(n.Tags, o.Tags)
 }
 
-// doubt declares a suspect failed unless it refutes in time. The time grows with the
-// cluster, because news then take longer to travel.
-func (n *Node) doubt(p *peer) {
-	inTime := max(n.config.Suspicion, n.config.Suspicion*time.Duration(bits.Len(uint(len(n.peers))))/3)
-	p.stopSuspicion = n.after(inTime, func() {
-		failed := p.news
+// startSuspicion declares a suspect failed unless it refutes in time. The time grows with the cluster, because
+// updates then take longer to spread.
+func (n *Node) startSuspicion(p *peer) {
+	timeout := max(n.config.Suspicion, n.config.Suspicion*time.Duration(bits.Len(uint(len(n.peers))))/3)
+	p.stopSuspicion = n.after(timeout, func() {
+		failed := p.update
 		failed.Status = actors.MemberFailed
-		n.learn(failed)
+		n.apply(failed)
 	})
 }
 
-// Now and then the Roster is informed in an unusual way, which an adapter to the real serf could do but
-// lost packets do not cause. Each kind affects one change in twenty. The correct news follow within
-// untwist.
+// Occasionally the Roster gets a misleading notification, which an adapter to the real serf could produce but lost
+// packets do not. Each kind affects one change in twenty. The correct state follows within glitchFor.
 const (
-	twistPPM = 50_000
-	untwist  = 2 * time.Second
+	glitchPPM = 50_000
+	glitchFor = 2 * time.Second
 )
 
-// tell informs the Roster of a change. It may first report the member without the tags that its operator
-// gave it, or repeat the previous news after the new ones.
-func (n *Node) tell(former, now actors.Member) {
-	forgets, stale := netsim.PPM(n.chance, twistPPM), netsim.PPM(n.chance, twistPPM)
-	first, second := netsim.Between(n.chance, 0, untwist/2), netsim.Between(n.chance, 0, untwist/2)
-	if now.Name == n.config.Self || former.Name == "" {
+// notify reports a change to the Roster. It may first report the member without its operator's tags, or repeat the
+// previous state after the new one.
+func (n *Node) notify(previous, now actors.Member) {
+	forgets, stale := netsim.PPM(n.chance, glitchPPM), netsim.PPM(n.chance, glitchPPM)
+	first, second := netsim.Between(n.chance, 0, glitchFor/2), netsim.Between(n.chance, 0, glitchFor/2)
+	if now.Name == n.config.Self || previous.Name == "" {
 		stale = false
 	}
 	if forgets {
@@ -231,45 +227,45 @@ func (n *Node) tell(former, now actors.Member) {
 	}
 	n.host.Changed(now)
 	if stale {
-		n.after(first, func() { n.host.Changed(former) })
+		n.after(first, func() { n.host.Changed(previous) })
 	}
 	if forgets || stale {
 		n.after(first+second, func() { n.host.Changed(n.peers[now.Name].Member) })
 	}
 }
 
-// rumor is news to be passed on with the next packets.
+// rumor is an update to piggyback on the next packets.
 type rumor struct {
 	name string
-	left int // remaining number of times
+	left int // remaining transmissions
 }
 
-// spread adds the news about name to the next packets, as many as are needed to reach everybody with
-// high probability: a few times the logarithm of the cluster's size.
+// spread queues the update about name for enough packets to reach all members with high probability: a small multiple
+// of the logarithm of the cluster's size.
 func (n *Node) spread(name string) {
 	n.rumors = slices.DeleteFunc(n.rumors, func(r rumor) bool { return r.name == name })
 	n.rumors = append(n.rumors, rumor{name, 3 * bits.Len(uint(len(n.peers)))})
 }
 
-// ride appends as much news as fits to a packet: first what is thought of the receiver, if it should
-// refute that, then the news sent least often.
-func (n *Node) ride(packet []byte, to string) []byte {
+// piggyback appends as many updates as fit to a packet: first the one about the receiver, if it should refute that,
+// then those sent least often.
+func (n *Node) piggyback(packet []byte, to string) []byte {
 	if p, ok := n.peers[to]; ok && (p.Status == actors.MemberSuspect || p.Status == actors.MemberFailed) {
 		packet = append(packet, p.encoded...)
 	}
 	slices.SortStableFunc(n.rumors, func(a, b rumor) int { return b.left - a.left })
-	rode, over := 0, false
+	added, expired := 0, false
 	for i := range n.rumors {
 		r := &n.rumors[i]
-		news := n.peers[r.name].encoded
-		if rode > 0 && len(packet)+len(news) > maxPacket {
+		encoded := n.peers[r.name].encoded
+		if added > 0 && len(packet)+len(encoded) > maxPacket {
 			break
 		}
-		packet = append(packet, news...)
+		packet = append(packet, encoded...)
 		r.left--
-		rode, over = rode+1, over || r.left == 0
+		added, expired = added+1, expired || r.left == 0
 	}
-	if over {
+	if expired {
 		n.rumors = slices.DeleteFunc(n.rumors, func(r rumor) bool { return r.left == 0 })
 	}
 	return packet
@@ -284,8 +280,8 @@ func (n *Node) join() {
 	if len(names) == 0 {
 		return
 	}
-	for _, name := range n.some(names, helpers) {
-		n.sync(name, allAndAsk)
+	for _, name := range n.sample(names, fanout) {
+		n.sync(name, pushPull)
 	}
 	n.after(n.config.ProbeEvery, n.join)
 }
@@ -293,9 +289,9 @@ func (n *Node) join() {
 // syncNext does a full exchange with one member after d, and the next one after twice that
 // time, up to SyncEvery. New nodes know the least, so they start often.
 func (n *Node) syncNext(d time.Duration) {
-	n.after(n.about(d), func() {
-		for _, name := range n.some(n.others(actors.MemberAlive), 1) {
-			n.sync(name, allAndAsk)
+	n.after(n.jitter(d), func() {
+		for _, name := range n.sample(n.others(actors.MemberAlive), 1) {
+			n.sync(name, pushPull)
 		}
 		n.syncNext(min(2*d, n.config.SyncEvery))
 	})
@@ -306,27 +302,27 @@ func (n *Node) syncNext(d time.Duration) {
 // have been broken from the start.
 func (n *Node) reconnect() {
 	if len(n.lost) == 0 {
-		n.lost = n.whoIsLost()
+		n.lost = n.lostMembers()
 	}
-	for tries := helpers; tries > 0 && len(n.lost) > 0; {
+	for tries := fanout; tries > 0 && len(n.lost) > 0; {
 		name := n.lost[0]
 		n.lost = n.lost[1:]
 		if p, ok := n.peers[name]; !ok || p.Status == actors.MemberFailed {
-			n.sync(name, allAndAsk)
+			n.sync(name, pushPull)
 			tries--
 		}
 	}
 }
 
-// whoIsLost returns the lost members in random order.
-func (n *Node) whoIsLost() []string {
+// lostMembers returns the lost members in random order.
+func (n *Node) lostMembers() []string {
 	lost := n.others(actors.MemberFailed)
 	for _, name := range n.config.Join {
-		if n.peers[name] == nil && !has(lost, name) {
+		if n.peers[name] == nil && !slices.Contains(lost, name) {
 			lost = append(lost, name)
 		}
 	}
-	return n.some(lost, len(lost))
+	return n.sample(lost, len(lost))
 }
 
 // sync sends everything the node knows to a member, in as many packets as needed. The
@@ -334,12 +330,12 @@ func (n *Node) whoIsLost() []string {
 func (n *Node) sync(to string, first kind) {
 	b := packet{kind: first}.header()
 	for _, name := range n.names {
-		news := n.peers[name].encoded
-		if len(b)+len(news) > maxSync {
+		encoded := n.peers[name].encoded
+		if len(b)+len(encoded) > maxSync {
 			n.host.Send(to, b)
 			b = packet{kind: all}.header()
 		}
-		b = append(b, news...)
+		b = append(b, encoded...)
 	}
 	n.host.Send(to, b)
 }

@@ -1,15 +1,13 @@
-// Package process is a model of a member's supervisor and its job processes. They start,
-// run, write output, fail, hang, obey or ignore TERM, and outlive the agent that started
-// them. A Plan defines the behavior of each process.
+// Package process is a model of a member's supervisor and its job processes. The processes start, run, write output,
+// fail, hang, obey or ignore TERM, and outlive the agent that started them. A [Plan] defines the behavior of each.
 //
-// As the comment of actors.Supervisor allows, the supervisor may take time to start a
-// process, to record its end and to answer. It may lose answers when the agent dies, and
-// report the end of a process twice. With the power, it may lose the end of a process
-// that was not recorded yet.
+// As the contract of actors.Supervisor allows, the supervisor may take time to start a process, to record its end and
+// to answer. It may lose answers when the agent dies, and report the end of a process twice. A power loss may lose
+// the end of a process that was not recorded yet.
 //
-// It never starts a known fence twice, starts a leased process after the lease expired,
-// lets one outlive the lease, forgets an order given before the agent crashed, answers
-// out of order, or reports the end of a process before that is durable.
+// It never starts a known fence twice, starts a leased process after the lease expired, lets one outlive the lease,
+// forgets a request made before the agent crashed, answers out of order, or reports the end of a process before that
+// is durable.
 package process
 
 import (
@@ -26,8 +24,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Host is the supervisor's access to its machine and the world. Timers continue while the
-// agent is crashed or paused, and end with the power.
+// Host is the supervisor's access to its machine and the world. Timers continue while the agent is crashed or paused,
+// and are cancelled by a power loss.
 type Host interface {
 	Boot() time.Duration
 	Wall() time.Time
@@ -36,25 +34,25 @@ type Host interface {
 	// Deliver sends msg to the agent's Executor. It is lost if the agent is down.
 	Deliver(msg any)
 
-	// Started and Ended report real starts and ends for the history. If the power fails before the end of a
-	// process is recorded, Ended is called a second time with PowerLost: the first call was right, but the
-	// cluster cannot know it.
+	// Started and Ended report real starts and ends for the history. If the power fails before the end of a process
+	// is recorded, Ended is called a second time with PowerLost: the first call was right, but the cluster cannot
+	// know that.
 	Started(p *Process)
 	Ended(p *Process)
 }
 
-// Supervisor owns the processes of a member. Use New to create one. It implements actors.Supervisor. Orders
-// take effect when they are given, so the next agent finds them.
+// Supervisor owns the processes of a member, and implements actors.Supervisor. Use [New] to create one. Requests take
+// effect immediately, so the next agent sees their effect.
 type Supervisor struct {
 	host      Host
 	chance    *rand.Rand
 	plan      func(*orrerypb.RunAttempt) Plan
 	processes map[orrery.Fence]*Process
-	until     time.Duration // end of the lease, by Boot; 0: no lease yet
+	until     time.Duration // end of the lease, by Boot; 0 if there is none yet
 	agents    []uint64      // incarnations since the machine started
 	answers   []any         // messages on their way to the agent, in order
-	stopTell  func()        // of the first of them
-	drag      float64       // how many times as long as usual processes take; 0: 1
+	stopSend  func()        // cancels the delivery of the first answer
+	drag      float64       // slowdown factor for processes; 0 means 1
 }
 
 var _ actors.Supervisor = (*Supervisor)(nil)
@@ -77,7 +75,7 @@ func (s *Supervisor) Start(order actors.StartProcess) {
 		leased: order.Leased, grace: order.Grace, timeout: order.Timeout, stopWatch: func() {},
 	}
 	s.processes[fence] = p
-	took := s.draw(startTakes)
+	took := s.draw(startLatency)
 	if s.cutOff(p) {
 		s.end(p, orrery.ReasonCutOff, 0)
 		return
@@ -90,7 +88,7 @@ func (s *Supervisor) cutOff(p *Process) bool {
 	return p.leased && s.host.Boot() >= s.until-p.grace
 }
 
-// late reports whether p may no longer begin.
+// late reports whether p has missed its start deadline.
 func (s *Supervisor) late(p *Process) bool {
 	by := time.Duration(p.Run.GetStartByNs())
 	return by != 0 && s.host.Boot() >= by
@@ -130,7 +128,7 @@ func (s *Supervisor) work(p *Process) {
 	p.stopWork = s.host.After(took, func() { s.exit(p) })
 }
 
-// Drag sets how many times as long as usual processes take from now on, also for the rest of those that run.
+// Drag sets the factor by which processes are slowed down, including the remaining work of running ones.
 func (s *Supervisor) Drag(times float64) {
 	if times == cmp.Or(s.drag, 1) {
 		return
@@ -160,7 +158,7 @@ func (s *Supervisor) Kill() bool {
 	return true
 }
 
-// exit ends a process by itself. If it was told to end before, that remains the reason.
+// exit handles a process that exits by itself. If End was called before, that reason is kept.
 func (s *Supervisor) exit(p *Process) {
 	switch {
 	case p.reason != "":
@@ -172,11 +170,11 @@ func (s *Supervisor) exit(p *Process) {
 	}
 }
 
-// End sends TERM, and KILL after the process's grace. A process that has not started will not start. The
-// first reason counts; later orders change nothing.
+// End sends TERM, and KILL after the process's grace period. A process that has not started will not start. The first
+// reason counts; later calls change nothing.
 func (s *Supervisor) End(fence orrery.Fence, reason orrery.Reason) {
 	p, ok := s.processes[fence]
-	if !ok || p.step >= noting || p.reason != "" {
+	if !ok || p.step >= recording || p.reason != "" {
 		return
 	}
 	p.reason = reason
@@ -184,7 +182,7 @@ func (s *Supervisor) End(fence orrery.Fence, reason orrery.Reason) {
 		s.end(p, reason, 0)
 		return
 	}
-	if took := s.draw(termTakes); !p.plan.IgnoresTERM && took < p.grace {
+	if took := s.draw(termLatency); !p.plan.IgnoresTERM && took < p.grace {
 		p.at(s.host, took, func() { s.end(p, reason, exitTERM) })
 		return
 	}
@@ -212,8 +210,8 @@ func (s *Supervisor) SetLeased(fence orrery.Fence, leased bool) {
 	}
 }
 
-// watch ends p with the lease: it sends TERM one grace before the end of the lease and KILL at the end,
-// even if another order allowed more time. It checks again when either may be due.
+// watch ends p with the lease: it sends TERM one grace period before the lease ends and KILL when it ends, even if
+// End allowed more time. It checks again when either may be due.
 func (s *Supervisor) watch(p *Process) {
 	p.stopWatch()
 	p.stopWatch = func() {}
@@ -236,10 +234,10 @@ func (s *Supervisor) watch(p *Process) {
 	p.stopWatch = s.host.After(left, func() { s.watch(p) })
 }
 
-// end records the end of a process. The agent is informed once that is durable.
+// end records the end of a process. The agent is notified once that is durable.
 func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 	p.stop()
-	p.step = noting
+	p.step = recording
 	p.Result.Reason, p.Result.ExitCode = reason, code
 	p.Result.Succeeded = reason == orrery.ReasonNone
 	p.Result.Finished = s.host.Wall()
@@ -247,7 +245,7 @@ func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 		p.Result.Output, p.Result.Truncated = tail(p.plan.Output)
 		s.host.Ended(p)
 	}
-	p.at(s.host, s.draw(noteTakes), func() {
+	p.at(s.host, s.draw(recordLatency), func() {
 		p.step, p.endedAt = ended, s.host.Boot()
 		s.answer(p)
 	})
@@ -257,35 +255,35 @@ func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 func (s *Supervisor) answer(p *Process) {
 	switch {
 	case p.step == ended:
-		s.tell(actors.ProcessEnded{Fence: p.fence, Result: p.Result})
+		s.send(actors.ProcessEnded{Fence: p.fence, Result: p.Result})
 	case p.ran:
-		s.tell(actors.ProcessStarted{Fence: p.fence})
+		s.send(actors.ProcessStarted{Fence: p.fence})
 	}
 }
 
-// tell sends msg to the agent, after earlier messages.
-func (s *Supervisor) tell(msg any) {
+// send sends msg to the agent, after earlier messages.
+func (s *Supervisor) send(msg any) {
 	s.answers = append(s.answers, msg)
 	if len(s.answers) == 1 {
-		s.tellNext()
+		s.sendNext()
 	}
 }
 
-func (s *Supervisor) tellNext() {
-	s.stopTell = s.host.After(s.draw(answerTakes), func() {
+func (s *Supervisor) sendNext() {
+	s.stopSend = s.host.After(s.draw(answerLatency), func() {
 		msg := s.answers[0]
 		s.answers = s.answers[1:]
 		if len(s.answers) > 0 {
-			s.tellNext()
+			s.sendNext()
 		}
 		s.host.Deliver(msg)
 	})
 }
 
-// hush drops all messages on their way to the agent.
-func (s *Supervisor) hush() {
+// dropAnswers drops all messages on their way to the agent.
+func (s *Supervisor) dropAnswers() {
 	if len(s.answers) > 0 {
-		s.stopTell()
+		s.stopSend()
 		s.answers = nil
 	}
 }
@@ -297,11 +295,11 @@ func (s *Supervisor) Forget(fence orrery.Fence) {
 	}
 }
 
-// Found returns the supervisor's processes by fence, for an agent that boots. A process whose end is not
-// recorded yet counts as running. Messages to the previous agent are lost with the connection, so the new
-// one may be informed of an end again.
+// Found returns the supervisor's processes by fence, for an agent that boots. A process whose end is not recorded yet
+// counts as running. Messages to the previous agent are lost with the connection, so the new one may be notified of
+// an end again.
 func (s *Supervisor) Found() []actors.ProcessFound {
-	s.hush()
+	s.dropAnswers()
 	var found []actors.ProcessFound
 	for _, p := range s.sorted() {
 		f := actors.ProcessFound{Run: p.Run}
@@ -317,15 +315,15 @@ func (s *Supervisor) Found() []actors.ProcessFound {
 	return found
 }
 
-// Former returns the incarnations of agents before this one whose processes it knows all of, but for
-// forgotten ones: those since the machine started.
+// Former registers an agent's incarnation and returns the earlier ones since the machine started. The supervisor
+// knows all of their processes, except forgotten ones.
 func (s *Supervisor) Former(incarnation uint64) []uint64 {
 	former := slices.Clone(s.agents)
 	s.agents = append(s.agents, incarnation)
 	return former
 }
 
-// Run returns the order of a known process, or nil.
+// Run returns the RunAttempt of a known process, or nil.
 func (s *Supervisor) Run(fence orrery.Fence) *orrerypb.RunAttempt {
 	if p, ok := s.processes[fence]; ok {
 		return p.Run
@@ -337,7 +335,7 @@ func (s *Supervisor) Run(fence orrery.Fence) *orrerypb.RunAttempt {
 func (s *Supervisor) Running() int {
 	n := 0
 	for _, p := range s.processes {
-		if p.step < noting {
+		if p.step < recording {
 			n++
 		}
 	}
@@ -355,10 +353,10 @@ func (s *Supervisor) Stale(age time.Duration) int {
 	return n
 }
 
-// PowerLoss ends every process with the machine. Recorded ends, which include all that the agent was
-// informed of, remain after the boot; the others are lost.
+// PowerLoss ends every process. Recorded ends, which include all that were reported to the agent, survive the reboot;
+// the others are lost.
 func (s *Supervisor) PowerLoss() {
-	s.hush()
+	s.dropAnswers()
 	s.until, s.agents = 0, nil
 	for _, p := range s.sorted() {
 		if p.step == ended {
@@ -383,7 +381,7 @@ func (s *Supervisor) sorted() []*Process {
 }
 
 // draw returns a random duration. It always draws the same number of times.
-func (s *Supervisor) draw(p pace) time.Duration {
+func (s *Supervisor) draw(p latency) time.Duration {
 	usual, slow := netsim.Between(s.chance, p.usual.Lo, p.usual.Hi), netsim.Between(s.chance, p.slow.Lo, p.slow.Hi)
 	if netsim.PPM(s.chance, p.slowPPM) {
 		return slow
@@ -398,13 +396,13 @@ type Plan struct {
 	IgnoresTERM bool // only KILL ends it
 	StartFails  bool // cannot be started: no such command
 	ExitCode    int
-	Output      []byte // its output, of which the end is kept, as in production
+	Output      []byte // only its tail is kept, as in production
 }
 
 // Process is one attempt under the supervisor.
 //
-//	         begins             exits, TERM, KILL         noted
-//	starting ──────▶ running ─────────────────────▶ noting ─────▶ ended ──Forget──▶
+//	         starts             exits, TERM, KILL            durable
+//	starting ──────▶ running ─────────────────────▶ recording ─────▶ ended ──Forget──▶
 //	   │                                              ▲
 //	   └── cannot be started, lease over, End ────────┘
 //
@@ -423,10 +421,10 @@ type Process struct {
 	timeout   time.Duration
 	reason    orrery.Reason // why it was ended; the first reason counts
 	timers    []func()      // stop functions of its timers
-	left      time.Duration // of its work at since, at the usual speed
+	left      time.Duration // work remaining at since, at normal speed
 	since     time.Duration // by Boot
 	endedAt   time.Duration // by Boot; when its end was recorded
-	stopWork  func()        // cancels its end by itself; nil if it never ends
+	stopWork  func()        // cancels its natural exit; nil if it hangs
 	stopWatch func()        // cancels the next check of the lease
 }
 
@@ -436,7 +434,7 @@ type step uint8
 const (
 	starting step = iota
 	running
-	noting // it has ended, and its result is being written to disk
+	recording // it has ended, and its result is being written to disk
 	ended
 )
 
@@ -457,33 +455,33 @@ func (p *Process) stop() {
 	}
 }
 
-// pace is how long something takes: usual, or slow with a probability in parts per million.
-type pace struct {
+// latency is how long something takes: usual, or slow with a probability in parts per million.
+type latency struct {
 	usual   netsim.Range
 	slowPPM uint32
 	slow    netsim.Range
 }
 
-// The paces of the model. Slow steps take less than a heartbeat (a second), but long enough for other
-// things to happen in between.
+// The latencies of the model. Slow steps take less than a heartbeat (a second), but long enough for other things to
+// happen in between.
 var (
-	// From the order to the start of the process: a fork, perhaps on a loaded machine.
-	startTakes = pace{
+	// From the request to the start of the process: a fork, perhaps on a loaded machine.
+	startLatency = latency{
 		netsim.Range{Lo: time.Millisecond, Hi: 20 * time.Millisecond},
 		5_000, netsim.Range{Lo: 50 * time.Millisecond, Hi: 500 * time.Millisecond},
 	}
 	// From the end of a process to its exit status on the disk: a sync.
-	noteTakes = pace{
+	recordLatency = latency{
 		netsim.Range{Lo: 200 * time.Microsecond, Hi: 2 * time.Millisecond},
 		5_000, netsim.Range{Lo: 20 * time.Millisecond, Hi: 50 * time.Millisecond},
 	}
 	// From the supervisor to the agent: a local socket.
-	answerTakes = pace{
+	answerLatency = latency{
 		netsim.Range{Lo: 10 * time.Microsecond, Hi: time.Millisecond},
 		10_000, netsim.Range{Lo: 20 * time.Millisecond, Hi: 500 * time.Millisecond},
 	}
 	// From TERM to the exit of a process that obeys it.
-	termTakes = pace{usual: netsim.Range{Lo: 0, Hi: 200 * time.Millisecond}}
+	termLatency = latency{usual: netsim.Range{Lo: 0, Hi: 200 * time.Millisecond}}
 )
 
 // The exit codes that a shell shows for processes that were signaled or cannot be started.

@@ -175,7 +175,7 @@ func TestSameSeedSameProcesses(t *testing.T) {
 // TestPaces holds that what is slow is met, and stays below a second.
 func TestPaces(t *testing.T) {
 	sup := newMachine(1).sup
-	for name, p := range map[string]pace{"start": startTakes, "note": noteTakes, "answer": answerTakes} {
+	for name, p := range map[string]latency{"start": startLatency, "note": recordLatency, "answer": answerLatency} {
 		slow := 0
 		for range 20_000 {
 			switch took := sup.draw(p); {

@@ -48,7 +48,7 @@ func (c suiteCluster) Partition(sides ...[]int) {
 	c.Net.Partition("suite", names...)
 }
 
-func (c suiteCluster) Heal() { c.Mend("suite") }
+func (c suiteCluster) Heal() { c.EndFault("suite") }
 
 func (c suiteCluster) Until(within time.Duration, cond func() bool) bool {
 	return c.until(within, cond)

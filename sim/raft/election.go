@@ -1,13 +1,13 @@
 package raft
 
-// canvass asks the others whether they would vote for this server. A server that cannot win
-// does not raise the term, so one that returns from a partition disturbs nobody.
-func (n *Node) canvass() {
+// startPreVote asks the others whether they would vote for this server. A server that cannot win does not raise the
+// term, so one that returns from a partition causes no election.
+func (n *Node) startPreVote() {
 	if n.role == candidate {
 		n.host.Probe(probeVoteSplit)
 	}
 	n.leader = ""
-	n.tellLeader()
+	n.reportLeader()
 	n.role, n.forced = follower, false
 	if n.disk.failed {
 		n.host.Probe(probeCandidateDiskFails)
@@ -29,12 +29,12 @@ func (n *Node) campaign(forced bool) {
 	n.writeVote()
 	n.role, n.forced = candidate, forced
 	n.leader = ""
-	n.tellLeader()
+	n.reportLeader()
 	if forced {
-		n.recall(former)
+		n.recallLeader(former)
 	}
 	n.clearVotes()
-	n.postpone()
+	n.resetElectionTimer()
 	n.note(Event{Kind: BecameCandidate})
 	term := n.term
 	n.whenDurable(func() {
@@ -44,14 +44,14 @@ func (n *Node) campaign(forced bool) {
 	})
 }
 
-// recall makes the server report the previous leader as that of its new term, until the new
-// one is heard. hashicorp/raft sometimes does this during a transfer, because another
-// goroutine handles the old leader's heartbeats while the new term is being written.
-func (n *Node) recall(former string) {
+// recallLeader makes the server report the previous leader as that of its new term, until the new leader makes
+// contact. hashicorp/raft sometimes does this during a transfer, because another goroutine handles the old leader's
+// heartbeats while the new term is being written.
+func (n *Node) recallLeader(former string) {
 	if former != "" && former != n.cfg.Self && n.host.Chance("raft/recall-leader") {
 		n.host.Probe(probeLeaderRecalled)
 		n.leader = former
-		n.tellLeader()
+		n.reportLeader()
 	}
 }
 
@@ -82,48 +82,47 @@ func (n *Node) won() bool {
 	if n.role == preCandidate {
 		n.campaign(false)
 	} else {
-		n.ascend()
+		n.becomeLeader()
 	}
 	return true
 }
 
-// sheltered reports whether there is another leader that this server has not given up. As in
-// hashicorp/raft, it waits for its own timeout; so of three servers without a leader, the
-// second one to time out is elected.
-func (n *Node) sheltered(from *peer) bool {
+// hasOtherLeader reports whether this server still follows a leader other than from, or leads. As in hashicorp/raft,
+// it waits for its own timeout; so of three servers without a leader, the second one to time out is elected.
+func (n *Node) hasOtherLeader(from *peer) bool {
 	return n.role == leader || n.leader != "" && n.leader != from.name
 }
 
-// onVote answers a candidate. If there is a leader, it ignores even a later term; otherwise
-// a server that hears nothing could unseat leaders forever.
+// onVote answers a candidate. If there is a leader, it ignores even a later term; otherwise a server that receives
+// nothing could keep unseating leaders.
 func (n *Node) onVote(p *peer, m *message) {
 	if m.term > n.term {
-		if !m.force && n.sheltered(p) {
+		if !m.force && n.hasOtherLeader(p) {
 			n.host.Probe(probePreVoteSheltered)
 			return
 		}
 		if m.kind == vote {
 			former := n.leader
-			n.follow(m.term, "", "a candidate asks for votes in a later term")
+			n.becomeFollower(m.term, "", "a candidate asks for votes in a later term")
 			if m.force {
-				n.recall(former)
+				n.recallLeader(former)
 			}
 		}
 	}
-	newEnough := n.log.outdoneBy(m.index, m.logTerm)
+	upToDate := n.log.isUpToDate(m.index, m.logTerm)
 	if m.kind == preVote {
-		granted := m.term > n.term && newEnough
+		granted := m.term > n.term && upToDate
 		term := n.term
 		if granted {
 			term = m.term
-		} else if !newEnough {
+		} else if !upToDate {
 			n.host.Probe(probePreVoteBehind)
 		}
 		n.send(p, &message{kind: preVoteAnswer, term: term, yes: granted})
 		return
 	}
-	n.markVote(p, m, newEnough)
-	granted := m.term == n.term && newEnough && (n.vote == "" || n.vote == p.name || n.cfg.broken.voteTwice)
+	n.probeRefusal(p, m, upToDate)
+	granted := m.term == n.term && upToDate && (n.vote == "" || n.vote == p.name || n.cfg.broken.voteTwice)
 	if granted && n.vote != p.name {
 		n.vote = p.name
 		n.writeVote()
@@ -136,11 +135,11 @@ func (n *Node) onVote(p *peer, m *message) {
 	}
 }
 
-// markVote records the reason for refusing a vote as a probe.
-func (n *Node) markVote(p *peer, m *message, newEnough bool) {
+// probeRefusal reports the reason for refusing a vote as a probe.
+func (n *Node) probeRefusal(p *peer, m *message, upToDate bool) {
 	switch {
 	case m.term != n.term:
-	case !newEnough:
+	case !upToDate:
 		n.host.Probe(probeVoteBehind)
 	case n.vote != "" && n.vote != p.name:
 		n.host.Probe(probeVoteTaken)
@@ -180,7 +179,7 @@ func (n *Node) answerNow(p *peer, m message) {
 func (n *Node) onPreVoteAnswer(p *peer, m *message) {
 	if !m.yes {
 		if m.term > n.term {
-			n.follow(m.term, "", "it met a later term")
+			n.becomeFollower(m.term, "", "it met a later term")
 		}
 		return
 	}
@@ -199,28 +198,27 @@ func (n *Node) onVoteAnswer(p *peer, m *message) {
 
 func (n *Node) onTimeoutNow(m *message) {
 	if m.term == n.term && n.role == follower && !n.disk.failed {
-		n.host.Probe(probeHeirCalled)
+		n.host.Probe(probeTimeoutNow)
 		n.campaign(true)
 	}
 }
 
-// follow makes the server a follower in term. of is the leader, or "" if unknown.
-func (n *Node) follow(term uint64, of, why string) {
-	n.abdicate(why)
+// becomeFollower makes the server a follower in term. newLeader is "" if unknown.
+func (n *Node) becomeFollower(term uint64, newLeader, why string) {
+	n.stepDown(why)
 	if term > n.term {
 		n.term, n.vote = term, ""
 		n.writeVote()
 	}
 	n.role, n.forced = follower, false
-	n.leader = of
-	n.tellLeader()
+	n.leader = newLeader
+	n.reportLeader()
 }
 
-// heed handles a message from the leader of term. It reports whether the message is valid, which
-// one from an earlier term is not.
-func (n *Node) heed(p *peer, m *message) bool {
+// acceptLeader handles a message from a leader. It reports false if the message is from an earlier term.
+func (n *Node) acceptLeader(p *peer, m *message) bool {
 	if m.term < n.term {
-		n.host.Probe(probeDeposedSpeaks)
+		n.host.Probe(probeStaleLeader)
 		return false
 	}
 	if n.role == candidate {
@@ -230,7 +228,7 @@ func (n *Node) heed(p *peer, m *message) bool {
 		n.must(false, "leads in term %d, and so does %s", n.term, p.name)
 	}
 	if n.role != follower || n.leader != p.name {
-		n.follow(m.term, p.name, "another leads")
+		n.becomeFollower(m.term, p.name, "another leads")
 	}
 	n.heardAt = n.host.Now()
 	return true

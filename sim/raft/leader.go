@@ -12,12 +12,12 @@ import (
 
 // leadership is the state of a leader.
 type leadership struct {
-	first  uint64 // index of the entry that began the term
-	gained bool   // the Store was told
+	first  uint64 // index of the term's first entry
+	gained bool   // reported to the Store
 	brief  bool   // randomly chosen to step down at its first proposal
 
 	// A round is a heartbeat to all servers. It is confirmed when a majority has answered it or a later one, which
-	// proves that this server was still the leader after the round began.
+	// proves that this server was still the leader after the round started.
 	round     uint64
 	confirmed uint64
 	began     []roundBegin // those not confirmed, in order
@@ -26,8 +26,8 @@ type leadership struct {
 	proposals []proposal // not committed, by index
 	checks    []check    // by round
 
-	heir  *peer // target of a transfer of leadership, or nil
-	until time.Duration
+	transferee *peer // target of a transfer of leadership, or nil
+	until      time.Duration
 }
 
 type roundBegin struct {
@@ -39,9 +39,9 @@ type proposal struct{ seq, index uint64 }
 
 type check struct{ seq, round uint64 }
 
-// ascend makes the candidate the leader. It appends an entry of its own term, which commits all earlier entries in its
-// log.
-func (n *Node) ascend() {
+// becomeLeader makes the candidate the leader. It appends an entry of its own term, which commits all earlier entries
+// in its log.
+func (n *Node) becomeLeader() {
 	n.role, n.leader = leader, n.cfg.Self
 	n.lead = leadership{first: n.log.last() + 1, leaseFrom: n.host.Now(), brief: n.host.Chance("raft/brief-leadership")}
 	for _, p := range n.peers {
@@ -49,21 +49,21 @@ func (n *Node) ascend() {
 	}
 	n.append(n.term, nil)
 	n.note(Event{Kind: BecameLeader, Index: n.lead.first})
-	n.tellLeader()
+	n.reportLeader()
 	n.beginRound(n.host.Now())
 	n.arm(n.cfg.HeartbeatEvery)
 }
 
-// abdicate ends the leadership, if there is one. The server becomes a follower without a leader. Proposals that are not
+// stepDown ends the leadership, if there is one. The server becomes a follower without a leader. Proposals that are not
 // committed may still be committed later.
-func (n *Node) abdicate(why string) {
+func (n *Node) stepDown(why string) {
 	if n.role != leader {
 		return
 	}
 	n.role, n.leader = follower, ""
 	n.note(Event{Kind: SteppedDown, Text: why})
 	n.heardAt = n.host.Now()
-	n.postpone()
+	n.resetElectionTimer()
 	if len(n.lead.proposals) > 0 {
 		n.host.Probe(probeProposalsOpen)
 	}
@@ -81,46 +81,46 @@ func (n *Node) abdicate(why string) {
 	if n.lead.gained {
 		n.lost = n.term
 		if n.host.Chance("raft/late-loss") {
-			n.host.After(netsim.Between(n.chance, n.cfg.HeartbeatEvery, 2*time.Second), n.tellLost)
+			n.host.After(netsim.Between(n.chance, n.cfg.HeartbeatEvery, 2*time.Second), n.reportLost)
 		} else {
-			n.tellLost()
+			n.reportLost()
 		}
 	}
-	n.tellLeader()
+	n.reportLeader()
 }
 
-// beat sends the leader's heartbeat. Without answers from a majority within its lease, it steps down.
+// beat sends the leader's heartbeat. The leader steps down if no majority has answered within its lease.
 func (n *Node) beat(now time.Duration) {
 	if n.quorum() > 1 && now-n.lead.leaseFrom >= n.cfg.LeaseTimeout {
 		n.host.Probe(probeLeaseOver)
-		n.abdicate("no majority answers")
+		n.stepDown("no majority answers")
 		return
 	}
 	if n.stuck(now) {
 		n.host.Probe(probeStuck)
-		n.abdicate("no majority takes its entries")
+		n.stepDown("no majority takes its entries")
 		n.electionAt = now + 5*n.cfg.ElectionTimeout.Hi // its log is the longest, so it would be elected again
 		return
 	}
-	if n.lead.heir != nil && now >= n.lead.until {
+	if n.lead.transferee != nil && now >= n.lead.until {
 		n.host.Probe(probeTransferTimedOut)
-		n.lead.heir = nil
+		n.lead.transferee = nil
 	}
 	n.beginRound(now)
 }
 
-// stuckAfter is how long a leader lets a majority answer its heartbeats and take no entries. Some networks carry only small
-// frames.
+// stuckAfter is how long a leader tolerates a majority that answers heartbeats but accepts no entries, as on networks
+// that carry only small frames.
 const stuckAfter = 10 * time.Second
 
-// stuck reports whether a majority has taken no entries for long. A snapshot may take its time.
+// stuck reports whether a majority has accepted no entries for stuckAfter. A snapshot transfer counts as progress.
 func (n *Node) stuck(now time.Duration) bool {
 	taking := 1
 	for _, p := range n.peers {
 		if p.mode == catchUp || p.match >= n.log.last() {
-			p.tookAt = now
+			p.progressAt = now
 		}
-		if now-p.tookAt < stuckAfter {
+		if now-p.progressAt < stuckAfter {
 			taking++
 		}
 	}
@@ -138,8 +138,8 @@ func (n *Node) beginRound(now time.Duration) {
 	n.confirm()
 }
 
-// confirm finds the rounds that a majority has answered, renews the lease, and answers the quorum checks that began before
-// them.
+// confirm finds the rounds that a majority has answered, renews the lease, and answers the quorum checks that started
+// before them.
 func (n *Node) confirm() {
 	l := &n.lead
 	rounds := append(n.matches[:0], l.round)
@@ -166,8 +166,8 @@ func (n *Node) confirm() {
 	n.checkNext()
 }
 
-// checkNext begins a round for all waiting quorum checks, once no other round is in progress. If a round is lost, the next
-// heartbeat takes its place.
+// checkNext starts a round for all waiting quorum checks, once no other round is in progress. If a round is lost, the
+// next heartbeat takes its place.
 func (n *Node) checkNext() {
 	if l := &n.lead; l.confirmed == l.round && len(l.checks) > 0 {
 		n.beginRound(n.host.Now())
@@ -212,8 +212,8 @@ func (n *Node) advance() {
 
 // Propose implements [store.Log].
 func (n *Node) Propose(seq, term uint64, data []byte) {
-	if n.role != leader || n.term != term || n.lead.heir != nil {
-		if n.lead.heir != nil {
+	if n.role != leader || n.term != term || n.lead.transferee != nil {
+		if n.lead.transferee != nil {
 			n.host.Probe(probeProposalInTransfer)
 		}
 		n.failed(seq, false)
@@ -227,7 +227,7 @@ func (n *Node) Propose(seq, term uint64, data []byte) {
 	}
 	n.settle()
 	if n.lead.brief {
-		n.abdicate("it gives up by chance")
+		n.stepDown("it gives up by chance")
 	}
 }
 
@@ -249,11 +249,10 @@ func (n *Node) Verify(seq, term uint64) {
 // Servers implements [store.Log]. The servers never change.
 func (n *Node) Servers() []string { return n.cfg.Servers }
 
-// TransferLeadership implements [store.Log]. The heir is the server with the longest log; among
-// equals, the one heard from last. Until it has the whole log, or an election would have been over,
-// proposals are refused.
+// TransferLeadership implements [store.Log]. The target is the server with the longest log; among equals, the one
+// that answered last. Proposals are refused until the transfer completes or an election timeout has passed.
 func (n *Node) TransferLeadership() {
-	if n.role != leader || n.lead.heir != nil || len(n.peers) == 0 || n.host.Chance("raft/no-transfer") {
+	if n.role != leader || n.lead.transferee != nil || len(n.peers) == 0 || n.host.Chance("raft/no-transfer") {
 		return
 	}
 	best := n.peers[0]
@@ -263,15 +262,15 @@ func (n *Node) TransferLeadership() {
 		}
 	}
 	n.host.Probe(probeTransferBegun)
-	n.lead.heir, n.lead.until = best, n.host.Now()+n.cfg.ElectionTimeout.Hi
-	n.bequeath()
+	n.lead.transferee, n.lead.until = best, n.host.Now()+n.cfg.ElectionTimeout.Hi
+	n.maybeTimeoutNow()
 	n.settle()
 }
 
-// bequeath asks the heir to start an election once it has the whole log.
-func (n *Node) bequeath() {
-	if heir := n.lead.heir; heir != nil && heir.match == n.log.last() {
-		n.send(heir, &message{kind: timeoutNow, term: n.term})
+// maybeTimeoutNow asks the transferee to start an election once it has the whole log.
+func (n *Node) maybeTimeoutNow() {
+	if transferee := n.lead.transferee; transferee != nil && transferee.match == n.log.last() {
+		n.send(transferee, &message{kind: timeoutNow, term: n.term})
 	}
 }
 
@@ -283,7 +282,7 @@ func (n *Node) verified(seq uint64, ok bool) {
 	n.host.Deliver(verifier(seq), store.Verified{Seq: seq, OK: ok})
 }
 
-// verifier returns the actor that began the quorum check seq.
+// verifier returns the actor that started the quorum check seq.
 func verifier(seq uint64) string {
 	switch store.VerifierOf(seq) {
 	case store.VerifierDispatcher:
@@ -299,16 +298,16 @@ type peer struct {
 	name  string
 	voted bool
 
-	mode    mode
-	next    uint64   // entry to send next
-	match   uint64   // its disk matches our log up to here
-	flights []uint64 // last entries of unanswered frames
-	round   uint64   // latest round it answered
+	mode     mode
+	next     uint64   // entry to send next
+	match    uint64   // its disk matches our log up to here
+	inflight []uint64 // last entries of unanswered frames
+	round    uint64   // latest round it answered
 
-	tookAt time.Duration // when it last took an entry, or had all
+	progressAt time.Duration // when it last accepted an entry, or was up to date
 
 	sending *snapshot // mode is catchUp
-	has     uint64    // bytes of it that it has
+	has     uint64    // bytes of the snapshot that it has
 	sentAt  time.Duration
 }
 
@@ -326,7 +325,7 @@ const (
 
 // begin resets the peer for a new leadership. It assumes that the follower has all entries before next.
 func (p *peer) begin(next uint64, now time.Duration) {
-	*p = peer{name: p.name, next: next, tookAt: now}
+	*p = peer{name: p.name, next: next, progressAt: now}
 }
 
 // heartbeat sends an append without entries, which also detects lost frames.
@@ -353,7 +352,7 @@ func (n *Node) heartbeat(p *peer, now time.Duration) {
 // replicate sends missing entries that were already passed to this server's disk. Entries proposed during a write are sent
 // together.
 func (n *Node) replicate(p *peer) {
-	for p.mode == replicate && p.next <= n.disk.handed && len(p.flights) < n.cfg.MaxFlights {
+	for p.mode == replicate && p.next <= n.disk.handed && len(p.inflight) < n.cfg.MaxFlights {
 		term, ok := n.log.term(p.next - 1)
 		if !ok {
 			n.beginCatchUp(p)
@@ -369,13 +368,13 @@ func (n *Node) replicate(p *peer) {
 			commit: n.commit, round: n.lead.round, entries: entries,
 		})
 		p.next += uint64(len(entries))
-		p.flights = append(p.flights, p.next-1)
+		p.inflight = append(p.inflight, p.next-1)
 	}
 }
 
 // onAppend is a follower's answer to its leader.
 func (n *Node) onAppend(p *peer, m *message) {
-	if !n.heed(p, m) {
+	if !n.acceptLeader(p, m) {
 		n.answer(p, message{kind: appendAnswer, term: n.term})
 		return
 	}
@@ -388,7 +387,7 @@ func (n *Node) onAppend(p *peer, m *message) {
 		m.index, m.entries = m.index+covered, m.entries[covered:]
 	case !known || term != m.logTerm:
 		n.host.Probe(probeLogGap)
-		answer.index = n.log.meet(m.index, m.logTerm)
+		answer.index = n.log.findConflict(m.index, m.logTerm)
 		answer.logTerm, _ = n.log.term(answer.index)
 		n.answerNow(p, answer)
 		return
@@ -416,7 +415,7 @@ func (n *Node) adopt(m *message) {
 				continue
 			}
 			n.host.Probe(probeLogConflict)
-			n.must(index > n.commit, "is told to replace entry %d, which is committed", index)
+			n.must(index > n.commit, "is asked to replace committed entry %d", index)
 			n.truncate(index)
 		}
 		n.append(e.term, e.data)
@@ -445,12 +444,12 @@ func (n *Node) accepted(p *peer, index uint64) {
 		return // it matched at index 0, or did so before it fell behind
 	}
 	if index > p.match {
-		p.match, p.tookAt = index, n.host.Now()
+		p.match, p.progressAt = index, n.host.Now()
 	}
 	p.next = max(p.next, index+1)
 	p.mode = replicate
-	p.flights = slices.DeleteFunc(p.flights, func(last uint64) bool { return last <= p.match })
-	n.bequeath()
+	p.inflight = slices.DeleteFunc(p.inflight, func(last uint64) bool { return last <= p.match })
+	n.maybeTimeoutNow()
 }
 
 // refused goes back to where the logs may match and tries again. Duplicated or late refusals are recognized by their index.
@@ -460,7 +459,7 @@ func (n *Node) refused(p *peer, m *message) {
 	}
 	n.host.Probe(probeSearchedBack)
 	p.mode = search
-	p.flights = p.flights[:0]
-	p.next = max(p.match, n.log.meet(m.index, m.logTerm)) + 1
+	p.inflight = p.inflight[:0]
+	p.next = max(p.match, n.log.findConflict(m.index, m.logTerm)) + 1
 	n.heartbeat(p, n.host.Now())
 }

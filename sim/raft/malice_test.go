@@ -142,9 +142,9 @@ func TestTheOldLeaderIsNamedForTheNewTerm(t *testing.T) {
 		t.Fatal("nobody else leads")
 	}
 	c.Pass(time.Second)
-	heir := c.mustLeader().name
+	transferee := c.mustLeader().name
 	for _, s := range c.servers {
-		want := []string{old.name, heir}
+		want := []string{old.name, transferee}
 		if s == old {
 			want = want[1:] // nobody sent it heartbeats
 		}
@@ -172,8 +172,8 @@ func TestTransferToADeadHeir(t *testing.T) {
 		deliver(s, actor, msg)
 	}
 	l.node.TransferLeadership()
-	heir := l.node.lead.heir
-	c.Partition("heir", []string{heir.name}, []string{l.name})
+	transferee := l.node.lead.transferee
+	c.Partition("heir", []string{transferee.name}, []string{l.name})
 	l.node.Propose(1, term, []byte("too soon"))
 	c.Pass(2 * time.Second)
 	if now, ok := l.node.Leading(); !ok || now != term {

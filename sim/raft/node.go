@@ -30,11 +30,11 @@ type Node struct {
 	term uint64
 	vote string
 	log  log
-	snap *snapshot // the newest; nil: none
+	snap *snapshot // the newest, or nil
 	disk writer
 
 	role       role
-	leader     string        // of term, "" while unknown
+	leader     string        // of term; "" while unknown
 	heardAt    time.Duration // when a leader was last heard from, or a vote was given
 	electionAt time.Duration // next check whether to ask for votes
 	stopTimer  func()
@@ -45,15 +45,15 @@ type Node struct {
 	commit    uint64
 	delivered uint64
 	applied   uint64
-	told      store.LeaderChanged
-	lost      uint64 // term whose loss the Store has not been told of; 0: none
-	restoring uint64 // snapshot that the Store is reading; 0: none
+	reported  store.LeaderChanged
+	lost      uint64 // term whose loss is not reported yet, or 0
+	restoring uint64 // snapshot that the Store is reading, or 0
 
 	lead     leadership // while role is leader
 	lastID   uint64     // of snapshots
-	taking   *snapshot  // being taken from the Store; nil: none
+	taking   *snapshot  // being taken from the Store, or nil
 	askedAt  uint64     // value of applied when Chance was last asked for an early snapshot
-	incoming *snapshot  // being received from a leader; nil: none
+	incoming *snapshot  // being received from a leader, or nil
 
 	// Reused, because servers exchange heartbeats constantly.
 	scratch  message // what Receive decodes into
@@ -94,7 +94,7 @@ func (n *Node) Start() {
 		n.restore()
 	}
 	n.heardAt = n.host.Now()
-	n.postpone()
+	n.resetElectionTimer()
 	n.arm(n.electionAt - n.host.Now())
 	n.settle()
 }
@@ -124,7 +124,7 @@ func (n *Node) handle(p *peer, m *message) {
 		return
 	}
 	if m.term > n.term {
-		n.follow(m.term, "", "it met a later term")
+		n.becomeFollower(m.term, "", "it met a later term")
 	}
 	switch m.kind {
 	case voteAnswer:
@@ -151,14 +151,14 @@ func (n *Node) settle() {
 			n.replicate(p)
 		}
 	}
-	n.pump()
+	n.deliverReady()
 	n.flush() // the delivery may have led to writes, such as abandoning a snapshot
 }
 
-// timeout handles the only timer: the leader's heartbeat or the others' election timeout. A
-// follower does not reset it with each heartbeat. When it fires, the follower asks for votes
-// if it has heard nothing for at least the shortest timeout. hashicorp/raft does the same,
-// so silence is noticed up to half a timeout later than the longest one.
+// timeout handles the only timer: the leader's heartbeat or the others' election timeout. A follower does not reset
+// it with each heartbeat. When it fires, the follower asks for votes if it has received nothing for at least the
+// shortest timeout. hashicorp/raft does the same, so silence is noticed up to half a timeout later than the longest
+// one.
 func (n *Node) timeout() {
 	now := n.host.Now()
 	switch {
@@ -168,10 +168,10 @@ func (n *Node) timeout() {
 	case now < n.electionAt:
 		n.arm(n.electionAt - now)
 	default:
-		n.postpone()
+		n.resetElectionTimer()
 		n.arm(n.electionAt - now)
 		if now-n.heardAt >= n.cfg.ElectionTimeout.Lo {
-			n.canvass()
+			n.startPreVote()
 		}
 	}
 	n.settle()
@@ -184,8 +184,8 @@ func (n *Node) arm(d time.Duration) {
 	n.stopTimer = n.host.After(d, n.onTimer)
 }
 
-// postpone draws the time until the next check whether to ask for votes.
-func (n *Node) postpone() {
+// resetElectionTimer draws the time of the next check whether to ask for votes.
+func (n *Node) resetElectionTimer() {
 	n.electionAt = n.host.Now() + netsim.Between(n.chance, n.cfg.ElectionTimeout.Lo, n.cfg.ElectionTimeout.Hi)
 }
 
@@ -210,8 +210,7 @@ func (n *Node) note(e Event) {
 	n.host.Note(e)
 }
 
-// must panics if something happened that Raft rules out. If a rule was broken on purpose, it does
-// not, because then the promises have to notice.
+// must panics if a Raft invariant is violated, unless a knob is set: then the promises have to notice.
 func (n *Node) must(ok bool, format string, args ...any) {
 	if !ok && n.cfg.broken == (knobs{}) {
 		panic("raft: " + n.cfg.Self + " " + fmt.Sprintf(format, args...))
@@ -243,8 +242,8 @@ func (n *Node) Entry(index uint64) (term uint64, data []byte, ok bool) {
 	return e.term, e.data, true
 }
 
-// pump delivers everything that is ready to the Store.
-func (n *Node) pump() {
+// deliverReady delivers everything that is ready to the Store.
+func (n *Node) deliverReady() {
 	if n.restoring == 0 {
 		end := min(n.commit, n.disk.stable, n.applied+n.cfg.Window)
 		for n.delivered < end {
@@ -255,7 +254,7 @@ func (n *Node) pump() {
 	}
 	if n.role == leader && !n.lead.gained && (n.applied >= n.lead.first || n.cfg.broken.gainedBeforeApplied) {
 		n.lead.gained = true
-		n.tellLost()
+		n.reportLost()
 		n.deliver(store.LeadershipGained{Term: n.term})
 	}
 	n.wantSnapshot()
@@ -263,18 +262,18 @@ func (n *Node) pump() {
 
 func (n *Node) deliver(msg any) { n.host.Deliver(actors.StoreName, msg) }
 
-// tellLeader informs the Store of a new leader.
-func (n *Node) tellLeader() {
+// reportLeader notifies the Store of a new leader.
+func (n *Node) reportLeader() {
 	now := store.LeaderChanged{Term: n.term, Leader: n.leader}
-	if n.leader == "" && n.told.Leader == "" || now == n.told {
+	if n.leader == "" && n.reported.Leader == "" || now == n.reported {
 		return
 	}
-	n.told = now
+	n.reported = now
 	n.deliver(now)
 }
 
-// tellLost informs the Store of a lost leadership.
-func (n *Node) tellLost() {
+// reportLost notifies the Store of a lost leadership.
+func (n *Node) reportLost() {
 	if n.lost != 0 {
 		n.deliver(store.LeadershipLost{Term: n.lost})
 		n.lost = 0
@@ -284,7 +283,7 @@ func (n *Node) tellLost() {
 // Applied implements [store.Log].
 func (n *Node) Applied(index uint64) {
 	if index > n.delivered {
-		panic(fmt.Sprintf("raft: %s has applied %d, was given %d", n.cfg.Self, index, n.delivered))
+		panic(fmt.Sprintf("raft: %s has applied %d, but only %d was delivered", n.cfg.Self, index, n.delivered))
 	}
 	n.applied = max(n.applied, index)
 	n.settle()
@@ -296,7 +295,7 @@ type entry struct {
 	data []byte
 }
 
-// log has a server's entries after base; earlier ones are covered by a snapshot.
+// log holds a server's entries after base; earlier ones are covered by a snapshot.
 type log struct {
 	base, baseTerm uint64
 	entries        []entry // the first has index base+1
@@ -323,7 +322,7 @@ func (l *log) term(index uint64) (uint64, bool) {
 // at returns the entry at index, which the log must have.
 func (l *log) at(index uint64) entry {
 	if index <= l.base || index > l.last() {
-		panic(fmt.Sprintf("raft: entry %d of a log of %d to %d", index, l.base+1, l.last()))
+		panic(fmt.Sprintf("raft: entry %d is outside the log, %d to %d", index, l.base+1, l.last()))
 	}
 	return l.entries[index-l.base-1]
 }
@@ -354,12 +353,12 @@ func (l *log) compact(index uint64) {
 	l.base, l.baseTerm = index, term
 }
 
-// reset removes everything; the log begins after (index, term).
+// reset empties the log, which then starts after (index, term).
 func (l *log) reset(index, term uint64) { *l = log{base: index, baseTerm: term} }
 
-// meet returns the greatest index up to index whose term is at most term. A log with (index, term) may match this one there.
+// findConflict returns the greatest index up to index whose term is at most term. A log with (index, term) may match this one there.
 // The result is below base if there is no such entry.
-func (l *log) meet(index, term uint64) uint64 {
+func (l *log) findConflict(index, term uint64) uint64 {
 	for index = min(index, l.last()); index > 0; index-- {
 		if own, known := l.term(index); !known || own <= term {
 			break
@@ -368,8 +367,8 @@ func (l *log) meet(index, term uint64) uint64 {
 	return index
 }
 
-// outdoneBy reports whether a log that ends with (index, term) is at least as new as this one.
-func (l *log) outdoneBy(index, term uint64) bool {
+// isUpToDate reports whether a log that ends with (index, term) is at least as up to date as this one.
+func (l *log) isUpToDate(index, term uint64) bool {
 	own := l.lastTerm()
 	return term > own || term == own && index >= l.last()
 }

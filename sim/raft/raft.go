@@ -2,11 +2,10 @@
 // delays and duplicates frames, so that faults affect elections and replication as in a
 // real one.
 //
-// It implements the paper and the thesis (persistent term, vote and log; pre-vote;
-// commitment by counting in the current term; snapshots) and common extensions (check
-// quorum, fast back-up, pipelining, quorum rounds for reads, transfer of leadership). It is
-// also malicious: whatever the comment of [store.Log] allows a log to do to its user, the
-// model does now and then, when [Host].Chance says so.
+// It implements the paper and the thesis (persistent term, vote and log; pre-vote; commitment by counting in the
+// current term; snapshots) and common extensions (check quorum, fast backtracking, pipelining, quorum rounds for
+// reads, leadership transfer). It is also adversarial: whatever the contract of [store.Log] allows a log to do to its
+// user, the model does occasionally, when [Host].Chance returns true.
 //
 // It does not interpret entries, change its servers, read a clock or start goroutines. A
 // Node is one run of a server and must be called from a single thread. To crash it, stop
@@ -32,8 +31,8 @@ type Host interface {
 	// After calls f after d or later, unless stop is called first or the member crashes.
 	After(d time.Duration, f func()) (stop func())
 
-	// Send sends frame to the raft of another server. It may be lost, late or duplicated, but not damaged.
-	// Nobody may change frame afterwards. Bulk frames may give way to others.
+	// Send sends frame to the raft of another server. It may be lost, late or duplicated, but not corrupted. frame
+	// must not be changed afterwards. Other frames may overtake bulk frames.
 	Send(to string, frame []byte, bulk bool)
 
 	// Deliver sends a message of the Log port to an actor of the same member, reliably and in order.
@@ -52,11 +51,11 @@ type Host interface {
 	// Probe reports that the Node reached one of Probes.
 	Probe(name string)
 
-	// Chance returns true now and then, to make rare choices more common.
+	// Chance occasionally returns true, to make rare choices more common.
 	Chance(what string) bool
 }
 
-// Event is an event of a Node.
+// Event is an event of a Node. Its text is part of the trace hash.
 type Event struct {
 	Kind  EventKind
 	Term  uint64 // the server's term
@@ -75,13 +74,13 @@ const (
 	BecameLeader                           // in Term; Index is its first entry
 	SteppedDown                            // it stopped leading in Term; Text says why
 	CommitMoved                            // on the leader, to Index
-	SnapshotBegun                          // it asked the Store for one
+	SnapshotBegun                          // it asked the Store for a snapshot
 	SnapshotTaken                          // at Index, durably
 	SnapshotAbandoned                      // unfinished, on purpose
 	SnapshotInstalled                      // at Index, from Peer, durably
 	TailDropped                            // at boot: entries after Index on the disk did not belong to the log
 	DiskFailed                             // Text is the error; the write is retried
-	BadFrame                               // from Peer; Text says what is wrong with it
+	BadFrame                               // from Peer; Text is the error
 )
 
 var kindTexts = [...]string{
@@ -131,14 +130,13 @@ type Config struct {
 	broken knobs
 }
 
-// DefaultConfig returns a Config without names. The death of a leader is noticed after 400
-// to 1200 ms, and its successor commits a first entry within about the same time, so a job
-// due every second is late but never missed. A heartbeat that is lost, or delayed by the
-// 200 ms of a TCP retransmission, causes no election.
+// DefaultConfig returns a Config without names. The death of a leader is noticed after 400 to 1200 ms, and its
+// successor commits a first entry within about the same time, so a job due every second is late but never missed. A
+// heartbeat that is lost, or delayed by the 200 ms of a TCP retransmission, causes no election.
 func DefaultConfig() Config {
 	return Config{
-		// Three of four heartbeats may be lost before anyone asks for votes. Ten a second
-		// and follower is also what a simulation of hours can afford.
+		// Three of four heartbeats may be lost before a server asks for votes. Ten per second and follower is also
+		// what a simulation of hours can afford.
 		HeartbeatEvery:  100 * time.Millisecond,
 		ElectionTimeout: netsim.Range{Lo: 400 * time.Millisecond, Hi: 800 * time.Millisecond},
 		// Checked at each heartbeat, so a leader that was cut off keeps leading for 500 ms. The
@@ -181,7 +179,7 @@ var Knobs = orrery.Knobs{
 	{Name: commitWithoutQuorum, Component: "raft", Breaks: "a leader commits entries that only it has written, so acknowledged entries may be lost with it"},
 	{Name: deliverUnpersisted, Component: "raft", Breaks: "servers answer and deliver before entries are on disk, so a power loss reverts acknowledged entries"},
 	{Name: staleVerify, Component: "raft", Breaks: "a leader confirms itself without asking a majority, so a deposed one grants leases"},
-	{Name: wantAll, Component: "raft", Breaks: "a leader takes the smallest answer for that of the majority, so one server that is cut off ends its term"},
+	{Name: wantAll, Component: "raft", Breaks: "a leader waits for all servers instead of a majority, so one server that is cut off ends its term"},
 	{Name: gainedBeforeApplied, Component: "raft", Breaks: "leadership is announced before entries of earlier terms are applied, so decisions use an old state"},
 }
 
@@ -234,15 +232,15 @@ const (
 	probeTransferBegun      = "raft-transfer-begun"
 	probeTransferTimedOut   = "raft-transfer-timed-out"
 	probeProposalInTransfer = "raft-proposal-in-transfer"
-	probeHeirCalled         = "raft-heir-called"
+	probeTimeoutNow         = "raft-heir-called"
 	probeLeaderRecalled     = "raft-leader-recalled"
-	probeDeposedSpeaks      = "raft-deposed-speaks"
+	probeStaleLeader        = "raft-deposed-speaks"
 	probeLogConflict        = "raft-log-conflict"
 	probeLogGap             = "raft-log-gap"
 	probeSearchedBack       = "raft-probed-back"
 	probeSnapshotSent       = "raft-snapshot-sent"
 	probePieceResent        = "raft-piece-resent"
-	probeSnapshotBegunAnew  = "raft-snapshot-begun-anew"
+	probeSnapshotRestarted  = "raft-snapshot-begun-anew"
 	probeSnapshotOvertaken  = "raft-snapshot-overtaken"
 	probeSnapshotEndsTaking = "raft-snapshot-ends-taking"
 	probeSnapshotEndsLog    = "raft-snapshot-ends-log"
@@ -260,25 +258,25 @@ var Probes = orrery.Probes{
 	{Name: probeVoteTaken, Component: "raft", Marks: "a vote is refused because another candidate of the term has it"},
 	{Name: probeVoteBehind, Component: "raft", Marks: "a vote is refused because the log of the candidate is behind"},
 	{Name: probeVoteSplit, Component: "raft", Marks: "a candidate got no majority in time"},
-	{Name: probeElectionLost, Component: "raft", Marks: "a candidate hears another leader of its term"},
+	{Name: probeElectionLost, Component: "raft", Marks: "a candidate receives a message from the leader of its term"},
 	{Name: probeCandidateDiskFails, Component: "raft", Marks: "a server does not ask for votes because its disk fails"},
 	{Name: probeLeaseOver, Component: "raft", Marks: "a leader steps down because no majority answers"},
-	{Name: probeStuck, Component: "raft", Marks: "a leader steps down because a majority answers and takes no entries"},
-	{Name: probeCheckFailed, Component: "raft", Marks: "a leader steps down while quorum checks are under way"},
+	{Name: probeStuck, Component: "raft", Marks: "a leader steps down because a majority answers but accepts no entries"},
+	{Name: probeCheckFailed, Component: "raft", Marks: "a leader steps down while quorum checks are in progress"},
 	{Name: probeProposalsOpen, Component: "raft", Marks: "a leader steps down with entries that may yet be committed"},
 	{Name: probeOldTermUncounted, Component: "raft", Marks: "a majority has an entry of an earlier term, which is not committed by counting"},
 	{Name: probeTransferBegun, Component: "raft", Marks: "a leader starts a transfer of leadership"},
-	{Name: probeTransferTimedOut, Component: "raft", Marks: "the heir did not take over in time"},
+	{Name: probeTransferTimedOut, Component: "raft", Marks: "the target of a leadership transfer did not take over in time"},
 	{Name: probeProposalInTransfer, Component: "raft", Marks: "a proposal is refused during a transfer of leadership"},
-	{Name: probeHeirCalled, Component: "raft", Marks: "a follower becomes a candidate at its leader's request"},
-	{Name: probeLeaderRecalled, Component: "raft", Marks: "during a transfer, a server reports the old leader for the new term until it hears the new one"},
-	{Name: probeDeposedSpeaks, Component: "raft", Marks: "a message arrives from a leader of an earlier term"},
+	{Name: probeTimeoutNow, Component: "raft", Marks: "a follower becomes a candidate at its leader's request"},
+	{Name: probeLeaderRecalled, Component: "raft", Marks: "during a transfer, a server reports the old leader for the new term until the new one makes contact"},
+	{Name: probeStaleLeader, Component: "raft", Marks: "a message arrives from a leader of an earlier term"},
 	{Name: probeLogConflict, Component: "raft", Marks: "entries that were not committed are replaced"},
 	{Name: probeLogGap, Component: "raft", Marks: "a follower lacks the entry before those it receives"},
 	{Name: probeSearchedBack, Component: "raft", Marks: "a leader goes back to where the logs may match"},
 	{Name: probeSnapshotSent, Component: "raft", Marks: "a follower is so far behind that it gets the snapshot"},
 	{Name: probePieceResent, Component: "raft", Marks: "a piece of a snapshot was not answered and is sent again"},
-	{Name: probeSnapshotBegunAnew, Component: "raft", Marks: "a new snapshot arrives before the previous one was complete"},
+	{Name: probeSnapshotRestarted, Component: "raft", Marks: "a new snapshot arrives before the previous one was complete"},
 	{Name: probeSnapshotOvertaken, Component: "raft", Marks: "entries arrived before the snapshot that would replace them was on disk"},
 	{Name: probeSnapshotEndsTaking, Component: "raft", Marks: "a snapshot is installed while the server takes its own"},
 	{Name: probeSnapshotEndsLog, Component: "raft", Marks: "a snapshot replaces a log that does not reach it"},

@@ -60,9 +60,9 @@ func snapshotOnDisk(id, index, term uint64) []disk.Record {
 	h := &deaf{}
 	n := boot(h)
 	s := &snapshot{id: id, index: index, term: term}
-	n.keepPiece(s, fmt.Appendf(nil, "the state at "))
-	n.keepPiece(s, fmt.Appendf(nil, "%d", index))
-	n.keepHead(s)
+	n.writePiece(s, fmt.Appendf(nil, "the state at "))
+	n.writePiece(s, fmt.Appendf(nil, "%d", index))
+	n.writeHead(s)
 	return n.disk.collected
 }
 

@@ -479,8 +479,8 @@ func TestInstallingEndsTaking(t *testing.T) {
 	s.delivers("restore 10")
 	s.SnapshotChunk(1, 1, []byte(" at 1"), true)
 	s.written()
-	if s.snapped() != 10 || len(apply(nil, s.host.records)) != wanted(s.Node) {
-		t.Errorf("the snapshot is at %d, %d records, want 10 and %d", s.snapped(), len(apply(nil, s.host.records)), wanted(s.Node))
+	if s.snapshotIndex() != 10 || len(apply(nil, s.host.records)) != wanted(s.Node) {
+		t.Errorf("the snapshot is at %d, %d records, want 10 and %d", s.snapshotIndex(), len(apply(nil, s.host.records)), wanted(s.Node))
 	}
 }
 
@@ -493,8 +493,8 @@ func TestASnapshotThatWasOvertakenIsNotRestored(t *testing.T) {
 	s.delivers("committed 1", "committed 2")
 	s.written()
 	s.delivers()
-	if s.snapped() != 2 {
-		t.Errorf("the snapshot is at %d, want 2", s.snapped())
+	if s.snapshotIndex() != 2 {
+		t.Errorf("the snapshot is at %d, want 2", s.snapshotIndex())
 	}
 }
 
@@ -527,7 +527,7 @@ func TestLogMeets(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := l.meet(test.index, test.term); got != test.want {
+			if got := l.findConflict(test.index, test.term); got != test.want {
 				t.Errorf("meet(%d, %d) = %d, want %d", test.index, test.term, got, test.want)
 			}
 		})

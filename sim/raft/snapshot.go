@@ -12,7 +12,7 @@ import (
 // castagnoli has hardware support on amd64 and arm64.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum detects a snapshot put together from parts of two. The checksums of frames and records cannot.
+// checksum detects a snapshot that was assembled from parts of two. The checksums of frames and records cannot.
 func checksum(data []byte) uint64 { return uint64(crc32.Checksum(data, castagnoli)) }
 
 // snapshot is the state after the entry at index, as written by the Store.
@@ -35,7 +35,7 @@ func (n *Node) wantSnapshot() {
 	if n.taking != nil || n.restoring != 0 {
 		return
 	}
-	since := n.applied - min(n.applied, n.snapped())
+	since := n.applied - min(n.applied, n.snapshotIndex())
 	if since < n.cfg.SnapshotEvery {
 		// One chance for every eighth of the way: often enough to hit whatever a snapshot may
 		// interrupt, but not all the time.
@@ -53,8 +53,8 @@ func (n *Node) wantSnapshot() {
 	n.deliver(store.SnapshotWanted{ID: n.lastID})
 }
 
-// snapped returns the index of the newest snapshot, or 0.
-func (n *Node) snapped() uint64 {
+// snapshotIndex returns the index of the newest snapshot, or 0.
+func (n *Node) snapshotIndex() uint64 {
 	if n.snap == nil {
 		return 0
 	}
@@ -68,10 +68,10 @@ func (n *Node) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 		return
 	}
 	if index > n.delivered || s.pieces > 0 && s.index != index {
-		panic(fmt.Sprintf("raft: %s gets a chunk of a snapshot at %d that began at %d, of %d entries", n.cfg.Self, index, s.index, n.delivered))
+		panic(fmt.Sprintf("raft: %s got a chunk at index %d of a snapshot that started at %d, with %d entries delivered", n.cfg.Self, index, s.index, n.delivered))
 	}
 	s.index = index
-	n.keepPiece(s, chunk)
+	n.writePiece(s, chunk)
 	switch {
 	case last:
 		n.finish(s)
@@ -87,15 +87,15 @@ func (n *Node) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 	n.settle()
 }
 
-// keepPiece adds a piece to s, in memory and on the disk.
-func (n *Node) keepPiece(s *snapshot, data []byte) {
+// writePiece adds a piece to s, in memory and on the disk.
+func (n *Node) writePiece(s *snapshot, data []byte) {
 	s.data = append(s.data, data...)
 	n.disk.put(pieceKey(s.id, s.pieces), bytes.Clone(data))
 	s.pieces++
 }
 
-// keepHead writes the head of s, which marks it as complete.
-func (n *Node) keepHead(s *snapshot) {
+// writeHead writes the head of s, which marks it as complete.
+func (n *Node) writeHead(s *snapshot) {
 	s.sum = checksum(s.data)
 	var b []byte
 	for _, v := range [...]uint64{s.index, s.term, s.pieces, uint64(len(s.data)), s.sum} {
@@ -108,10 +108,10 @@ func (n *Node) keepHead(s *snapshot) {
 func (n *Node) finish(s *snapshot) {
 	term, known := n.log.term(s.index)
 	if !known {
-		panic(fmt.Sprintf("raft: %s gets a snapshot at %d, its log begins at %d", n.cfg.Self, s.index, n.log.base+1))
+		panic(fmt.Sprintf("raft: %s got a snapshot at %d, but its log starts at %d", n.cfg.Self, s.index, n.log.base+1))
 	}
 	s.term = term
-	n.keepHead(s)
+	n.writeHead(s)
 	n.whenDurable(func() {
 		if n.taking == s {
 			n.taking = nil
@@ -168,13 +168,13 @@ func (n *Node) Restored(id uint64, err error) {
 	n.settle()
 }
 
-// This file sends a snapshot to a follower whose next entry is no longer in the leader's log: piece by piece, each requested
-// by the answer to the previous one.
+// The rest of this file sends a snapshot to a follower whose next entry is no longer in the leader's log: piece by
+// piece, each requested by the answer to the previous one.
 
 func (n *Node) beginCatchUp(p *peer) {
 	n.host.Probe(probeSnapshotSent)
 	p.mode, p.sending, p.has = catchUp, n.snap, 0
-	p.flights = p.flights[:0]
+	p.inflight = p.inflight[:0]
 	n.sendPiece(p)
 }
 
@@ -199,7 +199,7 @@ func (n *Node) onPieceAnswer(p *peer, m *message) {
 	case m.yes:
 		p.match = max(p.match, m.index)
 		p.mode, p.next, p.sending = replicate, p.match+1, nil
-		n.bequeath()
+		n.maybeTimeoutNow()
 	case m.offset > p.has && m.offset <= size:
 		p.has = m.offset
 		if p.has < size {
@@ -212,7 +212,7 @@ func (n *Node) onPieceAnswer(p *peer, m *message) {
 
 // onPiece handles a piece of the leader's snapshot.
 func (n *Node) onPiece(p *peer, m *message) {
-	if !n.heed(p, m) {
+	if !n.acceptLeader(p, m) {
 		n.answer(p, message{kind: pieceAnswer, term: n.term})
 		return
 	}
@@ -226,7 +226,7 @@ func (n *Node) onPiece(p *peer, m *message) {
 			return // being written to disk; the leader will ask again
 		}
 		if s != nil {
-			n.host.Probe(probeSnapshotBegunAnew)
+			n.host.Probe(probeSnapshotRestarted)
 		}
 		s = &snapshot{index: m.index, term: m.logTerm, size: m.size, sum: m.sum}
 		n.incoming = s
@@ -258,10 +258,10 @@ func (n *Node) received(p *peer, s *snapshot) {
 	s.data = make([]byte, 0, len(data))
 	for len(data) > 0 {
 		size := min(len(data), n.cfg.PieceBytes)
-		n.keepPiece(s, data[:size])
+		n.writePiece(s, data[:size])
 		data = data[size:]
 	}
-	n.keepHead(s)
+	n.writeHead(s)
 	n.whenDurable(func() {
 		n.incoming = nil
 		n.install(p, s)
@@ -271,7 +271,7 @@ func (n *Node) received(p *peer, s *snapshot) {
 // install makes s the newest snapshot, and passes it to the Store if that is behind. The log keeps only the entries that
 // follow s.
 func (n *Node) install(p *peer, s *snapshot) {
-	if s.index <= n.snapped() {
+	if s.index <= n.snapshotIndex() {
 		n.host.Probe(probeSnapshotOvertaken)
 		n.deletePieces(s)
 		return

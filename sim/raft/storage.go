@@ -11,10 +11,10 @@ import (
 
 // What a server keeps on its disk, by key:
 //
-//	raft/vote                  term, whom it voted for in it
+//	raft/vote                  the term, and the candidate voted for
 //	raft/log/INDEX             an entry: its term, the term of the entry before, its data
 //	raft/snap/ID/PIECE         a part of a snapshot
-//	raft/snap/ID/head          what it is of; written after all parts
+//	raft/snap/ID/head          its metadata; written after all parts
 //
 // Numbers in keys have 16 hexadecimal digits, so that keys sort as numbers do.
 const (
@@ -44,12 +44,12 @@ func headKey(id uint64) string { return numberedKey(snapPrefix, id) + "/" + head
 // power loss, the disk has a prefix of what was written, plus any part of the last batch.
 type writer struct {
 	collected []disk.Record
-	flying    []disk.Record
+	writing   []disk.Record
 	batch     uint64 // number of the batch being collected, from 1
 	durable   uint64 // all batches up to this one are on disk
 	voteBatch uint64 // the batch with the latest vote or term
 	stable    uint64 // the log is on disk up to here
-	flyingTo  uint64 // value of stable once the current batch is durable
+	writingTo uint64 // value of stable once the current batch is durable
 	handed    uint64 // entries up to here were passed to the disk
 	failed    bool   // the last write failed
 	waiting   []waiter
@@ -80,7 +80,7 @@ func (w *writer) newest() uint64 {
 // forget adjusts the state after the log was truncated before index.
 func (w *writer) forget(index uint64) {
 	w.stable = min(w.stable, index-1)
-	w.flyingTo = min(w.flyingTo, index-1)
+	w.writingTo = min(w.writingTo, index-1)
 	w.handed = min(w.handed, index-1)
 }
 
@@ -104,14 +104,14 @@ func (n *Node) flush() {
 	if n.cfg.broken.deliverUnpersisted {
 		w.stable = n.log.last()
 	}
-	if len(w.collected) == 0 || len(w.flying) > 0 {
+	if len(w.collected) == 0 || len(w.writing) > 0 {
 		return
 	}
-	w.flying, w.collected = w.collected, nil
-	w.flyingTo = n.log.last()
-	w.handed = w.flyingTo
+	w.writing, w.collected = w.collected, nil
+	w.writingTo = n.log.last()
+	w.handed = w.writingTo
 	w.batch++
-	n.host.Write(w.flying, n.wrote)
+	n.host.Write(w.writing, n.wrote)
 }
 
 // wrote handles the result of a write. A failed batch is written again completely.
@@ -120,15 +120,15 @@ func (n *Node) wrote(err string) {
 	if err != "" {
 		w.failed = true
 		n.note(Event{Kind: DiskFailed, Text: err})
-		n.abdicate("its disk fails")
+		n.stepDown("its disk fails")
 		n.host.After(n.cfg.RetryWriteAfter, n.writeAgain)
 		n.settle()
 		return
 	}
 	w.failed = false
-	w.flying = nil
+	w.writing = nil
 	w.durable = w.batch - 1
-	w.stable = max(w.stable, w.flyingTo)
+	w.stable = max(w.stable, w.writingTo)
 	for len(w.waiting) > 0 && w.waiting[0].batch <= w.durable {
 		do := w.waiting[0].do
 		w.waiting = w.waiting[1:]
@@ -139,7 +139,7 @@ func (n *Node) wrote(err string) {
 
 func (n *Node) writeAgain() {
 	n.host.Probe(probeWriteRetried)
-	n.host.Write(n.disk.flying, n.wrote)
+	n.host.Write(n.disk.writing, n.wrote)
 }
 
 func (n *Node) writeVote() {
@@ -187,7 +187,7 @@ func (n *Node) compact(index uint64) {
 func (n *Node) recover(records []disk.Record) {
 	logged := map[uint64]*diskEntry{} // never iterated over
 	var indexes []uint64
-	kept := shelf{}
+	kept := snapshotRecords{}
 	for _, r := range records {
 		switch {
 		case r.Key == voteKey:
@@ -249,7 +249,7 @@ func (n *Node) rewrite(logged map[uint64]*diskEntry) {
 		for i, data := range s.parts {
 			n.disk.put(pieceKey(s.id, uint64(i)), data)
 		}
-		n.keepHead(s)
+		n.writeHead(s)
 		s.parts = nil
 	}
 	for index := n.log.base + 1; index <= n.log.last(); index++ {
@@ -257,9 +257,9 @@ func (n *Node) rewrite(logged map[uint64]*diskEntry) {
 	}
 }
 
-// dropStrays deletes records that belong neither to the log nor to its snapshot. Those after the
-// end of the log are deleted at once, before new entries use their keys. The others are deleted
-// once the snapshot is durable, because they would be needed if it were lost.
+// dropStrays deletes records that belong neither to the log nor to its snapshot. Those after the end of the log are
+// deleted immediately, before new entries use their keys. The others are deleted once the snapshot is durable,
+// because they would be needed if it were lost.
 func (n *Node) dropStrays(indexes []uint64) {
 	dropped := false
 	for _, index := range slices.Backward(indexes) {
@@ -289,13 +289,13 @@ func (n *Node) sweep() {
 // taken or being received.
 func (n *Node) owns(key string) bool {
 	if rest, ok := strings.CutPrefix(key, logPrefix); ok {
-		index, fine := numberIn(rest)
-		return fine && index > n.log.base && index <= n.log.last()
+		index, valid := numberIn(rest)
+		return valid && index > n.log.base && index <= n.log.last()
 	}
 	if rest, ok := strings.CutPrefix(key, snapPrefix); ok {
 		id, _, _ := strings.Cut(rest, "/")
-		number, fine := numberIn(id)
-		return fine && slices.ContainsFunc([]*snapshot{n.snap, n.taking, n.incoming}, func(s *snapshot) bool {
+		number, valid := numberIn(id)
+		return valid && slices.ContainsFunc([]*snapshot{n.snap, n.taking, n.incoming}, func(s *snapshot) bool {
 			return s != nil && s.id == number
 		})
 	}
@@ -303,9 +303,9 @@ func (n *Node) owns(key string) bool {
 }
 
 // recoverSnapshot finds the newest complete snapshot.
-func (n *Node) recoverSnapshot(kept *shelf) {
-	for i := range kept.boxes {
-		b := &kept.boxes[i]
+func (n *Node) recoverSnapshot(kept *snapshotRecords) {
+	for i := range kept.groups {
+		b := &kept.groups[i]
 		n.lastID = max(n.lastID, b.id)
 		s := b.open()
 		if s == nil {
@@ -335,28 +335,28 @@ func decodeEntry(value []byte) *diskEntry {
 	return &diskEntry{term, before, value[a+b:], value}
 }
 
-// shelf collects the records of snapshots. They must be added in the order of their keys.
-type shelf struct {
-	boxes []box
+// snapshotRecords groups the records of snapshots. They must be added in key order.
+type snapshotRecords struct {
+	groups []recordGroup
 }
 
-// box has the records of one snapshot.
-type box struct {
+// recordGroup holds the records of one snapshot.
+type recordGroup struct {
 	id     uint64
 	head   []byte
 	pieces map[uint64][]byte // never iterated over
 }
 
-func (s *shelf) add(r disk.Record) {
+func (s *snapshotRecords) add(r disk.Record) {
 	id, name, ok := strings.Cut(strings.TrimPrefix(r.Key, snapPrefix), "/")
-	number, fine := numberIn(id)
-	if !ok || !fine {
+	number, valid := numberIn(id)
+	if !ok || !valid {
 		return
 	}
-	if len(s.boxes) == 0 || s.boxes[len(s.boxes)-1].id != number {
-		s.boxes = append(s.boxes, box{id: number, pieces: map[uint64][]byte{}})
+	if len(s.groups) == 0 || s.groups[len(s.groups)-1].id != number {
+		s.groups = append(s.groups, recordGroup{id: number, pieces: map[uint64][]byte{}})
 	}
-	b := &s.boxes[len(s.boxes)-1]
+	b := &s.groups[len(s.groups)-1]
 	if name == headName {
 		b.head = r.Value
 	} else if piece, ok := numberIn(name); ok {
@@ -365,7 +365,7 @@ func (s *shelf) add(r disk.Record) {
 }
 
 // open returns the snapshot, or nil if a part is missing or does not belong to it.
-func (b *box) open() *snapshot {
+func (b *recordGroup) open() *snapshot {
 	s, r := &snapshot{id: b.id}, reader{rest: b.head}
 	s.index, s.term, s.pieces = r.number(), r.number(), r.number()
 	size := r.number()

@@ -206,7 +206,7 @@ func (s *storm) do(d deed) {
 	other := s.servers[d.b%len(s.servers)]
 	s.faults++
 	fault := fmt.Sprint("fault ", s.faults)
-	end := func() { s.Mend(fault) }
+	end := func() { s.EndFault(fault) }
 	switch d.kind {
 	case propose, verify, flood:
 		s.ask(d)

@@ -21,7 +21,7 @@ const (
 	appendAnswer
 	piece // of a snapshot
 	pieceAnswer
-	timeoutNow // become a candidate at once, for a transfer of leadership
+	timeoutNow // become a candidate immediately, for a leadership transfer
 	kinds
 )
 

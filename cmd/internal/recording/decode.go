@@ -14,25 +14,25 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// reader reads the output of a writer, which may have been that of another release: then fields are
-// found by their names, and what this build does not have is passed over. It panics with a broken if
-// the data is damaged.
+// A reader decodes the output of a writer, possibly that of another release. It then matches fields by name and skips
+// those that this build lacks. It panics with a corruptError on invalid data.
 type reader struct {
 	in     []byte
-	layout *layout // nil: that of this build
+	layout *layout // nil means this build's
 	seen   []reflect.Value
-	ports  map[reflect.Type]any // nil: they stay unset
-	masks  bool                 // mask the texts of jobs in place
-	cover  cover                // for texts in the current field; nil: unchanged
-	key    string               // of the current value, if that is in a map of the field
+	ports  map[reflect.Type]any // nil leaves ports unset
+	masks  bool                 // mask sensitive text in place
+	masker masker               // masks the current field; nil leaves it unchanged
+	key    string               // the current value's key, if the field is a map
 }
 
-// broken means that a writer did not produce this data.
-type broken struct{ what string }
+// corruptError reports data that no writer can have produced.
+type corruptError struct{ what string }
 
-func (b broken) Error() string { return "the recording is damaged: " + b.what }
+func (b corruptError) Error() string { return "the recording is damaged: " + b.what }
 
-func (r *reader) by() *layout {
+// schema returns the reader's layout, which defaults to this build's.
+func (r *reader) schema() *layout {
 	if r.layout == nil {
 		r.layout = &kinds().layout
 	}
@@ -42,7 +42,7 @@ func (r *reader) by() *layout {
 func (r *reader) number() uint64 {
 	n, size := binary.Uvarint(r.in)
 	if size <= 0 {
-		panic(broken{"a number ends early"})
+		panic(corruptError{"truncated number"})
 	}
 	r.in = r.in[size:]
 	return n
@@ -51,7 +51,7 @@ func (r *reader) number() uint64 {
 func (r *reader) signed() int64 {
 	n, size := binary.Varint(r.in)
 	if size <= 0 {
-		panic(broken{"a number ends early"})
+		panic(corruptError{"truncated number"})
 	}
 	r.in = r.in[size:]
 	return n
@@ -59,7 +59,7 @@ func (r *reader) signed() int64 {
 
 func (r *reader) bytes(n uint64) []byte {
 	if n > uint64(len(r.in)) {
-		panic(broken{"a text ends early"})
+		panic(corruptError{"truncated string"})
 	}
 	b := r.in[:n:n]
 	r.in = r.in[n:]
@@ -68,40 +68,40 @@ func (r *reader) bytes(n uint64) []byte {
 
 func (r *reader) text() string { return string(r.bytes(r.number())) }
 
-// covered reads a text, and masks it if required.
-func (r *reader) covered(n uint64) []byte {
+// maskedBytes reads n bytes and masks them if required.
+func (r *reader) maskedBytes(n uint64) []byte {
 	b := r.bytes(n)
-	if r.cover != nil {
-		r.cover(r.key, b)
+	if r.masker != nil {
+		r.masker(r.key, b)
 	}
 	return b
 }
 
-func (r *reader) yes() bool { return r.bytes(1)[0] != 0 }
+func (r *reader) boolean() bool { return r.bytes(1)[0] != 0 }
 
-// actor reads the number of an actor and returns its name.
+// actor returns the name of an actor.
 func (r *reader) actor(index uint64) string {
-	if index >= uint64(len(r.by().Actors)) {
-		panic(broken{fmt.Sprintf("an actor %d", index)})
+	if index >= uint64(len(r.schema().Actors)) {
+		panic(corruptError{fmt.Sprintf("unknown actor %d", index)})
 	}
 	return r.layout.Actors[index]
 }
 
-// kind reads the type of a message, as its position in the layout.
+// kind reads a message's type and returns its index in the layout.
 func (r *reader) kind() int {
 	n := r.number()
-	if n == 0 || n > uint64(len(r.by().Kinds)) {
-		panic(broken{fmt.Sprintf("a message of kind %d", n)})
+	if n == 0 || n > uint64(len(r.schema().Kinds)) {
+		panic(corruptError{fmt.Sprintf("unknown message kind %d", n)})
 	}
 	return r.layout.Kinds[n-1]
 }
 
-// state reads an actor in a checkpoint, by its number. It is invalid if this build has no such actor.
+// state reads an actor from a checkpoint. The value is invalid if this build has no such actor.
 func (r *reader) state() (index uint8, actor reflect.Value) {
 	index = r.bytes(1)[0]
 	r.actor(uint64(index))
 	if int(index) >= len(r.layout.States) {
-		panic(broken{fmt.Sprintf("an actor %d", index)})
+		panic(corruptError{fmt.Sprintf("unknown actor %d", index)})
 	}
 	at := r.layout.States[index]
 	actor = r.layout.Types[at].make()
@@ -132,8 +132,8 @@ func (s *shape) short() string { return s.Name[strings.LastIndexByte(s.Name, '.'
 // make returns a value of a type to read into; it is invalid if this build has no such type.
 func (s *shape) make() (v reflect.Value) {
 	switch {
-	case s.now != nil:
-		return reflect.New(s.now).Elem()
+	case s.goType != nil:
+		return reflect.New(s.goType).Elem()
 	case s.Kind == reflect.String:
 		return reflect.New(reflect.TypeFor[string]()).Elem()
 	}
@@ -142,7 +142,7 @@ func (s *shape) make() (v reflect.Value) {
 
 // fits reports whether values of a type can be set in v.
 func (s *shape) fits(v reflect.Value) bool {
-	if v.Type() == s.now {
+	if v.Type() == s.goType {
 		return true
 	}
 	switch v.Kind() {
@@ -159,33 +159,32 @@ func (s *shape) fits(v reflect.Value) bool {
 // proto reads a protobuf message. The result is invalid if this build has no such message.
 func (r *reader) proto(s *shape) (v reflect.Value) {
 	b := r.bytes(uint64(binary.LittleEndian.Uint32(r.bytes(4))))
-	if s.now == nil {
+	if s.goType == nil {
 		if r.masks {
-			panic(broken{"a " + s.short() + ", which this release does not have and cannot mask"})
+			panic(corruptError{"cannot mask " + s.short() + ", a message that this release does not have"})
 		}
 		return v
 	}
-	v = reflect.New(s.now.Elem())
+	v = reflect.New(s.goType.Elem())
 	m := v.Interface().(proto.Message)
 	if r.masks {
 		maskProto(b, m.ProtoReflect().Descriptor())
 	}
 	if err := proto.Unmarshal(b, m); err != nil {
-		panic(broken{err.Error()})
+		panic(corruptError{err.Error()})
 	}
 	return v
 }
 
-// value reads a value of the type at a position of the layout into v, which must be settable, or
-// invalid: then it is passed over.
+// value decodes a value of the layout's type at into v, which must be settable. If v is invalid, the value is skipped.
 func (r *reader) value(at int, v reflect.Value) {
-	s := r.by().Types[at]
+	s := r.schema().Types[at]
 	if v.IsValid() && !s.fits(v) {
 		v = reflect.Value{}
 	}
 	switch s.Form {
 	case asPort:
-		if r.yes() && r.ports != nil && v.IsValid() {
+		if r.boolean() && r.ports != nil && v.IsValid() {
 			v.Set(reflect.ValueOf(r.ports[v.Type()]))
 		}
 		return
@@ -199,7 +198,7 @@ func (r *reader) value(at int, v reflect.Value) {
 	}
 	switch s.Kind {
 	case reflect.Bool:
-		if yes := r.yes(); v.IsValid() {
+		if yes := r.boolean(); v.IsValid() {
 			v.SetBool(yes)
 		}
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -211,11 +210,11 @@ func (r *reader) value(at int, v reflect.Value) {
 			v.SetUint(n)
 		}
 	case reflect.String:
-		if text := r.covered(r.number()); v.IsValid() {
+		if text := r.maskedBytes(r.number()); v.IsValid() {
 			v.SetString(string(text))
 		}
 	case reflect.Func:
-		if r.yes() && v.IsValid() {
+		if r.boolean() && v.IsValid() {
 			v.Set(reflect.MakeFunc(v.Type(), func([]reflect.Value) []reflect.Value { return nil }))
 		}
 	case reflect.Array:
@@ -231,13 +230,13 @@ func (r *reader) value(at int, v reflect.Value) {
 	case reflect.Pointer:
 		r.pointer(s, v)
 	case reflect.Interface:
-		r.behind(v)
+		r.iface(v)
 	default:
-		panic(broken{s.Name})
+		panic(corruptError{s.Name})
 	}
 }
 
-// indexed returns an element of a list, if there is a list.
+// indexed returns element i of v, or v itself if it is invalid.
 func indexed(v reflect.Value, i int) reflect.Value {
 	if v.IsValid() {
 		v = v.Index(i)
@@ -247,9 +246,9 @@ func indexed(v reflect.Value, i int) reflect.Value {
 
 func (r *reader) fields(s *shape, v reflect.Value) {
 	for _, f := range s.Fields {
-		before, key := r.cover, r.key
+		before, key := r.masker, r.key
 		if r.masks && before == nil {
-			r.cover, r.key = coverOf(s.Name, f.Name), ""
+			r.masker, r.key = maskerOf(s.Name, f.Name), ""
 		}
 		var to reflect.Value
 		if v.IsValid() && f.at >= 0 {
@@ -257,7 +256,7 @@ func (r *reader) fields(s *shape, v reflect.Value) {
 			to = reflect.NewAt(to.Type(), unsafe.Pointer(to.UnsafeAddr())).Elem()
 		}
 		r.value(f.Type, to)
-		r.cover, r.key = before, key
+		r.masker, r.key = before, key
 	}
 }
 
@@ -271,29 +270,29 @@ func locationOf(name string) *time.Location {
 	return time.UTC // actors only keep times in UTC
 }
 
-// sized reads the length of a slice or map, and whether it is not nil. Elements take at least a
-// byte, unless they have no size.
-func (r *reader) sized() (n int, some bool) {
+// sized reads the length of a slice or map, and whether it is non-nil. Elements take at least a byte, unless they
+// have size zero.
+func (r *reader) sized() (n int, nonNil bool) {
 	size := r.number()
 	if size == 0 {
 		return 0, false
 	}
 	if size-1 > uint64(len(r.in)) {
-		panic(broken{"a list ends early"})
+		panic(corruptError{"truncated list"})
 	}
 	return int(size - 1), true
 }
 
 func (r *reader) slice(s *shape, v reflect.Value) {
-	n, some := r.sized()
-	if !some {
+	n, nonNil := r.sized()
+	if !nonNil {
 		return
 	}
 	if v.IsValid() {
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
 	}
 	if r.layout.Types[s.Elem].Kind == reflect.Uint8 {
-		if b := r.covered(uint64(n)); v.IsValid() {
+		if b := r.maskedBytes(uint64(n)); v.IsValid() {
 			copy(v.Bytes(), b)
 		}
 		return
@@ -304,8 +303,8 @@ func (r *reader) slice(s *shape, v reflect.Value) {
 }
 
 func (r *reader) pairs(s *shape, v reflect.Value) {
-	n, some := r.sized()
-	if !some {
+	n, nonNil := r.sized()
+	if !nonNil {
 		return
 	}
 	if v.IsValid() {
@@ -313,10 +312,10 @@ func (r *reader) pairs(s *shape, v reflect.Value) {
 	}
 	for range n {
 		key, value := r.layout.Types[s.Key].make(), r.layout.Types[s.Elem].make()
-		cover, outer := r.cover, r.key
-		r.cover = nil
+		masker, outer := r.masker, r.key
+		r.masker = nil
 		r.value(s.Key, key)
-		r.cover = cover
+		r.masker = masker
 		if key.IsValid() && key.Kind() == reflect.String {
 			r.key = key.String()
 		}
@@ -328,8 +327,7 @@ func (r *reader) pairs(s *shape, v reflect.Value) {
 	}
 }
 
-// pointer reads what a pointer refers to even if nobody wants it here, as a later one may refer to
-// the same.
+// pointer decodes the target even if v is invalid, because a later pointer may refer to it.
 func (r *reader) pointer(s *shape, v reflect.Value) {
 	n := r.number()
 	if n == 0 {
@@ -337,7 +335,7 @@ func (r *reader) pointer(s *shape, v reflect.Value) {
 	}
 	if n > 1 {
 		if n-2 >= uint64(len(r.seen)) {
-			panic(broken{"a reference to nothing"})
+			panic(corruptError{"dangling reference"})
 		}
 		r.refer(v, r.seen[n-2])
 		return
@@ -348,10 +346,10 @@ func (r *reader) pointer(s *shape, v reflect.Value) {
 	case s.Form == asProto:
 		r.seen[at] = r.proto(s)
 	case s.Form == asDefinition:
-		record := r.proto(&shape{now: reflect.TypeFor[*orrerypb.JobRecord]()}).Interface().(*orrerypb.JobRecord)
+		record := r.proto(&shape{goType: reflect.TypeFor[*orrerypb.JobRecord]()}).Interface().(*orrerypb.JobRecord)
 		r.seen[at] = reflect.ValueOf(store.Define(record, readRules(r.text())))
-	case s.now != nil:
-		r.seen[at] = reflect.New(s.now.Elem())
+	case s.goType != nil:
+		r.seen[at] = reflect.New(s.goType.Elem())
 		r.value(s.Elem, r.seen[at].Elem())
 	default:
 		r.value(s.Elem, reflect.Value{})
@@ -365,13 +363,13 @@ func (r *reader) refer(v, to reflect.Value) {
 	case to.Type() == v.Type():
 		v.Set(to)
 	case r.isOwn():
-		panic(broken{"a reference to something else"})
+		panic(corruptError{"reference to a value of another type"})
 	}
 }
 
-func (r *reader) behind(v reflect.Value) {
+func (r *reader) iface(v reflect.Value) {
 	if len(r.in) == 0 {
-		panic(broken{"a value ends early"})
+		panic(corruptError{"truncated value"})
 	}
 	if r.in[0] == 0 {
 		r.in = r.in[1:]
@@ -385,18 +383,18 @@ func (r *reader) behind(v reflect.Value) {
 	case held.Type().AssignableTo(v.Type()):
 		v.Set(held)
 	case r.isOwn():
-		panic(broken{fmt.Sprintf("%v where a %v belongs", held.Type(), v.Type())})
+		panic(corruptError{fmt.Sprintf("got %v, want %v", held.Type(), v.Type())})
 	}
 }
 
 // isOwn reports whether this build wrote the data, so that all of it must fit.
 func (r *reader) isOwn() bool { return r.layout == &kinds().layout }
 
-// taken is a recorded step.
-type taken struct {
+// recordedStep is a step as a recording stores it.
+type recordedStep struct {
 	n                uint64
 	actor            uint8
-	cause            uint64 // the step that sent the message; 0: from outside
+	cause            uint64 // the step that sent the message; 0 for external input
 	nth              uint32
 	own              bool // an entry that this member proposed
 	seq, index, term uint64
@@ -405,18 +403,18 @@ type taken struct {
 	yes              []uint64
 	servers          [][]string
 	panic            string
-	said             []byte
+	effects          []byte
 	content          []byte
 }
 
-// stepReader reads the steps in a frame, whose times and numbers are stored as differences.
+// stepReader reads the steps of a frame, whose times and numbers are delta-encoded.
 type stepReader struct {
 	reader
 	last, now, boot int64
 }
 
-func (r *stepReader) step() *taken {
-	s := &taken{actor: r.bytes(1)[0]}
+func (r *stepReader) step() *recordedStep {
+	s := &recordedStep{actor: r.bytes(1)[0]}
 	r.reader.actor(uint64(s.actor))
 	has := r.bytes(1)[0]
 	r.last += r.signed()
@@ -454,7 +452,7 @@ func (r *stepReader) step() *taken {
 	if has&hasPanic != 0 {
 		s.panic = r.text()
 	}
-	s.said = r.bytes(r.number())
+	s.effects = r.bytes(r.number())
 	if has&hasContent != 0 {
 		s.content = r.bytes(r.number())
 	}

@@ -19,10 +19,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file writes Go values: messages, and the complete state of actors including unexported
-// fields. Shared pointers stay shared. What is not data is omitted and replaced by the reader: an
-// actor's ports, and the functions that stop its timers, which do nothing in a replay. The
-// definition of a job is rebuilt from its record.
+// This file encodes Go values: messages, and the complete state of actors including unexported fields. Shared
+// pointers stay shared. An actor's ports and the functions that stop its timers are not data: they are omitted, and
+// the reader substitutes them. A job's definition is rebuilt from its record.
 
 // errSnapshot means that the log is reading a snapshot of the state, which cannot be saved
 // halfway.
@@ -43,8 +42,8 @@ const (
 	asPort                   // only whether it is nil
 	asProto                  // a protobuf message
 	asLocation               // by name
-	asDefinition             // a record, and the rules of the cluster by which it was read
-	asSnapshot               // not at all
+	asDefinition             // a job record, and the cluster settings it was parsed with
+	asSnapshot               // omitted
 )
 
 func formOf(t reflect.Type) form {
@@ -76,11 +75,10 @@ type writer struct {
 	err  error
 }
 
-// identity tells values apart by address and type, as a struct and its first field share an
-// address.
+// identity distinguishes values by address and type, because a struct and its first field share an address.
 type identity struct {
-	at unsafe.Pointer
-	is reflect.Type
+	at  unsafe.Pointer
+	typ reflect.Type
 }
 
 func (w *writer) fail(err error) {
@@ -96,7 +94,7 @@ func (w *writer) text(s string) {
 	w.out = append(w.out, s...)
 }
 
-func (w *writer) yes(b bool) {
+func (w *writer) boolean(b bool) {
 	if b {
 		w.out = append(w.out, 1)
 	} else {
@@ -121,20 +119,20 @@ func (w *writer) message(msg any) {
 
 func (w *writer) proto(m proto.Message) {
 	start := len(w.out)
-	const room = 4 // bytes for the length, which is filled in later
-	w.out = append(w.out, make([]byte, room)...)
+	const lengthSize = 4 // the length is filled in later
+	w.out = append(w.out, make([]byte, lengthSize)...)
 	var err error
 	if w.out, err = (proto.MarshalOptions{AllowPartial: true}).MarshalAppend(w.out, m); err != nil {
 		w.fail(err)
 		return
 	}
-	binary.LittleEndian.PutUint32(w.out[start:], uint32(len(w.out)-start-room))
+	binary.LittleEndian.PutUint32(w.out[start:], uint32(len(w.out)-start-lengthSize))
 }
 
 func (w *writer) value(v reflect.Value) {
-	switch formsOf(v.Type()) {
+	switch cachedForm(v.Type()) {
 	case asPort:
-		w.yes(!v.IsNil())
+		w.boolean(!v.IsNil())
 		return
 	case asSnapshot:
 		if !v.IsNil() {
@@ -147,7 +145,7 @@ func (w *writer) value(v reflect.Value) {
 	}
 	switch v.Kind() {
 	case reflect.Bool:
-		w.yes(v.Bool())
+		w.boolean(v.Bool())
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		w.out = binary.AppendVarint(w.out, v.Int())
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
@@ -155,7 +153,7 @@ func (w *writer) value(v reflect.Value) {
 	case reflect.String:
 		w.text(v.String())
 	case reflect.Func:
-		w.yes(!v.IsNil())
+		w.boolean(!v.IsNil())
 	case reflect.Array:
 		for i := range v.Len() {
 			w.value(v.Index(i))
@@ -171,14 +169,14 @@ func (w *writer) value(v reflect.Value) {
 	case reflect.Pointer:
 		w.pointer(v)
 	case reflect.Interface:
-		w.behind(v)
+		w.iface(v)
 	default:
-		w.fail(fmt.Errorf("%v cannot be written down", v.Type()))
+		w.fail(fmt.Errorf("cannot encode %v", v.Type()))
 	}
 }
 
 // sized writes the length of a slice or map, and distinguishes nil from empty.
-func (w *writer) sized(v reflect.Value) (some bool) {
+func (w *writer) sized(v reflect.Value) (nonNil bool) {
 	if v.IsNil() {
 		w.number(0)
 		return false
@@ -226,7 +224,7 @@ func (w *writer) pointer(v reflect.Value) {
 	}
 	w.seen[at] = uint64(len(w.seen)) + 2
 	w.number(1)
-	switch formsOf(v.Type()) {
+	switch cachedForm(v.Type()) {
 	case asProto:
 		w.proto(reflect.NewAt(v.Type().Elem(), v.UnsafePointer()).Interface().(proto.Message))
 	case asDefinition:
@@ -238,8 +236,8 @@ func (w *writer) pointer(v reflect.Value) {
 	}
 }
 
-// rules returns the settings of the cluster that a definition was read by: its zone and, if it has one,
-// its compat.
+// rules encodes the cluster settings that a definition was parsed with: the zone and, unless it is the default, the
+// compatibility mode.
 func rules(def *store.Definition) string {
 	if def.Compat == orrery.CompatDefault {
 		return def.Zone
@@ -252,12 +250,12 @@ func readRules(text string) (c orrery.ClusterConfig) {
 	zone, compat, _ := strings.Cut(text, " ")
 	c.Zone = zone
 	if c.Compat.UnmarshalText([]byte(compat)) != nil {
-		panic(broken{"a definition by the rules of nobody"})
+		panic(corruptError{"a job definition has an unknown compatibility mode"})
 	}
 	return c
 }
 
-func (w *writer) behind(v reflect.Value) {
+func (w *writer) iface(v reflect.Value) {
 	if v.IsNil() {
 		w.number(0)
 		return
@@ -271,7 +269,7 @@ func (w *writer) behind(v reflect.Value) {
 	w.value(v.Elem())
 }
 
-// location writes a time's zone, as Go only considers times with the same one equal.
+// location writes a time's zone, because == on times compares it.
 func (w *writer) location(v reflect.Value) {
 	if v.IsNil() {
 		w.text("")
@@ -283,24 +281,23 @@ func (w *writer) location(v reflect.Value) {
 // catalogue lists the types that this build can write and read.
 type catalogue struct {
 	layout
-	says   []byte                  // the layout as recordings contain it
-	protos []byte                  // the fields of protobuf messages, which need no layout to be read
-	hash   string                  // of both
-	types  []reflect.Type          // of messages, numbered from 1
-	kinds  map[uintptr]uint16      // by the address of the type
-	forms  map[uintptr]form        // likewise, of all types in messages and actors
-	shapes map[uintptr]int         // likewise: their positions in the layout
-	named  map[string]reflect.Type // the same, by name
+	encoded []byte                  // the body of the layout frame
+	protos  []byte                  // the fields of protobuf messages; hashed, but not needed for decoding
+	hash    string                  // of encoded and protos
+	types   []reflect.Type          // of messages, numbered from 1
+	kinds   map[uintptr]uint16      // by the address of the type
+	forms   map[uintptr]form        // likewise, of all types in messages and actors
+	shapes  map[uintptr]int         // likewise: their indexes in the layout
+	named   map[string]reflect.Type // the same, by name
 }
 
-// address identifies a type. As a key it is several times faster than the type itself, and every
-// message is looked up.
+// address identifies a type. Every message is looked up, and this key is several times faster than a reflect.Type.
 func address(t reflect.Type) uintptr { return reflect.ValueOf(t).Pointer() }
 
 // kinds builds the catalogue once.
 var kinds = sync.OnceValue(func() *catalogue {
 	c := &catalogue{kinds: map[uintptr]uint16{}, forms: map[uintptr]form{}, shapes: map[uintptr]int{}, named: map[string]reflect.Type{}}
-	c.Acts, c.Actors = acts[:], names
+	c.Acts, c.Actors = acts[:], actorNames
 	for _, value := range actors.Kinds() {
 		t := reflect.TypeOf(value)
 		c.types = append(c.types, t)
@@ -313,8 +310,8 @@ var kinds = sync.OnceValue(func() *catalogue {
 	for a := range acts {
 		c.acts = append(c.acts, act(a))
 	}
-	c.says = c.encode()
-	sum := sha256.Sum256(append(c.protos, c.says...))
+	c.encoded = c.encode()
+	sum := sha256.Sum256(append(c.protos, c.encoded...))
 	c.hash = hex.EncodeToString(sum[:8])
 	return c
 })
@@ -328,4 +325,4 @@ func kindOf(msg any) uint16 { return kindOfType(reflect.TypeOf(msg)) }
 
 func kindOfType(t reflect.Type) uint16 { return kinds().kinds[address(t)] }
 
-func formsOf(t reflect.Type) form { return kinds().forms[address(t)] }
+func cachedForm(t reflect.Type) form { return kinds().forms[address(t)] }

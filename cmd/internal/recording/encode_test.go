@@ -57,7 +57,7 @@ func comesBack(t *testing.T, kind reflect.Type, write func(*writer, reflect.Valu
 		return w.out
 	}
 	breaks := func(b []byte) (err error) {
-		defer caught(&err)
+		defer recoverCorrupt(&err)
 		read(&reader{in: b})
 		return nil
 	}
@@ -118,7 +118,7 @@ func TestWhatCannotBeRead(t *testing.T) {
 	} {
 		var got any
 		err := func() (err error) {
-			defer caught(&err)
+			defer recoverCorrupt(&err)
 			got = read(&reader{})
 			return nil
 		}()
@@ -150,7 +150,7 @@ type filler map[reflect.Type]reflect.Value
 
 func (f filler) fill(v reflect.Value) {
 	t := v.Type()
-	switch formsOf(t) {
+	switch cachedForm(t) {
 	case asPort, asSnapshot:
 		return
 	case asLocation:
@@ -193,7 +193,7 @@ func (f filler) fill(v reflect.Value) {
 	case reflect.Pointer:
 		if _, known := f[t]; !known {
 			f[t] = reflect.New(t.Elem())
-			if formsOf(t) != asProto {
+			if cachedForm(t) != asProto {
 				f.fill(f[t].Elem())
 			} else if m := f[t].Interface().(proto.Message).ProtoReflect(); m.Descriptor().Fields().Len() > 0 {
 				m.SetUnknown([]byte{0xf8, 0xff, 0x07, 1}) // a field that this release does not know

@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// A recording is a sequence of parts from one or more members; files can simply be
-// concatenated. A part is a header, which is one line of text, and frames.
+// A recording is a sequence of parts from one or more members, so files can be concatenated. A part is a one-line
+// text header followed by frames.
 
 // Header is the first line of a part.
 type Header struct {
@@ -28,24 +28,24 @@ type Header struct {
 	Member      string    `json:"member"`
 	Incarnation uint64    `json:"incarnation"`
 	Part        uint64    `json:"part"` // number within that life, from 1
-	At          time.Time `json:"at"`   // its start, by the member's clock
+	At          time.Time `json:"at"`   // when the part starts, by the member's clock
 	Server      bool      `json:"server,omitempty"`
 	Offers      uint32    `json:"offers,omitempty"` // version of Apply, for servers
-	Local       bool      `json:"local,omitempty"`  // its clock shows local time
+	Local       bool      `json:"local,omitempty"`  // the member's clock shows local time
 	Masked      bool      `json:"masked,omitempty"`
 	Knobs       []string  `json:"knobs,omitempty"`
 }
 
-// preamble begins each part. The number is the format version.
-const preamble = Word + "2 "
+// preamble starts each part. The number is the format version.
+const preamble = Magic + "2 "
 
-// Word begins each recording.
-const Word = "orrery-recording "
+// Magic starts every recording.
+const Magic = "orrery-recording "
 
 func (h Header) encode() []byte {
 	line, err := json.Marshal(h)
 	if err != nil {
-		panic("recording: " + err.Error()) // texts and numbers
+		panic("recording: " + err.Error()) // unreachable: strings and numbers only
 	}
 	return append(append([]byte(preamble), line...), '\n')
 }
@@ -56,16 +56,15 @@ const (
 	frameActor    = 'A' // in a checkpoint: an actor, and the step after which it was saved
 	frameState    = 'B' // in a checkpoint: a piece of the state
 	frameComplete = 'E' // end of a complete checkpoint
-	frameLayout   = 'L' // how the part is written; after the checkpoint, as a release that does not know it reads no further
-	frameRestored = 'R' // a piece of a state that the log passed to the Store, and the step
+	frameLayout   = 'L' // the part's layout; it follows the checkpoint because older releases stop reading at it
+	frameRestored = 'R' // a step's number and a piece of the snapshot that the Store restored in that step
 )
 
-// maxFrame exceeds any frame that a recorder writes: a greater length is damage.
+// maxFrame exceeds any frame that a recorder writes, so a greater length means corruption.
 const maxFrame = 256 << 20
 
-// appendFrame appends a frame: kind, length of the compressed body, a checksum of that, and the
-// compressed body. S2 takes a tenth of the time of deflate for a fifth more bytes. spare is memory
-// for the compressed body.
+// appendFrame appends a frame: its kind, then the compressed body's length, checksum and bytes. S2 is ten times as
+// fast as deflate for a fifth more bytes. spare is a buffer for compression.
 func appendFrame(b []byte, kind byte, body, spare []byte) []byte {
 	packed := s2.Encode(spare, body)
 	b = appendNumber(append(b, kind), uint64(len(packed)))
@@ -77,27 +76,26 @@ func appendFrame(b []byte, kind byte, body, spare []byte) []byte {
 type frame struct {
 	kind   byte
 	packed []byte
-	whole  []byte // as it is written
+	whole  []byte // the raw frame
 }
 
 func (f frame) body() ([]byte, error) {
 	if size, err := s2.DecodedLen(f.packed); err != nil || size > maxFrame {
-		return nil, broken{fmt.Sprintf("a frame of kind %q with %d bytes", f.kind, size)}
+		return nil, corruptError{fmt.Sprintf("frame of kind %q has an invalid size, %d bytes", f.kind, size)}
 	}
 	body, err := s2.Decode(nil, f.packed)
 	if err != nil {
-		return nil, broken{fmt.Sprintf("a frame of kind %q does not unpack: %v", f.kind, err)}
+		return nil, corruptError{fmt.Sprintf("cannot decompress frame of kind %q: %v", f.kind, err)}
 	}
 	return body, nil
 }
 
-// nextFrame splits the first frame off b. ok is false if it is truncated, as after a crash, or
-// damaged.
+// nextFrame splits the first frame off b. ok is false if the frame is corrupt, or truncated as after a crash.
 func nextFrame(b []byte) (f frame, rest []byte, ok bool) {
 	if len(b) == 0 {
 		return f, nil, false
 	}
-	f.kind = b[0] // which the checksum does not cover
+	f.kind = b[0] // not covered by the checksum
 	length, size := binary.Uvarint(b[1:])
 	if size <= 0 || length > maxFrame || !strings.ContainsRune("SABELR", rune(f.kind)) {
 		return f, nil, false
@@ -111,34 +109,34 @@ func nextFrame(b []byte) (f frame, rest []byte, ok bool) {
 	return f, b[end:], crc32.Checksum(f.packed, castagnoli) == binary.LittleEndian.Uint32(b[at:])
 }
 
-// Part is a piece of a recording that can be replayed separately if its checkpoint is complete.
+// A Part is a section of a recording. If its checkpoint is complete, it can be replayed without earlier parts.
 type Part struct {
 	Header   Header
-	Complete bool // the checkpoint is whole
+	Complete bool // the checkpoint is complete
 	frames   []frame
-	written  *layout // once somebody has asked for it
+	written  *layout // cached by the layout method
 }
 
-// layout returns how the part is written.
+// layout returns the layout that the part was written with.
 func (p *Part) layout() (l *layout, err error) {
 	if p.written != nil {
 		return p.written, nil
 	}
-	var says []byte
+	var encoded []byte
 	for _, f := range p.frames {
 		if f.kind == frameLayout {
-			if says, err = f.body(); err != nil {
+			if encoded, err = f.body(); err != nil {
 				return nil, err
 			}
 			break
 		}
 	}
-	p.written, err = layoutOf(p.Header.Layout, says)
+	p.written, err = layoutOf(p.Header.Layout, encoded)
 	return p.written, err
 }
 
-// Parse parses concatenated recordings. The parts share memory with b. A part may lack its last
-// frames; the error means that b is not a recording.
+// Parse parses concatenated recordings. The parts share memory with b. A truncated part is accepted; an error means
+// that b is not a recording.
 func Parse(b []byte) (parts []*Part, err error) {
 	for len(b) > 0 {
 		p := &Part{}
@@ -148,7 +146,7 @@ func Parse(b []byte) (parts []*Part, err error) {
 		for len(b) > 0 && !bytes.HasPrefix(b, []byte(preamble)) {
 			f, rest, ok := nextFrame(b)
 			if !ok {
-				_, b = untilPart(b)
+				b = skipToPart(b)
 				break
 			}
 			p.Complete = p.Complete || f.kind == frameComplete
@@ -160,33 +158,33 @@ func Parse(b []byte) (parts []*Part, err error) {
 	return parts, nil
 }
 
-// untilPart finds the next part after damage.
-func untilPart(b []byte) (damaged, rest []byte) {
+// skipToPart skips corrupt data up to the next part.
+func skipToPart(b []byte) []byte {
 	if i := bytes.Index(b, []byte(preamble)); i >= 0 {
-		return b[:i], b[i:]
+		return b[i:]
 	}
-	return b, nil
+	return nil
 }
 
 func parseHeader(b []byte) (h Header, rest []byte, err error) {
 	line, rest, ok := bytes.Cut(b, []byte("\n"))
 	switch {
-	case !bytes.HasPrefix(line, []byte(Word)):
-		return h, nil, fmt.Errorf("not a recording: it does not begin with %q", Word)
+	case !bytes.HasPrefix(line, []byte(Magic)):
+		return h, nil, fmt.Errorf("not a recording: it does not start with %q", Magic)
 	case !bytes.HasPrefix(line, []byte(preamble)):
-		format, _, _ := bytes.Cut(line[len(Word):], []byte(" "))
-		return h, nil, fmt.Errorf("a recording of format %q; this release reads format 2", format)
+		format, _, _ := bytes.Cut(line[len(Magic):], []byte(" "))
+		return h, nil, fmt.Errorf("unsupported recording format %q: this release reads format 2", format)
 	case !ok:
-		return h, nil, fmt.Errorf("a recording that ends in its first line")
+		return h, nil, fmt.Errorf("the recording's header is truncated")
 	}
 	if err := json.Unmarshal(line[len(preamble):], &h); err != nil {
-		return h, nil, fmt.Errorf("the first line of the recording: %w", err)
+		return h, nil, fmt.Errorf("invalid recording header: %w", err)
 	}
 	return h, rest, nil
 }
 
-// layout says how a build writes down messages, actors and acts. Each part of a recording contains
-// it, so that every later release can read what this one recorded. Lists are only ever extended.
+// A layout describes how a build encodes messages, actors and acts. Each part contains its layout, so that every
+// later release can read it. Lists are only ever extended.
 type layout struct {
 	Acts   []string `json:"acts"`   // formats by number
 	Actors []string `json:"actors"` // names by number
@@ -194,10 +192,10 @@ type layout struct {
 	States []int    `json:"states"` // types of the actors, by number
 	Types  []*shape `json:"types"`
 
-	acts []act // of this build, by number; 0: it has none like it
+	acts []act // this build's act for each entry of Acts; 0 if it has none
 }
 
-// shape is the structure of a type. Others are referred to by their position in the layout.
+// A shape describes a type. It refers to other types by their index in the layout.
 type shape struct {
 	Name   string       `json:"name"` // as Go prints it
 	Kind   reflect.Kind `json:"kind"`
@@ -207,23 +205,22 @@ type shape struct {
 	Len    int          `json:"len,omitempty"`
 	Fields []field      `json:"fields,omitempty"`
 
-	now reflect.Type // the type of this name in this build; nil: it has none
+	goType reflect.Type // this build's type of that name; nil if it has none
 }
 
 type field struct {
 	Name string `json:"name"`
 	Type int    `json:"type"`
 
-	at int // its position in this build's type; < 0: it has none
+	at int // index in this build's struct; negative if it has no such field
 }
 
-// former are the layouts of releases whose recordings do not contain them, by their hash.
+// former holds, by hash, the layouts of releases that did not embed them in their recordings.
 //
 //go:embed former/*.json
 var former embed.FS
 
-// layoutOf returns the layout of a part, which its frame contains unless it is that of this build or
-// of a release in former.
+// layoutOf returns a part's layout: this build's, the one in the part's layout frame, or one from former.
 func layoutOf(hash string, frame []byte) (*layout, error) {
 	if hash == Layout() {
 		return &kinds().layout, nil
@@ -231,50 +228,50 @@ func layoutOf(hash string, frame []byte) (*layout, error) {
 	if frame == nil {
 		var err error
 		if frame, err = former.ReadFile("former/" + hash + ".json"); err != nil {
-			return nil, fmt.Errorf("it does not say how it was written (layout %s)", hash)
+			return nil, fmt.Errorf("the recording does not include its layout (%s)", hash)
 		}
 	}
 	l := &layout{}
 	if err := json.Unmarshal(frame, l); err != nil {
-		return nil, broken{"its layout: " + err.Error()}
+		return nil, corruptError{"invalid layout: " + err.Error()}
 	}
 	return l, l.link()
 }
 
-// link finds what this build has of a layout.
+// link matches a layout's types, fields and acts with those of this build.
 func (l *layout) link() error {
 	known := func(i int) bool { return i >= 0 && i < len(l.Types) }
 	for _, list := range [][]int{l.Kinds, l.States} {
 		for _, i := range list {
 			if !known(i) {
-				return broken{"its layout refers to nothing"}
+				return corruptError{"the layout refers to an unknown type"}
 			}
 		}
 	}
 	for _, s := range l.Types {
 		if s == nil || !known(s.Key) || !known(s.Elem) {
-			return broken{"its layout refers to nothing"}
+			return corruptError{"the layout refers to an unknown type"}
 		}
-		if now := kinds().named[s.Name]; now != nil && now.Kind() == s.Kind && formsOf(now) == s.Form {
-			s.now = now
+		if goType := kinds().named[s.Name]; goType != nil && goType.Kind() == s.Kind && cachedForm(goType) == s.Form {
+			s.goType = goType
 		}
 		for i := range s.Fields {
 			f := &s.Fields[i]
 			if !known(f.Type) {
-				return broken{"its layout refers to nothing"}
+				return corruptError{"the layout refers to an unknown type"}
 			}
 			f.at = -1
-			if s.now != nil && s.now.Kind() == reflect.Struct {
-				if now, ok := s.now.FieldByName(f.Name); ok && len(now.Index) == 1 {
-					f.at = now.Index[0]
+			if s.goType != nil && s.goType.Kind() == reflect.Struct {
+				if goType, ok := s.goType.FieldByName(f.Name); ok && len(goType.Index) == 1 {
+					f.at = goType.Index[0]
 				}
 			}
 		}
 	}
 	l.acts = make([]act, len(l.Acts))
 	for i, format := range l.Acts {
-		for a, now := range acts {
-			if now == format && format != "" {
+		for a, goType := range acts {
+			if goType == format && format != "" {
 				l.acts[i] = act(a)
 			}
 		}
@@ -282,12 +279,12 @@ func (l *layout) link() error {
 	return nil
 }
 
-// add describes a type and all that it consists of, and returns its position.
+// add describes a type and its components, and returns its index.
 func (l *layout) add(c *catalogue, t reflect.Type) int {
 	if at, known := c.shapes[address(t)]; known {
 		return at
 	}
-	at, s := len(l.Types), &shape{Name: t.String(), Kind: t.Kind(), Form: formOf(t), now: t}
+	at, s := len(l.Types), &shape{Name: t.String(), Kind: t.Kind(), Form: formOf(t), goType: t}
 	l.Types = append(l.Types, s)
 	c.shapes[address(t)], c.forms[address(t)], c.named[s.Name] = at, s.Form, t
 	switch {
@@ -321,16 +318,16 @@ func fieldsOf(t reflect.Type) (list []byte) {
 	return list
 }
 
-// encode returns the layout as a recording contains it.
+// encode returns the body of a layout frame.
 func (l *layout) encode() []byte {
 	b, err := json.Marshal(l)
 	if err != nil {
-		panic("recording: " + err.Error()) // texts and numbers
+		panic("recording: " + err.Error()) // unreachable: strings and numbers only
 	}
 	return b
 }
 
-// actorTypes are the types of the actors, in the order of names.
+// actorTypes are the types of the actors, in the order of actorNames.
 var actorTypes = []reflect.Type{
 	reflect.TypeFor[*actors.Gateway](), reflect.TypeFor[*actors.Proposer](), reflect.TypeFor[*actors.Store](), reflect.TypeFor[*actors.Scheduler](),
 	reflect.TypeFor[*actors.Dispatcher](), reflect.TypeFor[*actors.Chain](), reflect.TypeFor[*actors.Executor](), reflect.TypeFor[*actors.Roster](),

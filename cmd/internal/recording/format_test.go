@@ -45,21 +45,21 @@ func TestAnotherLayoutIsReadByItsNames(t *testing.T) {
 	if msg, name := r.message(); name != "Gone" || msg != nil || len(r.in) > 0 {
 		t.Errorf("%s %+v, and %d bytes are left", name, msg, len(r.in))
 	}
-	got := acted(l, []byte{1, 1, 'x', 2, 1})
-	want := []done{{text: "a new thing: x", texts: []string{"x"}}, {act: actEmit, text: "told: StateHash", kind: "StateHash"}}
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(done{})); diff != "" {
+	got := decodeActs(l, []byte{1, 1, 'x', 2, 1})
+	want := []decodedAct{{text: "a new thing: x", texts: []string{"x"}}, {act: actEmit, text: "emit StateHash", kind: "StateHash"}}
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(decodedAct{})); diff != "" {
 		t.Errorf("acts (-want +got):\n%s", diff)
 	}
 }
 
 func TestALayoutThatCannotBe(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                         "does not say how it was written (layout lost)",
-		"{":                        "its layout: unexpected end of JSON input",
-		`{"kinds": [0]}`:           "refers to nothing",
-		`{"types": [null]}`:        "refers to nothing",
-		`{"types": [{"elem": 1}]}`: "refers to nothing",
-		`{"types": [{"fields": [{"type": -1}]}]}`: "refers to nothing",
+		"":                         "does not include its layout (lost)",
+		"{":                        "invalid layout: unexpected end of JSON input",
+		`{"kinds": [0]}`:           "refers to an unknown type",
+		`{"types": [null]}`:        "refers to an unknown type",
+		`{"types": [{"elem": 1}]}`: "refers to an unknown type",
+		`{"types": [{"fields": [{"type": -1}]}]}`: "refers to an unknown type",
 	} {
 		var frame []byte
 		if text != "" {
@@ -73,20 +73,20 @@ func TestALayoutThatCannotBe(t *testing.T) {
 
 // TestLayoutsSayTheSame: what a recording says of this build is what this build reads.
 func TestLayoutsSayTheSame(t *testing.T) {
-	l, err := layoutOf("as of another build", kinds().says)
+	l, err := layoutOf("as of another build", kinds().encoded)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, s := range l.Types {
 		own := kinds().Types[i]
-		if own.now != kinds().named[own.Name] {
+		if own.goType != kinds().named[own.Name] {
 			t.Errorf("two types are called %s", own.Name)
 		}
-		if s.now != own.now || !reflect.DeepEqual(s.Fields, own.Fields) {
-			t.Errorf("%s is read as %v with %+v, want %+v", own.Name, s.now, s.Fields, own.Fields)
+		if s.goType != own.goType || !reflect.DeepEqual(s.Fields, own.Fields) {
+			t.Errorf("%s is read as %v with %+v, want %+v", own.Name, s.goType, s.Fields, own.Fields)
 		}
 	}
-	if got, err := json.Marshal(l); err != nil || string(got) != string(kinds().says) {
+	if got, err := json.Marshal(l); err != nil || string(got) != string(kinds().encoded) {
 		t.Errorf("it says something else when it is written again: %v", err)
 	}
 }
@@ -94,8 +94,8 @@ func TestLayoutsSayTheSame(t *testing.T) {
 // Damage that fits its checksum is an error, and says what is wrong.
 func TestDamageIsNamed(t *testing.T) {
 	for want, actor := range map[string][]byte{
-		"an actor 200": {1, 200}, "a text ends early": {1}, "a number ends early": {},
-		"a checkpoint without actors": nil,
+		"unknown actor 200": {1, 200}, "truncated string": {1}, "truncated number": {},
+		"checkpoint has no actors": nil,
 	} {
 		b := Header{Layout: Layout()}.encode()
 		if actor != nil {

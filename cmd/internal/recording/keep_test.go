@@ -16,7 +16,7 @@ import (
 func TestMain(m *testing.M) { lab.NoLeaks(m) }
 
 // alone is the world of a member to which nothing comes and from which nothing goes.
-type alone struct{ nothing }
+type alone struct{ nopPort }
 
 func (alone) Self() string                           { return "m1" }
 func (alone) Incarnation() uint64                    { return 7 }
@@ -68,15 +68,15 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 				roster.Receive(actors.MemberChanged{Member: actors.Member{Name: fmt.Sprintf("m%d", i), Incarnation: uint64(j), Tags: map[string]string{"a": string(random(20 + i))}}})
 			}
 			if i == lasts/10 {
-				recorder.tape.drops(true) // as when the disk was too slow
+				recorder.tape.setDropping(true) // as when the disk was too slow
 			}
 			if i == lasts/4 {
 				roster.busy(t)
 			}
 			time.Sleep(time.Second)
 			synctest.Wait()
-			if recorder.Pending() > 0 || recorder.tape.lost() {
-				t.Fatalf("after %d s %d bytes wait, and more is dropped: %t", i, recorder.Pending(), recorder.tape.lost())
+			if recorder.Pending() > 0 || recorder.tape.dropping() {
+				t.Fatalf("after %d s %d bytes wait, and more is dropped: %t", i, recorder.Pending(), recorder.tape.dropping())
 			}
 		}
 		roster.Receive(actors.RosterWanted{})

@@ -16,9 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file masks what jobs do and produce: commands, addresses, headers, output, secrets. Each
-// text keeps its length and punctuation, so all offsets stay valid, and the actors decide as
-// they did with the original.
+// This file masks what jobs run and produce: commands, addresses, headers, output and secrets. Each string keeps its
+// length and punctuation, so all offsets stay valid and the actors decide as they did with the original.
 
 // hidden lists the message fields to mask; for maps, the values.
 var hidden = map[protoreflect.FullName]bool{
@@ -29,16 +28,16 @@ var hidden = map[protoreflect.FullName]bool{
 	"orrery.v1.SecretView.sealed": true,
 }
 
-// notes are the message fields whose values are masked only if readers may not see them.
+// notes lists the message fields whose values are masked only if they look like secrets.
 var notes = map[protoreflect.FullName]bool{
 	"orrery.v1.Job.metadata": true, "orrery.v1.Job.labels": true,
 	"orrery.v1.ListJobsRequest.metadata": true, "orrery.v1.ListJobsRequest.labels": true,
 }
 
-// open are options that say how a job runs, not what it does. Masked, they would be invalid.
-var open = openOptions()
+// publicOptions control how a job runs, not what it does. Masking would make them invalid.
+var publicOptions = listPublicOptions()
 
-func openOptions() map[string]bool {
+func listPublicOptions() map[string]bool {
 	all := map[string]bool{"cwd": true, "su": true, "mem_limit_kb": true}
 	for _, set := range slices.Concat(orrery.ExecutorSets(), orrery.ProcessorSets()) {
 		for _, o := range set.Options {
@@ -52,25 +51,25 @@ func openOptions() map[string]bool {
 	return all
 }
 
-// cover masks the bytes of a struct field, as a text or as a message. In a map, name is the key.
-type cover func(name string, b []byte)
+// A masker masks the bytes of a struct field, which are a string or a message. For a map, name is the key.
+type masker func(name string, b []byte)
 
-// maskOption masks all but open options.
+// maskOption masks all but public options.
 func maskOption(name string, b []byte) {
-	if !open[name] {
+	if !publicOptions[name] {
 		mask(b)
 	}
 }
 
-// maskNote masks metadata and labels by the rule of the API for those who may not see secrets.
+// maskNote masks the metadata and labels that the API redacts for users who may not see secrets.
 func maskNote(name string, b []byte) {
 	if text := string(b); orrery.RedactNamed(name, text) != text {
 		mask(b)
 	}
 }
 
-// coverOf returns how to mask a field of a type, or nil.
-func coverOf(in, name string) cover {
+// maskerOf returns the masker for a struct field, or nil.
+func maskerOf(in, name string) masker {
 	switch in {
 	case "orrery.Job":
 		switch name {
@@ -103,7 +102,7 @@ func coverOf(in, name string) cover {
 // an address, templates, and what follows certain special characters.
 var kept = regexp.MustCompile(`\{\{[^{}]*\}\}|^\s*secret://.*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.`)
 
-// action is a template's, and quoted what it names: the secret, or else a text.
+// action matches a template action. quoted matches a secret's name or a string literal in one.
 var (
 	action = regexp.MustCompile(`\{\{[^{}]*\}\}`)
 	quoted = regexp.MustCompile("secret \\\\?\"[^\"]*\"|\"([^\"]*)\"|`([^`]*)`")
@@ -118,13 +117,13 @@ func mask(b []byte) {
 			}
 		}
 	}
-	stay := kept.FindAllIndex(b, -1)
+	keep := kept.FindAllIndex(b, -1)
 	for i, c := range b {
-		for len(stay) > 0 && i >= stay[0][1] {
-			stay = stay[1:]
+		for len(keep) > 0 && i >= keep[0][1] {
+			keep = keep[1:]
 		}
 		switch {
-		case len(stay) > 0 && i >= stay[0][0]:
+		case len(keep) > 0 && i >= keep[0][0]:
 		case '0' <= c && c <= '9':
 			b[i] = '1'
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', c >= 0x80:
@@ -134,14 +133,14 @@ func mask(b []byte) {
 }
 
 // maskProto masks the fields of an encoded message in place. Unreadable data is left unchanged.
-func maskProto(b []byte, is protoreflect.MessageDescriptor) {
+func maskProto(b []byte, desc protoreflect.MessageDescriptor) {
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
 		if n < 0 {
 			return
 		}
 		b = b[n:]
-		field := is.Fields().ByNumber(number)
+		field := desc.Fields().ByNumber(number)
 		if kind != protowire.BytesType || field == nil {
 			if n = protowire.ConsumeFieldValue(number, kind, b); n < 0 {
 				return
@@ -168,7 +167,7 @@ func maskProto(b []byte, is protoreflect.MessageDescriptor) {
 }
 
 // maskPair masks the value of a map entry.
-func maskPair(b []byte, cover cover) {
+func maskPair(b []byte, masker masker) {
 	var key []byte
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
@@ -183,14 +182,14 @@ func maskPair(b []byte, cover cover) {
 		if number == 1 {
 			key = text
 		} else {
-			cover(string(key), text)
+			masker(string(key), text)
 		}
 	}
 }
 
-// Copy writes a part, masked if requested, without a truncated end.
+// Copy writes a part to w, masked if requested. A truncated last frame is omitted.
 func (p *Part) Copy(w io.Writer, masked bool) (err error) {
-	defer caught(&err)
+	defer recoverCorrupt(&err)
 	if !masked || p.Header.Masked {
 		out := p.Header.encode()
 		for _, f := range p.frames {
@@ -211,7 +210,7 @@ func (p *Part) Copy(w io.Writer, masked bool) (err error) {
 	if err != nil {
 		return err
 	}
-	m := masking{to: w, layout: written, restored: map[uint64][]frame{}}
+	m := maskWriter{to: w, layout: written, restored: map[uint64][]frame{}}
 	for _, f := range p.frames {
 		if err := m.frame(f); err != nil {
 			return err
@@ -220,10 +219,10 @@ func (p *Part) Copy(w io.Writer, masked bool) (err error) {
 	return nil
 }
 
-// caught converts a panic about damage to an error.
-func caught(err *error) {
+// recoverCorrupt turns a corruptError panic into an error.
+func recoverCorrupt(err *error) {
 	if bug := recover(); bug != nil {
-		b, ok := bug.(broken)
+		b, ok := bug.(corruptError)
 		if !ok {
 			panic(bug)
 		}
@@ -231,15 +230,15 @@ func caught(err *error) {
 	}
 }
 
-// masking copies the frames of a part.
-type masking struct {
+// maskWriter masks and copies the frames of a part.
+type maskWriter struct {
 	to       io.Writer
 	layout   *layout
 	state    []frame            // pieces in the checkpoint
-	restored map[uint64][]frame // pieces of states from the log, by step
+	restored map[uint64][]frame // pieces of restored snapshots, by step
 }
 
-func (m *masking) frame(f frame) error {
+func (m *maskWriter) frame(f frame) error {
 	switch f.kind {
 	case frameState:
 		m.state = append(m.state, f)
@@ -274,14 +273,14 @@ func (m *masking) frame(f frame) error {
 	return m.write(f.kind, body)
 }
 
-func (m *masking) write(kind byte, body []byte) error {
+func (m *maskWriter) write(kind byte, body []byte) error {
 	_, err := m.to.Write(appendFrame(nil, kind, body, nil))
 	return err
 }
 
 // step masks a step in place.
-func (m *masking) step(s *taken) error {
-	for r := (reader{in: s.said, layout: m.layout}); len(r.in) > 0; {
+func (m *maskWriter) step(s *recordedStep) error {
+	for r := (reader{in: s.effects, layout: m.layout}); len(r.in) > 0; {
 		r.act(func(sum []byte) { clear(sum) })
 	}
 	if s.content != nil {
@@ -293,37 +292,37 @@ func (m *masking) step(s *taken) error {
 	return m.rewrite(pieces, frameRestored, appendNumber(nil, s.n))
 }
 
-// rewrite masks a state stored in frames, and writes it to new frames that begin with head.
-func (m *masking) rewrite(pieces []frame, kind byte, head []byte) error {
+// rewrite masks a state stored in frames, and writes it to new frames that start with head.
+func (m *maskWriter) rewrite(pieces []frame, kind byte, head []byte) error {
 	if len(pieces) == 0 {
 		return nil
 	}
-	to := bufio.NewWriterSize(piecesOf{m, kind, head}, pieceSize)
-	if err := store.Rewrite(to, &unpacking{pieces: pieces, head: len(head) > 0}, maskProto); err != nil {
+	to := bufio.NewWriterSize(pieceWriter{m, kind, head}, pieceSize)
+	if err := store.Rewrite(to, &frameReader{pieces: pieces, head: len(head) > 0}, maskProto); err != nil {
 		return err
 	}
 	return to.Flush()
 }
 
-// piecesOf writes each piece as a frame.
-type piecesOf struct {
-	masking *masking
-	kind    byte
-	head    []byte
+// pieceWriter writes each piece as a frame.
+type pieceWriter struct {
+	maskWriter *maskWriter
+	kind       byte
+	head       []byte
 }
 
-func (p piecesOf) Write(b []byte) (int, error) {
-	return len(b), p.masking.write(p.kind, append(slices.Clone(p.head), b...))
+func (p pieceWriter) Write(b []byte) (int, error) {
+	return len(b), p.maskWriter.write(p.kind, append(slices.Clone(p.head), b...))
 }
 
-// unpacking reads concatenated frames, decompressing each on demand.
-type unpacking struct {
+// frameReader reads concatenated frames, decompressing each on demand.
+type frameReader struct {
 	pieces []frame
-	head   bool // each begins with a number
+	head   bool // each starts with a number
 	at     bytes.Reader
 }
 
-func (u *unpacking) Read(b []byte) (int, error) {
+func (u *frameReader) Read(b []byte) (int, error) {
 	for {
 		n, err := u.at.Read(b)
 		if !errors.Is(err, io.EOF) || len(u.pieces) == 0 {

@@ -16,36 +16,35 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Options are the options of a replay.
+// Options configure a replay.
 type Options struct {
-	Release string          // of this build; "": whatever the recording says
+	Release string          // this build's release; "" skips the check
 	Knobs   []string        // rules to break, to see the effect
 	Each    func(Step) bool // called after each replayed step; false ends the replay
 
-	// Tell accepts recordings whose decisions this build cannot repeat, because another release
-	// made them. Their steps are told as they were recorded: of messages between the actors of a
-	// member only the names are known.
-	Tell bool
+	// AllowPlayback accepts recordings of other releases, whose decisions this build cannot repeat. Their steps are
+	// played back as recorded, and messages between local actors are known only by type.
+	AllowPlayback bool
 }
 
 // Step is one message handled by an actor.
 type Step struct {
 	N       uint64
-	Cause   uint64    // the step that sent the message; 0: from outside
+	Cause   uint64    // the step that sent the message; 0 for external input
 	At      time.Time // by the member's clock, when last read
 	Actor   string
-	Message any      // nil: only its name is known
+	Message any      // nil if only its type is known
 	Name    string   // type of the message
 	Acts    []string // what the actor did
-	Told    []any    // emitted events
+	Events  []any    // emitted by the actor
 	Sent    []Sent   // messages that left the member, and answers to clients
-	Panic   string   // the bug that it met; "": none
+	Panic   string   // the panic's text, if the step panicked
 }
 
 // Sent is a message to another member or to a client.
 type Sent struct {
 	To      actors.Address
-	Message any    // nil: only the following is known
+	Message any    // nil if only Name and Size are known
 	Name    string // type of the message
 	Size    int    // in bytes
 }
@@ -54,11 +53,11 @@ type Sent struct {
 type Outcome struct {
 	Steps      int
 	From, To   time.Time
-	Difference *Difference // the first different step; nil: none
-	Panic      *Step       // the recording ends with a bug, which the replay reproduced
+	Difference *Difference // the first step that differs, if any
+	Panic      *Step       // the step that panicked, if the replay reproduced a recorded panic
 	Cut        int         // incomplete steps at the end of the recording
-	Told       error       // why the steps were told and not repeated; nil: they were repeated
-	Missing    string      // what could not be told; "": nothing
+	Playback   error       // why the steps were played back; nil if they were repeated
+	Missing    string      // what a playback could not show, if anything
 }
 
 // Difference is a step that differs from the recording.
@@ -67,13 +66,13 @@ type Difference struct {
 	Was []string // the recorded acts; Step.Acts are the replayed ones
 }
 
-// Life is one life of a member's agent, as far as it was recorded.
+// Life is the recorded part of one run of a member's agent.
 type Life struct {
 	Member      string
 	Incarnation uint64
 	Parts       []*Part // by number
 
-	cluster *cluster // what all lives together know; nil: this one alone
+	cluster *cluster // shared by all lives; may be nil
 }
 
 // Lives groups parts by member and life. Duplicates are ignored.
@@ -101,18 +100,18 @@ func Lives(parts []*Part) []*Life {
 }
 
 // ErrNoCheckpoint means that a recording contains no point to start a replay.
-var ErrNoCheckpoint = errors.New("it has no complete checkpoint to start from")
+var ErrNoCheckpoint = errors.New("no complete checkpoint to start from")
 
-// Replay sends the recorded messages to the actors of a life again, starting at the first
-// complete checkpoint. The error means that it could not, because of another release or damage.
+// Replay sends the recorded messages to a life's actors again, starting at the first complete checkpoint. It returns
+// an error if the recording is corrupt or comes from another release.
 func (l *Life) Replay(o Options) (out *Outcome, err error) {
-	defer caught(&err)
+	defer recoverCorrupt(&err)
 	first := slices.IndexFunc(l.Parts, func(p *Part) bool { return p.Complete })
 	if first < 0 {
 		return nil, ErrNoCheckpoint
 	}
 	differs := l.Parts[first].Header.check(o.Release)
-	if differs != nil && !o.Tell {
+	if differs != nil && !o.AllowPlayback {
 		return nil, differs
 	}
 	p, err := newPlayer(l.Parts[first], o)
@@ -121,8 +120,8 @@ func (l *Life) Replay(o Options) (out *Outcome, err error) {
 	}
 	defer func() { p.close() }()
 	if differs != nil {
-		p.teller = newTeller(l)
-		p.out.Told = differs
+		p.playback = newPlayback(l)
+		p.out.Playback = differs
 	}
 	for _, part := range l.Parts[first:] {
 		if err := p.part(part); err != nil {
@@ -135,59 +134,58 @@ func (l *Life) Replay(o Options) (out *Outcome, err error) {
 	if !p.over {
 		p.out.Cut = len(p.early)
 	}
-	if p.teller != nil {
-		p.out.Missing = p.teller.missing
+	if p.playback != nil {
+		p.out.Missing = p.playback.missing
 	}
 	return &p.out, nil
 }
 
-// Known returns what the member knew when the part began: the replicated state, which the
-// caller must close, and the members. The part must be complete.
+// Known returns the replicated state and the member list at the start of a complete part. The caller must close the state.
 func (p *Part) Known() (state *store.State, members []actors.Member, err error) {
-	defer caught(&err)
+	defer recoverCorrupt(&err)
 	pl, err := newPlayer(p, Options{})
 	if err != nil {
 		return nil, nil, err
 	}
 	for i, name := range pl.layout.Actors {
 		if roster := pl.actors[i]; name == actors.RosterName && roster != nil && roster.actor != nil {
-			roster.step = &taken{}
+			roster.step = &recordedStep{}
 			roster.actor.Receive(actors.RosterWanted{})
 			return pl.state, roster.sent[0].Message.(actors.RosterRead).Members, nil
 		}
 	}
 	pl.close()
-	return nil, nil, broken{"a checkpoint without a roster"}
+	return nil, nil, corruptError{"checkpoint has no roster"}
 }
 
 // check rejects recordings that this build cannot replay.
 func (h Header) check(release string) error {
 	switch {
 	case release != "" && h.Release != release:
-		return fmt.Errorf("it was recorded by release %s, and this is %s: replay it with the sim of that release", h.Release, release)
+		return fmt.Errorf("recorded by release %s, but this is %s: replay it with the sim of that release", h.Release, release)
 	case h.Layout != Layout():
-		return fmt.Errorf("it was recorded by another build of release %s (layout %s, and this one has %s): replay it with the sim of that build", h.Release, h.Layout, Layout())
+		return fmt.Errorf("recorded by another build of release %s (layout %s, but this build has %s): replay it with the sim of that build", h.Release, h.Layout, Layout())
 	case h.Zones != orrery.ZoneRelease():
-		return fmt.Errorf("it was recorded with time zones %s, and these are %s: due times may differ", h.Zones, orrery.ZoneRelease())
+		return fmt.Errorf("recorded with time zone data %s, but this build has %s: due times may differ", h.Zones, orrery.ZoneRelease())
 	}
 	return nil
 }
 
 // player is a member in a replay.
 type player struct {
-	opts   Options
-	header Header
-	layout *layout
-	state  *store.State
-	actors []*played // by index
-	cuts   []uint64  // likewise: the step after which the checkpoint saved it
-	teller *teller   // nil: the steps are repeated
+	opts     Options
+	header   Header
+	layout   *layout
+	state    *store.State
+	actors   []*replayed // by index
+	cuts     []uint64    // by index: the last step that the checkpoint includes
+	playback *playback   // nil if the steps are repeated
 
-	next     uint64            // the next step to replay
-	early    map[uint64]*taken // steps that were written before it
-	sent     map[sending]any   // messages of replayed steps that were not delivered yet
-	restored map[uint64][]byte // states from the log, by step
-	now      time.Time         // last reading
+	next     uint64                   // the next step to replay
+	early    map[uint64]*recordedStep // steps that were written ahead of their turn
+	sent     map[sending]any          // messages of replayed steps that were not delivered yet
+	restored map[uint64][]byte        // restored snapshots, by step
+	now      time.Time                // last reading
 	boot     time.Duration
 	over     bool
 	out      Outcome
@@ -214,8 +212,8 @@ func newPlayer(p *Part, o Options) (pl *player, err error) {
 		}
 	}()
 	pl = &player{
-		opts: o, header: p.Header, layout: written, state: state, actors: make([]*played, len(written.Actors)), cuts: make([]uint64, len(written.Actors)),
-		now: p.Header.At, early: map[uint64]*taken{}, sent: map[sending]any{}, restored: map[uint64][]byte{},
+		opts: o, header: p.Header, layout: written, state: state, actors: make([]*replayed, len(written.Actors)), cuts: make([]uint64, len(written.Actors)),
+		now: p.Header.At, early: map[uint64]*recordedStep{}, sent: map[sending]any{}, restored: map[uint64][]byte{},
 	}
 	for _, f := range p.frames {
 		if f.kind == frameActor {
@@ -223,10 +221,10 @@ func newPlayer(p *Part, o Options) (pl *player, err error) {
 			if err != nil {
 				return nil, err
 			}
-			pl.seat(body)
+			pl.restoreActor(body)
 		}
 	}
-	pl.next, whole = slices.Min(pl.present())+1, true
+	pl.next, whole = slices.Min(pl.actorCuts())+1, true
 	return pl, nil
 }
 
@@ -254,7 +252,7 @@ func (p *Part) openState(knobs []string) (state *store.State, err error) {
 	if len(pieces) > 0 {
 		if err := state.Restore(io.MultiReader(pieces...)); err != nil {
 			state.Close()
-			return nil, fmt.Errorf("the state in the recording: %w", err)
+			return nil, fmt.Errorf("restore the recorded state: %w", err)
 		}
 	}
 	return state, nil
@@ -262,28 +260,28 @@ func (p *Part) openState(knobs []string) (state *store.State, err error) {
 
 func (p *player) close() { p.state.Close() }
 
-// present returns, for each actor, the step after which the checkpoint saved it.
-func (p *player) present() (cuts []uint64) {
+// actorCuts returns, for each actor in the checkpoint, the last step that the checkpoint includes.
+func (p *player) actorCuts() (cuts []uint64) {
 	for i, a := range p.actors {
 		if a != nil {
 			cuts = append(cuts, p.cuts[i])
 		}
 	}
 	if cuts == nil {
-		panic(broken{"a checkpoint without actors"})
+		panic(corruptError{"checkpoint has no actors"})
 	}
 	return cuts
 }
 
-// seat restores an actor from a checkpoint.
-func (p *player) seat(body []byte) {
+// restoreActor restores an actor from a checkpoint.
+func (p *player) restoreActor(body []byte) {
 	r := reader{in: body, layout: p.layout}
 	cut := r.number()
-	a := &played{player: p, witness: witness{said: said{masked: p.header.Masked}}}
-	a.witness.env = a
-	ports := a.witness.witnessed(actors.Ports{Log: playedLog{a}, Disk: nothing{}, Supervisor: nothing{}, Membership: nothing{}, Notify: nothing{}})
+	a := &replayed{player: p, interceptor: interceptor{effects: actBuffer{masked: p.header.Masked}}}
+	a.interceptor.env = a
+	ports := a.interceptor.wrap(actors.Ports{Log: replayedLog{a}, Disk: nopPort{}, Supervisor: nopPort{}, Membership: nopPort{}, Notify: nopPort{}})
 	r.ports = map[reflect.Type]any{
-		reflect.TypeFor[actors.Env](): &a.witness, reflect.TypeFor[store.Log](): ports.Log, reflect.TypeFor[store.Disk](): ports.Disk,
+		reflect.TypeFor[actors.Env](): &a.interceptor, reflect.TypeFor[store.Log](): ports.Log, reflect.TypeFor[store.Disk](): ports.Disk,
 		reflect.TypeFor[actors.Supervisor](): ports.Supervisor, reflect.TypeFor[actors.Membership](): ports.Membership,
 		reflect.TypeFor[actors.Notify](): ports.Notify, reflect.TypeFor[*store.State](): p.state,
 	}
@@ -291,13 +289,13 @@ func (p *player) seat(body []byte) {
 	if actor.IsValid() {
 		a.actor = actor.Interface().(actors.Actor)
 	}
-	a.witness.index = index
+	a.interceptor.index = index
 	p.actors[index], p.cuts[index] = a, cut
 }
 
 // part replays the steps of a part in order.
 func (p *player) part(part *Part) error {
-	if p.teller != nil {
+	if p.playback != nil {
 		if err := p.reopen(part); err != nil {
 			return err
 		}
@@ -335,11 +333,11 @@ func (p *player) part(part *Part) error {
 	return nil
 }
 
-// play repeats or tells a step.
-func (p *player) play(s *taken) {
+// play repeats or plays back a step.
+func (p *player) play(s *recordedStep) {
 	a := p.actors[s.actor]
 	if a == nil {
-		panic(broken{"a step of an actor that is not there"})
+		panic(corruptError{"step of an actor that is not in the checkpoint"})
 	}
 	if s.now != 0 {
 		p.now = p.wall(s.now)
@@ -350,8 +348,8 @@ func (p *player) play(s *taken) {
 	p.out.To = p.now
 	p.out.Steps++
 	step := Step{N: s.n, Cause: s.cause, Actor: p.layout.Actors[s.actor], At: p.now}
-	if p.teller != nil {
-		p.tell(s, &step)
+	if p.playback != nil {
+		p.playBack(s, &step)
 	} else {
 		p.repeat(a, s, &step)
 	}
@@ -361,19 +359,19 @@ func (p *player) play(s *taken) {
 }
 
 // repeat sends an actor a recorded message and compares its acts.
-func (p *player) repeat(a *played, s *taken, step *Step) {
-	a.step, a.asked, a.told, a.sent = s, 0, nil, nil
-	a.witness.begin(s.n)
+func (p *player) repeat(a *replayed, s *recordedStep, step *Step) {
+	a.step, a.asked, a.events, a.sent = s, 0, nil, nil
+	a.interceptor.begin(s.n)
 	step.Message = p.message(s)
 	step.Name = NameOf(step.Message)
 	step.Panic = panicOf(func() { a.actor.Receive(step.Message) })
-	same := bytes.Equal(a.witness.said.bytes, s.said) && step.Panic == s.panic
+	same := bytes.Equal(a.interceptor.effects.bytes, s.effects) && step.Panic == s.panic
 	if p.opts.Each != nil || !same || s.panic != "" {
-		step.Acts, step.Told, step.Sent = told(p.layout, a.witness.said.bytes), a.told, a.sent
+		step.Acts, step.Events, step.Sent = describeActs(p.layout, a.interceptor.effects.bytes), a.events, a.sent
 	}
 	switch {
 	case !same:
-		p.out.Difference = &Difference{Step: *step, Was: told(p.layout, s.said)}
+		p.out.Difference = &Difference{Step: *step, Was: describeActs(p.layout, s.effects)}
 		if s.panic != "" {
 			p.out.Difference.Was = append(p.out.Difference.Was, "panic: "+s.panic)
 		}
@@ -389,7 +387,7 @@ func (p *player) repeat(a *played, s *taken, step *Step) {
 func panicOf(f func()) (text string) {
 	defer func() {
 		if bug := recover(); bug != nil {
-			if b, ok := bug.(broken); ok {
+			if b, ok := bug.(corruptError); ok {
 				panic(b)
 			}
 			text = fmt.Sprint(bug)
@@ -407,7 +405,7 @@ func (p *player) wall(ns int64) time.Time {
 }
 
 // message returns the actor's message: from the recording, or from its sender in the replay.
-func (p *player) message(s *taken) any {
+func (p *player) message(s *recordedStep) any {
 	at := sending{s.cause, s.nth}
 	sent, ok := p.sent[at]
 	delete(p.sent, at)
@@ -416,14 +414,13 @@ func (p *player) message(s *taken) any {
 		return msg
 	}
 	if !ok {
-		panic(broken{fmt.Sprintf("step %d has a message that step %d did not send", s.n, s.cause)})
+		panic(corruptError{fmt.Sprintf("step %d has a message that step %d did not send", s.n, s.cause)})
 	}
 	return sent
 }
 
-// content returns the message that a step was recorded with. It is nil if this build has no such
-// type.
-func (p *player) content(s *taken) (msg any, name string) {
+// content returns the message recorded with a step, or nil if this build has no such type.
+func (p *player) content(s *recordedStep) (msg any, name string) {
 	r := reader{in: s.content, layout: p.layout}
 	msg, name = r.message()
 	if m, ok := msg.(store.Restore); ok {
@@ -434,68 +431,68 @@ func (p *player) content(s *taken) (msg any, name string) {
 	return msg, name
 }
 
-// played is an actor in a replay, and its Env, which returns recorded answers.
-type played struct {
-	player  *player
-	actor   actors.Actor
-	witness witness
-	step    *taken // current step
-	asked   uint64
-	told    []any
-	sent    []Sent
+// replayed is an actor in a replay. It is also the actor's Env, which returns the recorded answers.
+type replayed struct {
+	player      *player
+	actor       actors.Actor
+	interceptor interceptor
+	step        *recordedStep // current step
+	asked       uint64
+	events      []any
+	sent        []Sent
 }
 
-// The Env of a replayed actor. If it asks for more than was recorded, it gets the last answer:
-// it already behaves differently, which its acts will show.
+// An actor that asks for more than was recorded gets the last answer again. It has already diverged, and its acts
+// will show that.
 
-func (a *played) Self() string        { return a.player.header.Member }
-func (a *played) Incarnation() uint64 { return a.player.header.Incarnation }
-func (a *played) Now() time.Time      { return a.player.now }
+func (a *replayed) Self() string        { return a.player.header.Member }
+func (a *replayed) Incarnation() uint64 { return a.player.header.Incarnation }
+func (a *replayed) Now() time.Time      { return a.player.now }
 
-func (a *played) Boot() time.Duration {
+func (a *replayed) Boot() time.Duration {
 	if a.step.boot != 0 {
 		a.player.boot = a.step.boot
 	}
 	return a.player.boot
 }
 
-func (a *played) Send(to actors.Address, msg any) {
-	if !a.keep(msg) {
+func (a *replayed) Send(to actors.Address, msg any) {
+	if !a.holdLocal(msg) {
 		a.sent = append(a.sent, Sent{To: to, Message: msg, Name: NameOf(msg)})
 	}
 }
 
-func (a *played) After(_ time.Duration, msg any) (stop func()) {
-	a.keep(msg)
+func (a *replayed) After(_ time.Duration, msg any) (stop func()) {
+	a.holdLocal(msg)
 	return func() {}
 }
 
-// keep stores a message within the member until the recording delivers it.
-func (a *played) keep(msg any) (inside bool) {
-	letter, inside := msg.(actors.Letter)
-	if inside {
+// holdLocal stores a local message until the recording delivers it.
+func (a *replayed) holdLocal(msg any) (local bool) {
+	letter, local := msg.(actors.Letter)
+	if local {
 		a.player.sent[sending{letter.Step, letter.Nth}] = letter.Message
 	}
-	return inside
+	return local
 }
 
-func (a *played) Emit(event any) { a.told = append(a.told, event) }
+func (a *replayed) Emit(event any) { a.events = append(a.events, event) }
 
-func (a *played) Chance(string) bool { return a.answer() }
+func (a *replayed) Chance(string) bool { return a.answer() }
 
-func (a *played) Knob(name string) bool {
+func (a *replayed) Knob(name string) bool {
 	return a.answer() || slices.Contains(a.player.opts.Knobs, name)
 }
 
-func (a *played) answer() bool {
+func (a *replayed) answer() bool {
 	yes := slices.Contains(a.step.yes, a.asked)
 	a.asked++
 	return yes
 }
 
-type playedLog struct{ *played }
+type replayedLog struct{ *replayed }
 
-func (l playedLog) Servers() []string {
+func (l replayedLog) Servers() []string {
 	if len(l.step.servers) == 0 {
 		return nil
 	}
@@ -504,23 +501,23 @@ func (l playedLog) Servers() []string {
 	return servers
 }
 
-func (playedLog) Propose(uint64, uint64, []byte)             {}
-func (playedLog) Verify(uint64, uint64)                      {}
-func (playedLog) TransferLeadership()                        {}
-func (playedLog) Applied(uint64)                             {}
-func (playedLog) SnapshotChunk(uint64, uint64, []byte, bool) {}
-func (playedLog) Restored(uint64, error)                     {}
+func (replayedLog) Propose(uint64, uint64, []byte)             {}
+func (replayedLog) Verify(uint64, uint64)                      {}
+func (replayedLog) TransferLeadership()                        {}
+func (replayedLog) Applied(uint64)                             {}
+func (replayedLog) SnapshotChunk(uint64, uint64, []byte, bool) {}
+func (replayedLog) Restored(uint64, error)                     {}
 
-// nothing is a port without any effect.
-type nothing struct{}
+// nopPort is a port that does nothing.
+type nopPort struct{}
 
-func (nothing) Put(string, []byte)              {}
-func (nothing) Delete(string)                   {}
-func (nothing) Start(actors.StartProcess)       {}
-func (nothing) End(orrery.Fence, orrery.Reason) {}
-func (nothing) SetLease(time.Duration)          {}
-func (nothing) SetLeased(orrery.Fence, bool)    {}
-func (nothing) Forget(orrery.Fence)             {}
-func (nothing) SetTags(map[string]string)       {}
-func (nothing) Leave()                          {}
-func (nothing) Notify(*orrerypb.Notification)   {}
+func (nopPort) Put(string, []byte)              {}
+func (nopPort) Delete(string)                   {}
+func (nopPort) Start(actors.StartProcess)       {}
+func (nopPort) End(orrery.Fence, orrery.Reason) {}
+func (nopPort) SetLease(time.Duration)          {}
+func (nopPort) SetLeased(orrery.Fence, bool)    {}
+func (nopPort) Forget(orrery.Fence)             {}
+func (nopPort) SetTags(map[string]string)       {}
+func (nopPort) Leave()                          {}
+func (nopPort) Notify(*orrerypb.Notification)   {}

@@ -1,11 +1,9 @@
-// Package recording records the messages to a member's actors and replays them: the same actors
-// make the same decisions again. Recordings are small: a message between local actors can be
-// reconstructed from the step that sent it, so only external input is stored, with clock
-// readings and a line for each act. A replay starts at a checkpoint, which contains the
-// complete state of all actors.
+// Package recording records the messages that a member's actors receive, and replays them so that the same actors
+// make the same decisions again. Recordings are small: a message between local actors can be reconstructed from the
+// step that sent it, so only external input, clock readings and a summary of each effect are stored. A replay starts
+// at a checkpoint, which contains the complete state of all actors.
 //
-// The package is independent of machines and of the users of recordings. A recording is not a
-// log: nothing depends on it, and a failing recorder never blocks the member.
+// Nothing depends on a recording, and a failing recorder never blocks the member.
 package recording
 
 import (
@@ -28,20 +26,20 @@ import (
 
 // Sink stores what a recorder writes.
 type Sink interface {
-	// Part begins a new part of the recording. It can be replayed without earlier parts, which
-	// may be deleted, oldest first.
+	// Part starts a new part of the recording. A part can be replayed without the earlier ones, so those may be
+	// deleted, oldest first.
 	Part() error
 
 	// Write receives complete frames. It may be slow, and is never called concurrently.
 	io.Writer
 }
 
-// Config identifies the recorded life.
+// Config identifies the recorded life, which is one run of a member's agent.
 type Config struct {
 	Member      string
 	Incarnation uint64
 	Release     string
-	Knobs       []string // rules of the state broken by a simulation
+	Knobs       []string // rules of the state that a simulation breaks on purpose
 	Sink        Sink
 }
 
@@ -51,40 +49,40 @@ type Recorder struct {
 	ports actors.Ports
 	steps atomic.Uint64 // numbers the messages of all actors
 
-	begun  chan struct{} // closed when all actors exist
+	begun  chan struct{} // closed once all actors exist
 	actors []*recorded
-	cuts   [16]atomic.Uint64 // by actor: the current checkpoint contains its state after this step
+	cuts   [16]atomic.Uint64 // by actor: the last step that the current checkpoint includes
 
-	tape  tape
-	round sync.Mutex // one checkpoint at a time
+	tape         tape
+	checkpointMu sync.Mutex // allows one checkpoint at a time
 
-	// Actors may wait for this, so it must not be held while waiting for an actor.
-	writing sync.Mutex
+	// Actors may block on this mutex, so it must not be held while waiting for an actor.
+	writeMu sync.Mutex
 	spare   []byte
-	packed  []byte // memory for frames, as is framed
+	packed  []byte // buffers reused for each frame
 	framed  []byte
 	part    uint64 // 0: none yet
 	holding bool   // steps wait for the next part
-	failed  error  // of the sink; recording has stopped
+	failed  error  // the sink's error; recording has stopped
 }
 
-// tape contains recorded steps that are not written yet.
+// tape buffers recorded steps until they are flushed.
 type tape struct {
 	mu      sync.Mutex
 	out     []byte
 	step    uint64
 	now     int64
 	boot    int64
-	dropped bool // out of space: further steps are useless until the next checkpoint
+	dropped bool // overflowed: steps are dropped until the next checkpoint
 }
 
-// maxTape bounds the data that waits for a slow sink: some seconds of a busy member.
+// maxTape limits the data buffered for a slow sink to a few seconds of a busy member.
 const maxTape = 16 << 20
 
-// New returns a recorder for one life, which begins with Actors.
+// New returns a recorder for one life. Recording starts with [Recorder.Actors].
 func New(cfg Config) *Recorder { return &Recorder{cfg: cfg, begun: make(chan struct{})} }
 
-// Actors returns the actors of a member, as [actors.Ports.Actors] does, with recording.
+// Actors is like [actors.Ports.Actors], but the actors it returns are recorded.
 func (r *Recorder) Actors(p actors.Ports) []actors.Named {
 	r.ports = p
 	all := p.Actors()
@@ -93,12 +91,12 @@ func (r *Recorder) Actors(p actors.Ports) []actors.Named {
 		if !ok {
 			panic("recording: no number for actor " + plain.Name)
 		}
-		a := &recorded{recorder: r, witness: witness{index: index}}
+		a := &recorded{recorder: r, interceptor: interceptor{index: index}}
 		r.actors = append(r.actors, a)
 		all[i].New = func(env actors.Env) actors.Actor {
 			a.env = env
 			a.mu.Lock()
-			a.actor = a.witnessed(p).Actors()[i].New(&a.witness)
+			a.actor = a.wrap(p).Actors()[i].New(&a.interceptor)
 			a.mu.Unlock()
 			if i == len(all)-1 {
 				r.begin()
@@ -109,20 +107,20 @@ func (r *Recorder) Actors(p actors.Ports) []actors.Named {
 	return all
 }
 
-// recorded is an actor with recording.
+// recorded wraps an actor and records its steps.
 type recorded struct {
 	recorder *Recorder
 	actor    actors.Actor
-	witness
+	interceptor
 
-	mu      sync.Mutex // held while it handles a message, and while it is saved
+	mu      sync.Mutex // held while the actor handles a message or is saved
 	content writer     // of the current message
 	origin  origin
 }
 
 // origin says where the current message came from.
 type origin struct {
-	inside bool // from an actor of the member, or a timer
+	local  bool // from a local actor or a timer
 	letter actors.Letter
 }
 
@@ -131,20 +129,20 @@ func (a *recorded) Receive(msg any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.begin(a.recorder.steps.Add(1))
-	msg = a.opened(msg)
-	if !a.origin.inside || a.origin.letter.From == a.index {
-		a.Now() // for readers of the recording: time has passed since the last step
+	msg = a.unwrap(msg)
+	if !a.origin.local || a.origin.letter.From == a.index {
+		a.Now() // timestamps the step, because time has passed since the last one
 	}
 	defer a.end()
 	a.actor.Receive(msg)
 }
 
-// opened returns the message itself. It records what a replay cannot reconstruct.
-func (a *recorded) opened(msg any) any {
+// unwrap returns the bare message, and records its content if a replay cannot reconstruct it.
+func (a *recorded) unwrap(msg any) any {
 	a.origin = origin{}
 	a.content.out = a.content.out[:0]
 	if letter, ok := msg.(actors.Letter); ok {
-		a.origin.inside, a.origin.letter = true, letter
+		a.origin.local, a.origin.letter = true, letter
 		letter.Message, msg = nil, letter.Message
 		if letter.Step > a.recorder.cuts[letter.From].Load() {
 			return msg
@@ -152,7 +150,7 @@ func (a *recorded) opened(msg any) any {
 	}
 	switch m := msg.(type) {
 	case store.Committed:
-		m.Local = nil // the same once more
+		m.Local = nil // duplicates Entry
 		a.write(m)
 		return msg
 	case store.Restore:
@@ -178,7 +176,7 @@ func (a *recorded) write(msg any) {
 const (
 	hasLetter = 1 << iota
 	hasContent
-	hasOwn // in recordings of a former release, which left out the entries that the member had proposed
+	hasOwn // only in recordings of earlier releases, which omitted the entries that the member had proposed
 	hasNow
 	hasBoot
 	hasYes
@@ -194,7 +192,7 @@ func (a *recorded) end() {
 	t.add(a, bug)
 	t.mu.Unlock()
 	if bug != nil {
-		a.recorder.Flush() // the panic is more important than this error
+		a.recorder.Flush() // the panic matters more than a flush error
 		panic(bug)
 	}
 }
@@ -211,7 +209,7 @@ func (t *tape) add(a *recorded, bug any) {
 		has bool
 		bit int
 	}{
-		{o.inside, hasLetter}, {len(a.content.out) > 0, hasContent}, {!a.now.IsZero(), hasNow}, {a.hasBoot, hasBoot},
+		{o.local, hasLetter}, {len(a.content.out) > 0, hasContent}, {!a.now.IsZero(), hasNow}, {a.hasBoot, hasBoot},
 		{len(a.yes) > 0, hasYes}, {len(a.servers) > 0, hasServers}, {bug != nil, hasPanic},
 	} {
 		if field.has {
@@ -221,7 +219,7 @@ func (t *tape) add(a *recorded, bug any) {
 	out := append(t.out, a.index, byte(has))
 	out = binary.AppendVarint(out, int64(a.step-t.step))
 	t.step = a.step
-	if o.inside {
+	if o.local {
 		out = append(appendNumber(out, a.step-o.letter.Step), o.letter.From)
 		out = appendNumber(out, uint64(o.letter.Nth))
 	}
@@ -242,9 +240,9 @@ func (t *tape) add(a *recorded, bug any) {
 	}
 	if has&hasServers != 0 {
 		out = appendNumber(out, uint64(len(a.servers)))
-		for _, names := range a.servers {
-			out = appendNumber(out, uint64(len(names)))
-			for _, name := range names {
+		for _, servers := range a.servers {
+			out = appendNumber(out, uint64(len(servers)))
+			for _, name := range servers {
 				out = appendText(out, name)
 			}
 		}
@@ -252,7 +250,7 @@ func (t *tape) add(a *recorded, bug any) {
 	if bug != nil {
 		out = appendText(out, fmt.Sprint(bug))
 	}
-	out = append(appendNumber(out, uint64(len(a.said.bytes))), a.said.bytes...)
+	out = append(appendNumber(out, uint64(len(a.effects.bytes))), a.effects.bytes...)
 	if has&hasContent != 0 {
 		out = append(appendNumber(out, uint64(len(a.content.out))), a.content.out...)
 	}
@@ -272,22 +270,22 @@ func (t *tape) take(spare []byte) (out []byte) {
 	return out
 }
 
-// forget discards the waiting data and accepts no more.
-func (t *tape) forget() {
+// discard drops the buffered data and all later steps.
+func (t *tape) discard() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.out, t.dropped = nil, true
 }
 
-// lost reports whether steps are being dropped.
-func (t *tape) lost() bool {
+// dropping reports whether steps are being dropped.
+func (t *tape) dropping() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.dropped
 }
 
-// drops sets whether steps are dropped, and returns the previous value.
-func (t *tape) drops(now bool) (before bool) {
+// setDropping sets whether steps are dropped, and returns the previous value.
+func (t *tape) setDropping(now bool) (before bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	before, t.dropped = t.dropped, now
@@ -303,8 +301,8 @@ func (r *Recorder) Pending() int {
 
 // Flush writes the recorded data to the sink.
 func (r *Recorder) Flush() error {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	return r.flush()
 }
 
@@ -334,41 +332,40 @@ func (r *Recorder) frame(kind byte, body []byte) error {
 	return r.failed
 }
 
-// maxSpare is how much memory is kept for the next frame: more than a busy second needs.
+// maxSpare limits the buffers kept for the next frame. It is more than a busy second needs.
 const maxSpare = 1 << 20
 
-// begin writes the first part with the initial actors.
+// begin writes the first checkpoint.
 func (r *Recorder) begin() {
 	if err := r.Checkpoint(); err != nil {
-		r.writing.Lock()
+		r.writeMu.Lock()
 		r.failed = err
-		r.writing.Unlock()
+		r.writeMu.Unlock()
 	}
 	close(r.begun)
 }
 
 // ErrBusy means that no checkpoint is possible now, because the log is reading a snapshot of
 // the state.
-var ErrBusy = errors.New("no checkpoint while the log reads a snapshot")
+var ErrBusy = errors.New("cannot take a checkpoint while the log reads a snapshot")
 
-// pieceSize is how much of the state is read between two messages to the Store: about a
-// millisecond's work.
+// pieceSize is how much state is read between two messages to the Store: about a millisecond's work.
 const pieceSize = 256 << 10
 
-// Checkpoint begins a new part of the recording with the current state of all actors. They
-// continue to work; each one waits while it is saved.
+// Checkpoint starts a new part of the recording with the current state of all actors. The actors keep running; each
+// one pauses only while it is saved.
 func (r *Recorder) Checkpoint() error {
-	r.round.Lock()
-	defer r.round.Unlock()
+	r.checkpointMu.Lock()
+	defer r.checkpointMu.Unlock()
 	if err := r.hold(); err != nil {
 		return err
 	}
-	dropped := r.tape.drops(false)
-	known, state, err := r.photograph()
+	dropped := r.tape.setDropping(false)
+	known, state, err := r.saveActors()
 	if err != nil {
-		r.tape.drops(dropped)
-		r.writing.Lock()
-		defer r.writing.Unlock()
+		r.tape.setDropping(dropped)
+		r.writeMu.Lock()
+		defer r.writeMu.Unlock()
 		r.holding = false
 		return err
 	}
@@ -381,24 +378,24 @@ func (r *Recorder) Checkpoint() error {
 	if err := r.writeState(state); err != nil {
 		return err
 	}
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	r.frame(frameComplete, nil)
-	return r.frame(frameLayout, kinds().says)
+	return r.frame(frameLayout, kinds().encoded)
 }
 
-// hold writes the remaining data. Later steps belong to the next part.
+// hold flushes the tape and holds later steps back for the next part.
 func (r *Recorder) hold() error {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	err := r.flush()
 	r.holding = true
 	return err
 }
 
 func (r *Recorder) nextPart(known [][]byte) error {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	r.holding = false
 	r.part++
 	if r.failed = r.cfg.Sink.Part(); r.failed == nil {
@@ -423,9 +420,8 @@ func (r *Recorder) header() []byte {
 	return h.encode()
 }
 
-// photograph saves each actor, and opens a snapshot of the Store's state. On failure nothing
-// changes.
-func (r *Recorder) photograph() (known [][]byte, state *store.Snapshot, err error) {
+// saveActors encodes each actor and opens a snapshot of the Store's state. On failure nothing changes.
+func (r *Recorder) saveActors() (known [][]byte, state *store.Snapshot, err error) {
 	var before [len(r.cuts)]uint64
 	for i := range r.cuts {
 		before[i] = r.cuts[i].Load()
@@ -437,7 +433,7 @@ func (r *Recorder) photograph() (known [][]byte, state *store.Snapshot, err erro
 		w.value(reflect.ValueOf(a.actor))
 		if err = w.err; err == nil {
 			r.cuts[a.index].Store(r.steps.Load())
-			if names[a.index] == actors.StoreName {
+			if actorNames[a.index] == actors.StoreName {
 				state = r.ports.State.Snapshot()
 			}
 		}
@@ -467,14 +463,14 @@ func (r *Recorder) writeState(state *store.Snapshot) error {
 	if state == nil {
 		return nil
 	}
-	keeper := r.actorOf(actors.StoreName)
+	storeActor := r.actorOf(actors.StoreName)
 	for {
-		keeper.mu.Lock()
+		storeActor.mu.Lock()
 		piece, last := state.Next(pieceSize)
-		keeper.mu.Unlock()
-		r.writing.Lock()
+		storeActor.mu.Unlock()
+		r.writeMu.Lock()
 		err := r.frame(frameState, piece)
-		r.writing.Unlock()
+		r.writeMu.Unlock()
 		if err != nil || last {
 			return err
 		}
@@ -483,24 +479,24 @@ func (r *Recorder) writeState(state *store.Snapshot) error {
 
 func (r *Recorder) actorOf(name string) *recorded {
 	for _, a := range r.actors {
-		if names[a.index] == name {
+		if actorNames[a.index] == name {
 			return a
 		}
 	}
 	return nil
 }
 
-// restoring records a state that the log passes to the Store while it is being read.
+// restoring records a snapshot while the Store reads it from the log.
 type restoring struct {
 	recorder *Recorder
 	step     uint64
 }
 
 func (s *restoring) Write(piece []byte) (int, error) {
-	s.recorder.writing.Lock()
-	defer s.recorder.writing.Unlock()
+	s.recorder.writeMu.Lock()
+	defer s.recorder.writeMu.Unlock()
 	if s.recorder.part > 0 {
-		s.recorder.frame(frameRestored, append(appendNumber(nil, s.step), piece...)) // a recording that fails is no reason for the member to
+		s.recorder.frame(frameRestored, append(appendNumber(nil, s.step), piece...)) // a recording error must not fail the restore
 	}
 	return len(piece), nil
 }

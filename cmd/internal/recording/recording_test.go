@@ -64,7 +64,7 @@ func replayed(t testing.TB, l *recording.Life, o recording.Options) (steps int) 
 			t.Fatalf("%s, life %d, part %d: %v", l.Member, l.Incarnation, i, err)
 		}
 		if out.Difference != nil {
-			t.Fatalf("%s, life %d, part %d of %d: %s", l.Member, l.Incarnation, i, len(l.Parts), tell(out.Difference))
+			t.Fatalf("%s, life %d, part %d of %d: %s", l.Member, l.Incarnation, i, len(l.Parts), playBack(out.Difference))
 		}
 		if out.Cut > 0 {
 			t.Fatalf("%s, life %d: %d steps after a gap", l.Member, l.Incarnation, out.Cut)
@@ -74,7 +74,7 @@ func replayed(t testing.TB, l *recording.Life, o recording.Options) (steps int) 
 	return steps
 }
 
-func tell(d *recording.Difference) string {
+func playBack(d *recording.Difference) string {
 	return fmt.Sprintf("step %d, %s was given %T %+v\nrecorded:\n\t%s\nnow:\n\t%s",
 		d.N, d.Actor, d.Message, d.Message, strings.Join(d.Was, "\n\t"), strings.Join(d.Acts, "\n\t"))
 }
@@ -208,7 +208,7 @@ func TestABrokenRuleIsNamed(t *testing.T) {
 				}
 				if d := out.Difference; d != nil {
 					if d.Actor != actor || slices.Equal(d.Was, d.Acts) {
-						t.Errorf("%s, want another decision of the %s", tell(d), actor)
+						t.Errorf("%s, want another decision of the %s", playBack(d), actor)
 					}
 					return
 				}

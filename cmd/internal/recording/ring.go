@@ -17,16 +17,16 @@ import (
 	"time"
 )
 
-// Ring stores the latest output of a member's recorders in a folder, with one file per part.
-// The oldest files are deleted to make room.
+// Ring stores a member's most recent recordings in a directory, one file per part. It deletes the oldest files to
+// stay within its limit.
 type Ring struct {
 	dir   string
 	limit int64
 
-	mu    sync.Mutex
-	files []ringFile // oldest first
-	open  *os.File   // the last one; nil: this life has written nothing
-	whole int64      // size of the last one after its checkpoint
+	mu             sync.Mutex
+	files          []ringFile // oldest first
+	open           *os.File   // the last file; nil until this life writes one
+	checkpointSize int64      // size of the last file after its checkpoint
 }
 
 type ringFile struct {
@@ -36,7 +36,7 @@ type ringFile struct {
 
 const extension = ".recording"
 
-// OpenRing opens a folder as a ring of at most limit bytes, including existing files.
+// OpenRing opens a directory as a ring of at most limit bytes, including existing files.
 func OpenRing(dir string, limit int64) (*Ring, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -53,14 +53,14 @@ func OpenRing(dir string, limit int64) (*Ring, error) {
 		}
 	}
 	slices.SortFunc(r.files, func(a, b ringFile) int { return cmp.Compare(a.number, b.number) })
-	return r, r.makeRoom()
+	return r, r.evict()
 }
 
 func (r *Ring) path(f ringFile) string {
 	return filepath.Join(r.dir, fmt.Sprintf("%08d%s", f.number, extension))
 }
 
-// Part begins a new file.
+// Part starts a new file.
 func (r *Ring) Part() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,12 +75,11 @@ func (r *Ring) Part() error {
 	if r.open != nil {
 		r.open.Close() // it is unbuffered
 	}
-	r.files, r.open, r.whole = append(r.files, next), f, 0
+	r.files, r.open, r.checkpointSize = append(r.files, next), f, 0
 	return nil
 }
 
-// Write appends to the last file without syncing: data survives a crash of the agent, but a
-// crash of the machine only if it was already on disk.
+// Write appends to the last file without syncing. The data survives an agent crash, but not necessarily a power loss.
 func (r *Ring) Write(b []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,11 +88,11 @@ func (r *Ring) Write(b []byte) (int, error) {
 	}
 	n, err := r.open.Write(b)
 	r.files[len(r.files)-1].size += int64(n)
-	return n, errors.Join(err, r.makeRoom())
+	return n, errors.Join(err, r.evict())
 }
 
-// makeRoom deletes the oldest files.
-func (r *Ring) makeRoom() error {
+// evict deletes the oldest files until the ring is within its limit.
+func (r *Ring) evict() error {
 	for r.size() > r.limit {
 		if len(r.files) == 1 && r.open != nil {
 			return fmt.Errorf("the state of this cluster does not fit into %d bytes", r.limit)
@@ -125,36 +124,34 @@ func (r *Ring) Close() error {
 	return err
 }
 
-// full reports whether the last file has grown by a quarter of the limit since its checkpoint,
-// or by the checkpoint's size if that is more. So the ring always contains most of what it
-// could.
+// full reports whether the last file has grown since its checkpoint by a quarter of the limit, or by the checkpoint's
+// size if that is more. This keeps the ring mostly full after an eviction.
 func (r *Ring) full() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.files) == 0 {
 		return false
 	}
-	return r.files[len(r.files)-1].size-r.whole > max(r.limit/4, r.whole)
+	return r.files[len(r.files)-1].size-r.checkpointSize > max(r.limit/4, r.checkpointSize)
 }
 
 func (r *Ring) checkpointed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.files) > 0 {
-		r.whole = r.files[len(r.files)-1].size
+		r.checkpointSize = r.files[len(r.files)-1].size
 	}
 }
 
-// often is the interval between writes, and so what is lost if the agent is killed. After a
-// panic in an actor nothing is lost.
-const often = time.Second
+// flushEvery bounds what is lost if the agent is killed. A panic in an actor loses nothing.
+const flushEvery = time.Second
 
-// Keep writes recorded data until ctx ends, and then the rest. On an error of the disk, or if
-// the ring is too small, recording stops.
+// Keep flushes the recorder and takes checkpoints until ctx is done, and then flushes once more. Recording stops on a
+// disk error or if the ring is too small.
 func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 	defer func() {
 		if err != nil {
-			recorder.tape.forget()
+			recorder.tape.discard()
 		}
 	}()
 	select {
@@ -163,7 +160,7 @@ func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 		return nil
 	}
 	r.checkpointed()
-	ticker := time.NewTicker(often)
+	ticker := time.NewTicker(flushEvery)
 	defer ticker.Stop()
 	for {
 		select {
@@ -174,7 +171,7 @@ func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 		if err := recorder.Flush(); err != nil {
 			return err
 		}
-		if !r.full() && !recorder.tape.lost() {
+		if !r.full() && !recorder.tape.dropping() {
 			continue
 		}
 		switch err := recorder.Checkpoint(); {
@@ -188,7 +185,7 @@ func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 
 // About describes the content of a ring.
 type About struct {
-	Since time.Time // of the oldest part; zero: there is none
+	Since time.Time // start of the oldest part; zero if there is none
 	Bytes int64
 	Limit int64
 }
@@ -199,13 +196,13 @@ func (r *Ring) About() About {
 	defer r.mu.Unlock()
 	a := About{Bytes: r.size(), Limit: r.limit}
 	if len(r.files) > 0 {
-		a.Since = begunAt(r.path(r.files[0]))
+		a.Since = startOf(r.path(r.files[0]))
 	}
 	return a
 }
 
-// begunAt returns the start of a part from its first line, or zero.
-func begunAt(path string) time.Time {
+// startOf returns the start time in a part's header, or zero.
+func startOf(path string) time.Time {
 	f, err := os.Open(path)
 	if err != nil {
 		return time.Time{}
@@ -243,7 +240,7 @@ func (r *Ring) Save(ctx context.Context, w io.Writer, masked bool) error {
 func copyParts(w io.Writer, b []byte, masked bool) error {
 	parts, err := Parse(b)
 	if err != nil {
-		return nil // the agent ended before it wrote a line
+		return nil // the agent died before it wrote the header
 	}
 	for _, p := range parts {
 		to := w
@@ -255,7 +252,7 @@ func copyParts(w io.Writer, b []byte, masked bool) error {
 		if to == &former && err == nil {
 			_, err = former.WriteTo(w)
 		} else if to == &former {
-			continue // of another release, which this one cannot mask as a whole
+			continue // skip a part of another release that cannot be masked completely
 		}
 		if err != nil {
 			return err
@@ -264,13 +261,13 @@ func copyParts(w io.Writer, b []byte, masked bool) error {
 	return nil
 }
 
-// Load reads recordings from files and from folders of members.
+// Load reads recordings from files and from members' recording directories.
 func Load(paths []string) (parts []*Part, err error) {
 	for _, path := range paths {
 		files := []string{path}
 		if info, err := os.Stat(path); err == nil && info.IsDir() {
 			if files, _ = filepath.Glob(filepath.Join(path, "*"+extension)); len(files) == 0 {
-				return nil, fmt.Errorf("%s: there is no recording in this folder", path)
+				return nil, fmt.Errorf("%s: no recording in this directory", path)
 			}
 		}
 		for _, file := range files {

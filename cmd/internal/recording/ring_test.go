@@ -165,7 +165,7 @@ func TestARecorderThatFailsLetsGo(t *testing.T) {
 	recorder := New(Config{Sink: r})
 	close(recorder.begun)
 	recorder.part, recorder.tape.out = 1, make([]byte, 1000) // and no file is open
-	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.tape.lost() {
+	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.tape.dropping() {
 		t.Errorf("error %v, %d bytes wait", err, recorder.Pending())
 	}
 }

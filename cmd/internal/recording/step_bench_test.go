@@ -16,8 +16,8 @@ func BenchmarkStep(b *testing.B) {
 	for name, msg := range map[string]any{"inside": actors.Letter{Message: actors.BackoffElapsed{Execution: 1 << 20}, Step: 1, Nth: 1}, "outside": begun} {
 		b.Run(name, func(b *testing.B) {
 			r := New(Config{Sink: &memory{}})
-			a := &recorded{recorder: r, witness: witness{env: quick{}, index: 4}}
-			a.actor = answering{&a.witness}
+			a := &recorded{recorder: r, interceptor: interceptor{env: quick{}, index: 4}}
+			a.actor = answering{&a.interceptor}
 			r.part = 1
 			b.ReportAllocs()
 			for n := 0; b.Loop(); n++ {

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// Host is the usual folder for time zone data.
+// Host is the usual directory of time zone data.
 const Host = "/usr/share/zoneinfo"
 
 // Files in which distributions record the release: the first line of one, all of the other.
@@ -23,9 +23,9 @@ const (
 	version = "+VERSION"
 )
 
-// UseNewer uses the data in a folder if their release is newer than the current one, and reports whether it
-// did. It ignores a folder that is missing or does not name its release. It must be called once, before
-// anything else: see [orrery.UseZones].
+// UseNewer uses the data in dir if its release is newer than the current one, and reports whether it did. It ignores
+// a directory that is missing or does not name its release. It must be called once, before anything else: see
+// [orrery.UseZones].
 func UseNewer(dir string) (taken bool, err error) {
 	if release := Release(dir); release <= orrery.ZoneRelease() {
 		return false, nil
@@ -40,7 +40,7 @@ func UseNewer(dir string) (taken bool, err error) {
 	return true, nil
 }
 
-// Release returns the release of the data in a folder, such as 2026f, or "" if unknown.
+// Release returns the release of the data in dir, such as 2026f, or "" if unknown.
 func Release(dir string) string {
 	text, err := os.ReadFile(filepath.Join(dir, version))
 	if err != nil {
@@ -59,7 +59,7 @@ func Release(dir string) string {
 // greater than any release.
 var isRelease = regexp.MustCompile(`^[0-9]{4}[a-z]`)
 
-// Pack creates the archive for [orrery.UseZones] from a folder of compiled zones. It is deterministic.
+// Pack creates the archive for [orrery.UseZones] from a directory of compiled zones. It is deterministic.
 func Pack(dir string) ([]byte, error) { return pack(dir, zip.Deflate) }
 
 func pack(dir string, method uint16) ([]byte, error) {
@@ -79,9 +79,9 @@ func pack(dir string, method uint16) ([]byte, error) {
 		switch {
 		case err != nil:
 			return err
-		case other[path] && entry.IsDir():
+		case skipped[path] && entry.IsDir():
 			return fs.SkipDir
-		case other[path], entry.IsDir():
+		case skipped[path], entry.IsDir():
 			return nil
 		}
 		data, err := os.ReadFile(filepath.Join(dir, path))
@@ -96,6 +96,5 @@ func pack(dir string, method uint16) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// other lists files that are not part of the database: copies with or without leap seconds, and files
-// created by the host.
-var other = map[string]bool{"posix": true, "right": true, "posixrules": true, "localtime": true}
+// skipped lists files that are not part of the database: copies with or without leap seconds, and files created by the host.
+var skipped = map[string]bool{"posix": true, "right": true, "posixrules": true, "localtime": true}

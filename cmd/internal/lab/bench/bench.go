@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package bench measures clusters of real agents over their API. It starts a cluster on this
-// machine, or uses a running one, gives it work and measures the results.
+// Package bench measures clusters of real agents through their API. It starts a cluster on this machine or uses a
+// running one, puts it under load and reports the results.
 package bench
 
 import (
@@ -23,28 +23,28 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 )
 
-// Options describe the cluster and the load. All are required unless noted.
+// Options describe the cluster and the load. All fields are required unless noted.
 type Options struct {
-	Program  string // the agent to start clusters with
+	Program  string // the agent's executable
 	Servers  int
-	Dir      string         // folder for clusters; "": the system's temporary folder
+	Dir      string         // where clusters are created; "" means the system's temporary directory
 	Settings map[string]any // configuration of every member; may be nil
-	Keep     bool           // keep the folders of clusters
+	Keep     bool           // keep the clusters' directories
 
-	Addr  string      // URL of a running cluster; "": start one for each measurement
-	Token string      // for it; "": none
-	TLS   *tls.Config // likewise; nil: the system's defaults
-	Sink  string      // host:port for the calls of jobs, which members must be able to reach; "" for Chaos: the address from which this machine reaches Addr
+	Addr  string      // URL of a running cluster; "" starts one for each measurement
+	Token string      // API token for Addr; optional
+	TLS   *tls.Config // for Addr; nil means the system's defaults
+	Sink  string      // host:port that jobs call, reachable by the members; Chaos defaults to the address from which Addr is reached
 	Links bool        // make the links between started members breakable, which costs some speed
 
 	Clients  int           // concurrent clients
-	Duration time.Duration // of a measurement of throughput
-	Rates    []int         // rates to measure, in executions per second; nil: the measurement's defaults
+	Duration time.Duration // of a throughput measurement
+	Rates    []int         // executions per second; nil means the measurement's defaults
 	Kills    int           // number of leaders to kill
 	Idle     int           // jobs that never run, present while leaders are killed
-	Jobs     []int         // numbers of jobs for the measurement scale
+	Jobs     []int         // job counts for the scale measurement
 
-	Say func(format string, args ...any) // progress
+	Say func(format string, args ...any) // reports progress
 }
 
 // Measurement is a kind of measurement.
@@ -56,15 +56,15 @@ type Measurement struct {
 
 // Measurements lists all kinds of measurements.
 var Measurements = []Measurement{
-	{"writes", "jobs written per second over the API, as their number grows", true, (*Bench).writes},
-	{"executions", "executions of the http executor at several rates: lateness, and memory of the leader", true, (*Bench).executions},
-	{"lateness", "the same, only at 100 per second", true, (*Bench).lateness},
+	{"writes", "job writes per second over the API, as the number of jobs grows", true, (*Bench).writes},
+	{"executions", "executions of the http executor at several rates: lateness and leader memory", true, (*Bench).executions},
+	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
 	{"burst", "1000 jobs due at the same time, every five seconds", false, (*Bench).burst},
-	{"recording", "processor time of the agents with and without recording, by turns", false, (*Bench).recording},
-	{"failover", "leaders killed under load: how long nothing starts, and what is lost or runs twice", false, (*Bench).failover},
+	{"recording", "CPU time of the agents with and without recording, alternating", false, (*Bench).recording},
+	{"failover", "leaders killed under load: time without executions, and executions lost or duplicated", false, (*Bench).failover},
 	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},
-	{"scale", "jobs that never run: memory, time to list them, time of a cold start", false, (*Bench).scale},
-	{"shell", "executions of the command true by the shell executor, at growing rates", false, (*Bench).shell},
+	{"scale", "jobs that never run: memory, listing time, cold start time", false, (*Bench).scale},
+	{"shell", "executions of the command true by the shell executor, at increasing rates", false, (*Bench).shell},
 }
 
 // Bench runs measurements.
@@ -81,13 +81,13 @@ func New(opts Options) *Bench {
 	return &Bench{opts: opts, http: &http.Client{Transport: transport, Timeout: time.Minute}}
 }
 
-// Run runs a measurement. If it fails or ctx ends, the result has everything measured until
-// then. The end of ctx is not an error.
+// Run runs a measurement. If it fails or ctx is cancelled, the result holds what was measured so far. Cancellation is
+// not an error.
 func (b *Bench) Run(ctx context.Context, m Measurement) (Result, error) {
-	r := Result{Measurement: m.Name, About: m.About, Cluster: b.shape(), Began: time.Now(), Cores: runtime.NumCPU(), LoadBefore: load()}
+	r := Result{Measurement: m.Name, About: m.About, Cluster: b.describeCluster(), Began: time.Now(), Cores: runtime.NumCPU(), LoadBefore: loadAverage()}
 	err := m.run(b, ctx, &r)
 	r.Took = Seconds(time.Since(r.Began))
-	r.LoadAfter = load()
+	r.LoadAfter = loadAverage()
 	if ctx.Err() != nil {
 		r.Notes = append(r.Notes, "interrupted")
 		return r, nil
@@ -98,15 +98,15 @@ func (b *Bench) Run(ctx context.Context, m Measurement) (Result, error) {
 	return r, err
 }
 
-func (b *Bench) shape() string {
+func (b *Bench) describeCluster() string {
 	if b.opts.Addr != "" {
-		return "that of " + b.opts.Addr
+		return "the cluster at " + b.opts.Addr
 	}
 	return fmt.Sprintf("%d servers on loopback, mTLS", b.opts.Servers)
 }
 
-// within runs a part of a measurement on a new cluster.
-func (b *Bench) within(ctx context.Context, part func(*cluster) error) error {
+// withCluster runs part of a measurement on a new cluster.
+func (b *Bench) withCluster(ctx context.Context, part func(*cluster) error) error {
 	c, err := b.start(ctx)
 	if err != nil {
 		return err
@@ -114,12 +114,12 @@ func (b *Bench) within(ctx context.Context, part func(*cluster) error) error {
 	return errors.Join(part(c), c.close())
 }
 
-// eachRate calls do for each requested rate, or for the usual ones.
-func (b *Bench) eachRate(usual []int, do func(rate int) error) error {
+// eachRate calls do for each requested rate, or for the defaults.
+func (b *Bench) eachRate(defaults []int, do func(rate int) error) error {
 	if b.opts.Rates != nil {
-		usual = b.opts.Rates
+		defaults = b.opts.Rates
 	}
-	for _, rate := range usual {
+	for _, rate := range defaults {
 		if err := do(rate); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (b *Bench) eachRate(usual []int, do func(rate int) error) error {
 	return nil
 }
 
-// sleep waits for d. It returns the reason if ctx ends first.
+// sleep waits for d, or until ctx is done, in which case it returns the cause.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
@@ -137,18 +137,18 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// patience limits steps that normally take seconds.
-const patience = time.Minute
+// stepTimeout limits steps that normally take seconds.
+const stepTimeout = time.Minute
 
-// poll repeats ask until it succeeds.
-func poll(ctx context.Context, ask func(ctx context.Context) error) error {
-	return pollEvery(ctx, 5*time.Millisecond, patience, ask)
+// poll repeats try until it succeeds.
+func poll(ctx context.Context, try func(ctx context.Context) error) error {
+	return pollEvery(ctx, 5*time.Millisecond, stepTimeout, try)
 }
 
-func pollEvery(ctx context.Context, every, patience time.Duration, ask func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func pollEvery(ctx context.Context, every, timeout time.Duration, try func(ctx context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return live.Poll(ctx, every, func() error { return ask(ctx) })
+	return live.Poll(ctx, every, func() error { return try(ctx) })
 }
 
 // Result is the result of a measurement.
@@ -159,7 +159,7 @@ type Result struct {
 	Began       time.Time `json:"began"`
 	Took        Seconds   `json:"took_s"`
 	Cores       int       `json:"cores"`
-	LoadBefore  float64   `json:"load_before"` // of the machine, the average over a minute
+	LoadBefore  float64   `json:"load_before"` // the machine's one-minute load average
 	LoadAfter   float64   `json:"load_after"`
 	Rows        []Row     `json:"rows"`
 	Notes       []string  `json:"notes,omitempty"`
@@ -252,7 +252,7 @@ func (r Result) WriteText(w io.Writer) error {
 	return tw.Flush()
 }
 
-// compared returns the rows, each followed by that of the former result.
+// compared returns the rows, each followed by the matching row of the earlier result.
 func (r Result) compared() (rows []Row) {
 	if r.Former == nil {
 		return r.Rows
@@ -275,7 +275,7 @@ func (r Result) compared() (rows []Row) {
 	return rows
 }
 
-// short formats a number with three significant digits, and all digits before the point.
+// short formats a number with about three significant digits, and all digits before the point.
 func short(v float64) string {
 	switch {
 	case v == float64(int64(v)):
@@ -288,16 +288,16 @@ func short(v float64) string {
 	return strconv.FormatFloat(v, 'f', 0, 64)
 }
 
-// quantile returns the value below which the given part of the sorted values lies, or 0 if there are none.
-func quantile(sorted []time.Duration, part float64) time.Duration {
+// quantile returns the q-quantile of sorted, or 0 if it is empty.
+func quantile(sorted []time.Duration, q float64) time.Duration {
 	if len(sorted) == 0 {
 		return 0
 	}
-	return sorted[min(len(sorted)-1, int(part*float64(len(sorted))))]
+	return sorted[min(len(sorted)-1, int(q*float64(len(sorted))))]
 }
 
-// load returns the machine's load average over the last minute, or 0 if it is unknown.
-func load() float64 {
+// loadAverage returns the machine's one-minute load average, or 0 if it is unknown.
+func loadAverage() float64 {
 	text, _ := os.ReadFile("/proc/loadavg")
 	first, _, _ := strings.Cut(string(text), " ")
 	n, _ := strconv.ParseFloat(first, 64)

@@ -77,7 +77,7 @@ func measurement(t *testing.T, name string) Measurement {
 func TestWhatASinkIsToldDecides(t *testing.T) {
 	s := &sink{calls: map[dueTime]arrival{}}
 	anchor := time.Now().Add(-time.Minute).Truncate(time.Second)
-	load := ticking{jobs: 4, period: time.Second, spread: true, anchor: anchor, sink: s}
+	load := periodicLoad{jobs: 4, period: time.Second, spread: true, anchor: anchor, sink: s}
 	from := anchor.Add(10 * time.Second)
 	call := func(job int, due time.Time) {
 		r := httptest.NewRequest("GET", "/", nil)
@@ -92,7 +92,7 @@ func TestWhatASinkIsToldDecides(t *testing.T) {
 	call(0, from.Add(time.Second))                         // and of four due times in the next second, one
 	call(1, from.Add(-time.Second+load.offset(1)))         // before the span
 	s.ServeHTTP(nil, httptest.NewRequest("GET", "/", nil)) // a stranger
-	v := load.judge(from, from.Add(2*time.Second))
+	v := load.evaluate(from, from.Add(2*time.Second))
 	if v.due != 8 || v.missed != 3 || len(v.lateness) != 5 || s.doubled() != 1 {
 		t.Errorf("judged %d due, %d missed, %d late, %d doubled; want 8, 3, 5, 1", v.due, v.missed, len(v.lateness), s.doubled())
 	}

@@ -30,36 +30,36 @@ const (
 	Slow  = "slow"  // its network or processor is slow
 )
 
-// Breaker breaks members of a cluster and heals them. Healing a member that is not or only partially
-// broken is harmless.
+// A Breaker injects faults into the members of a cluster and heals them. Healing a member that is healthy or only
+// partly broken is harmless.
 type Breaker interface {
-	Faults() []string // supported ones, sorted
+	Faults() []string // the supported faults, sorted
 	Break(ctx context.Context, fault, member string) error
 	Heal(ctx context.Context, fault, member string) error
-	How(fault, member string) (broken, healed string) // described in words or as commands
+	How(fault, member string) (broken, healed string) // describes Break and Heal, as text or commands
 }
 
-// onLoopback breaks members of a cluster on this machine.
-type onLoopback struct{ cluster *live.Cluster }
+// loopbackBreaker breaks members of a cluster on this machine.
+type loopbackBreaker struct{ cluster *live.Cluster }
 
-func (onLoopback) Faults() []string { return []string{Cut, Kill, Pause, Slow} }
+func (loopbackBreaker) Faults() []string { return []string{Cut, Kill, Pause, Slow} }
 
-func (b onLoopback) How(fault, member string) (broken, healed string) {
+func (b loopbackBreaker) How(fault, member string) (broken, healed string) {
 	switch fault {
 	case Kill:
-		return "kill -9", "started again"
+		return "kill -9", "restart"
 	case Pause:
 		return "SIGSTOP", "SIGCONT"
 	case Cut:
-		return "no frame passes from or to it", "its links are mended"
+		return "drop all of its traffic", "restore its links"
 	}
-	return fmt.Sprintf("each frame from or to it takes %v to %v", lag.Lo, lag.Hi), "its links are mended"
+	return fmt.Sprintf("delay all of its traffic by %v to %v", lag.Lo, lag.Hi), "restore its links"
 }
 
 // lag is the latency of a busy intercontinental link.
 var lag = live.Span{Lo: 50 * time.Millisecond, Hi: 250 * time.Millisecond}
 
-func (b onLoopback) Break(_ context.Context, fault, member string) error {
+func (b loopbackBreaker) Break(_ context.Context, fault, member string) error {
 	others := slices.DeleteFunc(b.cluster.Names(), func(name string) bool { return name == member })
 	pairs := slices.Concat(live.Pairs([]string{member}, others), live.Pairs(others, []string{member}))
 	switch m := b.cluster.Member(member); fault {
@@ -75,12 +75,12 @@ func (b onLoopback) Break(_ context.Context, fault, member string) error {
 	return nil
 }
 
-func (b onLoopback) Heal(_ context.Context, fault, member string) error {
+func (b loopbackBreaker) Heal(_ context.Context, fault, member string) error {
 	switch m := b.cluster.Member(member); {
 	case fault == Pause:
 		m.Resume()
 	case fault != Kill:
-		b.cluster.Links.Mend(fault + member)
+		b.cluster.Links.EndFault(fault + member)
 	case !m.Up():
 		return m.Start()
 	}
@@ -93,8 +93,8 @@ type commands struct {
 	heal   *template.Template
 }
 
-// about has the fields for templates of commands.
-type about struct{ Member, Fault string }
+// templateData holds the fields for command templates.
+type templateData struct{ Member, Fault string }
 
 // Commands returns a Breaker that runs shell commands: one for each fault, and heal to undo any of them. The
 // commands are templates with {{.Member}} and {{.Fault}}. The error says which one is invalid.
@@ -104,22 +104,22 @@ func Commands(broken map[string]string, heal string) (Breaker, error) {
 		return nil, orrery.Invalidf("heal: missing: expected a command that undoes the faults, such as 'docker start {{.Member}}'")
 	}
 	for name, text := range broken {
-		t, err := commandOf(name, text)
+		t, err := parseCommand(name, text)
 		if err != nil {
 			return nil, err
 		}
 		c.broken[name] = t
 	}
 	var err error
-	c.heal, err = commandOf("heal", heal)
+	c.heal, err = parseCommand("heal", heal)
 	return c, err
 }
 
-func commandOf(name, text string) (*template.Template, error) {
+func parseCommand(name, text string) (*template.Template, error) {
 	t, err := template.New(name).Option("missingkey=error").Parse(text)
 	if err == nil {
 		var one, other strings.Builder
-		err = errors.Join(t.Execute(&one, about{"m1", Kill}), t.Execute(&other, about{"m2", Kill}))
+		err = errors.Join(t.Execute(&one, templateData{"m1", Kill}), t.Execute(&other, templateData{"m2", Kill}))
 		if err == nil && one.String() == other.String() {
 			return nil, orrery.Invalidf("%s %q: expected {{.Member}} in it, because it must depend on the member", name, text)
 		}
@@ -133,32 +133,32 @@ func commandOf(name, text string) (*template.Template, error) {
 func (c commands) Faults() []string { return slices.Sorted(maps.Keys(c.broken)) }
 
 func (c commands) How(fault, member string) (broken, healed string) {
-	return filled(c.broken[fault], fault, member), filled(c.heal, fault, member)
+	return render(c.broken[fault], fault, member), render(c.heal, fault, member)
 }
 
-func filled(t *template.Template, fault, member string) string {
+func render(t *template.Template, fault, member string) string {
 	var b strings.Builder
-	_ = t.Execute(&b, about{member, fault}) // cannot fail: commandOf has tried it
+	_ = t.Execute(&b, templateData{member, fault}) // cannot fail: parseCommand has tried it
 	return b.String()
 }
 
 func (c commands) Break(ctx context.Context, fault, member string) error {
-	return run(ctx, "sh", "-c", filled(c.broken[fault], fault, member))
+	return run(ctx, "sh", "-c", render(c.broken[fault], fault, member))
 }
 
 func (c commands) Heal(ctx context.Context, fault, member string) error {
-	return run(ctx, "sh", "-c", filled(c.heal, fault, member))
+	return run(ctx, "sh", "-c", render(c.heal, fault, member))
 }
 
-// run runs a program that ^C does not interrupt, since a half-finished fault is hard to heal.
+// run runs a program in a new session, so that ^C does not interrupt it: a half-injected fault is hard to heal.
 func run(ctx context.Context, name string, args ...string) error {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.WaitDelay = time.Second // in case a child keeps its output open
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(said.String()))
+		return fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(output.String()))
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func run(ctx context.Context, name string, args ...string) error {
 // containers breaks the containers of members with the docker command.
 type containers struct {
 	name     *template.Template
-	networks map[string]map[string]network // by disconnected container and name of the network
+	networks map[string]map[string]network // by disconnected container, then by network name
 }
 
 // network is a container's connection to a network, as in docker inspect.
@@ -175,17 +175,16 @@ type network struct {
 	IPAMConfig *struct{ IPv4Address string }
 }
 
-// Containers returns a Breaker for containers. name is a template that turns a member's name into that of its
-// container.
+// Containers returns a Breaker for containers. name is a template that maps a member's name to its container's.
 func Containers(name string) (Breaker, error) {
-	t, err := commandOf("containers", name)
+	t, err := parseCommand("containers", name)
 	return &containers{t, map[string]map[string]network{}}, err
 }
 
 func (*containers) Faults() []string { return []string{Cut, Kill, Pause, Slow} }
 
 func (c *containers) How(fault, member string) (broken, healed string) {
-	name := filled(c.name, fault, member)
+	name := render(c.name, fault, member)
 	switch fault {
 	case Kill:
 		return "docker kill " + name, "docker start " + name
@@ -202,7 +201,7 @@ func (c *containers) Break(ctx context.Context, fault, member string) error {
 		how, _ := c.How(fault, member)
 		return run(ctx, "sh", "-c", how)
 	}
-	name := filled(c.name, fault, member)
+	name := render(c.name, fault, member)
 	text, err := exec.CommandContext(ctx, "docker", "inspect", "--format", "{{json .NetworkSettings.Networks}}", name).Output()
 	if err != nil {
 		return fmt.Errorf("docker inspect %s: %w", name, err)
@@ -221,7 +220,7 @@ func (c *containers) Break(ctx context.Context, fault, member string) error {
 }
 
 func (c *containers) Heal(ctx context.Context, fault, member string) error {
-	name := filled(c.name, fault, member)
+	name := render(c.name, fault, member)
 	if fault != Cut {
 		_, how := c.How(fault, member)
 		return run(ctx, "sh", "-c", how)
@@ -242,28 +241,28 @@ func (c *containers) Heal(ctx context.Context, fault, member string) error {
 	return nil
 }
 
-// nameOfMember matches valid names of members. Others are never put into a command.
-var nameOfMember = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+// validMemberName matches the member names that are safe to put into a command.
+var validMemberName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 
-// standing is the state of a cluster, as shown by the part of the API that Dkron has too.
-type standing struct {
+// clusterStatus is a cluster's state, read from the part of the API that Dkron also has.
+type clusterStatus struct {
 	kind    string          // Orrery or Dkron
-	leader  string          // "": none
+	leader  string          // "" if there is none
 	servers int             // voting servers, up or not
-	alive   map[string]bool // members that are up, and whether they are servers
-	tag     string          // a tag shared by all of them, as key=value; "": none
+	alive   map[string]bool // the members that are up; true for servers
+	tag     string          // a tag that all of them share, as key=value; "" if there is none
 }
 
-func (c *cluster) standing(ctx context.Context, url string) (s standing, err error) {
+func (c *cluster) clusterStatus(ctx context.Context, url string) (s clusterStatus, err error) {
 	var members []api.Member
-	if err := c.ask(ctx, url, "GET", "/v1/members", nil, &members); err != nil {
+	if err := c.call(ctx, url, "GET", "/v1/members", nil, &members); err != nil {
 		return s, err
 	}
 	var leader api.Member
-	if err := c.ask(ctx, url, "GET", "/v1/leader", nil, &leader); err != nil {
-		return s, fmt.Errorf("nobody leads: %w", err)
+	if err := c.call(ctx, url, "GET", "/v1/leader", nil, &leader); err != nil {
+		return s, fmt.Errorf("no leader: %w", err)
 	}
-	s = standing{kind: "Dkron", leader: leader.Name, alive: map[string]bool{}}
+	s = clusterStatus{kind: "Dkron", leader: leader.Name, alive: map[string]bool{}}
 	for _, m := range members {
 		server := m.Server || m.Tags["server"] == "true"
 		if server && m.Status != api.MemberLeft {
@@ -276,13 +275,12 @@ func (c *cluster) standing(ctx context.Context, url string) (s standing, err err
 			s.kind = "Orrery"
 		}
 	}
-	s.tag = inCommon(members)
+	s.tag = commonTag(members)
 	return s, nil
 }
 
-// inCommon returns a tag that all living members share, or "". Tags that every member has
-// automatically do not count.
-func inCommon(members []api.Member) string {
+// commonTag returns a tag that all live members share, or "". Automatic tags do not count.
+func commonTag(members []api.Member) string {
 	for _, key := range []string{"region", "dc", "role"} {
 		values := map[string]bool{}
 		for _, m := range members {
@@ -300,7 +298,7 @@ func inCommon(members []api.Member) string {
 }
 
 // up returns the number of servers that are up.
-func (s standing) up() (n int) {
+func (s clusterStatus) up() (n int) {
 	for _, server := range s.alive {
 		if server {
 			n++
@@ -310,7 +308,7 @@ func (s standing) up() (n int) {
 }
 
 // check returns an error if the cluster has no leader or no majority.
-func (s standing) check() error {
+func (s clusterStatus) check() error {
 	switch {
 	case s.leader == "":
 		return errors.New("the cluster has no leader: expected a healthy cluster")
@@ -320,30 +318,30 @@ func (s standing) check() error {
 	return nil
 }
 
-// spares reports whether the cluster keeps working without a member.
-func (s standing) spares(name string) bool {
+// canSpare reports whether the cluster keeps working without a member.
+func (s clusterStatus) canSpare(name string) bool {
 	server, alive := s.alive[name]
 	return alive && (!server || 2*(s.up()-1) > s.servers)
 }
 
 // victims returns the members that may be broken: the requested ones, or all that can be spared.
-func (s standing) victims(only []string) (names []string, err error) {
+func (s clusterStatus) victims(only []string) (names []string, err error) {
 	for _, name := range only {
 		if _, alive := s.alive[name]; !alive {
-			return nil, fmt.Errorf("member %q: expected some of those that are up: %s", name, strings.Join(slices.Sorted(maps.Keys(s.alive)), ", "))
+			return nil, fmt.Errorf("member %q is not up: expected one of %s", name, strings.Join(slices.Sorted(maps.Keys(s.alive)), ", "))
 		}
-		if !nameOfMember.MatchString(name) {
+		if !validMemberName.MatchString(name) {
 			return nil, fmt.Errorf("member %q: its name cannot be used in a command", name)
 		}
-		if !s.spares(name) {
-			return nil, fmt.Errorf("without %s no majority of the %d servers is up: expected members that can be spared", name, s.servers)
+		if !s.canSpare(name) {
+			return nil, fmt.Errorf("without %s the %d servers have no majority: expected members that can be spared", name, s.servers)
 		}
 	}
 	if len(only) > 0 {
 		return slices.Sorted(slices.Values(only)), nil
 	}
 	for name := range s.alive {
-		if s.spares(name) && nameOfMember.MatchString(name) {
+		if s.canSpare(name) && validMemberName.MatchString(name) {
 			names = append(names, name)
 		}
 	}

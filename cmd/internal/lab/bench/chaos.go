@@ -15,112 +15,110 @@ import (
 	"time"
 )
 
-// Chaos says how to break the members of a cluster, one at a time. All fields are required unless noted.
+// Chaos configures a run that breaks a cluster's members, one at a time. All fields are required unless noted.
 type Chaos struct {
-	Breaker Breaker       // nil: the one of the started cluster
-	Members []string      // members to break; nil: all that the cluster can spare
+	Breaker Breaker       // nil for a cluster that the bench starts
+	Members []string      // members to break; nil means all that the cluster can spare
 	For     time.Duration // total duration
 	Every   time.Duration // time between a recovery and the next fault
 	Down    time.Duration // duration of a fault
 	Rate    int           // executions due per second
 	Seed    uint64        // for the random choice of faults and members
 
-	// Agree receives the plan and can refuse it with an error. It is called once, before anything is written or
-	// broken.
+	// Agree receives the plan and can reject it with an error. It is called once, before anything is written or broken.
 	Agree func(plan string) error
 
-	late time.Duration // how late calls may be at the end; shorter in tests
+	late time.Duration // how long to wait for late calls at the end; shorter in tests
 }
 
 const (
-	// healing limits one attempt to heal a member, and triesToHeal the number of attempts.
-	healing     = time.Minute
-	triesToHeal = 5
+	// healTimeout limits one attempt to heal a member, and healAttempts the number of attempts.
+	healTimeout  = time.Minute
+	healAttempts = 5
 
-	// recovery limits the time until a healed cluster is complete again.
-	recovery = 3 * time.Minute
+	// recoveryTimeout limits the time until all members of a healed cluster are back.
+	recoveryTimeout = 3 * time.Minute
 
-	// often is the polling interval for a running cluster.
-	often = 200 * time.Millisecond
+	// pollInterval is the polling interval for a running cluster.
+	pollInterval = 200 * time.Millisecond
 )
 
 // chaos is one run of [Bench.Chaos].
 type chaos struct {
 	Chaos
-	c       *cluster
-	url     string // of the API that is asked
-	victims []string
-	whole   standing // the cluster as it was
-	load    *clockwork
-	dice    *rand.Rand
-	struck  []struck
-	harm    []error // what could not be undone
+	c           *cluster
+	url         string // the API's URL
+	victims     []string
+	initial     clusterStatus // before the first fault
+	load        *portableLoad
+	rng         *rand.Rand
+	injected    []injection
+	cleanupErrs []error // cleanup steps that failed
 }
 
-// struck is a past fault.
-type struck struct {
+// injection is a past fault.
+type injection struct {
 	kind     string
-	from, to time.Time // to: when the cluster was whole again
+	from, to time.Time // to is when all members were back
 }
 
-// Chaos repeatedly breaks members of a cluster while it runs jobs, and reports what happened to their due
-// times. In any case, even if ctx ends, it heals what it broke and removes its jobs. The error lists what it
-// could not undo.
+// Chaos repeatedly breaks members of a cluster while it runs jobs, and reports what happened to their due times. It
+// always heals what it broke and removes its jobs, even if ctx is cancelled. The error lists what it could not undo.
 func (b *Bench) Chaos(ctx context.Context, o Chaos) (Result, error) {
-	o.late = cmp.Or(o.late, lostAfter+straggle) // allow for retries of lost attempts
-	x := &chaos{Chaos: o, dice: rand.New(rand.NewPCG(o.Seed, 0))}
+	o.late = cmp.Or(o.late, lostAfter+gracePeriod) // allow for retries of lost attempts
+	x := &chaos{Chaos: o, rng: rand.New(rand.NewPCG(o.Seed, 0))}
 	r, err := b.Run(ctx, Measurement{
-		Name: "chaos", About: "members broken one at a time, and what became of the due times",
+		Name: "chaos", About: "members broken one at a time, and the effect on due times",
 		run: func(b *Bench, ctx context.Context, r *Result) error {
-			return b.within(ctx, func(c *cluster) error {
+			return b.withCluster(ctx, func(c *cluster) error {
 				x.c = c
 				return x.run(ctx, r)
 			})
 		},
 	})
-	return r, errors.Join(err, errors.Join(x.harm...)) // Run does not report errors after an interrupt
+	return r, errors.Join(err, errors.Join(x.cleanupErrs...)) // Run does not report errors after an interrupt
 }
 
 func (x *chaos) run(ctx context.Context, r *Result) (err error) {
 	x.url = x.c.url(0)
 	if x.c.live != nil {
-		x.Breaker = onLoopback{x.c.live}
+		x.Breaker = loopbackBreaker{x.c.live}
 	}
-	if x.whole, err = x.c.standing(ctx, x.url); err != nil {
+	if x.initial, err = x.c.clusterStatus(ctx, x.url); err != nil {
 		return err
 	}
-	if err := x.whole.check(); err != nil {
+	if err := x.initial.check(); err != nil {
 		return err
 	}
-	if x.victims, err = x.whole.victims(x.Members); err != nil {
+	if x.victims, err = x.initial.victims(x.Members); err != nil {
 		return err
 	}
-	if x.whole.kind == "Dkron" && x.whole.tag == "" {
+	if x.initial.kind == "Dkron" && x.initial.tag == "" {
 		return errors.New("the members have no common value of region, dc or role; without such a tag, each job would run on all of them")
 	}
-	r.Cluster = fmt.Sprintf("%s, %d members, %d of them servers: %s", x.whole.kind, len(x.whole.alive), x.whole.up(), r.Cluster)
+	r.Cluster = fmt.Sprintf("%s, %d members, %d of them servers: %s", x.initial.kind, len(x.initial.alive), x.initial.up(), r.Cluster)
 	if err := x.Agree(x.plan()); err != nil {
 		return err
 	}
-	sink, err := x.c.bench.listenTo(ctx, x.url)
+	sink, err := x.c.bench.openSink(ctx, x.url)
 	if err != nil {
 		return err
 	}
 	defer sink.close()
-	x.load = newClockwork(x.Rate, sink)
-	defer func() { x.harmed(x.load.remove(x.c, x.url)) }()
-	if err := x.load.begin(ctx, x.c, x.url, x.whole.tag, x.For); err != nil {
+	x.load = newPortableLoad(x.Rate, sink)
+	defer func() { x.cleanupFailed(x.load.remove(x.c, x.url)) }()
+	if err := x.load.begin(ctx, x.c, x.url, x.initial.tag, x.For); err != nil {
 		return err
 	}
 	from := time.Now()
-	err = x.strikes(ctx, from.Add(x.For))
+	err = x.injectAll(ctx, from.Add(x.For))
 	x.report(ctx, r, from, time.Now())
 	return err
 }
 
-func (x *chaos) harmed(err error) {
+func (x *chaos) cleanupFailed(err error) {
 	if err != nil {
-		x.harm = append(x.harm, err)
+		x.cleanupErrs = append(x.cleanupErrs, err)
 	}
 }
 
@@ -128,7 +126,7 @@ func (x *chaos) harmed(err error) {
 func (x *chaos) plan() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s at %s, leader %s. For %v, one of %s at a time is broken for %v, the next one %v after its recovery:\n",
-		x.whole.kind, x.url, x.whole.leader, x.For, strings.Join(x.victims, ", "), x.Down, x.Every)
+		x.initial.kind, x.url, x.initial.leader, x.For, strings.Join(x.victims, ", "), x.Down, x.Every)
 	for _, fault := range x.Breaker.Faults() {
 		broken, healed := x.Breaker.How(fault, x.victims[0])
 		fmt.Fprintf(&b, "  %-6s %s\n  %-6s %s\n", fault, broken, "  heal", healed)
@@ -137,13 +135,13 @@ func (x *chaos) plan() string {
 	return b.String()
 }
 
-// strikes breaks one member after the other until the end.
-func (x *chaos) strikes(ctx context.Context, end time.Time) error {
+// injectAll breaks one member after another until end.
+func (x *chaos) injectAll(ctx context.Context, end time.Time) error {
 	for {
 		if err := sleep(ctx, x.Every); err != nil || time.Now().Add(x.Down).After(end) {
 			return err
 		}
-		now, err := x.c.standing(ctx, x.url)
+		now, err := x.c.clusterStatus(ctx, x.url)
 		if err == nil {
 			err = now.check()
 		}
@@ -151,51 +149,51 @@ func (x *chaos) strikes(ctx context.Context, end time.Time) error {
 			return fmt.Errorf("no more faults: %w", err)
 		}
 		faults := x.Breaker.Faults()
-		fault, victim := faults[x.dice.IntN(len(faults))], x.victims[x.dice.IntN(len(x.victims))]
-		if lead := x.dice.IntN(2) == 0; lead && slices.Contains(x.victims, now.leader) {
+		fault, victim := faults[x.rng.IntN(len(faults))], x.victims[x.rng.IntN(len(x.victims))]
+		if lead := x.rng.IntN(2) == 0; lead && slices.Contains(x.victims, now.leader) {
 			victim = now.leader
 		}
-		if !now.spares(victim) {
+		if !now.canSpare(victim) {
 			return fmt.Errorf("no more faults: without %s the cluster would have no majority", victim)
 		}
-		if err := x.strike(ctx, fault, victim, victim == now.leader); err != nil || x.harm != nil {
+		if err := x.inject(ctx, fault, victim, victim == now.leader); err != nil || x.cleanupErrs != nil {
 			return err
 		}
 	}
 }
 
-// strike breaks a member, heals it and waits until the cluster is whole again.
-func (x *chaos) strike(ctx context.Context, fault, member string, leads bool) error {
-	s := struck{kind: fault, from: time.Now()}
+// inject breaks a member, heals it and waits until all members are back.
+func (x *chaos) inject(ctx context.Context, fault, member string, leads bool) error {
+	s := injection{kind: fault, from: time.Now()}
 	if leads {
 		s.kind += " of the leader"
 	}
 	broken, healed := x.Breaker.How(fault, member)
 	x.c.bench.opts.Say("%s %s for %v: %s (to heal: %s)", s.kind, member, x.Down, broken, healed)
-	err := x.broken(ctx, fault, member)
-	if err == nil && x.harm == nil {
+	err := x.breakAndHeal(ctx, fault, member)
+	if err == nil && x.cleanupErrs == nil {
 		healed := time.Now()
-		err = pollEvery(ctx, often, recovery, func(ctx context.Context) error {
-			return cmp.Or(x.isWhole(ctx), x.load.flows(healed))
+		err = pollEvery(ctx, pollInterval, recoveryTimeout, func(ctx context.Context) error {
+			return cmp.Or(x.checkRecovered(ctx), x.load.checkCalls(healed))
 		})
 		if err == nil {
 			x.c.bench.opts.Say("%s was healed after %v; all members are back, and all calls arrive", member, healed.Sub(s.from).Round(time.Millisecond))
 		}
 	}
 	s.to = time.Now()
-	x.struck = append(x.struck, s)
+	x.injected = append(x.injected, s)
 	return err
 }
 
-// broken breaks a member for a while. It returns once the member is healed or healing has failed.
-func (x *chaos) broken(ctx context.Context, fault, member string) error {
+// breakAndHeal breaks a member for a while. It returns once the member is healed or healing has failed.
+func (x *chaos) breakAndHeal(ctx context.Context, fault, member string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	defer func() { x.harmed(x.heal(fault, member)) }()
-	whole, cancel := context.WithTimeout(context.WithoutCancel(ctx), healing) // a half-finished fault is hard to heal
+	defer func() { x.cleanupFailed(x.heal(fault, member)) }()
+	breakCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout) // a half-injected fault is hard to heal
 	defer cancel()
-	if err := x.Breaker.Break(whole, fault, member); err != nil {
+	if err := x.Breaker.Break(breakCtx, fault, member); err != nil {
 		return fmt.Errorf("%s %s: %w", fault, member, err)
 	}
 	return sleep(ctx, x.Down)
@@ -203,12 +201,12 @@ func (x *chaos) broken(ctx context.Context, fault, member string) error {
 
 // heal retries several times, even after an interrupt.
 func (x *chaos) heal(fault, member string) (err error) {
-	for try := range triesToHeal {
+	for try := range healAttempts {
 		if try > 0 {
-			x.c.bench.opts.Say("trying again to heal %s: %v", member, err)
+			x.c.bench.opts.Say("retrying to heal %s: %v", member, err)
 			time.Sleep(time.Second << try)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), healing)
+		ctx, cancel := context.WithTimeout(context.Background(), healTimeout)
 		err = x.Breaker.Heal(ctx, fault, member)
 		cancel()
 		if err == nil {
@@ -219,13 +217,13 @@ func (x *chaos) heal(fault, member string) (err error) {
 	return fmt.Errorf("%s IS STILL BROKEN (%s): heal it by hand: %s: %w", member, fault, healed, err)
 }
 
-// isWhole returns an error if a member from the beginning is missing.
-func (x *chaos) isWhole(ctx context.Context) error {
-	now, err := x.c.standing(ctx, x.url)
+// checkRecovered returns an error if one of the initial members is missing.
+func (x *chaos) checkRecovered(ctx context.Context) error {
+	now, err := x.c.clusterStatus(ctx, x.url)
 	if err != nil {
 		return err
 	}
-	for name := range x.whole.alive {
+	for name := range x.initial.alive {
 		if _, alive := now.alive[name]; !alive {
 			return fmt.Errorf("%s was healed but is not back", name)
 		}
@@ -233,7 +231,7 @@ func (x *chaos) isWhole(ctx context.Context) error {
 	return now.check()
 }
 
-// report has a row for each kind of fault, for the time between them, and for all.
+// report adds a row for each kind of fault, one for the time between faults, and a total.
 func (x *chaos) report(ctx context.Context, r *Result, from, to time.Time) {
 	x.c.bench.opts.Say("waiting for late calls")
 	x.load.settle(ctx, from, to, x.late)
@@ -241,7 +239,7 @@ func (x *chaos) report(ctx context.Context, r *Result, from, to time.Time) {
 	spans := map[string][]span{}
 	quiet := from
 	const between, all = "nothing broken", "all"
-	for _, s := range x.struck {
+	for _, s := range x.injected {
 		if spans[s.kind] == nil {
 			kinds = append(kinds, s.kind)
 		}
@@ -254,15 +252,15 @@ func (x *chaos) report(ctx context.Context, r *Result, from, to time.Time) {
 	for _, kind := range append(kinds, between, all) {
 		r.add(kind, append([]Figure{count("times", len(spans[kind]))}, x.load.figures(spans[kind])...)...)
 	}
-	r.note("due: calls that were due; lost: calls that never came; doubled: calls that came more than once; gap: longest time without a call (%d are due every second)", x.Rate)
-	r.note("seed %d: %d faults of %v each", x.Seed, len(x.struck), x.Down)
-	if x.whole.kind == "Dkron" {
+	r.note("due: calls that were due; lost: calls that never arrived; doubled: calls that arrived more than once; gap: longest time without a call (%d are due every second)", x.Rate)
+	r.note("seed %d: %d faults of %v each", x.Seed, len(x.injected), x.Down)
+	if x.initial.kind == "Dkron" {
 		r.note("Dkron's calls do not include their due time, so each counts for the last due time before it")
 	}
 }
 
-// listenTo opens the sink on the local address from which the API is reached, unless another one is set.
-func (b *Bench) listenTo(ctx context.Context, api string) (*sink, error) {
+// openSink opens the sink on the configured address, or else on the local address from which the API is reached.
+func (b *Bench) openSink(ctx context.Context, api string) (*sink, error) {
 	if b.opts.Sink == "" {
 		u, err := url.Parse(api)
 		if err != nil {

@@ -198,15 +198,15 @@ func TestChaosOfADkron(t *testing.T) {
 }
 
 func TestWhoMayBeBroken(t *testing.T) {
-	with := func(servers int, alive ...string) standing {
-		s := standing{leader: "s1", servers: servers, alive: map[string]bool{}}
+	with := func(servers int, alive ...string) clusterStatus {
+		s := clusterStatus{leader: "s1", servers: servers, alive: map[string]bool{}}
 		for _, name := range alive {
 			s.alive[name] = name[0] == 's'
 		}
 		return s
 	}
 	for name, c := range map[string]struct {
-		is    standing
+		is    clusterStatus
 		only  []string
 		want  string // victims
 		wrong string // in the error
@@ -247,7 +247,7 @@ func TestCommandsThatBreak(t *testing.T) {
 // TestACallIsOfTheLastDueTime where it does not say of which, as with Dkron.
 func TestACallIsOfTheLastDueTime(t *testing.T) {
 	s := &sink{calls: map[dueTime]arrival{}}
-	w := newClockwork(2, s)
+	w := newPortableLoad(2, s)
 	from := time.Now().Truncate(period * time.Second)
 	call := func(job int, at time.Duration) {
 		key, ok := w.guess(httptest.NewRequest("GET", "/"+w.job(job), nil), from.Add(at))
@@ -264,7 +264,7 @@ func TestACallIsOfTheLastDueTime(t *testing.T) {
 	call(3, 4*time.Second)
 	call(13, 9*time.Second)
 	call(0, 12*time.Second)
-	v := w.judge([]span{{from, from.Add(period * time.Second)}})
+	v := w.evaluate([]span{{from, from.Add(period * time.Second)}})
 	if v.due != 2*period || v.missed != 2*period-2 || v.doubled != 1 || v.lateness[1] != 6*time.Second {
 		t.Errorf("judged %+v", v)
 	}

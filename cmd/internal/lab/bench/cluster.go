@@ -26,12 +26,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 )
 
-// cluster is the measured cluster: a started one, or one that was already running.
+// cluster is the cluster under measurement, either started by the bench or already running.
 type cluster struct {
-	bench *Bench
-	live  *live.Cluster // nil: it was already running
-	begun time.Duration // from the first server's start until all know the leader
-	jobs  atomic.Int64  // written jobs, to be deleted from a cluster that was already running
+	bench   *Bench
+	live    *live.Cluster // nil if it was already running
+	startup time.Duration // from the first server's start until all members know the leader
+	jobs    atomic.Int64  // jobs written; close deletes them from a cluster that was already running
 }
 
 // start starts a cluster and waits until it has a leader.
@@ -52,7 +52,7 @@ func (b *Bench) start(ctx context.Context) (*cluster, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	if c.begun, err = c.up(ctx); err != nil {
+	if c.startup, err = c.up(ctx); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
@@ -69,28 +69,28 @@ func (c *cluster) up(ctx context.Context) (took time.Duration, err error) {
 		if err != nil {
 			return err
 		}
-		return c.ask(ctx, leader.URL(), "GET", "/v1/jobs?_start=0&_end=1&consistent=true", nil, nil)
+		return c.call(ctx, leader.URL(), "GET", "/v1/jobs?_start=0&_end=1&consistent=true", nil, nil)
 	})
 	return time.Since(began), err
 }
 
-// keepRecordings saves the recordings of a started cluster's members, and notes where.
+// keepRecordings saves the recordings of a started cluster's members, and notes their path.
 func (c *cluster) keepRecordings(r *Result) error {
 	if c.live == nil {
 		return nil
 	}
 	path, err := c.live.KeepRecordings(c.bench.opts.Dir)
 	if path != "" {
-		r.note("what the members decided: sim trace %s", path)
+		r.note("to see the members' decisions: sim trace %s", path)
 	}
 	return err
 }
 
-// close ends a started cluster; in one that was already running, it deletes the jobs.
+// close shuts down a started cluster, or deletes the jobs from one that was already running.
 func (c *cluster) close() error {
 	if c.live == nil {
 		return c.clients(context.Background(), int(c.jobs.Load()), func(ctx context.Context, i int) error {
-			return c.ask(ctx, c.url(i), "DELETE", "/v1/jobs/"+jobName(i), nil, nil)
+			return c.call(ctx, c.url(i), "DELETE", "/v1/jobs/"+jobName(i), nil, nil)
 		})
 	}
 	err := c.live.Close()
@@ -122,8 +122,8 @@ func (c *cluster) leaderURL(ctx context.Context) string {
 	return c.url(0)
 }
 
-// ask sends a request, and decodes the response into answer unless that is nil.
-func (c *cluster) ask(ctx context.Context, url, method, path string, body, answer any) error {
+// call sends a request and decodes the response into answer, unless that is nil.
+func (c *cluster) call(ctx context.Context, url, method, path string, body, answer any) error {
 	var sent io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
@@ -208,7 +208,7 @@ func (c *cluster) put(ctx context.Context, from, to int, job func(i int) job) (t
 		j := job(from + i)
 		j["name"] = jobName(from + i)
 		sent := time.Now()
-		err := c.ask(ctx, c.url(i), "POST", "/v1/jobs", j, nil)
+		err := c.call(ctx, c.url(i), "POST", "/v1/jobs", j, nil)
 		took[i] = time.Since(sent)
 		return err
 	})
@@ -246,14 +246,14 @@ func (c *cluster) metrics(ctx context.Context, url string) (map[string]float64, 
 	return all, nil
 }
 
-// spent is the processor time used up to a given time.
-type spent struct {
+// cpuUsage is the CPU time used up to an instant.
+type cpuUsage struct {
 	at            time.Time
 	cluster, self time.Duration
 }
 
-func (c *cluster) spent() spent {
-	s := spent{at: time.Now()}
+func (c *cluster) cpuUsage() cpuUsage {
+	s := cpuUsage{at: time.Now()}
 	var self unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &self) == nil {
 		s.self = time.Duration(self.Utime.Nano() + self.Stime.Nano())
@@ -263,14 +263,14 @@ func (c *cluster) spent() spent {
 	}
 	for _, m := range c.live.Members() {
 		for _, pid := range m.Processes() {
-			s.cluster += processorTime(pid)
+			s.cluster += cpuTime(pid)
 		}
 	}
 	return s
 }
 
 // since returns how many cores were in use since before.
-func (s spent) since(before spent) []Figure {
+func (s cpuUsage) since(before cpuUsage) []Figure {
 	seconds := s.at.Sub(before.at).Seconds()
 	return []Figure{
 		{"for", seconds, "s"},
@@ -279,12 +279,11 @@ func (s spent) since(before spent) []Figure {
 	}
 }
 
-// tick is the unit of the kernel's accounting, 1/100 s on every Linux that Go supports.
+// tick is the unit of the kernel's CPU accounting, 1/100 s on every Linux that Go supports.
 const tick = 10 * time.Millisecond
 
-// processorTime returns the processor time used by a process and its ended children, or 0 if there
-// is no such process.
-func processorTime(pid int) time.Duration {
+// cpuTime returns the CPU time of a process and its exited children, or 0 if there is no such process.
+func cpuTime(pid int) time.Duration {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	_, after, _ := strings.Cut(string(text), ") ") // after the name, which may contain anything
 	fields := strings.Fields(after)

@@ -17,40 +17,40 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 )
 
-// warmup is the time under load before a measurement. It is not a multiple of a burst's period, so
-// that no burst comes just when the measurement begins or ends.
+// warmup is the time under load before a measurement. It is not a multiple of a burst's period, so that no burst
+// coincides with the start or end of the measurement.
 const warmup = 7500 * time.Millisecond
 
-// straggle is how long after a measurement late executions still count. Others are missed.
-const straggle = 20 * time.Second
+// gracePeriod is how long after a measurement late executions still count. Later ones are missed.
+const gracePeriod = 20 * time.Second
 
 func (b *Bench) lateness(ctx context.Context, r *Result) error {
-	return b.load(ctx, r, ticking{jobs: 100, period: time.Second, spread: true})
+	return b.load(ctx, r, periodicLoad{jobs: 100, period: time.Second, spread: true})
 }
 
 func (b *Bench) executions(ctx context.Context, r *Result) error {
 	return b.eachRate([]int{100, 1_000, 2_000}, func(rate int) error {
-		return b.load(ctx, r, ticking{jobs: rate, period: time.Second, spread: true})
+		return b.load(ctx, r, periodicLoad{jobs: rate, period: time.Second, spread: true})
 	})
 }
 
 func (b *Bench) burst(ctx context.Context, r *Result) error {
-	return b.load(ctx, r, ticking{jobs: 1_000, period: 5 * time.Second})
+	return b.load(ctx, r, periodicLoad{jobs: 1_000, period: 5 * time.Second})
 }
 
 // load measures one load on a new cluster.
-func (b *Bench) load(ctx context.Context, r *Result, t ticking) error {
-	return b.within(ctx, func(c *cluster) error {
-		return c.under(ctx, &t, func() error {
-			row, err := c.loaded(ctx, t)
+func (b *Bench) load(ctx context.Context, r *Result, t periodicLoad) error {
+	return b.withCluster(ctx, func(c *cluster) error {
+		return c.underLoad(ctx, &t, func() error {
+			row, err := c.measureLoad(ctx, t)
 			r.Rows = append(r.Rows, row)
 			return err
 		})
 	})
 }
 
-// under starts a load, waits until it is warm, and calls do.
-func (c *cluster) under(ctx context.Context, t *ticking, do func() error) error {
+// underLoad starts a load, waits for the warmup, and calls do.
+func (c *cluster) underLoad(ctx context.Context, t *periodicLoad, do func() error) error {
 	s, err := c.bench.listen(ctx)
 	if err != nil {
 		return err
@@ -67,23 +67,23 @@ func (c *cluster) under(ctx context.Context, t *ticking, do func() error) error 
 	return do()
 }
 
-// firstDue returns the common start of jobs that are about to be written. By then all of them
-// exist, even if only five hundred can be written per second.
+// firstDue returns a common start time for jobs that are about to be written. It allows for a rate as low as 500
+// writes per second.
 func firstDue(jobs int) time.Time {
 	return time.Now().Add(time.Second + time.Duration(jobs)*time.Second/500).Truncate(time.Second)
 }
 
-func (t ticking) String() string {
+func (t periodicLoad) String() string {
 	if t.spread {
 		return fmt.Sprintf("%.0f due a second", float64(t.jobs)/t.period.Seconds())
 	}
 	return fmt.Sprintf("%d due every %v", t.jobs, t.period)
 }
 
-func (c *cluster) loaded(ctx context.Context, t ticking) (Row, error) {
+func (c *cluster) measureLoad(ctx context.Context, t periodicLoad) (Row, error) {
 	row := Row{At: t.String()}
 	leader := c.leaderURL(ctx)
-	before, from := c.spent(), time.Now()
+	before, from := c.cpuUsage(), time.Now()
 	var rss []float64
 	for end := from.Add(c.bench.opts.Duration); time.Now().Before(end); {
 		m, err := c.metrics(ctx, leader)
@@ -91,16 +91,16 @@ func (c *cluster) loaded(ctx context.Context, t ticking) (Row, error) {
 			return row, err
 		}
 		rss = append(rss, m["process_resident_memory_bytes"])
-		soFar := t.judge(from, time.Now().Add(-time.Second))
+		soFar := t.evaluate(from, time.Now().Add(-time.Second))
 		c.bench.opts.Say("%v: %.0f s, p50 %v, p99 %v, %d missing after a second", row.At, time.Since(from).Seconds(),
 			quantile(soFar.lateness, .5).Round(time.Millisecond), quantile(soFar.lateness, .99).Round(time.Millisecond), soFar.missed)
 		if sleep(ctx, min(5*time.Second, time.Until(end))) != nil {
 			break
 		}
 	}
-	to, after := time.Now(), c.spent()
-	reached := t.judge(from, to)
-	v := t.settle(ctx, from, to, straggle)
+	to, after := time.Now(), c.cpuUsage()
+	reached := t.evaluate(from, to)
+	v := t.settle(ctx, from, to, gracePeriod)
 	seconds := to.Sub(from).Seconds()
 	row.Figures = []Figure{
 		perSecond("executed", float64(len(reached.lateness))/seconds),
@@ -115,25 +115,25 @@ func (c *cluster) loaded(ctx context.Context, t ticking) (Row, error) {
 // failoverRate is the number of executions due per second during failovers.
 const failoverRate = 200
 
-// between is the time under load between the return of one leader and the end of the next.
-const between = 3 * time.Second
+// killPause is the time under load between the restart of one leader and the kill of the next.
+const killPause = 3 * time.Second
 
 func (b *Bench) failover(ctx context.Context, r *Result) error {
-	return b.leadersEnd(ctx, r, "kill -9", func(_ context.Context, leader *live.Member) error {
+	return b.stopLeaders(ctx, r, "kill -9", func(_ context.Context, leader *live.Member) error {
 		leader.Kill()
 		return nil
 	})
 }
 
 func (b *Bench) graceful(ctx context.Context, r *Result) error {
-	return b.leadersEnd(ctx, r, "SIGTERM", func(ctx context.Context, leader *live.Member) error { return leader.Stop(ctx) })
+	return b.stopLeaders(ctx, r, "SIGTERM", func(ctx context.Context, leader *live.Member) error { return leader.Stop(ctx) })
 }
 
-// leadersEnd ends one leader after the other, and restarts each.
-func (b *Bench) leadersEnd(ctx context.Context, r *Result, how string, end func(context.Context, *live.Member) error) error {
-	return b.within(ctx, func(c *cluster) error {
-		t := ticking{jobs: failoverRate, period: time.Second, spread: true}
-		return c.under(ctx, &t, func() error {
+// stopLeaders stops one leader after another, and restarts each.
+func (b *Bench) stopLeaders(ctx context.Context, r *Result, how string, end func(context.Context, *live.Member) error) error {
+	return b.withCluster(ctx, func(c *cluster) error {
+		t := periodicLoad{jobs: failoverRate, period: time.Second, spread: true}
+		return c.underLoad(ctx, &t, func() error {
 			if _, _, err := c.put(ctx, t.jobs, t.jobs+b.opts.Idle, idle); err != nil {
 				return err
 			}
@@ -141,7 +141,7 @@ func (b *Bench) leadersEnd(ctx context.Context, r *Result, how string, end func(
 			var gaps, waits []time.Duration
 			var failed error
 			for n := range b.opts.Kills {
-				gap, wait, err := c.leaderEnds(ctx, t, end)
+				gap, wait, err := c.stopLeader(ctx, t, end)
 				if err != nil {
 					failed = err
 					break
@@ -150,14 +150,14 @@ func (b *Bench) leadersEnd(ctx context.Context, r *Result, how string, end func(
 				gaps, waits = append(gaps, gap), append(waits, wait)
 			}
 			to := time.Now().Add(-time.Second)
-			v := t.settle(ctx, from, to, lostAfter+straggle)
+			v := t.settle(ctx, from, to, lostAfter+gracePeriod)
 			slices.Sort(gaps)
 			slices.Sort(waits)
 			r.add(fmt.Sprintf("%s of %d leaders, %d due a second, %d idle jobs", how, len(gaps), failoverRate, b.opts.Idle),
 				millis("gap p50", quantile(gaps, .5)), millis("gap worst", quantile(gaps, 1)),
 				millis("latest p50", quantile(waits, .5)), millis("latest worst", quantile(waits, 1)),
 				count("due", v.due), count("lost", v.missed), count("doubled", t.sink.doubled()), Figure{"for", to.Sub(from).Seconds(), "s"})
-			r.note("gap: from the signal to the first call that was due after it; latest: the longest that a call due in the %v after the signal was late", aftermath)
+			r.note("gap: from the signal to the first call that was due after it; latest: the worst lateness of calls due in the %v after the signal", aftermath)
 			if v.missed > 0 || t.sink.doubled() > 0 {
 				failed = errors.Join(failed, c.keepRecordings(r))
 			}
@@ -166,13 +166,13 @@ func (b *Bench) leadersEnd(ctx context.Context, r *Result, how string, end func(
 	})
 }
 
-// lostAfter is the agent's default time until a silent attempt is lost.
+// lostAfter is the agent's default time until a silent attempt counts as lost.
 const lostAfter = 30 * time.Second
 
-// aftermath is how long after the end of a leader lateness is attributed to it.
+// aftermath is how long after a leader stops lateness is attributed to that.
 const aftermath = 5 * time.Second
 
-func (c *cluster) leaderEnds(ctx context.Context, t ticking, end func(context.Context, *live.Member) error) (gap, wait time.Duration, err error) {
+func (c *cluster) stopLeader(ctx context.Context, t periodicLoad, end func(context.Context, *live.Member) error) (gap, wait time.Duration, err error) {
 	leader, err := c.live.Ready(ctx)
 	if err != nil {
 		return 0, 0, err
@@ -184,14 +184,14 @@ func (c *cluster) leaderEnds(ctx context.Context, t ticking, end func(context.Co
 	if err := sleep(ctx, time.Until(signal.Add(aftermath))); err != nil {
 		return 0, 0, err
 	}
-	v := t.settle(ctx, signal, signal.Add(aftermath-time.Second), patience)
+	v := t.settle(ctx, signal, signal.Add(aftermath-time.Second), stepTimeout)
 	if v.missed == v.due {
-		return 0, 0, fmt.Errorf("nothing was executed in %v after the end of the leader", time.Since(signal))
+		return 0, 0, fmt.Errorf("nothing was executed within %v after the leader stopped", time.Since(signal))
 	}
 	if _, err := c.up(ctx); err != nil {
 		return 0, 0, err
 	}
-	return v.first.Sub(signal), quantile(v.lateness, 1), sleep(ctx, between)
+	return v.first.Sub(signal), quantile(v.lateness, 1), sleep(ctx, killPause)
 }
 
 // idle returns a job that will not be due during a measurement.
@@ -201,13 +201,13 @@ func idle(int) job {
 
 // writes measures how fast jobs are written, in steps that show the effect of existing jobs.
 func (b *Bench) writes(ctx context.Context, r *Result) error {
-	return b.within(ctx, func(c *cluster) error {
+	return b.withCluster(ctx, func(c *cluster) error {
 		from := 0
 		for _, to := range []int{1_000, 10_000} {
 			b.opts.Say("writing jobs %d to %d with %d clients", from, to, b.opts.Clients)
-			before := c.spent()
+			before := c.cpuUsage()
 			took, all, err := c.put(ctx, from, to, idle)
-			after := c.spent()
+			after := c.cpuUsage()
 			if err != nil {
 				return err
 			}
@@ -225,8 +225,8 @@ func (b *Bench) writes(ctx context.Context, r *Result) error {
 // scale measures the cost of many idle jobs.
 func (b *Bench) scale(ctx context.Context, r *Result) error {
 	for _, jobs := range b.opts.Jobs {
-		err := b.within(ctx, func(c *cluster) error {
-			row, err := c.scaled(ctx, jobs)
+		err := b.withCluster(ctx, func(c *cluster) error {
+			row, err := c.measureScale(ctx, jobs)
 			r.Rows = append(r.Rows, row)
 			return err
 		})
@@ -237,16 +237,16 @@ func (b *Bench) scale(ctx context.Context, r *Result) error {
 	return nil
 }
 
-// looks is how often the time for a list is measured.
-const looks = 9
+// listSamples is how often each listing is timed.
+const listSamples = 9
 
-// read measures the time to receive a response with the given Content-Encoding.
-func (c *cluster) read(ctx context.Context, url, packing string) (time.Duration, error) {
+// read times a GET with the given Accept-Encoding.
+func (c *cluster) read(ctx context.Context, url, encoding string) (time.Duration, error) {
 	request, err := c.request(ctx, "GET", url, nil)
 	if err != nil {
 		return 0, err
 	}
-	request.Header.Set("Accept-Encoding", packing)
+	request.Header.Set("Accept-Encoding", encoding)
 	began := time.Now()
 	response, err := c.bench.http.Do(request)
 	if err != nil {
@@ -260,11 +260,11 @@ func (c *cluster) read(ctx context.Context, url, packing string) (time.Duration,
 	return time.Since(began), err
 }
 
-func (c *cluster) scaled(ctx context.Context, jobs int) (Row, error) {
+func (c *cluster) measureScale(ctx context.Context, jobs int) (Row, error) {
 	row := Row{At: fmt.Sprintf("%d jobs", jobs)}
 	say := c.bench.opts.Say
 	add := func(f Figure) { row.Figures = append(row.Figures, f) }
-	add(millis("first leader", c.begun))
+	add(millis("first leader", c.startup))
 	say("writing %d jobs", jobs)
 	_, took, err := c.put(ctx, 0, jobs, idle)
 	if err != nil {
@@ -278,13 +278,13 @@ func (c *cluster) scaled(ctx context.Context, jobs int) (Row, error) {
 		return row, err
 	}
 	add(mebibytes("leader as written", m["process_resident_memory_bytes"]))
-	for _, list := range []struct{ name, path, packing string }{
+	for _, list := range []struct{ name, path, encoding string }{
 		{"list all", "/v1/jobs", "identity"}, {"list all, packed", "/v1/jobs", "gzip"},
 		{"page of 100", "/v1/jobs?_start=0&_end=100", "gzip"}, {"late page of 100", fmt.Sprintf("/v1/jobs?_start=%d&_end=%d", jobs-100, jobs), "gzip"},
 	} {
-		took := make([]time.Duration, looks)
+		took := make([]time.Duration, listSamples)
 		for i := range took {
-			if took[i], err = c.read(ctx, leader+list.path, list.packing); err != nil {
+			if took[i], err = c.read(ctx, leader+list.path, list.encoding); err != nil {
 				return row, err
 			}
 		}
@@ -301,7 +301,7 @@ func (c *cluster) scaled(ctx context.Context, jobs int) (Row, error) {
 	}
 	add(millis("cold start", cold))
 	leader = c.leaderURL(ctx)
-	if err := c.ask(ctx, leader, "GET", "/debug/pprof/heap?gc=1", nil, nil); err != nil {
+	if err := c.call(ctx, leader, "GET", "/debug/pprof/heap?gc=1", nil, nil); err != nil {
 		return row, err
 	}
 	if m, err = c.metrics(ctx, leader); err != nil {
@@ -312,21 +312,21 @@ func (c *cluster) scaled(ctx context.Context, jobs int) (Row, error) {
 	return row, nil
 }
 
-// shell starts processes that do nothing, at growing rates.
+// shell starts processes that do nothing, at increasing rates.
 func (b *Bench) shell(ctx context.Context, r *Result) error {
 	return b.eachRate([]int{100, 200, 400, 800}, func(rate int) error {
-		return b.within(ctx, func(c *cluster) error {
-			row, err := c.shelled(ctx, rate)
+		return b.withCluster(ctx, func(c *cluster) error {
+			row, err := c.measureShell(ctx, rate)
 			r.Rows = append(r.Rows, row)
 			return err
 		})
 	})
 }
 
-func (c *cluster) shelled(ctx context.Context, rate int) (Row, error) {
+func (c *cluster) measureShell(ctx context.Context, rate int) (Row, error) {
 	row := Row{At: fmt.Sprintf("%d due a second", rate)}
-	c.bench.opts.Say("writing %d jobs that start true every second", rate)
-	t := ticking{jobs: rate, period: time.Second, spread: true, anchor: firstDue(rate)}
+	c.bench.opts.Say("writing %d jobs that run true every second", rate)
+	t := periodicLoad{jobs: rate, period: time.Second, spread: true, anchor: firstDue(rate)}
 	_, _, err := c.put(ctx, 0, rate, func(i int) job {
 		return job{
 			"schedule": "@every 1s", "starts_at": t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano),
@@ -339,18 +339,18 @@ func (c *cluster) shelled(ctx context.Context, rate int) (Row, error) {
 	if err := sleep(ctx, time.Until(t.anchor.Add(warmup))); err != nil {
 		return row, err
 	}
-	before, err := c.ended(ctx)
+	before, err := c.attemptCounts(ctx)
 	if err != nil {
 		return row, err
 	}
-	spentBefore := c.spent()
+	cpuBefore := c.cpuUsage()
 	c.bench.opts.Say("%v for %v", row.At, c.bench.opts.Duration)
 	if err := sleep(ctx, c.bench.opts.Duration); err != nil {
 		return row, err
 	}
-	spentAfter := c.spent()
-	seconds := spentAfter.at.Sub(spentBefore.at).Seconds()
-	after, err := c.ended(ctx)
+	cpuAfter := c.cpuUsage()
+	seconds := cpuAfter.at.Sub(cpuBefore.at).Seconds()
+	after, err := c.attemptCounts(ctx)
 	if err != nil {
 		return row, err
 	}
@@ -358,14 +358,14 @@ func (c *cluster) shelled(ctx context.Context, rate int) (Row, error) {
 		perSecond("succeeded", (after.succeeded-before.succeeded)/seconds), count("others", int(after.others-before.others)),
 		{"mean lateness", (after.late - before.late) * 1000 / max(1, after.started-before.started), "ms"},
 	}
-	row.Figures = append(row.Figures, spentAfter.since(spentBefore)...)
+	row.Figures = append(row.Figures, cpuAfter.since(cpuBefore)...)
 	return row, nil
 }
 
-// ended counts the ended attempts of all members, and sums up their lateness.
-type ended struct{ succeeded, others, started, late float64 }
+// attemptCounts sums the finished attempts of all members, and their lateness.
+type attemptCounts struct{ succeeded, others, started, late float64 }
 
-func (c *cluster) ended(ctx context.Context) (e ended, err error) {
+func (c *cluster) attemptCounts(ctx context.Context) (e attemptCounts, err error) {
 	for _, m := range c.live.Members() {
 		metrics, err := c.metrics(ctx, m.URL())
 		if err != nil {
@@ -386,19 +386,19 @@ func (c *cluster) ended(ctx context.Context) (e ended, err error) {
 	return e, nil
 }
 
-// Two clusters take turns of this length, short enough that other load on this machine affects both
-// alike. Each turn begins with settle, until the load is steady and nothing is late from the pause.
+// The two clusters alternate in turns so short that other load on this machine affects both alike. Each turn is
+// preceded by settle, for the load to become steady after the pause.
 const (
 	turn   = 3 * time.Second
 	settle = 2 * time.Second
 )
 
-// recording measures the cost of recording, with two clusters under the same load, of which one records.
+// recording measures the cost of recording with two clusters under the same load, one of which records.
 func (b *Bench) recording(ctx context.Context, r *Result) error {
 	return b.eachRate([]int{100, 1_000}, func(rate int) error {
-		load := ticking{jobs: rate, period: time.Second, spread: true}
-		return b.with("recording", "0").worked(ctx, load, func(off *worker) error {
-			return b.worked(ctx, load, func(on *worker) error {
+		load := periodicLoad{jobs: rate, period: time.Second, spread: true}
+		return b.with("recording", "0").withWorker(ctx, load, func(off *worker) error {
+			return b.withWorker(ctx, load, func(on *worker) error {
 				pair := []*worker{off, on}
 				turns := max(1, int(b.opts.Duration/(turn+settle)))
 				for n := range turns {
@@ -408,11 +408,11 @@ func (b *Bench) recording(ctx context.Context, r *Result) error {
 						}
 					}
 					slices.Reverse(pair) // so that neither always follows the other
-					b.opts.Say("%v, turn %d of %d: %.0f µs an execution, %.0f when recorded", load, n+1, turns, off.each(), on.each())
+					b.opts.Say("%v, turn %d of %d: %.0f µs per execution, %.0f with recording", load, n+1, turns, off.perExecution(), on.perExecution())
 				}
-				r.add(load.String(), Figure{"an execution", off.each(), "µs"}, Figure{"recorded", on.each(), "µs"},
-					Figure{"more", 100 * (on.each()/off.each() - 1), "%"}, Figure{"recording", on.bytes / on.calls, "B/execution"},
-					Figure{"64 MB last", 64 << 20 / on.bytes * on.worked.Minutes(), "min"})
+				r.add(load.String(), Figure{"an execution", off.perExecution(), "µs"}, Figure{"recorded", on.perExecution(), "µs"},
+					Figure{"more", 100 * (on.perExecution()/off.perExecution() - 1), "%"}, Figure{"recording", on.bytes / on.calls, "B/execution"},
+					Figure{"64 MB last", 64 << 20 / on.bytes * on.elapsed.Minutes(), "min"})
 				return nil
 			})
 		})
@@ -427,31 +427,31 @@ func (b *Bench) with(key string, value any) *Bench {
 	return &other
 }
 
-// worker is a cluster that works in turns, with what it used during them.
+// worker is a cluster that runs in turns, with the resources that it used in them.
 type worker struct {
 	*cluster
-	turns  []time.Duration // processor time per execution, for each turn
-	calls  float64
-	bytes  float64 // recorded by its leader
-	worked time.Duration
+	turns   []time.Duration // CPU time per execution, for each turn
+	calls   float64
+	bytes   float64 // recorded by its leader
+	elapsed time.Duration
 }
 
-// each returns the processor time per execution in microseconds. It is the median of all turns,
-// because other load on this machine may affect some.
-func (w *worker) each() float64 {
+// perExecution returns the CPU time per execution in microseconds. It is the median of all turns, because other load
+// on this machine may affect some.
+func (w *worker) perExecution() float64 {
 	slices.Sort(w.turns)
 	n := len(w.turns)
 	return float64((w.turns[(n-1)/2] + w.turns[n/2]).Nanoseconds()) / 2000
 }
 
-// worked starts a cluster with a load, pauses its schedule, and calls do. Missed executions are
-// mostly dropped, because catching up after a pause would take half the processor time.
-func (b *Bench) worked(ctx context.Context, load ticking, do func(*worker) error) error {
-	return b.within(ctx, func(c *cluster) error {
-		if err := c.ask(ctx, c.leaderURL(ctx), "PUT", "/v1/cluster/config", map[string]string{"misfire_after": "1s"}, nil); err != nil {
+// withWorker starts a cluster with a load, pauses its schedule, and calls do. Most missed executions are dropped,
+// because catching up after a pause would take half the CPU time.
+func (b *Bench) withWorker(ctx context.Context, load periodicLoad, do func(*worker) error) error {
+	return b.withCluster(ctx, func(c *cluster) error {
+		if err := c.call(ctx, c.leaderURL(ctx), "PUT", "/v1/cluster/config", map[string]string{"misfire_after": "1s"}, nil); err != nil {
 			return err
 		}
-		return c.under(ctx, &load, func() error {
+		return c.underLoad(ctx, &load, func() error {
 			w := &worker{cluster: c}
 			if err := w.schedule(ctx, "pause"); err != nil {
 				return err
@@ -463,11 +463,11 @@ func (b *Bench) worked(ctx context.Context, load ticking, do func(*worker) error
 
 func (w *worker) schedule(ctx context.Context, what string) error {
 	return poll(ctx, func(ctx context.Context) error {
-		return w.ask(ctx, w.leaderURL(ctx), "POST", "/v1/schedule/"+what, nil, nil)
+		return w.call(ctx, w.leaderURL(ctx), "POST", "/v1/schedule/"+what, nil, nil)
 	})
 }
 
-// work does one turn, and measures it once the load is steady.
+// work runs one turn, and measures it once the load is steady.
 func (w *worker) work(ctx context.Context) error {
 	if err := w.schedule(ctx, "resume"); err != nil {
 		return err
@@ -477,18 +477,18 @@ func (w *worker) work(ctx context.Context) error {
 	}
 	leader := w.live.Leader(ctx)
 	if leader == nil {
-		return fmt.Errorf("nobody leads")
+		return fmt.Errorf("no leader")
 	}
-	first, err := w.ended(ctx)
+	first, err := w.attemptCounts(ctx)
 	if err != nil {
 		return err
 	}
-	before, size := w.spent(), recorded(leader)
+	before, size := w.cpuUsage(), recordingSize(leader)
 	if err := sleep(ctx, turn); err != nil {
 		return err
 	}
-	after := w.spent()
-	last, err := w.ended(ctx)
+	after := w.cpuUsage()
+	last, err := w.attemptCounts(ctx)
 	if err != nil {
 		return err
 	}
@@ -497,14 +497,14 @@ func (w *worker) work(ctx context.Context) error {
 		return fmt.Errorf("nothing ran for %v", turn)
 	}
 	w.turns = append(w.turns, time.Duration(float64(after.cluster-before.cluster)/calls))
-	w.worked += after.at.Sub(before.at)
+	w.elapsed += after.at.Sub(before.at)
 	w.calls += calls
-	w.bytes += float64(recorded(leader) - size)
+	w.bytes += float64(recordingSize(leader) - size)
 	return w.schedule(ctx, "pause")
 }
 
-// recorded returns the size of a member's recording in bytes.
-func recorded(m *live.Member) (size int64) {
+// recordingSize returns the size of a member's recording in bytes.
+func recordingSize(m *live.Member) (size int64) {
 	_ = filepath.WalkDir(m.Recording(), func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			if info, err := entry.Info(); err == nil {

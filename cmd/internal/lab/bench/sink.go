@@ -22,14 +22,14 @@ import (
 type sink struct {
 	url    string
 	server *http.Server
-	guess  func(r *http.Request, now time.Time) (dueTime, bool) // returns the due time of a call that does not name it; may be nil
+	guess  func(r *http.Request, now time.Time) (dueTime, bool) // infers the due time of a call that does not carry one; may be nil
 
-	mu    sync.Mutex
-	calls map[dueTime]arrival
-	more  int // repeated calls
+	mu         sync.Mutex
+	calls      map[dueTime]arrival
+	duplicates int // duplicate calls
 }
 
-// dueTime identifies something that must be executed once.
+// dueTime identifies one expected execution.
 type dueTime struct {
 	job string
 	due int64 // Unix nanoseconds
@@ -39,7 +39,7 @@ type dueTime struct {
 type arrival struct {
 	at      time.Time
 	attempt string
-	again   int // number of further calls
+	again   int // duplicate calls
 }
 
 // listen starts a sink. The caller must close it.
@@ -71,7 +71,7 @@ func (s *sink) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a, again := s.calls[key]; again {
-		s.more++
+		s.duplicates++
 		a.again++
 		s.calls[key] = a
 		return
@@ -79,21 +79,21 @@ func (s *sink) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	s.calls[key] = arrival{at: now, attempt: r.Header.Get("X-Orrery-Attempt")}
 }
 
-// verdict sums up what happened to some due times.
-type verdict struct {
+// tally summarizes what happened to a set of due times.
+type tally struct {
 	due, missed int
 	doubled     int
 	first       time.Time       // the earliest call
 	lateness    []time.Duration // of those that arrived, sorted
 }
 
-func (s *sink) judge(dues iter.Seq[dueTime]) (v verdict) {
+func (s *sink) evaluate(dues iter.Seq[dueTime]) (v tally) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key := range dues {
 		v.due++
-		a, came := s.calls[key]
-		if !came {
+		a, arrived := s.calls[key]
+		if !arrived {
 			v.missed++
 			continue
 		}
@@ -110,12 +110,12 @@ func (s *sink) judge(dues iter.Seq[dueTime]) (v verdict) {
 func (s *sink) doubled() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.more
+	return s.duplicates
 }
 
-// ticking is a load of jobs that call a sink once per period. They start together at the anchor, or
-// spread over the first period.
-type ticking struct {
+// periodicLoad is a set of jobs that call a sink once per period. They start together at the anchor, or spread over
+// the first period.
+type periodicLoad struct {
 	jobs   int
 	period time.Duration
 	spread bool
@@ -123,7 +123,7 @@ type ticking struct {
 	sink   *sink
 }
 
-func (t ticking) offset(i int) time.Duration {
+func (t periodicLoad) offset(i int) time.Duration {
 	if !t.spread {
 		return 0
 	}
@@ -131,7 +131,7 @@ func (t ticking) offset(i int) time.Duration {
 }
 
 // job returns the i-th job. It has one retry, in case its member loses the attempt.
-func (t ticking) job(i int) job {
+func (t periodicLoad) job(i int) job {
 	return job{
 		"schedule": "@every " + t.period.String(), "starts_at": t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano), "retries": 1,
 		"executor": "http", "executor_config": map[string]string{"method": "GET", "url": t.sink.url},
@@ -139,7 +139,7 @@ func (t ticking) job(i int) job {
 }
 
 // dues yields the due times in [from, to).
-func (t ticking) dues(from, to time.Time) iter.Seq[dueTime] {
+func (t periodicLoad) dues(from, to time.Time) iter.Seq[dueTime] {
 	return func(yield func(dueTime) bool) {
 		for i := range t.jobs {
 			first := t.anchor.Add(t.offset(i))
@@ -155,40 +155,39 @@ func (t ticking) dues(from, to time.Time) iter.Seq[dueTime] {
 	}
 }
 
-func (t ticking) judge(from, to time.Time) verdict { return t.sink.judge(t.dues(from, to)) }
+func (t periodicLoad) evaluate(from, to time.Time) tally { return t.sink.evaluate(t.dues(from, to)) }
 
-// settle waits until no call is missing, but no longer than patience.
-func (t ticking) settle(ctx context.Context, from, to time.Time, patience time.Duration) verdict {
-	for end := time.Now().Add(patience); ; {
-		v := t.judge(from, to)
+// settle waits until no call is missing, for at most timeout.
+func (t periodicLoad) settle(ctx context.Context, from, to time.Time, timeout time.Duration) tally {
+	for end := time.Now().Add(timeout); ; {
+		v := t.evaluate(from, to)
 		if v.missed == 0 || time.Now().After(end) || sleep(ctx, 100*time.Millisecond) != nil {
 			return v
 		}
 	}
 }
 
-// period is the number of seconds between two due times of a clockwork's job.
+// period is the number of seconds between two due times of a portableLoad job.
 const period = 10
 
-// clockwork is a load that works with both Orrery and Dkron: jobs that call a sink at fixed seconds
-// of each minute.
-type clockwork struct {
-	name string // of this run; the names of all jobs begin with it
-	jobs int
-	sink *sink
-	left time.Time // when the jobs expire if nobody removes them
+// portableLoad works with both Orrery and Dkron: its jobs call a sink at fixed seconds of each minute.
+type portableLoad struct {
+	name    string // prefix of all job names, unique to this run
+	jobs    int
+	sink    *sink
+	expires time.Time // when the jobs expire if nobody removes them
 }
 
-func newClockwork(rate int, s *sink) *clockwork {
-	w := &clockwork{name: fmt.Sprintf("chaos-%x", time.Now().UnixMilli()), jobs: rate * period, sink: s}
+func newPortableLoad(rate int, s *sink) *portableLoad {
+	w := &portableLoad{name: fmt.Sprintf("chaos-%x", time.Now().UnixMilli()), jobs: rate * period, sink: s}
 	s.guess = w.guess
 	return w
 }
 
-func (w *clockwork) job(i int) string { return fmt.Sprintf("%s-%04d", w.name, i) }
+func (w *portableLoad) job(i int) string { return fmt.Sprintf("%s-%04d", w.name, i) }
 
-// guess returns the due time of a call that does not name it: the last one of its job.
-func (w *clockwork) guess(r *http.Request, now time.Time) (key dueTime, ok bool) {
+// guess attributes a call without a due time to its job's latest due time.
+func (w *portableLoad) guess(r *http.Request, now time.Time) (key dueTime, ok bool) {
 	var i int
 	job := strings.TrimPrefix(r.URL.Path, "/")
 	if n, err := fmt.Sscanf(job, w.name+"-%d", &i); n != 1 || err != nil {
@@ -198,21 +197,20 @@ func (w *clockwork) guess(r *http.Request, now time.Time) (key dueTime, ok bool)
 	return dueTime{job, time.Unix(due, 0).UnixNano()}, true
 }
 
-// begin writes the jobs and waits until their calls arrive as expected, because a cluster that was
-// unhealthy before, or that cannot reach the sink, would prove nothing.
+// begin writes the jobs and waits until their calls arrive as expected. A cluster that is already unhealthy, or
+// cannot reach the sink, would prove nothing.
 //
-// Dkron runs a job on every member unless a tag limits the number of members. tag is one that all
-// members have.
-func (w *clockwork) begin(ctx context.Context, c *cluster, url, tag string, lasts time.Duration) error {
+// Dkron runs a job on every member unless a tag limits their number. tag is one that all members have.
+func (w *portableLoad) begin(ctx context.Context, c *cluster, url, tag string, lasts time.Duration) error {
 	tags := map[string]string{}
 	if key, value, ok := strings.Cut(tag, "="); ok {
 		tags[key] = value + ":1"
 	}
 	c.bench.opts.Say("writing %d jobs named %s-…, which call %s", w.jobs, w.name, w.sink.url)
-	w.left = time.Now().Add(lasts + 15*time.Minute)
+	w.expires = time.Now().Add(lasts + 15*time.Minute)
 	err := c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
-		return c.ask(ctx, url, "POST", "/v1/jobs", job{
-			"name": w.job(i), "schedule": fmt.Sprintf("%d/%d * * * * *", i%period, period), "retries": 1, "expires_at": w.left.UTC().Format(time.RFC3339),
+		return c.call(ctx, url, "POST", "/v1/jobs", job{
+			"name": w.job(i), "schedule": fmt.Sprintf("%d/%d * * * * *", i%period, period), "retries": 1, "expires_at": w.expires.UTC().Format(time.RFC3339),
 			"metadata": map[string]string{api.ScopeKey: w.name}, "tags": tags,
 			"executor": "http", "executor_config": map[string]string{"method": "GET", "url": w.sink.url + w.job(i)},
 		}, nil)
@@ -221,28 +219,28 @@ func (w *clockwork) begin(ctx context.Context, c *cluster, url, tag string, last
 		return err
 	}
 	written := time.Now()
-	if err := pollEvery(ctx, often, patience, func(context.Context) error { return w.flows(written) }); err != nil {
+	if err := pollEvery(ctx, pollInterval, stepTimeout, func(context.Context) error { return w.checkCalls(written) }); err != nil {
 		return fmt.Errorf("the calls of jobs do not reach %s, although nothing is broken yet: expected a healthy cluster whose members reach it, or --sink with another address of this machine: %w", w.sink.url, err)
 	}
 	return nil
 }
 
-// flows returns an error unless all calls of three recent seconds, all after since, have arrived.
-func (w *clockwork) flows(since time.Time) error {
+// checkCalls returns an error unless all calls due in a recent three-second window after since have arrived.
+func (w *portableLoad) checkCalls(since time.Time) error {
 	to := time.Now().Add(-time.Second)
 	from := to.Add(-3 * time.Second)
-	if v := w.judge([]span{{from, to}}); from.Before(since) || v.missed > 0 {
+	if v := w.evaluate([]span{{from, to}}); from.Before(since) || v.missed > 0 {
 		return fmt.Errorf("%d of %d calls arrived in the last seconds", v.due-v.missed, v.due)
 	}
 	return nil
 }
 
 // remove deletes the jobs, even after an interrupt.
-func (w *clockwork) remove(c *cluster, url string) error {
+func (w *portableLoad) remove(c *cluster, url string) error {
 	c.bench.opts.Say("deleting the jobs")
-	err := pollEvery(context.Background(), often, patience, func(ctx context.Context) error {
+	err := pollEvery(context.Background(), pollInterval, stepTimeout, func(ctx context.Context) error {
 		return c.clients(ctx, w.jobs, func(ctx context.Context, i int) error {
-			err := c.ask(ctx, url, "DELETE", "/v1/jobs/"+w.job(i), nil, nil)
+			err := c.call(ctx, url, "DELETE", "/v1/jobs/"+w.job(i), nil, nil)
 			if err != nil && strings.Contains(err.Error(), ": 404") {
 				return nil
 			}
@@ -250,16 +248,16 @@ func (w *clockwork) remove(c *cluster, url string) error {
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("jobs named %s-… remain, and expire at %s: %w", w.name, w.left.Format(time.TimeOnly), err)
+		return fmt.Errorf("jobs named %s-… remain, and expire at %s: %w", w.name, w.expires.Format(time.TimeOnly), err)
 	}
 	return nil
 }
 
-// span is a period of time, without its end.
+// span is a half-open time interval.
 type span struct{ from, to time.Time }
 
-// dues yields the due times within some periods.
-func (w *clockwork) dues(spans []span) iter.Seq[dueTime] {
+// dues yields the due times within spans.
+func (w *portableLoad) dues(spans []span) iter.Seq[dueTime] {
 	return func(yield func(dueTime) bool) {
 		for _, s := range spans {
 			for second := s.from.Add(time.Second - 1).Unix(); second < s.to.Unix(); second++ {
@@ -273,32 +271,32 @@ func (w *clockwork) dues(spans []span) iter.Seq[dueTime] {
 	}
 }
 
-func (w *clockwork) judge(spans []span) verdict { return w.sink.judge(w.dues(spans)) }
+func (w *portableLoad) evaluate(spans []span) tally { return w.sink.evaluate(w.dues(spans)) }
 
 // settle waits until no call is missing, or until the missing ones can no longer arrive.
-func (w *clockwork) settle(ctx context.Context, from, to time.Time, late time.Duration) {
+func (w *portableLoad) settle(ctx context.Context, from, to time.Time, late time.Duration) {
 	missing := errors.New("calls are missing")
-	_ = pollEvery(ctx, often, late, func(context.Context) error {
+	_ = pollEvery(ctx, pollInterval, late, func(context.Context) error {
 		if still := time.Now().Add(-late); still.After(from) {
 			from = still
 		}
-		if w.judge([]span{{from, to}}).missed > 0 {
+		if w.evaluate([]span{{from, to}}).missed > 0 {
 			return missing
 		}
 		return nil
 	})
 }
 
-func (w *clockwork) figures(spans []span) []Figure {
-	v := w.judge(spans)
+func (w *portableLoad) figures(spans []span) []Figure {
+	v := w.evaluate(spans)
 	return []Figure{
 		count("due", v.due), count("lost", v.missed), count("doubled", v.doubled), millis("gap", w.gap(spans)),
 		millis("late p50", quantile(v.lateness, .5)), millis("late p99", quantile(v.lateness, .99)), millis("latest", quantile(v.lateness, 1)),
 	}
 }
 
-// gap returns the longest time without a call among those that ended within some periods.
-func (w *clockwork) gap(spans []span) (longest time.Duration) {
+// gap returns the longest interval between two calls that ends within spans.
+func (w *portableLoad) gap(spans []span) (longest time.Duration) {
 	w.sink.mu.Lock()
 	defer w.sink.mu.Unlock()
 	calls := slices.SortedFunc(maps.Values(w.sink.calls), func(a, b arrival) int { return a.at.Compare(b.at) })

@@ -22,7 +22,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var patience = flag.Duration("patience", 2*time.Minute, "how long a page may take to do what a test waits for")
+var waitTimeout = flag.Duration("patience", 2*time.Minute, "how long a page may take to do what a test waits for")
 
 // Start starts a browser that ends with the test.
 func Start(t *testing.T) context.Context {
@@ -44,7 +44,7 @@ func Start(t *testing.T) context.Context {
 		}
 		return ctx
 	}
-	t.Skip("no chromium on PATH: pages are not looked at (Debian's package is called chromium)")
+	t.Skip("no chromium on PATH: skipping browser tests (Debian's package is called chromium)")
 	return nil
 }
 
@@ -54,12 +54,12 @@ type Tab struct {
 	Ctx context.Context
 
 	mu       sync.Mutex
-	troubles []string // errors on the console, and requests to others
-	fine     []string
+	troubles []string // console errors and requests to other origins
+	expected []string
 }
 
-// Open opens a tab with an address. The test fails if there are errors in the page, or if it sends
-// requests to addresses that do not begin with own.
+// Open opens address in a new tab. The test fails if the page has errors, or sends requests to URLs that do not start
+// with own.
 func Open(t *testing.T, browser context.Context, address, own string) *Tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser)
@@ -85,11 +85,11 @@ func Open(t *testing.T, browser context.Context, address, own string) *Tab {
 	return b
 }
 
-// Expect ignores errors that contain text, for those caused by the test itself.
+// Expect ignores errors that contain text, such as those that the test causes on purpose.
 func (b *Tab) Expect(text string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.fine = append(b.fine, text)
+	b.expected = append(b.expected, text)
 }
 
 // Troubles returns the errors in the page since the last call.
@@ -99,7 +99,7 @@ func (b *Tab) Troubles() (all []string) {
 	defer func() { b.troubles = nil }()
 next:
 	for _, trouble := range b.troubles {
-		for _, text := range b.fine {
+		for _, text := range b.expected {
 			if strings.Contains(trouble, text) {
 				continue next
 			}
@@ -148,9 +148,9 @@ func JS[T any](b *Tab, expression string) T {
 // Wait waits until a JavaScript condition is true.
 func (b *Tab) Wait(condition string) {
 	b.T.Helper()
-	if err := chromedp.Do(b.Ctx, chromedp.Poll[chromedp.Void](condition, chromedp.WithPollingTimeout(*patience))); err != nil {
+	if err := chromedp.Do(b.Ctx, chromedp.Poll[chromedp.Void](condition, chromedp.WithPollingTimeout(*waitTimeout))); err != nil {
 		text, _ := chromedp.Run(b.Ctx, chromedp.Evaluate[string](`document.body.innerText.slice(0, 3000)`))
-		b.T.Fatalf("%s does not become true: %v\nthe page says:\n%s\n%s", condition, err, text, strings.Join(b.Troubles(), "\n"))
+		b.T.Fatalf("%s did not become true: %v\npage text:\n%s\n%s", condition, err, text, strings.Join(b.Troubles(), "\n"))
 	}
 }
 
@@ -207,8 +207,8 @@ func (b *Tab) Picture(folder, name string) {
 	}
 }
 
-// named finds controls by their visible text, as people do: in the open dialog, or else on the
-// page. Hidden and disabled controls do not count.
+// named finds controls by their visible text, as users do: in the open dialog, or else on the page. Hidden and
+// disabled controls do not count.
 const named = `((kinds, name) => {
 	const dialogs = document.querySelectorAll("dialog[open]");
 	const within = dialogs[dialogs.length - 1] ?? document;

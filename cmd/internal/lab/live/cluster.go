@@ -32,13 +32,13 @@ type Options struct {
 	Programs Programs
 	Servers  int                          // m1, m2, …
 	Agents   int                          // after the servers
-	Dir      string                       // must be empty; "": a temporary folder, removed at the end
+	Dir      string                       // must be empty; "" means a temporary directory that Close removes
 	Tags     map[string]map[string]string // by member
-	Settings map[string]any               // keys of the configuration, for every member
-	Own      map[string]map[string]any    // keys of the configuration, by member
+	Settings map[string]any               // configuration keys for every member
+	Own      map[string]map[string]any    // configuration keys by member
 	Seed     uint64                       // for random events on the links
-	Direct   bool                         // without relays, which is faster, but links cannot fail
-	Disk     int64                        // size of each member's own disk in bytes, which needs root; 0: use this machine's disk
+	Direct   bool                         // no relays: faster, but links cannot fail
+	Disk     int64                        // size of a separate disk for each member in bytes, which needs root; 0 uses this machine's disk
 }
 
 // Cluster is a cluster on this machine. Its methods are safe for concurrent use; those of a Member are
@@ -49,7 +49,7 @@ type Cluster struct {
 	Ledger string // a file for jobs to write to
 
 	opts    Options
-	word    string // marks every process of the cluster in its environment
+	marker  string // in the environment of every process of the cluster
 	subnet  [2]byte
 	claim   net.Listener // reserves the subnet
 	members []*Member
@@ -74,7 +74,7 @@ func New(opts Options) (*Cluster, error) {
 	if entries, err := os.ReadDir(opts.Dir); opts.Dir != "" && err == nil && len(entries) > 0 {
 		return nil, fmt.Errorf("live cluster: %s is not empty", opts.Dir)
 	}
-	c := &Cluster{opts: opts, Dir: opts.Dir, Links: newLinks(opts.Seed), word: "orrery-live-" + word()}
+	c := &Cluster{opts: opts, Dir: opts.Dir, Links: newLinks(opts.Seed), marker: "orrery-live-" + hex.EncodeToString(randomBytes(6))}
 	if c.Dir == "" {
 		dir, err := os.MkdirTemp("", "orrery-live-")
 		if err != nil {
@@ -92,8 +92,6 @@ func New(opts Options) (*Cluster, error) {
 	}
 	return c, nil
 }
-
-func word() string { return hex.EncodeToString(randomBytes(6)) }
 
 // Rekey changes the cluster's secret. Running agents keep the previous one until they are restarted.
 func (c *Cluster) Rekey() {
@@ -128,7 +126,7 @@ func (c *Cluster) open() error {
 		c.members = append(c.members, m)
 	}
 	for _, m := range c.members {
-		if err := m.settle(); err != nil {
+		if err := m.setUp(); err != nil {
 			return err
 		}
 	}
@@ -157,7 +155,7 @@ func (c *Cluster) address(last int) string {
 // FreeAddress returns one of about ten unused addresses of the cluster.
 func (c *Cluster) FreeAddress(n int) string { return c.address(240 + n) }
 
-// reap waits for the end of its parent, kills all processes of the cluster and removes its folder. So even a
+// reap waits for its parent to exit, kills all processes of the cluster and removes its directory, so that even a
 // killed test leaves nothing behind.
 const reap = `cat >/dev/null
 for round in 1 2 3; do
@@ -173,7 +171,7 @@ func (c *Cluster) startReaper() error {
 	if c.temp {
 		kind = "temp"
 	}
-	c.reaper = exec.Command("sh", "-c", reap, c.word, c.Dir, kind)
+	c.reaper = exec.Command("sh", "-c", reap, c.marker, c.Dir, kind)
 	c.reaper.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // protect it from ^C
 	if _, err := c.reaper.StdinPipe(); err != nil {
 		return err
@@ -186,7 +184,7 @@ func (c *Cluster) Close() error {
 	var errs []error
 	c.once.Do(func() {
 		c.Links.HealAll() // so that nothing blocks on a cut
-		errs = append(errs, killMarked(c.word))
+		errs = append(errs, killMarked(c.marker))
 		for _, m := range c.machines() {
 			errs = append(errs, m.close())
 		}
@@ -199,7 +197,7 @@ func (c *Cluster) Close() error {
 		}
 		if c.reaper != nil && c.reaper.Process != nil {
 			c.reaper.Process.Kill()
-			c.reaper.Wait() // returns that it was killed
+			c.reaper.Wait() // the error only reports the kill
 		}
 	})
 	return errors.Join(errs...)
@@ -246,7 +244,7 @@ func (c *Cluster) Start() error {
 // Ready waits until all running members answer and agree on a leader, which it returns.
 func (c *Cluster) Ready(ctx context.Context) (leader *Member, err error) {
 	err = Poll(ctx, 20*time.Millisecond, func() error {
-		leader, err = c.agreed(ctx)
+		leader, err = c.agreedLeader(ctx)
 		return err
 	})
 	if err != nil {
@@ -255,8 +253,8 @@ func (c *Cluster) Ready(ctx context.Context) (leader *Member, err error) {
 	return leader, err
 }
 
-// agreed returns the leader if all running members name the same one.
-func (c *Cluster) agreed(ctx context.Context) (*Member, error) {
+// agreedLeader returns the leader if all running members name the same one.
+func (c *Cluster) agreedLeader(ctx context.Context) (*Member, error) {
 	name := ""
 	for _, m := range c.members {
 		if !m.Up() {
@@ -273,15 +271,15 @@ func (c *Cluster) agreed(ctx context.Context) (*Member, error) {
 			name = theirs
 		}
 		if name != theirs {
-			return nil, fmt.Errorf("%s is led by %q, others by %q", m.Name, theirs, name)
+			return nil, fmt.Errorf("%s follows %q, others follow %q", m.Name, theirs, name)
 		}
 	}
 	leader := c.Member(name)
 	if leader == nil {
-		return nil, errors.New("nobody leads")
+		return nil, errors.New("no leader")
 	}
 	if ok, err := leader.Leads(ctx); err != nil || !ok {
-		return nil, fmt.Errorf("%s does not say that it leads (%v)", name, err)
+		return nil, fmt.Errorf("%s does not confirm that it is the leader (%v)", name, err)
 	}
 	return leader, nil
 }
@@ -324,12 +322,12 @@ func (c *Cluster) Tail(lines int) string {
 			continue
 		}
 		all := strings.Split(strings.TrimSpace(string(text)), "\n")
-		fmt.Fprintf(&b, "%s, of %d lines:\n\t%s\n", filepath.Base(m.Dir), len(all), strings.Join(all[max(0, len(all)-lines):], "\n\t"))
+		fmt.Fprintf(&b, "%s (%d lines):\n\t%s\n", filepath.Base(m.Dir), len(all), strings.Join(all[max(0, len(all)-lines):], "\n\t"))
 	}
 	return b.String()
 }
 
-// Pairs returns all connections from some members to others.
+// Pairs returns all links from some members to others.
 func Pairs(from, to []string) []Pair {
 	var pairs []Pair
 	for _, f := range from {
@@ -351,8 +349,8 @@ func (c *Cluster) Names() []string {
 	return names
 }
 
-// whose returns the member whose agent has the other end of a connection.
-func (c *Cluster) whose(local, remote net.Addr) (string, bool) {
+// memberOfConn returns the member whose agent owns the other end of a connection.
+func (c *Cluster) memberOfConn(local, remote net.Addr) (string, bool) {
 	machines := c.machines()
 	pids := make([]int, 0, len(machines))
 	for _, m := range machines {
@@ -367,8 +365,8 @@ func (c *Cluster) whose(local, remote net.Addr) (string, bool) {
 	return "", false
 }
 
-// at returns the member with an address.
-func (c *Cluster) at(ip netip.Addr) (string, bool) {
+// memberAt returns the member with an address.
+func (c *Cluster) memberAt(ip netip.Addr) (string, bool) {
 	for _, m := range c.machines() {
 		if m.Address() == ip.String() {
 			return m.Name, true
@@ -393,10 +391,10 @@ type Final struct{ Err error }
 
 func (f Final) Error() string { return f.Err.Error() }
 
-// Poll calls ask repeatedly until it returns nil or a [Final] error, or ctx ends. It returns the last error.
-func Poll(ctx context.Context, every time.Duration, ask func() error) error {
+// Poll calls try until it returns nil or a [Final] error, or ctx is done. It returns the last error.
+func Poll(ctx context.Context, every time.Duration, try func() error) error {
 	for {
-		err := ask()
+		err := try()
 		var final Final
 		switch {
 		case err == nil:
@@ -420,8 +418,8 @@ func (c *Cluster) Bugs() map[string]string {
 	found := map[string]string{}
 	for _, m := range c.machines() {
 		logs, _ := filepath.Glob(filepath.Join(m.DataDir(), "supervisor", "*")) // the pattern is valid
-		beside, _ := filepath.Glob(filepath.Join(m.DataDir(), "supervisor", "*", "*"))
-		for _, file := range append(append(logs, beside...), m.LogFile()) {
+		nested, _ := filepath.Glob(filepath.Join(m.DataDir(), "supervisor", "*", "*"))
+		for _, file := range append(append(logs, nested...), m.LogFile()) {
 			if text, err := os.ReadFile(file); err == nil {
 				if bug := bugs.Find(text); bug != nil {
 					found[filepath.Base(m.Dir)] = string(bug)
@@ -432,10 +430,10 @@ func (c *Cluster) Bugs() map[string]string {
 	return found
 }
 
-// KeepRecordings saves what the members have recorded, whether or not they run, in a new file for sim
-// replay. The folder "" is the system's temporary one.
-func (c *Cluster) KeepRecordings(folder string) (path string, err error) {
-	f, err := os.CreateTemp(folder, "orrery-*.recording")
+// KeepRecordings saves the recordings of all members, running or not, in a new file in dir for sim replay. An empty
+// dir means the system's temporary directory.
+func (c *Cluster) KeepRecordings(dir string) (path string, err error) {
+	f, err := os.CreateTemp(dir, "orrery-*.recording")
 	if err != nil {
 		return "", err
 	}
@@ -470,10 +468,10 @@ func (c *Cluster) Namesake(m *Member) (*Member, error) {
 	other.number, other.Dir = MaxMembers+number, filepath.Join(c.Dir, fmt.Sprint("clone", number))
 	c.mu.Unlock()
 	if number > maxClones {
-		return nil, fmt.Errorf("another machine of the name %s: there are %d such machines already", m.Name, maxClones)
+		return nil, fmt.Errorf("another machine named %s: there are already %d clones", m.Name, maxClones)
 	}
-	if err := other.settle(); err != nil {
-		return nil, fmt.Errorf("another machine of the name %s: %w", m.Name, err)
+	if err := other.setUp(); err != nil {
+		return nil, fmt.Errorf("another machine named %s: %w", m.Name, err)
 	}
 	return other, nil
 }
@@ -495,8 +493,7 @@ func (c *Cluster) Clone(m *Member) (*Member, error) {
 	return clone, nil
 }
 
-// copyFiles copies the data files below a folder. It omits those of the supervisor, which belongs
-// to the original machine.
+// copyFiles copies a data directory. It omits the supervisor's files, which belong to the original machine.
 func copyFiles(from, to string) error {
 	return filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {

@@ -34,7 +34,7 @@ import (
 type Member struct {
 	Name   string
 	Server bool
-	Dir    string // contains everything that belongs to it
+	Dir    string // holds all of its files
 	Tags   map[string]string
 
 	cluster *Cluster
@@ -52,10 +52,10 @@ type Member struct {
 
 // life is one run of the agent.
 type life struct {
-	cmd   *exec.Cmd
-	asked atomic.Bool   // the end is intended
-	over  chan struct{} // closed when it has ended
-	end   error         // its result, once over is closed
+	cmd      *exec.Cmd
+	expected atomic.Bool   // the exit is intended
+	exited   chan struct{} // closed when it has exited
+	exitErr  error         // the exit status, once exited is closed
 }
 
 // Address returns the address on which the agent listens.
@@ -65,18 +65,18 @@ func (m *Member) Address() string {
 	return m.back()
 }
 
-func (m *Member) back() string { return m.cluster.address(m.number + moved*m.moves) }
+func (m *Member) back() string { return m.cluster.address(m.number + moveOffset*m.moves) }
 
-// moved is the distance between the old and the new address of a member that moves. Larger clusters
-// cannot move members, because addresses would collide.
-const moved = 16
+// moveOffset is the distance between the old and the new address of a member that moves. Clusters with more members
+// cannot move any, because addresses would collide.
+const moveOffset = 16
 
-// front returns the address that it advertises.
+// front returns the advertised address.
 func (m *Member) front() string {
 	if m.cluster.opts.Direct {
 		return m.back()
 	}
-	return m.cluster.address(128 + m.number + moved*m.moves)
+	return m.cluster.address(128 + m.number + moveOffset*m.moves)
 }
 
 // Advertised returns the address that other members use.
@@ -89,24 +89,24 @@ func (m *Member) Advertised() string {
 // URL returns the address of its API, without a trailing slash.
 func (m *Member) URL() string { return "http://" + net.JoinHostPort(m.Address(), httpPort) }
 
-// LogFile returns the log file of all its agents.
+// LogFile returns the log file that all runs of its agent share.
 func (m *Member) LogFile() string { return filepath.Join(m.Dir, "agent.log") }
 
-// Recording returns the folder of its recordings.
+// Recording returns its recording directory.
 func (m *Member) Recording() string { return filepath.Join(m.DataDir(), "recording") }
 
-// DataDir returns its data folder.
+// DataDir returns its data directory.
 func (m *Member) DataDir() string { return filepath.Join(m.Dir, "disk", "data") }
 
-// settle creates the member's folder, disk and relay.
-func (m *Member) settle() error {
+// setUp creates the member's directory, disk and relay.
+func (m *Member) setUp() error {
 	disk := filepath.Join(m.Dir, "disk")
 	if err := os.MkdirAll(disk, 0o700); err != nil {
 		return err
 	}
 	if size := m.cluster.opts.Disk; size > 0 {
 		if err := unix.Mount("tmpfs", disk, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", size)); err != nil {
-			return fmt.Errorf("a disk of %d bytes for %s, which only root can make: %w", size, m.Name, err)
+			return fmt.Errorf("mount a disk of %d bytes for %s (needs root): %w", size, m.Name, err)
 		}
 		m.mounted = true
 	}
@@ -120,7 +120,7 @@ func (m *Member) openRelay() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &relay{
 		to: m.Name, front: m.front(), back: m.back(), links: m.cluster.Links, ctx: ctx, cancel: cancel, conns: map[net.Conn]bool{},
-		who: m.cluster.whose, names: m.cluster.at, sender: m.cluster.socket,
+		dialer: m.cluster.memberOfConn, source: m.cluster.memberAt, sender: m.cluster.socket,
 	}
 	if err := r.listen(); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (m *Member) openRelay() error {
 
 func (m *Member) close() error {
 	if m.Up() {
-		<-m.now().over
+		<-m.current().exited
 	}
 	if m.relay != nil {
 		m.relay.close()
@@ -145,8 +145,8 @@ func (m *Member) close() error {
 	return nil
 }
 
-// now returns the latest life of the agent, or nil if it never ran.
-func (m *Member) now() *life {
+// current returns the latest life of the agent, or nil if it never ran.
+func (m *Member) current() *life {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.life
@@ -154,12 +154,12 @@ func (m *Member) now() *life {
 
 // Up reports whether the agent is running, even if paused.
 func (m *Member) Up() bool {
-	l := m.now()
+	l := m.current()
 	if l == nil {
 		return false
 	}
 	select {
-	case <-l.over:
+	case <-l.exited:
 		return false
 	default:
 		return true
@@ -186,20 +186,20 @@ func (m *Member) PID() int {
 	if !m.Up() {
 		return 0
 	}
-	return m.now().cmd.Process.Pid
+	return m.current().cmd.Process.Pid
 }
 
-// Died returns an error if the agent ended without being asked to.
+// Died returns an error if the agent exited unexpectedly.
 func (m *Member) Died() error {
-	l := m.now()
-	if l == nil || m.Up() || l.asked.Load() {
+	l := m.current()
+	if l == nil || m.Up() || l.expected.Load() {
 		return nil
 	}
-	return fmt.Errorf("the agent of %s has ended: %w\n%s", m.Name, l.end, m.lastWords())
+	return fmt.Errorf("the agent of %s has exited: %w\n%s", m.Name, l.exitErr, m.logTail())
 }
 
-// lastWords returns the end of the log.
-func (m *Member) lastWords() string {
+// logTail returns the end of the log.
+func (m *Member) logTail() string {
 	text, _ := os.ReadFile(m.LogFile())
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	return "\t" + strings.Join(lines[max(0, len(lines)-10):], "\n\t")
@@ -257,27 +257,27 @@ func (m *Member) Start(args ...string) error {
 	}
 	cmd := exec.Command(m.program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = m.Dir, log, log
-	cmd.Env = append(environ(), "LIVE_MEMBER="+m.word(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash") // otherwise only root could read the environment
+	cmd.Env = append(environ(), "LIVE_MEMBER="+m.marker(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash") // otherwise only root could read the environment
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := forker().start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", m.Name, err)
 	}
-	l := &life{cmd: cmd, over: make(chan struct{})}
+	l := &life{cmd: cmd, exited: make(chan struct{})}
 	go func() {
-		defer close(l.over)
-		l.end = cmd.Wait()
+		defer close(l.exited)
+		l.exitErr = cmd.Wait()
 	}()
 	m.mu.Lock()
 	m.life, m.paused = l, false
 	m.mu.Unlock()
-	m.cluster.Links.Mend(m.darkness())
+	m.cluster.Links.EndFault(m.powerCut())
 	return nil
 }
 
-// word returns the text that marks the machine's processes in their environment.
-func (m *Member) word() string { return m.cluster.word + "/" + filepath.Base(m.Dir) + "/" }
+// marker returns the string that marks the machine's processes in their environment.
+func (m *Member) marker() string { return m.cluster.marker + "/" + filepath.Base(m.Dir) + "/" }
 
-// environ returns this process's environment without the configuration of agents.
+// environ returns this process's environment without agent settings.
 func environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(s string) bool {
 		return strings.HasPrefix(s, "ORRERY_") || strings.HasPrefix(s, "DKRON_") || strings.HasPrefix(s, "GOCOVERDIR=")
@@ -287,46 +287,46 @@ func environ() []string {
 // Kill kills the agent. Its supervisor and jobs keep running.
 func (m *Member) Kill() { m.signal(syscall.SIGKILL) }
 
-// Stop shuts the agent down and waits for its end.
+// Stop shuts the agent down and waits for it to exit.
 func (m *Member) Stop(ctx context.Context) error {
 	l := m.signal(syscall.SIGTERM)
 	if l == nil {
 		return nil
 	}
 	select {
-	case <-l.over:
-		return l.end
+	case <-l.exited:
+		return l.exitErr
 	case <-ctx.Done():
-		return fmt.Errorf("%s has not ended after SIGTERM: %w", m.Name, context.Cause(ctx))
+		return fmt.Errorf("%s has not exited after SIGTERM: %w", m.Name, context.Cause(ctx))
 	}
 }
 
-// Leave makes the agent leave the cluster and waits for its end.
+// Leave makes the agent leave the cluster and waits for it to exit.
 func (m *Member) Leave(ctx context.Context) error {
-	l := m.now()
-	l.asked.Store(true)
+	l := m.current()
+	l.expected.Store(true)
 	if err := m.Call(ctx, "POST", "/v1/leave", nil, nil); err != nil {
 		return err
 	}
 	select {
-	case <-l.over:
-		return l.end
+	case <-l.exited:
+		return l.exitErr
 	case <-ctx.Done():
-		return fmt.Errorf("%s has not ended after it was asked to leave: %w", m.Name, context.Cause(ctx))
+		return fmt.Errorf("%s has not exited after it was asked to leave: %w", m.Name, context.Cause(ctx))
 	}
 }
 
-// signal sends the agent a signal that ends it. After SIGKILL it waits for the end. It returns nil
-// if the agent was not running.
+// signal sends the agent a terminating signal, and after SIGKILL waits for it to exit. It returns nil if the agent
+// was not running.
 func (m *Member) signal(s syscall.Signal) *life {
-	l := m.now()
+	l := m.current()
 	if l == nil || !m.Up() {
 		return nil
 	}
-	l.asked.Store(true)
+	l.expected.Store(true)
 	l.cmd.Process.Signal(s)
 	if s == syscall.SIGKILL {
-		<-l.over
+		<-l.exited
 	}
 	return l
 }
@@ -339,36 +339,36 @@ func (m *Member) setPaused(paused bool, s syscall.Signal) {
 	if !m.Up() {
 		return
 	}
-	m.now().cmd.Process.Signal(s)
+	m.current().cmd.Process.Signal(s)
 	m.mu.Lock()
 	m.paused = paused
 	m.mu.Unlock()
 }
 
-// PowerLoss kills all processes of the member, while its connections hang instead of being closed.
-// Unsynced writes are not lost, because the kernel survives.
+// PowerLoss kills all processes of the member, and lets its connections hang instead of closing them. Unsynced writes
+// are not lost, because the kernel survives.
 func (m *Member) PowerLoss() error {
-	if l := m.now(); l != nil {
-		l.asked.Store(true)
+	if l := m.current(); l != nil {
+		l.expected.Store(true)
 	}
 	others := m.cluster.Names()
-	m.cluster.Links.Cut(m.darkness(), append(Pairs([]string{m.Name}, others), Pairs(others, []string{m.Name})...)...)
-	if err := killMarked(m.word()); err != nil {
+	m.cluster.Links.Cut(m.powerCut(), append(Pairs([]string{m.Name}, others), Pairs(others, []string{m.Name})...)...)
+	if err := killMarked(m.marker()); err != nil {
 		return err
 	}
-	if l := m.now(); l != nil {
-		<-l.over
+	if l := m.current(); l != nil {
+		<-l.exited
 	}
 	return nil
 }
 
-// darkness returns the name of the cut that hides a machine without power from the others.
-func (m *Member) darkness() string { return "dark " + filepath.Base(m.Dir) }
+// powerCut returns the name of the cut that hides a powered-off machine from the others.
+func (m *Member) powerCut() string { return "dark " + filepath.Base(m.Dir) }
 
 // Processes returns the ids of the member's processes: agent, supervisor and jobs.
-func (m *Member) Processes() []int { return marked(m.word()) }
+func (m *Member) Processes() []int { return marked(m.marker()) }
 
-// Wipe removes the member's data. Its processes must have ended.
+// Wipe removes the member's data. Its processes must have exited.
 func (m *Member) Wipe() error {
 	if pids := m.Processes(); len(pids) > 0 {
 		return fmt.Errorf("wipe %s: its processes %v are still running", m.Name, pids)
@@ -381,8 +381,8 @@ func (m *Member) Move() error {
 	if m.Up() {
 		return fmt.Errorf("move %s: it is running", m.Name)
 	}
-	if len(m.cluster.members) > moved || m.moves == 5 {
-		return fmt.Errorf("move %s, which was moved %d times, in a cluster of %d: there are no more addresses", m.Name, m.moves, len(m.cluster.members))
+	if len(m.cluster.members) > moveOffset || m.moves == 5 {
+		return fmt.Errorf("move %s (moved %d times, %d members): out of addresses", m.Name, m.moves, len(m.cluster.members))
 	}
 	if m.relay != nil {
 		m.relay.close()
@@ -393,13 +393,13 @@ func (m *Member) Move() error {
 	return m.openRelay()
 }
 
-// Upgrade sets the program of the next agent.
+// Upgrade sets the executable for the agent's next start.
 func (m *Member) Upgrade(program string) { m.program = program }
 
-// FillDisk fills the member's disk until FreeDisk is called. The member must have its own disk.
+// FillDisk fills the member's disk until FreeDisk is called. It requires [Options.Disk].
 func (m *Member) FillDisk() error {
 	if !m.mounted {
-		return fmt.Errorf("fill the disk of %s: it has none of its own", m.Name)
+		return fmt.Errorf("fill the disk of %s: it has no separate disk", m.Name)
 	}
 	f, err := os.OpenFile(m.ballast(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
@@ -426,7 +426,7 @@ func (m *Member) FreeDisk() error {
 
 func (m *Member) ballast() string { return filepath.Join(m.Dir, "disk", "ballast") }
 
-// StatusError is an unsuccessful answer of the API.
+// StatusError is an unsuccessful API response.
 type StatusError struct {
 	Status int
 	Text   string
@@ -456,25 +456,25 @@ func (m *Member) CallWith(ctx context.Context, method, path string, header http.
 		}
 		header.Set("Content-Type", "application/json")
 	}
-	status, answered, text, err := m.Exchange(ctx, method, path, header, sent)
+	status, respHeader, text, err := m.Exchange(ctx, method, path, header, sent)
 	if err != nil {
-		return answered, err
+		return respHeader, err
 	}
 	if status/100 != 2 {
-		return answered, StatusError{status, strings.TrimSpace(string(text))}
+		return respHeader, StatusError{status, strings.TrimSpace(string(text))}
 	}
 	if answer == nil {
-		return answered, nil
+		return respHeader, nil
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		return answered, fmt.Errorf("%s %s: %w", method, path, err)
+		return respHeader, fmt.Errorf("%s %s: %w", method, path, err)
 	}
-	return answered, nil
+	return respHeader, nil
 }
 
 // Exchange sends a raw request to the member's API and returns the response. After an
 // error, the result is unknown.
-func (m *Member) Exchange(ctx context.Context, method, path string, header http.Header, body []byte) (status int, answered http.Header, text []byte, err error) {
+func (m *Member) Exchange(ctx context.Context, method, path string, header http.Header, body []byte) (status int, respHeader http.Header, text []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, method, m.URL()+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, nil, err

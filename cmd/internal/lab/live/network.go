@@ -12,12 +12,12 @@ import (
 	"time"
 )
 
-// Pair is the connection from one member to another.
+// Pair is the link from one member to another.
 type Pair struct{ From, To string }
 
 // Noise is a random disturbance. Drop, Duplicate and Corrupt are in parts per million.
 type Noise struct {
-	Drop      uint32 // a gossip packet is lost; data of a stream is delayed by resend
+	Drop      uint32 // a gossip packet is lost; stream data is delayed by retransmitDelay
 	Duplicate uint32 // a packet arrives twice; no effect on streams
 	Corrupt   uint32 // a bit flips
 	Delay     Span
@@ -26,19 +26,18 @@ type Noise struct {
 // Span is a range from which a duration is drawn.
 type Span struct{ Lo, Hi time.Duration }
 
-// resend is how long a stream takes to notice a loss and send the data again: the minimum time-out of Linux.
-const resend = 200 * time.Millisecond
+// retransmitDelay is how long a stream takes to resend lost data: Linux's minimum retransmission timeout.
+const retransmitDelay = 200 * time.Millisecond
 
-// Links is the network between the members, with its faults. All messages between members
-// pass through relays, which ask Links what happens to each piece.
+// Links is the network between the members, with its faults. All traffic between members passes through relays, which
+// ask Links what happens to each chunk.
 //
-// It works above TCP: data lost from a stream arrives later, and with a cut, existing
-// connections hang and new ones cannot be made.
+// It works above TCP: lost stream data arrives late, and during a cut existing connections hang and new ones cannot be made.
 type Links struct {
 	mu      sync.Mutex
 	faults  map[string]*linkFault
 	chance  *rand.Rand
-	changed chan struct{} // closed and replaced whenever a fault begins or ends
+	changed chan struct{} // closed and replaced whenever a fault starts or ends
 }
 
 type linkFault struct {
@@ -52,28 +51,28 @@ func newLinks(seed uint64) *Links {
 	return &Links{faults: map[string]*linkFault{}, chance: rand.New(rand.NewPCG(seed, 1)), changed: make(chan struct{})}
 }
 
-// Cut blocks the pairs until Mend is called with the same name.
+// Cut blocks the pairs until EndFault is called with the same name.
 func (l *Links) Cut(name string, pairs ...Pair) { l.put(name, &linkFault{cut: true, pairs: pairs}) }
 
-// Clog holds everything on the pairs until Mend is called with the same name, which releases it at once.
+// Clog holds all traffic on the pairs until EndFault is called with the same name, which releases it in one burst.
 func (l *Links) Clog(name string, pairs ...Pair) {
 	l.put(name, &linkFault{cut: true, held: true, pairs: pairs})
 }
 
-// Disturb adds noise to the pairs until Mend is called with the same name.
+// Disturb adds noise to the pairs until EndFault is called with the same name.
 func (l *Links) Disturb(name string, noise Noise, pairs ...Pair) {
 	l.put(name, &linkFault{noise: noise, pairs: pairs})
 }
 
-// Mend ends the fault called name, if there is one.
-func (l *Links) Mend(name string) { l.put(name, nil) }
+// EndFault ends the fault called name, if there is one.
+func (l *Links) EndFault(name string) { l.put(name, nil) }
 
 // HealAll ends every fault.
 func (l *Links) HealAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.faults)
-	l.announce()
+	l.broadcast()
 }
 
 // Heal ends every fault on the pairs. Other pairs are not affected.
@@ -83,7 +82,7 @@ func (l *Links) Heal(pairs ...Pair) {
 	for _, f := range l.faults {
 		f.pairs = slices.DeleteFunc(slices.Clone(f.pairs), func(p Pair) bool { return slices.Contains(pairs, p) })
 	}
-	l.announce()
+	l.broadcast()
 }
 
 func (l *Links) put(name string, f *linkFault) {
@@ -94,16 +93,16 @@ func (l *Links) put(name string, f *linkFault) {
 	} else {
 		l.faults[name] = f
 	}
-	l.announce()
+	l.broadcast()
 }
 
-// announce wakes everyone waiting for a change.
-func (l *Links) announce() {
+// broadcast wakes all waiters for a change.
+func (l *Links) broadcast() {
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
 
-// open reports whether a pair is not cut. If it is cut, changed is closed when the answer may be different.
+// open reports whether a pair is not cut. If it is cut, changed is closed when that may have changed.
 func (l *Links) open(p Pair) (ok bool, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,13 +114,13 @@ func (l *Links) open(p Pair) (ok bool, changed <-chan struct{}) {
 	return true, nil
 }
 
-// fate is what happens to a piece of data.
+// fate is what happens to a chunk of data.
 type fate struct {
 	lost, doubled, damaged bool
 	delay                  time.Duration
 }
 
-// draw randomly decides the fate of a piece, not considering cuts.
+// draw randomly decides the fate of a chunk, ignoring cuts.
 func (l *Links) draw(p Pair) fate {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,8 +139,8 @@ func (l *Links) draw(p Pair) fate {
 
 func (l *Links) happens(ppm uint32) bool { return l.chance.Uint32N(1_000_000) < ppm }
 
-// barred returns the effect of cuts on a packet: it is lost, or it must wait until changed is closed.
-func (l *Links) barred(p Pair) (lost bool, changed <-chan struct{}) {
+// blocked returns the effect of cuts on a packet: it is lost, or it must wait until changed is closed.
+func (l *Links) blocked(p Pair) (lost bool, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, f := range l.faults {
@@ -156,15 +155,15 @@ func (l *Links) barred(p Pair) (lost bool, changed <-chan struct{}) {
 	return false, changed
 }
 
-// relay listens at the address that a member advertises, and forwards what others send there, as
-// far as the links allow. So network faults need no support in the agent.
+// A relay listens at a member's advertised address and forwards traffic to the member as far as the links allow, so
+// network faults need no support in the agent.
 type relay struct {
 	to     string // the member
-	front  string // the address that it advertises
+	front  string // the advertised address
 	back   string // where the member listens
 	links  *Links
-	who    func(net.Addr, net.Addr) (member string, ok bool) // returns the member that opened a connection
-	names  func(netip.Addr) (member string, ok bool)         // returns the sender of a packet
+	dialer func(net.Addr, net.Addr) (member string, ok bool) // returns the member that opened a connection
+	source func(netip.Addr) (member string, ok bool)         // returns the sender of a packet
 	sender func(member string) net.PacketConn                // returns the socket at a member's advertised address
 
 	ctx     context.Context
@@ -203,7 +202,7 @@ func (r *relay) listen() error {
 	return nil
 }
 
-// start begins to forward.
+// start starts forwarding.
 func (r *relay) start() {
 	for i, l := range r.streams {
 		port := []string{gossipPort, rpcPort}[i]
@@ -229,8 +228,8 @@ func (r *relay) close() {
 	r.running.Wait()
 }
 
-// keep registers a connection to be closed with the relay; drop closes it earlier.
-func (r *relay) keep(c net.Conn) {
+// track registers a connection to be closed with the relay; drop closes it earlier.
+func (r *relay) track(c net.Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ctx.Err() != nil {
@@ -254,7 +253,7 @@ func (r *relay) accept(l net.Listener, target string) {
 			if r.ctx.Err() != nil {
 				return
 			}
-			time.Sleep(10 * time.Millisecond) // out of files, until other connections are closed
+			time.Sleep(10 * time.Millisecond) // out of file descriptors until other connections close
 			continue
 		}
 		r.running.Go(func() { r.connect(c, target) })
@@ -263,14 +262,14 @@ func (r *relay) accept(l net.Listener, target string) {
 
 // connect connects a caller to the member, once no cut prevents it.
 func (r *relay) connect(c net.Conn, target string) {
-	r.keep(c)
+	r.track(c)
 	defer r.drop(c)
-	from, ok := r.who(c.RemoteAddr(), c.LocalAddr())
+	from, ok := r.dialer(c.RemoteAddr(), c.LocalAddr())
 	if !ok {
-		return // the caller has ended
+		return // the caller has exited
 	}
 	there, back := Pair{from, r.to}, Pair{r.to, from}
-	if !r.pass(there) || !r.pass(back) {
+	if !r.waitOpen(there) || !r.waitOpen(back) {
 		return
 	}
 	d := net.Dialer{Timeout: 5 * time.Second}
@@ -278,7 +277,7 @@ func (r *relay) connect(c net.Conn, target string) {
 	if err != nil {
 		return
 	}
-	r.keep(t)
+	r.track(t)
 	defer r.drop(t)
 	var both sync.WaitGroup
 	both.Go(func() { r.pump(there, t, c) })
@@ -286,8 +285,8 @@ func (r *relay) connect(c net.Conn, target string) {
 	both.Wait()
 }
 
-// pass waits until a pair is open. It returns false if the relay is closed first.
-func (r *relay) pass(p Pair) bool {
+// waitOpen waits until a pair is open. It returns false if the relay is closed first.
+func (r *relay) waitOpen(p Pair) bool {
 	for {
 		open, changed := r.links.open(p)
 		if open {
@@ -301,19 +300,19 @@ func (r *relay) pass(p Pair) bool {
 	}
 }
 
-// piece is data of a stream, with the earliest time to forward it.
-type piece struct {
+// chunk is stream data, with the earliest time to forward it.
+type chunk struct {
 	bytes []byte
 	at    time.Time
 }
 
-// pieces limits the data in transit on a stream to about what a socket would buffer.
-const pieces = 64
+// maxChunks limits the data in transit on a stream to about what a socket would buffer.
+const maxChunks = 64
 
 // pump forwards one direction of a stream, in order, until either end closes it.
 func (r *relay) pump(p Pair, to, from net.Conn) {
-	queue := make(chan piece, pieces)
-	over := make(chan struct{}) // the other end accepts no more data
+	queue := make(chan chunk, maxChunks)
+	closed := make(chan struct{}) // the other end accepts no more data
 	var reader sync.WaitGroup
 	reader.Go(func() {
 		defer close(queue)
@@ -323,15 +322,15 @@ func (r *relay) pump(p Pair, to, from net.Conn) {
 			if n > 0 {
 				f := r.links.draw(p)
 				if f.lost {
-					f.delay += resend
+					f.delay += retransmitDelay
 				}
 				b := slices.Clone(buf[:n])
 				if f.damaged {
 					b[n/2] ^= 0x10
 				}
 				select {
-				case queue <- piece{b, time.Now().Add(f.delay)}:
-				case <-over:
+				case queue <- chunk{b, time.Now().Add(f.delay)}:
+				case <-closed:
 					return
 				}
 			}
@@ -341,12 +340,12 @@ func (r *relay) pump(p Pair, to, from net.Conn) {
 		}
 	})
 	defer func() {
-		close(over)
+		close(closed)
 		from.SetReadDeadline(time.Now()) // stops the reader
 		reader.Wait()
 	}()
 	for x := range queue {
-		if !r.wait(x.at) || !r.pass(p) {
+		if !r.wait(x.at) || !r.waitOpen(p) {
 			return
 		}
 		if _, err := to.Write(x.bytes); err != nil {
@@ -354,7 +353,7 @@ func (r *relay) pump(p Pair, to, from net.Conn) {
 			return
 		}
 	}
-	if !r.pass(p) {
+	if !r.waitOpen(p) {
 		return
 	}
 	if half, ok := to.(interface{ CloseWrite() error }); ok {
@@ -379,7 +378,7 @@ func (r *relay) wait(until time.Time) bool {
 func (r *relay) receive() {
 	target, err := net.ResolveUDPAddr("udp", net.JoinHostPort(r.back, gossipPort))
 	if err != nil {
-		panic("live: " + err.Error()) // the address is our own
+		panic("live: " + err.Error()) // unreachable: the address is ours
 	}
 	buf := make([]byte, 64<<10)
 	for {
@@ -390,7 +389,7 @@ func (r *relay) receive() {
 		if err != nil {
 			continue // the kernel reports that an earlier packet did not reach the member
 		}
-		from, ok := r.names(addr.(*net.UDPAddr).AddrPort().Addr().Unmap())
+		from, ok := r.source(addr.(*net.UDPAddr).AddrPort().Addr().Unmap())
 		if !ok {
 			continue
 		}
@@ -413,14 +412,14 @@ func (r *relay) receive() {
 
 // packet forwards a packet, from the address that its sender advertises.
 func (r *relay) packet(p Pair, b []byte, target net.Addr) {
-	lost, changed := r.links.barred(p)
+	lost, changed := r.links.blocked(p)
 	for !lost && changed != nil {
 		select {
 		case <-changed:
 		case <-r.ctx.Done():
 			return
 		}
-		lost, changed = r.links.barred(p)
+		lost, changed = r.links.blocked(p)
 	}
 	if from := r.sender(p.From); !lost && from != nil {
 		from.WriteTo(b, target)

@@ -41,8 +41,8 @@ func newStreet(t *testing.T) *street {
 		ctx, cancel := context.WithCancel(context.Background())
 		r := &relay{
 			to: name, front: subnet.address(100 + i), back: subnet.address(i), links: s.links, ctx: ctx, cancel: cancel, conns: map[net.Conn]bool{},
-			who:   func(net.Addr, net.Addr) (string, bool) { return "a", true },
-			names: member,
+			dialer: func(net.Addr, net.Addr) (string, bool) { return "a", true },
+			source: member,
 			sender: func(name string) net.PacketConn { // asked when a packet's fate is known
 				if name == "a" {
 					s.decided.Add(1)
@@ -138,7 +138,7 @@ func TestAStreamSurvivesACut(t *testing.T) {
 		if says(t, c, "two", 200*time.Millisecond) {
 			t.Errorf("%s: an echo came across a cut", name)
 		}
-		s.links.Mend(name)
+		s.links.EndFault(name)
 		if !hears(c, "two", patience) {
 			t.Errorf("%s: what was sent during a cut never came", name)
 		}
@@ -207,10 +207,10 @@ func TestPacketsAreLostDoubledAndHeld(t *testing.T) {
 	if !settled(20) {
 		t.Errorf("%d packets came, want 20: each of the last five twice", s.echoed.Load())
 	}
-	s.links.Mend("x")
+	s.links.EndFault("x")
 	s.links.Clog("y", ab)
 	send(5)
-	s.links.Mend("y")
+	s.links.EndFault("y")
 	if !settled(25) {
 		t.Errorf("%d packets came after a clog, want 25", s.echoed.Load())
 	}
@@ -220,7 +220,7 @@ func TestPacketsAreLostDoubledAndHeld(t *testing.T) {
 		t.Errorf("the relay has decided over %d packets, want 30", s.decided.Load())
 	}
 	time.Sleep(50 * time.Millisecond) // for those that would come
-	s.links.Mend("z")
+	s.links.EndFault("z")
 	send(1)
 	if !settled(26) {
 		t.Errorf("%d packets came after a cut, want 26", s.echoed.Load())

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,17 +29,17 @@ import (
 // Build has the options for building the programs of a cluster.
 type Build struct {
 	Race    bool   // with the race detector
-	Version string // the version of the agent; "": unchanged
+	Version string // the agent's version; "" keeps the default
 }
 
-// Programs are the files that a cluster runs.
+// Programs are the executables that a cluster runs.
 type Programs struct {
 	Agent string // cmd/orrery
 	Job   string // cmd/internal/lab/live/job
 }
 
-// Make builds the programs from the sources that [source.Find] returns. Programs that are
-// up to date are not built again. Errors include the compiler's output.
+// Make builds the programs from the sources that [source.Find] returns, unless they are up to date. Errors include
+// the compiler's output.
 func (b Build) Make(ctx context.Context) (Programs, error) {
 	tree, err := source.Find(ctx)
 	if err != nil {
@@ -59,7 +60,7 @@ func (b Build) Make(ctx context.Context) (Programs, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return Programs{}, fmt.Errorf("build the agent: %w", err)
 	}
-	unlock, err := lock(filepath.Join(dir, "lock"))
+	unlock, err := source.Lock(filepath.Join(dir, "lock"))
 	if err != nil {
 		return Programs{}, fmt.Errorf("build the agent: %w", err)
 	}
@@ -78,65 +79,45 @@ func (b Build) Make(ctx context.Context) (Programs, error) {
 	return p, goBuild(ctx, tree.Root, p.Job, "./cmd/internal/lab/live/job", "-ldflags=-s -w")
 }
 
-func goBuild(ctx context.Context, dir, to, what string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "go", append(append([]string{"build"}, args...), "-o", to, what)...)
-	cmd.Dir = dir
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("go build %s: %w\n%s", what, err, strings.TrimSpace(said.String()))
-	}
-	return nil
+func goBuild(ctx context.Context, dir, to, pkg string, args ...string) error {
+	_, err := source.Go(ctx, dir, nil, slices.Concat([]string{"build"}, args, []string{"-o", to, pkg})...)
+	return err
 }
 
-// lock takes an exclusive lock on a file.
-func lock(path string) (unlock func(), err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
-		f.Close()
-		return nil, err
-	}
-	return func() { f.Close() }, nil
-}
+// The rest of this file starts, finds and kills processes with Linux-only mechanisms.
 
-// This file starts, finds and kills processes in ways that only Linux has.
-
-// parent starts processes that end together with this one. The kernel kills them when the thread
-// that started them ends, so a single thread starts all and never ends.
-type parent struct{ orders chan func() }
+// parent starts processes that die with this one. The kernel kills them when the thread that started them exits, so
+// one thread starts them all and never exits.
+type parent struct{ requests chan func() }
 
 var forker = sync.OnceValue(func() *parent {
-	p := &parent{orders: make(chan func())}
+	p := &parent{requests: make(chan func())}
 	go func() {
 		runtime.LockOSThread()
-		for order := range p.orders {
-			order()
+		for request := range p.requests {
+			request()
 		}
 	}()
 	return p
 })
 
-// start starts cmd, which will be killed when this process ends for any reason.
+// start starts cmd, which is killed when this process exits for any reason.
 func (p *parent) start(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	done := make(chan error)
-	p.orders <- func() { done <- cmd.Start() }
+	p.requests <- func() { done <- cmd.Start() }
 	return <-done
 }
 
-// marked returns the processes with a word in their environment. They belong to one cluster,
-// whoever started them.
-func marked(word string) []int {
+// marked returns the processes with marker in their environment, regardless of their parent.
+func marked(marker string) []int {
 	var pids []int
 	for _, pid := range allPIDs() {
 		environ, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
-		if err == nil && bytes.Contains(environ, []byte(word)) && pid != os.Getpid() {
+		if err == nil && bytes.Contains(environ, []byte(marker)) && pid != os.Getpid() {
 			pids = append(pids, pid)
 		}
 	}
@@ -157,16 +138,16 @@ func allPIDs() []int {
 	return pids
 }
 
-// killMarked kills all processes with a word in their environment, including new ones.
-func killMarked(word string) error {
-	const patience = 10 * time.Second
-	for end := time.Now().Add(patience); ; {
-		pids := marked(word)
+// killMarked kills all processes with marker in their environment, including any that start meanwhile.
+func killMarked(marker string) error {
+	const timeout = 10 * time.Second
+	for end := time.Now().Add(timeout); ; {
+		pids := marked(marker)
 		if len(pids) == 0 {
 			return nil
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("processes %v outlive SIGKILL for %v", pids, patience)
+			return fmt.Errorf("processes %v outlive SIGKILL for %v", pids, timeout)
 		}
 		for _, pid := range pids {
 			syscall.Kill(pid, syscall.SIGKILL)
@@ -207,8 +188,8 @@ func inodeOf(local, remote netip.AddrPort) string {
 	defer f.Close()
 	ours, theirs := tableAddr(local), tableAddr(remote)
 	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if words := strings.Fields(lines.Text()); len(words) > 9 && words[1] == ours && words[2] == theirs {
-			return words[9]
+		if fields := strings.Fields(lines.Text()); len(fields) > 9 && fields[1] == ours && fields[2] == theirs {
+			return fields[9]
 		}
 	}
 	return ""
@@ -227,17 +208,17 @@ func addrPort(a net.Addr) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// Gone returns a channel that is closed once the process has ended, or immediately if there is none. The
-// process need not be a child.
+// Gone returns a channel that is closed once the process has exited, or immediately if it does not exist. The process
+// need not be a child.
 func Gone(pid int) <-chan struct{} {
-	over := make(chan struct{})
+	exited := make(chan struct{})
 	fd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
-		close(over)
-		return over
+		close(exited)
+		return exited
 	}
 	go func() {
-		defer close(over)
+		defer close(exited)
 		defer unix.Close(fd)
 		for {
 			n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
@@ -246,5 +227,5 @@ func Gone(pid int) <-chan struct{} {
 			}
 		}
 	}()
-	return over
+	return exited
 }

@@ -14,7 +14,7 @@ import (
 func Only(t testing.TB) {
 	t.Helper()
 	if os.Getenv("LONG") == "" {
-		t.Skip("it takes long: make test-long runs it")
+		t.Skip("slow test: make test-long runs it")
 	}
 }
 

@@ -14,13 +14,13 @@ import (
 	"strings"
 )
 
-// mutant is one small mistake, as made by someone in a hurry.
+// A mutant is one small, deliberate mistake.
 type mutant struct {
 	id   int
-	file string // from the root of the module
+	file string // relative to the module's root
 	line int
 	what string // "dropped: f.Sync()"
-	nth  int    // number among those of the file with the same description, from 1
+	nth  int    // 1-based index among the file's mutants with the same description
 
 	edits []edit
 }
@@ -140,8 +140,8 @@ func (f *finder) harmless(call *ast.CallExpr) bool {
 	}
 }
 
-// onlyUse reports whether the compiler would refuse a variable without this use of it, such as the
-// cancel of a context.
+// onlyUse reports whether this is a variable's only use, without which it would not compile, as with a context's
+// cancel function.
 func (f *finder) onlyUse(ident *ast.Ident) bool {
 	v, ok := f.info.Uses[ident].(*types.Var)
 	if !ok || v.Parent() == v.Pkg().Scope() {
@@ -164,7 +164,7 @@ func (f *finder) condition(n *ast.IfStmt) {
 	if last := len(n.Body.List) - 1; last > 0 && n.Else == nil {
 		switch exit := n.Body.List[last].(type) {
 		case *ast.ReturnStmt, *ast.BranchStmt:
-			f.add(exit, "went on instead of: "+f.source(exit), "if !mutantOn(%d) { ", " }")
+			f.add(exit, "fell through: "+f.source(exit), "if !mutantOn(%d) { ", " }")
 		}
 	}
 }
@@ -177,17 +177,17 @@ func (f *finder) binary(n *ast.BinaryExpr) {
 	case token.LAND:
 		for _, side := range []ast.Expr{n.X, n.Y} {
 			if inner, ok := side.(*ast.BinaryExpr); !ok || inner.Op != n.Op {
-				f.add(side, "taken for true: "+f.source(side)+" in "+f.source(n), "(", " || mutantOn(%d))")
+				f.add(side, "forced true: "+f.source(side)+" in "+f.source(n), "(", " || mutantOn(%d))")
 			}
 		}
 	case token.LOR:
 		for _, side := range []ast.Expr{n.X, n.Y} {
 			if inner, ok := side.(*ast.BinaryExpr); !ok || inner.Op != n.Op {
-				f.add(side, "taken for false: "+f.source(side)+" in "+f.source(n), "((", ") && !mutantOn(%d))")
+				f.add(side, "forced false: "+f.source(side)+" in "+f.source(n), "((", ") && !mutantOn(%d))")
 			}
 		}
 	case token.LSS, token.GTR, token.LEQ, token.GEQ:
-		if f.moves(n.X) || f.moves(n.Y) {
+		if f.hasSideEffects(n.X) || f.hasSideEffects(n.Y) {
 			return
 		}
 		equal := "(" + f.source(n.X) + ") == (" + f.source(n.Y) + ")"
@@ -202,8 +202,8 @@ func (f *finder) binary(n *ast.BinaryExpr) {
 	}
 }
 
-// moves reports whether evaluating an expression twice may have another effect than evaluating it once.
-func (f *finder) moves(e ast.Expr) bool {
+// hasSideEffects reports whether evaluating an expression twice may differ from evaluating it once.
+func (f *finder) hasSideEffects(e ast.Expr) bool {
 	found := false
 	ast.Inspect(e, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -266,7 +266,7 @@ func (f *finder) field(n *ast.KeyValueExpr) {
 	}
 	switch n.Value.(type) {
 	case *ast.CompositeLit, *ast.UnaryExpr, *ast.FuncLit:
-		return // nobody forgets something this long
+		return // too large to be forgotten by accident
 	}
 	f.add(n.Value, "left out: "+f.source(n), "mutantZero(%d, ", ")")
 }
@@ -299,7 +299,7 @@ func plant(text []byte, mutants []*mutant) []byte {
 		case b.closes:
 			return 1
 		}
-		return cmp.Or(b.width-a.width, a.rank-b.rank) // the outer one begins first
+		return cmp.Or(b.width-a.width, a.rank-b.rank) // the outer one starts first
 	})
 	var out []byte
 	at := 0
@@ -310,7 +310,7 @@ func plant(text []byte, mutants []*mutant) []byte {
 	return append(out, text[at:]...)
 }
 
-// equivalent lists mutants that change nothing, in the format of String, with the reason above each.
+// equivalent lists mutants that do not change behavior, in the format of String, with the reason above each.
 //
 //go:embed equivalent.txt
 var equivalent string
@@ -371,11 +371,11 @@ func changedLines(ctx context.Context, since string) (map[sourceLine]bool, error
 		_, after, _ := strings.Cut(line, "+") // @@ -12,3 +14,2 @@
 		first, count, several := strings.Cut(strings.Fields(after)[0], ",")
 		from, _ := strconv.Atoi(first)
-		many := 1
+		n := 1
 		if several {
-			many, _ = strconv.Atoi(count)
+			n, _ = strconv.Atoi(count)
 		}
-		for i := range many {
+		for i := range n {
 			changed[sourceLine{file, from + i}] = true
 		}
 	}

@@ -1,15 +1,14 @@
-// Command mutation makes small mistakes in the code, like a colleague in a hurry, and prints those that no
-// test notices: a forgotten call or guard, an ignored error, a boundary that is off by one. It changes no
-// file.
+// Command mutation is a mutation tester. It injects small mistakes into the code and prints those that no test
+// catches: a dropped call or guard, an ignored error, a boundary that is off by one. It changes no file.
 //
 //	go run ./cmd/internal/lab/mutation ./cmd/internal/disk
 //	go run ./cmd/internal/lab/mutation -n 20 -tests ./cmd/internal/disk ./cmd/internal/durable
 //	go run ./cmd/internal/lab/mutation -since main -for 3m ./cmd/internal/...
 //	go run ./cmd/internal/lab/mutation -only "dropped: defer" ./cmd/internal/httpapi
 //
-// All mutants of a run are compiled together, inactive, and an environment variable activates one. So each
-// costs no more than the tests that reach it. Mistakes that change nothing are listed in equivalent.txt, with
-// the reason, and are not tried.
+// All mutants of a run are compiled together, inactive, and an environment variable activates one. So each costs no
+// more than the tests that reach it. Equivalent mutants are listed in equivalent.txt, with the reason, and are not
+// tried.
 package main
 
 import (
@@ -43,15 +42,15 @@ type options struct {
 
 func main() {
 	var o options
-	flag.IntVar(&o.most, "n", 0, "how `many` mistakes to try, chosen by the seed; 0: all")
+	flag.IntVar(&o.most, "n", 0, "how `many` mutants to try, chosen by the seed; 0 tries all")
 	flag.Int64Var(&o.seed, "seed", 1, "`number` that determines the choice and the order")
-	flag.StringVar(&o.since, "since", "", "only mistakes on lines changed since this `commit`")
-	flag.StringVar(&o.only, "only", "", "only mistakes whose description contains this `text`, such as a file, a kind or a name")
-	flag.DurationVar(&o.limit, "for", 0, "start no new mistake after this `time`; 0: no limit")
+	flag.StringVar(&o.since, "since", "", "only mutate lines changed since this `commit`")
+	flag.StringVar(&o.only, "only", "", "only mutants whose description contains this `text`, such as a file, a kind or a name")
+	flag.DurationVar(&o.limit, "for", 0, "start no new mutant after this `time`; 0 means no limit")
 	flag.StringVar(&o.tests, "tests", "", "more `packages` whose tests to run, separated by commas")
-	flag.IntVar(&o.want, "want", 0, "fail if a lower `percentage` of at least 20 mistakes is noticed")
-	flag.IntVar(&o.parallel, "p", 2, "how `many` test processes to run at once")
-	flag.BoolVar(&o.verbose, "v", false, "also print noticed mistakes, with the test")
+	flag.IntVar(&o.want, "want", 0, "fail if at least 20 mutants are tried and less than this `percentage` is killed")
+	flag.IntVar(&o.parallel, "p", 2, "how `many` test processes to run in parallel")
+	flag.BoolVar(&o.verbose, "v", false, "also print killed mutants, with the test that killed them")
 	flag.Usage = func() {
 		fmt.Fprintln(flag.CommandLine.Output(), "usage: mutation [flags] PACKAGE…")
 		flag.PrintDefaults()
@@ -75,11 +74,11 @@ type trial struct {
 	options
 	out     io.Writer
 	root    string    // of the module
-	began   time.Time // when the tests began
+	began   time.Time // when the tests started
 	mutants []*mutant
 
-	mu                      sync.Mutex // guards the output and the sums
-	noticed, passed, unseen int
+	mu                          sync.Mutex // guards the output and the counts
+	killed, survived, uncovered int
 }
 
 func run(ctx context.Context, out io.Writer, o options) error {
@@ -100,20 +99,20 @@ func run(ctx context.Context, out io.Writer, o options) error {
 	if err := t.choose(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%d possible mistakes, trying %d\n", found, len(t.mutants))
+	fmt.Fprintf(out, "%d mutants found, trying %d\n", found, len(t.mutants))
 	if len(t.mutants) == 0 {
 		return nil
 	}
-	folder, err := os.MkdirTemp("", "mutation")
+	tmp, err := os.MkdirTemp("", "mutation")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(folder)
+	defer os.RemoveAll(tmp)
 	t.began = time.Now() // compiling the module before that may take minutes on a new machine
-	if err := t.tryAll(ctx, folder, packages); err != nil {
+	if err := t.tryAll(ctx, tmp, packages); err != nil {
 		return err
 	}
-	return t.sum(ctx)
+	return t.summarize(ctx)
 }
 
 // end returns the time after which nothing more is started, or the zero time if there is no limit.
@@ -131,8 +130,8 @@ func (t *trial) late() bool { return past(t.end()) }
 func past(end time.Time) bool { return !end.IsZero() && time.Now().After(end) }
 
 // tryAll tries the mutants package by package, in the order of each package's first mutant.
-func (t *trial) tryAll(ctx context.Context, folder string, packages []pkg) error {
-	planted, err := overlay(folder, t.root, t.mutants)
+func (t *trial) tryAll(ctx context.Context, tmp string, packages []pkg) error {
+	planted, err := overlay(tmp, t.root, t.mutants)
 	if err != nil {
 		return err
 	}
@@ -143,7 +142,7 @@ func (t *trial) tryAll(ctx context.Context, folder string, packages []pkg) error
 			return err
 		}
 		for _, p := range others {
-			if neighbours, err = t.prepare(ctx, neighbours, p, planted, folder); err != nil {
+			if neighbours, err = t.prepare(ctx, neighbours, p, planted, tmp); err != nil {
 				return err
 			}
 		}
@@ -160,22 +159,22 @@ func (t *trial) tryAll(ctx context.Context, folder string, packages []pkg) error
 		}
 		rest = others
 		i := slices.IndexFunc(packages, func(p pkg) bool { return p.Dir == filepath.Join(t.root, filepath.FromSlash(dir)) })
-		suites, err := t.prepare(ctx, nil, packages[i], planted, folder)
+		suites, err := t.prepare(ctx, nil, packages[i], planted, tmp)
 		if err != nil {
 			return err
 		}
-		t.look(ctx, append(suites, neighbours...), own)
+		t.tryMutants(ctx, append(suites, neighbours...), own)
 	}
 	return nil
 }
 
-// prepare builds the tests of a package, runs each once, and adds them to suites. It takes at most
-// half of the remaining time, so that some is left to try mistakes.
-func (t *trial) prepare(ctx context.Context, suites []suite, p pkg, planted, folder string) ([]suite, error) {
+// prepare builds the tests of a package, runs each once, and adds them to suites. It takes at most half of the
+// remaining time, to leave some for the mutants.
+func (t *trial) prepare(ctx context.Context, suites []suite, p pkg, planted, tmp string) ([]suite, error) {
 	if len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
 		return suites, nil
 	}
-	s, err := buildSuite(ctx, p, planted, filepath.Join(folder, strings.ReplaceAll(p.ImportPath, "/", ".")))
+	s, err := buildSuite(ctx, p, planted, filepath.Join(tmp, strings.ReplaceAll(p.ImportPath, "/", ".")))
 	if err != nil {
 		return nil, err
 	}
@@ -200,17 +199,17 @@ func (t *trial) prepare(ctx context.Context, suites []suite, p pkg, planted, fol
 			}
 		})
 	}
-	together(t.parallel, all)
+	runAll(t.parallel, all)
 	fmt.Fprintf(t.out, "%s: %d tests", p.ImportPath, len(all)-s.left)
 	if s.left > 0 {
-		fmt.Fprintf(t.out, ", and no time for %d", s.left)
+		fmt.Fprintf(t.out, ", %d skipped for lack of time", s.left)
 	}
 	fmt.Fprintln(t.out)
 	return append(suites, s), nil
 }
 
-// look tries one mutant after the other, and prints those that no suite notices.
-func (t *trial) look(ctx context.Context, suites []suite, mutants []*mutant) {
+// tryMutants tries each mutant, and prints those that survive.
+func (t *trial) tryMutants(ctx context.Context, suites []suite, mutants []*mutant) {
 	var all []func()
 	for _, m := range mutants {
 		all = append(all, func() {
@@ -219,53 +218,53 @@ func (t *trial) look(ctx context.Context, suites []suite, mutants []*mutant) {
 			}
 			by, reached, left := "", false, 0
 			for i := 0; i < len(suites) && by == ""; i++ {
-				found, came := suites[i].notices(ctx, m)
-				by, reached, left = found, reached || came, left+suites[i].left
+				found, hit := suites[i].kills(ctx, m)
+				by, reached, left = found, reached || hit, left+suites[i].left
 			}
 			if ctx.Err() != nil || by == "" && left > 0 {
-				return // interrupted, or a test that did not run might have noticed it
+				return // interrupted, or a skipped test might have killed it
 			}
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			at := fmt.Sprintf("%s:%d: %s\n\t", m.file, m.line, m.what)
 			switch {
 			case by != "":
-				t.noticed++
+				t.killed++
 				if t.verbose {
-					fmt.Fprintln(t.out, at+"noticed by", by)
+					fmt.Fprintln(t.out, at+"killed by", by)
 				}
 			case reached:
-				t.passed++
-				fmt.Fprintln(t.out, at+"passes all tests")
+				t.survived++
+				fmt.Fprintln(t.out, at+"survived")
 			default:
-				t.unseen++
-				fmt.Fprintln(t.out, at+"no test reaches it")
+				t.uncovered++
+				fmt.Fprintln(t.out, at+"not covered")
 			}
 		})
 	}
-	together(t.parallel, all)
+	runAll(t.parallel, all)
 }
 
-func (t *trial) sum(ctx context.Context) error {
-	tried := t.noticed + t.passed + t.unseen
+func (t *trial) summarize(ctx context.Context) error {
+	tried := t.killed + t.survived + t.uncovered
 	if ctx.Err() != nil {
-		return fmt.Errorf("ended after %d of %d mistakes", tried, len(t.mutants))
+		return fmt.Errorf("interrupted after %d of %d mutants", tried, len(t.mutants))
 	}
 	if tried == 0 {
-		fmt.Fprintf(t.out, "no time to try any of %d mistakes\n", len(t.mutants))
+		fmt.Fprintf(t.out, "no time to try any of %d mutants\n", len(t.mutants))
 		return nil
 	}
-	percent := 100 * t.noticed / tried
-	fmt.Fprintf(t.out, "%d of %d mistakes noticed (%d %%); %d pass all tests, no test reaches %d, %d were not tried\n",
-		t.noticed, tried, percent, t.passed, t.unseen, len(t.mutants)-tried)
+	percent := 100 * t.killed / tried
+	fmt.Fprintf(t.out, "%d of %d mutants killed (%d %%); %d survived, %d not covered, %d not tried\n",
+		t.killed, tried, percent, t.survived, t.uncovered, len(t.mutants)-tried)
 	if tried >= 20 && percent < t.want {
-		return fmt.Errorf("%d %% are noticed, want %d %%", percent, t.want)
+		return fmt.Errorf("%d %% were killed, want %d %%", percent, t.want)
 	}
 	return nil
 }
 
-// together calls all functions, several at a time.
-func together(parallel int, all []func()) {
+// runAll calls all functions, up to parallel at a time.
+func runAll(parallel int, all []func()) {
 	work := make(chan func())
 	var group sync.WaitGroup
 	for range parallel {

@@ -26,21 +26,21 @@ func TestMistakes(t *testing.T) {
 }
 
 const want = `
-queue/queue.go:22: left out: name: name: passes all tests
-queue/queue.go:26: taken for false: item == "" in q.closed || item == "": no test reaches it
-queue/queue.go:26: taken for false: q.closed in q.closed || item == "": noticed by TestClose
-queue/queue.go:27: dropped: q.refused++: passes all tests
-queue/queue.go:28: went on instead of: return ErrClosed: noticed by TestClose
-queue/queue.go:30: boundary: len(q.items) >= Most: noticed by TestPut
-queue/queue.go:30: never true: len(q.items) >= Most: noticed by TestPut
-queue/queue.go:31: dropped: q.items = q.items[1:]: noticed by TestPut
-queue/queue.go:33: dropped: q.items = append(q.items, item): noticed by TestPut
-queue/queue.go:39: dropped: defer q.clear(): passes all tests
-queue/queue.go:40: dropped: q.closed = true: noticed by TestClose
-queue/queue.go:41: not called: flush(q): noticed by TestClose
-queue/queue.go:44: dropped: q.items = nil: passes all tests
-queue/queue.go:47: boundary: len(q.items) < 1: noticed by TestClose
-queue/queue.go:47: never true: len(q.items) < 1: no test reaches it
+queue/queue.go:22: left out: name: name: survived
+queue/queue.go:26: forced false: item == "" in q.closed || item == "": not covered
+queue/queue.go:26: forced false: q.closed in q.closed || item == "": killed by TestClose
+queue/queue.go:27: dropped: q.refused++: survived
+queue/queue.go:28: fell through: return ErrClosed: killed by TestClose
+queue/queue.go:30: boundary: len(q.items) >= Most: killed by TestPut
+queue/queue.go:30: never true: len(q.items) >= Most: killed by TestPut
+queue/queue.go:31: dropped: q.items = q.items[1:]: killed by TestPut
+queue/queue.go:33: dropped: q.items = append(q.items, item): killed by TestPut
+queue/queue.go:39: dropped: defer q.clear(): survived
+queue/queue.go:40: dropped: q.closed = true: killed by TestClose
+queue/queue.go:41: not called: flush(q): killed by TestClose
+queue/queue.go:44: dropped: q.items = nil: survived
+queue/queue.go:47: boundary: len(q.items) < 1: killed by TestClose
+queue/queue.go:47: never true: len(q.items) < 1: not covered
 queue: 2 tests
-9 of 15 mistakes noticed (60 %); 4 pass all tests, no test reaches 2, 0 were not tried
+9 of 15 mutants killed (60 %); 4 survived, 2 not covered, 0 not tried
 `

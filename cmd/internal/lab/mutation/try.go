@@ -93,9 +93,9 @@ func findAll(root string, packages []pkg, exports map[string]string) ([]*mutant,
 	return all, nil
 }
 
-// sleeper is added to each package with mutants. It activates the one whose number is in the
-// environment, also in processes started by a test.
-const sleeper = `package %s
+// mutantRuntime is added to each package with mutants. It activates the one whose number is in the environment, also
+// in processes started by a test.
+const mutantRuntime = `package %s
 
 import (
 	"os"
@@ -134,16 +134,15 @@ func mutantZero[T any](n int, value T) T {
 }
 `
 
-// overlay writes the files with their mutants to folder. It returns the path of the overlay file
-// that makes the go command use them.
-func overlay(folder, root string, mutants []*mutant) (string, error) {
+// overlay writes the mutated files to tmp. It returns the path of the overlay file that makes the go command use them.
+func overlay(tmp, root string, mutants []*mutant) (string, error) {
 	files := map[string][]*mutant{}
 	for _, m := range mutants {
 		files[m.file] = append(files[m.file], m)
 	}
 	replace := map[string]string{}
 	write := func(path string, text []byte) error {
-		copied := filepath.Join(folder, fmt.Sprintf("%d.go", len(replace)))
+		copied := filepath.Join(tmp, fmt.Sprintf("%d.go", len(replace)))
 		replace[path] = copied
 		return os.WriteFile(copied, text, 0o666)
 	}
@@ -160,9 +159,9 @@ func overlay(folder, root string, mutants []*mutant) (string, error) {
 		if err := write(path, plant(text, planted)); err != nil {
 			return "", err
 		}
-		beside := filepath.Join(filepath.Dir(path), "mutants_asleep.go")
-		if replace[beside] == "" {
-			if err := write(beside, fmt.Appendf(nil, sleeper, file.Name.Name, len(mutants)+1)); err != nil {
+		runtimeFile := filepath.Join(filepath.Dir(path), "mutants_asleep.go")
+		if replace[runtimeFile] == "" {
+			if err := write(runtimeFile, fmt.Appendf(nil, mutantRuntime, file.Name.Name, len(mutants)+1)); err != nil {
 				return "", err
 			}
 		}
@@ -171,17 +170,17 @@ func overlay(folder, root string, mutants []*mutant) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(folder, "overlay.json")
+	path := filepath.Join(tmp, "overlay.json")
 	return path, os.WriteFile(path, text, 0o666)
 }
 
 // command runs a program and returns its output.
 func command(ctx context.Context, name string, args ...string) ([]byte, error) {
-	var out, complaint bytes.Buffer
+	var out, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Stdout, cmd.Stderr = &out, &complaint
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, complaint.Bytes())
+		return nil, fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, stderr.Bytes())
 	}
 	return out.Bytes(), nil
 }
@@ -219,7 +218,7 @@ func buildSuite(ctx context.Context, p pkg, overlay, binary string) (suite, erro
 	return s, nil
 }
 
-// measure runs a test without a mistake, and records which mutants it reaches. A test that fails is not used.
+// measure runs a test without an active mutant, and records which mutants it reaches. A test that fails is not used.
 func (s *suite) measure(ctx context.Context, t *test) error {
 	log, err := openToAll(filepath.Join(filepath.Dir(s.binary), filepath.Base(s.binary)+"."+t.name))
 	if err != nil {
@@ -228,7 +227,7 @@ func (s *suite) measure(ctx context.Context, t *test) error {
 	began := time.Now()
 	out, err := s.run(ctx, "MUTANTS_REACHED="+log, "-test.run", "^"+t.name+"$", "-test.timeout", "5m")
 	if err != nil {
-		return fmt.Errorf("%s fails without a mistake and is not used: %w\n%s", t.name, err, out)
+		return fmt.Errorf("%s fails without a mutant and is not used: %w\n%s", t.name, err, out)
 	}
 	t.took, t.reaches = time.Since(began), map[int]bool{}
 	reached, err := os.ReadFile(log)
@@ -251,10 +250,10 @@ func openToAll(path string) (string, error) {
 
 var failed = regexp.MustCompile(`(?m)^\s*--- FAIL: (Test\w+)`)
 
-// notices runs the tests that reach a mutant, with the mutant active. It returns the first that
-// fails, or "", and whether there was any. Quick tests run first and together. Each slow one has
-// its own process, so that a hanging test delays no other.
-func (s *suite) notices(ctx context.Context, m *mutant) (by string, reached bool) {
+// kills runs the tests that reach a mutant, with the mutant active. It returns the first that fails, or "", and
+// whether any test reaches it. Quick tests run first, together. Each slow one has a separate process, so that a
+// hanging test delays no other.
+func (s *suite) kills(ctx context.Context, m *mutant) (by string, reached bool) {
 	var quick, slow []test
 	for _, t := range s.tests {
 		switch {
@@ -278,12 +277,12 @@ func (s *suite) notices(ctx context.Context, m *mutant) (by string, reached bool
 // fails runs tests with an active mutant and returns the first that fails, or "".
 func (s *suite) fails(ctx context.Context, m *mutant, tests []test) string {
 	var names []string
-	patience := 10 * time.Second
+	timeout := 10 * time.Second
 	for _, t := range tests {
 		names = append(names, t.name)
-		patience += 4 * t.took
+		timeout += 4 * t.took
 	}
-	out, err := s.run(ctx, "MUTANT="+strconv.Itoa(m.id), "-test.run", "^("+strings.Join(names, "|")+")$", "-test.failfast", "-test.timeout", patience.String())
+	out, err := s.run(ctx, "MUTANT="+strconv.Itoa(m.id), "-test.run", "^("+strings.Join(names, "|")+")$", "-test.failfast", "-test.timeout", timeout.String())
 	if err == nil {
 		return ""
 	}
@@ -291,30 +290,29 @@ func (s *suite) fails(ctx context.Context, m *mutant, tests []test) string {
 		return string(found[1])
 	}
 	if bytes.Contains(out, []byte("panic: test timed out")) {
-		return "a test that does not end"
+		return "a timeout"
 	}
 	return "a crash"
 }
 
-// verdict is the output of a test binary. It calls enough after the first failure, as nothing else
-// matters then.
-type verdict struct {
+// testOutput collects the output of a test binary, and calls onFailure at the first failure.
+type testOutput struct {
 	bytes.Buffer
-	enough func()
+	onFailure func()
 }
 
-func (v *verdict) Write(text []byte) (int, error) {
+func (v *testOutput) Write(text []byte) (int, error) {
 	v.Buffer.Write(text)
 	if failed.Match(v.Bytes()) {
-		v.enough()
+		v.onFailure()
 	}
 	return len(text), nil
 }
 
 var runs atomic.Int64
 
-// run runs the test binary in its package's folder with one more environment variable. Then it
-// kills all processes that are left.
+// run runs the test binary in its package's directory with one more environment variable. Then it kills all remaining
+// processes.
 func (s *suite) run(ctx context.Context, variable string, args ...string) ([]byte, error) {
 	temp, err := os.MkdirTemp("", "m") // short, for the paths of sockets
 	if err != nil {
@@ -329,20 +327,20 @@ func (s *suite) run(ctx context.Context, variable string, args ...string) ([]byt
 	cmd.Dir = s.pkg.Dir
 	cmd.Env = append(os.Environ(), mark, "TMPDIR="+temp, variable)
 	cmd.WaitDelay = time.Second
-	heard := &verdict{enough: func() { _ = cmd.Process.Kill() }}
-	cmd.Stdout, cmd.Stderr = heard, heard
+	output := &testOutput{onFailure: func() { _ = cmd.Process.Kill() }}
+	cmd.Stdout, cmd.Stderr = output, output
 	err = cmd.Run()
-	endAll(mark)
-	out := heard.Bytes()
+	killMarked(mark)
+	out := output.Bytes()
 	if errors.Is(err, exec.ErrWaitDelay) { // the test passed, but left a process that kept its output open
 		err = nil
 	}
 	return out, err
 }
 
-// endAll kills the processes with mark in their environment, such as jobs that survived because of
-// a mistake. It does nothing without /proc.
-func endAll(mark string) {
+// killMarked kills the processes with mark in their environment, such as jobs that a mutant left running. It does
+// nothing without /proc.
+func killMarked(mark string) {
 	environments, _ := filepath.Glob("/proc/[0-9]*/environ")
 	for _, path := range environments {
 		text, err := os.ReadFile(path)

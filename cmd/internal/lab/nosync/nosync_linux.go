@@ -22,7 +22,7 @@ func Test(t *testing.T, f func(t *testing.T, fail func())) {
 	if os.Getenv(inside) != "" {
 		f(t, func() {
 			if err := refuseSyncs(); err != nil {
-				t.Skip("the kernel filters no system calls: ", err)
+				t.Skip("the kernel does not support seccomp filters: ", err)
 			}
 		})
 		return

@@ -1,4 +1,4 @@
-// Package question translates requests of test clients into requests of the HTTP API, and responses back. It uses
+// Package question translates the requests of test clients into HTTP API requests, and the responses back. It uses
 // neither sockets nor clocks: callers send a [Question] themselves and pass the response to [Question.Answer].
 package question
 
@@ -20,17 +20,17 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Question is a request of the HTTP API.
+// Question is an HTTP API request.
 type Question struct {
 	Method string
 	Path   string      // with the query
-	Header http.Header // without headers of the connection
-	Body   []byte      // JSON; nil: none
+	Header http.Header // without hop-by-hop headers
+	Body   []byte      // JSON, or nil
 
 	read func(r *orrerypb.Response, body []byte) error // parses a successful response
 }
 
-// anonymous is the prefix of request ids in the log for keys of clients without a token.
+// anonymous prefixes the idempotency keys of clients without a token, to form request ids in the log.
 const anonymous = "api/anonymous/"
 
 // RequestID returns the request id in the log for a write sent with a key to an API without tokens.
@@ -39,12 +39,12 @@ func RequestID(key string) string { return anonymous + key }
 // newest is how many executions are searched for open ones. By default, a job keeps 20 that have ended.
 const newest = 1000
 
-// Of returns the API request for r. The request id of a write must come from [RequestID] or be empty. job is only
-// for cancels: the job of the execution, which r does not contain.
+// Of returns the API request for r. The request id of a write must come from [RequestID] or be empty. job is needed
+// only for a cancel, whose request does not name the execution's job.
 //
 // The error has code Invalid if the API has no equivalent of r.
 func Of(r *orrerypb.Request, job string) (Question, error) {
-	q, err := form(r, job)
+	q, err := translate(r, job)
 	if err != nil {
 		return Question{}, err
 	}
@@ -63,7 +63,7 @@ func Of(r *orrerypb.Request, job string) (Question, error) {
 	case ok:
 		q.Header.Set("Idempotency-Key", key)
 	case key != "":
-		return Question{}, orrery.Invalidf("request id %q: the API makes it of a key, as RequestID does", key)
+		return Question{}, orrery.Invalidf("request id %q: expected one that RequestID derives from a key", key)
 	}
 	if r.GetIssuedNs() != 0 {
 		q.Header.Set("X-Orrery-Issued", wire.Time(r.GetIssuedNs()).Format(time.RFC3339Nano))
@@ -71,43 +71,43 @@ func Of(r *orrerypb.Request, job string) (Question, error) {
 	return q, nil
 }
 
-// form returns the parts that depend on the kind of request.
-func form(r *orrerypb.Request, job string) (Question, error) {
+// translate returns the parts that depend on the kind of request.
+func translate(r *orrerypb.Request, job string) (Question, error) {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		return put(b.PutJob)
 	case *orrerypb.Request_DeleteJob:
-		return Question{Method: "DELETE", Path: pathOf(b.DeleteJob.GetName()), Header: ifMatch(b.DeleteJob.GetCheckVersion()), read: done}, nil
+		return Question{Method: "DELETE", Path: pathOf(b.DeleteJob.GetName()), Header: ifMatch(b.DeleteJob.GetCheckVersion()), read: parseEmpty}, nil
 	case *orrerypb.Request_Toggle:
 		if !b.Toggle.GetFlip() {
-			return Question{}, noForm("a toggle that sets")
+			return Question{}, unsupported("a toggle that sets")
 		}
-		return Question{Method: "POST", Path: pathOf(b.Toggle.GetName()) + "/toggle", Header: ifMatch(b.Toggle.GetCheckVersion()), read: changed}, nil
+		return Question{Method: "POST", Path: pathOf(b.Toggle.GetName()) + "/toggle", Header: ifMatch(b.Toggle.GetCheckVersion()), read: parseWritten}, nil
 	case *orrerypb.Request_Run:
-		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: done}, nil
+		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: parseEmpty}, nil
 	case *orrerypb.Request_ClearHistory:
-		return Question{Method: "DELETE", Path: pathOf(b.ClearHistory.GetName()) + "/executions", read: done}, nil
+		return Question{Method: "DELETE", Path: pathOf(b.ClearHistory.GetName()) + "/executions", read: parseEmpty}, nil
 	case *orrerypb.Request_Cancel:
 		if job == "" {
-			return Question{}, noForm("a cancel of the execution of an unknown job")
+			return Question{}, unsupported("a cancel of the execution of an unknown job")
 		}
-		return Question{Method: "POST", Path: fmt.Sprintf("%s/executions/%d/cancel", pathOf(job), b.Cancel.GetExecution()), read: done}, nil
+		return Question{Method: "POST", Path: fmt.Sprintf("%s/executions/%d/cancel", pathOf(job), b.Cancel.GetExecution()), read: parseEmpty}, nil
 	case *orrerypb.Request_Pause:
-		return Question{Method: "POST", Path: pathOfPause(b.Pause), read: done}, nil
+		return Question{Method: "POST", Path: pathOfPause(b.Pause), read: parseEmpty}, nil
 	case *orrerypb.Request_Config:
-		body, err := encoded(api.FromConfig(wire.ToConfig(b.Config.GetConfig())))
-		return Question{Method: "PUT", Path: "/v1/cluster/config", Body: body, read: done}, err
+		body, err := encodeJSON(api.FromConfig(wire.ToConfig(b.Config.GetConfig())))
+		return Question{Method: "PUT", Path: "/v1/cluster/config", Body: body, read: parseEmpty}, err
 	case *orrerypb.Request_GetJob:
-		return Question{Method: "GET", Path: pathOf(b.GetJob.GetName()) + query(url.Values{}, b.GetJob.GetConsistent()), read: seen}, nil
+		return Question{Method: "GET", Path: pathOf(b.GetJob.GetName()) + query(url.Values{}, b.GetJob.GetConsistent()), read: parseJob}, nil
 	case *orrerypb.Request_ListJobs:
 		return listJobs(b.ListJobs)
 	case *orrerypb.Request_ListExecutions:
 		return listExecutions(b.ListExecutions)
 	}
-	return Question{}, noForm(fmt.Sprintf("%T", r.GetBody()))
+	return Question{}, unsupported(fmt.Sprintf("%T", r.GetBody()))
 }
 
-// pathOfPause returns the path for pausing or resuming the schedule or writes of jobs.
+// pathOfPause returns the path that pauses or resumes the schedule or job writes.
 func pathOfPause(p *orrerypb.PauseRequest) string {
 	switch {
 	case p.GetWrites() && p.GetPaused():
@@ -120,11 +120,11 @@ func pathOfPause(p *orrerypb.PauseRequest) string {
 	return "/v1/schedule/resume"
 }
 
-func noForm(what string) error { return orrery.Invalidf("%s has no form in the HTTP API", what) }
+func unsupported(what string) error { return orrery.Invalidf("%s has no form in the HTTP API", what) }
 
 func pathOf(job string) string { return "/v1/jobs/" + url.PathEscape(job) }
 
-// ifMatch returns a header that requires a version of the job; 0 is any.
+// ifMatch returns a header that requires a version of the job; 0 accepts any.
 func ifMatch(version uint64) http.Header {
 	if version == 0 {
 		return nil
@@ -145,26 +145,26 @@ func query(values url.Values, consistent bool) string {
 
 func put(r *orrerypb.PutJobRequest) (Question, error) {
 	if r.GetRunOnCreate() {
-		return Question{}, noForm("a job that is run only if it is new") // the API also runs existing jobs
+		return Question{}, unsupported("a job that is run only if it is new") // the API also runs existing jobs
 	}
-	body, err := encoded(api.FromWords(wire.ToJob(r.GetJob())))
-	return Question{Method: "POST", Path: "/v1/jobs", Header: ifMatch(r.GetCheckVersion()), Body: body, read: changed}, err
+	body, err := encodeJSON(api.FromWords(wire.ToJob(r.GetJob())))
+	return Question{Method: "POST", Path: "/v1/jobs", Header: ifMatch(r.GetCheckVersion()), Body: body, read: parseWritten}, err
 }
 
 func listJobs(r *orrerypb.ListJobsRequest) (Question, error) {
 	if !proto.Equal(r, &orrerypb.ListJobsRequest{Consistent: r.GetConsistent(), Start: r.GetStart(), Limit: r.GetLimit()}) {
-		return Question{}, noForm("a list of some of the jobs, or of another order")
+		return Question{}, unsupported("a filtered or reordered job list")
 	}
 	values := page(r.GetStart(), r.GetLimit())
 	values.Set("_sort", "name")
-	return Question{Method: "GET", Path: "/v1/jobs" + query(values, r.GetConsistent()), read: listed}, nil
+	return Question{Method: "GET", Path: "/v1/jobs" + query(values, r.GetConsistent()), read: parseJobs}, nil
 }
 
-// listExecutions asks for executions, newest first. The API cannot list all open ones, so these are
-// searched among the newest.
+// listExecutions asks for executions, newest first. The API cannot list all open ones, so they are looked for among
+// the newest.
 func listExecutions(r *orrerypb.ListExecutionsRequest) (Question, error) {
 	if !proto.Equal(r, &orrerypb.ListExecutionsRequest{Consistent: r.GetConsistent(), Job: r.GetJob(), Open: r.GetOpen(), Limit: r.GetLimit()}) {
-		return Question{}, noForm("a list of some of the executions, or of another order")
+		return Question{}, unsupported("a filtered or reordered execution list")
 	}
 	path, values := "/v1/executions", page(0, r.GetLimit())
 	if r.GetJob() != "" {
@@ -176,7 +176,7 @@ func listExecutions(r *orrerypb.ListExecutionsRequest) (Question, error) {
 	values.Set("output_size_limit", "0")
 	return Question{
 		Method: "GET", Path: path + query(values, r.GetConsistent()),
-		read: func(response *orrerypb.Response, body []byte) error { return executions(response, body, r) },
+		read: func(response *orrerypb.Response, body []byte) error { return parseExecutions(response, body, r) },
 	}, nil
 }
 
@@ -194,14 +194,14 @@ func page(start, limit uint64) url.Values {
 
 const problemType = "application/problem+json"
 
-// Answer translates a response. It returns an error if the response is not a valid one of
-// the API; the result of the request is then unknown.
+// Answer translates a response. It returns an error if the response is not a valid API response; the outcome of the
+// request is then unknown.
 //
-// Fields that the API does not expose, such as the numbers of jobs, stay 0. The job in the
-// answer may be newer than the version that the write created.
+// Fields that the API does not expose, such as job UIDs, stay 0. The job in the answer may be newer than the version
+// that the write created.
 func (q Question) Answer(status int, header http.Header, body []byte) (*orrerypb.Response, error) {
 	if status/100 != 2 {
-		return refused(status, header, body), nil
+		return parseError(status, header, body), nil
 	}
 	response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
 	number := func(name string) uint64 {
@@ -217,9 +217,9 @@ func (q Question) Answer(status int, header http.Header, body []byte) (*orrerypb
 	return response, nil
 }
 
-// refused translates an unsuccessful response. It prefers the problem's code, because some
-// statuses, kept from Dkron, are less precise.
-func refused(status int, header http.Header, body []byte) *orrerypb.Response {
+// parseError translates an unsuccessful response. It prefers the problem's code, because some statuses, kept from
+// Dkron, are less precise.
+func parseError(status int, header http.Header, body []byte) *orrerypb.Response {
 	code, text := codeOf(status), strings.TrimSpace(string(body))
 	var problem api.Problem
 	if strings.HasPrefix(header.Get("Content-Type"), problemType) && json.Unmarshal(body, &problem) == nil && problem.Code != "" {
@@ -244,27 +244,27 @@ func codeOf(status int) orrery.Code {
 	return orrery.Internal
 }
 
-func encoded(v any) ([]byte, error) {
+func encodeJSON(v any) ([]byte, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return nil, orrery.Invalidf("write the request: %v", err)
+		return nil, orrery.Invalidf("encode the request: %v", err)
 	}
 	return text, nil
 }
 
-// done parses the response to a write that has no content.
-func done(r *orrerypb.Response, _ []byte) error {
+// parseEmpty parses the response to a write that has no content.
+func parseEmpty(r *orrerypb.Response, _ []byte) error {
 	r.Answer.Changed = true
 	return nil
 }
 
-// changed parses the response to a write that returns the job.
-func changed(r *orrerypb.Response, body []byte) error {
+// parseWritten parses the response to a write that returns the job.
+func parseWritten(r *orrerypb.Response, body []byte) error {
 	r.Answer.Changed = true
 	return json.Unmarshal(body, &api.Job{})
 }
 
-func seen(r *orrerypb.Response, body []byte) error {
+func parseJob(r *orrerypb.Response, body []byte) error {
 	var job api.Job
 	if err := json.Unmarshal(body, &job); err != nil {
 		return err
@@ -273,7 +273,7 @@ func seen(r *orrerypb.Response, body []byte) error {
 	return nil
 }
 
-func listed(r *orrerypb.Response, body []byte) error {
+func parseJobs(r *orrerypb.Response, body []byte) error {
 	var jobs []api.Job
 	if err := json.Unmarshal(body, &jobs); err != nil {
 		return err
@@ -286,21 +286,21 @@ func listed(r *orrerypb.Response, body []byte) error {
 func views(jobs []api.Job) []*orrerypb.JobView {
 	all := make([]*orrerypb.JobView, len(jobs))
 	for i, j := range jobs {
-		word, err := j.Words(orrery.ClusterConfig{})
+		def, err := j.Words(orrery.ClusterConfig{})
 		if err != nil {
-			word = orrery.Job{Name: j.Name, Description: "no words: " + err.Error()} // not written by our clients
+			def = orrery.Job{Name: j.Name, Description: "invalid job: " + err.Error()} // not written by our clients
 		}
 		all[i] = &orrerypb.JobView{
-			Record: &orrerypb.JobRecord{Version: j.Version, Job: wire.FromJob(word)},
+			Record: &orrerypb.JobRecord{Version: j.Version, Job: wire.FromJob(def)},
 			State:  &orrerypb.JobState{Name: j.Name, Version: j.Version, Disabled: j.Disabled},
 		}
 	}
 	return all
 }
 
-// executions parses a list, in which the API has an entry for each slot. It keeps the job and the
-// state of each execution.
-func executions(r *orrerypb.Response, body []byte, asked *orrerypb.ListExecutionsRequest) error {
+// parseExecutions parses a list in which the API has an entry for each slot. It keeps the job and the state of each
+// execution.
+func parseExecutions(r *orrerypb.Response, body []byte, asked *orrerypb.ListExecutionsRequest) error {
 	var slots []api.Execution
 	if err := json.Unmarshal(body, &slots); err != nil {
 		return err

@@ -21,7 +21,7 @@ func Lines(t testing.TB, name string) []string {
 			return strings.Split(strings.TrimSpace(string(text)), "\n")
 		}
 	}
-	t.Fatalf("no folder above has testdata/released/%s", name)
+	t.Fatalf("testdata/released/%s not found in any parent directory", name)
 	return nil
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// machine is a computer that runs one agent after the other.
+// machine is a computer that runs one agent after another.
 type machine struct {
 	cluster *cluster
 	at      *sim.Place
@@ -42,7 +42,7 @@ func newMachine(c *cluster, at *sim.Place) *machine {
 	}
 }
 
-// Boot implements [sim.Machine]. It always succeeds, because a production agent finds problems itself.
+// Boot implements [sim.Machine]. It always succeeds, because a production agent detects problems itself.
 func (m *machine) Boot(done func(err string)) {
 	if !m.on {
 		m.on = true
@@ -90,16 +90,16 @@ type agent struct {
 	release uint32
 	devices map[string]*device
 	orders  []string // not sent yet
-	gone    func()   // called when the agent has ended; nil: it was not asked to
-	said    []string // its last lines of output
+	gone    func()   // called when the agent has exited; nil unless it was asked to stop
+	output  []string // its last lines of output
 
 	leads   bool
 	term    uint64 // of its current or last leadership
 	applied uint64
 }
 
-// linesKept is how many lines of output are reported with a bug.
-const linesKept = 60
+// maxOutputLines is how many lines of output are reported with a bug.
+const maxOutputLines = 60
 
 func newAgent(m *machine, p *sim.Process, release uint32) *agent {
 	a := &agent{machine: m, process: p, release: release, devices: map[string]*device{}}
@@ -138,8 +138,8 @@ func (a *agent) Kill(powerLost bool) {
 	a.leads = false
 }
 
-// stopPatience is how long an agent may take to shut down.
-const stopPatience = 60 * time.Second
+// stopTimeout is how long an agent may take to shut down.
+const stopTimeout = 60 * time.Second
 
 // Stop implements [sim.Agent]. It reports a bug if the agent takes too long.
 func (a *agent) Stop(leave bool, gone func()) {
@@ -149,8 +149,8 @@ func (a *agent) Stop(leave bool, gone func()) {
 		word = "leave"
 	}
 	a.order(word)
-	a.process.After(stopPatience, func() {
-		a.machine.at.Panicked("agent", fmt.Sprintf("it did not end within %v of being asked to", stopPatience))
+	a.process.After(stopTimeout, func() {
+		a.machine.at.Panicked("agent", fmt.Sprintf("it did not exit within %v of being asked to", stopTimeout))
 	})
 }
 
@@ -233,10 +233,10 @@ func (a *agent) Knob(name string) bool { return a.machine.cluster.site.Knob(name
 
 // Output implements [kernel.Host].
 func (a *agent) Output(line string) {
-	if len(a.said) == linesKept {
-		a.said = slices.Delete(a.said, 0, 1)
+	if len(a.output) == maxOutputLines {
+		a.output = slices.Delete(a.output, 0, 1)
 	}
-	a.said = append(a.said, line)
+	a.output = append(a.output, line)
 	a.machine.at.Said(line)
 }
 
@@ -250,45 +250,44 @@ func (a *agent) Run(f func()) { a.process.Run(f) }
 // cannot be read, is restarted. Other failures are reported as bugs.
 func (a *agent) Exited(code uint32, err error) {
 	a.guest, a.leads = nil, false
-	switch text := strings.Join(a.said, "\n"); {
+	switch text := strings.Join(a.output, "\n"); {
 	case err != nil:
 		a.machine.at.Panicked("agent", fmt.Sprintf("%v\n%s", err, text))
-	case (code == exitCrashed || strings.Contains(text, metABug) || strings.Contains(text, tooOld)) && !a.brokeDown():
-		a.machine.at.Panicked("agent", bugLine(a.said)+"\n"+text)
+	case (code == exitCrashed || strings.Contains(text, actorPanicked) || strings.Contains(text, tooOld)) && !a.diskFailed():
+		a.machine.at.Panicked("agent", bugLine(a.output)+"\n"+text)
 	case a.gone != nil:
 		a.gone()
-	case len(a.said) > 0:
-		a.process.Ended(fmt.Sprintf("exit code %d: %s", code, bugLine(a.said)))
+	case len(a.output) > 0:
+		a.process.Ended(fmt.Sprintf("exit code %d: %s", code, bugLine(a.output)))
 	default:
 		a.process.Ended(fmt.Sprintf("exit code %d", code))
 	}
 }
 
-// brokeDown reports whether the agent ended because of its disk. Raft panics if it cannot write its
-// term or read its log.
-func (a *agent) brokeDown() bool {
-	i := slices.IndexFunc(a.said, func(line string) bool { return strings.HasPrefix(line, "panic: ") })
-	return i >= 0 && (strings.HasSuffix(a.said[i], "I/O error") || strings.HasSuffix(a.said[i], "No space left on device"))
+// diskFailed reports whether the agent died because of its disk. Raft panics if it cannot write its term or read its log.
+func (a *agent) diskFailed() bool {
+	i := slices.IndexFunc(a.output, func(line string) bool { return strings.HasPrefix(line, "panic: ") })
+	return i >= 0 && (strings.HasSuffix(a.output[i], "I/O error") || strings.HasSuffix(a.output[i], "No space left on device"))
 }
 
-// metABug is part of the agent's output if one of its actors panics.
-const metABug = "met a bug"
+// actorPanicked is part of the agent's output if one of its actors panics.
+const actorPanicked = "met a bug"
 
-// tooOld is part of the agent's output if the cluster was raised to a version that the agent does
-// not support. That is a bug, though not of this agent.
+// tooOld is part of the agent's output if the cluster was raised to a version that the agent does not support. That
+// is a bug, though not one of this agent.
 const tooOld = "of apply, this server offers"
 
 // bugLine returns the first line of output that names a bug, or else the last line.
-func bugLine(said []string) string {
-	for _, line := range said {
-		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || strings.Contains(line, metABug) {
+func bugLine(output []string) string {
+	for _, line := range output {
+		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || strings.Contains(line, actorPanicked) {
 			return line
 		}
 	}
-	if len(said) == 0 {
+	if len(output) == 0 {
 		return fmt.Sprintf("exit code %d", exitCrashed)
 	}
-	return said[len(said)-1]
+	return output[len(output)-1]
 }
 
 // exitCrashed is the exit code of Go programs that panic. The agent also uses it for wrong usage,

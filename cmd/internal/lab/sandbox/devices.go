@@ -14,9 +14,9 @@ import (
 
 // The devices of an agent's machine.
 const (
-	deviceControl    = "control"    // orders to the agent
+	deviceControl    = "control"    // commands for the agent
 	deviceSupervisor = "supervisor" // the processes of its jobs
-	deviceTap        = "tap"        // records for the judges
+	deviceTap        = "tap"        // records for the promise checkers
 )
 
 // device is a channel between an agent and the world.
@@ -32,7 +32,7 @@ func (a *agent) Device(name string) (kernel.Device, error) {
 	d := &device{}
 	switch name {
 	case deviceControl:
-		d.opened, d.receive = a.giveOrders, func([]byte) {}
+		d.opened, d.receive = a.flushOrders, func([]byte) {}
 	case deviceTap:
 		d.receive = a.tapped
 	case deviceSupervisor:
@@ -43,7 +43,7 @@ func (a *agent) Device(name string) (kernel.Device, error) {
 			}
 		}
 	default:
-		return nil, fmt.Errorf("there is no device %q", name)
+		return nil, fmt.Errorf("unknown device %q", name)
 	}
 	a.devices[name] = d
 	return d, nil
@@ -63,19 +63,19 @@ func (d *device) Receive(msg []byte) { d.receive(msg) }
 // Close implements [kernel.Device].
 func (d *device) Close() { d.send = nil }
 
-// order sends an order to the agent, as soon as it listens.
-func (a *agent) order(word string) {
+// order sends a command to the agent, as soon as it listens.
+func (a *agent) order(command string) {
 	a.process.Run(func() {
-		a.orders = append(a.orders, word)
-		a.giveOrders()
+		a.orders = append(a.orders, command)
+		a.flushOrders()
 	})
 }
 
-// giveOrders sends the pending orders.
-func (a *agent) giveOrders() {
+// flushOrders sends the pending commands.
+func (a *agent) flushOrders() {
 	if d := a.devices[deviceControl]; d != nil && d.send != nil {
-		for _, word := range a.orders {
-			d.send([]byte(word))
+		for _, command := range a.orders {
+			d.send([]byte(command))
 		}
 		a.orders = nil
 	}
@@ -91,7 +91,7 @@ var raftEvents = map[raftlog.RaftEvent]raft.EventKind{
 	raftlog.TailDropped:       raft.TailDropped,
 }
 
-// tapped handles a record from the agent for the judges.
+// tapped handles a tap record from the agent.
 func (a *agent) tapped(msg []byte) {
 	record, err := tap.Decode(msg)
 	if err != nil {
@@ -106,7 +106,7 @@ func (a *agent) tapped(msg []byte) {
 		a.applied = r.Index
 		at.Emitted(actors.StoreName, actors.StateHash{Index: r.Index, Hash: r.Hash, Restored: r.Restored})
 	case *tap.Emitted:
-		at.Emitted(r.Actor, told{r.Kind, r.Text})
+		at.Emitted(r.Actor, agentEvent{r.Kind, r.Text})
 	case *tap.Committed:
 		at.Committed(store.Committed{Index: r.Index, Term: r.Term, Entry: r.Entry})
 		at.Raft(raft.Event{Kind: raft.CommitMoved, Term: r.Term, Index: r.Index})
@@ -134,7 +134,7 @@ func (a *agent) raft(r *tap.Raft) {
 	}
 }
 
-// told is an event that is only shown in the trace.
-type told struct{ kind, text string }
+// agentEvent is an event that is only shown in the trace.
+type agentEvent struct{ kind, text string }
 
-func (t told) String() string { return t.kind + " " + t.text }
+func (t agentEvent) String() string { return t.kind + " " + t.text }

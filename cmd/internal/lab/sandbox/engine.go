@@ -9,9 +9,8 @@
 // none and drops unsynced data. Clients talk HTTP to the members over the same network
 // (outside).
 //
-// The promises judge the processes of the supervisor, the answers to clients, the webhooks
-// received, and the log entries that the agent delivered to its state and reports through a
-// device (tap).
+// The promises are checked against the supervisor's processes, the responses to clients, the webhooks received, and
+// the log entries that the agent applied and reports through a device (tap).
 package sandbox
 
 import (
@@ -42,23 +41,23 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Options are the options of Open.
+// Options configure [Open].
 type Options struct {
 	// OldGuest is a guest file of the previous release, which members run until they are upgraded. If it is "",
 	// they run this release in its compatibility mode.
 	OldGuest string
 
-	// Tell is called before slow steps; may be nil.
-	Tell func(line string)
+	// Progress is called before slow steps; it may be nil.
+	Progress func(line string)
 }
 
 // Engine runs scenarios with production agents. It can serve many worlds at the same time.
 type Engine struct {
 	guest, old *kernel.Program // old may be nil
 
-	// For tests of starts:
-	expect int                                         // bootstrap-expect; 0: the number of servers
-	late   func(now time.Duration, to, of string) bool // whether gossip has not told a server of another one yet; nil: by chance
+	// For bootstrap tests:
+	expect int                                         // bootstrap-expect; 0 means the number of servers
+	late   func(now time.Duration, to, of string) bool // whether gossip about one server has not reached another yet; nil means random
 }
 
 var _ sim.Engine = (*Engine)(nil)
@@ -66,26 +65,26 @@ var _ sim.Engine = (*Engine)(nil)
 // Open returns an engine. It builds the guest from this module's sources and compiles it to machine code,
 // unless both are in the cache.
 func Open(ctx context.Context, o Options) (*Engine, error) {
-	if o.Tell == nil {
-		o.Tell = func(string) {}
+	if o.Progress == nil {
+		o.Progress = func(string) {}
 	}
-	path, err := guest.Build(ctx, o.Tell)
+	path, err := guest.Build(ctx, o.Progress)
 	if err != nil {
 		return nil, err
 	}
 	e := &Engine{}
-	if e.guest, err = load(ctx, path, o.Tell); err != nil {
+	if e.guest, err = load(ctx, path, o.Progress); err != nil {
 		return nil, err
 	}
 	if o.OldGuest != "" {
-		if e.old, err = load(ctx, o.OldGuest, o.Tell); err != nil {
-			return nil, fmt.Errorf("guest of the former release: %w", err)
+		if e.old, err = load(ctx, o.OldGuest, o.Progress); err != nil {
+			return nil, fmt.Errorf("guest of the previous release: %w", err)
 		}
 	}
 	return e, nil
 }
 
-func load(ctx context.Context, path string, tell func(string)) (*kernel.Program, error) {
+func load(ctx context.Context, path string, progress func(string)) (*kernel.Program, error) {
 	wasm, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -94,7 +93,7 @@ func load(ctx context.Context, path string, tell func(string)) (*kernel.Program,
 	if err != nil {
 		return nil, fmt.Errorf("cache of compiled guests: %w", err)
 	}
-	p, err := kernel.Load(ctx, wasm, filepath.Join(cache, "orrery-sandbox", "compiled"), tell)
+	p, err := kernel.Load(ctx, wasm, filepath.Join(cache, "orrery-sandbox", "compiled"), progress)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -116,7 +115,7 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 		}
 	}
 	for _, f := range s.Faults {
-		if f.Verb == scenario.DiskRot { // one that a swarm draws does nothing here
+		if f.Verb == scenario.DiskRot { // a disk-rot that a swarm draws has no effect here
 			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot %s: its files keep what was written", s.Name, f.Line, f.Verb))
 		}
 	}
@@ -140,17 +139,17 @@ const (
 // frameSegment is the tag of all frames. Each has a segment or packet from a machine's sockets.
 const frameSegment = 'S'
 
-// cluster has the machines of one run and everybody else on their network.
+// cluster holds the machines of one run and the other hosts on their network.
 type cluster struct {
-	engine   *Engine
-	site     *sim.Site
-	machines map[string]*machine
-	clients  map[string]*client
-	receiver *outside.Receiver // of webhooks
-	hosts    []host
-	named    map[string]int  // index in hosts, by name
-	secrets  []string        // cluster secrets, oldest first; "": no encryption
-	calls    map[call]string // what connections between members are for
+	engine    *Engine
+	site      *sim.Site
+	machines  map[string]*machine
+	clients   map[string]*client
+	receiver  *outside.Receiver // of webhooks
+	hosts     []host
+	named     map[string]int    // index in hosts, by name
+	secrets   []string          // cluster secrets, oldest first; "": no encryption
+	protocols map[connID]string // the protocols of connections between members
 }
 
 // host is an endpoint with an address.
@@ -158,7 +157,7 @@ type host struct{ name, ip string }
 
 // Open implements [sim.Engine].
 func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
-	c := &cluster{engine: e, site: site, machines: map[string]*machine{}, clients: map[string]*client{}, named: map[string]int{}, calls: map[call]string{}}
+	c := &cluster{engine: e, site: site, machines: map[string]*machine{}, clients: map[string]*client{}, named: map[string]int{}, protocols: map[connID]string{}}
 	for i, name := range site.Scenario().Members.Names() {
 		c.join(name, fmt.Sprintf("10.0.0.%d", i+1))
 	}
@@ -168,8 +167,7 @@ func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
 	return c, nil
 }
 
-// firstSecret returns a secret under one seed in four, and "" otherwise, because encryption halves
-// the speed here.
+// firstSecret returns a secret for one seed in four, and "" otherwise, because encryption halves the speed here.
 func firstSecret(chance *rand.Rand) string {
 	if chance.Uint32()%4 > 0 {
 		return ""
@@ -234,20 +232,19 @@ func (w wire) Now() time.Duration { return w.site.Now() }
 func (w wire) After(d time.Duration, f func()) (stop func()) { return w.site.After(d, f) }
 
 func (w wire) Send(to string, segment []byte) {
-	w.site.Send(w.name, to, frameSegment, w.talk(w.name, to, segment), segment, netsim.Frame{Packet: true})
+	w.site.Send(w.name, to, frameSegment, w.label(w.name, to, segment), segment, netsim.Frame{Packet: true})
 }
 
-// call identifies a connection between members: who opened it, and from which port.
-type call struct {
+// connID identifies a connection between members by its dialer, source port and target.
+type connID struct {
 	from string
 	port uint16
 	to   string
 }
 
-// talk names a segment for the trace: by the port of the service, and for connections between
-// members by the first data sent.
-func (c *cluster) talk(from, to string, segment []byte) string {
-	seen, _ := socket.Look(segment)
+// label names a segment for the trace: by the service's port, and for connections between members by the first data sent.
+func (c *cluster) label(from, to string, segment []byte) string {
+	seen, _ := socket.Inspect(segment)
 	switch min(seen.From, seen.To) { // the other port is a random high one
 	case gossipPort:
 		return "gossip segment"
@@ -257,21 +254,20 @@ func (c *cluster) talk(from, to string, segment []byte) string {
 	default:
 		return "segment"
 	}
-	id := call{from, seen.From, to}
+	id := connID{from, seen.From, to}
 	switch {
 	case seen.From == rpcPort:
-		id = call{to, seen.To, from}
+		id = connID{to, seen.To, from}
 	case seen.Begins:
-		delete(c.calls, id)
-	case c.calls[id] == "" && len(seen.Data) > 0:
-		c.calls[id] = asked(seen.Data)
+		delete(c.protocols, id)
+	case c.protocols[id] == "" && len(seen.Data) > 0:
+		c.protocols[id] = protocolOf(seen.Data)
 	}
-	return cmp.Or(c.calls[id], "rpc segment")
+	return cmp.Or(c.protocols[id], "rpc segment")
 }
 
-// asked returns what a connection is for, given its first data. That contains the name of the
-// protocol, with and without TLS.
-func asked(data []byte) string {
+// protocolOf returns a connection's protocol. Its first data names it, with or without TLS.
+func protocolOf(data []byte) string {
 	switch {
 	case bytes.Contains(data, []byte("orrery-raft")):
 		return "raft segment"
@@ -338,8 +334,8 @@ func (c *cluster) Receive(name, from string, tag byte, body []byte) {
 	}
 }
 
-// openReceiver starts the webhook receivers. They take a while, sometimes fail, sometimes report a
-// failure although they succeeded, and sometimes never answer. The final heal ends that too.
+// openReceiver starts the webhook receivers. They are slow, and sometimes fail, report a failure although they
+// succeeded, or never answer. The final heal ends these faults too.
 func (c *cluster) openReceiver() {
 	sockets := c.stack(receiverName)
 	c.clients[receiverName] = &client{sockets: sockets}
@@ -362,9 +358,9 @@ func (c *cluster) openReceiver() {
 			}
 		})
 	}, func(from socket.Address, err error) {
-		c.site.Wrong(fmt.Sprintf("the receiver of webhooks was sent by %s what is no notification: %v", from.Host, err))
+		c.site.Wrong(fmt.Sprintf("the webhook receiver got an invalid notification from %s: %v", from.Host, err))
 	})
 	if err != nil {
-		panic("sandbox: " + err.Error()) // nobody else listens on that port
+		panic("sandbox: " + err.Error()) // unreachable: nothing else listens on that port
 	}
 }

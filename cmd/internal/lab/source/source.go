@@ -1,5 +1,4 @@
-// Package source finds the sources of this module, for programs that build others from them. It needs the go
-// command.
+// Package source finds this module's sources and runs the go command, for programs that build other programs.
 package source
 
 import (
@@ -20,15 +19,15 @@ const Module = "github.com/orrery-scheduler/orrery"
 
 // Tree is the location of the sources.
 type Tree struct {
-	Root    string // the folder of go.mod, absolute
-	Release string // their version if they are in Go's read-only module cache; "": a checkout
+	Root    string // the absolute directory of go.mod
+	Release string // the version, if they are in Go's read-only module cache; "" for a checkout
 }
 
 // Find returns the checkout that contains the working directory. Otherwise it returns the sources of the
 // release that this program was installed from, and downloads them if necessary. It fails if the program was
 // built from a checkout elsewhere.
 func Find(ctx context.Context) (Tree, error) {
-	mod, err := run(ctx, "env", "GOMOD")
+	mod, err := Go(ctx, "", nil, "env", "GOMOD")
 	if err != nil {
 		return Tree{}, err
 	}
@@ -45,7 +44,7 @@ func Find(ctx context.Context) (Tree, error) {
 }
 
 func fetch(ctx context.Context, version string) (Tree, error) {
-	text, err := run(ctx, "mod", "download", "-json", Module+"@"+version)
+	text, err := Go(ctx, "", nil, "mod", "download", "-json", Module+"@"+version)
 	if err != nil {
 		return Tree{}, err
 	}
@@ -56,16 +55,17 @@ func fetch(ctx context.Context, version string) (Tree, error) {
 	return Tree{Root: module.Dir, Release: version}, nil
 }
 
-// run runs the go command and returns what it prints.
-func run(ctx context.Context, args ...string) (string, error) {
+// Go runs the go command in dir with extra environment variables, and returns its output. Errors include the output too.
+func Go(ctx context.Context, dir string, env []string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
+	var out, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	switch err := cmd.Run(); {
 	case errors.Is(err, exec.ErrNotFound):
 		return "", fmt.Errorf("building from source needs Go: %w", err)
 	case err != nil:
-		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, strings.TrimSpace(said.String()+out.String()))
+		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, strings.TrimSpace(stderr.String()+out.String()))
 	}
 	return strings.TrimSpace(out.String()), nil
 }

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Log is a text that can be read while it is written. The zero value is empty.
+// Log is a buffer that can be read while it is written. The zero value is empty.
 type Log struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -37,16 +37,16 @@ func (l *Log) Has(part string) bool { return strings.Contains(l.String(), part) 
 
 // NoLeaks runs the tests of a package for its TestMain, and fails if they leave goroutines behind.
 func NoLeaks(m *testing.M, ignored ...goleak.Option) {
-	goleak.VerifyTestMain(slowly{m, ignored}, ignored...)
+	goleak.VerifyTestMain(gracefulM{m, ignored}, ignored...)
 }
 
-// slowly gives ending goroutines more time, as a busy machine needs.
-type slowly struct {
+// gracefulM gives exiting goroutines more time, which a busy machine needs.
+type gracefulM struct {
 	*testing.M
 	ignored []goleak.Option
 }
 
-func (s slowly) Run() int {
+func (s gracefulM) Run() int {
 	code := s.M.Run()
 	for end := time.Now().Add(10 * time.Second); code == 0 && goleak.Find(s.ignored...) != nil && time.Now().Before(end); {
 	}

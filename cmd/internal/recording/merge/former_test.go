@@ -17,9 +17,9 @@ import (
 // told reads recordings as a later release does, and returns the trace.
 func told(t *testing.T, parts []*recording.Part) (r *Run, trace []sim.Record) {
 	t.Helper()
-	r = Read(recording.Lives(parts), recording.Options{Release: "a later one", Tell: true}, func(r sim.Record) { trace = append(trace, r) }, func() bool { return true })
+	r = Read(recording.Lives(parts), recording.Options{Release: "a later one", AllowPlayback: true}, func(r sim.Record) { trace = append(trace, r) }, func() bool { return true })
 	for _, l := range r.Lives {
-		if l.Err != nil || l.Outcome.Told == nil || l.Outcome.Cut > 0 {
+		if l.Err != nil || l.Outcome.Playback == nil || l.Outcome.Cut > 0 {
 			t.Fatalf("%s: %v, %+v", l.Member, l.Err, l.Outcome)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// History returns what the promises judge. missing says what of the log is not known.
+// History returns the history that the promises check. missing describes the part of the log that is not known.
 func (r *Run) History() (h *promise.History, missing string) {
 	if r.history == nil {
 		r.history, r.missing = r.build()
@@ -30,7 +30,7 @@ func (r *Run) History() (h *promise.History, missing string) {
 
 func (r *Run) build() (h *promise.History, missing string) {
 	h = &promise.History{
-		Start: r.Start, Leaders: r.reigns(), Hashes: slices.Clone(r.hashes), Logged: r.logged,
+		Start: r.Start, Leaders: r.leaderships(), Hashes: slices.Clone(r.hashes), Logged: r.logged,
 		Opening: &promise.Opening{Meta: &orrerypb.StateMeta{}},
 	}
 	for _, l := range r.Lives {
@@ -40,15 +40,15 @@ func (r *Run) build() (h *promise.History, missing string) {
 		}
 	}
 	for _, l := range h.Leaders {
-		h.End = max(h.End, l.To) // nothing is owed while nobody leads
+		h.End = max(h.End, l.To) // nothing is expected to run without a leader
 	}
-	state, begun, missing := r.opening()
+	state, start, missing := r.opening()
 	if state != nil {
 		defer state.Close()
-		r.commit(h, state, begun)
+		r.commit(h, state, start)
 	}
 	h.Members = r.Members()
-	h.Processes = r.ran(h)
+	h.Processes = r.allProcesses(h)
 	h.Faults, h.Crashes = r.faults()
 	return h, missing
 }
@@ -84,8 +84,8 @@ func (r *Run) Members() (all []promise.Member) {
 	return all
 }
 
-// reigns returns the leaderships. One ends at the latest with the life of its agent.
-func (r *Run) reigns() []promise.Leadership {
+// leaderships returns the leaderships. Each ends with its agent's life at the latest.
+func (r *Run) leaderships() []promise.Leadership {
 	all := slices.Clone(r.leaders)
 	for _, l := range r.Lives {
 		if l.leads > 0 {
@@ -95,11 +95,11 @@ func (r *Run) reigns() []promise.Leadership {
 	return all
 }
 
-// opening returns a recorded state from which the log is known without a gap to its newest entry,
-// and the time of that state; nil if there is none.
+// opening returns a recorded state, and its time, from which the log is complete up to its newest entry. The state is
+// nil if there is none.
 func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
 	if len(r.entries) == 0 {
-		return nil, 0, "no server's recording has an entry of the log"
+		return nil, 0, "no server's recording contains a log entry"
 	}
 	first := r.newest
 	for r.entries[first-1] != nil {
@@ -120,14 +120,14 @@ func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
 	for _, p := range parts {
 		state, members, err := p.Known()
 		if err != nil {
-			continue // the life that has it says why
+			continue // replaying that life reports the error
 		}
 		if index := state.Index(); index+1 < first || index >= r.newest {
 			state.Close()
 			continue
 		}
 		for _, m := range members {
-			r.met(m)
+			r.addInitial(m)
 		}
 		at := r.since(p.Header.At)
 		if state.Index() > 0 {
@@ -135,16 +135,16 @@ func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
 		}
 		return state, at, missing
 	}
-	return nil, 0, "no recorded state precedes the recorded entries of the log"
+	return nil, 0, "no recorded state precedes the recorded log entries"
 }
 
-// stale is the age from which an entry was probably applied again, after a restart: a commit is
-// faster. The leader's stamp counts then.
+// An entry older than stale was probably reapplied after a restart, because commits are faster. The leader's
+// timestamp is used instead.
 const stale = 250 * time.Millisecond
 
-// commit applies the log to a state that nothing disturbs.
-func (r *Run) commit(h *promise.History, state *store.State, begun time.Duration) {
-	h.Opening = &promise.Opening{At: begun, Meta: proto.Clone(state.Meta()).(*orrerypb.StateMeta)}
+// commit applies the recorded log to state.
+func (r *Run) commit(h *promise.History, state *store.State, start time.Duration) {
+	h.Opening = &promise.Opening{At: start, Meta: proto.Clone(state.Meta()).(*orrerypb.StateMeta)}
 	for _, view := range jobs(state) {
 		h.Opening.Jobs = append(h.Opening.Jobs, proto.Clone(view).(*orrerypb.JobView)) // Apply changes the records
 	}
@@ -152,7 +152,7 @@ func (r *Run) commit(h *promise.History, state *store.State, begun time.Duration
 	for i := first; i <= r.newest; i++ {
 		e := r.entries[i]
 		if _, err := h.Commit(state, e.At, i, e.Term, e.content); err != nil {
-			panic(fmt.Sprintf("merge: entry %d, which an actor has read: %v", i, err))
+			panic(fmt.Sprintf("merge: entry %d, which an actor has already decoded: %v", i, err))
 		}
 	}
 	r.stamp(h.Commits)
@@ -166,8 +166,7 @@ func (r *Run) commit(h *promise.History, state *store.State, begun time.Duration
 	h.Finish(state)
 }
 
-// stamp corrects the times of entries that were seen late: on a server that follows, or when they were
-// applied again.
+// stamp corrects the times of entries that were seen late: on a follower, or when they were reapplied.
 func (r *Run) stamp(commits []promise.Commit) {
 	for i := len(commits) - 1; i >= 0; i-- {
 		c := &commits[i]
@@ -186,7 +185,7 @@ func (r *Run) stamp(commits []promise.Commit) {
 	}
 }
 
-// ledBy reports whether the leader was the first that was seen to apply an entry.
+// ledBy reports whether an entry was first seen on the leader of its term.
 func (r *Run) ledBy(e *entry) bool {
 	return slices.ContainsFunc(r.leaders, func(l promise.Leadership) bool { return l.Term == e.Term && l.Member == e.Member })
 }
@@ -200,16 +199,16 @@ func clock(at time.Duration) string {
 	return time.Time{}.Add(at).Format("15:04:05.000")
 }
 
-// assigned is an attempt as the log has it.
+// assigned is an attempt as the log shows it.
 type assigned struct {
 	event    *orrerypb.Event
-	from, to time.Duration // of its assignment and of the first report of its end; to < 0: none
+	from, to time.Duration // assignment and first report of the end; to < 0 if there is none
 	result   *orrerypb.Result
 }
 
-// ran returns the processes of the executions that began in the known part of the log. What a
-// member did while it was not recorded, it has reported to the log.
-func (r *Run) ran(h *promise.History) (all []promise.Process) {
+// allProcesses returns the processes of the executions that started in the known part of the log. Processes that ran
+// while their member was not recorded are taken from the log.
+func (r *Run) allProcesses(h *promise.History) (all []promise.Process) {
 	log := readAttempts(h)
 	newest := orrery.Fence(h.Opening.Meta.GetLastFence())
 	for fence := range log {
@@ -221,13 +220,13 @@ func (r *Run) ran(h *promise.History) (all []promise.Process) {
 			continue
 		}
 		if p.Fence > newest {
-			continue // the servers' recordings lack their end, and the assignment with it
+			continue // assigned after the servers' recordings end
 		}
 		if p.Ended < 0 && a != nil && a.to >= 0 {
 			p.end(r, wire.ToResult(a.result))
 		}
 		if p.Ended < 0 && r.unwatched(p) {
-			p.Ended, p.PowerLost = max(p.Started, p.life.to), true // nobody knows
+			p.Ended, p.PowerLost = max(p.Started, p.life.to), true // the real end is unknown
 		}
 		all = append(all, p.Process)
 	}
@@ -236,21 +235,20 @@ func (r *Run) ran(h *promise.History) (all []promise.Process) {
 			all = append(all, r.reported(fence, a))
 		}
 	}
-	r.setClocks(all, log)
+	r.alignClocks(all, log)
 	slices.SortStableFunc(all, func(a, b promise.Process) int {
 		return cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Fence, b.Fence))
 	})
 	return all
 }
 
-// unwatched reports whether a process may have ended without a trace: its agent ended, and no
-// later one was recorded to the end.
+// unwatched reports whether a process may have ended unrecorded, because its agent's recordings end early.
 func (r *Run) unwatched(p *process) bool {
-	return p.life.to < r.end()-lastSecond
+	return p.life.to < r.end()-maxUnflushed
 }
 
-// lastSecond is what a recording may lack of its end.
-const lastSecond = 2 * time.Second
+// maxUnflushed is how much may be missing from the end of a recording.
+const maxUnflushed = 2 * time.Second
 
 // end returns the time of the last recorded step.
 func (r *Run) end() (last time.Duration) {
@@ -280,7 +278,7 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 	return log
 }
 
-// reported returns a process that only the log knows.
+// reported returns a process that appears only in the log.
 func (r *Run) reported(fence orrery.Fence, a *assigned) promise.Process {
 	id, _ := wire.ToAttempt(a.event.GetAttempt())
 	p := process{Process: promise.Process{
@@ -291,13 +289,13 @@ func (r *Run) reported(fence orrery.Fence, a *assigned) promise.Process {
 	return p.Process
 }
 
-// apart is by how much clocks that are set by a time server may differ.
-const apart = 100 * time.Millisecond
+// usualSkew is the usual difference between clocks that a time server keeps in sync.
+const usualSkew = 100 * time.Millisecond
 
-// setClocks moves the processes of each member to the time of the log. An attempt starts after its
-// assignment and ends before its report, which bounds the difference of the clocks from both
-// sides. What remains below the usual difference is put right, so that only more counts.
-func (r *Run) setClocks(all []promise.Process, log map[orrery.Fence]*assigned) {
+// alignClocks shifts each member's processes to the log's clock. An attempt starts after its assignment and ends
+// before its report, which bounds the clock offset from both sides. Remaining errors below usualSkew are corrected,
+// so that only larger ones count as violations.
+func (r *Run) alignClocks(all []promise.Process, log map[orrery.Fence]*assigned) {
 	type bounds struct{ low, high time.Duration }
 	ahead := map[string]*bounds{}
 	for i := range all {
@@ -330,10 +328,10 @@ func (r *Run) setClocks(all []promise.Process, log map[orrery.Fence]*assigned) {
 		if p.Ended >= 0 {
 			p.Ended += shift
 		}
-		if early := a.from - p.Started; early > 0 && early < apart {
+		if early := a.from - p.Started; early > 0 && early < usualSkew {
 			p.Started = a.from
 		}
-		if a.to >= 0 && p.Ended > a.to && p.Ended-a.to < apart {
+		if a.to >= 0 && p.Ended > a.to && p.Ended-a.to < usualSkew {
 			p.Ended = a.to
 		}
 		if p.Ended >= 0 {
@@ -342,23 +340,23 @@ func (r *Run) setClocks(all []promise.Process, log map[orrery.Fence]*assigned) {
 	}
 }
 
-// unseen lists the promises that recordings do not show, with the reason.
-var unseen = map[string]string{
-	"acked-is-durable":  "what clients were told is not recorded",
-	"jobs-linearizable": "what clients were told is not recorded",
+// uncheckable lists the promises that recordings cannot check, with the reason.
+var uncheckable = map[string]string{
+	"acked-is-durable":  "responses to clients are not recorded",
+	"jobs-linearizable": "responses to clients are not recorded",
 	"nothing-forged":    "frames are not recorded",
-	"clocks-do-no-harm": "how wrong the clocks were is not recorded",
-	"timely":            "what slowed the machines and the network down is not recorded",
-	"calm":              "when the last fault ended is not recorded",
-	"bounded":           "the lengths of queues are not recorded",
-	"notified":          "whether receivers got their notifications is not recorded",
+	"clocks-do-no-harm": "clock errors are not recorded",
+	"timely":            "machine and network slowdowns are not recorded",
+	"calm":              "the end of the last fault is not recorded",
+	"bounded":           "queue lengths are not recorded",
+	"notified":          "delivery of notifications is not recorded",
 }
 
-// Judge judges the run. Verdicts that a recording cannot give have a note instead.
+// Judge checks the run against the promises. A promise that recordings cannot check gets a note instead of a verdict.
 func (r *Run) Judge() *sim.Result {
 	h, missing := r.History()
 	result := &sim.Result{History: h, Virtual: r.end(), Steps: uint64(r.Steps), Messages: uint64(r.Steps), Faults: len(h.Faults), Probes: map[string]uint64{}}
-	unknown := maps.Clone(unseen)
+	unknown := maps.Clone(uncheckable)
 	if why := r.retagged(); why != "" {
 		unknown["targets-respected"] = why
 	}
@@ -371,11 +369,11 @@ func (r *Run) Judge() *sim.Result {
 	return result
 }
 
-// retagged says why it is not known which members an execution had to choose from.
+// retagged explains why the members that an execution could target are unknown. It returns "" if they are known.
 func (r *Run) retagged() string {
 	for _, m := range r.Members() {
 		if r.member(m.Name).retagged {
-			return "the tags of " + m.Name + " changed while it was recorded"
+			return "the tags of " + m.Name + " changed during the recording"
 		}
 	}
 	return ""

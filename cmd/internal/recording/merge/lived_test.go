@@ -120,8 +120,8 @@ func TestTheScenarioOfARecording(t *testing.T) {
 		t.Errorf("later: %s", got)
 	}
 	for _, v := range r.Judge().Verdicts { // by what there is
-		want := "the whole of it: " + unseen[v.Promise]
-		if unseen[v.Promise] == "" {
+		want := "the whole of it: " + uncheckable[v.Promise]
+		if uncheckable[v.Promise] == "" {
 			want = "the log before 00:01:40.738"
 		}
 		if !slices.Equal(v.Notes, []string{want}) {

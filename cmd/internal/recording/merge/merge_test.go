@@ -85,7 +85,7 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 				if !v.Kept() || !inPart.Kept() {
 					t.Errorf("%s: %v, and from its end %v", v.Promise, v.Evidence, inPart.Evidence)
 				}
-				if unseen[v.Promise] == "" && inRun.Judged > 0 && v.Judged == 0 {
+				if uncheckable[v.Promise] == "" && inRun.Judged > 0 && v.Judged == 0 {
 					t.Errorf("%s had %d to judge in the run, and nothing here", v.Promise, inRun.Judged)
 				}
 			}

@@ -1,9 +1,7 @@
-// Package merge reads the recordings of several members as one run of a cluster: what was
-// committed, which processes ran, who led and what broke. The promises judge that run, and a
-// scenario like it runs in the model.
+// Package merge combines the recordings of several members into one run of a cluster: commits, processes, leaders and
+// faults. The run can be checked against the promises, or turned into a scenario for the model.
 //
-// Times are by the clocks of the members. What a recording does not show is named, never
-// guessed.
+// Times come from the members' clocks. Facts that the recordings lack are reported as missing, never guessed.
 package merge
 
 import (
@@ -22,15 +20,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Run is what recordings tell of a cluster. Times count from the midnight, in UTC, before the
-// first recorded step.
+// Run is the merged view of a cluster's recordings. Times count from the UTC midnight before the first recorded step.
 type Run struct {
 	Start time.Time
 	Lives []*Life // by member and time
 	Steps int
 
-	history *promise.History // once somebody has asked for it
-	missing string           // of its log
+	history *promise.History // built on first use
+	missing string           // the part of the log that is not known
 
 	members   map[string]*member
 	entries   map[uint64]*entry // of the log, by index
@@ -40,26 +37,26 @@ type Run struct {
 	logged    []promise.Logged
 	orders    map[uint64]*orrerypb.RunAttempt // by fence
 	processes map[processKey]*process
-	started   []*process // the same, in order
+	started   []*process // the processes in start order
 }
 
-// Life is a recorded life of an agent.
+// Life is one recorded run of an agent.
 type Life struct {
 	*recording.Life
-	Outcome *recording.Outcome // nil: it could not be replayed
-	Err     error              // why
+	Outcome *recording.Outcome // nil if the replay failed
+	Err     error              // why it failed
 
 	from, to time.Duration
-	heard    time.Duration // from another member, last
+	heard    time.Duration // last message from another member
 	gaps     []gap
-	leads    int  // its current leadership, from 1; 0: none
-	reigned  bool // it has led while it was recorded
+	leads    int  // 1-based index of its current leadership; 0 if it does not lead
+	hasLed   bool // it led at some time during the recording
 }
 
-// member is what all recordings together say of a member.
+// member is what the recordings show about a member.
 type member struct {
 	promise.Member
-	retagged bool // while it was recorded
+	retagged bool // its tags changed during the recording
 }
 
 // entry is an entry of the log, as the first server applied it.
@@ -68,14 +65,14 @@ type entry struct {
 	content []byte
 }
 
-// process is a process, according to its member.
+// process is a process as its member reported it.
 type process struct {
 	promise.Process
-	life *Life // that told of it last
+	life *Life // the life that last reported on it
 }
 
-// Read replays lives side by side, in the order of their clocks. watch receives a trace like that
-// of a simulated run; it may be nil. If more returns false, Read ends early.
+// Read replays lives in parallel, interleaved by their clocks. watch, if not nil, receives a trace like that of a
+// simulated run. Read stops early if more returns false.
 func Read(lives []*recording.Life, o recording.Options, watch func(sim.Record), more func() bool) *Run {
 	r := &Run{
 		Start: midnight(lives), members: map[string]*member{}, entries: map[uint64]*entry{},
@@ -104,7 +101,7 @@ func Read(lives []*recording.Life, o recording.Options, watch func(sim.Record), 
 		}
 		s := sources[first]
 		r.Steps++
-		isNew := r.see(s.life, &s.head)
+		isNew := r.addStep(s.life, &s.head)
 		trace.add(s.life, &s.head, isNew)
 		if !s.advance() {
 			sources = append(sources[:first], sources[first+1:]...)
@@ -145,8 +142,8 @@ func steps(l *Life, o recording.Options) iter.Seq[recording.Step] {
 	}
 }
 
-// see takes the facts from a step. isNew means that it is the first application of an entry.
-func (r *Run) see(l *Life, s *recording.Step) (isNew bool) {
+// addStep extracts the facts from a step. isNew is true if the step is the first to apply an entry.
+func (r *Run) addStep(l *Life, s *recording.Step) (isNew bool) {
 	at := r.since(s.At)
 	l.alive(at)
 	switch m := s.Message.(type) {
@@ -155,7 +152,7 @@ func (r *Run) see(l *Life, s *recording.Step) (isNew bool) {
 	case store.LeadershipGained:
 		r.gained(l, at, m.Term)
 	case store.LeadershipLost:
-		if !l.reigned {
+		if !l.hasLed {
 			r.gained(l, l.from, m.Term)
 		}
 		if l.leads > 0 {
@@ -165,21 +162,21 @@ func (r *Run) see(l *Life, s *recording.Step) (isNew bool) {
 		r.orders[m.GetAttempt().GetFence()] = m
 	case *orrerypb.Heartbeat:
 		r.member(m.GetMember()).Slots = int(m.GetSlots())
-		if !l.reigned && slices.ContainsFunc(s.Acts, grants) {
+		if !l.hasLed && slices.ContainsFunc(s.Acts, grants) {
 			r.gained(l, l.from, m.GetTerm())
 		}
 	case actors.MemberChanged:
 		r.changed(m.Member)
 	}
 	if isFrame(s) {
-		l.hears(at)
+		l.received(at)
 	}
 	for _, sent := range s.Sent {
 		if m, ok := sent.Message.(*orrerypb.RunAttempt); ok {
 			r.orders[m.GetAttempt().GetFence()] = m
 		}
 	}
-	for _, event := range s.Told {
+	for _, event := range s.Events {
 		switch e := event.(type) {
 		case actors.StateHash:
 			r.hashes = append(r.hashes, promise.StateHash{At: at, Member: l.Member, Index: e.Index, Hash: e.Hash, Restored: e.Restored})
@@ -192,13 +189,13 @@ func (r *Run) see(l *Life, s *recording.Step) (isNew bool) {
 	return isNew
 }
 
-// grants reports whether an act is that of a leader.
+// grants reports whether an act grants a lease, which only a leader does.
 func grants(act string) bool { return strings.HasPrefix(act, "HeartbeatGranted") }
 
-// gained begins a leadership, which may be older than the recording.
+// gained starts a leadership, which may predate the recording.
 func (r *Run) gained(l *Life, from time.Duration, term uint64) {
 	r.leaders = append(r.leaders, promise.Leadership{Member: l.Member, Term: term, From: from, To: -1})
-	l.leads, l.reigned = len(r.leaders), true
+	l.leads, l.hasLed = len(r.leaders), true
 }
 
 // isFrame reports whether a step handles a message of another member.
@@ -207,27 +204,27 @@ func isFrame(s *recording.Step) bool {
 	return ok && s.Cause == 0
 }
 
-// member returns what is known of a member.
+// member returns a member's record, creating it if needed.
 func (r *Run) member(name string) *member {
 	m := r.members[name]
 	if m == nil {
-		m = &member{Member: promise.Member{Name: name, Slots: 1}} // limited, as long as it does not say
+		m = &member{Member: promise.Member{Name: name, Slots: 1}} // assume a limit until a heartbeat reports the real one
 		r.members[name] = m
 	}
 	return m
 }
 
-func (r *Run) changed(news actors.Member) {
-	m := r.member(news.Name)
-	if news.Tags == nil {
+func (r *Run) changed(update actors.Member) {
+	m := r.member(update.Name)
+	if update.Tags == nil {
 		return
 	}
-	m.retagged = m.retagged || m.Tags != nil && !maps.Equal(m.Tags, news.Tags)
-	m.Tags, m.Server = news.Tags, news.Server
+	m.retagged = m.retagged || m.Tags != nil && !maps.Equal(m.Tags, update.Tags)
+	m.Tags, m.Server = update.Tags, update.Server
 }
 
-// met takes what was known of a member when the history began, which is older than other news.
-func (r *Run) met(known actors.Member) {
+// addInitial records a member as it was when the history started. Later changes take precedence.
+func (r *Run) addInitial(known actors.Member) {
 	m := r.member(known.Name)
 	if m.Tags == nil {
 		m.Tags, m.Server = known.Tags, known.Server
@@ -235,7 +232,7 @@ func (r *Run) met(known actors.Member) {
 	m.retagged = m.retagged || !maps.Equal(m.Tags, known.Tags)
 }
 
-// committed takes an entry that a server applies.
+// committed records an entry that a server applies.
 func (r *Run) committed(l *Life, at time.Duration, c store.Committed) (isNew bool) {
 	one := promise.Logged{At: at, Member: l.Member, Index: c.Index, Term: c.Term, PrevTerm: c.Term, EntryHash: promise.EntryHash(c.Entry)}
 	if before := r.entries[c.Index-1]; before != nil {
@@ -275,13 +272,13 @@ func (r *Run) attemptBegun(l *Life, at time.Duration, e actors.AttemptBegun) {
 func (r *Run) attemptEnded(l *Life, e actors.AttemptEnded) {
 	p := r.processes[processKey{l.Member, e.Fence}]
 	if p == nil || p.Ended >= 0 {
-		return // it began before the recording
+		return // it started before the recording
 	}
 	p.life = l
 	p.end(r, e.Result)
 }
 
-// end enters the result of a process, which has its times.
+// end sets a process's result and takes its times from the result.
 func (p *process) end(r *Run, result orrery.Result) {
 	p.Result = result
 	if !result.Started.IsZero() {

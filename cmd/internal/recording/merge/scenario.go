@@ -17,32 +17,31 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// settling is how long before the recorded run its scenario begins, so that there is a leader and
-// the jobs are written.
+// settling is how much earlier than the recorded run its scenario starts, to elect a leader and create the jobs.
 const settling = 15 * time.Second
 
-// setUp is how long after the beginning of a log the jobs of a new cluster are written.
+// setUp is the period at the start of a log in which new jobs count as the cluster's initial jobs.
 const setUp = 30 * time.Second
 
-// network is usual within one region.
+// network is typical within one region.
 var network = scenario.Network{Latency: scenario.Range{Lo: time.Millisecond, Hi: 5 * time.Millisecond}}
 
-// Scenario returns a scenario like the recorded run, for the model: the same members, jobs,
-// requests and faults, at the same times.
+// Scenario returns a scenario that imitates the recorded run in the model: the same members, jobs, requests and
+// faults, at the same times.
 func (r *Run) Scenario() *scenario.Scenario {
 	h, _ := r.History()
-	w := &writer{history: h, begun: h.Opening.At, members: map[string]scenario.Target{}, jobs: map[string]bool{}, seen: map[string]*behavior{}}
+	w := &writer{history: h, start: h.Opening.At, members: map[string]scenario.Target{}, jobs: map[string]bool{}, seen: map[string]*behavior{}}
 	if len(h.Opening.Jobs) > 0 {
-		w.begun -= settling
+		w.start -= settling
 	}
 	if len(h.Commits) == 0 && len(r.Lives) > 0 {
-		w.begun = r.Lives[0].from
+		w.start = r.Lives[0].from
 	}
-	w.begun = w.begun.Truncate(time.Millisecond)
+	w.start = w.start.Truncate(time.Millisecond)
 	w.s = &scenario.Scenario{
 		About: "A run like the recorded one. The members were " + w.name(h) + ".",
-		Seeds: scenario.Seeds{First: 1, Last: 50}, Starts: h.Start.Add(w.begun), Network: network, Zone: h.Config.Zone,
-		Lasts: max(setUp, (r.end()-w.begun).Truncate(time.Second)+time.Second),
+		Seeds: scenario.Seeds{First: 1, Last: 50}, Starts: h.Start.Add(w.start), Network: network, Zone: h.Config.Zone,
+		Lasts: max(setUp, (r.end()-w.start).Truncate(time.Second)+time.Second),
 	}
 	w.cluster()
 	w.observe()
@@ -57,14 +56,14 @@ func (r *Run) Scenario() *scenario.Scenario {
 	}
 	w.tags()
 	w.faults()
-	w.speak()
+	w.applyAliases()
 	for _, name := range r.knobs() {
 		w.s.Knobs = append(w.s.Knobs, scenario.Knob{Name: name})
 	}
 	return w.s
 }
 
-// knobs returns the rules that were broken on purpose while it was recorded.
+// knobs returns the rules that were broken on purpose during the recording.
 func (r *Run) knobs() []string {
 	all := map[string]bool{}
 	for _, l := range r.Lives {
@@ -79,27 +78,27 @@ func (r *Run) knobs() []string {
 type writer struct {
 	s       *scenario.Scenario
 	history *promise.History
-	begun   time.Duration
-	members map[string]scenario.Target // the names of the scenario
-	jobs    map[string]bool            // that exist
+	start   time.Duration
+	members map[string]scenario.Target // scenario names, by real name
+	jobs    map[string]bool            // the jobs that exist
 	seen    map[string]*behavior       // by job
 }
 
-// behavior is what the processes of a job did.
+// behavior summarizes the processes of a job.
 type behavior struct {
 	takes         scenario.Range
 	ended, failed int
 }
 
-// name gives the members the names of a scenario, and tells them.
+// name assigns scenario names to the members and returns the mapping as text.
 func (w *writer) name(h *promise.History) string {
-	var told []string
+	var pairs []string
 	for i, m := range h.Members {
 		name := fmt.Sprintf("m%d", i+1)
 		w.members[m.Name] = scenario.Target(name)
-		told = append(told, fmt.Sprintf("%s (%s)", m.Name, name))
+		pairs = append(pairs, fmt.Sprintf("%s (%s)", m.Name, name))
 	}
-	return strings.Join(told, ", ")
+	return strings.Join(pairs, ", ")
 }
 
 func (w *writer) cluster() {
@@ -126,7 +125,7 @@ func (w *writer) cluster() {
 	set(&w.s.Cluster.MaxClockSkew, c.MaxClockSkew, usual.MaxClockSkew)
 }
 
-// tags adds the tags that jobs ask for. Members have many others, such as their addresses.
+// tags adds only the tags that jobs select on. Members have many others, such as their addresses.
 func (w *writer) tags() {
 	asked := map[string]bool{}
 	ask := func(j scenario.Job) {
@@ -183,12 +182,12 @@ func (w *writer) job(def orrery.Job) scenario.Job {
 	return j
 }
 
-// at returns the time in the scenario at which something happens once.
+// at converts a time of the run to a one-off time in the scenario.
 func (w *writer) at(t time.Duration) scenario.When {
-	return scenario.When{Kind: scenario.At, Span: scenario.Exactly(max(0, (t - w.begun).Truncate(time.Millisecond)))}
+	return scenario.When{Kind: scenario.At, Span: scenario.Exactly(max(0, (t - w.start).Truncate(time.Millisecond)))}
 }
 
-// commit adds what users asked for.
+// commit adds the user requests in an entry.
 func (w *writer) commit(c *promise.Commit) {
 	for i, command := range c.Entry.GetCommands() {
 		if i >= len(c.Answers) || !c.Answers[i].GetChanged() {
@@ -244,11 +243,11 @@ func (w *writer) put(c *promise.Commit, step scenario.Step, def orrery.Job) {
 	w.jobs[def.Name] = true
 }
 
-// faults adds what broke. Who led then is called the leader, as another member may lead in the
-// scenario.
+// faults adds the faults. A member that led at the time is targeted as "leader", because another member may lead in
+// the scenario.
 func (w *writer) faults() {
 	for _, f := range w.history.Faults {
-		if f.From < w.begun {
+		if f.From < w.start {
 			continue
 		}
 		line := scenario.Fault{When: w.at(f.From), Verb: scenario.Verb(f.Verb)}
@@ -270,43 +269,42 @@ func (w *writer) faults() {
 	}
 }
 
-// Members send heartbeats every second, so a member that did nothing for frozen was stopped, and
-// one that worked but heard nobody for deaf was cut off, if there was a leader to be heard.
+// Members send heartbeats every second. One that took no step for frozen was paused. One that ran but received
+// nothing for deaf was partitioned, provided that there was a leader.
 const (
 	frozen = 2500 * time.Millisecond
 	deaf   = 6 * time.Second
 )
 
-// gap is a time in which a member did nothing, or heard nobody.
+// gap is a period in which a member took no step, or received nothing.
 type gap struct {
-	verb     string // of a scenario: pause, partition
+	verb     string // "pause" or "partition"
 	from, to time.Duration
 }
 
-// alive notes a step of the agent.
+// alive records a step of the agent.
 func (l *Life) alive(at time.Duration) {
 	if at-l.to > frozen {
 		l.gaps = append(l.gaps, gap{"pause", l.to, at})
-		l.heard = max(l.heard, at) // it could not listen
+		l.heard = max(l.heard, at) // a paused member cannot receive
 	}
 	l.to = max(l.to, at)
 }
 
-// hears notes a message of another member.
-func (l *Life) hears(at time.Duration) {
+// received records a message from another member.
+func (l *Life) received(at time.Duration) {
 	if at-l.heard > deaf {
 		l.gaps = append(l.gaps, gap{"partition", l.heard, at})
 	}
 	l.heard = max(l.heard, at)
 }
 
-// faults returns what went wrong as far as the members' steps show it: agents that ended, did
-// nothing for a while, or worked and heard nobody.
+// faults infers faults from the members' steps: crashes, pauses and partitions.
 func (r *Run) faults() (faults []promise.Fault, crashes []promise.Crash) {
 	end := r.end()
 	for i, l := range r.Lives {
 		for _, g := range l.gaps {
-			if g.verb != "partition" || r.ledBeside(l.Member, g) {
+			if g.verb != "partition" || r.otherLed(l.Member, g) {
 				faults = append(faults, r.fault(g, l.Member))
 			}
 		}
@@ -315,7 +313,7 @@ func (r *Run) faults() (faults []promise.Fault, crashes []promise.Crash) {
 			again = max(l.to, r.Lives[i+1].from)
 		}
 		if again < 0 && l.to > end-2*frozen || l.Outcome == nil {
-			continue // it still runs, or nobody knows
+			continue // still running, or unknown
 		}
 		crashes = append(crashes, promise.Crash{Member: l.Member, At: l.to})
 		faults = append(faults, r.fault(gap{"crash", l.to, again}, l.Member))
@@ -340,10 +338,10 @@ func (r *Run) fault(g gap, member string) promise.Fault {
 	return f
 }
 
-// ledBeside reports whether another member led for most of a gap.
-func (r *Run) ledBeside(member string, g gap) bool {
+// otherLed reports whether another member led for most of a gap.
+func (r *Run) otherLed(member string, g gap) bool {
 	led := time.Duration(0)
-	for _, l := range r.reigns() {
+	for _, l := range r.leaderships() {
 		if l.Member != member {
 			led += max(0, min(l.To, g.to)-max(l.From, g.from))
 		}
@@ -354,7 +352,7 @@ func (r *Run) ledBeside(member string, g gap) bool {
 // handovers returns the leaderships that were lost without another fault just before.
 func (r *Run) handovers(others []promise.Fault) (lost []promise.Fault) {
 	end := r.end()
-	for _, l := range r.reigns() {
+	for _, l := range r.leaderships() {
 		explained := func(f promise.Fault) bool {
 			return slices.Contains(f.Members, l.Member) && f.From <= l.To+frozen && (f.To < 0 || f.To >= l.To-frozen)
 		}
@@ -365,41 +363,41 @@ func (r *Run) handovers(others []promise.Fault) (lost []promise.Fault) {
 	return lost
 }
 
-// A scenario allows less in names than a cluster: one of its jobs cannot be called crash or Übung, and
-// no tag has the value 10.0.0.1:6868. This file gives such things other names.
+// Scenarios allow fewer names than clusters: a job cannot be called crash or Übung, and a tag cannot have the value
+// 10.0.0.1:6868. The code below renames those.
 
-// spoken are the names in a scenario of what has other names in the cluster.
-type spoken struct {
+// aliases maps names in the cluster to valid names in a scenario.
+type aliases struct {
 	names map[string]string
 	taken map[string]bool
 	fits  func(name string) bool
 }
 
-func newSpoken(fits func(name string) bool) spoken {
-	return spoken{names: map[string]string{}, taken: map[string]bool{}, fits: fits}
+func newAliases(fits func(name string) bool) aliases {
+	return aliases{names: map[string]string{}, taken: map[string]bool{}, fits: fits}
 }
 
-// jobNames accepts what the language does.
-func jobNames() spoken {
-	return newSpoken(func(name string) bool {
+// jobNames accepts the job names that the scenario language accepts.
+func jobNames() aliases {
+	return newAliases(func(name string) bool {
 		_, err := scenario.Parse("", []byte("members 1 server\nlasts 1s\njob "+name+" manually\n"))
 		return err == nil
 	})
 }
 
-// tagNames are for keys and values. A value that is a number is one, and no count.
-func tagNames() spoken {
-	return newSpoken(func(name string) bool {
+// tagNames is for tag keys and values. A numeric value is a value, not a count.
+func tagNames() aliases {
+	return newAliases(func(name string) bool {
 		_, err := scenario.Parse("", []byte("members 1 server\nlasts 1s\ntag m1 "+name+"="+name+"\n"))
 		return err == nil
 	})
 }
 
-// maxSpoken leaves room for a number in what the language takes for a name.
-const maxSpoken = 80
+// maxAlias leaves space for a numeric suffix within the scenario language's limit on names.
+const maxAlias = 80
 
-// of returns the name in the scenario, always the same one.
-func (s spoken) of(name string) string {
+// of returns the alias of a name, the same one on every call.
+func (s aliases) of(name string) string {
 	if known, ok := s.names[name]; ok {
 		return known
 	}
@@ -411,31 +409,31 @@ func (s spoken) of(name string) string {
 			}
 			return '_'
 		}, name)
-		base = base[:min(len(base), maxSpoken)]
+		base = base[:min(len(base), maxAlias)]
 		if !s.fits(base) {
-			base = "a-" + base // a verb
+			base = "a-" + base // the name is a keyword
 		}
 	}
-	say := base
-	for n := 2; s.taken[say]; n++ {
-		say = fmt.Sprintf("%s.%d", base, n)
+	alias := base
+	for n := 2; s.taken[alias]; n++ {
+		alias = fmt.Sprintf("%s.%d", base, n)
 	}
-	s.names[name], s.taken[say] = say, true
-	return say
+	s.names[name], s.taken[alias] = alias, true
+	return alias
 }
 
-// renamed lists the jobs whose names had to change, in the order of their lines.
-func (s spoken) renamed(jobs []string) (list []string) {
+// renamed lists the jobs whose names had to change.
+func (s aliases) renamed(jobs []string) (list []string) {
 	for _, name := range jobs {
-		if say := s.names[name]; say != name {
-			list = append(list, fmt.Sprintf("%s is %s", name, say))
+		if alias := s.names[name]; alias != name {
+			list = append(list, fmt.Sprintf("%s is %s", name, alias))
 		}
 	}
 	return list
 }
 
-// places returns where a job runs. The text after the last colon of a tag is a number of members if the
-// cluster takes it for one; else it is part of the value, such as the port of an address.
+// places returns where a job runs. The text after a tag's last colon is a member count if the cluster reads it as
+// one. Otherwise it is part of the value, such as the port of an address.
 func places(def orrery.Job) (on []scenario.Place) {
 	for key, value := range def.Tags {
 		count := orrery.Placement{Tags: map[string]string{"": value}}.Count()
@@ -449,8 +447,8 @@ func places(def orrery.Job) (on []scenario.Place) {
 	return on
 }
 
-// speak gives everything in the scenario a name that it can have.
-func (w *writer) speak() {
+// applyAliases replaces all names that a scenario does not allow.
+func (w *writer) applyAliases() {
 	jobs, keys, values := jobNames(), tagNames(), tagNames()
 	var names []string
 	job := func(j *scenario.Job) {
@@ -460,7 +458,7 @@ func (w *writer) speak() {
 			j.Schedule.Needs[i].Job = jobs.of(j.Schedule.Needs[i].Job)
 		}
 		for i, p := range j.On {
-			j.On[i].Key, j.On[i].Value = keys.of(p.Key), values.of(plain(p.Value))
+			j.On[i].Key, j.On[i].Value = keys.of(p.Key), values.of(normalize(p.Value))
 		}
 	}
 	for i := range w.s.Jobs {
@@ -476,13 +474,13 @@ func (w *writer) speak() {
 		}
 	}
 	for i, t := range w.s.Tags {
-		w.s.Tags[i].Key, w.s.Tags[i].Value = keys.of(t.Key), values.of(plain(t.Value))
+		w.s.Tags[i].Key, w.s.Tags[i].Value = keys.of(t.Key), values.of(normalize(t.Value))
 	}
 	slices.Sort(names)
 	if renamed := jobs.renamed(slices.Compact(names)); renamed != nil {
-		w.s.About += " Of the jobs " + strings.Join(renamed, ", ") + "."
+		w.s.About += " Renamed jobs: " + strings.Join(renamed, ", ") + "."
 	}
 }
 
-// plain returns what is compared of a tag's value.
-func plain(value string) string { return strings.ToLower(strings.TrimSpace(value)) }
+// normalize returns a tag value in the form in which it is compared.
+func normalize(value string) string { return strings.ToLower(strings.TrimSpace(value)) }

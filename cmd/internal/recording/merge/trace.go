@@ -13,37 +13,36 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-// trace numbers the steps of all members as one sequence, and connects what one member sent with
-// what another received.
+// trace numbers the steps of all members as one sequence, and links each received message to its send.
 type trace struct {
 	run   *Run
-	watch func(sim.Record) // nil: nobody wants it
+	watch func(sim.Record) // nil disables the trace
 	step  uint64
 	lives map[*Life]*numbers
-	sent  map[frame]sending // the latest of each
+	sent  map[frame]sending // the latest send of each frame
 	at    time.Duration     // of the last record
 }
 
-// sending is a record of a message that left a member.
+// sending is the trace record of a message that left a member.
 type sending struct {
 	step uint64
 	from string
 }
 
-// maxSent is how many sendings are remembered: some seconds of a busy cluster.
+// maxSent limits the remembered sends to a few seconds of a busy cluster.
 const maxSent = 1 << 17
 
-// numbers are the steps of a life by their numbers in the trace.
+// numbers maps a life's steps to their numbers in the trace.
 type numbers struct {
 	first uint64
 	steps []uint64
 }
 
-// frame identifies a message between members: by a hash of its content, or by its type and size if
-// the sender's recording has no more.
+// frame identifies a message between members by a hash of its content, or by its type and size if the sender's
+// recording lacks the content.
 type frame struct {
 	to, actor, name string
-	is              uint64
+	id              uint64
 }
 
 func newTrace(r *Run, watch func(sim.Record)) *trace {
@@ -73,8 +72,8 @@ func (t *trace) add(l *Life, s *recording.Step, isNew bool) {
 	cause = t.record(l, sim.Record{Cause: cause, Kind: sim.Delivered, Actor: s.Actor, What: s.Name, Data: s.Message})
 	n.steps = append(n.steps, make([]uint64, s.N-n.first+1-uint64(len(n.steps)))...)
 	n.steps[s.N-n.first] = cause
-	for _, event := range s.Told {
-		t.told(l, s, cause, event, isNew)
+	for _, event := range s.Events {
+		t.addEvent(l, s, cause, event, isNew)
 	}
 	for _, sent := range s.Sent {
 		m, known := sent.Message.(proto.Message)
@@ -84,16 +83,16 @@ func (t *trace) add(l *Life, s *recording.Step, isNew bool) {
 		if len(t.sent) == maxSent {
 			clear(t.sent)
 		}
-		is := frame{sent.To.Member, strings.Clone(sent.To.Actor), sent.Name, uint64(sent.Size)}
+		id := frame{sent.To.Member, strings.Clone(sent.To.Actor), sent.Name, uint64(sent.Size)}
 		if known {
-			is = frameOf(sent.To.Member, sent.To.Actor, m)
+			id = frameOf(sent.To.Member, sent.To.Actor, m)
 		}
-		t.sent[is] = sending{t.record(l, sim.Record{Cause: cause, Kind: sim.Sent, Actor: sent.To.Member, What: sent.Name}), l.Member}
+		t.sent[id] = sending{t.record(l, sim.Record{Cause: cause, Kind: sim.Sent, Actor: sent.To.Member, What: sent.Name}), l.Member}
 	}
 }
 
-// told records an event. Those of the state are shown for the first server that has them.
-func (t *trace) told(l *Life, s *recording.Step, cause uint64, event any, isNew bool) {
+// addEvent records an event. State events are shown only for the first server that applies them.
+func (t *trace) addEvent(l *Life, s *recording.Step, cause uint64, event any, isNew bool) {
 	switch e := event.(type) {
 	case actors.StateHash:
 		return
@@ -129,7 +128,7 @@ func (n *numbers) of(step uint64) uint64 {
 func frameOf(to, actor string, m proto.Message) frame {
 	content, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
 	if err != nil {
-		panic("merge: " + err.Error()) // it was unmarshalled
+		panic("merge: " + err.Error()) // unreachable: it was unmarshalled
 	}
-	return frame{to: to, actor: strings.Clone(actor), is: promise.EntryHash(content)}
+	return frame{to: to, actor: strings.Clone(actor), id: promise.EntryHash(content)}
 }

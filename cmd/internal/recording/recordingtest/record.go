@@ -1,4 +1,4 @@
-// Package recordingtest records simulated clusters, for tests of what reads recordings.
+// Package recordingtest records simulated clusters, for tests of code that reads recordings.
 package recordingtest
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Record is [Cluster.Run] with few checkpoints, as a release would write it.
+// Record is [Cluster.Run] with infrequent checkpoints, as in production.
 func Record(t testing.TB, s *scenario.Scenario, release string) (recording []byte, r *sim.Result) {
 	t.Helper()
 	return (&Cluster{T: t, Release: release, Every: 5_000}).Run(s)
@@ -23,7 +23,7 @@ type Cluster struct {
 	T       testing.TB
 	Release string
 	Knobs   []string
-	Every   int // messages that a member handles between two checkpoints; 0: there are none but the first
+	Every   int // messages between two checkpoints; 0 takes only the first checkpoint
 	lives   []*life
 }
 
@@ -40,7 +40,7 @@ func (c *Cluster) Run(s *scenario.Scenario) (recording []byte, r *sim.Result) {
 	return c.Recording(), r
 }
 
-// Watch is for [sim.Watched].
+// Watch is the hook for [sim.Watched].
 func (c *Cluster) Watch(member string, incarnation uint64, ports actors.Ports) []actors.Named {
 	l := &life{cluster: c}
 	l.recorder = recording.New(recording.Config{Member: member, Incarnation: incarnation, Release: c.Release, Knobs: c.Knobs, Sink: l})
@@ -64,7 +64,7 @@ func (c *Cluster) Recording() (all []byte) {
 	return all
 }
 
-// life is one of an agent, and the sink of its recorder.
+// life is one run of an agent, and the sink of its recorder.
 type life struct {
 	cluster  *Cluster
 	recorder *recording.Recorder
@@ -75,7 +75,7 @@ type life struct {
 func (*life) Part() error                   { return nil }
 func (l *life) Write(b []byte) (int, error) { return l.written.Write(b) }
 
-// checkpointing is an actor between whose messages the recorder works.
+// checkpointing wraps an actor and drives the recorder between its messages.
 type checkpointing struct {
 	actors.Actor
 	life *life

@@ -1,5 +1,4 @@
-// Command pack writes the embedded archive of time zones from a folder of compiled ones: see `make
-// zoneinfo`.
+// Command pack writes the embedded time zone archive from a directory of compiled zones: see `make zoneinfo`.
 package main
 
 import (

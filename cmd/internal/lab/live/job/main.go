@@ -1,10 +1,8 @@
-// Command job is the process of jobs in a live cluster. It behaves as the scenario says and records that in
-// the ledger.
+// Command job is the process that jobs run in a live cluster. It behaves as the scenario says and records that in the ledger.
 //
 //	job LEDGER SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES]
 //
-// Its random choices depend only on the seed and its attempt. It is small, so that hundreds can start every
-// second.
+// Its random choices depend only on the seed and the attempt. It is small, so that hundreds can start every second.
 package main
 
 import (
@@ -30,9 +28,9 @@ func main() {
 	os.Exit(code)
 }
 
-// does is the behavior of the process, as set by the scenario.
-type does struct {
-	least, most  time.Duration
+// behavior holds the options from the scenario.
+type behavior struct {
+	lo, hi       time.Duration
 	fails, hangs uint32 // probabilities in parts per million
 	failsFirst   int
 	output       int
@@ -56,7 +54,7 @@ func run(args []string) (code int, err error) {
 	if d.ignoresTerm {
 		signal.Ignore(syscall.SIGTERM)
 	}
-	l, err := who()
+	l, err := identify()
 	if err != nil {
 		return 0, err
 	}
@@ -64,10 +62,10 @@ func run(args []string) (code int, err error) {
 	if err := ledger.Append(path, l); err != nil {
 		return 0, err
 	}
-	chance := netsim.Stream(seed, fmt.Sprintf("plan/%s/%d/%d/%d", l.Job, l.Execution, l.Slot, l.Attempt))
-	takes, hangs := netsim.Between(chance, d.least, d.most), netsim.PPM(chance, d.hangs)
-	if fails := netsim.PPM(chance, d.fails); fails || l.Attempt <= d.failsFirst {
-		l.Code = 1 + int(netsim.Below(chance, 100))
+	rng := netsim.Stream(seed, fmt.Sprintf("plan/%s/%d/%d/%d", l.Job, l.Execution, l.Slot, l.Attempt))
+	takes, hangs := netsim.Between(rng, d.lo, d.hi), netsim.PPM(rng, d.hangs)
+	if fails := netsim.PPM(rng, d.fails); fails || l.Attempt <= d.failsFirst {
+		l.Code = 1 + int(netsim.Below(rng, 100))
 	}
 	os.Stdout.Write(ledger.Output(l, d.output))
 	time.Sleep(time.Until(l.At.Add(takes)))
@@ -78,17 +76,17 @@ func run(args []string) (code int, err error) {
 	return l.Code, ledger.Append(path, l)
 }
 
-func parse(args []string) (d does, err error) {
+func parse(args []string) (d behavior, err error) {
 	for _, arg := range args {
 		name, value, _ := strings.Cut(arg, "=")
 		switch name {
 		case "takes":
-			least, most, isRange := strings.Cut(value, "..")
+			lo, hi, isRange := strings.Cut(value, "..")
 			if !isRange {
-				most = least
+				hi = lo
 			}
-			if d.least, err = time.ParseDuration(least); err == nil {
-				d.most, err = time.ParseDuration(most)
+			if d.lo, err = time.ParseDuration(lo); err == nil {
+				d.hi, err = time.ParseDuration(hi)
 			}
 		case "fails":
 			d.fails, err = ppm(value)
@@ -115,8 +113,8 @@ func ppm(text string) (uint32, error) {
 	return uint32(n), err
 }
 
-// who returns a ledger line with the attempt described by the environment.
-func who() (ledger.Line, error) {
+// identify returns a ledger line for the attempt that the environment describes.
+func identify() (ledger.Line, error) {
 	l := ledger.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Member: member()}
 	if l.Job == "" {
 		return l, errors.New("ORRERY_JOB is not set: expected to be started by a cluster")
@@ -139,8 +137,8 @@ func who() (ledger.Line, error) {
 
 // member returns the name of the member that runs this process.
 func member() string {
-	if words := strings.Split(os.Getenv("LIVE_MEMBER"), "/"); len(words) > 1 {
-		return words[1]
+	if parts := strings.Split(os.Getenv("LIVE_MEMBER"), "/"); len(parts) > 1 {
+		return parts[1]
 	}
 	return "?"
 }

@@ -1,5 +1,5 @@
-// Package ledger is the record that jobs of real clusters write about themselves. Each appends a line to a
-// shared file when it starts and another just before it ends. The cluster's claims are compared with it.
+// Package ledger is the ground truth for real clusters. Each job process appends a line to a shared file when it
+// starts and another just before it exits. The cluster's claims are checked against these lines.
 package ledger
 
 import (
@@ -19,7 +19,7 @@ const (
 	End   Kind = "end"   // it is about to exit by itself, with Code
 )
 
-// Line is one line of a ledger. Its strings must not contain blanks.
+// Line is one line of a ledger. Its strings must not contain spaces.
 type Line struct {
 	Kind      Kind
 	At        time.Time // the machine's clock, which all members share
@@ -31,7 +31,7 @@ type Line struct {
 	Attempt   int // from 1
 	Fence     uint64
 	Due       time.Time // of the execution; zero for manual runs and chains
-	Code      int       // of End
+	Code      int       // exit code; End only
 }
 
 // Append atomically adds the line to the ledger at path.
@@ -57,7 +57,7 @@ func (l Line) String() string {
 func Parse(text string) (Line, error) {
 	f := strings.Fields(text)
 	if len(f) != 11 || f[0] != string(Begin) && f[0] != string(End) {
-		return Line{}, fmt.Errorf("%q is not a line of a ledger", text)
+		return Line{}, fmt.Errorf("invalid ledger line %q", text)
 	}
 	var numbers [11]int64
 	for i, word := range f {
@@ -66,7 +66,7 @@ func Parse(text string) (Line, error) {
 		}
 		n, err := strconv.ParseInt(word, 10, 64)
 		if err != nil {
-			return Line{}, fmt.Errorf("%q is not a line of a ledger: %w", text, err)
+			return Line{}, fmt.Errorf("invalid ledger line %q: %w", text, err)
 		}
 		numbers[i] = n
 	}
@@ -80,8 +80,7 @@ func Parse(text string) (Line, error) {
 	return l, nil
 }
 
-// ParseAll parses all complete lines, and returns them with the rest: the beginning of a line that is
-// still being written.
+// ParseAll parses all complete lines. rest is the start of a line that is still being written.
 func ParseAll(text []byte) (lines []Line, rest []byte, err error) {
 	for {
 		line, tail, whole := bytes.Cut(text, []byte("\n"))

@@ -150,7 +150,7 @@ func TestAttempts(t *testing.T) {
 		one, all := []string{m.Name}, c.Names()
 		c.Links.Cut(m.Name, append(live.Pairs(one, all), live.Pairs(all, one)...)...)
 		c.twice("cut-off", over)
-		c.Links.Mend(m.Name)
+		c.Links.EndFault(m.Name)
 		c.eventually("who was cut off is a member again", func() error { return led(t, m) })
 	})
 	t.Run("no attempts left", func(t *testing.T) {

@@ -1,3 +1,3 @@
-// Package livetest tests the agent's promises with real processes on this machine: they are killed,
-// stopped, cut off, upgraded and fed with garbage.
+// Package livetest tests the agent's promises with real processes on this machine, which it kills, stops, partitions,
+// upgrades and feeds garbage.
 package livetest

@@ -7,7 +7,6 @@
 package guest
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -18,7 +17,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,8 +29,8 @@ const (
 	// program is the package of the guest.
 	program = module + "/cmd/orrery"
 
-	// kept is how many guests the cache keeps, enough to switch between a few branches.
-	kept = 5
+	// maxCached is how many guests the cache keeps, enough to switch between a few branches.
+	maxCached = 5
 )
 
 // flags for the build. They keep anything specific to this machine out of the guest.
@@ -41,12 +39,11 @@ var flags = []string{"-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid="}
 // environment for the build. It overrides the user's settings, which could change the guest.
 var environment = []string{"GOOS=wasip1", "GOARCH=wasm", "GOWASM=", "GOFLAGS=", "GOWORK=off", "CGO_ENABLED=0", "GOEXPERIMENT="}
 
-// Build returns the path of the guest, built from the sources that [source.Find] returns.
-// Unless it is cached, the build takes a minute or more and is announced to tell, which may
-// be nil. Several processes may call Build at the same time; one builds, and the others wait.
-// Errors include the compiler's output.
-func Build(ctx context.Context, tell func(string)) (path string, err error) {
-	path, err = buildCached(ctx, tell)
+// Build returns the path of the guest, built from the sources that [source.Find] returns. Unless it is cached, the
+// build takes a minute or more and is announced to progress, which may be nil. Several processes may call Build at
+// the same time; one builds, and the others wait. Errors include the compiler's output.
+func Build(ctx context.Context, progress func(string)) (path string, err error) {
+	path, err = buildCached(ctx, progress)
 	if err != nil {
 		return "", fmt.Errorf("build the guest: %w", err)
 	}
@@ -64,7 +61,7 @@ func Modfile(ctx context.Context) (path string, err error) {
 	if b.Release != "" {
 		return "", fmt.Errorf("make a go.mod for wasip1: run this in a checkout of %s", source.Module)
 	}
-	unlock, err := lock(b.lockFile())
+	unlock, err := source.Lock(b.lockFile())
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +69,7 @@ func Modfile(ctx context.Context) (path string, err error) {
 	return modfile(ctx, b.Root)
 }
 
-// builder has what a build depends on.
+// builder holds what a build depends on.
 type builder struct {
 	source.Tree
 	version string // of Go
@@ -83,7 +80,7 @@ func prepare(ctx context.Context) (b builder, err error) {
 	if b.Tree, err = source.Find(ctx); err != nil {
 		return b, err
 	}
-	if b.version, err = run(ctx, b.Root, nil, "env", "GOVERSION"); err != nil {
+	if b.version, err = source.Go(ctx, b.Root, nil, "env", "GOVERSION"); err != nil {
 		return b, err
 	}
 	cache, err := os.UserCacheDir()
@@ -96,7 +93,7 @@ func prepare(ctx context.Context) (b builder, err error) {
 
 func (b builder) lockFile() string { return filepath.Join(b.cache, "lock") }
 
-func buildCached(ctx context.Context, tell func(string)) (string, error) {
+func buildCached(ctx context.Context, progress func(string)) (string, error) {
 	b, err := prepare(ctx)
 	if err != nil {
 		return "", err
@@ -106,19 +103,19 @@ func buildCached(ctx context.Context, tell func(string)) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(b.cache, "guest-"+name+".wasm")
-	if used(path) {
+	if touch(path) {
 		return path, nil
 	}
-	unlock, err := lock(b.lockFile())
+	unlock, err := source.Lock(b.lockFile())
 	if err != nil {
 		return "", err
 	}
 	defer unlock()
-	if used(path) { // another process has just built it
+	if touch(path) { // another process has just built it
 		return path, nil
 	}
-	if tell != nil {
-		tell("building the agent for WebAssembly: a minute or two, once after each change of its sources")
+	if progress != nil {
+		progress("building the agent for WebAssembly: a minute or two, once after each change of its sources")
 	}
 	if err := b.compile(ctx, path); err != nil {
 		return "", err
@@ -126,15 +123,15 @@ func buildCached(ctx context.Context, tell func(string)) (string, error) {
 	return path, b.prune(path)
 }
 
-// used marks a cached guest as used, and reports whether it exists.
-func used(path string) bool {
+// touch marks a cached guest as recently used, and reports whether it exists.
+func touch(path string) bool {
 	now := time.Now()
 	return os.Chtimes(path, now, now) == nil
 }
 
 // compile builds the guest. The file at path is never incomplete.
 func (b builder) compile(ctx context.Context, path string) error {
-	root, done, err := b.workplace()
+	root, done, err := b.writableRoot()
 	if err != nil {
 		return err
 	}
@@ -143,18 +140,18 @@ func (b builder) compile(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	half := path + ".half"
-	defer os.Remove(half)
-	args := slices.Concat([]string{"build", "-modfile", mod, "-o", half}, flags, []string{program})
-	if _, err := run(ctx, root, environment, args...); err != nil {
+	partial := path + ".half"
+	defer os.Remove(partial)
+	args := slices.Concat([]string{"build", "-modfile", mod, "-o", partial}, flags, []string{program})
+	if _, err := source.Go(ctx, root, environment, args...); err != nil {
 		return err
 	}
-	return os.Rename(half, path)
+	return os.Rename(partial, path)
 }
 
-// workplace returns a writable root of the sources: the checkout, or a copy of the release in Go's
-// cache. done removes the copy.
-func (b builder) workplace() (root string, done func(), err error) {
+// writableRoot returns a writable root of the sources: the checkout, or a copy of the release in Go's cache. done
+// removes the copy.
+func (b builder) writableRoot() (root string, done func(), err error) {
 	if b.Release == "" {
 		return b.Root, func() {}, nil
 	}
@@ -177,25 +174,12 @@ func (b builder) prune(path string) error {
 		}
 	}
 	slices.SortFunc(guests, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
-	for i := kept - 1; i < len(guests); i++ {
+	for i := maxCached - 1; i < len(guests); i++ {
 		if err := os.Remove(filepath.Join(b.cache, guests[i].Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	return nil
-}
-
-// run runs the go command and returns its output.
-func run(ctx context.Context, dir string, environment []string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), environment...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
-	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, strings.TrimSpace(said.String()))
-	}
-	return strings.TrimSpace(out.String()), nil
 }
 
 // module is the module that contains the guest.
@@ -240,17 +224,17 @@ func sources(root string) (files map[string]bool, err error) {
 	platform.GOOS, platform.GOARCH, platform.CgoEnabled, platform.BuildTags = "wasip1", "wasm", false, nil
 	seen := map[string]bool{program: true}
 	for queue := []string{program}; len(queue) > 0; {
-		folder := strings.TrimPrefix(strings.TrimPrefix(queue[0], module), "/")
+		dir := strings.TrimPrefix(strings.TrimPrefix(queue[0], module), "/")
 		queue = queue[1:]
-		p, err := platform.ImportDir(filepath.Join(root, filepath.FromSlash(folder)), 0)
+		p, err := platform.ImportDir(filepath.Join(root, filepath.FromSlash(dir)), 0)
 		if err != nil {
 			return nil, fmt.Errorf("read the sources of the guest: %w", err)
 		}
 		for _, name := range p.GoFiles {
-			files[filepath.Join(folder, name)] = true
+			files[filepath.Join(dir, name)] = true
 		}
 		for _, pattern := range p.EmbedPatterns {
-			if err := addEmbedded(files, root, folder, pattern); err != nil {
+			if err := addEmbedded(files, root, dir, pattern); err != nil {
 				return nil, err
 			}
 		}
@@ -265,8 +249,8 @@ func sources(root string) (files map[string]bool, err error) {
 }
 
 // addEmbedded adds the files that a go:embed pattern matches, and possibly more.
-func addEmbedded(files map[string]bool, root, folder, pattern string) error {
-	found, err := filepath.Glob(filepath.Join(root, folder, filepath.FromSlash(strings.TrimPrefix(pattern, "all:"))))
+func addEmbedded(files map[string]bool, root, dir, pattern string) error {
+	found, err := filepath.Glob(filepath.Join(root, dir, filepath.FromSlash(strings.TrimPrefix(pattern, "all:"))))
 	if err != nil {
 		return err
 	}
@@ -282,7 +266,7 @@ func addEmbedded(files map[string]bool, root, folder, pattern string) error {
 	return nil
 }
 
-// addTree adds a file, or all files of a folder.
+// addTree adds a file, or all files of a directory.
 func addTree(files map[string]bool, root, tree string) error {
 	return filepath.WalkDir(filepath.Join(root, tree), func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() || strings.HasSuffix(path, "_test.go") {

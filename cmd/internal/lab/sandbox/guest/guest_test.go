@@ -159,7 +159,7 @@ func TestACopyOfAModule(t *testing.T) {
 func TestTheGuestsOfLongAgoGo(t *testing.T) {
 	b := builder{cache: t.TempDir()}
 	newest := filepath.Join(b.cache, "guest-0.wasm")
-	for i := range kept + 3 {
+	for i := range maxCached + 3 {
 		name := filepath.Join(b.cache, "guest-"+string(rune('0'+i))+".wasm")
 		write(t, b.cache, map[string]string{filepath.Base(name): "x"})
 		when := time.Unix(int64(1000-i), 0)
@@ -168,7 +168,7 @@ func TestTheGuestsOfLongAgoGo(t *testing.T) {
 		}
 	}
 	write(t, b.cache, map[string]string{"lock": ""})
-	if !used(filepath.Join(b.cache, "guest-7.wasm")) || used(filepath.Join(b.cache, "guest-8.wasm")) {
+	if !touch(filepath.Join(b.cache, "guest-7.wasm")) || touch(filepath.Join(b.cache, "guest-8.wasm")) {
 		t.Error("what is there is not found, or what is not is")
 	}
 	if err := b.prune(newest); err != nil {

@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/source"
 )
 
-// patch is a change to a module that the guest needs. Each is in its own file, patch_*.go.
+// patch is a change to a module that the guest needs.
 type patch struct {
 	module string // its path
 
@@ -27,8 +29,8 @@ var patches = []patch{
 	{"go.etcd.io/bbolt", patchBbolt},
 }
 
-// copiesDir is the folder of the patched copies, below the module's root. It is the same on every
-// machine, because paths become part of the guest.
+// copiesDir is the directory of the patched copies, below the module's root. It is the same on every machine, because
+// paths become part of the guest.
 const copiesDir = "out/guest"
 
 // modfile creates patched copies of modules, and a go.mod that uses them for the module at root. It
@@ -61,10 +63,10 @@ func modfile(ctx context.Context, root string) (path string, err error) {
 
 // apply creates the patched copy of one module, and adds it to the go.mod at modfile.
 func (p patch) apply(ctx context.Context, root, modfile string) error {
-	if _, err := run(ctx, root, nil, "mod", "download", p.module); err != nil {
+	if _, err := source.Go(ctx, root, nil, "mod", "download", p.module); err != nil {
 		return err
 	}
-	from, err := run(ctx, root, nil, "list", "-m", "-f", "{{.Dir}}", p.module)
+	from, err := source.Go(ctx, root, nil, "list", "-m", "-f", "{{.Dir}}", p.module)
 	if err != nil {
 		return err
 	}
@@ -76,7 +78,7 @@ func (p patch) apply(ctx context.Context, root, modfile string) error {
 	if err := p.edit(to); err != nil {
 		return err
 	}
-	_, err = run(ctx, root, nil, "mod", "edit", "-replace", p.module+"=./"+copied, modfile)
+	_, err = source.Go(ctx, root, nil, "mod", "edit", "-replace", p.module+"=./"+copied, modfile)
 	return err
 }
 
@@ -120,7 +122,7 @@ func copyModule(to, from string) error {
 //go:embed patches
 var additions embed.FS
 
-// addFile copies one of [additions] to a folder.
+// addFile copies one of [additions] to a directory.
 func addFile(folder, name string) error {
 	text, err := additions.ReadFile("patches/" + name + ".txt")
 	if err != nil {

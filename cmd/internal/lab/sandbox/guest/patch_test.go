@@ -92,7 +92,7 @@ func compileRecords(t *testing.T) (path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	unlock, err := lock(b.lockFile())
+	unlock, err := source.Lock(b.lockFile())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func compileRecords(t *testing.T) (path string) {
 		t.Fatal(err)
 	}
 	path = filepath.Join(t.TempDir(), "records.wasm")
-	if _, err := run(ctx, b.Root, environment, "build", "-modfile", mod, "-o", path, "./cmd/internal/lab/sandbox/guest/testdata/records"); err != nil {
+	if _, err := source.Go(ctx, b.Root, environment, "build", "-modfile", mod, "-o", path, "./cmd/internal/lab/sandbox/guest/testdata/records"); err != nil {
 		t.Fatal(err)
 	}
 	return path

@@ -35,7 +35,7 @@ func (c call) serve() api.GoFunc {
 	return func(ctx context.Context, a []uint64) {
 		p := ctx.(*guestContext).process
 		if p.calls++; p.calls > maxCalls {
-			panic(fmt.Errorf("the guest made %d calls, the last to %s, and never waited: it loops", maxCalls, name))
+			panic(fmt.Errorf("the guest made %d calls without blocking, the last to %s: it loops", maxCalls, name))
 		}
 		answer := do(p, a)
 		if len(a) > 0 {
@@ -77,7 +77,7 @@ func types(short string) []api.ValueType {
 	return params
 }
 
-// served returns a call that is implemented.
+// served returns an implemented call.
 func served(name, params string, do func(p *Process, a []uint64) errno) call {
 	return call{name: name, params: types(params), do: do}
 }
@@ -107,7 +107,7 @@ func opener(name, params string, do func(p *Process, a []uint64) (descriptor, er
 	})
 }
 
-// unserved returns a call that ends the guest.
+// unserved returns an unimplemented call, which ends the guest.
 func unserved(name, params string) call {
 	return served(name, params, func(p *Process, a []uint64) errno {
 		args := slices.Clone(a[:len(params)])
@@ -145,26 +145,26 @@ var modules = []hostModule{
 		{name: "proc_exit", params: types("i"), do: procExit, void: true},
 		unserved("proc_raise", "i"),
 
-		served("fd_advise", "iIIi", on(fdAdvise, (*Process).notThis)),
-		served("fd_allocate", "iII", on(fdAllocate, (*Process).notThis)),
+		served("fd_advise", "iIIi", on(fdAdvise, (*Process).wrongType)),
+		served("fd_allocate", "iII", on(fdAllocate, (*Process).wrongType)),
 		served("fd_close", "i", fdClose),
 		served("fd_datasync", "i", fdSync),
 		served("fd_fdstat_get", "ii", fdFdstatGet),
 		served("fd_fdstat_set_flags", "ii", fdFdstatSetFlags),
 		unserved("fd_fdstat_set_rights", "iII"),
 		served("fd_filestat_get", "ii", fdFilestatGet),
-		served("fd_filestat_set_size", "iI", on(fdFilestatSetSize, (*Process).notThis)),
+		served("fd_filestat_set_size", "iI", on(fdFilestatSetSize, (*Process).wrongType)),
 		served("fd_filestat_set_times", "iIIi", fdFilestatSetTimes),
-		served("fd_pread", "iiiIi", on(fdPread, (*Process).notThis)),
+		served("fd_pread", "iiiIi", on(fdPread, (*Process).wrongType)),
 		served("fd_prestat_get", "ii", fdPrestatGet),
 		served("fd_prestat_dir_name", "iii", fdPrestatDirName),
-		served("fd_pwrite", "iiiIi", on(fdPwrite, (*Process).notThis)),
+		served("fd_pwrite", "iiiIi", on(fdPwrite, (*Process).wrongType)),
 		served("fd_read", "iiii", fdRead),
 		served("fd_readdir", "iiiIi", fdReaddir),
 		served("fd_renumber", "ii", fdRenumber),
 		served("fd_seek", "iIii", on(fdSeek, (*Process).notSeekable)),
 		served("fd_sync", "i", fdSync),
-		served("fd_tell", "ii", on(fdTell, (*Process).notThis)),
+		served("fd_tell", "ii", on(fdTell, (*Process).wrongType)),
 		served("fd_write", "iiii", fdWrite),
 
 		served("path_create_directory", "iii", pathCreateDirectory),
@@ -233,7 +233,7 @@ const (
 	errPipe        errno = 64 // EPIPE
 )
 
-// This file has the calls about the process itself: arguments, clocks, randomness, exit.
+// The remaining calls concern the process itself: arguments, clocks, randomness and exit.
 
 var le = binary.LittleEndian
 

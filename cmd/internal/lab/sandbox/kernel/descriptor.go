@@ -49,14 +49,14 @@ type writer interface {
 	write(p *Process, b []byte) (int, errno)
 }
 
-// always is the readiness of descriptors that never block.
-type always struct{ i interest }
+// alwaysReady is embedded by descriptors that never block.
+type alwaysReady struct{ i interest }
 
-func (*always) canRead() bool         { return true }
-func (*always) canWrite() bool        { return true }
-func (a *always) interest() *interest { return &a.i }
+func (*alwaysReady) canRead() bool         { return true }
+func (*alwaysReady) canWrite() bool        { return true }
+func (a *alwaysReady) interest() *interest { return &a.i }
 
-// table has the descriptors of a process, by number.
+// table holds the descriptors of a process, by number.
 type table struct {
 	open []descriptor // nil: free
 	free int          // the smallest free number
@@ -173,8 +173,7 @@ func fdFdstatSetFlags(p *Process, a []uint64) errno {
 	return success
 }
 
-// transfer reads or writes several parts of memory, one after the other, until one is not
-// transferred completely.
+// transfer reads or writes a list of buffers, until one is not transferred completely.
 func (p *Process) transfer(pieces, count uint64, do func(b []byte) (int, errno)) (total uint32, failure errno) {
 	for i := uint64(0); i < uint64(uint32(count)); i++ {
 		v := p.bytes(pieces+8*i, 8)
@@ -197,7 +196,7 @@ func (p *Process) transfer(pieces, count uint64, do func(b []byte) (int, errno))
 func fdRead(p *Process, a []uint64) errno {
 	r, ok := p.table.get(a[0]).(reader)
 	if !ok {
-		return p.notThis(a[0])
+		return p.wrongType(a[0])
 	}
 	n, failure := p.transfer(a[1], a[2], func(b []byte) (int, errno) { return r.read(p, b) })
 	p.put32(a[3], n)
@@ -207,15 +206,15 @@ func fdRead(p *Process, a []uint64) errno {
 func fdWrite(p *Process, a []uint64) errno {
 	w, ok := p.table.get(a[0]).(writer)
 	if !ok {
-		return p.notThis(a[0])
+		return p.wrongType(a[0])
 	}
 	n, failure := p.transfer(a[1], a[2], func(b []byte) (int, errno) { return w.write(p, b) })
 	p.put32(a[3], n)
 	return failure
 }
 
-// notThis returns the error for an operation that a descriptor does not support.
-func (p *Process) notThis(fd uint64) errno {
+// wrongType returns the error for an operation that a descriptor does not support.
+func (p *Process) wrongType(fd uint64) errno {
 	d := p.table.get(fd)
 	switch {
 	case d == nil:
@@ -244,14 +243,14 @@ func (c *console) print(h Host, b []byte) {
 		b = b[len(piece):]
 		if len(b) > 0 && b[0] == '\n' {
 			b = b[1:]
-			c.tell(h)
+			c.emit(h)
 		} else if len(c.line) == maxLine {
-			c.tell(h)
+			c.emit(h)
 		}
 	}
 }
 
-func (c *console) tell(h Host) {
+func (c *console) emit(h Host) {
 	line := string(c.line)
 	c.line = c.line[:0]
 	h.Output(line)
@@ -260,12 +259,12 @@ func (c *console) tell(h Host) {
 // flush passes on an incomplete last line.
 func (c *console) flush(h Host) {
 	if len(c.line) > 0 {
-		c.tell(h)
+		c.emit(h)
 	}
 }
 
 // terminal is standard input, which is empty, output and error.
-type terminal struct{ always }
+type terminal struct{ alwaysReady }
 
 func (*terminal) kind() uint8   { return typeCharacter }
 func (*terminal) flags() uint16 { return flagNonBlock }
@@ -284,8 +283,8 @@ const maxUnread = 64 << 20
 // maxMessage limits a guest's message to a device, in bytes; a longer one fails with EMSGSIZE.
 const maxMessage = 16 << 20
 
-// device is the guest's end of a message channel. Each write sends one message. A read returns at
-// most one; if there is not enough room, the next read continues it.
+// device is the guest's end of a message channel. Each write sends one message. A read returns at most one; if the
+// buffer is too small, the next read continues it.
 type device struct {
 	name   string
 	host   Device

@@ -40,8 +40,8 @@ func fileErrno(err error) errno {
 	return errIO
 }
 
-// orElse is fileErrno, but returns success for nil.
-func orElse(err error) errno {
+// errnoOf is fileErrno, but returns success for nil.
+func errnoOf(err error) errno {
 	if err == nil {
 		return success
 	}
@@ -50,7 +50,7 @@ func orElse(err error) errno {
 
 // file is an open file of the disk.
 type file struct {
-	always
+	alwaysReady
 	of     *files.File
 	at     int64
 	append bool // writes go to the end
@@ -89,7 +89,7 @@ func (f *file) readAt(b []byte, offset int64) (int, errno) {
 	if err == io.EOF {
 		err = nil
 	}
-	return n, orElse(err)
+	return n, errnoOf(err)
 }
 
 func (f *file) write(p *Process, b []byte) (n int, failure errno) {
@@ -123,7 +123,7 @@ func (f *file) written(p *Process, n int, err error) (int, errno) {
 	if n > 0 {
 		return n, success
 	}
-	return n, orElse(err)
+	return n, errnoOf(err)
 }
 
 // handle returns the open file or directory behind a descriptor.
@@ -134,19 +134,19 @@ func (p *Process) handle(fd uint64) (*files.File, errno) {
 	case *directory:
 		return d.of, success
 	}
-	return nil, p.notThis(fd)
+	return nil, p.wrongType(fd)
 }
 
 // fdAdvise ignores the advice.
 func fdAdvise(*Process, *file, []uint64) errno { return success }
 
 func fdAllocate(_ *Process, f *file, a []uint64) errno {
-	return orElse(f.of.Allocate(int64(a[1]), int64(a[2])))
+	return errnoOf(f.of.Allocate(int64(a[1]), int64(a[2])))
 }
 
 func fdFilestatSetSize(p *Process, f *file, a []uint64) errno {
 	p.touch(f.of)
-	return orElse(f.of.Truncate(int64(a[1])))
+	return errnoOf(f.of.Truncate(int64(a[1])))
 }
 
 func fdPread(p *Process, f *file, a []uint64) errno {
@@ -176,9 +176,9 @@ const (
 	seekEnd     = 2
 )
 
-// notSeekable is notThis for fd_seek.
+// notSeekable is wrongType for fd_seek.
 func (p *Process) notSeekable(fd uint64) errno {
-	if failure := p.notThis(fd); failure != errInvalid {
+	if failure := p.wrongType(fd); failure != errInvalid {
 		return failure
 	}
 	return errSeek
@@ -258,7 +258,7 @@ func orrerySync(p *Process, a []uint64) errno {
 	s := &syncing{}
 	p.put32(a[1], p.table.add(s))
 	f.Sync(func(err error) {
-		s.done, s.answer = true, orElse(err)
+		s.done, s.answer = true, errnoOf(err)
 		p.ready(s, &s.i)
 	})
 	return success
@@ -268,7 +268,7 @@ func orrerySync(p *Process, a []uint64) errno {
 func (p *Process) synced(f *files.File) errno {
 	done, failure := false, success
 	f.Sync(func(err error) {
-		done, failure = true, orElse(err)
+		done, failure = true, errnoOf(err)
 		p.wake()
 	})
 	for !done {

@@ -19,18 +19,18 @@ func newImage(data []byte) (*image, error) {
 	i := &image{size: (uintptr(len(data)) + page - 1) / page * page}
 	fd, err := unix.MemfdCreate("orrery-guest", unix.MFD_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("keep the data of a guest: %w", err)
+		return nil, fmt.Errorf("create the guest's memory image: %w", err)
 	}
 	i.fd = fd
 	if err := unix.Ftruncate(fd, int64(i.size)); err != nil {
 		i.close()
-		return nil, fmt.Errorf("keep the data of a guest: %w", err)
+		return nil, fmt.Errorf("create the guest's memory image: %w", err)
 	}
 	for at := 0; at < len(data); {
 		n, err := unix.Pwrite(fd, data[at:], int64(at))
 		if err != nil {
 			i.close()
-			return nil, fmt.Errorf("keep the data of a guest: %w", err)
+			return nil, fmt.Errorf("create the guest's memory image: %w", err)
 		}
 		at += n
 	}
@@ -39,8 +39,8 @@ func newImage(data []byte) (*image, error) {
 
 func (i *image) close() { _ = unix.Close(i.fd) } // errors do not matter, because nothing is kept
 
-// memory is the linear memory of a guest. It reserves address space for the maximum size, and the
-// system allocates pages when they are touched. So it grows without copying and is freed at once.
+// memory is the linear memory of a guest. It reserves address space for the maximum size, and the system allocates
+// pages when they are touched. So it grows without copying and is freed in one step.
 type memory struct {
 	reserved []byte
 	used     []byte // what the guest may access; nil after Free
@@ -58,7 +58,7 @@ func (i *image) reserve(limit uintptr) (*memory, error) {
 	if i.size > 0 {
 		if _, err := unix.MmapPtr(i.fd, 0, base, i.size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_FIXED|unix.MAP_NORESERVE); err != nil {
 			m.Free()
-			return nil, fmt.Errorf("lay out the data of a guest: %w", err)
+			return nil, fmt.Errorf("map the guest's memory image: %w", err)
 		}
 	}
 	return m, nil
@@ -79,7 +79,7 @@ func (m *memory) Free() {
 		return
 	}
 	if err := unix.MunmapPtr(unsafe.Pointer(&m.reserved[0]), uintptr(len(m.reserved))); err != nil {
-		panic(fmt.Sprintf("kernel: give back the memory of a guest: %v", err))
+		panic(fmt.Sprintf("kernel: unmap the guest's memory: %v", err))
 	}
 	m.reserved, m.used = nil, nil
 }

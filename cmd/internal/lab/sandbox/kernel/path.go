@@ -9,7 +9,7 @@ import (
 // directory is an open directory. Relative paths use the name that it had when it was opened, even
 // if it was moved since.
 type directory struct {
-	always
+	alwaysReady
 	of   *files.File
 	path string // from the root, without a trailing slash; "." for the root
 }
@@ -103,7 +103,7 @@ func (p *Process) withPath(fd, at, size uint64, do func(d *files.Disk, path stri
 	if failure != success {
 		return failure
 	}
-	return orElse(do(p.host.Files(), path))
+	return errnoOf(do(p.host.Files(), path))
 }
 
 func pathCreateDirectory(p *Process, a []uint64) errno {
@@ -284,7 +284,7 @@ func fdFilestatSetTimes(p *Process, a []uint64) errno {
 	if err != nil {
 		return fileErrno(err)
 	}
-	return orElse(f.SetTimes(p.newTimes(s.Times, a[1], a[2], a[3])))
+	return errnoOf(f.SetTimes(p.newTimes(s.Times, a[1], a[2], a[3])))
 }
 
 func pathFilestatSetTimes(p *Process, a []uint64) errno {

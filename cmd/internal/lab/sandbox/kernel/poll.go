@@ -25,7 +25,7 @@ type waiting struct {
 	deadline time.Duration
 }
 
-// interest has, for a descriptor, the latest polls that wait until it is readable or writable.
+// interest records the latest polls that wait for a descriptor to become readable or writable.
 type interest struct{ read, write uint64 }
 
 // ready is called when a descriptor may have become readable or writable. It requests a step if the
@@ -44,7 +44,7 @@ func (p *Process) ready(d descriptor, i *interest) {
 func pollOneoff(p *Process, a []uint64) errno {
 	w := &p.waiting
 	w.polls++
-	poll := poll{number: w.polls, begun: p.clock.now, subscriptions: a[0], events: a[1], count: uint64(uint32(a[2]))}
+	poll := poll{number: w.polls, start: p.clock.now, subscriptions: a[0], events: a[1], count: uint64(uint32(a[2]))}
 	if poll.count == 0 {
 		return errInvalid
 	}
@@ -69,7 +69,7 @@ const never = time.Duration(math.MaxInt64)
 // poll is a call of poll_oneoff.
 type poll struct {
 	number                uint64
-	begun                 time.Duration // start for relative times
+	start                 time.Duration // start for relative times
 	subscriptions, events uint64
 	count                 uint64
 }
@@ -84,7 +84,7 @@ func (p *Process) scan(poll *poll) (n uint32, deadline time.Duration) {
 		s := in[:subscriptionSize]
 		kind, failure := s[8], success
 		if kind == eventClock {
-			due := p.due(s, poll.begun)
+			due := p.due(s, poll.start)
 			if due > p.clock.now {
 				deadline = min(deadline, due)
 				continue
@@ -127,7 +127,7 @@ func (p *Process) poll(s []byte, number uint64) (ready bool, failure errno) {
 
 // due returns when a clock subscription is due, by the monotonic clock. For the realtime clock,
 // only relative times are supported, which work in the same way.
-func (p *Process) due(s []byte, begun time.Duration) time.Duration {
+func (p *Process) due(s []byte, start time.Duration) time.Duration {
 	id, timeout, absolute := le.Uint32(s[16:]), le.Uint64(s[24:]), le.Uint16(s[40:])&clockAbsolute != 0
 	if id > clockMonotonic || absolute && id != clockMonotonic {
 		p.unsupported("poll_oneoff: a subscription of clock", uint64(id), timeout, uint64(le.Uint16(s[40:])))
@@ -136,5 +136,5 @@ func (p *Process) due(s []byte, begun time.Duration) time.Duration {
 	if absolute {
 		return t
 	}
-	return begun + min(t, never-1-begun)
+	return start + min(t, never-1-start)
 }

@@ -35,7 +35,7 @@ type Process struct {
 	yield func(struct{}) bool
 
 	running   bool // a step is in progress
-	scheduled bool // wake has requested a step that has not begun
+	scheduled bool // wake has requested a step that has not started
 	killed    bool
 	ended     bool
 	failure   error // ends the process at its next step
@@ -175,7 +175,7 @@ func (p *Process) park() {
 // errKilled unwinds the stack of a killed guest.
 var errKilled = sys.NewExitError(137)
 
-// end frees everything that the process had.
+// end frees all resources of the process.
 func (p *Process) end() {
 	p.ended = true
 	p.timer.cancel()

@@ -3,11 +3,10 @@
 // imports of module "orrery" from a Host: virtual clocks, disk and sockets, and random
 // numbers from a seed.
 //
-// A guest runs on a coroutine. A step runs from one blocking call to the next (poll_oneoff
-// with nothing ready, fd_sync). It takes no virtual time, except a few nanoseconds for each
-// look at the clock. The world continues between steps. The next step starts when a timer
-// fires, a socket becomes ready or a sync returns. So only one thing runs at a time,
-// everything that a guest sees comes from its Host, and runs are repeatable.
+// A guest runs on a coroutine. A step runs from one blocking call to the next (poll_oneoff with nothing ready,
+// fd_sync). It takes no virtual time, except a few nanoseconds for each clock reading. The world continues between
+// steps. The next step starts when a timer fires, a socket becomes ready or a sync returns. So only one thing runs at
+// a time, everything that a guest sees comes from its Host, and runs are repeatable.
 //
 // Calls that our guests do not need are not implemented. Such a call ends the guest, and
 // Host.Exited gets its name and arguments. A guest that loops without blocking is ended
@@ -102,10 +101,10 @@ type Program struct {
 	image    *image
 }
 
-// Load compiles a guest. It caches the machine code of the last few guests in cacheDir, unless that is
-// empty. Loading a cached guest takes about a second instead of half a minute. tell is called before
-// slow steps and may be nil. It fails if the guest imports something that is not supported.
-func Load(ctx context.Context, wasm []byte, cacheDir string, tell func(string)) (*Program, error) {
+// Load compiles a guest. It caches the machine code of the last few guests in cacheDir, unless that is empty. Loading
+// a cached guest takes about a second instead of half a minute. progress is called before slow steps and may be nil.
+// Load fails if the guest imports something that is not supported.
+func Load(ctx context.Context, wasm []byte, cacheDir string, progress func(string)) (*Program, error) {
 	p := &Program{}
 	config := wazero.NewRuntimeConfigCompiler().WithMemoryLimitPages(memoryLimit / wasmPage).WithDebugInfoEnabled(false)
 	if cacheDir != "" {
@@ -121,7 +120,7 @@ func Load(ctx context.Context, wasm []byte, cacheDir string, tell func(string)) 
 		config = config.WithCompilationCache(cache)
 	}
 	p.runtime = wazero.NewRuntimeWithConfig(ctx, config)
-	err := p.load(ctx, wasm, tell)
+	err := p.load(ctx, wasm, progress)
 	if err != nil {
 		p.Close()
 		return nil, err
@@ -129,7 +128,7 @@ func Load(ctx context.Context, wasm []byte, cacheDir string, tell func(string)) 
 	return p, nil
 }
 
-func (p *Program) load(ctx context.Context, wasm []byte, tell func(string)) error {
+func (p *Program) load(ctx context.Context, wasm []byte, progress func(string)) error {
 	for _, m := range modules {
 		if err := m.instantiate(ctx, p.runtime); err != nil {
 			return fmt.Errorf("serve module %s: %w", m.name, err)
@@ -142,7 +141,7 @@ func (p *Program) load(ctx context.Context, wasm []byte, tell func(string)) erro
 	if p.image, err = newImage(data); err != nil {
 		return err
 	}
-	defer tellOfDelay(tell, "compiling the guest")()
+	defer reportIfSlow(progress, "compiling the guest")()
 	workers := experimental.WithCompilationWorkers(ctx, runtime.GOMAXPROCS(0))
 	if p.compiled, err = p.runtime.CompileModule(workers, module); err != nil {
 		return fmt.Errorf("compile the guest: %w", err)
@@ -150,12 +149,12 @@ func (p *Program) load(ctx context.Context, wasm []byte, tell func(string)) erro
 	return p.check(data)
 }
 
-// tellOfDelay calls tell unless done is called soon.
-func tellOfDelay(tell func(string), what string) (done func()) {
-	if tell == nil {
+// reportIfSlow calls progress unless done is called soon.
+func reportIfSlow(progress func(string), what string) (done func()) {
+	if progress == nil {
 		return func() {}
 	}
-	timer := time.AfterFunc(2*time.Second, func() { tell(what) })
+	timer := time.AfterFunc(2*time.Second, func() { progress(what) })
 	return func() { timer.Stop() }
 }
 
@@ -213,8 +212,8 @@ func (p *Program) Close() error {
 // that if tests run too.
 const compiledKept = 4
 
-// cacheFor returns the folder below dir for the machine code of a guest, and marks it as used. It
-// removes the least recently used ones.
+// cacheFor returns the directory below dir for a guest's machine code, and marks it as used. It removes the least
+// recently used ones.
 func cacheFor(dir string, wasm []byte) (string, error) {
 	sum := sha256.Sum256(wasm)
 	own := filepath.Join(dir, hex.EncodeToString(sum[:16]))
@@ -240,7 +239,7 @@ func cacheFor(dir string, wasm []byte) (string, error) {
 	})
 	for i := compiledKept - 1; i < len(others); i++ {
 		if err := os.RemoveAll(filepath.Join(dir, others[i].Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", fmt.Errorf("remove machine code that is not used: %w", err)
+			return "", fmt.Errorf("remove unused machine code: %w", err)
 		}
 	}
 	return own, nil
@@ -309,7 +308,7 @@ func layOut(segments []byte) (data []byte, plain bool) {
 		if len(rest) < 2 || rest[0] != 0 || rest[1] != opI32Const {
 			return nil, false
 		}
-		at, n := signed(rest[2:])
+		at, n := sleb128(rest[2:])
 		if n <= 0 || at < 0 || at >= memoryLimit || len(rest) < 3+n || rest[2+n] != opEnd {
 			return nil, false
 		}
@@ -327,8 +326,8 @@ func layOut(segments []byte) (data []byte, plain bool) {
 	return data, len(rest) == 0
 }
 
-// signed decodes a signed LEB128 number, and returns its length; 0 if it is invalid.
-func signed(b []byte) (v int64, n int) {
+// sleb128 decodes a signed LEB128 number, and returns its length; 0 if it is invalid.
+func sleb128(b []byte) (v int64, n int) {
 	for shift := 0; n < len(b) && shift < 35; shift += 7 {
 		c := b[n]
 		n++

@@ -35,9 +35,9 @@ func socketErrno(err error) errno {
 
 // stream is a connection.
 type stream struct {
-	conn *socket.Conn
-	i    interest
-	deaf bool // the guest has shut down reading
+	conn       *socket.Conn
+	i          interest
+	readClosed bool // the guest has shut down reading
 }
 
 func (p *Process) newStream(c *socket.Conn) *stream {
@@ -48,13 +48,13 @@ func (p *Process) newStream(c *socket.Conn) *stream {
 
 func (*stream) kind() uint8           { return typeStream }
 func (*stream) flags() uint16         { return flagNonBlock }
-func (s *stream) canRead() bool       { return s.deaf || s.conn.CanRead() }
+func (s *stream) canRead() bool       { return s.readClosed || s.conn.CanRead() }
 func (s *stream) canWrite() bool      { return s.conn.CanWrite() }
 func (s *stream) interest() *interest { return &s.i }
 func (s *stream) close()              { s.conn.Close() }
 
 func (s *stream) read(_ *Process, b []byte) (int, errno) {
-	if s.deaf {
+	if s.readClosed {
 		return 0, success
 	}
 	n, err := s.conn.Read(b)
@@ -131,8 +131,8 @@ func (p *Process) endpoint(text string) (at socket.Address, ip string, failure e
 	return socket.Address{Host: name, Port: uint16(port)}, ip, success
 }
 
-// own resolves host:port for listening. It fails unless the host is this machine.
-func (p *Process) own(text string) (host string, port uint16, failure errno) {
+// listenAddress resolves host:port for listening. It fails unless the host is this machine.
+func (p *Process) listenAddress(text string) (host string, port uint16, failure errno) {
 	at, ip, failure := p.endpoint(text)
 	if failure == errNoRoute {
 		failure = errNoAddr
@@ -192,7 +192,7 @@ func (p *Process) noSocket(fd uint64) errno {
 }
 
 func orreryListen(p *Process, a []uint64) (descriptor, errno) {
-	host, port, failure := p.own(p.text(a[0], a[1]))
+	host, port, failure := p.listenAddress(p.text(a[0], a[1]))
 	if failure != success {
 		return nil, failure
 	}
@@ -206,7 +206,7 @@ func orreryListen(p *Process, a []uint64) (descriptor, errno) {
 }
 
 func orreryPackets(p *Process, a []uint64) (descriptor, errno) {
-	host, port, failure := p.own(p.text(a[0], a[1]))
+	host, port, failure := p.listenAddress(p.text(a[0], a[1]))
 	if failure != success {
 		return nil, failure
 	}
@@ -242,7 +242,7 @@ const (
 
 func sockShutdown(_ *Process, s *stream, a []uint64) errno {
 	if a[1]&shutRead != 0 {
-		s.deaf = true
+		s.readClosed = true
 	}
 	if a[1]&shutWrite != 0 {
 		s.conn.CloseWrite()
@@ -270,12 +270,12 @@ func orreryAddress(p *Process, a []uint64) errno {
 	if _, connection := p.table.get(a[0]).(*stream); remote && !connection {
 		return errNotConn
 	}
-	return p.answer(text, a[2], a[3], a[4])
+	return p.putString(text, a[2], a[3], a[4])
 }
 
-// answer writes a text and its length to the guest's memory.
-func (p *Process) answer(text string, at, room, length uint64) errno {
-	b := p.bytes(at, room)
+// putString writes a text and its length to the guest's memory.
+func (p *Process) putString(text string, at, size, length uint64) errno {
+	b := p.bytes(at, size)
 	if len(text) > len(b) {
 		return errRange
 	}
@@ -304,6 +304,6 @@ func orreryReceiveFrom(p *Process, s *packets, a []uint64) errno {
 			continue
 		}
 		p.put32(a[5], uint32(n))
-		return p.answer(text, a[3], a[4], a[6])
+		return p.putString(text, a[3], a[4], a[6])
 	}
 }

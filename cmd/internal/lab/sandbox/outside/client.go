@@ -1,6 +1,5 @@
-// Package outside has the clients of the HTTP API and the receivers of webhooks around a
-// cluster in the sandbox. They use sockets of the simulated network, never block, and are
-// fully deterministic.
+// Package outside implements the API clients and webhook receivers around a cluster in the sandbox. They use sockets
+// of the simulated network, never block, and are fully deterministic.
 //
 // They implement the part of HTTP/1.1 that agents use. Messages that are too long or invalid
 // are reported as errors by clients, and rejected by receivers.
@@ -61,8 +60,8 @@ type exchange struct {
 // [ErrMalformed] or [ErrTooLong], possibly wrapped. stop closes the connection, and does
 // nothing after done.
 func (c *Client) Do(to socket.Address, q question.Question, done func(status int, header http.Header, body []byte, err error)) (stop func()) {
-	x := &exchange{client: c, conn: c.stack.Dial(to), unsent: written(to, q), done: done}
-	x.answers = read(maxAnswer, x.head, func(body []byte) { x.body = body })
+	x := &exchange{client: c, conn: c.stack.Dial(to), unsent: encodeRequest(to, q), done: done}
+	x.answers = parseMessages(maxAnswer, x.head, func(body []byte) { x.body = body })
 	c.open[x] = true
 	stopFailing := func() {}
 	if x.conn.CanRead() { // it has already failed, so Ready's function will not be called
@@ -71,12 +70,12 @@ func (c *Client) Do(to socket.Address, q question.Question, done func(status int
 	x.conn.Ready(x.work)
 	return func() {
 		stopFailing()
-		x.over()
+		x.close()
 	}
 }
 
-// written returns the bytes of a request.
-func written(to socket.Address, q question.Question) []byte {
+// encodeRequest returns the bytes of a request.
+func encodeRequest(to socket.Address, q question.Question) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n", q.Method, q.Path, to)
 	if q.Body != nil || q.Method != http.MethodGet {
@@ -122,12 +121,12 @@ func (x *exchange) work() {
 
 func (x *exchange) finish(status int, header http.Header, body []byte, err error) {
 	done := x.done
-	x.over()
+	x.close()
 	done(status, header, body, err)
 }
 
-// over closes the connection.
-func (x *exchange) over() {
+// close closes the connection.
+func (x *exchange) close() {
 	x.done = nil
 	x.conn.Close()
 	x.answers.stop()
@@ -145,7 +144,7 @@ func (c *Client) Abandon() {
 func (x *exchange) head(from *bufio.Reader) (body io.Reader, length int64, err error) {
 	for err == nil && (x.response == nil || x.response.StatusCode < 200) { // skip informational responses
 		if x.response, err = http.ReadResponse(from, nil); err == nil && x.response.StatusCode == http.StatusSwitchingProtocols {
-			err = errors.New("another protocol, which nobody asked for")
+			err = errors.New("unexpected protocol switch")
 		}
 	}
 	if err != nil {
@@ -201,8 +200,8 @@ func (c *Client) remember(executions []*orrerypb.ExecutionRecord) {
 
 // Errors for invalid messages.
 var (
-	ErrMalformed = errors.New("no message of HTTP/1.1")
-	ErrTooLong   = errors.New("the message is longer than is read")
+	ErrMalformed = errors.New("malformed HTTP/1.1 message")
+	ErrTooLong   = errors.New("message too long")
 )
 
 // maxHead limits the head of a message, in bytes. Agents have the same limit for responses.
@@ -219,36 +218,36 @@ type messages struct {
 }
 
 // errMore means that a message is incomplete.
-var errMore = errors.New("more must come")
+var errMore = errors.New("incomplete message")
 
-// read starts to parse messages. For each of them, each parses the head, and whole gets the body,
-// of at most most bytes.
-func read(most int64, each func(*bufio.Reader) (body io.Reader, length int64, err error), whole func(body []byte)) *messages {
+// parseMessages starts a parser. For each message, readHead parses the head, and onBody gets the body, of at most
+// limit bytes.
+func parseMessages(limit int64, readHead func(*bufio.Reader) (body io.Reader, length int64, err error), onBody func(body []byte)) *messages {
 	m := &messages{}
 	m.next, m.stop = iter.Pull(func(yield func(error) bool) {
 		wanted := true
 		from := bufio.NewReader(reader{m, func() bool { wanted = yield(errMore); return wanted }})
 		for wanted {
 			m.head = maxHead
-			body, length, err := each(from)
+			body, length, err := readHead(from)
 			m.head = -1
 			var text []byte
-			if err == nil && length > most {
+			if err == nil && length > limit {
 				err = ErrTooLong
 			} else if err == nil {
-				text, err = io.ReadAll(io.LimitReader(body, most+1))
+				text, err = io.ReadAll(io.LimitReader(body, limit+1))
 			}
 			switch {
 			case !wanted:
 				return
-			case err == nil && int64(len(text)) > most, errors.Is(err, ErrTooLong), errors.Is(err, http.ErrLineTooLong):
+			case err == nil && int64(len(text)) > limit, errors.Is(err, ErrTooLong), errors.Is(err, http.ErrLineTooLong):
 				err = ErrTooLong
 			case err != nil && m.ended:
 				err = io.ErrUnexpectedEOF
 			case err != nil:
 				err = fmt.Errorf("%w: %v", ErrMalformed, err)
 			default:
-				whole(text)
+				onBody(text)
 			}
 			wanted = yield(err) && err == nil
 		}
@@ -260,8 +259,8 @@ func read(most int64, each func(*bufio.Reader) (body io.Reader, length int64, er
 // one. Any other error is permanent.
 func (m *messages) take(p []byte) error {
 	m.in = append(m.in, p...)
-	err, goesOn := m.next()
-	if !goesOn {
+	err, ok := m.next()
+	if !ok {
 		return io.EOF
 	}
 	return err

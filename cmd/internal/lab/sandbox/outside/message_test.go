@@ -11,7 +11,7 @@ import (
 // hear feeds a message to a fresh reader, in pieces that follow from sizes, and then the end. It returns
 // the body, and why there is none.
 func hear(data, sizes []byte) (body string, err error) {
-	m := read(maxAnswer, func(from *bufio.Reader) (io.Reader, int64, error) {
+	m := parseMessages(maxAnswer, func(from *bufio.Reader) (io.Reader, int64, error) {
 		r, err := http.ReadResponse(from, nil)
 		if err != nil {
 			return nil, 0, err

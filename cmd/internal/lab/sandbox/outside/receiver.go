@@ -48,7 +48,7 @@ type Receiver struct {
 	got      func(n Notification, answer func(status int))
 	refused  func(from socket.Address, err error)
 	scratch  []byte
-	open     []*line // oldest first
+	open     []*serverConn // oldest first
 }
 
 // Receive starts a receiver on a port of an endpoint. The caller must pass incoming segments to
@@ -87,40 +87,40 @@ func (r *Receiver) accept() {
 		if err != nil {
 			return
 		}
-		r.makeRoom()
-		l := &line{receiver: r, conn: conn}
-		l.requests = read(maxPayload, l.readHead, func(body []byte) { l.body = body })
+		r.evict()
+		l := &serverConn{receiver: r, conn: conn}
+		l.requests = parseMessages(maxPayload, l.readHead, func(body []byte) { l.body = body })
 		r.open = append(r.open, l)
 		conn.Ready(l.work)
 		l.work()
 	}
 }
 
-// makeRoom closes a connection if there are too many: the oldest one without an unanswered request,
-// or else the oldest. Connections from a machine that lost its power never end by themselves.
-func (r *Receiver) makeRoom() {
+// evict closes a connection if there are too many: the oldest one without an unanswered request, or else the oldest.
+// Connections from a machine that lost power never end by themselves.
+func (r *Receiver) evict() {
 	if len(r.open) < maxConns {
 		return
 	}
-	idle := max(0, slices.IndexFunc(r.open, func(l *line) bool { return !l.waiting }))
+	idle := max(0, slices.IndexFunc(r.open, func(l *serverConn) bool { return !l.waiting }))
 	r.open[idle].close()
 }
 
-// line is a connection with one request after the other.
-type line struct {
+// serverConn is a connection that carries a sequence of requests.
+type serverConn struct {
 	receiver *Receiver
 	conn     *socket.Conn
 	requests *messages
 	head     *http.Request
 	body     []byte
 	waiting  bool // a request has not been answered yet
-	asked    int  // number of requests so far
+	seq      int  // number of requests so far
 	unsent   []byte
 	last     bool // close it when everything is sent
 	closed   bool
 }
 
-func (l *line) close() {
+func (l *serverConn) close() {
 	if l.closed {
 		return
 	}
@@ -133,7 +133,7 @@ func (l *line) close() {
 }
 
 // work continues as far as possible without blocking.
-func (l *line) work() {
+func (l *serverConn) work() {
 	l.send()
 	for !l.closed && !l.last {
 		n, err := l.conn.Read(l.receiver.scratch)
@@ -149,9 +149,9 @@ func (l *line) work() {
 }
 
 // take handles received bytes. Those of the next request are kept until the current one is answered.
-func (l *line) take(p []byte) {
+func (l *serverConn) take(p []byte) {
 	if !l.waiting {
-		l.hear(l.requests.take(p))
+		l.handle(l.requests.take(p))
 		return
 	}
 	if l.requests.in = append(l.requests.in, p...); len(l.requests.in) > maxAhead {
@@ -159,12 +159,12 @@ func (l *line) take(p []byte) {
 	}
 }
 
-// hear handles a request if it is complete.
-func (l *line) hear(err error) {
+// handle handles a request if it is complete.
+func (l *serverConn) handle(err error) {
 	if err == errMore {
 		return
 	}
-	l.asked++
+	l.seq++
 	l.waiting = true
 	var n Notification
 	if err == nil {
@@ -172,17 +172,17 @@ func (l *line) hear(err error) {
 	}
 	if err != nil {
 		l.last = true
-		l.answer(l.asked, http.StatusBadRequest)
+		l.answer(l.seq, http.StatusBadRequest)
 		l.receiver.refused(l.conn.Remote(), err)
 		return
 	}
-	asked := l.asked
-	l.receiver.got(n, func(status int) { l.answer(asked, status) })
+	seq := l.seq
+	l.receiver.got(n, func(status int) { l.answer(seq, status) })
 }
 
 // answer answers a request and continues with the next.
-func (l *line) answer(asked, status int) {
-	if l.closed || !l.waiting || asked != l.asked {
+func (l *serverConn) answer(seq, status int) {
+	if l.closed || !l.waiting || seq != l.seq {
 		return
 	}
 	l.waiting = false
@@ -194,12 +194,12 @@ func (l *line) answer(asked, status int) {
 	l.unsent = fmt.Appendf(l.unsent, "HTTP/1.1 %03d %s\r\n%sContent-Length: 0\r\n\r\n", status, http.StatusText(status), end)
 	l.send()
 	if !l.last && !l.closed {
-		l.hear(l.requests.take(nil))
+		l.handle(l.requests.take(nil))
 	}
 }
 
 // send sends as much of the answers as possible.
-func (l *line) send() {
+func (l *serverConn) send() {
 	for len(l.unsent) > 0 && !l.closed {
 		n, err := l.conn.Write(l.unsent)
 		if l.unsent = l.unsent[n:]; err == socket.ErrWouldBlock {
@@ -214,12 +214,12 @@ func (l *line) send() {
 }
 
 // readHead reads the head of a request.
-func (l *line) readHead(from *bufio.Reader) (body io.Reader, length int64, err error) {
+func (l *serverConn) readHead(from *bufio.Reader) (body io.Reader, length int64, err error) {
 	if l.head, err = http.ReadRequest(from); err != nil {
 		return nil, 0, err
 	}
 	if l.head.ProtoMajor != 1 {
-		return nil, 0, fmt.Errorf("%s, which is not spoken here", l.head.Proto)
+		return nil, 0, fmt.Errorf("unsupported protocol %s", l.head.Proto)
 	}
 	return l.head.Body, l.head.ContentLength, nil
 }
@@ -232,8 +232,8 @@ func notification(r *http.Request, body []byte) (n Notification, err error) {
 	n = Notification{Path: r.URL.Path, Body: body}
 	n.Own = n.Path != MembersBefore && n.Path != MembersAfter
 	key := r.Header.Get("Idempotency-Key")
-	words := strings.Split("-"+key, "-") // the first are the id of the cluster
-	execution, kind := words[len(words)-2], words[len(words)-1]
+	parts := strings.Split("-"+key, "-") // the cluster's id comes first
+	execution, kind := parts[len(parts)-2], parts[len(parts)-1]
 	id, err := strconv.ParseUint(execution, 10, 64)
 	if err != nil || !slices.Contains(kinds, kind) {
 		return n, fmt.Errorf("Idempotency-Key %q: expected a cluster, an execution and one of %s, such as C1-42-after", key, strings.Join(kinds, ", "))

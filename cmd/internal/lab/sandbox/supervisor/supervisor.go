@@ -25,11 +25,11 @@ const (
 	protocol = 1
 	newest   = 2
 
-	// longestOrder limits an order, in bytes. Real ones are much shorter.
-	longestOrder = 64 << 20
+	// maxOrder limits an order, in bytes. Real ones are much shorter.
+	maxOrder = 64 << 20
 
-	// longestMessage limits the pieces that are sent, in bytes.
-	longestMessage = 32 << 10
+	// maxPiece limits the pieces that are sent, in bytes.
+	maxPiece = 32 << 10
 )
 
 // Port is a connection of an agent. Use New to create one.
@@ -38,7 +38,7 @@ type Port struct {
 	send      func([]byte)
 	unread    bytes.Buffer // an incomplete order
 	greeted   bool
-	over      bool
+	closed    bool
 }
 
 // New returns the supervisor's end of a new connection. send receives the stream of answers in
@@ -50,17 +50,17 @@ func New(processes *process.Supervisor, send func([]byte)) *Port {
 // Receive handles the next piece of the stream of orders. After an error or a Bye, the connection
 // is closed and further pieces are dropped.
 func (p *Port) Receive(piece []byte) error {
-	if p.over {
+	if p.closed {
 		return nil
 	}
 	p.unread.Write(piece)
-	for !p.over {
+	for !p.closed {
 		order, err := p.next()
 		if order == nil && err == nil {
 			return nil
 		}
 		if err == nil {
-			err = p.obey(order)
+			err = p.handle(order)
 		}
 		if err != nil {
 			p.Close()
@@ -72,8 +72,8 @@ func (p *Port) Receive(piece []byte) error {
 
 // Close closes the connection, which the agent notices. The processes keep running.
 func (p *Port) Close() {
-	if !p.over {
-		p.over = true
+	if !p.closed {
+		p.closed = true
 		p.unread = bytes.Buffer{}
 		p.send(nil)
 	}
@@ -83,8 +83,8 @@ func (p *Port) Close() {
 func (p *Port) next() (*supervisorpb.Order, error) {
 	length, n := binary.Uvarint(p.unread.Bytes())
 	switch {
-	case n < 0 || length > longestOrder:
-		return nil, fmt.Errorf("an order is longer than %d bytes", longestOrder)
+	case n < 0 || length > maxOrder:
+		return nil, fmt.Errorf("an order is longer than %d bytes", maxOrder)
 	case n == 0 || uint64(p.unread.Len()-n) < length:
 		return nil, nil
 	}
@@ -96,10 +96,10 @@ func (p *Port) next() (*supervisorpb.Order, error) {
 	return order, nil
 }
 
-func (p *Port) obey(order *supervisorpb.Order) error {
+func (p *Port) handle(order *supervisorpb.Order) error {
 	hello := order.GetHello()
 	if p.greeted == (hello != nil) {
-		return errors.New("want one Hello, before all else")
+		return errors.New("want exactly one Hello, as the first order")
 	}
 	switch o := order.GetBody().(type) {
 	case *supervisorpb.Order_Hello:
@@ -127,7 +127,7 @@ func (p *Port) greet(hello *supervisorpb.Hello) error {
 	}
 	p.greeted = true
 	var b bytes.Buffer
-	// Release is the agent's own, so that it notices no difference.
+	// Echo the agent's release, so that it sees no mismatch.
 	welcome := &supervisorpb.Welcome{Protocol: min(hello.GetProtocol(), newest), Release: hello.GetRelease()}
 	add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Welcome{Welcome: welcome}})
 	for _, f := range p.processes.Found() {
@@ -138,7 +138,7 @@ func (p *Port) greet(hello *supervisorpb.Hello) error {
 		add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Held{Held: held}})
 	}
 	add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Ready{Ready: &supervisorpb.Ready{}}})
-	p.say(b.Bytes())
+	p.sendAll(b.Bytes())
 	return nil
 }
 
@@ -156,7 +156,7 @@ func (p *Port) start(o *supervisorpb.Start) error {
 // Deliver sends the agent an [actors.ProcessStarted] or [actors.ProcessEnded]. It is dropped
 // before the agent's Hello, after the end of the connection, and for forgotten processes.
 func (p *Port) Deliver(msg any) {
-	if !p.greeted || p.over {
+	if !p.greeted || p.closed {
 		return
 	}
 	var b bytes.Buffer
@@ -173,7 +173,7 @@ func (p *Port) Deliver(msg any) {
 	default:
 		panic(fmt.Sprintf("supervisor: %T is not a message of a supervisor", msg))
 	}
-	p.say(b.Bytes())
+	p.sendAll(b.Bytes())
 }
 
 // add appends an answer, preceded by its length.
@@ -183,10 +183,10 @@ func add(b *bytes.Buffer, answer *supervisorpb.Answer) {
 	}
 }
 
-// say sends b in pieces.
-func (p *Port) say(b []byte) {
+// sendAll sends b in pieces.
+func (p *Port) sendAll(b []byte) {
 	for len(b) > 0 {
-		n := min(len(b), longestMessage)
+		n := min(len(b), maxPiece)
 		p.send(b[:n:n])
 		b = b[n:]
 	}

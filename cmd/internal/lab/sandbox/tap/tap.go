@@ -96,17 +96,17 @@ func Append(to []byte, r Record) []byte { return r.append(append(to, r.kind())) 
 // Decode decodes a message. The record shares the message's bytes. Missing or extra bytes are errors.
 func Decode(message []byte) (Record, error) {
 	if len(message) == 0 {
-		return nil, errors.New("tap: an empty message is not a record")
+		return nil, errors.New("tap: empty message")
 	}
 	record := blank(message[0])
 	if record == nil {
-		return nil, fmt.Errorf("tap: there is no record of kind %d", message[0])
+		return nil, fmt.Errorf("tap: unknown record kind %d", message[0])
 	}
 	r := &reader{rest: message[1:]}
 	record.read(r)
 	switch {
 	case r.short:
-		return nil, fmt.Errorf("tap: a record of kind %d is cut off", message[0])
+		return nil, fmt.Errorf("tap: a record of kind %d is truncated", message[0])
 	case len(r.rest) > 0:
 		return nil, fmt.Errorf("tap: %d bytes follow a record of kind %d", len(r.rest), message[0])
 	}

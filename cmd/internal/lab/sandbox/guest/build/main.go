@@ -31,9 +31,9 @@ func produce(ctx context.Context, onlyModfile bool) (string, error) {
 	if onlyModfile {
 		return guest.Modfile(ctx)
 	}
-	tell := func(text string) { fmt.Fprintln(os.Stderr, text) }
-	if _, err := sandbox.Open(ctx, sandbox.Options{Tell: tell}); err != nil {
+	progress := func(text string) { fmt.Fprintln(os.Stderr, text) }
+	if _, err := sandbox.Open(ctx, sandbox.Options{Progress: progress}); err != nil {
 		return "", err
 	}
-	return guest.Build(ctx, tell)
+	return guest.Build(ctx, progress)
 }

@@ -1,7 +1,7 @@
 //go:build wasip1
 
-// Guest is the program for tests of package kernel. Its first argument selects a role, and the
-// tests check its output.
+// Command guest is the program for tests of package kernel. Its first argument selects a role, and the tests check
+// its output.
 package main
 
 import (

@@ -1,6 +1,6 @@
 //go:build unix
 
-package guest
+package source
 
 import (
 	"os"
@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lock takes an exclusive lock on a file, and waits for it if necessary.
-func lock(path string) (unlock func(), err error) {
+// Lock takes an exclusive lock on a file, and waits for it if necessary.
+func Lock(path string) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return nil, err

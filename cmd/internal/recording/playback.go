@@ -10,32 +10,32 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file tells steps as they were recorded, without deciding again, for recordings of other
-// releases. The log says the most: every release applies the entries of former ones as they did, or
-// servers could not be upgraded one by one.
+// This file plays back recordings of other releases, whose decisions this build cannot repeat: it reports the steps
+// as they were recorded. Most facts come from the log, because rolling upgrades require every release to apply older
+// entries exactly as the older release did.
 
-// Named is an event of which only the type is known.
+// Named stands for an event whose type is known but whose content is not.
 type Named string
 
-// cluster is what the recordings of all members together tell.
+// cluster combines the recordings of all members.
 type cluster struct {
 	parts   []*Part
-	entries map[logged][]byte               // nil: nobody has asked
-	runs    map[uint64]*orrerypb.RunAttempt // attempts by fence, as far as known
+	entries map[entryID][]byte              // built on first use
+	runs    map[uint64]*orrerypb.RunAttempt // the known attempts, by fence
 }
 
-// logged identifies an entry of the log.
-type logged struct{ index, term uint64 }
+// entryID identifies a log entry.
+type entryID struct{ index, term uint64 }
 
-// teller tells the steps of one life.
-type teller struct {
+// playback is the state of playing back one life.
+type playback struct {
 	*cluster
-	names   map[sending]string // of messages within the member that were not delivered yet
-	behind  bool               // an entry is unknown, so the state is of no use until the next checkpoint
+	names   map[sending]string // types of the local messages that are not delivered yet
+	stale   bool               // an entry is missing, so the state is unusable until the next checkpoint
 	missing string
 }
 
-func newTeller(l *Life) *teller {
+func newPlayback(l *Life) *playback {
 	all := l.cluster
 	if all == nil {
 		all = &cluster{parts: l.Parts}
@@ -43,26 +43,26 @@ func newTeller(l *Life) *teller {
 	if all.runs == nil {
 		all.runs = map[uint64]*orrerypb.RunAttempt{}
 	}
-	return &teller{cluster: all, names: map[sending]string{}}
+	return &playback{cluster: all, names: map[sending]string{}}
 }
 
-// entry returns an entry that its leader did not record. Its followers did.
+// entry looks up an entry that its leader did not record in the followers' recordings.
 func (c *cluster) entry(index, term uint64) (entry []byte, ok bool) {
 	if c.entries == nil {
-		c.entries = map[logged][]byte{}
+		c.entries = map[entryID][]byte{}
 		for _, p := range c.parts {
 			c.collect(p)
 		}
 	}
-	entry, ok = c.entries[logged{index, term}]
+	entry, ok = c.entries[entryID{index, term}]
 	return entry, ok
 }
 
-// collect takes the entries that a part contains.
+// collect indexes the log entries in a part.
 func (c *cluster) collect(p *Part) {
 	written, err := p.layout()
 	if err != nil {
-		return // whoever shows its life says so
+		return // replaying that life reports the error
 	}
 	for _, f := range p.frames {
 		if f.kind != frameSteps {
@@ -80,16 +80,16 @@ func (c *cluster) collect(p *Part) {
 			content := reader{in: s.content, layout: written}
 			if msg, _ := content.message(); msg != nil {
 				if m, ok := msg.(store.Committed); ok {
-					c.entries[logged{m.Index, m.Term}] = m.Entry
+					c.entries[entryID{m.Index, m.Term}] = m.Entry
 				}
 			}
 		}
 	}
 }
 
-// reopen takes the state of a later part if an entry was missing before it.
+// reopen loads a later part's state if an entry was missing before it.
 func (p *player) reopen(part *Part) error {
-	if !p.teller.behind || !part.Complete {
+	if !p.playback.stale || !part.Complete {
 		return nil
 	}
 	state, err := part.openState(nil)
@@ -97,24 +97,24 @@ func (p *player) reopen(part *Part) error {
 		return err
 	}
 	p.state.Close()
-	p.state, p.teller.behind = state, false
+	p.state, p.playback.stale = state, false
 	return nil
 }
 
-// tell says of a step what the recording does.
-func (p *player) tell(s *taken, step *Step) {
+// playBack fills in a step from the recording alone.
+func (p *player) playBack(s *recordedStep, step *Step) {
 	at := sending{s.cause, s.nth}
-	step.Name, step.Panic = p.teller.names[at], s.panic
-	delete(p.teller.names, at)
+	step.Name, step.Panic = p.playback.names[at], s.panic
+	delete(p.playback.names, at)
 	switch {
 	case s.content != nil:
 		step.Message, step.Name = p.content(s)
 	case s.own:
 		step.Name = NameOf(store.Committed{})
-		if entry, ok := p.teller.entry(s.index, s.term); ok {
+		if entry, ok := p.playback.entry(s.index, s.term); ok {
 			step.Message = store.Committed{Index: s.index, Term: s.term, Entry: entry}
-		} else if p.teller.missing == "" {
-			p.teller.missing = fmt.Sprintf("what happened to its jobs from entry %d of the log on: release %s recorded it on the other servers only. Give their recordings, too, or use the sim of that release",
+		} else if p.playback.missing == "" {
+			p.playback.missing = fmt.Sprintf("job events from log entry %d on: release %s recorded the entries on the other servers only. Pass their recordings too, or use the sim of that release",
 				s.index, p.header.Release)
 		}
 	}
@@ -123,31 +123,31 @@ func (p *player) tell(s *taken, step *Step) {
 	}
 	happened := p.follow(step)
 	nth, fence := uint32(0), uint64(0)
-	for _, d := range acted(p.layout, s.said) {
+	for _, d := range decodeActs(p.layout, s.effects) {
 		step.Acts = append(step.Acts, d.text)
 		switch d.act {
 		case actSend, actDecide, actTimer:
 			nth++
-			p.teller.names[sending{s.n, nth}] = d.kind
+			p.playback.names[sending{s.n, nth}] = d.kind
 		case actTransmit:
 			step.Sent = append(step.Sent, Sent{To: actors.Address{Actor: d.texts[0], Member: d.texts[1]}, Name: d.kind, Size: int(d.numbers[0])})
 		case actStart:
 			fence = d.numbers[0]
-			if step.Message == nil && p.teller.runs[fence] != nil {
-				step.Message = p.teller.runs[fence]
+			if step.Message == nil && p.playback.runs[fence] != nil {
+				step.Message = p.playback.runs[fence]
 			}
 		case actProbe:
-			step.Told = append(step.Told, actors.Probe(d.texts[0]))
+			step.Events = append(step.Events, actors.Probe(d.texts[0]))
 		case actHash:
 			if hash, ok := p.hashOf(d); ok {
-				step.Told = append(step.Told, actors.StateHash{Index: d.numbers[0], Hash: hash, Restored: step.Name == NameOf(store.Restore{})})
+				step.Events = append(step.Events, actors.StateHash{Index: d.numbers[0], Hash: hash, Restored: step.Name == NameOf(store.Restore{})})
 			}
 		case actEmit:
 			event := p.emitted(step, d.kind, fence)
 			if _, ok := event.(*orrerypb.Event); !ok {
-				step.Told = append(step.Told, event)
+				step.Events = append(step.Events, event)
 			} else if len(happened) > 0 {
-				step.Told, happened = append(step.Told, happened[0]), happened[1:]
+				step.Events, happened = append(step.Events, happened[0]), happened[1:]
 			}
 		}
 	}
@@ -156,25 +156,25 @@ func (p *player) tell(s *taken, step *Step) {
 	}
 }
 
-// follow applies what a step does to the state, and returns the events.
+// follow applies a step to the state and returns the resulting events.
 func (p *player) follow(step *Step) (events []any) {
 	switch m := step.Message.(type) {
 	case store.Restore:
-		p.teller.behind = p.state.Restore(m.From) != nil
+		p.playback.stale = p.state.Restore(m.From) != nil
 	case *orrerypb.RunAttempt:
-		p.teller.runs[m.GetAttempt().GetFence()] = m
+		p.playback.runs[m.GetAttempt().GetFence()] = m
 	case store.Committed:
 		if m.Index <= p.state.Index() {
 			return nil
 		}
-		if p.teller.behind = p.teller.behind || m.Index != p.state.Index()+1; p.teller.behind {
+		if p.playback.stale = p.playback.stale || m.Index != p.state.Index()+1; p.playback.stale {
 			return nil
 		}
 		entry := &orrerypb.Entry{Term: m.Term}
 		if len(m.Entry) > 0 {
 			var err error
 			if entry, err = wire.DecodeEntry(m.Entry); err != nil {
-				panic(broken{fmt.Sprintf("entry %d: %v", m.Index, err)})
+				panic(corruptError{fmt.Sprintf("entry %d: %v", m.Index, err)})
 			}
 		}
 		_, happened := p.state.Apply(m.Index, m.Term, entry)
@@ -188,42 +188,40 @@ func (p *player) follow(step *Step) (events []any) {
 	return events
 }
 
-// assigned notes what an attempt runs. The order to start it is only in the recording if it went to
-// another member.
+// assigned notes what an attempt runs. Its RunAttempt is recorded only if it was sent to another member.
 func (p *player) assigned(e *orrerypb.Event) {
 	fence := e.GetAttempt().GetFence()
-	if p.teller.runs[fence] != nil {
+	if p.playback.runs[fence] != nil {
 		return
 	}
 	run := &orrerypb.RunAttempt{Attempt: e.GetAttempt(), Job: e.GetJob(), Uid: e.GetUid(), DueNs: e.GetDueNs(), Cause: e.GetCause()}
 	for _, x := range p.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(e.GetExecution())}) {
 		run.Exclusive = x.Definition.Job.Delivery == orrery.DeliveryExclusive
 	}
-	p.teller.runs[fence] = run
+	p.playback.runs[fence] = run
 }
 
-// hashOf returns the hash of the state in an act. A masked recording lacks it, as its texts have
-// another one.
-func (p *player) hashOf(d done) (hash uint64, ok bool) {
+// hashOf returns the state hash that an act reports. A masked recording omits it, so it is computed from the masked state.
+func (p *player) hashOf(d decodedAct) (hash uint64, ok bool) {
 	if !p.header.Masked {
 		return d.numbers[1], true
 	}
-	return p.state.Hash(), !p.teller.behind && p.state.Index() == d.numbers[0]
+	return p.state.Hash(), !p.playback.stale && p.state.Index() == d.numbers[0]
 }
 
-// emitted returns an event, as far as it follows from the message and from what was done before.
+// emitted reconstructs as much of an event as the message and earlier steps allow.
 func (p *player) emitted(step *Step, kind string, started uint64) any {
 	switch kind {
 	case NameOf(&orrerypb.Event{}):
 		return (*orrerypb.Event)(nil)
 	case NameOf(actors.AttemptBegun{}):
-		if run := p.teller.runs[started]; run != nil {
+		if run := p.playback.runs[started]; run != nil {
 			id, fence := wire.ToAttempt(run.GetAttempt())
 			return actors.AttemptBegun{Attempt: id, Fence: fence, Job: run.GetJob()}
 		}
 	case NameOf(actors.AttemptEnded{}):
 		m, _ := step.Message.(actors.ProcessEnded)
-		if run := p.teller.runs[uint64(m.Fence)]; run != nil {
+		if run := p.playback.runs[uint64(m.Fence)]; run != nil {
 			id, fence := wire.ToAttempt(run.GetAttempt())
 			return actors.AttemptEnded{Attempt: id, Fence: fence, Job: run.GetJob(), Result: m.Result}
 		}

@@ -48,14 +48,14 @@ func (p *below) Notify(n *orrerypb.Notification)              { p.ask("Notify", 
 // All that an actor does is done, and told with what a different decision would have different.
 func TestAllActsAreTold(t *testing.T) {
 	world := &below{}
-	w := &witness{env: world}
+	w := &interceptor{env: world}
 	w.begin(1)
-	p := w.witnessed(actors.Ports{Log: world, Notify: world, Disk: world, Supervisor: world, Membership: world})
+	p := w.wrap(actors.Ports{Log: world, Notify: world, Disk: world, Supervisor: world, Membership: world})
 	run := &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Fence: 7}}
 	done := 0
 	for _, c := range []struct {
-		do          func()
-		told, asked string
+		do                  func()
+		describeActs, asked string
 	}{
 		{func() { w.Send(actors.Address{Actor: actors.StoreName}, run) }, "RunAttempt to store", "Sendstore"},
 		{func() { w.Send(actors.Address{Member: "m1", Actor: actors.StoreName}, run) }, "RunAttempt to store", "Sendm1store"},
@@ -64,9 +64,9 @@ func TestAllActsAreTold(t *testing.T) {
 		{func() { w.Send(actors.Address{Actor: "user"}, run) }, "RunAttempt to a client", "Senduser"},
 		{func() { w.After(time.Second, run) }, "a timer, RunAttempt in 1s", "After1s"},
 		{func() { w.After(-time.Second, run) }, "a timer, RunAttempt in 0s", "After-1s"},
-		{func() { w.Emit(actors.StateHash{Index: 3, Hash: 255}) }, "told: the state has index 3 and hash ff", "Emit"},
-		{func() { w.Emit(actors.Probe("here")) }, "told: came by here", "Emit"},
-		{func() { w.Emit(actors.AttemptBegun{}) }, "told: AttemptBegun", "Emit"},
+		{func() { w.Emit(actors.StateHash{Index: 3, Hash: 255}) }, "emit state hash: index 3, hash ff", "Emit"},
+		{func() { w.Emit(actors.Probe("here")) }, "emit probe here", "Emit"},
+		{func() { w.Emit(actors.AttemptBegun{}) }, "emit AttemptBegun", "Emit"},
 		{func() { p.Log.Propose(4, 2, []byte{1}) }, "propose entry 4 in term 2: 1 bytes, checksum a016d052", "Propose4 2 [1]"},
 		{func() { p.Log.Verify(5, 2) }, "verify leadership, question 5 in term 2", "Verify5 2"},
 		{func() { p.Log.TransferLeadership() }, "hand over leadership", "TransferLeadership"},
@@ -88,9 +88,9 @@ func TestAllActsAreTold(t *testing.T) {
 	} {
 		c.do()
 		done++
-		all := told(&kinds().layout, w.said.bytes)
-		if len(all) != done || all[done-1] != c.told || len(world.asked) != done || strings.ReplaceAll(world.asked[done-1], " ", "") != strings.ReplaceAll(c.asked, " ", "") {
-			t.Fatalf("%q is told and %q done, want %q and %q", all[min(done, len(all))-1:], world.asked, c.told, c.asked)
+		all := describeActs(&kinds().layout, w.effects.bytes)
+		if len(all) != done || all[done-1] != c.describeActs || len(world.asked) != done || strings.ReplaceAll(world.asked[done-1], " ", "") != strings.ReplaceAll(c.asked, " ", "") {
+			t.Fatalf("%q is told and %q done, want %q and %q", all[min(done, len(all))-1:], world.asked, c.describeActs, c.asked)
 		}
 	}
 	if got := p.Log.Servers(); len(got) != 2 || len(w.servers) != 1 || !slices.Equal(w.servers[0], got) {
