@@ -38,9 +38,9 @@ func storm(t *testing.T, seed uint64, frames int, extra func(n *Net)) []string {
 		case 15:
 			w.net.Clog("clog", Link{Any, "m1"})
 		case 20:
-			w.mend("split")
+			w.endFault("split")
 		case 25:
-			w.mend("clog")
+			w.endFault("clog")
 		case 30:
 			w.net.Down("m4")
 		case 35:

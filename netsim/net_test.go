@@ -51,7 +51,7 @@ func TestRules(t *testing.T) {
 		"being named in a fault does not bring an endpoint up": {
 			do: func(w *world) {
 				w.net.Cut("cut", Link{"a", "x"})
-				w.mend("cut")
+				w.endFault("cut")
 				w.send(packet(Frame{From: "a", To: "x"}))
 				w.run(0)
 			},
@@ -83,34 +83,34 @@ func TestRules(t *testing.T) {
 			},
 			sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Cut: 1},
 		},
-		"a cut mended before a frame arrives does it no harm": {
+		"a cut ended before a frame arrives does it no harm": {
 			config: slow,
 			do: func(w *world) {
 				w.send(ab())
 				w.net.Cut("cut", Link{"a", "b"})
 				w.run(5 * ms)
-				w.mend("cut")
+				w.endFault("cut")
 				w.run(20 * ms)
 			},
 			arrived: "1", sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Delivered: 1},
 		},
-		"overlapping cuts are mended one by one": {
+		"overlapping cuts are ended one by one": {
 			do: func(w *world) {
 				w.net.Cut("one", Link{"a", "b"})
 				w.net.Cut("two", Link{"a", "b"}, Link{"b", "a"}, Link{"a", "b"})
-				w.mend("one")
+				w.endFault("one")
 				w.send(ab())
-				w.mend("two")
+				w.endFault("two")
 				w.send(ab())
 				w.run(0)
 			},
 			arrived: "2", sends: map[Verdict]uint64{Cut: 1, Sent: 1}, arrivals: map[Verdict]uint64{Delivered: 1},
 		},
-		"a fault that is over can be mended again and begun again": {
+		"a fault that is over can be ended again and started again": {
 			do: func(w *world) {
 				w.net.Cut("cut", Link{"a", "b"})
-				w.mend("cut")
-				w.mend("cut")
+				w.endFault("cut")
+				w.endFault("cut")
 				w.net.Cut("cut", Link{"a", "b"})
 				w.send(ab())
 			},
@@ -137,7 +137,7 @@ func TestRules(t *testing.T) {
 				w.send(Frame{From: "later", To: "late"})
 				w.send(Frame{From: "late", To: "later"})
 				w.send(Frame{From: "late", To: "late"})
-				w.mend("deaf")
+				w.endFault("deaf")
 				w.send(Frame{From: "later", To: "late"})
 				w.run(0)
 			},
@@ -151,7 +151,7 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.send(ba())
 				w.send(Frame{From: "a", To: "c"})
-				w.mend("all")
+				w.endFault("all")
 				w.send(ab())
 				w.send(Frame{From: "a", To: "c"})
 				w.run(0)
@@ -183,7 +183,7 @@ func TestRules(t *testing.T) {
 				w.send(ba())
 				w.run(40 * ms)
 				w.wantArrived("3")
-				w.mend("clog")
+				w.endFault("clog")
 				w.run(40 * ms)
 			},
 			arrived: "3 1 2", sends: map[Verdict]uint64{Sent: 3}, arrivals: map[Verdict]uint64{Held: 2, Delivered: 3},
@@ -199,12 +199,12 @@ func TestRules(t *testing.T) {
 				w.run(10 * ms)
 				// 2 and 3 are due at this instant too and were filed before 1 comes out.
 				w.now = 10*ms + 1
-				w.mend("clog")
+				w.endFault("clog")
 				w.run(w.now)
 			},
 			arrived: "1 2 3", sends: map[Verdict]uint64{Sent: 3}, arrivals: map[Verdict]uint64{Held: 3, Delivered: 3},
 		},
-		"a clog at the instant at which another is mended keeps the order": {
+		"a clog at the instant at which another is ended keeps the order": {
 			config: slow,
 			do: func(w *world) {
 				w.net.Clog("one", Link{"a", "b"})
@@ -213,11 +213,11 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.run(10 * ms)
 				w.now = 10*ms + 1
-				w.mend("one")
+				w.endFault("one")
 				w.net.Clog("two", Link{"a", "b"})
 				w.run(20 * ms)
 				w.wantArrived("")
-				w.mend("two")
+				w.endFault("two")
 				w.run(20 * ms)
 			},
 			// 1 held, 2 sent behind it, 1 held again, 2 held.
@@ -230,9 +230,9 @@ func TestRules(t *testing.T) {
 				w.run(0)
 				w.net.Disturb("slow", Noise{Delay: Range{10 * ms, 10 * ms}}, Everywhere)
 				w.send(ab())
-				w.mend("slow")
+				w.endFault("slow")
 				w.now = 10 * ms // 2 is due and was filed first, then 1 comes out, then 3 comes at once
-				w.mend("clog")
+				w.endFault("clog")
 				w.send(ab())
 				w.run(w.now)
 			},
@@ -245,10 +245,10 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.send(ab())
 				w.run(0)
-				w.mend("one")
+				w.endFault("one")
 				w.net.Clog("two", Everywhere)
 				w.step() // holds 1 again, 2 and 3 are still to come
-				w.mend("two")
+				w.endFault("two")
 				w.run(0)
 				w.send(ab()) // not held: the burst is over
 				w.run(0)
@@ -263,8 +263,8 @@ func TestRules(t *testing.T) {
 				w.net.Disturb("slow", Noise{Delay: Range{10 * ms, 10 * ms}}, Everywhere)
 				w.send(ab())
 				w.now = 10 * ms
-				w.mend("clog")
-				w.mend("slow")
+				w.endFault("clog")
+				w.endFault("slow")
 				w.run(w.now)
 			},
 			arrived: "1 2", sends: map[Verdict]uint64{Sent: 2}, arrivals: map[Verdict]uint64{Held: 2, Delivered: 2},
@@ -282,16 +282,16 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1", sends: map[Verdict]uint64{Sent: 1, Cut: 1}, arrivals: map[Verdict]uint64{Delivered: 1},
 		},
-		"overlapping clogs hold until the last is mended": {
+		"overlapping clogs hold until the last is ended": {
 			do: func(w *world) {
 				w.net.Clog("one", Everywhere)
 				w.net.Clog("two", Link{"a", "b"})
 				w.send(ab())
 				w.run(0)
-				w.mend("one")
+				w.endFault("one")
 				w.run(0)
 				w.wantArrived("")
-				w.mend("two")
+				w.endFault("two")
 				w.run(0)
 			},
 			arrived: "1", sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Held: 1, Delivered: 1},
@@ -302,7 +302,7 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.run(0)
 				w.net.Cut("cut", Everywhere)
-				w.mend("clog")
+				w.endFault("clog")
 				w.run(0)
 			},
 			sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Held: 1, Cut: 1},
@@ -397,7 +397,7 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.run(0)
 				w.send(ab())
-				w.mend("clog")
+				w.endFault("clog")
 				w.run(0)
 				w.send(ab())
 				w.run(0)
@@ -423,7 +423,7 @@ func TestRules(t *testing.T) {
 				w.send(ab(make([]byte, MaxThin)...))
 				w.send(ab(make([]byte, MaxThin+1)...))
 				w.run(0)
-				w.mend("tunnel")
+				w.endFault("tunnel")
 				w.send(ab(make([]byte, MaxThin+1)...))
 				w.run(0)
 			},
@@ -445,7 +445,7 @@ func TestRules(t *testing.T) {
 			do: func(w *world) {
 				w.net.Disturb("rain", Noise{Drop: Million}, Everywhere)
 				w.send(ab(1, 2, 3))
-				w.mend("rain")
+				w.endFault("rain")
 				w.send(ab(4))
 				w.run(4*ms - 1)
 				w.wantArrived("")
@@ -492,7 +492,7 @@ func TestRules(t *testing.T) {
 				w.net.Disturb("two", Noise{Delay: Range{5 * ms, 5 * ms}}, Link{"a", "b"})
 				w.send(packet(ab()))
 				w.send(ba())
-				w.mend("one")
+				w.endFault("one")
 				w.send(packet(ab()))
 				w.run(5 * ms)
 				w.wantArrived("3")
@@ -506,7 +506,7 @@ func TestRules(t *testing.T) {
 			do: func(w *world) {
 				w.net.Disturb("slow", Noise{Delay: Range{10 * ms, 10 * ms}}, Everywhere)
 				w.send(ab())
-				w.mend("slow")
+				w.endFault("slow")
 				w.send(ab())
 				w.send(packet(ab()))
 				w.send(bulky(ab()))
@@ -518,7 +518,7 @@ func TestRules(t *testing.T) {
 			do: func(w *world) {
 				w.net.Disturb("slow", Noise{Delay: Range{10 * ms, 10 * ms}}, Everywhere)
 				w.send(ab())
-				w.mend("slow")
+				w.endFault("slow")
 				w.net.Down("a")
 				w.net.Up("a")
 				w.send(ab())
@@ -531,7 +531,7 @@ func TestRules(t *testing.T) {
 			do: func(w *world) {
 				w.net.Disturb("echo", Noise{Duplicate: Million}, Everywhere)
 				w.send(ab())
-				w.mend("echo")
+				w.endFault("echo")
 				w.run(5 * ms)
 				w.send(ab())
 				w.run(20 * ms)
@@ -694,13 +694,13 @@ func TestConnectedAndFaults(t *testing.T) {
 	if w.net.Connected("a", "b") || !w.net.Connected("b", "a") {
 		t.Error("a cut has no direction")
 	}
-	w.mend("cut")
-	w.mend("clog")
+	w.endFault("cut")
+	w.endFault("clog")
 	if got := w.net.Faults(); len(got) != 0 {
-		t.Errorf("faults %q after mending both", got)
+		t.Errorf("faults %q after ending both", got)
 	}
 	if !w.net.Connected("a", "b") {
-		t.Error("not connected after mending")
+		t.Error("not connected after ending")
 	}
 	w.net.Down("b")
 	if w.net.Connected("a", "b") || w.net.Connected("b", "a") || w.net.IsUp("b") || !w.net.IsUp("a") || w.net.IsUp("x") {

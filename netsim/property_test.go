@@ -266,7 +266,7 @@ func (m *machine) EndFault(t *rapid.T) {
 		return
 	}
 	i := rapid.IntRange(0, len(m.faults)-1).Draw(t, "which")
-	m.mend(m.faults[i].name)
+	m.endFault(m.faults[i].name)
 	m.faults = append(m.faults[:i:i], m.faults[i+1:]...)
 }
 
@@ -336,7 +336,7 @@ func TestNetAgainstModel(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"send": m.Send, "send more": m.Send, "send still more": m.Send,
 			"run": m.Run, "jump": m.Jump, "step": m.Step, "step more": m.Step,
-			"begin": m.Begin, "partition": m.Partition, "mend": m.EndFault, "heal": m.Heal,
+			"begin": m.Begin, "partition": m.Partition, "end": m.EndFault, "heal": m.Heal,
 			"down": m.Down, "up": m.Up,
 			"": m.Check,
 		})

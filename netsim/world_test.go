@@ -62,7 +62,7 @@ func (w *world) send(f Frame) Verdict {
 	return v
 }
 
-func (w *world) mend(name string) {
+func (w *world) endFault(name string) {
 	w.t.Helper()
 	w.file(w.net.EndFault(nil, w.now, name))
 }

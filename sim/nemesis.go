@@ -148,7 +148,7 @@ func (x executor) Disturb(name string, noise netsim.Noise) {
 	x.net.Disturb(name, noise, netsim.Among(x.Members()...)...)
 }
 
-func (x executor) Restore(name string) { x.file(x.net.Mend(nil, x.now, name), clogged, 0) }
+func (x executor) Restore(name string) { x.file(x.net.EndFault(nil, x.now, name), clogged, 0) }
 
 func (x executor) Heal() {
 	x.file(x.net.HealAll(nil, x.now), clogged, 0)

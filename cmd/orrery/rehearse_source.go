@@ -359,7 +359,7 @@ func readRecording(file string) (h rehearse.History, begins time.Time, err error
 			continue
 		}
 		_, err := life.Replay(recording.Options{Each: func(s recording.Step) bool {
-			for _, told := range s.Told {
+			for _, told := range s.Events {
 				if e, is := told.(*orrerypb.Event); is && s.Actor == actors.StoreName {
 					r.add(e)
 				}

@@ -59,7 +59,7 @@ func (f *workFlags) check() error {
 // openSandbox builds the guest and loads it, with the previous release's file if there is
 // one. It reports slow steps to tell. Tests replace it.
 var openSandbox = func(ctx context.Context, guestOld string, tell func(string)) (sim.Engine, error) {
-	return sandbox.Open(ctx, sandbox.Options{OldGuest: guestOld, Tell: tell})
+	return sandbox.Open(ctx, sandbox.Options{OldGuest: guestOld, Progress: tell})
 }
 
 // add adds flags for the model and the sandbox.

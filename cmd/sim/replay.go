@@ -197,9 +197,9 @@ func isRecording(path string) bool {
 		_, err := recording.Load([]string{path})
 		return err == nil
 	}
-	begin := make([]byte, len(recording.Word))
+	begin := make([]byte, len(recording.Magic))
 	_, err = io.ReadFull(f, begin)
-	return err == nil && string(begin) == recording.Word
+	return err == nil && string(begin) == recording.Magic
 }
 
 // showRecording prints the records of all members as one trace, with their clocks as times of
@@ -249,7 +249,7 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 // printed once, for the first server that applies an entry beyond those shown.
 func recordsOf(l *recording.Life, day time.Time, shown *uint64, ended func(*recording.Outcome, error)) iter.Seq[sim.Record] {
 	return func(yield func(sim.Record) bool) {
-		ended(l.Replay(recording.Options{Release: usage.Release(version), Tell: true, Each: func(s recording.Step) bool {
+		ended(l.Replay(recording.Options{Release: usage.Release(version), AllowPlayback: true, Each: func(s recording.Step) bool {
 			r := sim.Record{Step: s.N, Cause: s.Cause, At: s.At.Sub(day), Kind: sim.Delivered, Member: l.Member, Actor: s.Actor, What: s.Name, Data: s.Message}
 			if !yield(r) {
 				return false
@@ -260,7 +260,7 @@ func recordsOf(l *recording.Life, day time.Time, shown *uint64, ended func(*reco
 			} else if ok {
 				*shown = entry.Index
 			}
-			for _, event := range s.Told {
+			for _, event := range s.Events {
 				if _, ok := event.(actors.StateHash); ok {
 					continue
 				}
@@ -282,7 +282,7 @@ func limitsOf(l *recording.Life, out *recording.Outcome, err error) (limits []st
 	if d := out.Difference; d != nil {
 		limits = append(limits, fmt.Sprintf("%s: nothing is shown after step %d, whose replay differs: see sim replay", lifeName(l), d.N))
 	}
-	if out.Told != nil {
+	if out.Playback != nil {
 		limits = append(limits, fmt.Sprintf("recorded by release %s: of messages within a member only the names are known", l.Parts[0].Header.Release))
 	}
 	if out.Missing != "" {

@@ -110,7 +110,7 @@ func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 		return err
 	}
 	trace := report.NewRecorder()
-	r := merge.Read(recording.Lives(parts), recording.Options{Release: usage.Release(version), Tell: true}, trace.Take, func() bool { return cmd.Context().Err() == nil })
+	r := merge.Read(recording.Lives(parts), recording.Options{Release: usage.Release(version), AllowPlayback: true}, trace.Take, func() bool { return cmd.Context().Err() == nil })
 	if cmd.Context().Err() != nil {
 		return stopped{0, 1}
 	}

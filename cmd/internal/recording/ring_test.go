@@ -122,7 +122,7 @@ func TestAnEmptyFileIsNoDamage(t *testing.T) {
 	if parts, err := Load([]string{dir}); err != nil || len(parts) != 1 {
 		t.Errorf("%d parts, %v", len(parts), err)
 	}
-	if _, err := Load([]string{t.TempDir()}); err == nil || !strings.Contains(err.Error(), "there is no recording in this folder") {
+	if _, err := Load([]string{t.TempDir()}); err == nil || !strings.Contains(err.Error(), "no recording in this directory") {
 		t.Errorf("an empty folder: %v", err)
 	}
 }
@@ -131,10 +131,10 @@ func TestWhatIsNoRecordingIsRefused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "f")
 	for text, want := range map[string]string{
 		"":                         "nothing was recorded",
-		"name: backup\n":           `not a recording: it does not begin with "orrery-recording "`,
-		"orrery-recording 7 {}\n":  `a recording of format "7"; this release reads format 2`,
-		"orrery-recording 2 {":     "a recording that ends in its first line",
-		"orrery-recording 2 {x}\n": "the first line of the recording: invalid character 'x'",
+		"name: backup\n":           `not a recording: it does not start with "orrery-recording "`,
+		"orrery-recording 7 {}\n":  `unsupported recording format "7": this release reads format 2`,
+		"orrery-recording 2 {":     "the recording's header is truncated",
+		"orrery-recording 2 {x}\n": "invalid recording header: invalid character 'x'",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -151,7 +151,7 @@ func TestWhatIsNoRecordingIsRefused(t *testing.T) {
 	if _, err := Lives(parts)[0].Replay(Options{Release: "1.2.3"}); err == nil || !strings.Contains(err.Error(), "another build of release 1.2.3") {
 		t.Errorf("another layout: %v", err)
 	}
-	if _, err := Lives(parts)[0].Replay(Options{Release: "1.3.0"}); err == nil || !strings.Contains(err.Error(), "recorded by release 1.2.3, and this is 1.3.0") {
+	if _, err := Lives(parts)[0].Replay(Options{Release: "1.3.0"}); err == nil || !strings.Contains(err.Error(), "recorded by release 1.2.3, but this is 1.3.0") {
 		t.Errorf("another release: %v", err)
 	}
 }

@@ -60,7 +60,7 @@ func TestBugsOfTheAgentAreTold(t *testing.T) {
 	for do, want := range map[string][]string{
 		"panic":          {"the agent of m1 panicked", ": panic: a bug that was planted"},
 		"trap":           {"the agent of m1 panicked", "it loops"},
-		"babble":         {"the outside of world panicked", "m1: tap: there is no record of kind 255", "m1: the agent's orders to its supervisor: read an order: "},
+		"babble":         {"the outside of world panicked", "m1: tap: unknown record kind 255", "m1: the agent's orders to its supervisor: read an order: "},
 		"give-up":        nil,
 		"no-such-device": nil,
 		"obey":           nil,
@@ -107,7 +107,7 @@ func TestAnAgentThatDoesNotStop(t *testing.T) {
 			if gone := len(r.moments("m1", sim.Noted, "left", 0, 3*time.Second)); (gone == 1) != stops {
 				t.Errorf("it left %d times", gone)
 			}
-			if late := strings.Contains(r.evidence(), "it did not end within 1m0s of being asked to"); late == stops {
+			if late := strings.Contains(r.evidence(), "it did not exit within 1m0s of being asked to"); late == stops {
 				t.Errorf("no-panic says:\n%s", r.evidence())
 			}
 		})
@@ -137,7 +137,7 @@ func TestAFileThatIsNoGuest(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{junk, filepath.Join(t.TempDir(), "none.wasm")} {
-		if _, err := Open(context.Background(), Options{OldGuest: path}); err == nil || !strings.Contains(err.Error(), "guest of the former release: ") || !strings.Contains(err.Error(), path) {
+		if _, err := Open(context.Background(), Options{OldGuest: path}); err == nil || !strings.Contains(err.Error(), "guest of the previous release: ") || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

@@ -165,7 +165,7 @@ func (n *nemesis) Disturb(name string, noise netsim.Noise) {
 	n.cluster.Links.Disturb(name, same, live.Pairs(n.Members(), n.Members())...)
 }
 
-func (n *nemesis) Restore(name string) { n.cluster.Links.Mend(name) }
+func (n *nemesis) Restore(name string) { n.cluster.Links.EndFault(name) }
 
 func (n *nemesis) Heal() {
 	n.cluster.Links.HealAll()

@@ -62,8 +62,8 @@ func TestWhatIsNoOrderEndsTheConnection(t *testing.T) {
 		bytes []byte
 		says  string
 	}{
-		"no hello":             {encode(t, start(1, 0)), "want one Hello"},
-		"two":                  {encode(t, hello(1), hello(1)), "want one Hello"},
+		"no hello":             {encode(t, start(1, 0)), "want exactly one Hello"},
+		"two":                  {encode(t, hello(1), hello(1)), "want exactly one Hello"},
 		"an older protocol":    {encode(t, hello(0)), "protocol 0"},
 		"no message":           {[]byte{3, 0xff, 0xff, 0xff}, "read an order"},
 		"an endless one":       {bytes.Repeat([]byte{0xff}, 11), "longer than"},
