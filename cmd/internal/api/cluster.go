@@ -6,6 +6,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Member is a member in Dkron's format, which is serf's, with our additions.
@@ -29,7 +32,7 @@ type Member struct {
 	Foreign     bool     `json:"-"` // a server of another cluster
 	Incarnation uint64   `json:"incarnation"`
 	Executors   []string `json:"executors,omitempty" doc:"executors that the member offers"`
-	Slots       int      `json:"slots,omitempty" doc:"number of jobs that run here at once; an HTTP call counts as 1/32; 0 is unknown"`
+	Slots       int      `json:"slots,omitempty" doc:"number of jobs that can run here concurrently; an HTTP call counts as 1/32; 0 is unknown"`
 	Version     string   `json:"version,omitempty"`
 }
 
@@ -40,7 +43,7 @@ const (
 	MemberFailed = 4
 )
 
-// SetStatus sets the number and the word. A suspect member counts as alive.
+// SetStatus sets Status and StatusText. A suspect member counts as alive.
 func (m *Member) SetStatus(s actors.MemberStatus) {
 	switch s {
 	case actors.MemberFailed:
@@ -62,10 +65,10 @@ type Agent struct {
 // Health is the response of /health and the paths below it.
 type Health struct {
 	Status string `json:"status" enum:"healthy,unhealthy"`
-	Leader bool   `json:"leader" doc:"whether this member leads"`
+	Leader bool   `json:"leader" doc:"whether this member is the leader"`
 	Reason string `json:"reason,omitempty"`
 
-	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of the cluster's time, negative if it is behind; absent if it is right"`
+	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance"`
 }
 
 // Paused says whether the scheduler is paused.
@@ -85,55 +88,13 @@ type DayCount struct {
 	FailedCount  uint64    `json:"failed_count"`
 }
 
-// Peer is a server of the log.
+// Peer is a raft server.
 type Peer struct {
 	Node    string `json:"node"`
 	ID      string `json:"id"`
 	Address string `json:"address"`
 	Leader  bool   `json:"leader"`
 	Voter   bool   `json:"voter"`
-}
-
-// Occurrence is a due time.
-type Occurrence struct {
-	Due     time.Time `json:"due"`
-	Touched string    `json:"touched,omitempty" enum:"shifted,repeated" doc:"how a clock change affects this time"`
-}
-
-// ScheduleCheck explains a schedule before it is saved.
-type ScheduleCheck struct {
-	ScheduleText string       `json:"schedule_text" doc:"the schedule in words"`
-	Timezone     string       `json:"timezone" doc:"time zone of the schedule"`
-	Next         []Occurrence `json:"next" nullable:"false" doc:"next due times"`
-	Warnings     []string     `json:"warnings" nullable:"false" doc:"valid but probably unintended settings"`
-}
-
-// Upcoming counts the due times of all enabled jobs over a period.
-type Upcoming struct {
-	From    time.Time `json:"from" doc:"start, a whole minute"`
-	To      time.Time `json:"to"`
-	Step    int       `json:"step" doc:"length of a bucket in seconds"`
-	Buckets []Due     `json:"buckets" nullable:"false" doc:"buckets with due times, in order"`
-	Total   int       `json:"total" doc:"number of due times"`
-	Busiest []Due     `json:"busiest" nullable:"false" doc:"unusually busy minutes, busiest first"`
-	Free    []Span    `json:"free" nullable:"false" doc:"gaps of at least five minutes without due times, longest first"`
-	Paused  bool      `json:"paused,omitempty" doc:"the schedule is paused: nothing starts until it resumes"`
-	Cut     bool      `json:"cut" doc:"there are more due times than could be counted"`
-	Folded  int       `json:"folded,omitempty" doc:"with fold: number of frequent jobs that are left out"`
-}
-
-// Due is the number of due times from At on. The length of the interval depends on the list that contains
-// it.
-type Due struct {
-	At    time.Time `json:"at"`
-	Count int       `json:"count"`
-	Jobs  []string  `json:"jobs" nullable:"false" doc:"some of the jobs, those with the most due times first"`
-}
-
-// Span is the half-open interval from From to To.
-type Span struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to"`
 }
 
 // ClusterConfig holds the settings shared by all members. Zero values stand for the defaults.
@@ -148,10 +109,10 @@ type ClusterConfig struct {
 	RequestsKept    int      `json:"requests_kept,omitempty"`
 	RequestsMaxAge  Duration `json:"requests_max_age,omitempty"`
 	DkronPlacement  bool     `json:"dkron_placement"`
-	Compat          string   `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: jobs without compat run as in Dkron, where it differs"`
+	Compat          string   `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: jobs that do not set compat behave as in Dkron"`
 	NotifyBefore    bool     `json:"notify_before,omitempty" doc:"call the members' webhooks when executions start"`
 	NotifyAfter     string   `json:"notify_after,omitempty" enum:"none,failure,all" doc:"call the members' webhooks after no, failed or all executions"`
-	NotifyWhen      News     `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow" doc:"what to report about jobs without notify.when; absent: failure and recovery"`
+	NotifyWhen      News     `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow" doc:"notifications for jobs that do not set notify.when; default failure and recovery"`
 }
 
 // FromConfig converts the settings to their JSON form.
@@ -159,13 +120,13 @@ func FromConfig(w orrery.ClusterConfig) ClusterConfig {
 	return ClusterConfig{
 		Zone: w.Zone, LostAfter: Duration(w.LostAfter), HeartbeatEvery: Duration(w.HeartbeatEvery), MisfireAfter: Duration(w.MisfireAfter),
 		MaxClockSkew: Duration(w.MaxClockSkew), HistoryMaxBytes: w.HistoryMaxBytes, HistoryMaxAge: Duration(w.HistoryMaxAge),
-		RequestsKept: w.RequestsKept, RequestsMaxAge: Duration(w.RequestsMaxAge), DkronPlacement: w.DkronPlacement, Compat: word(w.Compat),
-		NotifyBefore: w.Notify.Before, NotifyAfter: word(w.Notify.After), NotifyWhen: w.Notify.When.Words(),
+		RequestsKept: w.RequestsKept, RequestsMaxAge: Duration(w.RequestsMaxAge), DkronPlacement: w.DkronPlacement, Compat: enumName(w.Compat),
+		NotifyBefore: w.Notify.Before, NotifyAfter: enumName(w.Notify.After), NotifyWhen: w.Notify.When.Words(),
 	}
 }
 
-// Words is the reverse of FromConfig.
-func (c ClusterConfig) Words() (orrery.ClusterConfig, error) {
+// ToDomain is the inverse of FromConfig.
+func (c ClusterConfig) ToDomain() (orrery.ClusterConfig, error) {
 	w := orrery.ClusterConfig{
 		Zone: c.Zone, LostAfter: time.Duration(c.LostAfter), HeartbeatEvery: time.Duration(c.HeartbeatEvery), MisfireAfter: time.Duration(c.MisfireAfter),
 		MaxClockSkew: time.Duration(c.MaxClockSkew), HistoryMaxBytes: c.HistoryMaxBytes, HistoryMaxAge: time.Duration(c.HistoryMaxAge),
@@ -179,53 +140,6 @@ func (c ClusterConfig) Words() (orrery.ClusterConfig, error) {
 	return w, cmp.Or(w.Compat.UnmarshalText([]byte(c.Compat)), w.Notify.After.UnmarshalText([]byte(c.NotifyAfter)))
 }
 
-// Declaration is the desired state of a list of jobs.
-type Declaration struct {
-	Jobs       []Job  `json:"jobs"`
-	Prune      bool   `json:"prune,omitempty" doc:"delete all jobs that are not in the list, except those with a scope"`
-	Scope      string `json:"scope,omitempty" doc:"scope that the jobs belong to, such as a team or a repository"`
-	PruneScope bool   `json:"prune_scope,omitempty" doc:"delete all jobs of the scope that are not in the list"`
-}
-
-// ScopeKey is the metadata key that holds the scope of a job. Dkron's clients preserve metadata.
-const ScopeKey = "orrery/scope"
-
-// Plan lists the changes that a declaration would make or has made.
-type Plan struct {
-	Changes []Change `json:"changes" doc:"in the order in which they are made: needed jobs first"`
-	Applied bool     `json:"applied" doc:"all changes were made"`
-}
-
-// Change is the change to one job.
-type Change struct {
-	Name   string   `json:"name"`
-	Action string   `json:"action" enum:"create,update,delete,none"`
-	Fields []string `json:"fields,omitempty" doc:"fields that an update changes"`
-	Error  string   `json:"error,omitempty" doc:"why the change failed"`
-
-	Warnings []string `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
-
-	Changes      []FieldChange `json:"changes,omitempty" doc:"changes of an update, by field"`
-	Version      uint64        `json:"version,omitempty" doc:"current version of the job; absent if there is none"`
-	ScheduleText string        `json:"schedule_text,omitempty" doc:"the schedule in words"`
-	Next         []Occurrence  `json:"next,omitempty" doc:"next due times, if requested"`
-}
-
-// FieldChange is the change of a field by an update.
-type FieldChange struct {
-	Field  string `json:"field"`
-	Before any    `json:"before" doc:"without possible secrets: equal to after if only those change"`
-	After  any    `json:"after"`
-}
-
-// The actions of a Change.
-const (
-	ActionCreate = "create"
-	ActionUpdate = "update"
-	ActionDelete = "delete"
-	ActionNone   = "none"
-)
-
 // Problem is an RFC 9457 error, for clients that accept application/problem+json.
 type Problem struct {
 	Type       string      `json:"type" doc:"urn:orrery: followed by the code"`
@@ -234,8 +148,8 @@ type Problem struct {
 	Detail     string      `json:"detail"`
 	Code       orrery.Code `json:"code"`
 	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this one and prevent its deletion"`
-	Errors     []Mistake   `json:"errors,omitempty" doc:"each mistake in the submitted jobs, with its position"`
-	At         *int        `json:"at,omitempty" doc:"where the mistake begins in the given schedule, in UTF-16 units from 0; absent if unknown"`
+	Errors     []Mistake   `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
+	At         *int        `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
 }
 
 // Recording describes the recording of a member's latest decisions.
@@ -246,11 +160,112 @@ type Recording struct {
 	Limit  int64     `json:"limit" doc:"maximum size in bytes; 0 disables the recording"`
 }
 
-// Version is a version of a job's definition.
-type Version struct {
-	Version uint64    `json:"version"`
-	Written time.Time `json:"written_at"`
-	By      string    `json:"by,omitempty" doc:"name of the API token that wrote it; absent if unknown"`
-	Changed []string  `json:"changed,omitempty" doc:"fields that differ from the previous version; absent for the oldest version kept"`
-	Job     Job       `json:"job" doc:"its definition"`
+// Mistake is an error in a job's definition, with its position in the submitted text.
+type Mistake struct {
+	Job     string `json:"job,omitempty" doc:"name of the job; absent if it has none or the error concerns the whole text"`
+	Field   string `json:"field,omitempty" doc:"path of the field, such as retry.backoff.max"`
+	Line    int    `json:"line,omitempty" doc:"line, from 1; absent if unknown"`
+	Column  int    `json:"column,omitempty" doc:"column in characters, from 1"`
+	Message string `json:"message" doc:"what is wrong, and what is expected"`
+}
+
+// AuditRow is an entry of the audit log.
+type AuditRow struct {
+	ID        uint64 `json:"id"`
+	At        Time   `json:"at"`
+	Who       string `json:"who" doc:"name of the API token; anonymous if none was configured"`
+	From      string `json:"from,omitempty" doc:"client address"`
+	Member    string `json:"member" doc:"member that received the request"`
+	Action    string `json:"action" doc:"such as create_job, run_job or set_secret. Actions outside the replicated state, such as leave or restore_snapshot, are recorded before they run"`
+	Job       string `json:"job,omitempty" doc:"affected job"`
+	Version   uint64 `json:"version,omitempty" doc:"version of the job after the action"`
+	Execution string `json:"execution,omitempty" doc:"execution that was started or cancelled"`
+	About     string `json:"about,omitempty" doc:"affected secret, member or server"`
+	Index     uint64 `json:"index" doc:"log index of the change, as in the response to the write"`
+}
+
+// FromAudit converts an audit record.
+func FromAudit(r *orrerypb.AuditRecord) AuditRow {
+	return AuditRow{
+		ID: r.GetId(), At: Time{wire.Time(r.GetAtNs())},
+		Who: r.GetAuthor().GetWho(), From: r.GetAuthor().GetFrom(), Member: r.GetAuthor().GetMember(),
+		Action: r.GetAction(), Job: r.GetJob(), Version: r.GetVersion(), Execution: FormatID(r.GetExecution()), About: r.GetAbout(), Index: r.GetIndex(),
+	}
+}
+
+// Secret describes a secret of the cluster without its value.
+type Secret struct {
+	Name     string   `json:"name"`
+	Admin    bool     `json:"admin" doc:"only for jobs written with scope admin"`
+	SetAt    Time     `json:"set_at"`
+	SetBy    string   `json:"set_by" doc:"name of the API token"`
+	Jobs     []string `json:"jobs" doc:"jobs that refer to the secret, at most 100"`
+	JobCount uint64   `json:"job_count" doc:"number of jobs that refer to the secret"`
+}
+
+// FromSecret converts a secret to its JSON form.
+func FromSecret(s *orrerypb.SecretView) Secret {
+	return Secret{
+		Name: s.GetName(), Admin: s.GetAdmin(), SetAt: Time{wire.Time(s.GetSetNs())}, SetBy: s.GetAuthor().GetWho(),
+		Jobs: append([]string{}, s.GetJobs()...), JobCount: s.GetUses(),
+	}
+}
+
+// SecretValue is the request body that sets a secret.
+type SecretValue struct {
+	Value string `json:"value" doc:"up to 64 KiB; stored encrypted and never shown"`
+	Admin bool   `json:"admin,omitempty" doc:"only for jobs written with scope admin"`
+}
+
+// Anonymous is the name of all callers if no tokens are configured.
+const Anonymous = "anonymous"
+
+// Session describes the caller. After login, a browser is authenticated by a cookie.
+type Session struct {
+	Name      string    `json:"name" doc:"name of the token; anonymous if no tokens are configured"`
+	Scope     string    `json:"scope" enum:"read,run,write,admin" doc:"highest scope; it includes those before it"`
+	Tokens    bool      `json:"tokens" doc:"false if this member has no tokens configured: every caller has scope admin"`
+	Cookie    bool      `json:"cookie" doc:"authenticated by a cookie instead of a token"`
+	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"when the cookie expires; a request in the second half of its lifetime renews it"`
+	Member    string    `json:"member" doc:"member that answered"`
+	Clear     bool      `json:"clear,omitempty" doc:"the connection to this member does not use TLS: the token can be intercepted"`
+}
+
+// Login is the request body that starts a session.
+type Login struct {
+	Token string `json:"token" doc:"the API token itself, not its hash"`
+}
+
+// RestorePlan says what restoring a snapshot would do, besides replacing the state.
+type RestorePlan struct {
+	SchedulePaused bool `json:"schedule_paused" doc:"the schedule is paused afterwards: it is now, or was in the snapshot"`
+	WritesPaused   bool `json:"writes_paused" doc:"creating and changing jobs is paused afterwards"`
+
+	Jobs   int         `json:"jobs" doc:"number of jobs that have missed work since the snapshot"`
+	Runs   int         `json:"runs" doc:"number of executions that run_missed would start"`
+	Missed []MissedJob `json:"missed" doc:"the first 10,000 of these jobs, by name"`
+}
+
+// MissedJob describes the work that a job has missed since a snapshot.
+type MissedJob struct {
+	Job  string    `json:"job"`
+	From time.Time `json:"from,omitzero" doc:"first missed due time; absent if there is none"`
+	To   time.Time `json:"to,omitzero" doc:"last missed due time"`
+	Open int       `json:"open" doc:"executions that were running or waiting when the snapshot was taken"`
+	Runs int       `json:"runs" doc:"number of executions that run_missed would start"`
+}
+
+// maxMissedJobs bounds the jobs in a plan to about a megabyte.
+const maxMissedJobs = 10_000
+
+// FromRestoration converts the store's report on a restore to its JSON form.
+func FromRestoration(r store.Restoration) RestorePlan {
+	plan := RestorePlan{SchedulePaused: r.Pauses.Schedule, WritesPaused: r.Pauses.Writes, Jobs: len(r.Missed), Missed: []MissedJob{}}
+	for _, m := range r.Missed {
+		plan.Runs += m.Runs
+		if len(plan.Missed) < maxMissedJobs {
+			plan.Missed = append(plan.Missed, MissedJob{Job: m.Job, From: m.From.UTC(), To: m.To.UTC(), Open: m.Open, Runs: m.Runs})
+		}
+	}
+	return plan
 }

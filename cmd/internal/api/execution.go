@@ -10,12 +10,13 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Execution is one slot of an execution, in Dkron's format: the part that runs on one member. All slots of
 // an execution have the same Group.
 type Execution struct {
-	ID              string    `json:"id" doc:"number of the execution; with several parts, followed by a point and the slot"`
+	ID              string    `json:"id" doc:"execution number, followed by a dot and the slot if it runs on several members"`
 	JobName         string    `json:"job_name"`
 	StartedAt       time.Time `json:"started_at" doc:"0001-01-01T00:00:00Z if not started"`
 	FinishedAt      time.Time `json:"finished_at" doc:"0001-01-01T00:00:00Z if not ended"`
@@ -32,18 +33,18 @@ type Execution struct {
 	CreatedAt time.Time `json:"created_at"`
 	Due       time.Time `json:"due,omitzero"`
 	SkippedTo time.Time `json:"skipped_to,omitzero" doc:"end of a skipped span that starts at due"`
-	Skips     uint64    `json:"skips,omitempty" doc:"number of skipped due times that this record stands for"`
+	Skips     uint64    `json:"skips,omitempty" doc:"number of skipped due times that this record covers"`
 	ExitCode  int       `json:"exit_code"`
 	Fence     uint64    `json:"fence,omitempty"`
 	Members   []string  `json:"members,omitempty" doc:"members on which the execution runs, by slot"`
 	Root      string    `json:"root,omitempty" doc:"first execution of the chain"`
 	Parents   []Parent  `json:"parents,omitempty"`
-	Blocker   string    `json:"blocker,omitempty" doc:"execution that prevented this one"`
+	Blocker   string    `json:"blocker,omitempty" doc:"execution that blocked this one"`
 	Attempts  []Attempt `json:"attempts,omitempty"`
 	Warnings  []string  `json:"warnings,omitempty"`
 
 	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job when the execution was created"`
-	WaitsFor   string    `json:"waits_for,omitempty" doc:"what a waiting execution waits for, as a sentence"`
+	WaitsFor   string    `json:"waits_for,omitempty" doc:"why the execution is waiting"`
 	RetryAt    time.Time `json:"retry_at,omitzero" doc:"time of the next attempt, in state backoff"`
 	Children   []Child   `json:"children,omitempty" doc:"executions that this one triggered; only when a single execution is requested"`
 }
@@ -82,7 +83,7 @@ func (x *Execution) FirstAttempt() int {
 	return x.Attempts[0].N
 }
 
-// Closed reports whether it has ended.
+// Closed reports whether the slot has ended.
 func (x *Execution) Closed() bool {
 	switch x.State {
 	case "queued", "running", "backoff", "cancelling":
@@ -91,7 +92,7 @@ func (x *Execution) Closed() bool {
 	return true
 }
 
-// Ending says in words why an execution ended or did not run, such as "exit code 3".
+// Ending describes why an execution ended or did not run, such as "exit code 3".
 func (x *Execution) Ending() string {
 	switch reason := orrery.Reason(x.Reason); reason {
 	case "":
@@ -99,7 +100,7 @@ func (x *Execution) Ending() string {
 	case orrery.ReasonExit:
 		return fmt.Sprintf("exit code %d", x.ExitCode)
 	default:
-		return inWords(reason, cmp.Or(x.NodeName, "its member"))
+		return DescribeReason(reason, x.NodeName)
 	}
 }
 
@@ -109,17 +110,17 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	base := Execution{
 		JobName: r.GetJobName(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
-		Blocker: number(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
+		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
 	}
 	if r.GetRoot() != r.GetId() {
-		base.Root = number(r.GetRoot())
+		base.Root = FormatID(r.GetRoot())
 	}
 	for _, p := range r.GetParents() {
-		base.Parents = append(base.Parents, Parent{p.GetJob(), number(p.GetExecution()), orrery.Outcome(p.GetOutcome()).String()})
+		base.Parents = append(base.Parents, Parent{p.GetJob(), FormatID(p.GetExecution()), orrery.Outcome(p.GetOutcome()).String()})
 	}
 	slots := r.GetSlots()
 	if len(slots) == 0 {
-		base.ID, base.State = number(r.GetId()), stateOf(r)
+		base.ID, base.State = FormatID(r.GetId()), StateOf(r)
 		base.FinishedAt = wire.Time(r.GetClosedNs())
 		switch {
 		case base.State != "queued":
@@ -137,13 +138,13 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	for i, s := range slots {
 		all[i] = base
 		all[i].ID = ExecutionID(r, i)
-		all[i].ofSlot(r, s)
+		all[i].setSlot(r, s)
 	}
 	return all
 }
 
-// ofSlot adds the data of one slot.
-func (x *Execution) ofSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
+// setSlot adds the data of one slot.
+func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) {
 	x.NodeName, x.Fence, x.Attempt = s.GetMember(), s.GetFence(), int(s.GetN())
 	x.State = slotState(r, s)
 	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
@@ -154,7 +155,7 @@ func (x *Execution) ofSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) 
 	for _, a := range s.GetAttempts() {
 		x.Attempts = append(x.Attempts, fromAttempt(a))
 		if a.GetLate() {
-			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s", a.GetN(), endOf(a)))
+			x.Warnings = append(x.Warnings, fmt.Sprintf("attempt %d was declared lost and ended later: %s", a.GetN(), describeResult(a)))
 		}
 	}
 	if len(s.GetAttempts()) == 0 {
@@ -169,16 +170,46 @@ func (x *Execution) ofSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) 
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
 	}
 	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {
-		x.Output = whyLost(last) + "\n" // nobody was there to write it
+		x.Output = "lost: " + DescribeReason(orrery.Reason(last.GetReason()), last.GetMember()) + "\n" // the member reported no output
 	}
 	if x.Closed() {
 		x.FinishedAt = wire.Time(cmp.Or(result.GetFinishedNs(), last.GetEndedNs(), r.GetClosedNs()))
 	}
 }
 
-// whyLost explains an attempt whose member did not report a result.
-func whyLost(a *orrerypb.AttemptRecord) string {
-	return "lost: " + inWords(orrery.Reason(a.GetReason()), a.GetMember())
+// reasons describes each reason as a clause about an execution; %s is its member.
+var reasons = map[orrery.Reason]string{
+	orrery.ReasonExit:          "its process failed",
+	orrery.ReasonTimeout:       "it exceeded its timeout",
+	orrery.ReasonDeadline:      "it exceeded its deadline",
+	orrery.ReasonStartDeadline: "it could not start before its start_deadline",
+	orrery.ReasonUser:          "a user cancelled it",
+	orrery.ReasonReplaced:      "a newer execution replaced it",
+	orrery.ReasonOverlap:       "an earlier execution of the job had not ended",
+	orrery.ReasonQueueFull:     "the job's queue was full",
+	orrery.ReasonMisfire:       "there was no leader to start it in time",
+	orrery.ReasonUnplaced:      "no matching member was available in time",
+	orrery.ReasonPaused:        "the schedule was paused",
+	orrery.ReasonDisabled:      "its job was disabled",
+	orrery.ReasonEarly:         "its job had not reached its starts_at",
+	orrery.ReasonDeleted:       "its job was deleted",
+	orrery.ReasonCutOff:        "%s lost contact with the leader and ended it",
+	orrery.ReasonSilent:        "%s was silent for too long",
+	orrery.ReasonRestarted:     "%s or its supervisor restarted and no longer knows it",
+	orrery.ReasonRefused:       "%s refused to start it",
+	orrery.ReasonShutdown:      "%s was stopped",
+	orrery.ReasonStartFailed:   "its process could not be started",
+	store.ReasonOver:           "its job was over",
+	store.ReasonRestored:       "an earlier snapshot was restored, and it may have run since that was taken",
+}
+
+// DescribeReason returns a reason as a clause about an execution, such as "a user cancelled it". member is ""
+// if the execution has none.
+func DescribeReason(reason orrery.Reason, member string) string {
+	if clause, known := reasons[reason]; known {
+		return strings.Replace(clause, "%s", cmp.Or(member, "its member"), 1)
+	}
+	return strings.ReplaceAll(string(reason), "_", " ") // a reason from a newer release
 }
 
 func fromAttempt(a *orrerypb.AttemptRecord) Attempt {
@@ -192,15 +223,15 @@ func fromAttempt(a *orrerypb.AttemptRecord) Attempt {
 	}
 }
 
-func endOf(a *orrerypb.AttemptRecord) string {
+func describeResult(a *orrerypb.AttemptRecord) string {
 	if a.GetResult().GetSucceeded() {
 		return "succeeded"
 	}
 	return fmt.Sprintf("failed with exit code %d", a.GetResult().GetExitCode())
 }
 
-// stateOf returns the state of an open execution or the outcome of a closed one.
-func stateOf(r *orrerypb.ExecutionRecord) string {
+// StateOf returns the state of an open execution or the outcome of a closed one.
+func StateOf(r *orrerypb.ExecutionRecord) string {
 	if orrery.State(r.GetState()) == orrery.StateClosed {
 		return orrery.Outcome(r.GetOutcome()).String()
 	}
@@ -218,10 +249,10 @@ func slotState(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) string {
 	}
 }
 
-// ExecutionID is the id of a slot of an execution.
+// ExecutionID returns the id of one slot of an execution.
 func ExecutionID(r *orrerypb.ExecutionRecord, slot int) string {
 	if len(r.GetSlots()) <= 1 {
-		return number(r.GetId())
+		return FormatID(r.GetId())
 	}
 	return fmt.Sprintf("%d.%d", r.GetId(), slot)
 }
@@ -239,10 +270,46 @@ func ParseExecutionID(text string) (id orrery.ExecutionID, slot int, err error) 
 	return orrery.ExecutionID(n), slot, nil
 }
 
-// number is an id; "" is none.
-func number(id uint64) string {
+// FormatID formats an id, or returns "" for 0.
+func FormatID(id uint64) string {
 	if id == 0 {
 		return ""
 	}
 	return strconv.FormatUint(id, 10)
+}
+
+// Why explains the state of an execution, or what happened to a due time. Package explain produces it.
+type Why struct {
+	Execution string      `json:"execution" doc:"empty if the due time has no execution"`
+	JobName   string      `json:"job_name"`
+	Due       time.Time   `json:"due,omitzero" doc:"requested due time"`
+	State     string      `json:"state" doc:"state of the execution"`
+	Text      string      `json:"text" doc:"explanation in one or more sentences"`
+	Rule      string      `json:"rule,omitempty" doc:"field of the job that decided this, with its value"`
+	Unsaid    bool        `json:"unsaid,omitempty" doc:"the rule is the default, not set in the job"`
+	Place     string      `json:"place,omitempty" doc:"set if its member does not respond and no other member matches the job"`
+	Output    string      `json:"output,omitempty" doc:"last lines of a failed execution's output"`
+	Members   []MemberWhy `json:"members,omitempty" doc:"alive members, for an execution that waits for one"`
+}
+
+// MemberWhy explains why a member does not run an execution.
+type MemberWhy struct {
+	Name    string `json:"name"`
+	Against string `json:"against" doc:"what prevents it from running the job, a phrase that follows the member's name; empty if nothing does"`
+}
+
+// TestRunStart is the first event of a test run.
+type TestRunStart struct {
+	Job     string  `json:"job"`
+	Member  string  `json:"member" doc:"member that runs the test"`
+	Timeout float64 `json:"timeout" doc:"timeout in seconds"`
+}
+
+// TestRunEnd is the last event of a test run.
+type TestRunEnd struct {
+	State      string    `json:"state" enum:"succeeded,failed"`
+	Reason     string    `json:"reason,omitempty" doc:"why it failed, as in an execution"`
+	ExitCode   int       `json:"exit_code"`
+	StartedAt  time.Time `json:"started_at,omitzero" doc:"absent if it could not start"`
+	FinishedAt time.Time `json:"finished_at"`
 }

@@ -1,6 +1,11 @@
+// Package api defines the JSON types of the HTTP API, which the command line also uses for YAML: jobs, executions
+// and members in Dkron's format, with Orrery's additions. It converts them to and from the domain types of package
+// orrery and the records of the state. It does no I/O. Package definition decodes them with error positions.
 package api
 
 import (
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -19,85 +24,85 @@ type Job struct {
 	ID             string            `json:"id" readOnly:"true" doc:"the name"`
 	Name           string            `json:"name" doc:"letters and digits of any script, '_', '-' and '.'; at most 128 bytes"`
 	DisplayName    string            `json:"displayname" doc:"display name"`
-	Timezone       string            `json:"timezone" doc:"time zone of the schedule, such as Europe/Berlin. Empty: the one that the schedule names, or the cluster's"`
-	Schedule       string            `json:"schedule" doc:"when the job runs. Required unless parent_job or needs is set; ignored with parent_job. Beside needs it means or: the job runs at its due times, and also after the others"`
+	Timezone       string            `json:"timezone" doc:"time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's"`
+	Schedule       string            `json:"schedule" doc:"when the job runs. Required unless parent_job or needs is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs"`
 	Owner          string            `json:"owner" doc:"person or team responsible"`
-	OwnerEmail     string            `json:"owner_email" doc:"mail addresses of the owner, comma-separated"`
-	SuccessCount   uint64            `json:"success_count" readOnly:"true" doc:"executions that succeeded"`
-	ErrorCount     uint64            `json:"error_count" readOnly:"true" doc:"executions that failed or were lost"`
+	OwnerEmail     string            `json:"owner_email" doc:"email addresses of the owner, comma-separated"`
+	SuccessCount   uint64            `json:"success_count" readOnly:"true" doc:"number of executions that succeeded"`
+	ErrorCount     uint64            `json:"error_count" readOnly:"true" doc:"number of executions that failed or were lost"`
 	LastSuccess    Time              `json:"last_success" readOnly:"true" doc:"time of the last success"`
 	LastError      Time              `json:"last_error" readOnly:"true" doc:"time of the last failure"`
-	Disabled       bool              `json:"disabled" doc:"do not schedule the job; it can still be run by hand"`
+	Disabled       bool              `json:"disabled" doc:"do not schedule the job; it can still be run manually"`
 	Tags           map[string]string `json:"tags" nullable:"true" doc:"run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member"`
 	Metadata       map[string]string `json:"metadata" nullable:"true" doc:"your own key-value pairs, by which jobs can be filtered"`
-	Retries        int               `json:"retries" minimum:"0" doc:"number of further attempts after a failure"`
+	Retries        int               `json:"retries" minimum:"0" doc:"number of retries after a failure"`
 	DependentJobs  []string          `json:"dependent_jobs" readOnly:"true" nullable:"true" doc:"jobs that run after this one"`
 	ParentJob      string            `json:"parent_job" doc:"run after each success of this job instead of on a schedule"`
-	Processors     Processors        `json:"processors" nullable:"true" doc:"processors for the output, with their options"`
-	Concurrency    string            `json:"concurrency" enum:",allow,forbid" doc:"Dkron's form of overlap: allow, or forbid for skip. Empty if only overlap can express the value"`
-	Executor       string            `json:"executor" doc:"what runs the job: one of the executors below, or a plugin"`
+	Processors     Processors        `json:"processors" nullable:"true" doc:"output processors and their options"`
+	Concurrency    string            `json:"concurrency" enum:",allow,forbid" doc:"Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace"`
+	Executor       string            `json:"executor" doc:"name of a built-in executor or a plugin"`
 	ExecutorConfig Options           `json:"executor_config" nullable:"true" doc:"options of the executor"`
 	Status         string            `json:"status" readOnly:"true" enum:",success,failed,partially_failed,cancelled" doc:"outcome of the last execution"`
 	Next           time.Time         `json:"next" readOnly:"true" doc:"next due time; 0001-01-01T00:00:00Z if there is none"`
 	Ephemeral      bool              `json:"ephemeral" doc:"run until the first success, then delete the job"`
-	ExpiresAt      Time              `json:"expires_at" doc:"do not run the job on its schedule or after others from this time on"`
-	StartsAt       Time              `json:"starts_at" doc:"do not run the job on its schedule or after others before this time; @every counts from it"`
+	ExpiresAt      Time              `json:"expires_at" doc:"from this time on, neither the schedule nor other jobs trigger the job"`
+	StartsAt       Time              `json:"starts_at" doc:"before this time, neither the schedule nor other jobs trigger the job; @every counts from it"`
 
 	Description   string            `json:"description,omitempty" doc:"what the job does"`
 	Labels        map[string]string `json:"labels,omitempty" doc:"like metadata, but not shown to Dkron's clients"`
-	DST           *DST              `json:"dst,omitempty" doc:"what happens to fixed times when clocks change"`
+	DST           *DST              `json:"dst,omitempty" doc:"how fixed times are handled at DST transitions"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
-	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"when an earlier execution has not ended: run as well, skip, wait in a queue, or replace it"`
-	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 is overlap skip"`
-	Priority      int               `json:"priority,omitempty" doc:"who is placed first when members are full: the higher; -100 to 100"`
+	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it"`
+	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 means overlap skip"`
+	Priority      int               `json:"priority,omitempty" doc:"when members are full, executions with a higher priority are placed first; -100 to 100"`
 	QueueKeep     string            `json:"queue_keep,omitempty" enum:"first,latest" doc:"when the queue is full, keep the waiting executions or the latest ones"`
-	MaxParallel   int               `json:"max_parallel,omitempty" doc:"maximum number of executions at once with overlap allow; 0 is unlimited"`
-	Misfire       string            `json:"misfire,omitempty" enum:"once,skip,all" doc:"what to run of the due times missed while no leader or member was available: the latest, none, or all"`
-	MisfireWindow DurationOrDefault `json:"misfire_window,omitempty" doc:"make up only for due times missed within this period; 0 is for none"`
-	MisfireMax    CountOrDefault    `json:"misfire_max,omitempty" doc:"maximum number of missed due times to run with misfire all; 0 is misfire skip"`
-	Retry         *Retry            `json:"retry,omitempty" doc:"details of the retries"`
-	Timeout       Duration          `json:"timeout,omitempty" doc:"end an attempt after this time; 0 is never"`
-	KillGrace     DurationOrDefault `json:"kill_grace,omitempty" doc:"time between SIGTERM and SIGKILL when an attempt is ended; 0 is none"`
-	StartDeadline Duration          `json:"start_deadline,omitempty" doc:"skip an execution that could not start within this time after it was due; 0 is never"`
-	Deadline      Duration          `json:"deadline,omitempty" doc:"end the execution, retries included, this long after its creation; 0 is never"`
+	MaxParallel   int               `json:"max_parallel,omitempty" doc:"maximum number of concurrent executions with overlap allow; 0 is unlimited"`
+	Misfire       string            `json:"misfire,omitempty" enum:"once,skip,all" doc:"which due times to run after they were missed for lack of a leader or member: the latest, none, or all"`
+	MisfireWindow DurationOrDefault `json:"misfire_window,omitempty" doc:"catch up only on due times missed within this period; 0 disables catch-up"`
+	MisfireMax    CountOrDefault    `json:"misfire_max,omitempty" doc:"maximum number of missed due times to run with misfire all; 0 means misfire skip"`
+	Retry         *Retry            `json:"retry,omitempty" doc:"retry policy"`
+	Timeout       Duration          `json:"timeout,omitempty" doc:"kill an attempt after this time; 0 is unlimited"`
+	KillGrace     DurationOrDefault `json:"kill_grace,omitempty" doc:"time between SIGTERM and SIGKILL; 0 kills immediately"`
+	StartDeadline Duration          `json:"start_deadline,omitempty" doc:"skip an execution that could not start within this time after it was due; 0 is unlimited"`
+	Deadline      Duration          `json:"deadline,omitempty" doc:"end the execution, retries included, this long after its creation; 0 is unlimited"`
 	OnLost        string            `json:"on_lost,omitempty" enum:"retry,fail,wait" doc:"when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it"`
-	Delivery      string            `json:"delivery,omitempty" enum:"default,exclusive,at_least_once" doc:"when it is unclear whether an attempt still runs: exclusive never runs two at once, at_least_once never ends one early. The default is at_least_once for http, otherwise exclusive"`
+	Delivery      string            `json:"delivery,omitempty" enum:"default,exclusive,at_least_once" doc:"if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive"`
 	Needs         []Need            `json:"needs,omitempty" doc:"jobs after which this one runs"`
 	Join          string            `json:"join,omitempty" enum:"all,any" doc:"run after all of the needed jobs or after any of them"`
-	History       CountOrDefault    `json:"history,omitempty" doc:"number of ended executions to keep, besides the latest failure"`
-	Notify        *Notify           `json:"notify,omitempty" doc:"who to notify about the job, and when"`
-	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"whose rules the job follows where schedulers differ: Dkron's, or none but ours. The default is the cluster's"`
-	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"short for executor shell with this command"`
+	History       CountOrDefault    `json:"history,omitempty" doc:"number of ended executions to keep, in addition to the latest failure"`
+	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
+	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
+	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"shorthand for executor shell with this command"`
 
-	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"skipped due times"`
+	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`
 	LastSkip     Time   `json:"last_skip,omitzero" readOnly:"true" doc:"time of the last skip"`
-	ScheduleText string `json:"schedule_text,omitempty" readOnly:"true" doc:"the schedule in words"`
+	ScheduleText string `json:"schedule_text,omitempty" readOnly:"true" doc:"human-readable description of the schedule"`
 
 	Version   uint64    `json:"version,omitempty" readOnly:"true" doc:"version of the definition, also in the ETag; use it with If-Match"`
 	CreatedAt time.Time `json:"created_at,omitzero" readOnly:"true" doc:"time of creation"`
 	UpdatedAt time.Time `json:"updated_at,omitzero" readOnly:"true" doc:"time of the last change"`
 }
 
-// DST says what happens to fixed times when clocks change.
+// DST says how fixed times are handled at DST transitions.
 type DST struct {
-	Gap    string `json:"gap,omitempty" enum:"shift,skip" doc:"a time in the hour that is skipped: run at its end, or not at all"`
-	Repeat string `json:"repeat,omitempty" enum:"first,last,both" doc:"a time in the hour that is repeated: run the first time, the last time, or both"`
+	Gap    string `json:"gap,omitempty" enum:"shift,skip" doc:"for a time in the skipped hour: run at the end of the gap, or not at all"`
+	Repeat string `json:"repeat,omitempty" enum:"first,last,both" doc:"for a time in the repeated hour: run at its first occurrence, its last, or both"`
 }
 
-// Retry refines how a job is retried.
+// Retry is the retry policy of a job.
 type Retry struct {
 	Max     int      `json:"max,omitempty" doc:"same as retries"`
-	Backoff *Backoff `json:"backoff,omitempty" doc:"time between two attempts"`
+	Backoff *Backoff `json:"backoff,omitempty" doc:"delay between attempts"`
 	On      string   `json:"on,omitempty" enum:"any,failure,lost" doc:"retry after any unsuccessful attempt, only after failures, or only after lost ones"`
 	Node    string   `json:"node,omitempty" enum:"any,same,different" doc:"run the next attempt on any member, on the same one, or on a different one"`
 }
 
-// Backoff is the time between two attempts.
+// Backoff is the delay between attempts.
 type Backoff struct {
-	Initial DurationOrDefault `json:"initial,omitempty" doc:"wait before the first retry; 0 is none before any"`
-	Factor  float64           `json:"factor,omitempty" doc:"factor by which the wait grows; at least 1"`
-	Max     DurationOrDefault `json:"max,omitempty" doc:"longest wait; 0 is none"`
-	Jitter  *float64          `json:"jitter,omitempty" doc:"random variation of the wait, as a fraction of it; 0 is none"`
+	Initial DurationOrDefault `json:"initial,omitempty" doc:"delay before the first retry; 0 disables all delays"`
+	Factor  float64           `json:"factor,omitempty" doc:"factor by which the delay grows; at least 1"`
+	Max     DurationOrDefault `json:"max,omitempty" doc:"maximum delay; 0 disables all delays"`
+	Jitter  *float64          `json:"jitter,omitempty" doc:"random variation, as a fraction of the delay; 0 disables it"`
 }
 
 // Need is an edge of a chain.
@@ -108,21 +113,21 @@ type Need struct {
 
 // Notify configures the webhooks of a job.
 type Notify struct {
-	On        string   `json:"on,omitempty" enum:"default,always,failure,never" doc:"older than when: report everything, only failed ends, or nothing; by default everything to the job's own webhooks, and to others what the cluster is configured to report"`
-	When      News     `json:"when,omitempty" enum:"failure,recovery,missed,slow" doc:"report only these, instead of on: an execution failed, the job works again, an execution did not begin, an execution takes too long"`
-	SlowAfter Duration `json:"slow_after,omitempty" doc:"an execution that runs longer is slow; 0 is twice as long as usual, and at least 10 minutes"`
+	On        string   `json:"on,omitempty" enum:"default,always,failure,never" doc:"predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings"`
+	When      News     `json:"when,omitempty" enum:"failure,recovery,missed,slow" doc:"instead of on: notify only when an execution fails, the job recovers, an execution is missed, or one is slow"`
+	SlowAfter Duration `json:"slow_after,omitempty" doc:"an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes"`
 	Before    *Webhook `json:"before,omitempty" doc:"called when an execution starts"`
-	After     *Webhook `json:"after,omitempty" doc:"called when an execution has ended, did not begin, or takes too long"`
+	After     *Webhook `json:"after,omitempty" doc:"called when an execution ends, is missed, or is slow"`
 }
 
 // Webhook is an outgoing HTTP request.
 type Webhook struct {
 	URL     string            `json:"url" doc:"http or https URL; can be a template"`
 	Headers map[string]string `json:"headers,omitempty" doc:"request headers; their values can be templates"`
-	Payload string            `json:"payload,omitempty" doc:"template of the request body; empty is a summary in JSON"`
+	Payload string            `json:"payload,omitempty" doc:"template of the request body. Default: a summary in JSON"`
 }
 
-// Words for the outcome of the last execution: Dkron's, and ours for one that Dkron does not know.
+// Values of Job.Status. All but cancelled are Dkron's.
 const (
 	statusSuccess   = "success"
 	statusFailed    = "failed"
@@ -139,14 +144,14 @@ func FromViewRedacted(v *orrerypb.JobView) Job {
 	return fromView(v, wire.ToJob(v.GetRecord().GetJob()).ForReaders())
 }
 
-// WithCommandOf returns n with the command as j has it, which may be less than the stored job.
+// WithCommandOf returns n with the command of j, which may be redacted.
 func (n JobNow) WithCommandOf(j Job) JobNow {
 	n.Command = commandLine(&orrerypb.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig})
 	return n
 }
 
 func fromView(v *orrerypb.JobView, w orrery.Job) Job {
-	j, s := FromWords(w), v.GetState()
+	j, s := FromDomain(w), v.GetState()
 	j.Disabled = s.GetDisabled()
 	j.SuccessCount, j.ErrorCount = s.GetSuccessCount(), s.GetErrorCount()
 	j.LastSuccess, j.LastError = Time{wire.Time(s.GetLastSuccessNs())}, Time{wire.Time(s.GetLastErrorNs())}
@@ -155,7 +160,7 @@ func fromView(v *orrerypb.JobView, w orrery.Job) Job {
 	j.Next = wire.Time(s.GetNextNs())
 	j.Version = s.GetVersion()
 	j.CreatedAt, j.UpdatedAt = wire.Time(v.GetRecord().GetCreatedNs()), wire.Time(v.GetRecord().GetUpdatedNs())
-	j.ScheduleText = When(w, unknownCluster, j.CreatedAt)
+	j.ScheduleText = DescribeSchedule(w, unknownCluster, j.CreatedAt)
 	switch outcome := orrery.Outcome(s.GetLastOutcome()); {
 	case s.GetPartly():
 		j.Status = statusPartlyFailed
@@ -167,4 +172,96 @@ func fromView(v *orrerypb.JobView, w orrery.Job) Job {
 		j.Status = statusCancelled
 	}
 	return j
+}
+
+// unnamedZone is a placeholder for the cluster's time zone. No schedule uses this alias of UTC.
+const unnamedZone = "Etc/UCT"
+
+// unknownCluster is used if the cluster's settings are unknown.
+var unknownCluster = orrery.ClusterConfig{Zone: unnamedZone}
+
+// DescribeSchedule returns a human-readable description of a job's schedule and needs, or "" if the schedule cannot be
+// parsed. created is the job's creation time, from which @every counts.
+func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
+	var all []string
+	if w.Schedule != "" || len(w.Needs) == 0 {
+		all = append(all, descriptions.describe(w, cfg, created))
+	}
+	if len(w.Needs) > 0 {
+		all = append(all, "after "+DescribeNeeds(w))
+	}
+	return strings.Join(all, "; ")
+}
+
+// DescribeNeeds describes the jobs after which a job runs, such as "a and b has failed".
+func DescribeNeeds(w orrery.Job) string {
+	var all []string
+	for _, need := range w.Needs {
+		clause := need.Job
+		switch need.On {
+		case orrery.NeedFailure:
+			clause += " has failed"
+		case orrery.NeedLost:
+			clause += " was lost"
+		case orrery.NeedAlways:
+			clause += " has ended"
+		}
+		all = append(all, clause)
+	}
+	if w.Join == orrery.JoinAny {
+		return strings.Join(all, " or ")
+	}
+	return strings.Join(all, " and ")
+}
+
+// descriptions caches descriptions: long lists of jobs are requested often, and parsing a schedule takes longer
+// than encoding its job.
+var descriptions = descriptionCache{known: map[orrery.ScheduleSpec]string{}}
+
+type descriptionCache struct {
+	mu    sync.Mutex
+	known map[orrery.ScheduleSpec]string
+}
+
+// maxCachedDescriptions limits the cache to a few megabytes.
+const maxCachedDescriptions = 20_000
+
+func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
+	if strings.Contains(w.Schedule, "@every") { // depends on the job's anchor, and is cheap to parse
+		if cfg == unknownCluster {
+			cfg = orrery.ClusterConfig{} // show the anchor in UTC
+		}
+		return describeSpec(w.ScheduleSpec(cfg, created))
+	}
+	spec := w.ScheduleSpec(cfg, created)
+	spec.Anchor, spec.StartsAt, spec.ExpiresAt = 0, 0, 0
+	if !strings.Contains(spec.Text, "~") {
+		spec.Name = ""
+	}
+	s.mu.Lock()
+	description, ok := s.known[spec]
+	s.mu.Unlock()
+	if ok {
+		return description
+	}
+	description = describeSpec(spec)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.known) >= maxCachedDescriptions {
+		clear(s.known)
+	}
+	s.known[spec] = description
+	return description
+}
+
+func describeSpec(spec orrery.ScheduleSpec) string {
+	parsed, err := orrery.ParseSchedule(spec)
+	if err != nil {
+		return "" // the time zone data has changed since the job was written
+	}
+	description := parsed.Words()
+	if named, unnamed := strings.CutSuffix(description, unnamedZone); unnamed {
+		return named + "the cluster's zone"
+	}
+	return description
 }

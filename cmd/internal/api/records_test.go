@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -20,19 +21,19 @@ import (
 func TestRecordsReachClients(t *testing.T) {
 	const path = "testdata/records.json"
 	shown := map[string]any{
-		"audit": FromAudit(full(&orrerypb.AuditRecord{})), "secret": FromSecret(full(&orrerypb.SecretView{})), "secret, unused": FromSecret(&orrerypb.SecretView{}),
-		"event": FromEvent(full(&orrerypb.Event{})), "event without an attempt": FromEvent(&orrerypb.Event{Execution: 7}), "event, empty": FromEvent(&orrerypb.Event{}),
-		"job": FromView(full(&orrerypb.JobView{})), "job, redacted": FromViewRedacted(full(&orrerypb.JobView{})),
-		"now": NowOf(full(&orrerypb.JobView{}), full(&orrerypb.JobRuns{})), "runs without all times": FromRuns([]*orrerypb.Run{{Id: 7, StartedNs: 1e9}, {Id: 8, ClosedNs: 1e9}, {Id: 9, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)}}),
+		"audit": api.FromAudit(full(&orrerypb.AuditRecord{})), "secret": api.FromSecret(full(&orrerypb.SecretView{})), "secret, unused": api.FromSecret(&orrerypb.SecretView{}),
+		"event": api.FromEvent(full(&orrerypb.Event{})), "event without an attempt": api.FromEvent(&orrerypb.Event{Execution: 7}), "event, empty": api.FromEvent(&orrerypb.Event{}),
+		"job": api.FromView(full(&orrerypb.JobView{})), "job, redacted": api.FromViewRedacted(full(&orrerypb.JobView{})),
+		"now": api.NowOf(full(&orrerypb.JobView{}), full(&orrerypb.JobRuns{})), "runs without all times": api.FromRuns([]*orrerypb.Run{{Id: 7, StartedNs: 1e9}, {Id: 8, ClosedNs: 1e9}, {Id: 9, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)}}),
 	}
-	shown["job, empty"] = FromView(&orrerypb.JobView{})
+	shown["job, empty"] = api.FromView(&orrerypb.JobView{})
 	for status := actors.MemberAlive; status <= actors.MemberLeft; status++ {
-		m := Member{}
+		m := api.Member{}
 		m.SetStatus(status)
 		shown[fmt.Sprintf("member status %d", status)] = fmt.Sprint(m.Status, " ", m.StatusText)
 	}
 	for outcome := orrery.OutcomeSucceeded; outcome <= orrery.OutcomeSkipped; outcome++ {
-		shown["status of a job that last "+outcome.String()] = FromView(&orrerypb.JobView{State: &orrerypb.JobState{LastOutcome: uint32(outcome)}}).Status
+		shown["status of a job that last "+outcome.String()] = api.FromView(&orrerypb.JobView{State: &orrerypb.JobState{LastOutcome: uint32(outcome)}}).Status
 	}
 	for _, state := range []orrery.State{orrery.StateBackoff, orrery.StateCancelling, orrery.StateClosed} {
 		r := full(&orrerypb.ExecutionRecord{})
@@ -40,13 +41,13 @@ func TestRecordsReachClients(t *testing.T) {
 		if state == orrery.StateCancelling {
 			r.Slots[0].Attempts[0] = &orrerypb.AttemptRecord{N: 1, AssignedNs: 7e9}
 		}
-		shown["execution, "+state.String()] = FromExecution(r)
+		shown["execution, "+state.String()] = api.FromExecution(r)
 	}
 	waits := full(&orrerypb.ExecutionRecord{})
 	waits.State, waits.Slots = uint32(orrery.StateQueued), nil
-	shown["execution that waits for a member"] = FromExecution(waits)
+	shown["execution that waits for a member"] = api.FromExecution(waits)
 	waits.Ready = false
-	shown["execution that waits its turn"] = FromExecution(waits)
+	shown["execution that waits its turn"] = api.FromExecution(waits)
 	got, err := json.MarshalIndent(shown, "", "  ")
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +68,8 @@ func TestRecordsReachClients(t *testing.T) {
 }
 
 func TestCountsAreAdded(t *testing.T) {
-	got := DigestCounts{1, 2, 3, 4, 5}
-	if got.Add(DigestCounts{10, 20, 30, 40, 50}); got != (DigestCounts{11, 22, 33, 44, 55}) {
+	got := api.DigestCounts{1, 2, 3, 4, 5}
+	if got.Add(api.DigestCounts{10, 20, 30, 40, 50}); got != (api.DigestCounts{11, 22, 33, 44, 55}) {
 		t.Errorf("%+v", got)
 	}
 }

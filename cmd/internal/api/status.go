@@ -1,23 +1,28 @@
 package api
 
 import (
+	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Status is the health of the cluster. Long lists are cut; their total is in a separate field.
+// Status is the health of the cluster. Long lists are truncated; their totals are in separate fields.
 type Status struct {
 	Well     bool     `json:"well" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"problems that need attention, one sentence each, worst first"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
-	Since  time.Time `json:"since" doc:"since when it leads, as seen by this member"`
+	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
 
-	Members int      `json:"members" doc:"number of members, without those that left"`
+	Members int      `json:"members" doc:"number of members, excluding those that left"`
 	Servers int      `json:"servers" doc:"number of servers"`
-	NoSpare bool     `json:"no_spare,omitempty" doc:"if one more server fails, there can be no leader"`
-	Failed  []string `json:"failed" doc:"members that do not answer"`
+	NoSpare bool     `json:"no_spare,omitempty" doc:"one more server failure would lose the quorum"`
+	Failed  []string `json:"failed" doc:"members that do not respond"`
 	Behind  []Lag    `json:"behind" doc:"servers whose log is far behind the leader's; unknown without a leader"`
 
 	JobsUnknown bool `json:"jobs_unknown,omitempty" doc:"the state of jobs is unknown: ignore the fields below"`
@@ -26,9 +31,9 @@ type Status struct {
 	WritesPaused   bool `json:"writes_paused" doc:"jobs cannot be created or changed"`
 
 	Jobs        int             `json:"jobs"`
-	Open        int             `json:"open" doc:"number of executions that run or wait"`
+	Open        int             `json:"open" doc:"number of running or waiting executions"`
 	Stuck       []StuckRun      `json:"stuck" doc:"executions that have waited for more than a minute to start, longest first"`
-	FailedJobs  []FailedJob     `json:"failed_jobs" doc:"enabled jobs whose latest execution failed or was lost, newest first; in an overview by when they began to fail"`
+	FailedJobs  []FailedJob     `json:"failed_jobs" doc:"enabled jobs whose latest execution failed or was lost, newest first; an overview sorts by the start of the streak"`
 	AllFailed   int             `json:"all_failed_jobs" doc:"total number of failed jobs"`
 	Unplaced    []UnplacedJob   `json:"unplaced_jobs,omitempty" doc:"enabled jobs whose latest due time found no member"`
 	AllUnplaced int             `json:"all_unplaced_jobs,omitempty" doc:"total number of unplaced jobs"`
@@ -38,7 +43,7 @@ type Status struct {
 // Lag says how far a server is behind.
 type Lag struct {
 	Member  string `json:"member"`
-	Entries uint64 `json:"entries,omitempty" doc:"number of missing log entries; absent if the server does not answer the leader"`
+	Entries uint64 `json:"entries,omitempty" doc:"number of missing log entries; absent if the server does not respond to the leader"`
 }
 
 // StuckRun is an execution that has not started.
@@ -60,7 +65,7 @@ type FailedJob struct {
 	LastLine string `json:"last_line,omitempty" doc:"last line of the execution's output"`
 	Recent   []Run  `json:"recent,omitempty" doc:"latest runs, newest first; only in an overview"`
 
-	Failing *Streak `json:"failing,omitempty" doc:"since when it fails; only in an overview"`
+	Failing *Streak `json:"failing,omitempty" doc:"current streak of failures; only in an overview"`
 }
 
 // UnplacedJob is a job whose latest due time found no member.
@@ -69,7 +74,7 @@ type UnplacedJob struct {
 	Why string `json:"why" doc:"current reason"`
 }
 
-// UpcomingStart is a due time to come.
+// UpcomingStart is a future due time.
 type UpcomingStart struct {
 	Job string    `json:"job"`
 	At  time.Time `json:"at"`
@@ -80,7 +85,7 @@ func (s *Status) Problem(format string, args ...any) {
 	s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
 }
 
-// Ago formats the time since t for people, in its two largest units.
+// Ago formats the time between t and now in at most two units, such as 3h20m.
 func Ago(t, now time.Time) string {
 	d := max(now.Sub(t), 0)
 	switch {
@@ -134,10 +139,10 @@ func (c *DigestCounts) Add(d DigestCounts) {
 	c.Skipped += d.Skipped
 }
 
-// Overview is a status with the details that people want to see first and a longer list of failed jobs.
+// Overview is a status with execution counts and a longer list of failed jobs.
 type Overview struct {
 	Status
-	At       time.Time `json:"at" doc:"time of these values"`
+	At       time.Time `json:"at" doc:"when the overview was computed"`
 	Disabled int       `json:"disabled" doc:"number of disabled jobs"`
 	Running  int       `json:"running" doc:"number of executions with a running attempt"`
 	Waiting  int       `json:"waiting" doc:"number of executions that have not started"`
@@ -168,5 +173,71 @@ type Ends struct {
 	Lost      int  `json:"lost"`
 	Cancelled int  `json:"cancelled"`
 	Skipped   int  `json:"skipped"`
-	Cut       bool `json:"cut,omitempty" doc:"the counting member restarted within the hour: earlier executions are counted only if still in a job's history"`
+	Cut       bool `json:"cut,omitempty" doc:"the counts may be too low: the member restarted within the hour, and counts earlier executions only from job histories"`
+}
+
+// Event is a change of the state, as sent in the event stream.
+type Event struct {
+	Index        uint64     `json:"index" doc:"index of the log entry; several events may share it"`
+	At           time.Time  `json:"at" doc:"time by the leader's clock"`
+	Kind         string     `json:"kind"`
+	JobName      string     `json:"job_name,omitempty"`
+	Version      uint64     `json:"version,omitempty"`
+	Execution    string     `json:"execution,omitempty"`
+	Slot         int        `json:"slot,omitempty"`
+	Attempt      int        `json:"attempt,omitempty"`
+	NodeName     string     `json:"node_name,omitempty"`
+	Outcome      string     `json:"outcome,omitempty"`
+	Reason       string     `json:"reason,omitempty"`
+	Cause        string     `json:"cause,omitempty"`
+	Due          *time.Time `json:"due,omitempty"`
+	Next         *time.Time `json:"next,omitempty"`
+	SkippedTo    *time.Time `json:"skipped_to,omitempty"`
+	Parent       string     `json:"parent,omitempty"`
+	Root         string     `json:"root,omitempty"`
+	Late         bool       `json:"late,omitempty"`
+	For          Duration   `json:"for,omitempty"`
+	Count        uint64     `json:"count,omitempty"`
+	Notification uint64     `json:"notification,omitempty"`
+}
+
+// FromEvent converts an event to its JSON form.
+func FromEvent(w *orrerypb.Event) Event {
+	e := Event{
+		Index: w.GetIndex(), At: wire.Time(w.GetAtNs()), Kind: w.GetKind(), JobName: w.GetJob(), Version: w.GetVersion(),
+		Execution: FormatID(w.GetExecution()), NodeName: w.GetMember(), Reason: w.GetReason(),
+		Due: optionalTime(w.GetDueNs()), Next: optionalTime(w.GetNextNs()), SkippedTo: optionalTime(w.GetSkippedToNs()),
+		Parent: FormatID(w.GetParent()), Root: FormatID(w.GetRoot()), Late: w.GetLate(), For: Duration(w.GetForNs()), Count: w.GetCount(),
+		Notification: w.GetNotification(),
+	}
+	if a := w.GetAttempt(); a != nil {
+		e.Execution, e.Slot, e.Attempt = FormatID(a.GetExecution()), int(a.GetSlot()), int(a.GetN())
+	}
+	if o := orrery.Outcome(w.GetOutcome()); o != orrery.OutcomeNone {
+		e.Outcome = o.String()
+	}
+	if e.Execution != "" {
+		e.Cause = orrery.CauseKind(w.GetCause()).String()
+	}
+	return e
+}
+
+func optionalTime(ns int64) *time.Time {
+	if ns == 0 {
+		return nil
+	}
+	t := wire.Time(ns)
+	return &t
+}
+
+// News lists kinds of notifications. In JSON it may also be a single string.
+type News []string
+
+func (n *News) UnmarshalJSON(data []byte) error {
+	var word string
+	if json.Unmarshal(data, &word) == nil && word != "" {
+		*n = News{word}
+		return nil
+	}
+	return json.Unmarshal(data, (*[]string)(n))
 }

@@ -15,26 +15,26 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// Time is an optional instant: null and "" are zero. It is written in RFC 3339 format in UTC and read in
-// any of timeForms. One without an offset is by the clock of a zone that the reader chooses: see [Time.In].
+// Time is an optional instant: null and "" are zero. It is encoded in RFC 3339 format in UTC, and decoded from any
+// of zonedLayouts or localLayouts. A time without an offset needs a time zone: see [Time.In].
 type Time struct{ time.Time }
 
-// timeForms are variants of RFC 3339 that people write: with a space instead of T, without a colon in the
-// zone or without seconds.
-var timeForms = []string{
+// zonedLayouts are RFC 3339 and its common variants: with a space instead of T, without a colon in the offset, or
+// without seconds.
+var zonedLayouts = []string{
 	time.RFC3339Nano, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00",
 	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", "2006-01-02 15:04:05Z0700", "2006-01-02 15:04:05 Z0700",
 }
 
-// clockForms are those without an offset. The first is how they are written.
-var clockForms = []string{"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04"}
+// localLayouts are the layouts without an offset. The first is used for encoding.
+var localLayouts = []string{"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04"}
 
-// byClock is the location of a time without an offset. As an instant it is in UTC.
-var byClock = time.FixedZone("by the clock", 0)
+// unzoned marks a time without an offset. Unless [Time.In] is used, it counts as UTC.
+var unzoned = time.FixedZone("by the clock", 0)
 
-// In returns the instant. A time without an offset is by the clock in zone.
+// In returns the instant, interpreting a time without an offset in zone.
 func (t Time) In(zone *time.Location) time.Time {
-	if t.Location() != byClock {
+	if t.Location() != unzoned {
 		return t.Time
 	}
 	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone).UTC()
@@ -52,8 +52,8 @@ func (t Time) MarshalText() ([]byte, error) {
 	switch {
 	case t.IsZero():
 		return nil, nil
-	case t.Location() == byClock:
-		return t.AppendFormat(nil, clockForms[0]), nil
+	case t.Location() == unzoned:
+		return t.AppendFormat(nil, localLayouts[0]), nil
 	}
 	return t.Time.MarshalText()
 }
@@ -62,7 +62,7 @@ func (t Time) MarshalText() ([]byte, error) {
 func (t *Time) UnmarshalJSON(data []byte) error {
 	var text *string
 	if err := json.Unmarshal(data, &text); err != nil {
-		return orrery.Invalidf("%s: expected a time such as 2027-01-31T08:00:00Z, or null", shown(data))
+		return orrery.Invalidf("%s: expected a time such as 2027-01-31T08:00:00Z, or null", excerpt(data))
 	}
 	if text == nil {
 		*t = Time{}
@@ -76,14 +76,14 @@ func (t *Time) UnmarshalText(text []byte) error {
 		*t = Time{}
 		return nil
 	}
-	for _, layout := range timeForms {
+	for _, layout := range zonedLayouts {
 		if read, err := time.Parse(layout, string(text)); err == nil {
 			t.Time = read.UTC()
 			return nil
 		}
 	}
-	for _, layout := range clockForms {
-		if read, err := time.ParseInLocation(layout, string(text), byClock); err == nil {
+	for _, layout := range localLayouts {
+		if read, err := time.ParseInLocation(layout, string(text), unzoned); err == nil {
 			t.Time = read
 			return nil
 		}
@@ -96,7 +96,7 @@ func (Time) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeString, Nullable: true, Examples: []any{"2027-01-31T08:00:00Z"}}
 }
 
-// Duration is a time span, written in Go's format, such as 1h30m, and read by [orrery.ParseDuration]. "" is 0.
+// Duration is encoded in Go's format, such as 1h30m, and decoded by [orrery.ParseDuration]. "" is 0.
 type Duration time.Duration
 
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
@@ -118,7 +118,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 func (d *Duration) UnmarshalJSON(data []byte) error {
 	var text string
 	if err := json.Unmarshal(data, &text); err != nil {
-		return orrery.Invalidf("%s: expected a duration in quotes, such as \"90s\", \"10m\" or \"1h30m\"", shown(data))
+		return orrery.Invalidf("%s: expected a duration in quotes, such as \"90s\", \"10m\" or \"1h30m\"", excerpt(data))
 	}
 	return d.UnmarshalText([]byte(text))
 }
@@ -129,7 +129,7 @@ func (Duration) Schema(huma.Registry) *huma.Schema {
 
 var _ huma.SchemaProvider = Duration(0)
 
-// DurationOrDefault is a Duration whose zero value means a default. A 0 that was written is [orrery.NoTime].
+// DurationOrDefault is a Duration whose zero value selects a default. An explicit 0 is [orrery.NoTime].
 type DurationOrDefault time.Duration
 
 func (d DurationOrDefault) MarshalText() ([]byte, error) {
@@ -141,48 +141,48 @@ func (d DurationOrDefault) MarshalText() ([]byte, error) {
 
 func (d *DurationOrDefault) UnmarshalText(text []byte) error {
 	err := (*Duration)(d).UnmarshalText(text)
-	d.given(len(text) > 0 && err == nil)
+	d.markExplicitZero(len(text) > 0 && err == nil)
 	return err
 }
 
 func (d *DurationOrDefault) UnmarshalJSON(data []byte) error {
 	err := (*Duration)(d).UnmarshalJSON(data)
-	d.given(err == nil && string(data) != `""` && string(data) != "null")
+	d.markExplicitZero(err == nil && string(data) != `""` && string(data) != "null")
 	return err
 }
 
-func (d *DurationOrDefault) given(is bool) {
-	if is && *d == 0 {
+func (d *DurationOrDefault) markExplicitZero(isSet bool) {
+	if isSet && *d == 0 {
 		*d = DurationOrDefault(orrery.NoTime)
 	}
 }
 
 func (DurationOrDefault) Schema(r huma.Registry) *huma.Schema { return Duration(0).Schema(r) }
 
-// CountOrDefault is a whole number whose zero value means a default. A 0 that was written is none.
+// CountOrDefault is an integer whose zero value selects a default. For an explicit 0, see IsNone.
 type CountOrDefault int
 
-// none is the CountOrDefault of a 0 that was written.
-const none CountOrDefault = orrery.NoHistory
+// explicitZero represents an explicit 0.
+const explicitZero CountOrDefault = orrery.NoHistory
 
-// IsNone reports whether a 0 was written.
-func (n CountOrDefault) IsNone() bool { return n == none }
+// IsNone reports whether n is an explicit 0.
+func (n CountOrDefault) IsNone() bool { return n == explicitZero }
 
 func (n CountOrDefault) MarshalJSON() ([]byte, error) {
-	if n == none {
+	if n == explicitZero {
 		n = 0
 	}
 	return strconv.AppendInt(nil, int64(n), 10), nil
 }
 
-// UnmarshalText reads a number as YAML has it.
+// UnmarshalText parses an integer in any spelling of YAML.
 func (n *CountOrDefault) UnmarshalText(text []byte) error {
 	read, ok := yaml.Int(string(text))
-	if !ok || read <= int64(none) || read > math.MaxInt32 {
+	if !ok || read <= int64(explicitZero) || read > math.MaxInt32 {
 		return orrery.Invalidf("%q: expected a whole number", text)
 	}
 	if *n = CountOrDefault(read); read == 0 {
-		*n = none
+		*n = explicitZero
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func (n *CountOrDefault) UnmarshalJSON(data []byte) error {
 	}
 	var number json.Number
 	if err := json.Unmarshal(data, &number); err != nil || data[0] == '"' {
-		return orrery.Invalidf("%s: expected a whole number", shown(data))
+		return orrery.Invalidf("%s: expected a whole number", excerpt(data))
 	}
 	return n.UnmarshalText(data)
 }
@@ -203,8 +203,8 @@ func (CountOrDefault) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeInteger, Format: "int64", Minimum: &least}
 }
 
-// shown shortens a piece of JSON for an error.
-func shown(data []byte) string {
+// excerpt truncates JSON for an error message.
+func excerpt(data []byte) string {
 	const most = 64
 	if len(data) > most {
 		return string(data[:most]) + "…"
@@ -213,7 +213,7 @@ func shown(data []byte) string {
 }
 
 // Options are the options of an executor or a processor. Numbers, booleans, lists and objects are converted
-// to texts: see [orrery.OptionValue].
+// to strings: see [orrery.OptionValue].
 type Options map[string]string
 
 func (o *Options) UnmarshalJSON(data []byte) error {
@@ -227,12 +227,12 @@ func (o *Options) UnmarshalJSON(data []byte) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	if d.Decode(&values) != nil {
-		return err // it is no object
+		return err // not an object
 	}
-	return o.take(values)
+	return o.convert(values)
 }
 
-func (o *Options) take(values map[string]any) error {
+func (o *Options) convert(values map[string]any) error {
 	*o = make(Options, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		text, err := orrery.OptionValue(name, values[name])

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 )
 
 func TestTimesAsPeopleWriteThem(t *testing.T) {
@@ -16,27 +18,27 @@ func TestTimesAsPeopleWriteThem(t *testing.T) {
 		"2027-01-31T08:00:00Z", "2027-01-31T09:00:00+01:00", "2027-01-31T09:00:00+0100", "2027-01-31T08:00", "2027-01-31T08:00Z",
 		"2027-01-31 08:00:00Z", "2027-01-31 09:00:00 +0100", "2027-01-31 09:00:00+01:00", "2027-01-31 08:00:00", "2027-01-31 08:00",
 	} {
-		var got Time
+		var got api.Time
 		if err := got.UnmarshalText([]byte(text)); err != nil || !got.Equal(want) {
 			t.Errorf("%s: %v, %v", text, got, err)
 		}
 	}
 	for _, none := range []string{"null", `""`} {
-		at, span := Time{want}, Duration(time.Hour)
+		at, span := api.Time{want}, api.Duration(time.Hour)
 		if err := errors.Join(json.Unmarshal([]byte(none), &at), json.Unmarshal([]byte(`""`), &span)); err != nil || !at.IsZero() || span != 0 {
 			t.Errorf("%s is %v, %v, %v", none, at, span, err)
 		}
 	}
-	for at, text := range map[Time]string{{}: "", {want}: "2027-01-31T08:00:00Z"} { // as in queries
+	for at, text := range map[api.Time]string{{}: "", {want}: "2027-01-31T08:00:00Z"} { // as in queries
 		if got, err := at.MarshalText(); err != nil || string(got) != text {
 			t.Errorf("%v is written as %q, %v", at, got, err)
 		}
 	}
-	if err := json.Unmarshal([]byte("["+strings.Repeat("1,", 50)+"1]"), new(Time)); err == nil || len(err.Error()) > 200 {
+	if err := json.Unmarshal([]byte("["+strings.Repeat("1,", 50)+"1]"), new(api.Time)); err == nil || len(err.Error()) > 200 {
 		t.Errorf("a long list: %v", err)
 	}
 	for _, text := range []string{"31.01.2027", "2027-01-31T25:00", "01/02/2027 08:00"} {
-		if err := new(Time).UnmarshalText([]byte(text)); err == nil {
+		if err := new(api.Time).UnmarshalText([]byte(text)); err == nil {
 			t.Errorf("%s: taken", text)
 		}
 	}
@@ -60,15 +62,15 @@ func TestOptionsAreWrittenAsPeopleDo(t *testing.T) {
 		"a body":                 {`{"body": {"a": [1, "<"]}}`, "", "body", `{"a":[1,"<"]}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var j Job
-			unknown, err := Decode([]byte(`{"name":"x","executor_config":`+test.json+`}`), &j)
+			var j api.Job
+			unknown, err := definition.Decode([]byte(`{"name":"x","executor_config":`+test.json+`}`), &j)
 			if err != nil || len(unknown) > 0 || j.ExecutorConfig[test.option] != test.want {
 				t.Errorf("JSON: %v, unknown %v, got %q; want %q", err, unknown, j.ExecutorConfig[test.option], test.want)
 			}
 			if test.yaml == "" {
 				return
 			}
-			jobs, err := ReadDefinitions("a.yml", []byte("name: x\nexecutor_config: "+test.yaml+"\n"))
+			jobs, err := definition.ParseFile("a.yml", []byte("name: x\nexecutor_config: "+test.yaml+"\n"))
 			if err != nil || jobs[0].Job.ExecutorConfig[test.option] != test.want {
 				t.Errorf("YAML: %v, unknown %v, got %v; want %q", err, unknown, jobs, test.want)
 			}
@@ -78,19 +80,19 @@ func TestOptionsAreWrittenAsPeopleDo(t *testing.T) {
 
 func TestOneWordIsNews(t *testing.T) {
 	for text, want := range map[string]int{`"failure"`: 1, `["failure","slow"]`: 2, `[]`: 0, `null`: 0} {
-		var n News
+		var n api.News
 		if err := json.Unmarshal([]byte(text), &n); err != nil || len(n) != want || want > 0 && n[0] != "failure" {
 			t.Errorf("%s: %q, %v", text, n, err)
 		}
 	}
-	if err := json.Unmarshal([]byte(`""`), new(News)); err == nil {
+	if err := json.Unmarshal([]byte(`""`), new(api.News)); err == nil {
 		t.Error("an empty word is taken")
 	}
 }
 
 func TestProcessorsOptionsToo(t *testing.T) {
-	var j Job
-	if _, err := Decode([]byte(`{"processors":{"files":{"forward":true},"log":null,"mine":{"to":["a"]}}}`), &j); err != nil {
+	var j api.Job
+	if _, err := definition.Decode([]byte(`{"processors":{"files":{"forward":true},"log":null,"mine":{"to":["a"]}}}`), &j); err != nil {
 		t.Fatal(err)
 	}
 	if j.Processors["files"]["forward"] != "true" || j.Processors["mine"]["to"] != `["a"]` || len(j.Processors) != 3 {
@@ -105,7 +107,7 @@ func TestOptionsOfNoUse(t *testing.T) {
 		`{"executor_config": {"headers": {"A": {"B": "C"}}}}`:    `executor_config: headers: "A": expected a string, a number, true or false`,
 		`{"processors": {"log": {"forward": true}, "x": "yes"}}`: `processors: found a JSON string: expected an object of texts`,
 	} {
-		if _, err := Decode([]byte(body), new(Job)); orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), want) {
+		if _, err := definition.Decode([]byte(body), new(api.Job)); orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\ngot  %v\nwant %s", body, err, want)
 		}
 	}
@@ -116,7 +118,7 @@ func TestAgesAreShort(t *testing.T) {
 	for age, want := range map[time.Duration]string{
 		-time.Second: "0s", 59*time.Second + 1: "59s", time.Minute: "1m", time.Hour - 1: "59m", time.Hour: "1h0m", 24*time.Hour - 1: "23h59m", 24 * time.Hour: "1d0h", 50 * time.Hour: "2d2h",
 	} {
-		if got := Ago(now.Add(-age), now); got != want {
+		if got := api.Ago(now.Add(-age), now); got != want {
 			t.Errorf("%v ago is %s, want %s", age, got, want)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -339,7 +340,7 @@ func (g *graph) check(name string) {
 }
 
 func (g *graph) blame(name, format string, args ...any) {
-	var source api.Source
+	var source definition.Source
 	if w := g.wanted[name]; w != nil {
 		source = w.source
 	}

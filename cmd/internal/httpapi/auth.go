@@ -30,9 +30,6 @@ type caller struct {
 	until time.Time // expiry of the session cookie; zero: authenticated otherwise
 }
 
-// anonymous is the name of all callers if no tokens are configured.
-const anonymous = "anonymous"
-
 // Headers in which a forwarding member describes the caller.
 const (
 	headerWho   = "Orrery-Who"
@@ -62,7 +59,7 @@ func (a *API) identify(c *call) (err error) {
 		if err := a.sameSite(c.r); err != nil {
 			return err
 		}
-		who = caller{name: anonymous, scope: ScopeAdmin}
+		who = caller{name: api.Anonymous, scope: ScopeAdmin}
 	default:
 		if who, err = a.recognise(c, tokens); err != nil {
 			return err

@@ -55,7 +55,7 @@ func (a *API) checkLogin(c *call) error {
 	}
 	tokens := *a.tokens.Load()
 	if len(tokens) == 0 {
-		c.who = caller{name: anonymous, scope: ScopeAdmin}
+		c.who = caller{name: api.Anonymous, scope: ScopeAdmin}
 		return nil
 	}
 	token := strings.TrimSpace(sent.Token)

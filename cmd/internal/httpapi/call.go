@@ -19,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -109,10 +110,10 @@ func (c *call) read(into any) error {
 	if err != nil {
 		return err
 	}
-	if err := api.CheckValues(body); err != nil {
+	if err := definition.CheckValues(body); err != nil {
 		return orrery.Invalidf("Unable to parse payload: %v", err)
 	}
-	unknown, err := api.Decode(body, into)
+	unknown, err := definition.Decode(body, into)
 	if err != nil {
 		return orrery.Invalidf("Unable to parse payload: %v", err)
 	}

@@ -191,7 +191,7 @@ func (a *API) putConfig(c *call) error {
 	if err := c.read(&cfg); err != nil {
 		return err
 	}
-	words, err := cfg.Words()
+	words, err := cfg.ToDomain()
 	if err != nil {
 		return err
 	}

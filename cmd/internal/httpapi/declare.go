@@ -17,6 +17,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -25,7 +26,7 @@ import (
 // as much, so it is decoded again whenever it is needed.
 type listed struct {
 	step
-	source api.Source // unset for deletions
+	source definition.Source // unset for deletions
 }
 
 // declared is a job to write or delete.
@@ -42,7 +43,7 @@ type declared struct {
 	changes  []api.FieldChange
 	schedule string // in words
 	next     []api.Occurrence
-	source   api.Source // position in the list
+	source   definition.Source // position in the list
 }
 
 // writes reports whether the job is created or updated.
@@ -212,13 +213,13 @@ var (
 	notChecked = api.Mistake{Message: "the rest was not checked"}
 )
 
-func (d *declaring) take(read *api.Definition) error {
+func (d *declaring) take(read *definition.Definition) error {
 	if d.ctx.Err() != nil {
 		return errGone
 	}
-	if read.Wrong != nil {
-		d.unread = cmp.Or(d.unread, read.Wrong[0])
-		d.blame(read, read.Wrong...)
+	if read.Errors != nil {
+		d.unread = cmp.Or(d.unread, read.Errors[0])
+		d.blame(read, read.Errors...)
 		return d.enough()
 	}
 	j := &read.Job
@@ -245,7 +246,7 @@ func (d *declaring) take(read *api.Definition) error {
 	return d.enough()
 }
 
-func (d *declaring) blame(read *api.Definition, all ...error) {
+func (d *declaring) blame(read *definition.Definition, all ...error) {
 	for _, err := range all[:min(len(all), maxLines)] {
 		d.invalid = append(d.invalid, read.Mistake(read.Job.Name, err))
 	}
@@ -307,7 +308,7 @@ func (d *declaring) change(l *listed) declared {
 		return declared{name: l.name, action: api.ActionDelete, job: wire.ToJob(there.view().GetRecord().GetJob()), version: there.version}
 	}
 	read := l.source.Read()
-	job, _ := read.Job.Words(d.cfg) // validated by take
+	job, _ := read.Job.ToDomain(d.cfg) // validated by take
 	return d.compare(read, job)
 }
 
@@ -326,7 +327,7 @@ func (d *declaring) explain(l *listed) declared {
 	read := l.source.Read()
 	job, warnings, err := d.api.judge(&read.Job, d.cfg)
 	if err != nil { // the cluster has changed since take accepted the job
-		job, _ = read.Job.Words(d.cfg)
+		job, _ = read.Job.ToDomain(d.cfg)
 	}
 	wanted := d.compare(read, job)
 	wanted.warnings = slices.Concat(ignored(read), warnings, wanted.warnings)
@@ -334,7 +335,7 @@ func (d *declaring) explain(l *listed) declared {
 	return wanted
 }
 
-func (d *declaring) compare(read *api.Definition, job orrery.Job) declared {
+func (d *declaring) compare(read *definition.Definition, job orrery.Job) declared {
 	there := d.there[job.Name].view()
 	_ = belong(&job, there, d.scope) // checked by checkOwners
 	wanted := compare(there, job, d.cfg, d.secrets)
@@ -351,7 +352,7 @@ func (d *declaring) foresee(wanted *declared) {
 	if there := d.there[wanted.name]; there != nil {
 		created = wire.Time(there.createdNs)
 	}
-	wanted.schedule = api.When(wanted.job, d.cfg, created)
+	wanted.schedule = api.DescribeSchedule(wanted.job, d.cfg, created)
 	if d.next == 0 || wanted.job.Disabled {
 		return
 	}
@@ -383,7 +384,7 @@ func explicit(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
 	options := job.ExecutorConfig
 	job = job.WithDefaults(cfg)
 	job.ExecutorConfig = options
-	return api.FromWords(job)
+	return api.FromDomain(job)
 }
 
 // compare determines the change of a job. Explicit and omitted defaults are equal. Without secrets,
@@ -415,7 +416,7 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	if secrets {
 		show = orrery.Job.Redacted // plans end up in the logs of pipelines
 	}
-	before, after := api.FromWords(show(is).WithDefaults(cfg)), api.FromWords(show(will).WithDefaults(cfg))
+	before, after := api.FromDomain(show(is).WithDefaults(cfg)), api.FromDomain(show(will).WithDefaults(cfg))
 	for _, name := range d.fields {
 		d.changes = append(d.changes, api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))})
 	}

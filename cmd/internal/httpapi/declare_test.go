@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 )
 
 // TestAPlanCountsFromTheCreation of a job that exists, as its schedule does.
@@ -27,7 +27,7 @@ func TestAListIsNotReadOnWithoutItsClient(t *testing.T) {
 	defer disconnect()
 	d := declaring{api: New(alone{}, Options{}), ctx: ctx, wanted: map[string]*listed{}}
 	const job = `,"schedule":"@daily","command":"true"}`
-	_, _, err := api.DecodeJobs([]byte(`[{"name":"a"`+job+`,{"name":"b"`+job+`]`), func(read *api.Definition) error {
+	_, _, err := definition.DecodeJobs([]byte(`[{"name":"a"`+job+`,{"name":"b"`+job+`]`), func(read *definition.Definition) error {
 		defer disconnect()
 		return d.take(read)
 	})

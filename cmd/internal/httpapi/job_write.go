@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -74,7 +75,7 @@ func broughtBy(j *api.Job) *orrerypb.Tally {
 
 // jobOfBody reads and validates the job in a request and returns it with its counters and its position in the
 // body. It first uses cached settings; if they make the job invalid, it tries again with the current ones.
-func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrerypb.Tally, source api.Source, err error) {
+func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrerypb.Tally, source definition.Source, err error) {
 	body, err := c.body()
 	if err != nil {
 		return job, nil, source, err
@@ -86,8 +87,8 @@ func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrer
 	j, source := &read.Job, read.Source
 	path := c.r.PathValue("job")
 	j.Name = cmp.Or(j.Name, path)
-	if read.Wrong != nil {
-		return job, nil, source, unreadable(read.Wrong[0], mistakesOf(read, read.Wrong)...)
+	if read.Errors != nil {
+		return job, nil, source, unreadable(read.Errors[0], mistakesOf(read, read.Errors)...)
 	}
 	if len(unknown) > 0 {
 		c.warn("ignored unknown fields: " + strings.Join(unknown, ", "))
@@ -164,7 +165,7 @@ func texts(all []api.Mistake) []error {
 	return errs
 }
 
-func mistakesOf(read *api.Definition, errs []error) []api.Mistake {
+func mistakesOf(read *definition.Definition, errs []error) []api.Mistake {
 	all := make([]api.Mistake, len(errs))
 	for i, err := range errs {
 		all[i] = read.Mistake(read.Job.Name, err)
@@ -187,28 +188,28 @@ func (a *API) problemsOf(j *api.Job, cfg orrery.ClusterConfig, err error) []erro
 }
 
 // ignored returns warnings about unknown fields, with their positions, and about the text.
-func ignored(read *api.Definition) (all []string) {
+func ignored(read *definition.Definition) (all []string) {
 	for _, err := range read.Unknown {
 		all = append(all, "ignored: "+err.Error())
 	}
-	return append(all, read.Doubts()...)
+	return append(all, read.Warnings()...)
 }
 
-// decodeJobs is [api.DecodeJobs] for a body in JSON or YAML.
-func (c *call) decodeJobs(body []byte, take func(*api.Definition) error) (d api.Declaration, unknown []string, err error) {
-	if !api.IsYAML(c.r.Header.Get("Content-Type"), body) {
-		return api.DecodeJobs(body, take)
+// decodeJobs is [definition.DecodeJobs] for a body in JSON or YAML.
+func (c *call) decodeJobs(body []byte, take func(*definition.Definition) error) (d api.Declaration, unknown []string, err error) {
+	if !definition.IsYAML(c.r.Header.Get("Content-Type"), body) {
+		return definition.DecodeJobs(body, take)
 	}
 	done, err := c.beginYAML(body)
 	if err != nil {
 		return d, nil, err
 	}
 	defer done()
-	return api.DecodeYAMLJobs(body, take)
+	return definition.DecodeYAMLJobs(body, take)
 }
 
-func (c *call) decodeJob(body []byte) (read *api.Definition, unknown []string, err error) {
-	isYAML := api.IsYAML(c.r.Header.Get("Content-Type"), body)
+func (c *call) decodeJob(body []byte) (read *definition.Definition, unknown []string, err error) {
+	isYAML := definition.IsYAML(c.r.Header.Get("Content-Type"), body)
 	if isYAML {
 		done, err := c.beginYAML(body)
 		if err != nil {
@@ -216,7 +217,7 @@ func (c *call) decodeJob(body []byte) (read *api.Definition, unknown []string, e
 		}
 		defer done()
 	}
-	return api.DecodeJob(body, isYAML)
+	return definition.DecodeJob(body, isYAML)
 }
 
 // maxYAMLValues limits the values in a YAML body, which take up to 700 bytes each once they are parsed.

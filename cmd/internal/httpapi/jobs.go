@@ -233,7 +233,7 @@ func (c *call) warnOf(job, text string) {
 // judge checks a job before it is written. It returns the converted job, warnings about valid but probably
 // unintended settings, and an error if the job can never work.
 func (a *API) judge(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
-	if job, err = j.Words(cfg); err != nil {
+	if job, err = j.ToDomain(cfg); err != nil {
 		if job, warnings, err = a.asEdit(j, job, cfg, err); err != nil {
 			return job, nil, err
 		}
@@ -254,14 +254,14 @@ func (a *API) judge(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warni
 
 // asEdit accepts a job that was refused only for what its stored version has too, and warns of that.
 func (a *API) asEdit(j *api.Job, refused orrery.Job, cfg orrery.ClusterConfig, refusal error) (job orrery.Job, warnings []string, err error) {
-	if _, err := j.WordsOfEdit(refused, cfg); err != nil {
+	if _, err := j.ToDomainAsEdit(refused, cfg); err != nil {
 		return job, nil, refusal // no stored job would excuse it, so none is read
 	}
 	view, _, err := a.readJob(context.Background(), j.Name)
 	if err != nil {
 		return job, nil, refusal
 	}
-	if job, err = j.WordsOfEdit(wire.ToJob(view.GetRecord().GetJob()), cfg); err != nil {
+	if job, err = j.ToDomainAsEdit(wire.ToJob(view.GetRecord().GetJob()), cfg); err != nil {
 		return job, nil, err
 	}
 	return job, []string{"kept as stored, but refused in new jobs: " + refusal.Error()}, nil
@@ -492,7 +492,7 @@ func (a *API) versions(c *call) error {
 			words = words.ForReaders()
 		}
 		versions[i] = api.Version{
-			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromWords(words),
+			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(words),
 		}
 		if i > 0 {
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)

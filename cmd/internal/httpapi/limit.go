@@ -17,6 +17,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
 // Maximum sizes of the parts of a request, in bytes.
@@ -65,6 +66,8 @@ func (a *API) limit(c *call) error {
 		}
 	case bodyBulk:
 		most = max(most, maxNames)
+	case bodyLogin: // anyone may send it, and decoding takes many times its size. A token has to fit in a header
+		most = min(most, maxHeaders)
 	}
 	if c.r.ContentLength > most {
 		c.w.Header().Set("Connection", "close")
@@ -209,7 +212,7 @@ func (t *rates) admit(c *call) error {
 		return nil
 	}
 	client := c.who.name
-	if client == anonymous {
+	if client == api.Anonymous {
 		client = hostOf(c.r.RemoteAddr)
 	}
 	if t.of(client).Allow() {

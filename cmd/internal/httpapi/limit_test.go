@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -183,7 +184,7 @@ func TestRoomOfLists(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		d := declaring{api: New(alone{}, Options{}), ctx: t.Context(), wanted: map[string]*listed{}}
-		if _, _, err := api.DecodeJobs([]byte(list), d.take); len(d.invalid) == 0 {
+		if _, _, err := definition.DecodeJobs([]byte(list), d.take); len(d.invalid) == 0 {
 			t.Errorf("%s: nothing is wrong: %v", name, err)
 		}
 		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 50<<20 {

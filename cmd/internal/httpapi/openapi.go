@@ -44,7 +44,7 @@ func document(version string) *huma.OpenAPI {
 		}
 		doc.AddOperation(o)
 	}
-	doc.Components.Schemas.Map()["JobDefinition"] = definition(schemas)
+	doc.Components.Schemas.Map()["JobDefinition"] = jobSchema(schemas)
 	describeFields(doc, schemas)
 	for _, event := range []reflect.Type{typeOf[BeginEvent](), typeOf[LostEvent](), typeOf[api.Event](), typeOf[api.Digest](), typeOf[OutputEvent](), typeOf[EndEvent](), typeOf[api.TestRunStart](), typeOf[api.TestRunEnd]()} {
 		schemas.Schema(event, true, "") // event types, which no response refers to
@@ -69,9 +69,9 @@ func answerOf(op operation, schemas huma.Registry) *huma.Response {
 	return r
 }
 
-// definition describes a job as written by clients: only name and executor are required, unknown fields are
+// jobSchema describes a job as written by clients: only name and executor are required, unknown fields are
 // allowed and read-only ones are left out.
-func definition(schemas huma.Registry) *huma.Schema {
+func jobSchema(schemas huma.Registry) *huma.Schema {
 	whole := schemas.Map()["Job"]
 	d := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{}, Required: []string{"name", "executor"}, AdditionalProperties: true}
 	for name, property := range whole.Properties {

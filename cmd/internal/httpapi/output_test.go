@@ -185,25 +185,6 @@ func TestWhereAnOutputWas(t *testing.T) {
 	}
 }
 
-// TestLastLinesOfAFailure are those of the first part that failed and wrote more than its exit status.
-func TestLastLinesOfAFailure(t *testing.T) {
-	part := func(outcome orrery.Outcome, reason orrery.Reason, output string) *orrerypb.SlotRecord {
-		return &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{}, {Outcome: uint32(outcome), Reason: string(reason), Result: &orrerypb.Result{ExitCode: 3, Output: []byte(output)}}}}
-	}
-	fine, silent := part(orrery.OutcomeSucceeded, "", "fine"), part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3\n")
-	for want, parts := range map[string][]*orrerypb.SlotRecord{
-		"":              {fine, silent, part(orrery.OutcomeFailed, orrery.ReasonExit, " \n")},
-		"disk full":     {fine, silent, part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 3; output:\ndisk full\n"), part(orrery.OutcomeFailed, "", "later")},
-		"exit status 3": {part(orrery.OutcomeFailed, orrery.ReasonTimeout, "exit status 3")},
-		"exit status 4": {part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 4")},
-		"2\n3\n4\n5\n6": {part(orrery.OutcomeLost, orrery.ReasonSilent, "1\n2\n3\n4\n5\n6\n")},
-	} {
-		if got := lastLines(&orrerypb.ExecutionRecord{Slots: parts}); got != want {
-			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
-
 // away is a client that has gone.
 type away struct{ http.ResponseWriter }
 

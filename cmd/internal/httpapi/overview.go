@@ -11,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -145,7 +146,7 @@ var controls = regexp.MustCompile(`\x1b(\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(\x07|
 // lastLine returns the last non-blank line of a failed execution's output, without colors.
 func lastLine(x *orrerypb.ExecutionRecord) string {
 	line := ""
-	for _, wrote := range slices.Backward(strings.Split(lastLines(x), "\n")) {
+	for _, wrote := range slices.Backward(strings.Split(explain.LastLines(x), "\n")) {
 		wrote = strings.TrimRight(wrote, "\r")
 		wrote = wrote[strings.LastIndexByte(wrote, '\r')+1:] // progress bars overwrite themselves
 		if line = strings.TrimSpace(controls.ReplaceAllString(wrote, "")); line != "" {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -41,7 +42,7 @@ func (a *API) restoreJobs(c *call) error {
 		return err
 	}
 	r := restoring{call: c, cfg: wire.ToConfig(status.GetConfig()), wanted: map[string]*restored{}}
-	err = api.EachElement(file, r.take)
+	err = definition.EachElement(file, r.take)
 	switch {
 	case err == nil:
 		r.write()
@@ -123,11 +124,11 @@ func (r *restoring) take(i int, element json.RawMessage) error {
 
 // decode reads one job of the file. It returns the name, if there is one, with an error too.
 func (r *restoring) decode(element json.RawMessage) (declared, error) {
-	if err := api.CheckListed(element); err != nil {
+	if err := definition.CheckSize(element); err != nil {
 		return declared{}, err
 	}
 	var j api.Job
-	unknown, err := api.Decode(element, &j)
+	unknown, err := definition.Decode(element, &j)
 	if err != nil {
 		var named struct{ Name string }
 		_ = json.Unmarshal(element, &named) // err describes the mistake
@@ -151,7 +152,7 @@ func (a *API) keep(j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, 
 	if _, ours := orrery.ExecutorOptions(j.Executor); err == nil || ours {
 		return job, notes, err
 	}
-	job, err = j.Words(cfg)
+	job, err = j.ToDomain(cfg)
 	return job, []string{"no member offers executor " + job.Executor + ": the job will wait for one"}, err
 }
 

@@ -54,7 +54,7 @@ func (a *API) checkSchedule(c *call) error {
 	}
 	now := time.Now()
 	return c.json(http.StatusOK, api.ScheduleCheck{
-		ScheduleText: api.When(asked.job, asked.cfg, asked.created), Timezone: asked.schedule.Zone().String(),
+		ScheduleText: api.DescribeSchedule(asked.job, asked.cfg, asked.created), Timezone: asked.schedule.Zone().String(),
 		Next: Occurrences(asked.schedule, now, count), Warnings: append([]string{}, asked.job.Warnings(asked.cfg, now)...),
 	})
 }

@@ -3,9 +3,9 @@ package text
 import "testing"
 
 func TestShorten(t *testing.T) {
-	for want, most := range map[string]int{"añb": 4, "añ…": 3, "a…": 2, "…": 0} {
-		if got := Shorten("añb", most); got != want {
-			t.Errorf("in %d bytes: %q, want %q", most, got, want)
+	for want, limit := range map[string]int{"añb": 4, "añ…": 3, "a…": 2, "…": 0} {
+		if got := Shorten("añb", limit); got != want {
+			t.Errorf("in %d bytes: %q, want %q", limit, got, want)
 		}
 	}
 	if got := Shorten("\x80\x80\x80", 2); got != "…" {

@@ -1,6 +1,5 @@
-// Package text decodes text files as people save them: with a byte-order mark, in UTF-16 or with Windows
-// line ends. The result is UTF-8 with lines that end in "\n". Text in other encodings is refused with the
-// position of the error instead of being guessed.
+// Package text reads files that users edit. It accepts byte-order marks, UTF-16 and Windows line ends, and
+// returns UTF-8 with "\n" line ends. It does not guess other encodings: they are an error with a position.
 package text
 
 import (
@@ -34,10 +33,18 @@ func (p Position) In(file string) string {
 	return file
 }
 
-// Error is a mistake at a position in a text.
+// After returns the position that follows data, if data starts at p.
+func (p Position) After(data []byte) Position {
+	if last := bytes.LastIndexByte(data, '\n'); last >= 0 {
+		return Position{p.Line + bytes.Count(data, []byte("\n")), 1 + utf8.RuneCount(data[last+1:])}
+	}
+	return Position{p.Line, p.Column + utf8.RuneCount(data)}
+}
+
+// Error is an error at a position in a text.
 type Error struct {
 	Position
-	Text string // what is wrong and what is accepted
+	Text string // what is wrong and what is expected
 }
 
 func (e *Error) Error() string {
@@ -62,12 +69,12 @@ func In(file string, err error) error {
 // Decode converts data to UTF-8 with lines that end in "\n", without byte-order marks. It does not modify
 // data, and returns it if no conversion is needed. The error is of type [*Error].
 func Decode(data []byte) ([]byte, error) {
-	for begin, what := range others {
+	for begin, what := range nonTextFormats {
 		if bytes.HasPrefix(data, []byte(begin)) {
 			return nil, &Error{Position{1, 1}, "this is " + what + ": expected plain text"}
 		}
 	}
-	if order := orderOf(data); order != nil {
+	if order := utf16Order(data); order != nil {
 		var err error
 		if data, err = fromUTF16(data, order); err != nil {
 			return nil, err
@@ -78,17 +85,17 @@ func Decode(data []byte) ([]byte, error) {
 	if i := bytes.IndexByte(data, 0); i >= 0 {
 		return nil, &Error{At(data, i), "a zero byte: expected text"}
 	}
-	return withoutMarks(alike(data)), nil
+	return stripBOMs(normalizeLineEnds(data)), nil
 }
 
-// others are the beginnings of files that people mistake for text, such as office documents and web pages.
-var others = map[string]string{
+// nonTextFormats maps the signatures of formats that users mistake for plain text to their names.
+var nonTextFormats = map[string]string{
 	`{\rtf`: "rich text", "PK\x03\x04": "an office document or an archive", "\x1f\x8b": "compressed", "%PDF": "a PDF", "<!DOCTYPE": "an HTML page", "<html": "an HTML page",
 }
 
-// ReadFile reads a text file of at most most bytes. Errors contain its name.
-func ReadFile(path string, most int64) ([]byte, error) {
-	data, err := readRaw(path, most)
+// ReadFile reads and decodes a text file of at most limit bytes. Errors contain its name.
+func ReadFile(path string, limit int64) ([]byte, error) {
+	data, err := readRaw(path, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -96,9 +103,9 @@ func ReadFile(path string, most int64) ([]byte, error) {
 	return data, In(path, err)
 }
 
-// Read reads a text of at most most bytes. Errors contain name.
-func Read(from io.Reader, name string, most int64) ([]byte, error) {
-	data, err := readAll(from, name, most)
+// Read reads and decodes a text of at most limit bytes. Errors contain name.
+func Read(from io.Reader, name string, limit int64) ([]byte, error) {
+	data, err := readAll(from, name, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -106,28 +113,27 @@ func Read(from io.Reader, name string, most int64) ([]byte, error) {
 	return data, In(name, err)
 }
 
-func readRaw(path string, most int64) ([]byte, error) {
+func readRaw(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	return readAll(f, path, most)
+	return readAll(f, path, limit)
 }
 
-func readAll(from io.Reader, name string, most int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(from, most+1))
+func readAll(from io.Reader, name string, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(from, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
-	if int64(len(data)) > most {
-		return nil, orrery.Invalidf("%s: exceeds the maximum of %d bytes", name, most)
+	if int64(len(data)) > limit {
+		return nil, orrery.Invalidf("%s: exceeds the maximum of %d bytes", name, limit)
 	}
 	return data, nil
 }
 
-// Unquoted removes the remains of environment files around a value: spaces, Windows line ends and enclosing
-// quotes.
+// Unquoted strips what environment files leave around a value: spaces, Windows line ends and enclosing quotes.
 func Unquoted(value string) string {
 	value = strings.TrimSpace(value)
 	if n := len(value); n >= 2 && (value[0] == '"' || value[0] == '\'') && strings.IndexByte(value[1:], value[0]) == n-2 {
@@ -145,12 +151,12 @@ func At(data []byte, offset int) Position {
 	return Position{1 + bytes.Count(before, end), 1 + utf8.RuneCount(before[bytes.LastIndex(before, end)+1:])}
 }
 
-// mark is the UTF-8 byte-order mark.
-var mark = []byte("\ufeff")
+// bom is the UTF-8 byte-order mark.
+var bom = []byte("\ufeff")
 
-// orderOf detects UTF-16 by its byte-order mark or by a zero byte next to the first character, which is
+// utf16Order detects UTF-16 by its byte-order mark or by a zero byte next to the first character, which is
 // always ASCII in our formats. It returns nil for other encodings.
-func orderOf(data []byte) binary.ByteOrder {
+func utf16Order(data []byte) binary.ByteOrder {
 	if len(data) < 2 {
 		return nil
 	}
@@ -165,20 +171,20 @@ func orderOf(data []byte) binary.ByteOrder {
 
 func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 	decoded := make([]byte, 0, len(data)/2+len(data)/16)
-	wrong := func(what string) error {
+	invalid := func(what string) error {
 		return &Error{At(decoded, len(decoded)), what + ": expected UTF-16, according to the start of the text; save it as UTF-8"}
 	}
 	for i := 0; i < len(data); i += 2 {
 		if i+1 == len(data) {
-			return nil, wrong("an incomplete character")
+			return nil, invalid("an incomplete character")
 		}
 		r := rune(order.Uint16(data[i:]))
 		if utf16.IsSurrogate(r) {
 			if i += 2; i+1 >= len(data) {
-				return nil, wrong("an incomplete character")
+				return nil, invalid("an incomplete character")
 			}
 			if r = utf16.DecodeRune(r, rune(order.Uint16(data[i:]))); r == utf8.RuneError {
-				return nil, wrong("an incomplete character")
+				return nil, invalid("an incomplete character")
 			}
 		}
 		decoded = utf8.AppendRune(decoded, r)
@@ -203,9 +209,9 @@ func notUTF8(data []byte) error {
 	return &Error{At(data, i), what + ": save the text as UTF-8"}
 }
 
-// alike converts line ends to "\n": those of Windows, even if converted twice, and of classic Mac OS. It
+// normalizeLineEnds converts line ends to "\n": those of Windows, even if converted twice, and of classic Mac OS. It
 // also removes the end-of-file character of DOS.
-func alike(data []byte) []byte {
+func normalizeLineEnds(data []byte) []byte {
 	data = bytes.TrimRight(data, "\x1a")
 	next := bytes.IndexByte(data, '\r')
 	if next < 0 {
@@ -223,9 +229,9 @@ func alike(data []byte) []byte {
 	return append(lines, data...)
 }
 
-// withoutMarks removes byte-order marks at the start of the text and, for concatenated texts, of lines.
-func withoutMarks(data []byte) []byte {
-	if !bytes.Contains(data, mark) {
+// stripBOMs removes byte-order marks at the start of the text and, for concatenated texts, of lines.
+func stripBOMs(data []byte) []byte {
+	if !bytes.Contains(data, bom) {
 		return data
 	}
 	without := make([]byte, 0, len(data))
@@ -234,3 +240,18 @@ func withoutMarks(data []byte) []byte {
 	}
 	return without
 }
+
+// Shorten truncates text to at most limit bytes, on a character boundary, and marks the cut with "…".
+func Shorten(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	for limit > 0 && !utf8.RuneStart(text[limit]) {
+		limit--
+	}
+	return text[:limit] + "…"
+}
+
+// IsBidiControl reports whether r is a bidirectional control character. These can disguise a command: text that is
+// displayed as `true # never` may run something else.
+func IsBidiControl(r rune) bool { return 0x202a <= r && r <= 0x202e || 0x2066 <= r && r <= 0x2069 }

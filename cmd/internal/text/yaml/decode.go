@@ -16,53 +16,79 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// Decode stores a value in the variable that into points to, using the names of encoding/json. It refuses
-// unknown names, unless they begin with x-. A null text is "", but in a map of texts it is kept as written.
+// Decode stores a value in the variable that into points to, using the field names of encoding/json. Unknown
+// fields are an error, unless they start with x-. A null string is "", but a map of strings keeps it as written.
 // The error is of type [*text.Error].
 func (v *Value) Decode(into any) error {
-	var d decoding
+	var d decoder
 	return d.decode(v, reflect.ValueOf(into).Elem(), "")
 }
 
-// DecodeAll is Decode, but reports all mistakes at once: it decodes what it can and returns errors for
-// unreadable values in wrong and for unknown names in unknown. All are of type [*text.Error].
-func (v *Value) DecodeAll(into any) (wrong, unknown []error) {
-	d := decoding{all: true}
-	if err := d.decode(v, reflect.ValueOf(into).Elem(), ""); err != nil {
-		d.wrong = append(d.wrong, err)
+// Report lists everything that is wrong in a value, in the order of the text.
+type Report struct {
+	Errors  []error // values that could not be decoded; of type [*text.Error]
+	Unknown []UnknownField
+}
+
+// maxReported limits each list of a report.
+const maxReported = 100
+
+// UnknownField is a name that its struct does not have.
+type UnknownField struct {
+	text.Position
+	Name       string
+	Path       string // includes Name, such as needs[0].when
+	Suggestion string // a similar known name, or ""
+}
+
+// Err returns the field as a [*text.Error].
+func (f UnknownField) Err() error {
+	message := fmt.Sprintf("unknown field %q", f.Name)
+	if f.Suggestion != "" {
+		message += ": did you mean " + f.Suggestion + "?"
 	}
-	return d.wrong, d.unknown
+	return &text.Error{Position: f.Position, Text: message}
 }
 
-// decoding is the state of a Decode.
-type decoding struct {
-	all            bool // continue after mistakes
-	wrong, unknown []error
+// DecodeAll is like Decode, but continues after errors and decodes what it can.
+func (v *Value) DecodeAll(into any) Report { return decodeAll(v, into, "", false) }
+
+// DecodeJSON is like DecodeAll with the rules of encoding/json: "3" is not a number, 3 is not a string, a field
+// may be repeated and the prefix x- has no meaning. path is that of v within its document, for messages.
+func (v *Value) DecodeJSON(into any, path string) Report { return decodeAll(v, into, path, true) }
+
+func decodeAll(v *Value, into any, path string, strict bool) Report {
+	d := decoder{all: true, strict: strict}
+	_ = d.record(d.decode(v, reflect.ValueOf(into).Elem(), path)) // always nil with all
+	return d.Report
 }
 
-// maxNoted is the maximum number of reported mistakes.
-const maxNoted = 100
+type decoder struct {
+	all    bool // continue after errors
+	strict bool // follow the rules of encoding/json
+	Report
+}
 
-// note returns err to stop decoding, or records it if all mistakes are wanted.
-func (d *decoding) note(list *[]error, err error) error {
+// record adds err to the report if decoding continues after errors. Otherwise it returns err.
+func (d *decoder) record(err error) error {
 	if err == nil || !d.all {
 		return err
 	}
-	if len(*list) < maxNoted {
-		*list = append(*list, err)
+	if len(d.Errors) < maxReported {
+		d.Errors = append(d.Errors, err)
 	}
 	return nil
 }
 
-// about returns an error about the value at path.
-func (v *Value) about(path, format string, args ...any) error {
+// errorAt returns an error about the value at path.
+func (v *Value) errorAt(path, format string, args ...any) error {
 	if path != "" {
 		path += ": "
 	}
-	return v.wrong("%s%s", path, fmt.Sprintf(format, args...))
+	return v.errorf("%s%s", path, fmt.Sprintf(format, args...))
 }
 
-func (d *decoding) decode(v *Value, into reflect.Value, path string) error {
+func (d *decoder) decode(v *Value, into reflect.Value, path string) error {
 	if v.None() {
 		return nil
 	}
@@ -70,15 +96,20 @@ func (d *decoding) decode(v *Value, into reflect.Value, path string) error {
 		into.Set(reflect.New(into.Type().Elem()))
 		return d.decode(v, into.Elem(), path)
 	}
+	if d.strict && !(into.Kind() == reflect.Struct && v.Kind == Map || into.Kind() == reflect.Slice && v.Kind == List) {
+		return v.unmarshalJSON(into, path)
+	}
 	switch own := into.Addr().Interface().(type) {
 	case encoding.TextUnmarshaler:
 		if v.Kind == Scalar {
-			return v.explain(path, own.UnmarshalText([]byte(v.Text)))
+			return v.locate(path, own.UnmarshalText([]byte(v.Text)))
 		}
-		return v.about(path, "%s: expected a single text", v.kind())
+		if !d.strict {
+			return v.errorAt(path, "%s: expected a single text", v.kind())
+		}
+		return v.unmarshalJSON(into, path)
 	case json.Unmarshaler:
-		text, _ := json.Marshal(v.json()) // always succeeds
-		return v.explain(path, own.UnmarshalJSON(text))
+		return v.unmarshalJSON(into, path)
 	}
 	switch into.Kind() {
 	case reflect.Struct:
@@ -89,19 +120,29 @@ func (d *decoding) decode(v *Value, into reflect.Value, path string) error {
 		return d.decodeList(v, into, path)
 	case reflect.String:
 		if v.Kind != Scalar {
-			return v.about(path, "%s: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space", v.kind())
+			return v.errorAt(path, "%s: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space", v.kind())
 		}
 		into.SetString(v.Text)
 		return nil
 	}
 	if v.Kind != Scalar {
-		return v.about(path, "%s: expected %s", v.kind(), expected(into.Kind()))
+		return v.errorAt(path, "%s: expected %s", v.kind(), expected(into.Kind()))
 	}
-	return v.decodeWord(into, path)
+	return v.decodeScalar(into, path)
 }
 
-// decodeWord decodes a boolean or a number.
-func (v *Value) decodeWord(into reflect.Value, path string) error {
+// unmarshalJSON decodes a value with package json.
+func (v *Value) unmarshalJSON(into reflect.Value, path string) error {
+	data, _ := json.Marshal(v.json()) // always succeeds
+	err := json.Unmarshal(data, into.Addr().Interface())
+	if mismatch := (*json.UnmarshalTypeError)(nil); errors.As(err, &mismatch) {
+		return v.errorAt(path, "found a JSON %s: expected %s", mismatch.Value, expectedJSON(mismatch.Type.Kind()))
+	}
+	return v.locate(path, err)
+}
+
+// decodeScalar decodes a boolean or a number.
+func (v *Value) decodeScalar(into reflect.Value, path string) error {
 	ok := false
 	switch kind := into.Kind(); {
 	case kind == reflect.Bool:
@@ -130,31 +171,33 @@ func (v *Value) decodeWord(into reflect.Value, path string) error {
 	if _, decimal := Int(strings.TrimLeft(v.Text, "0")); decimal && v.Text[0] == '0' {
 		what += " without a leading zero"
 	}
-	return v.about(path, "%q: expected %s", v.Text, what)
+	return v.errorAt(path, "%q: expected %s", v.Text, what)
 }
 
-func (d *decoding) decodeFields(v *Value, into reflect.Value, path string) error {
+func (d *decoder) decodeFields(v *Value, into reflect.Value, path string) error {
 	if v.Kind != Map {
-		return v.about(path, "%s: expected fields such as %s: value", v.kind(), cmp.Or(fieldNames(into.Type())...))
+		return v.errorAt(path, "%s: expected fields such as %s: value", v.kind(), cmp.Or(fieldNames(into.Type())...))
 	}
 	names := fieldNames(into.Type())
 	given := make([]bool, len(names))
 	for name, value := range v.Pairs() {
 		i := slices.IndexFunc(names, func(n string) bool { return n != "" && strings.EqualFold(n, name.Text) })
-		if i < 0 && (strings.HasPrefix(name.Text, "x-") || len(d.unknown) == maxNoted) {
+		if i < 0 && (strings.HasPrefix(name.Text, "x-") && !d.strict || len(d.Unknown) == maxReported) {
 			continue
 		}
 		if i < 0 {
-			if err := d.note(&d.unknown, name.wrong("%s", unknown(name.Text, names))); err != nil {
-				return err
+			field := UnknownField{name.Position, name.Text, joinPath(path, name.Text), orrery.Nearest(name.Text, names)}
+			if !d.all {
+				return field.Err()
 			}
+			d.Unknown = append(d.Unknown, field)
 			continue
 		}
-		if given[i] {
-			return name.wrong("%s is set twice", names[i])
+		if given[i] && !d.strict {
+			return name.errorf("%s is set twice", names[i])
 		}
 		given[i] = true
-		if err := d.note(&d.wrong, d.decode(value, into.Field(i), below(path, names[i]))); err != nil {
+		if err := d.record(d.decode(value, into.Field(i), joinPath(path, names[i]))); err != nil {
 			return err
 		}
 	}
@@ -173,25 +216,16 @@ func fieldNames(t reflect.Type) []string {
 	return names
 }
 
-// unknown returns the error text for an unknown name, with a suggestion.
-func unknown(name string, names []string) string {
-	said := fmt.Sprintf("unknown field %q", name)
-	if meant := orrery.Nearest(name, names); meant != "" {
-		said += ": did you mean " + meant + "?"
-	}
-	return said
-}
-
-func (d *decoding) decodeMap(v *Value, into reflect.Value, path string) error {
+func (d *decoder) decodeMap(v *Value, into reflect.Value, path string) error {
 	if v.Kind != Map {
-		return v.about(path, "%s: expected fields such as name: value", v.kind())
+		return v.errorAt(path, "%s: expected fields such as name: value", v.kind())
 	}
 	into.Set(reflect.MakeMapWithSize(into.Type(), v.Len()))
 	for name, value := range v.Pairs() {
 		item := reflect.New(into.Type().Elem()).Elem()
 		if item.Kind() == reflect.String && value.Kind == Scalar {
 			item.SetString(value.Text)
-		} else if err := d.note(&d.wrong, d.decode(value, item, below(path, name.Text))); err != nil {
+		} else if err := d.record(d.decode(value, item, joinPath(path, name.Text))); err != nil {
 			return err
 		}
 		into.SetMapIndex(reflect.ValueOf(name.Text).Convert(into.Type().Key()), item)
@@ -199,33 +233,33 @@ func (d *decoding) decodeMap(v *Value, into reflect.Value, path string) error {
 	return nil
 }
 
-func (d *decoding) decodeList(v *Value, into reflect.Value, path string) error {
+func (d *decoder) decodeList(v *Value, into reflect.Value, path string) error {
 	if v.Kind != List {
-		return v.about(path, "%s: expected a list", v.kind())
+		return v.errorAt(path, "%s: expected a list", v.kind())
 	}
 	into.Set(reflect.MakeSlice(into.Type(), v.Len(), v.Len()))
 	for i, item := range v.Items() {
-		if err := d.note(&d.wrong, d.decode(item, into.Index(i), fmt.Sprintf("%s[%d]", path, i))); err != nil {
+		if err := d.record(d.decode(item, into.Index(i), fmt.Sprintf("%s[%d]", path, i))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func below(path, name string) string {
+func joinPath(path, name string) string {
 	if path == "" {
 		return name
 	}
 	return path + "." + name
 }
 
-// explain adds a position to the error of a type with its own decoder.
-func (v *Value) explain(path string, err error) error {
+// locate adds a position to the error of an Unmarshaler.
+func (v *Value) locate(path string, err error) error {
 	var located *text.Error
 	if err == nil || errors.As(err, &located) {
 		return err
 	}
-	return v.about(path, "%v", err)
+	return v.errorAt(path, "%v", err)
 }
 
 // kind describes the value for an error.
@@ -251,6 +285,22 @@ func expected(kind reflect.Kind) string {
 	return "a whole number"
 }
 
+func expectedJSON(kind reflect.Kind) string {
+	switch kind {
+	case reflect.String:
+		return "a text in quotes"
+	case reflect.Map:
+		return "an object of texts"
+	case reflect.Struct:
+		return "an object"
+	case reflect.Slice:
+		return "a list"
+	case reflect.Float32, reflect.Float64:
+		return "a number"
+	}
+	return expected(kind)
+}
+
 // Bool parses a boolean in any common spelling.
 func Bool(word string) (on, ok bool) {
 	on, err := orrery.ParseSwitch(word)
@@ -273,14 +323,14 @@ func Int(word string) (int64, bool) {
 	return int64(f), ok && f == math.Trunc(f) && math.Abs(f) < 1<<53
 }
 
-// Float reads a number.
+// Float parses a finite number.
 func Float(word string) (float64, bool) {
 	f, err := strconv.ParseFloat(strings.ReplaceAll(word, "_", ""), 64)
 	return f, err == nil && !math.IsInf(f, 0) && !math.IsNaN(f)
 }
 
-// json returns the value as package json takes it, for types with their own decoder. Numbers and words that are
-// valid JSON are kept as written; everything else becomes a text.
+// json converts the value for [json.Marshal]. Numbers and literals that are valid JSON keep their spelling; all
+// other scalars become strings.
 func (v *Value) json() any {
 	switch {
 	case v.Kind == List:

@@ -7,28 +7,40 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// ParseJSON is [Parse] for a sequence of JSON values, without YAML.
-func ParseJSON(data []byte) (all []Value, err error) {
-	data = unfenced(data)
-	r := &jsonReader{data: data, tokens: json.NewDecoder(bytes.NewReader(data)), position: text.Position{Line: 1, Column: 1}}
+// ParseJSON is like [Parse], but accepts only a sequence of JSON values.
+func ParseJSON(data []byte) ([]Value, error) {
+	return parseJSON(&jsonReader{data: stripFences(data), position: text.Position{Line: 1, Column: 1}})
+}
+
+// ParseJSONAt parses one valid JSON value that starts at the given position of a larger text. Like package json,
+// it accepts repeated names. It fails only if the value is nested too deeply.
+func ParseJSONAt(data []byte, at text.Position) (*Value, error) {
+	all, err := parseJSON(&jsonReader{data: data, position: at, allowRepeats: true})
+	if len(all) == 0 {
+		return &Value{Position: at}, err
+	}
+	return &all[0], nil
+}
+
+func parseJSON(r *jsonReader) (all []Value, err error) {
+	r.tokens = json.NewDecoder(bytes.NewReader(r.data))
 	r.tokens.UseNumber()
 	for {
-		r.began = int(r.tokens.InputOffset())
+		r.valueStart = int(r.tokens.InputOffset())
 		token, err := r.next()
 		if errors.Is(err, io.EOF) {
 			return all, nil
 		}
 		if err != nil {
-			return nil, r.explain(err)
+			return nil, r.syntaxError(err)
 		}
 		v, err := r.value(token, 0)
 		if err != nil {
-			return nil, r.explain(err)
+			return nil, r.syntaxError(err)
 		}
 		if !v.None() {
 			all = append(all, v)
@@ -37,11 +49,13 @@ func ParseJSON(data []byte) (all []Value, err error) {
 }
 
 type jsonReader struct {
-	data     []byte
-	tokens   *json.Decoder
-	began    int           // earliest start of the outermost value
-	at       int           // bytes read so far
-	position text.Position // position of at
+	data       []byte
+	tokens     *json.Decoder
+	valueStart int           // earliest start of the outermost value
+	at         int           // bytes read so far
+	position   text.Position // position of at
+
+	allowRepeats bool // a map may have a name twice
 }
 
 // next reads a token and moves to its start.
@@ -50,20 +64,15 @@ func (r *jsonReader) next() (json.Token, error) {
 	token, err := r.tokens.Token()
 	if err == nil {
 		rest := r.data[r.at:]
-		r.move(r.at + len(rest) - len(bytes.TrimLeft(rest, " \t\n,:")))
+		r.move(r.at + len(rest) - len(bytes.TrimLeft(rest, " \t\r\n,:")))
 	}
 	return token, err
 }
 
 // move advances to an offset. It never goes back, so that long lines take linear time.
 func (r *jsonReader) move(to int) {
-	passed := r.data[r.at:max(to, r.at)]
-	if end := bytes.LastIndexByte(passed, '\n'); end >= 0 {
-		r.position.Line += bytes.Count(passed, []byte("\n"))
-		r.position.Column, passed = 1, passed[end+1:]
-	}
-	r.position.Column += utf8.RuneCount(passed)
-	r.at = max(to, r.at)
+	to = max(to, r.at)
+	r.at, r.position = to, r.position.After(r.data[r.at:to])
 }
 
 func (r *jsonReader) value(token json.Token, depth int) (Value, error) {
@@ -80,7 +89,7 @@ func (r *jsonReader) value(token json.Token, depth int) (Value, error) {
 		}
 	case json.Delim:
 		if depth > maxDepth {
-			return v, v.wrong("more than %d levels", maxDepth)
+			return v, v.errorf("more than %d levels", maxDepth)
 		}
 		v.Kind = List
 		if token == '{' {
@@ -93,7 +102,7 @@ func (r *jsonReader) value(token json.Token, depth int) (Value, error) {
 
 func (r *jsonReader) items(v *Value, depth int) error {
 	var seen map[string]text.Position
-	if v.Kind == Map {
+	if v.Kind == Map && !r.allowRepeats {
 		seen = map[string]text.Position{}
 	}
 	for r.tokens.More() {
@@ -105,9 +114,9 @@ func (r *jsonReader) items(v *Value, depth int) error {
 		if err != nil {
 			return err
 		}
-		if v.Kind == Map && len(v.items)%2 == 0 {
+		if seen != nil && len(v.items)%2 == 0 {
 			if first, ok := seen[item.Text]; ok {
-				return item.wrong("%s is set twice, first on line %d", item.Text, first.Line)
+				return item.errorf("%s is set twice, first on line %d", item.Text, first.Line)
 			}
 			seen[item.Text] = item.Position
 		}
@@ -119,16 +128,16 @@ func (r *jsonReader) items(v *Value, depth int) error {
 
 const noComments = "JSON has no comments"
 
-// explain returns an error with the position and, for common mistakes, the cause.
-func (r *jsonReader) explain(err error) error {
+// syntaxError returns an error with the position and, for common mistakes, the cause.
+func (r *jsonReader) syntaxError(err error) error {
 	var located *text.Error
 	if errors.As(err, &located) {
 		return err
 	}
 	offset := len(r.data)
 	var syntax *json.SyntaxError // only Unmarshal consistently sets the offset after the byte
-	if err = json.Unmarshal(r.data[r.began:], new(json.RawMessage)); errors.As(err, &syntax) && !strings.HasPrefix(syntax.Error(), "unexpected end") {
-		offset = r.began + int(syntax.Offset) - 1
+	if err = json.Unmarshal(r.data[r.valueStart:], new(json.RawMessage)); errors.As(err, &syntax) && !strings.HasPrefix(syntax.Error(), "unexpected end") {
+		offset = r.valueStart + int(syntax.Offset) - 1
 	}
 	before := bytes.TrimRight(r.data[:offset], " \t\n")
 	what := fmt.Sprint(err)

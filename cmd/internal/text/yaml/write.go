@@ -34,18 +34,18 @@ func Marshal(value any) ([]byte, error) {
 	if err := d.Dump(all[0].node()); err != nil {
 		return nil, err
 	}
-	return showTurns(out.Bytes()), d.Close()
+	return escapeBidi(out.Bytes()), d.Close()
 }
 
-// showTurns writes marks that change the direction of text as escapes: with the marks themselves, an editor
-// shows another text than the one that is there. Texts with marks are always in double quotes.
-func showTurns(written []byte) []byte {
-	if !bytes.ContainsFunc(written, text.Turns) {
+// escapeBidi escapes bidirectional control characters, which would make an editor display a misleading text.
+// Strings that contain them are always in double quotes.
+func escapeBidi(written []byte) []byte {
+	if !bytes.ContainsFunc(written, text.IsBidiControl) {
 		return written
 	}
 	var shown bytes.Buffer
 	for _, r := range string(written) {
-		if text.Turns(r) {
+		if text.IsBidiControl(r) {
 			fmt.Fprintf(&shown, `\u%04X`, r)
 		} else {
 			shown.WriteRune(r)
@@ -75,17 +75,17 @@ func (v *Value) node() *yaml.Node {
 // styleOf chooses how to write a text: plain, as a block or quoted.
 func styleOf(s string) yaml.Style {
 	switch {
-	case plain(s):
+	case canBePlain(s):
 		return 0
-	case strings.Contains(s, "\n") && block(s):
+	case strings.Contains(s, "\n") && canBeBlock(s):
 		return yaml.LiteralStyle
 	}
 	return yaml.DoubleQuotedStyle
 }
 
-// plain reports whether a text needs no quotes: it begins with a letter or a slash and is not a word with a
+// canBePlain reports whether a text needs no quotes: it begins with a letter or a slash and is not a word with a
 // special meaning.
-func plain(s string) bool {
+func canBePlain(s string) bool {
 	if s == "" || s != strings.TrimSpace(s) || strings.Contains(s+" ", ": ") || strings.Contains(s, " #") || !printable(s, "") {
 		return false
 	}
@@ -98,8 +98,8 @@ func plain(s string) bool {
 	return !strings.EqualFold(s, "null")
 }
 
-// block reports whether a text can be a block: editors would otherwise change leading or trailing spaces.
-func block(s string) bool {
+// canBeBlock reports whether a text can be a block: editors would otherwise change leading or trailing spaces.
+func canBeBlock(s string) bool {
 	if !printable(s, "\n\t") || strings.HasSuffix(s, "\n\n") || strings.TrimLeft(s[:1], " \t\n") == "" {
 		return false
 	}

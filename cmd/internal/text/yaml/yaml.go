@@ -1,8 +1,9 @@
-// Package yaml reads YAML and JSON as people write them, and writes YAML that all parsers read alike.
+// Package yaml parses YAML and JSON into values with positions and decodes them into Go types. It also writes
+// YAML that all parsers read alike.
 //
-// Values keep their spelling: if a text is expected, 07 is "07" and on is "on". For numbers and booleans it
-// accepts all spellings of YAML 1.1 and 1.2, except those whose meaning differs. Errors include the
-// position and what is accepted.
+// Values keep their spelling: where a string is expected, 07 is "07" and on is "on". Numbers and booleans may
+// use any spelling of YAML 1.1 or 1.2, unless the two versions disagree on its meaning. Errors include the
+// position and what is expected.
 package yaml
 
 import (
@@ -22,7 +23,7 @@ import (
 type Kind uint8
 
 const (
-	Scalar Kind = iota // text, number or word
+	Scalar Kind = iota // string, number, boolean or null
 	List
 	Map
 )
@@ -31,15 +32,15 @@ const (
 type Value struct {
 	text.Position
 	Kind   Kind
-	Quoted bool    // scalar only: a text, whatever it looks like
+	Quoted bool    // scalar only: always a string, whatever it looks like
 	Block  bool    // scalar only: the text starts on the line after the position
 	Text   string  // scalar only: the text as written
-	Joined []Joint // scalar only: where YAML made a space of a line end
+	Joined []Joint // scalar only: line ends that were folded into spaces
 	items  []Value // items of a list; alternating names and values of a map
 }
 
-// Joint is a line end within a text that YAML reads as a space, as all but those of a | block are.
-type Joint struct{ Before, After string } // the lines around it, without spaces at their ends
+// Joint is a line end within a scalar that YAML folds into a space, as it does everywhere but in a | block.
+type Joint struct{ Before, After string } // the two lines, trimmed
 
 // Items iterates over the items of a list.
 func (v *Value) Items() iter.Seq2[int, *Value] {
@@ -76,38 +77,38 @@ func (v *Value) None() bool {
 	return v.Kind == Scalar && !v.Quoted && (v.Text == "" || v.Text == "~" || v.Text == "null")
 }
 
-// wrong returns an error about the value.
-func (v *Value) wrong(format string, args ...any) error {
+// errorf returns an error about the value.
+func (v *Value) errorf(format string, args ...any) error {
 	return &text.Error{Position: v.Position, Text: fmt.Sprintf(format, args...)}
 }
 
 // Parse reads the YAML or JSON documents of a text returned by [text.Decode], without empty ones. Anchors
 // are also valid in later documents. The error is of type [*text.Error].
 func Parse(data []byte) ([]Value, error) {
-	return ParseWithin(data, leastExpansion+mostExpansion*len(data))
+	return ParseWithin(data, baseExpansion+expansionPerByte*len(data))
 }
 
-// ParseWithin is Parse for untrusted texts: aliases and merge keys may expand to at most most values.
-func ParseWithin(data []byte, most int) ([]Value, error) {
-	data = unfenced(data)
+// ParseWithin is Parse for untrusted texts: aliases and merge keys may expand to at most limit values.
+func ParseWithin(data []byte, limit int) ([]Value, error) {
+	data = stripFences(data)
 	start := bytes.TrimLeft(data, " \t\n")
 	if !bytes.HasPrefix(start, []byte("{")) && !bytes.HasPrefix(start, []byte("[")) {
-		return parseYAML(data, most)
+		return parseYAML(data, limit)
 	}
 	all, err := ParseJSON(data)
 	var e *text.Error
-	if err == nil || errors.As(err, &e) && e.Text == noComments { // in YAML it would be part of a text
+	if err == nil || errors.As(err, &e) && e.Text == noComments { // YAML would read the comment as part of a string
 		return all, err
 	}
-	found, errYAML := parseYAML(data, most) // its flow maps look like JSON
+	found, errYAML := parseYAML(data, limit) // YAML flow maps look like JSON
 	if errYAML != nil && bytes.HasPrefix(bytes.TrimLeft(start, "[{ \t\n"), []byte(`"`)) {
 		return nil, err
 	}
 	return found, errYAML
 }
 
-// unfenced blanks out Markdown code fences, which are often copied along. Line numbers do not change.
-func unfenced(data []byte) []byte {
+// stripFences blanks out Markdown code fences, which are often copied along. Line numbers do not change.
+func stripFences(data []byte) []byte {
 	fence := []byte("```")
 	if !bytes.HasPrefix(bytes.TrimLeft(data, " \t\n"), fence) {
 		return data
@@ -122,7 +123,7 @@ func unfenced(data []byte) []byte {
 	return code
 }
 
-func parseYAML(data []byte, most int) (all []Value, err error) {
+func parseYAML(data []byte, limit int) (all []Value, err error) {
 	data, err = prepare(data)
 	if err != nil {
 		return nil, err
@@ -135,7 +136,7 @@ func parseYAML(data []byte, most int) (all []Value, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c := composer{data: data, anchored: map[*yaml.Node]*Value{}, left: most}
+	c := composer{data: data, anchored: map[*yaml.Node]*Value{}, budget: limit}
 	for {
 		var document yaml.Node
 		err := loader.Load(&document)
@@ -143,7 +144,7 @@ func parseYAML(data []byte, most int) (all []Value, err error) {
 			return all, nil
 		}
 		if err != nil {
-			return nil, explain(data, err)
+			return nil, syntaxError(data, err)
 		}
 		if len(document.Content) == 0 {
 			continue
@@ -155,17 +156,5 @@ func parseYAML(data []byte, most int) (all []Value, err error) {
 		if !v.None() {
 			all = append(all, v)
 		}
-	}
-}
-
-// MoveTo converts the positions in a value, for a text that is embedded in another one at the given
-// position.
-func (v *Value) MoveTo(at text.Position) {
-	if v.Line == 1 {
-		v.Column += at.Column - 1
-	}
-	v.Line += at.Line - 1
-	for i := range v.items {
-		v.items[i].MoveTo(at)
 	}
 }

@@ -288,7 +288,8 @@ func TestAllThatIsWrongIsToldAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		var r record
-		wrong, unknown := all[0].DecodeAll(&r)
+		report := all[0].DecodeAll(&r)
+		wrong, unknown := report.Errors, report.Unknown
 		if len(wrong) != want[0] || len(unknown) != want[1] || r.Name != "a" || r.Owner != "b" || r.List[1] != "b" {
 			t.Errorf("%d mistakes and %d unknown names are told, want %v; read %+v", len(wrong), len(unknown), want, r)
 		}
@@ -297,20 +298,19 @@ func TestAllThatIsWrongIsToldAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if wrong, _ := all[0].DecodeAll(new(record)); len(wrong) != 1 {
+	if wrong := all[0].DecodeAll(new(record)).Errors; len(wrong) != 1 {
 		t.Errorf("of a list in place of a record is told %v", wrong)
 	}
 }
 
 // TestATextWithinAnother: only what is on its first line moves to the right.
 func TestATextWithinAnother(t *testing.T) {
-	all, err := yaml.ParseJSON([]byte("[1,\n 2]"))
+	list, err := yaml.ParseJSONAt([]byte("[1,\n 2]"), text.Position{Line: 5, Column: 10})
 	if err != nil {
 		t.Fatal(err)
 	}
-	all[0].MoveTo(text.Position{Line: 5, Column: 10})
-	got := []text.Position{all[0].Position}
-	for _, item := range all[0].Items() {
+	got := []text.Position{list.Position}
+	for _, item := range list.Items() {
 		got = append(got, item.Position)
 	}
 	if diff := cmp.Diff([]text.Position{{Line: 5, Column: 10}, {Line: 5, Column: 11}, {Line: 6, Column: 2}}, got); diff != "" {

@@ -1,0 +1,386 @@
+package api
+
+import (
+	"cmp"
+	"encoding"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// ToDomain converts the job to the domain type and validates it like [orrery.Job.Validate]. It ignores read-only
+// fields.
+func (j *Job) ToDomain(cfg orrery.ClusterConfig) (orrery.Job, error) {
+	w, errs := j.convert(cfg)
+	if errs != nil {
+		return orrery.Job{}, errs[0]
+	}
+	return w, cmp.Or(w.CheckShown(), w.Validate(cfg), withClusterCompat(w, cfg).CheckOptions())
+}
+
+// ToDomainAsEdit is ToDomain for a job that replaces stored. It tolerates unchanged values that only earlier
+// releases accepted: see [orrery.Job.ValidateEdit].
+func (j *Job) ToDomainAsEdit(stored orrery.Job, cfg orrery.ClusterConfig) (orrery.Job, error) {
+	w, errs := j.convert(cfg)
+	if errs != nil {
+		return orrery.Job{}, errs[0]
+	}
+	return w, cmp.Or(w.CheckShown(), w.ValidateEdit(stored, cfg), withClusterCompat(w, cfg).CheckOptionsOfEdit(withClusterCompat(stored, cfg)))
+}
+
+// withClusterCompat returns the job with the cluster's compat as its default, which determines the valid options.
+func withClusterCompat(w orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
+	w.Compat = cmp.Or(w.Compat, cfg.Compat)
+	return w
+}
+
+// Problems returns all validation errors, where ToDomain returns only the first.
+func (j *Job) Problems(cfg orrery.ClusterConfig) []error {
+	w, errs := j.convert(cfg)
+	if errs != nil { // these depend on policies that may have failed to convert
+		w.QueueLimit, w.QueueKeep, w.MaxParallel = 0, 0, 0
+	}
+	all := slices.Concat(errs, []error{w.CheckShown()}, w.Problems(cfg), withClusterCompat(w, cfg).OptionProblems())
+	return slices.DeleteFunc(all, func(err error) bool { return err == nil })
+}
+
+// convert converts the job without validating it. It returns an error for each value that cannot be converted.
+func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
+	c := conversion{}
+	w := orrery.Job{
+		Name: j.Name, DisplayName: j.DisplayName, Description: j.Description, Owner: j.Owner, OwnerEmail: j.OwnerEmail,
+		Schedule: j.Schedule, Timezone: j.Timezone, DST: c.dst(j.DST),
+		Disabled: j.Disabled, Ephemeral: j.Ephemeral,
+		Tags: j.Tags, Metadata: j.Metadata, Labels: j.Labels,
+		Overlap: c.overlap(j), QueueLimit: int(j.QueueLimit), Priority: j.Priority, MaxParallel: j.MaxParallel,
+		MisfireWindow: time.Duration(j.MisfireWindow), MisfireMax: int(j.MisfireMax),
+		Retry:   c.retry(j),
+		Timeout: time.Duration(j.Timeout), KillGrace: time.Duration(j.KillGrace),
+		StartDeadline: time.Duration(j.StartDeadline), Deadline: time.Duration(j.Deadline),
+		Needs: c.needs(j), Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Processors: j.Processors, History: int(j.History),
+		Notify: c.notify(j.Notify),
+	}
+	c.enum(&w.Targets, j.Targets)
+	c.enum(&w.QueueKeep, j.QueueKeep)
+	c.enum(&w.Misfire, j.Misfire)
+	c.enum(&w.OnLost, j.OnLost)
+	c.enum(&w.Delivery, j.Delivery)
+	c.enum(&w.Join, j.Join)
+	c.enum(&w.Compat, j.Compat)
+	zone, err := w.Location(cfg)
+	if err != nil {
+		zone = time.UTC // the validation reports it
+	}
+	w.StartsAt, w.ExpiresAt = j.StartsAt.In(zone), j.ExpiresAt.In(zone)
+	w = replaceZeroLimits(w)
+	if j.ParentJob != "" && j.Schedule != "" {
+		w.Schedule, w.Labels = "", withLabel(w.Labels, labelIdleSchedule, j.Schedule)
+	}
+	if inner := j.ExecutorConfig["command"]; j.Command != "" && inner != "" && inner != j.Command {
+		c.fail(orrery.Invalidf("command and executor_config.command disagree: set only one of them"))
+	}
+	if j.Command != "" && (j.Executor == "" || j.Executor == orrery.ExecutorShell && j.ExecutorConfig["command"] == "") {
+		w.Executor, w.ExecutorConfig = orrery.ExecutorShell, map[string]string{"shell": "true"} // as in many of Dkron's examples, though Dkron itself dropped the field
+		maps.Copy(w.ExecutorConfig, j.ExecutorConfig)
+		w.ExecutorConfig["command"] = j.Command
+	}
+	return w, c.errs
+}
+
+// replaceZeroLimits replaces an explicit limit of 0, which the domain type cannot represent, with the equivalent policy.
+func replaceZeroLimits(w orrery.Job) orrery.Job {
+	if w.QueueLimit == int(explicitZero) {
+		if w.QueueLimit = 0; w.Overlap == orrery.OverlapQueue {
+			w.Overlap, w.QueueKeep = orrery.OverlapSkip, orrery.QueueKeepFirst
+		}
+	}
+	if w.MisfireMax == int(explicitZero) {
+		if w.MisfireMax = 0; w.Misfire == orrery.MisfireAll {
+			w.Misfire = orrery.MisfireSkip
+		}
+	}
+	return w
+}
+
+// These labels keep values that have no effect but must be returned as they were sent, as in Dkron: clients
+// such as Terraform treat a difference as a change.
+//
+// [Job.Warnings] reports the first.
+const (
+	labelIdleSchedule     = "orrery/idle-schedule"     // the schedule of a child, which is ignored
+	labelEmptyConcurrency = "orrery/concurrency-empty" // concurrency was sent as ""
+)
+
+// KeepEmptyConcurrency makes the job show concurrency as "", as it was sent. It has no effect unless
+// the overlap policy is allow.
+func KeepEmptyConcurrency(w *orrery.Job) {
+	if w.Overlap == orrery.OverlapAllow {
+		w.Labels = withLabel(w.Labels, labelEmptyConcurrency, "")
+	}
+}
+
+// HasEmptyConcurrency reports whether KeepEmptyConcurrency was called for w.
+func HasEmptyConcurrency(w orrery.Job) bool {
+	_, ok := w.Labels[labelEmptyConcurrency]
+	return ok
+}
+
+// withLabel returns a copy of labels with one more entry.
+func withLabel(labels map[string]string, name, value string) map[string]string {
+	labels = maps.Clone(labels)
+	if labels == nil {
+		labels = map[string]string{}
+	}
+	labels[name] = value
+	return labels
+}
+
+// takeLabel removes a label set by noted and returns its value.
+func (j *Job) takeLabel(name string) (value string, ok bool) {
+	if value, ok = j.Labels[name]; ok {
+		j.Labels = maps.Clone(j.Labels)
+		delete(j.Labels, name)
+	}
+	return value, ok
+}
+
+// conversion collects conversion errors.
+type conversion struct{ errs []error }
+
+func (c *conversion) fail(err error) { c.errs = append(c.errs, err) }
+
+func (c *conversion) enum(to encoding.TextUnmarshaler, text string) {
+	if err := to.UnmarshalText([]byte(text)); err != nil {
+		c.fail(err)
+	}
+}
+
+func (c *conversion) dst(d *DST) (w orrery.DST) {
+	if d == nil {
+		return w
+	}
+	var err error
+	if w.Gap, err = orrery.ParseGapRule(d.Gap); err != nil {
+		c.fail(err)
+	}
+	if w.Repeat, err = orrery.ParseRepeatRule(d.Repeat); err != nil {
+		c.fail(err)
+	}
+	return w
+}
+
+func (c *conversion) overlap(j *Job) (w orrery.Overlap) {
+	c.enum(&w, j.Overlap)
+	was := orrery.OverlapAllow
+	switch j.Concurrency {
+	case "":
+		return w
+	case "allow":
+	case "forbid":
+		was = orrery.OverlapSkip
+	default:
+		c.fail(orrery.Invalidf("concurrency %q: expected allow or forbid", j.Concurrency))
+	}
+	if j.Overlap != "" && w != was {
+		c.fail(orrery.Invalidf("concurrency %q and overlap %q disagree: set only one of them", j.Concurrency, j.Overlap))
+	}
+	return was
+}
+
+func (c *conversion) retry(j *Job) (w orrery.Retry) {
+	w.Max = j.Retries
+	r := j.Retry
+	if r == nil {
+		return w
+	}
+	if r.Max != 0 && j.Retries != 0 && r.Max != j.Retries {
+		c.fail(orrery.Invalidf("retries %d and retry.max %d disagree: set only one of them", j.Retries, r.Max))
+	}
+	if r.Max != 0 {
+		w.Max = r.Max
+	}
+	c.enum(&w.On, r.On)
+	c.enum(&w.Node, r.Node)
+	if b := r.Backoff; b != nil {
+		w.Backoff = orrery.Backoff{Initial: time.Duration(b.Initial), Max: time.Duration(b.Max), Factor: c.thousandths("factor", b.Factor)}
+		if w.Backoff.Max == orrery.NoTime {
+			w.Backoff.Initial = orrery.NoTime
+		}
+		if w.Backoff.Initial == orrery.NoTime {
+			w.Backoff.Factor = 1000 // a zero delay cannot grow
+		}
+		if b.Jitter != nil {
+			w.Backoff.Jitter = c.thousandths("jitter", *b.Jitter)
+			if w.Backoff.Jitter == 0 {
+				w.Backoff.Jitter = -1 // no jitter, since 0 selects the default
+			}
+		}
+	}
+	return w
+}
+
+// thousandths converts a fraction or factor. Validation reports negative ones.
+func (c *conversion) thousandths(field string, f float64) int {
+	n := math.Round(f * 1000)
+	if f < 0 || n > math.MaxInt32 || math.Abs(n-f*1000) > 1e-6 {
+		c.fail(orrery.Invalidf("retry.backoff.%s %v: expected a number from 0 with at most three decimals", field, f))
+		return 0
+	}
+	return int(n)
+}
+
+func (c *conversion) needs(j *Job) (w []orrery.Need) {
+	for _, need := range j.Needs {
+		n := orrery.Need{Job: need.Job}
+		c.enum(&n.On, need.On)
+		w = append(w, n)
+	}
+	if j.ParentJob == "" {
+		return w
+	}
+	parent := orrery.Need{Job: j.ParentJob}
+	if len(w) > 0 && (len(w) > 1 || w[0] != parent) {
+		c.fail(orrery.Invalidf("parent_job %q and needs disagree: set only one of them", j.ParentJob))
+	}
+	return []orrery.Need{parent}
+}
+
+func (c *conversion) notify(n *Notify) (w orrery.Notify) {
+	if n == nil {
+		return w
+	}
+	c.enum(&w.On, n.On)
+	w.When, w.SlowAfter = c.notifyKinds("notify.when", n.When), time.Duration(n.SlowAfter)
+	w.Before, w.After = n.Before.toDomain(), n.After.toDomain()
+	return w
+}
+
+func (c *conversion) notifyKinds(field string, names News) orrery.News {
+	news, err := orrery.ParseNews(names)
+	if err != nil {
+		c.fail(orrery.Invalidf("%s %v", field, err))
+	}
+	return news
+}
+
+func (h *Webhook) toDomain() orrery.Webhook {
+	if h == nil {
+		return orrery.Webhook{}
+	}
+	return orrery.Webhook{URL: h.URL, Headers: h.Headers, Payload: h.Payload}
+}
+
+// FromDomain is the inverse of [Job.ToDomain]. Read-only fields are zero.
+func FromDomain(w orrery.Job) Job {
+	j := Job{
+		ID: w.Name, Name: w.Name, DisplayName: w.DisplayName, Description: w.Description, Owner: w.Owner, OwnerEmail: w.OwnerEmail,
+		Schedule: w.Schedule, Timezone: w.Timezone, DST: fromDST(w.DST),
+		StartsAt: Time{w.StartsAt}, ExpiresAt: Time{w.ExpiresAt}, Disabled: w.Disabled, Ephemeral: w.Ephemeral,
+		Tags: w.Tags, Metadata: w.Metadata, Labels: w.Labels, Targets: enumName(w.Targets),
+		QueueLimit: CountOrDefault(w.QueueLimit), Priority: w.Priority, QueueKeep: enumName(w.QueueKeep), MaxParallel: w.MaxParallel,
+		Misfire: enumName(w.Misfire), MisfireWindow: DurationOrDefault(w.MisfireWindow), MisfireMax: CountOrDefault(w.MisfireMax),
+		Retries: w.Retry.Max, Retry: fromRetry(w.Retry),
+		Timeout: Duration(w.Timeout), KillGrace: DurationOrDefault(w.KillGrace),
+		StartDeadline: Duration(w.StartDeadline), Deadline: Duration(w.Deadline),
+		OnLost: enumName(w.OnLost), Delivery: enumName(w.Delivery), Join: enumName(w.Join),
+		Executor: w.Executor, ExecutorConfig: w.ExecutorConfig, History: CountOrDefault(w.History),
+		Notify: fromNotify(w.Notify), Compat: enumName(w.Compat),
+	}
+	j.Processors = make(Processors, len(w.Processors)) // never null, as in Dkron
+	for name, config := range w.Processors {
+		if config == nil {
+			config = map[string]string{}
+		}
+		j.Processors[name] = config
+	}
+	switch w.Overlap {
+	case orrery.OverlapAllow:
+		j.Concurrency = "allow"
+		if _, empty := j.takeLabel(labelEmptyConcurrency); empty {
+			j.Concurrency = ""
+		}
+	case orrery.OverlapSkip:
+		j.Concurrency = "forbid"
+	default:
+		j.Overlap = w.Overlap.String()
+	}
+	if len(w.Needs) == 1 && w.Needs[0].On == orrery.NeedSuccess && w.Schedule == "" {
+		j.ParentJob = w.Needs[0].Job
+		if idle, ok := j.takeLabel(labelIdleSchedule); ok {
+			j.Schedule = idle
+		}
+	} else {
+		for _, need := range w.Needs {
+			j.Needs = append(j.Needs, Need{Job: need.Job, On: need.On.String()})
+		}
+	}
+	return j
+}
+
+// enumName returns the name of an enumeration value, or "" for the default.
+func enumName[W interface {
+	~uint8
+	fmt.Stringer
+}](w W) string {
+	if w == 0 {
+		return ""
+	}
+	return w.String()
+}
+
+func fromDST(w orrery.DST) *DST {
+	if w == (orrery.DST{}) {
+		return nil
+	}
+	return &DST{Gap: enumName(w.Gap), Repeat: enumName(w.Repeat)}
+}
+
+func fromRetry(w orrery.Retry) *Retry {
+	r := Retry{On: enumName(w.On), Node: enumName(w.Node)}
+	if b := w.Backoff; b != (orrery.Backoff{}) {
+		r.Backoff = &Backoff{Initial: DurationOrDefault(b.Initial), Max: DurationOrDefault(b.Max), Factor: float64(b.Factor) / 1000}
+		if b.Initial == orrery.NoTime {
+			r.Backoff.Factor = 0 // irrelevant without a delay
+		}
+		if b.Jitter != 0 {
+			share := float64(max(b.Jitter, 0)) / 1000
+			r.Backoff.Jitter = &share
+		}
+	}
+	if r == (Retry{}) {
+		return nil
+	}
+	return &r
+}
+
+func fromNotify(w orrery.Notify) *Notify {
+	n := &Notify{
+		On: enumName(w.On), When: w.When.Words(), SlowAfter: Duration(w.SlowAfter), Before: fromWebhook(w.Before), After: fromWebhook(w.After),
+	}
+	if n.On == "" && n.When == nil && n.SlowAfter == 0 && n.Before == nil && n.After == nil {
+		return nil
+	}
+	return n
+}
+
+func fromWebhook(w orrery.Webhook) *Webhook {
+	if w.URL == "" {
+		return nil
+	}
+	return &Webhook{URL: w.URL, Headers: w.Headers, Payload: w.Payload}
+}
+
+// Warnings returns the warnings of w, the result of [Job.ToDomain], and reports fields of j that have no effect.
+func (j *Job) Warnings(w orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []string) {
+	if j.ParentJob != "" && j.Schedule != "" {
+		all = append(all, fmt.Sprintf("schedule: ignored, as parent_job says when the job runs; with needs: [{job: %s}] in its place, it runs at its due times, and also after that job", j.ParentJob))
+	}
+	if j.Command != "" && w.ExecutorConfig["command"] != j.Command {
+		all = append(all, "command: ignored, as the executor is "+w.Executor)
+	}
+	return append(all, w.Warnings(cfg, now)...)
+}

@@ -1,0 +1,358 @@
+package crontab
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kballard/go-shellquote"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+// Source describes the origin of a crontab.
+type Source struct {
+	Name string                   // name of a file in /etc/cron.d, a prefix for job names; "": none
+	User string                   // owner of a crontab without user names; "": the agents' user
+	Zone string                   // IANA time zone of the machine; "": unknown
+	Home func(user string) string // home directory of a user, "" being the owner; returns "" if unknown
+	Tags map[string]string        // tags of the members that should run the jobs; nil: any
+}
+
+// Jobs converts entries to jobs. taken contains the names already in use; Jobs adds those that it assigns.
+func Jobs(entries []Entry, from Source, taken map[string]bool) (jobs []api.Job, problems []Problem) {
+	for i, name := range names(entries, from.Name, taken) {
+		e := &entries[i]
+		job, notes := from.job(name, e)
+		if _, err := job.ToDomain(orrery.ClusterConfig{}); err != nil {
+			problems = append(problems, Problem{Line: e.Line, Text: "is skipped: " + err.Error(), Lost: true})
+			continue
+		}
+		taken[name] = true
+		jobs = append(jobs, job)
+		for _, text := range notes {
+			problems = append(problems, Problem{Line: e.Line, Text: name + ": " + text})
+		}
+	}
+	return jobs, problems
+}
+
+// job converts an entry to a job that behaves as under cron. notes are differences that the user should check.
+func (s Source) job(name string, e *Entry) (job api.Job, notes []string) {
+	config := map[string]string{"command": e.Command, "shell": "true"}
+	job = api.Job{
+		Name: name, Description: e.Comment, Schedule: e.Schedule, Timezone: s.Zone, Tags: s.Tags,
+		Executor: orrery.ExecutorShell, ExecutorConfig: config,
+	}
+	user := cmp.Or(e.User, s.User)
+	if s.Home != nil && !strings.HasPrefix(e.Command, "cd /") {
+		config["cwd"] = s.Home(user)
+	}
+	notes = setVariables(&job, e.Env)
+	if user != "" {
+		config["su"] = user
+	}
+	if e.Input != "" {
+		config["payload"] = base64.StdEncoding.EncodeToString([]byte(e.Input))
+		notes = append(notes, fmt.Sprintf(`its command ends at the first %%, as in cron, and is %q; what follows is its input. Write \%% for a percent sign`, e.Command))
+	}
+	if strings.Contains(e.Command, `\\`) {
+		notes = append(notes, `its command has \\, which is kept; some crons pass it to the shell as one backslash`)
+	}
+	if daemonizes(e.Command) {
+		config["keep_children"] = "true"
+	}
+	for option, value := range config {
+		if value == "" {
+			delete(config, option)
+		}
+	}
+	return job, notes
+}
+
+// setVariables applies the variables of a crontab as cron does. notes are differences that the user should check.
+func setVariables(job *api.Job, all []Variable) (notes []string) {
+	config, env := job.ExecutorConfig, map[string]any{}
+	for _, v := range all {
+		switch v.Name {
+		case "SHELL":
+			if v.Value != "/bin/sh" {
+				config["shell"] = v.Value
+			}
+		case "MAILTO":
+			if _, err := orrery.MailAddresses(v.Value); err != nil {
+				notes = append(notes, "gets no owner_email: MAILTO "+err.Error())
+			} else {
+				job.OwnerEmail = v.Value
+			}
+		case "CRON_TZ":
+			job.Timezone = v.Value
+		case "RANDOM_DELAY":
+			notes = append(notes, "RANDOM_DELAY="+v.Value+" has no effect: use ~ as the minute to spread jobs over the hour")
+		case "HOME":
+			config["cwd"] = v.Value
+			env[v.Name] = v.Value
+		default:
+			env[v.Name] = v.Value
+			if warning := variableWarning(v, job); warning != "" {
+				notes = append(notes, warning)
+			}
+		}
+	}
+	if len(env) > 0 {
+		config["env"], _ = orrery.OptionValue("env", env) // never fails for strings
+	}
+	return notes
+}
+
+// variableWarning returns a warning if a variable is misleading or behaves differently than under cron.
+func variableWarning(v Variable, job *api.Job) string {
+	switch {
+	case v.Name == "TZ" && v.Value != job.Timezone:
+		return "TZ=" + v.Value + " is only a variable of the command: timezone sets the zone of the schedule"
+	case strings.Contains(v.Value, "${"+v.Name+"}") || regexp.MustCompile(`\$`+regexp.QuoteMeta(v.Name)+`\b`).MatchString(v.Value):
+		return "in the value of " + v.Name + ", $" + v.Name + " is replaced by the previous value; cron kept it as text"
+	}
+	return ""
+}
+
+// daemonizes reports whether a command deliberately leaves a process running.
+func daemonizes(command string) bool {
+	detaching := []string{"nohup", "setsid", "start-stop-daemon", "daemonize"}
+	if slices.ContainsFunc(strings.Fields(command), func(word string) bool { return slices.Contains(detaching, word) }) {
+		return true
+	}
+	simple := simpleCommands(command)
+	rest := command
+	for _, part := range simple[:len(simple)-1] {
+		rest = rest[len(part):]
+		if rest[0] == '&' && !strings.HasPrefix(rest, "&&") && part != "" {
+			return true
+		}
+		rest = rest[1:]
+	}
+	return false
+}
+
+// guarded matches a command that starts with a condition, as in the crontabs of system packages.
+var guarded = regexp.MustCompile(`^(?:\[|test|command -v|which)\s[^;|&]*(?:>&\d[^;|&]*)*&&`)
+
+// BeginsWithTest reports whether a command starts with a test, so that it fails when there is nothing to do.
+func BeginsWithTest(command string) bool { return guarded.MatchString(command) }
+
+// names assigns each entry a name that is not in taken. A name is stable as long as earlier lines do not
+// change.
+func names(entries []Entry, file string, taken map[string]bool) []string {
+	all, given := make([]string, len(entries)), map[string]bool{}
+	free := func(name string) bool { return !taken[name] && !given[name] }
+	for i, e := range entries {
+		name := nameOf(e.Command)
+		if file != "" && !strings.Contains(name, sanitize(file)) {
+			name = sanitize(file + "-" + name)
+		}
+		if !free(name) {
+			name = distinct(name, e, free)
+		}
+		all[i], given[name] = name, true
+	}
+	return all
+}
+
+// distinct extends a name by the command's argument or, failing that, a number.
+func distinct(name string, e Entry, free func(string) bool) string {
+	words := mainCommand(e.Command)
+	for _, word := range words[min(1, len(words)):] {
+		word = sanitize(strings.TrimLeft(word[strings.LastIndexByte(word, '/')+1:], "-"))
+		if longer := name + "-" + word; word != "job" && !strings.Contains(name, word) && len(longer) <= maxNameLength && free(longer) {
+			return longer
+		}
+	}
+	for n := 2; ; n++ {
+		if numbered := fmt.Sprintf("%s-%d", name, n); free(numbered) {
+			return numbered
+		}
+	}
+}
+
+// nameOf derives the name of a job from its command: the main script or program and, for multi-purpose
+// programs, the subcommand.
+func nameOf(command string) string {
+	words := mainCommand(command)
+	if len(words) == 0 {
+		return "job"
+	}
+	program, args := path.Base(words[0]), words[1:]
+	parts := []string{program}
+	switch {
+	case slices.Contains(interpreters, strings.TrimRight(program, "0123456789.")):
+		if script, rest := scriptOf(args); script != "" {
+			parts = append([]string{script}, plainWords(rest, 1)...)
+		}
+	case strings.Contains(program, "."): // the name of a script is enough
+	default:
+		parts = append(parts, plainWords(args, 1)...)
+	}
+	return sanitize(strings.Join(parts, "-"))
+}
+
+// interpreters run the script in their arguments.
+var interpreters = []string{"sh", "bash", "dash", "zsh", "ksh", "python", "perl", "php", "ruby", "node", "java", "Rscript", "wget", "curl"}
+
+// wrapper is a program that runs another one.
+type wrapper struct {
+	valueFlags string // options that take the next word as their value
+	args       int    // arguments before the other program
+}
+
+var wrappers = map[string]wrapper{
+	"sudo": {valueFlags: "-u -g"}, "nice": {valueFlags: "-n"}, "ionice": {valueFlags: "-c -n"}, "env": {valueFlags: "-u"}, "chpst": {valueFlags: "-u -n"},
+	"timeout": {valueFlags: "-k -s", args: 1}, "flock": {valueFlags: "-w -E", args: 1}, "setlock": {args: 1}, "systemd-cat": {valueFlags: "-t -p"},
+	"nohup": {}, "setsid": {}, "exec": {}, "time": {}, "chronic": {}, "command": {}, "then": {}, "do": {}, "!": {}, "{": {}, "(": {},
+}
+
+// setupCommands lists commands that only set up for the main command of a line.
+var setupCommands = []string{"cd", "test", "[", "[[", "export", "source", ".", "sleep", "set", "umask", "mkdir", "true", ":", "if", "ulimit", "eval", "date", "echo"}
+
+// mainCommand returns the words of the main command in a line.
+func mainCommand(command string) []string {
+	var first []string
+	for _, simple := range simpleCommands(command) {
+		words := unwrapped(simple)
+		if len(words) == 0 {
+			continue
+		}
+		if first == nil {
+			first = words
+		}
+		if !slices.Contains(setupCommands, words[0]) {
+			return words
+		}
+	}
+	return first
+}
+
+// simpleCommands splits a line at operators outside of quotes.
+func simpleCommands(line string) (all []string) {
+	var quote byte
+	begin := 0
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c == '\\' && quote != '\'':
+			i++
+		case quote != 0:
+			if c == quote {
+				quote = 0
+			}
+		case c == '"' || c == '\'':
+			quote = c
+		case i > 0 && line[i-1] == '>', strings.HasPrefix(line[i:], "&>"): // 2>&1, >|file and &>file
+		case strings.IndexByte(";|&", c) >= 0:
+			all, begin = append(all, line[begin:i]), i+1
+		}
+	}
+	return append(all, line[begin:])
+}
+
+// unwrapped returns the words of a command without redirections, variable assignments and wrappers.
+func unwrapped(simple string) []string {
+	words, err := shellquote.Split(strings.TrimLeft(strings.TrimSpace(simple), "({ "))
+	if err != nil {
+		words = strings.Fields(simple)
+	}
+	if i := slices.IndexFunc(words, redirects); i >= 0 {
+		words = words[:i]
+	}
+	for len(words) > 0 {
+		outer, wraps := wrappers[path.Base(words[0])]
+		switch {
+		case wraps:
+			words = words[1:]
+			for len(words) > 0 && strings.HasPrefix(words[0], "-") {
+				if slices.Contains(strings.Fields(outer.valueFlags), words[0]) && len(words) > 1 {
+					words = words[1:]
+				}
+				words = words[1:]
+			}
+			words = words[min(outer.args, len(words)):]
+			if len(words) > 1 && words[0] == "-c" { // flock FILE -c COMMAND
+				return unwrapped(words[1])
+			}
+		case strings.Contains(words[0], "=") && !strings.HasPrefix(words[0], "="):
+			words = words[1:]
+		default:
+			return words
+		}
+	}
+	return nil
+}
+
+// redirects reports whether a word is a redirection, such as 2>&1 or >>/var/log/x.
+func redirects(word string) bool {
+	word = strings.TrimLeft(word, "012&")
+	return strings.HasPrefix(word, ">") || strings.HasPrefix(word, "<")
+}
+
+// scriptOf returns the script that an interpreter runs, and its arguments. For an inline command it returns
+// the name derived from that command; for a URL, its host.
+func scriptOf(args []string) (script string, rest []string) {
+	if i := slices.IndexFunc(args, isURL); i >= 0 {
+		return "call-" + strings.SplitN(args[i], "/", 4)[2], nil
+	}
+	for i, arg := range args {
+		switch {
+		case arg == "-c" && i+1 < len(args), arg == "-lc" && i+1 < len(args):
+			return nameOf(args[i+1]), nil
+		case (arg == "-m" || arg == "-jar") && i+1 < len(args):
+			return path.Base(args[i+1]), args[i+2:]
+		case !strings.HasPrefix(arg, "-"):
+			return path.Base(arg), args[i+1:]
+		}
+	}
+	return "", nil
+}
+
+func isURL(word string) bool {
+	return strings.HasPrefix(word, "http://") || strings.HasPrefix(word, "https://")
+}
+
+// plainWords returns the first n arguments if they are plain words, such as a subcommand.
+func plainWords(args []string, n int) (plain []string) {
+	for _, arg := range args {
+		if len(plain) == n || arg == "" || strings.HasPrefix(arg, "-") || strings.ContainsAny(arg, "/$=*%{}@\"'<>`") {
+			break
+		}
+		plain = append(plain, arg)
+	}
+	return plain
+}
+
+// maxNameLength is the maximum length of a name, so that it fits into a table.
+const maxNameLength = 48
+
+// scriptExtension matches the file extension of a script.
+var scriptExtension = regexp.MustCompile(`\.(?:sh|py|pl|php|rb|js|jar|bash|cron)(-|$)`)
+
+// sanitize reduces a text to a valid job name.
+func sanitize(text string) string {
+	text = scriptExtension.ReplaceAllString(text, "$1")
+	text = strings.Map(func(c rune) rune {
+		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '.' {
+			return c
+		}
+		return '-'
+	}, text)
+	words := strings.FieldsFunc(text, func(c rune) bool { return c == '-' })
+	text = strings.Trim(strings.Join(words, "-"), ".-_")
+	if len(text) > maxNameLength {
+		text = strings.TrimRight(text[:maxNameLength], ".-_")
+	}
+	if text == "" {
+		return "job"
+	}
+	return text
+}
