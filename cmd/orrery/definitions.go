@@ -13,12 +13,13 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 // definitions has the jobs of files, with their positions.
 type definitions struct {
-	jobs  []api.Definition
+	jobs  []definition.Definition
 	empty []string // arguments that define no job, and blank files in folders
 
 	passed []string // files in folders that are about something else
@@ -47,7 +48,7 @@ func readDefinitions(stdin io.Reader, paths []string) (all definitions, err erro
 	for i := range all.jobs {
 		d := &all.jobs[i]
 		if before, ok := seen[d.Job.Name]; ok && d.Job.Name != "" {
-			d.Wrong = append(d.Wrong, orrery.Invalidf("name: already defined in %s", before))
+			d.Errors = append(d.Errors, orrery.Invalidf("name: already defined in %s", before))
 			continue
 		}
 		seen[d.Job.Name] = d.Where
@@ -66,8 +67,8 @@ func (all *definitions) read(stdin io.Reader, path string) error {
 		if err != nil {
 			return err
 		}
-		found, err := api.ReadDefinitions(called(file), data)
-		if file != path && err != nil && !api.TellsOfJobs(found, data) {
+		found, err := definition.ParseFile(called(file), data)
+		if file != path && err != nil && !definition.LooksLikeJobs(found, data) {
 			all.passed = append(all.passed, file)
 			continue
 		}
@@ -121,15 +122,15 @@ func readAll(stdin io.Reader, path string, most int64) ([]byte, error) {
 // because a failed command may have left them empty and pruning would then delete the cluster's jobs.
 func (all definitions) declaration(scope string, prune, allowEmpty bool) (api.Declaration, error) {
 	d := api.Declaration{Jobs: []api.Job{}, Scope: scope, Prune: prune && scope == "", PruneScope: prune && scope != ""}
-	if slices.ContainsFunc(all.jobs, func(d api.Definition) bool { return d.Wrong != nil }) {
+	if slices.ContainsFunc(all.jobs, func(d definition.Definition) bool { return d.Errors != nil }) {
 		_, err := validate(all, orrery.ClusterConfig{})
 		return d, err
 	}
 	if prune && !allowEmpty && len(all.empty) > 0 {
 		return d, usagef("--prune: no job is defined in %s, so jobs of the cluster might be deleted by mistake: confirm with --allow-empty", strings.Join(all.empty, ", "))
 	}
-	for _, definition := range all.jobs {
-		d.Jobs = append(d.Jobs, definition.Job)
+	for _, read := range all.jobs {
+		d.Jobs = append(d.Jobs, read.Job)
 	}
 	return d, nil
 }
@@ -139,7 +140,7 @@ func validate(all definitions, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 	var jobs []orrery.Job
 	var problems []string
 	for _, d := range all.jobs {
-		job, _ := d.Job.Words(cfg)
+		job, _ := d.Job.ToDomain(cfg)
 		var mistakes []api.Mistake
 		for _, err := range d.Problems(cfg) {
 			mistakes = append(mistakes, d.Mistake(d.Job.Name, err))
@@ -164,7 +165,7 @@ func (all definitions) located(err error) error {
 	if !is {
 		return err
 	}
-	defined := map[string]*api.Definition{}
+	defined := map[string]*definition.Definition{}
 	for i := range all.jobs {
 		defined[all.jobs[i].Job.Name] = &all.jobs[i]
 	}
@@ -175,7 +176,7 @@ func (all definitions) located(err error) error {
 		name, _ := strconv.Unquote(quoted)
 		if d := defined[name]; d != nil {
 			problem := strings.TrimPrefix(line[len(quoted):], ": ")
-			lines[i] = d.WhereIs(errors.New(problem)) + ": " + lines[i]
+			lines[i] = d.Locate(errors.New(problem)) + ": " + lines[i]
 		}
 	}
 	return orrery.Errorf(orrery.CodeOf(err), "%s", strings.Join(lines, "\n"))

@@ -15,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
@@ -172,7 +173,7 @@ func executionWhyCommand() *cobra.Command {
 
 func whyTable(why api.Why) table {
 	t := table{columns: []string{"WHY"}, whole: true}
-	for _, line := range why.Lines() {
+	for _, line := range explain.Lines(why) {
 		t.add(line)
 	}
 	return t

@@ -47,7 +47,7 @@ func (d *declaring) read(cmd *cobra.Command) (_ api.Declaration, err error) {
 	}
 	d.all.tellPassed(cmd.ErrOrStderr())
 	for i := range d.all.jobs { // the agent gets the jobs, not their text
-		for _, doubt := range d.all.jobs[i].Doubts() {
+		for _, doubt := range d.all.jobs[i].Warnings() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", plain(d.all.jobs[i].Job.Name), plain(doubt))
 		}
 	}
@@ -170,7 +170,7 @@ func jobExportCommand() *cobra.Command {
 func warnOfHidden(w io.Writer, jobs []api.Job) {
 	hidden := 0
 	for _, j := range jobs {
-		if words, _ := j.Words(orrery.ClusterConfig{}); words.CheckShown() != nil {
+		if words, _ := j.ToDomain(orrery.ClusterConfig{}); words.CheckShown() != nil {
 			hidden++
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/crontab"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition/crontab"
 )
 
 func jobImportCommand() *cobra.Command {

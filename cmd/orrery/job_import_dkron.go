@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 )
 
 func importDkronCommand() *cobra.Command {
@@ -42,7 +43,7 @@ func importDkronCommand() *cobra.Command {
 // readDkron converts jobs of Dkron. Jobs that would do something else here get compat: dkron.
 func readDkron(text []byte, zone string) (*imported, error) {
 	var jobs []api.Job
-	unknown, err := api.Decode(text, &jobs)
+	unknown, err := definition.Decode(text, &jobs)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func readDkron(text []byte, zone string) (*imported, error) {
 	about := notes{}
 	for _, job := range jobs {
 		about.convert(&job, zone)
-		words, err := job.Words(orrery.ClusterConfig{Compat: orrery.CompatDkron})
+		words, err := job.ToDomain(orrery.ClusterConfig{Compat: orrery.CompatDkron})
 		if err != nil {
 			found.decide("job %q is left out: %v", job.Name, err)
 			found.lost++

@@ -174,7 +174,7 @@ func jobValidateCommand() *cobra.Command {
 // readsZoneOfCluster reports whether a valid job depends on the cluster's time zone.
 func readsZoneOfCluster(job orrery.Job) bool {
 	zoneless := job.Timezone == "" && !strings.Contains(job.Schedule, "TZ=")
-	return zoneless && strings.HasSuffix(api.When(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now()), ", UTC")
+	return zoneless && strings.HasSuffix(api.DescribeSchedule(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now()), ", UTC")
 }
 
 // validated is a valid job with its first due times and warnings.
@@ -198,8 +198,8 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 			return nil, err
 		}
 		v := validated{
-			Name: job.Name, ScheduleText: api.When(job, cfg, now), Next: []time.Time{},
-			Warnings: append(d.Doubts(), d.Job.Warnings(job, cfg, now)...),
+			Name: job.Name, ScheduleText: api.DescribeSchedule(job, cfg, now), Next: []time.Time{},
+			Warnings: append(d.Warnings(), d.Job.Warnings(job, cfg, now)...),
 		}
 		if near := nearestExecutor(job.Executor); near != "" {
 			v.Warnings = append(v.Warnings, fmt.Sprintf("executor %q: did you mean %s?", job.Executor, near))

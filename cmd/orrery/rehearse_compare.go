@@ -94,7 +94,7 @@ func (r *rehearsing) suggest(cmd *cobra.Command, day rehearse.Rehearsal) error {
 	for _, job := range day.Jobs {
 		if schedule := schedules[job.Name]; schedule != "" {
 			job.Schedule = schedule
-			words := api.FromWords(job.Job)
+			words := api.FromDomain(job.Job)
 			moved = append(moved, words.Definition())
 		}
 	}

@@ -119,7 +119,7 @@ func (r *rehearsed) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) er
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines left out: %d; orrery job import crontab shows why\n", found.lost)
 	}
 	for _, j := range found.jobs {
-		words, err := j.Words(day.Config)
+		words, err := j.ToDomain(day.Config)
 		if err != nil {
 			return fmt.Errorf("job %q: %w", j.Name, err)
 		}

@@ -118,5 +118,5 @@ func appendShown(shown, text []byte) ([]byte, int) {
 
 // isControl reports whether a character controls a terminal or changes the direction of the following text.
 func isControl(r rune) bool {
-	return r < ' ' || 0x7f <= r && r < 0xa0 || text.Turns(r)
+	return r < ' ' || 0x7f <= r && r < 0xa0 || text.IsBidiControl(r)
 }

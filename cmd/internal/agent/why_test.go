@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -132,7 +133,7 @@ func TestWhyKnowsEveryReason(t *testing.T) {
 			t.Fatalf("%s: %v: %s", h.about, err, answer.Body)
 		}
 		told[h.about], told[why.State] = true, true
-		if got := byChance.ReplaceAllString(strings.Join(why.Lines(), "\n"), "$1…"); got != h.want {
+		if got := byChance.ReplaceAllString(strings.Join(explain.Lines(why), "\n"), "$1…"); got != h.want {
 			t.Errorf("%s:\n%s\nwant\n%s", h.about, got, h.want)
 		}
 	}
@@ -178,7 +179,7 @@ func whyForReal(t *testing.T) map[string][2]string {
 		if err := json.Unmarshal([]byte(r.must("GET", fmt.Sprintf("/v1/executions/%d/why", id), nil)), &why); err != nil {
 			t.Fatal(err)
 		}
-		return strings.Join(why.Lines(), "\n")
+		return strings.Join(explain.Lines(why), "\n")
 	}
 	return map[string][2]string{
 		"start_failed": {why(1), "Attempt 1 of 1 failed on n1: its process could not be started.\nThe default is retries: 0.\nIts output ends with:\n  cwd \"/nowhere\": no such file or directory"},

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"encoding/json"
@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated tables in docs")
@@ -62,8 +64,8 @@ func TestDocTablesMatchCode(t *testing.T) {
 			t.Errorf("docs/dkron.md has no row for the field %s", name)
 		}
 	}
-	for i := range reflect.TypeFor[Job]().NumField() {
-		if name := jsonName(reflect.TypeFor[Job]().Field(i)); !p.documented[name] {
+	for i := range reflect.TypeFor[api.Job]().NumField() {
+		if name := jsonName(reflect.TypeFor[api.Job]().Field(i)); !p.documented[name] {
 			t.Errorf("docs/reference.md lacks the field %s", name)
 		}
 	}
@@ -78,12 +80,12 @@ func TestDocExamplesAreValid(t *testing.T) {
 	recipes := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(text, -1)
 	names := map[string]bool{}
 	for _, recipe := range recipes {
-		jobs, err := ReadDefinitions("recipe.yml", []byte(recipe[1]))
+		jobs, err := definition.ParseFile("recipe.yml", []byte(recipe[1]))
 		if err != nil {
 			t.Error(err)
 		}
 		for _, d := range jobs {
-			job, err := d.Job.Words(orrery.ClusterConfig{})
+			job, err := d.Job.ToDomain(orrery.ClusterConfig{})
 			if err != nil {
 				t.Errorf("%s: %v", d.Job.Name, err)
 			}
@@ -169,7 +171,7 @@ func (p *page) schedules(args []string) string {
 
 func (p *page) fields(names []string) string {
 	table := "| field | meaning | default |\n|---|---|---|\n"
-	t := reflect.TypeFor[Job]()
+	t := reflect.TypeFor[api.Job]()
 	for _, name := range names {
 		i := slices.IndexFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return jsonName(f) == name })
 		if i < 0 || p.documented[name] {
@@ -196,7 +198,7 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
-	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[Job]().PkgPath() && t != reflect.TypeFor[Time]() {
+	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() && t != reflect.TypeFor[api.Time]() {
 		inner, _ := defaults[jsonName(f)].(map[string]any)
 		rows := ""
 		if t.NumField() > 0 && f.Type.Kind() == reflect.Slice {
@@ -241,7 +243,7 @@ func defaultCell(f reflect.StructField, values []string, value any) string {
 func defaults() map[string]any {
 	var all map[string]any
 	for _, overlap := range []orrery.Overlap{orrery.OverlapQueue, orrery.OverlapAllow} {
-		text, err := json.Marshal(FromWords(orrery.Job{Overlap: overlap}.WithDefaults(orrery.ClusterConfig{})))
+		text, err := json.Marshal(api.FromDomain(orrery.Job{Overlap: overlap}.WithDefaults(orrery.ClusterConfig{})))
 		if err != nil {
 			panic(err)
 		}

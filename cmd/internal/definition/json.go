@@ -234,14 +234,14 @@ func (r rawValue) each(do func(i int, name string, value rawValue) error) error 
 	value, previous := rawValue{at: r.at}, 0
 	for i := 0; ; i++ {
 		var start int
-		if start, end = nextValue(r.text, end); start == end {
+		if start, end = yaml.NextJSON(r.text, end); start == end {
 			return nil
 		}
 		name := ""
 		if open == '{' {
 			name = unquoteName(r.text[start:end])
 			value.path = strings.TrimPrefix(r.path+"."+name, ".")
-			start, end = nextValue(r.text, end)
+			start, end = yaml.NextJSON(r.text, end)
 		} else {
 			value.path = r.path + "[" + strconv.Itoa(i) + "]"
 		}
@@ -250,29 +250,6 @@ func (r rawValue) each(do func(i int, name string, value rawValue) error) error 
 			return err
 		}
 	}
-}
-
-// nextValue returns the offsets of the start and end of the next value or name. They are equal at the end of a list
-// or an object.
-func nextValue(data []byte, from int) (start, end int) {
-	start = len(data) - len(bytes.TrimLeft(data[from:], " \t\r\n,:"))
-	depth, quoted := 0, false
-	for end = start; end < len(data); end++ {
-		switch c := data[end]; {
-		case quoted && c == '\\':
-			end++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{' || c == '[':
-			depth++
-		case depth > 0 && (c == '}' || c == ']'):
-			depth--
-		case depth == 0 && strings.IndexByte(" \t\r\n,:}]", c) >= 0:
-			return start, end
-		}
-	}
-	return start, len(data)
 }
 
 func unquoteName(quoted []byte) (name string) {

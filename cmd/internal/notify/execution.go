@@ -146,7 +146,7 @@ func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slot
 	return slots
 }
 
-// partsExplained is how many parts [api.Explain] explains one by one.
+// partsExplained is how many parts [explain.FromRecord] explains one by one.
 const partsExplained = 4
 
 // amongOf returns how many of the members ended like the execution, or "" if it was one, whose name says more.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -61,7 +61,7 @@ func (s *Sender) storyOf(ctx context.Context, n *orrerypb.Notification) (*story,
 	}
 	var job, then orrery.Job // now, and when the execution was created
 	if view != nil {
-		job, then = wire.ToJob(view.GetRecord().GetJob()), api.JobThen(view, record)
+		job, then = wire.ToJob(view.GetRecord().GetJob()), explain.JobThen(view, record)
 	}
 	t := &story{
 		Notice: noticeOf(n, record, s.cfg.Self), id: n.GetId(), uid: n.GetUid(), at: wire.Time(n.GetAtNs()),
@@ -115,7 +115,7 @@ func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job o
 	if record == n.GetRecord() { // as it was before that was decided
 		record = &orrerypb.ExecutionRecord{Outcome: uint32(orrery.OutcomeSkipped), Reason: n.GetReason()}
 	}
-	return text + api.Explain(record, job, orrery.ClusterConfig{}, nil).Text
+	return text + explain.FromRecord(record, job).Text
 }
 
 // whyUnplaced says which members were missing. Who is alive now is not known here.
@@ -147,7 +147,7 @@ func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
 	if record == nil || slices.ContainsFunc(record.GetSlots(), untold) {
 		return ""
 	}
-	return api.Explain(record, job, orrery.ClusterConfig{}, nil).Text
+	return explain.FromRecord(record, job).Text
 }
 
 // matters reports whether this may interest people who only want news of problems and

@@ -29,7 +29,7 @@ export interface AuditRow {
   from?: string;
   /** member that received the request */
   member: string;
-  /** such as create_job, run_job or set_secret. Actions that do not change the state, such as leave or restore_snapshot, are recorded before they run */
+  /** such as create_job, run_job or set_secret. Actions outside the replicated state, such as leave or restore_snapshot, are recorded before they run */
   action: string;
   /** affected job */
   job?: string;
@@ -39,18 +39,18 @@ export interface AuditRow {
   execution?: string;
   /** affected secret, member or server */
   about?: string;
-  /** index of the log entry, the same as in the response to the write */
+  /** log index of the change, as in the response to the write */
   index: number;
 }
 
 export interface Backoff {
-  /** wait before the first retry; 0 is none before any */
+  /** delay before the first retry; 0 disables all delays */
   initial?: string;
-  /** factor by which the wait grows; at least 1 */
+  /** factor by which the delay grows; at least 1 */
   factor?: number;
-  /** longest wait; 0 is none */
+  /** maximum delay; 0 disables all delays */
   max?: string;
-  /** random variation of the wait, as a fraction of it; 0 is none */
+  /** random variation, as a fraction of the delay; 0 disables it */
   jitter?: number | null;
 }
 
@@ -88,7 +88,7 @@ export interface Chain {
   edges: Array<ChainEdge>;
   /** any: the job runs after the first of its needs; jobs not listed here run after all of them */
   join: Record<string, string>;
-  /** more distant jobs are left out */
+  /** more distant jobs are omitted */
   cut: boolean;
 }
 
@@ -97,7 +97,7 @@ export interface ChainCell {
   state: "queued" | "running" | "backoff" | "cancelling" | "succeeded" | "failed" | "lost" | "cancelled" | "skipped";
   reason?: string;
   exit_code: number;
-  /** seconds from its start to its end */
+  /** duration in seconds */
   took?: number;
 }
 
@@ -125,9 +125,9 @@ export interface ChainNode {
 
 export interface ChainRow {
   name: string;
-  /** 0 for a job that needs no other job of the grid, else one more than the deepest of those */
+  /** 0 for a job that needs no other job of the grid, otherwise one more than the deepest job it needs */
   depth: number;
-  /** nothing is known of the job in earlier runs: it did not exist, or its history does not reach back so far */
+  /** start of the job's known history; earlier runs have no data for it */
   since?: string;
 }
 
@@ -136,16 +136,16 @@ export interface ChainRun {
   root: string;
   /** when the earliest known execution of the run was created */
   at: string;
-  /** by job; a job that did not run is missing */
+  /** by job name; jobs that did not run are absent */
   executions: Record<string, ChainCell>;
 }
 
 export interface ChainRuns {
-  /** each job after those that it needs */
+  /** in dependency order */
   jobs: Array<ChainRow>;
   /** latest first */
   runs: Array<ChainRun>;
-  /** more distant jobs are left out */
+  /** more distant jobs are omitted */
   cut: boolean;
 }
 
@@ -162,7 +162,7 @@ export interface Change {
   changes?: Array<FieldChange>;
   /** current version of the job; absent if there is none */
   version?: number;
-  /** the schedule in words */
+  /** human-readable description of the schedule */
   schedule_text?: string;
   /** next due times, if requested */
   next?: Array<Occurrence>;
@@ -184,31 +184,31 @@ export interface ClusterConfig {
   requests_kept?: number;
   requests_max_age?: string;
   dkron_placement: boolean;
-  /** dkron: jobs without compat run as in Dkron, where it differs */
+  /** dkron: jobs that do not set compat behave as in Dkron */
   compat?: "none" | "dkron";
   /** call the members' webhooks when executions start */
   notify_before?: boolean;
   /** call the members' webhooks after no, failed or all executions */
   notify_after?: "none" | "failure" | "all";
-  /** what to report about jobs without notify.when; absent: failure and recovery */
+  /** notifications for jobs that do not set notify.when; default failure and recovery */
   notify_when?: ("failure" | "recovery" | "missed" | "slow")[];
 }
 
 export interface Crowd {
   /** absent if the schedule is never due */
   at?: string;
-  /** number of other jobs that are due in this minute, without frequent ones */
+  /** number of other jobs that are due in this minute, excluding frequent ones */
   jobs: number;
-  /** number of those that are due hourly or more often */
+  /** number of frequent jobs, which are due at least hourly */
   frequent: number;
   /** a much quieter minute in the following hour, if the schedule can be shifted there */
   quiet?: QuietMinute | null;
 }
 
 export interface DST {
-  /** a time in the hour that is skipped: run at its end, or not at all */
+  /** for a time in the skipped hour: run at the end of the gap, or not at all */
   gap?: "shift" | "skip";
-  /** a time in the hour that is repeated: run the first time, the last time, or both */
+  /** for a time in the repeated hour: run at its first occurrence, its last, or both */
   repeat?: "first" | "last" | "both";
 }
 
@@ -267,7 +267,7 @@ export interface Ends {
   lost: number;
   cancelled: number;
   skipped: number;
-  /** the counting member restarted within the hour: earlier executions are counted only if still in a job's history */
+  /** the counts may be too low: the member restarted within the hour, and counts earlier executions only from job histories */
   cut?: boolean;
 }
 
@@ -298,7 +298,7 @@ export interface Event {
 }
 
 export interface Execution {
-  /** number of the execution; with several parts, followed by a point and the slot */
+  /** execution number, followed by a dot and the slot if it runs on several members */
   id: string;
   job_name: string;
   /** 0001-01-01T00:00:00Z if not started */
@@ -322,7 +322,7 @@ export interface Execution {
   due?: string;
   /** end of a skipped span that starts at due */
   skipped_to?: string;
-  /** number of skipped due times that this record stands for */
+  /** number of skipped due times that this record covers */
   skips?: number;
   exit_code: number;
   fence?: number;
@@ -331,13 +331,13 @@ export interface Execution {
   /** first execution of the chain */
   root?: string;
   parents?: Array<Parent>;
-  /** execution that prevented this one */
+  /** execution that blocked this one */
   blocker?: string;
   attempts?: Array<Attempt>;
   warnings?: Array<string>;
   /** version of the job when the execution was created */
   job_version?: number;
-  /** what a waiting execution waits for, as a sentence */
+  /** why the execution is waiting */
   waits_for?: string;
   /** time of the next attempt, in state backoff */
   retry_at?: string;
@@ -365,7 +365,7 @@ export interface FailedJob {
   last_line?: string;
   /** latest runs, newest first; only in an overview */
   recent?: Array<Run>;
-  /** since when it fails; only in an overview */
+  /** current streak of failures; only in an overview */
   failing?: Streak | null;
 }
 
@@ -377,17 +377,17 @@ export interface Failures {
 
 export interface FieldChange {
   field: string;
-  /** without possible secrets: equal to after if only those change */
+  /** possible secrets are redacted, so it equals after if only they change */
   before: unknown;
   after: unknown;
 }
 
 export interface Health {
   status: "healthy" | "unhealthy";
-  /** whether this member leads */
+  /** whether this member is the leader */
   leader: boolean;
   reason?: string;
-  /** how far this member's clock is ahead of the cluster's time, negative if it is behind; absent if it is right */
+  /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
 }
 
@@ -398,39 +398,39 @@ export interface Job {
   name: string;
   /** display name */
   displayname: string;
-  /** time zone of the schedule, such as Europe/Berlin. Empty: the one that the schedule names, or the cluster's */
+  /** time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's */
   timezone: string;
-  /** when the job runs. Required unless parent_job or needs is set; ignored with parent_job. Beside needs it means or: the job runs at its due times, and also after the others */
+  /** when the job runs. Required unless parent_job or needs is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs */
   schedule: string;
   /** person or team responsible */
   owner: string;
-  /** mail addresses of the owner, comma-separated */
+  /** email addresses of the owner, comma-separated */
   owner_email: string;
-  /** executions that succeeded */
+  /** number of executions that succeeded */
   success_count: number;
-  /** executions that failed or were lost */
+  /** number of executions that failed or were lost */
   error_count: number;
   /** time of the last success */
   last_success: string | null;
   /** time of the last failure */
   last_error: string | null;
-  /** do not schedule the job; it can still be run by hand */
+  /** do not schedule the job; it can still be run manually */
   disabled: boolean;
   /** run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member */
   tags: Record<string, string>;
   /** your own key-value pairs, by which jobs can be filtered */
   metadata: Record<string, string>;
-  /** number of further attempts after a failure */
+  /** number of retries after a failure */
   retries: number;
   /** jobs that run after this one */
   dependent_jobs: Array<string>;
   /** run after each success of this job instead of on a schedule */
   parent_job: string;
-  /** processors for the output, with their options */
+  /** output processors and their options */
   processors: Record<string, Record<string, string>>;
-  /** Dkron's form of overlap: allow, or forbid for skip. Empty if only overlap can express the value */
+  /** Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace */
   concurrency: "" | "allow" | "forbid";
-  /** what runs the job: one of the executors below, or a plugin */
+  /** name of a built-in executor or a plugin */
   executor: string;
   /** options of the executor */
   executor_config: Record<string, string>;
@@ -440,65 +440,65 @@ export interface Job {
   next: string;
   /** run until the first success, then delete the job */
   ephemeral: boolean;
-  /** do not run the job on its schedule or after others from this time on */
+  /** from this time on, neither the schedule nor other jobs trigger the job */
   expires_at: string | null;
-  /** do not run the job on its schedule or after others before this time; @every counts from it */
+  /** before this time, neither the schedule nor other jobs trigger the job; @every counts from it */
   starts_at: string | null;
   /** what the job does */
   description?: string;
   /** like metadata, but not shown to Dkron's clients */
   labels?: Record<string, string>;
-  /** what happens to fixed times when clocks change */
+  /** how fixed times are handled at DST transitions */
   dst?: DST | null;
   /** run on one matching member or on all of them */
   targets?: "one" | "all";
-  /** when an earlier execution has not ended: run as well, skip, wait in a queue, or replace it */
+  /** if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it */
   overlap?: "allow" | "skip" | "queue" | "replace";
-  /** maximum number of waiting executions with overlap queue; 0 is overlap skip */
+  /** maximum number of waiting executions with overlap queue; 0 means overlap skip */
   queue_limit?: number;
-  /** who is placed first when members are full: the higher; -100 to 100 */
+  /** when members are full, executions with a higher priority are placed first; -100 to 100 */
   priority?: number;
   /** when the queue is full, keep the waiting executions or the latest ones */
   queue_keep?: "first" | "latest";
-  /** maximum number of executions at once with overlap allow; 0 is unlimited */
+  /** maximum number of concurrent executions with overlap allow; 0 is unlimited */
   max_parallel?: number;
-  /** what to run of the due times missed while no leader or member was available: the latest, none, or all */
+  /** which due times to run after they were missed for lack of a leader or member: the latest, none, or all */
   misfire?: "once" | "skip" | "all";
-  /** make up only for due times missed within this period; 0 is for none */
+  /** catch up only on due times missed within this period; 0 disables catch-up */
   misfire_window?: string;
-  /** maximum number of missed due times to run with misfire all; 0 is misfire skip */
+  /** maximum number of missed due times to run with misfire all; 0 means misfire skip */
   misfire_max?: number;
-  /** details of the retries */
+  /** retry policy */
   retry?: Retry | null;
-  /** end an attempt after this time; 0 is never */
+  /** kill an attempt after this time; 0 is unlimited */
   timeout?: string;
-  /** time between SIGTERM and SIGKILL when an attempt is ended; 0 is none */
+  /** time between SIGTERM and SIGKILL; 0 kills immediately */
   kill_grace?: string;
-  /** skip an execution that could not start within this time after it was due; 0 is never */
+  /** skip an execution that could not start within this time after it was due; 0 is unlimited */
   start_deadline?: string;
-  /** end the execution, retries included, this long after its creation; 0 is never */
+  /** end the execution, retries included, this long after its creation; 0 is unlimited */
   deadline?: string;
   /** when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it */
   on_lost?: "retry" | "fail" | "wait";
-  /** when it is unclear whether an attempt still runs: exclusive never runs two at once, at_least_once never ends one early. The default is at_least_once for http, otherwise exclusive */
+  /** if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive */
   delivery?: "default" | "exclusive" | "at_least_once";
   /** jobs after which this one runs */
   needs?: Array<Need>;
   /** run after all of the needed jobs or after any of them */
   join?: "all" | "any";
-  /** number of ended executions to keep, besides the latest failure */
+  /** number of ended executions to keep, in addition to the latest failure */
   history?: number;
-  /** who to notify about the job, and when */
+  /** webhooks of the job, and when to send notifications */
   notify?: Notify | null;
-  /** whose rules the job follows where schedulers differ: Dkron's, or none but ours. The default is the cluster's */
+  /** dkron: behave like Dkron where the two differ. Default: the cluster's setting */
   compat?: "none" | "dkron";
-  /** short for executor shell with this command */
+  /** shorthand for executor shell with this command */
   command?: string;
-  /** skipped due times */
+  /** number of skipped due times */
   skip_count?: number;
   /** time of the last skip */
   last_skip?: string | null;
-  /** the schedule in words */
+  /** human-readable description of the schedule */
   schedule_text?: string;
   /** version of the definition, also in the ETag; use it with If-Match */
   version?: number;
@@ -523,7 +523,7 @@ export interface JobNow {
 
 export interface Lag {
   member: string;
-  /** number of missing log entries; absent if the server does not answer the leader */
+  /** number of missing log entries; absent if the server does not respond to the leader */
   entries?: number;
 }
 
@@ -549,7 +549,7 @@ export interface Member {
   incarnation: number;
   /** executors that the member offers */
   executors?: Array<string>;
-  /** number of jobs that run here at once; an HTTP call counts as 1/32; 0 is unknown */
+  /** number of jobs that can run here concurrently; an HTTP call counts as 1/32; 0 is unknown */
   slots?: number;
   version?: string;
 }
@@ -562,18 +562,18 @@ export interface MemberWhy {
 
 export interface MissedJob {
   job: string;
-  /** first due time that has passed; absent if none has */
+  /** first missed due time; absent if there is none */
   from?: string;
-  /** last due time that has passed */
+  /** last missed due time */
   to?: string;
   /** executions that were running or waiting when the snapshot was taken */
   open: number;
-  /** executions that run with run_missed */
+  /** number of executions that run_missed would start */
   runs: number;
 }
 
 export interface Mistake {
-  /** name of the job; absent if it has none or the mistake concerns the whole text */
+  /** name of the job; absent if it has none or the error concerns the whole text */
   job?: string;
   /** path of the field, such as retry.backoff.max */
   field?: string;
@@ -581,21 +581,21 @@ export interface Mistake {
   line?: number;
   /** column in characters, from 1 */
   column?: number;
-  /** what is wrong, and what would be accepted */
+  /** what is wrong, and what is expected */
   message: string;
 }
 
 export interface Move {
   job: string;
-  /** the schedule before; nothing is changed if the job has another one */
+  /** the old schedule; nothing is changed if the job has a different one */
   from: string;
-  /** the schedule after */
+  /** the new schedule */
   to: string;
   /** next due time before the move */
   was?: string;
   /** next due time after the move */
   next?: string;
-  /** a one-time effect of moving it now: it repeats the run that just took place, or skips the one that was about to */
+  /** one-time effect of moving the job now: it repeats the last run, or skips the next */
   once?: "repeats" | "skips";
   /** the job's scope; the next apply of that scope undoes the move */
   scope?: string;
@@ -604,7 +604,7 @@ export interface Move {
 export interface Moved {
   /** jobs whose schedule changes */
   moves: Array<Move>;
-  /** with dry_run: jobs whose schedule cannot be shifted like that; without it they are an error */
+  /** with dry_run: jobs whose schedule cannot be shifted. Without dry_run they cause an error */
   fixed?: Array<string>;
   applied: boolean;
 }
@@ -617,21 +617,21 @@ export interface Need {
 }
 
 export interface Notify {
-  /** older than when: report everything, only failed ends, or nothing; by default everything to the job's own webhooks, and to others what the cluster is configured to report */
+  /** predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings */
   on?: "default" | "always" | "failure" | "never";
-  /** report only these, instead of on: an execution failed, the job works again, an execution did not begin, an execution takes too long */
+  /** instead of on: notify only when an execution fails, the job recovers, an execution is missed, or one is slow */
   when?: ("failure" | "recovery" | "missed" | "slow")[];
-  /** an execution that runs longer is slow; 0 is twice as long as usual, and at least 10 minutes */
+  /** an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes */
   slow_after?: string;
   /** called when an execution starts */
   before?: Webhook | null;
-  /** called when an execution has ended, did not begin, or takes too long */
+  /** called when an execution ends, is missed, or is slow */
   after?: Webhook | null;
 }
 
 export interface Occurrence {
   due: string;
-  /** how a clock change affects this time */
+  /** how a DST transition affects this time */
   touched?: "shifted" | "repeated";
 }
 
@@ -653,15 +653,15 @@ export interface Overview {
   member: string;
   /** empty if this member knows no leader */
   leader: string;
-  /** since when it leads, as seen by this member */
+  /** when this member learned of the leader */
   since: string;
-  /** number of members, without those that left */
+  /** number of members, excluding those that left */
   members: number;
   /** number of servers */
   servers: number;
-  /** if one more server fails, there can be no leader */
+  /** one more server failure would lose the quorum */
   no_spare?: boolean;
-  /** members that do not answer */
+  /** members that do not respond */
   failed: Array<string>;
   /** servers whose log is far behind the leader's; unknown without a leader */
   behind: Array<Lag>;
@@ -672,11 +672,11 @@ export interface Overview {
   /** jobs cannot be created or changed */
   writes_paused: boolean;
   jobs: number;
-  /** number of executions that run or wait */
+  /** number of running or waiting executions */
   open: number;
   /** executions that have waited for more than a minute to start, longest first */
   stuck: Array<StuckRun>;
-  /** enabled jobs whose latest execution failed or was lost, newest first; in an overview by when they began to fail */
+  /** enabled jobs whose latest execution failed or was lost, newest first; an overview sorts by the start of the streak */
   failed_jobs: Array<FailedJob>;
   /** total number of failed jobs */
   all_failed_jobs: number;
@@ -686,7 +686,7 @@ export interface Overview {
   all_unplaced_jobs?: number;
   /** next due times */
   next: Array<UpcomingStart>;
-  /** time of these values */
+  /** when the overview was computed */
   at: string;
   /** number of disabled jobs */
   disabled: number;
@@ -723,7 +723,7 @@ export interface Peer {
 }
 
 export interface Plan {
-  /** in the order in which they are made: needed jobs first */
+  /** in the order of application: dependencies first */
   changes: Array<Change>;
   /** all changes were made */
   applied: boolean;
@@ -738,18 +738,18 @@ export interface Problem {
   code: string;
   /** jobs that need this one and prevent its deletion */
   dependents?: Array<string>;
-  /** each mistake in the submitted jobs, with its position */
+  /** all errors in the submitted jobs, with their positions */
   errors?: Array<Mistake>;
-  /** where the mistake begins in the given schedule, in UTF-16 units from 0; absent if unknown */
+  /** offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown */
   at?: number | null;
 }
 
 export interface QuietMinute {
   /** absent if the schedule is never due */
   at?: string;
-  /** number of other jobs that are due in this minute, without frequent ones */
+  /** number of other jobs that are due in this minute, excluding frequent ones */
   jobs: number;
-  /** number of those that are due hourly or more often */
+  /** number of frequent jobs, which are due at least hourly */
   frequent: number;
   /** the schedule, shifted to that minute */
   schedule: string;
@@ -767,52 +767,52 @@ export interface Recording {
 export interface Rehearsal {
   from: string;
   to: string;
-  /** of the times in sentence */
+  /** time zone of the times in sentence */
   timezone: string;
-  /** what matters most */
+  /** one-sentence summary */
   sentence: string;
   runs: number;
-  /** that start more than a minute after their due time */
+  /** runs that start more than a minute after their due time */
   late: number;
-  /** that never start: past their start deadline, or without a member */
+  /** runs that miss their start deadline or find no member */
   missed: number;
-  /** that never start by the job's own rules */
+  /** runs that the job's own policies skip */
   skipped: number;
-  /** that are lost with their member */
+  /** runs that are lost with their member */
   lost: number;
-  /** that still wait 2 hours after the end */
+  /** runs that are still waiting 2 hours after the end */
   waiting: number;
-  /** the members that can run the same jobs; the 12 fullest groups */
+  /** the 12 fullest groups of members that can run the same jobs */
   groups: Array<RehearsedGroup>;
   /** the same day without the changes, if there are any */
   before?: RehearsedDay | null;
-  /** jobs with runs that do not start in time, the worst first */
+  /** jobs with runs that do not start on time, worst first */
   jobs: Array<RehearsedJob>;
   /** number of such jobs; the list has the first 200 */
   troubled_jobs: number;
   /** number of jobs with runs */
   all_jobs: number;
-  /** those of them that have never run, so that their duration is assumed */
+  /** number of jobs whose duration is assumed because they have never run */
   assumed_jobs: number;
-  /** the 50 busiest, the busiest first */
+  /** the 50 busiest members, busiest first */
   members: Array<RehearsedMember>;
-  /** how good the forecast was, of a day that has passed */
+  /** with score: accuracy of the forecast for a past day */
   score?: RehearsalScore | null;
-  /** with suggest: better start times. If there are any, they are the changes */
+  /** with suggest: better start times, which the rehearsal applies as its changes */
   suggestion?: Suggestion | null;
 }
 
 export interface RehearsalDifference {
   job_name: string;
   due: string;
-  /** none: it was not to start */
+  /** predicted start; absent if it was predicted not to start */
   foretold?: string;
-  /** none: it did not */
+  /** actual start; absent if it did not start */
   started?: string;
 }
 
 export interface RehearsalProgress {
-  /** from 0 to 1; 0 also while another rehearsal is ahead */
+  /** from 0 to 1; 0 while it waits for another rehearsal */
   part: number;
 }
 
@@ -820,20 +820,20 @@ export interface RehearsalScore {
   sentence: string;
   /** number of due times of the day */
   due: number;
-  /** number of those in the history, which are compared */
+  /** number of due times found in the history; only these are compared */
   runs: number;
-  /** what really happened */
+  /** actual results */
   was: RehearsalTally;
   forecast: RehearsalTally;
-  /** a forecast of no delays at all */
+  /** a naive forecast without any delays */
   baseline: RehearsalTally;
   /** number of runs that were late, missed or skipped */
   troubled: number;
-  /** number of those that were foretold to be */
+  /** number of troubled runs that the forecast predicted */
   named: number;
-  /** number of runs that started within a minute of the foretold time, or in neither */
+  /** number of runs that started within a minute of the forecast, or correctly were predicted not to start */
   agree: number;
-  /** the first 20 of the others */
+  /** the first 20 runs that differ from the forecast */
   differ: Array<RehearsalDifference>;
 }
 
@@ -841,7 +841,7 @@ export interface RehearsalTally {
   late: number;
   missed: number;
   skipped: number;
-  /** half of the starts were off by at most this, in seconds */
+  /** median error of the start times, in seconds */
   error_p50: number;
   error_p90: number;
   error_p99: number;
@@ -853,27 +853,27 @@ export interface RehearsalTally {
 export interface RehearsedChart {
   /** area: slots in use */
   busy: string;
-  /** area behind it: with the runs that wait; empty if none does */
+  /** area behind busy: including waiting runs; empty if none waits */
   waiting: string;
   /** line: all slots; empty if there is no limit */
   limit: string;
 }
 
 export interface RehearsedDay {
-  /** what matters most */
+  /** one-sentence summary */
   sentence: string;
   runs: number;
-  /** that start more than a minute after their due time */
+  /** runs that start more than a minute after their due time */
   late: number;
-  /** that never start: past their start deadline, or without a member */
+  /** runs that miss their start deadline or find no member */
   missed: number;
-  /** that never start by the job's own rules */
+  /** runs that the job's own policies skip */
   skipped: number;
-  /** that are lost with their member */
+  /** runs that are lost with their member */
   lost: number;
-  /** that still wait 2 hours after the end */
+  /** runs that are still waiting 2 hours after the end */
   waiting: number;
-  /** the members that can run the same jobs; the 12 fullest groups */
+  /** the 12 fullest groups of members that can run the same jobs */
   groups: Array<RehearsedGroup>;
 }
 
@@ -881,11 +881,11 @@ export interface RehearsedGroup {
   /** the tags that these jobs require */
   name: string;
   members: number;
-  /** of all of them; 0: no limit */
+  /** total number of slots; 0 is unlimited */
   slots: number;
-  /** the most slots in use at once */
+  /** peak number of slots in use */
   busy: number;
-  /** the most runs that wait at once */
+  /** peak number of waiting runs */
   waiting: number;
   /** the longest periods in which runs wait for a slot */
   full: Array<RehearsedSpan>;
@@ -895,29 +895,29 @@ export interface RehearsedGroup {
 export interface RehearsedJob {
   name: string;
   runs: number;
-  /** that start more than a minute after their due time */
+  /** runs that start more than a minute after their due time */
   late: number;
-  /** that never start: past their start deadline, or without a member */
+  /** runs that miss their start deadline or find no member */
   missed: number;
-  /** that never start by the job's own rules */
+  /** runs that the job's own policies skip */
   skipped: number;
-  /** that are lost with their member */
+  /** runs that are lost with their member */
   lost: number;
-  /** that still wait 2 hours after the end */
+  /** runs that are still waiting 2 hours after the end */
   waiting: number;
   /** without the changes, if there are any */
   before?: RehearsedRuns | null;
   /** number of missed, skipped and lost runs by reason */
   reasons?: Record<string, number>;
-  /** the longest from a due time to its start, in seconds */
+  /** longest delay between a due time and its start, in seconds */
   delay: number;
-  /** that due time */
+  /** the due time with that delay */
   delay_of?: string;
-  /** the longest time without a start, in seconds */
+  /** longest interval without a start, in seconds */
   gap: number;
-  /** the start before it */
+  /** start of that interval */
   gap_from?: string;
-  /** the longest time between two due times, in seconds */
+  /** longest interval between two due times, in seconds */
   usual_gap: number;
   /** the job has never run, so its duration is assumed */
   assumed?: boolean;
@@ -927,43 +927,43 @@ export interface RehearsedMember {
   name: string;
   /** number of started attempts */
   runs: number;
-  /** 0: no limit */
+  /** 0 is unlimited */
   slots: number;
-  /** the most slots in use at once */
+  /** peak number of slots in use */
   busy: number;
-  /** slots in use on average */
+  /** average number of slots in use */
   used: number;
 }
 
 export interface RehearsedRuns {
   runs: number;
-  /** that start more than a minute after their due time */
+  /** runs that start more than a minute after their due time */
   late: number;
-  /** that never start: past their start deadline, or without a member */
+  /** runs that miss their start deadline or find no member */
   missed: number;
-  /** that never start by the job's own rules */
+  /** runs that the job's own policies skip */
   skipped: number;
-  /** that are lost with their member */
+  /** runs that are lost with their member */
   lost: number;
-  /** that still wait 2 hours after the end */
+  /** runs that are still waiting 2 hours after the end */
   waiting: number;
 }
 
 export interface RehearsedSpan {
   from: string;
   to: string;
-  /** the part of this time in which any does, from 0 to 1 */
+  /** fraction of the period in which any run waits, from 0 to 1 */
   share: number;
 }
 
 export interface RestorePlan {
   /** the schedule is paused afterwards: it is now, or was in the snapshot */
   schedule_paused: boolean;
-  /** likewise for creating and changing jobs */
+  /** creating and changing jobs is paused afterwards */
   writes_paused: boolean;
   /** number of jobs that have missed work since the snapshot */
   jobs: number;
-  /** number of executions that run with run_missed; without it, none does */
+  /** number of executions that run_missed would start */
   runs: number;
   /** the first 10,000 of these jobs, by name */
   missed: Array<MissedJob>;
@@ -972,7 +972,7 @@ export interface RestorePlan {
 export interface Retry {
   /** same as retries */
   max?: number;
-  /** time between two attempts */
+  /** delay between attempts */
   backoff?: Backoff | null;
   /** retry after any unsuccessful attempt, only after failures, or only after lost ones */
   on?: "any" | "failure" | "lost";
@@ -992,7 +992,7 @@ export interface Run {
 }
 
 export interface ScheduleCheck {
-  /** the schedule in words */
+  /** human-readable description of the schedule */
   schedule_text: string;
   /** time zone of the schedule */
   timezone: string;
@@ -1020,11 +1020,11 @@ export interface Session {
   name: string;
   /** highest scope; it includes those before it */
   scope: "read" | "run" | "write" | "admin";
-  /** false if this member requires no token and everyone may do everything */
+  /** false if this member has no tokens configured: every caller has scope admin */
   tokens: boolean;
   /** authenticated by a cookie instead of a token */
   cookie: boolean;
-  /** when the cookie expires; use in its second half renews it */
+  /** when the cookie expires; a request in the second half of its lifetime renews it */
   expires_at?: string;
   /** member that answered */
   member: string;
@@ -1051,15 +1051,15 @@ export interface Status {
   member: string;
   /** empty if this member knows no leader */
   leader: string;
-  /** since when it leads, as seen by this member */
+  /** when this member learned of the leader */
   since: string;
-  /** number of members, without those that left */
+  /** number of members, excluding those that left */
   members: number;
   /** number of servers */
   servers: number;
-  /** if one more server fails, there can be no leader */
+  /** one more server failure would lose the quorum */
   no_spare?: boolean;
-  /** members that do not answer */
+  /** members that do not respond */
   failed: Array<string>;
   /** servers whose log is far behind the leader's; unknown without a leader */
   behind: Array<Lag>;
@@ -1070,11 +1070,11 @@ export interface Status {
   /** jobs cannot be created or changed */
   writes_paused: boolean;
   jobs: number;
-  /** number of executions that run or wait */
+  /** number of running or waiting executions */
   open: number;
   /** executions that have waited for more than a minute to start, longest first */
   stuck: Array<StuckRun>;
-  /** enabled jobs whose latest execution failed or was lost, newest first; in an overview by when they began to fail */
+  /** enabled jobs whose latest execution failed or was lost, newest first; an overview sorts by the start of the streak */
   failed_jobs: Array<FailedJob>;
   /** total number of failed jobs */
   all_failed_jobs: number;
@@ -1091,7 +1091,7 @@ export interface Streak {
   since: string;
   /** number of runs */
   failures: number;
-  /** there may be earlier ones: after a restart, a server only knows those in the job's history */
+  /** the streak may be longer: after a restart, a server only knows the runs in the job's history */
   cut?: boolean;
 }
 
@@ -1105,7 +1105,7 @@ export interface StuckRun {
 export interface Suggestion {
   /** for /v1/jobs:move; empty if no better times were found */
   moves: Array<Move>;
-  /** the days on which it was checked: the requested one, and the next with a clock change */
+  /** the days checked: the requested one, and the next with a DST transition */
   days: Array<SuggestionDay>;
 }
 
@@ -1113,7 +1113,7 @@ export interface SuggestionDay {
   from: string;
   /** without the moves */
   before: number;
-  /** with them */
+  /** with the moves */
   after: number;
 }
 
@@ -1129,9 +1129,9 @@ export interface TestRunEnd {
 
 export interface TestRunStart {
   job: string;
-  /** where it runs */
+  /** member that runs the test */
   member: string;
-  /** seconds after which it is stopped */
+  /** timeout in seconds */
   timeout: number;
 }
 
@@ -1157,9 +1157,9 @@ export interface Upcoming {
   free: Array<Span>;
   /** the schedule is paused: nothing starts until it resumes */
   paused?: boolean;
-  /** there are more due times than could be counted */
+  /** the counts are incomplete: there are too many due times */
   cut: boolean;
-  /** with fold: number of frequent jobs that are left out */
+  /** with fold: number of frequent jobs that are omitted */
   folded?: number;
 }
 
@@ -1190,12 +1190,12 @@ export interface Webhook {
   url: string;
   /** request headers; their values can be templates */
   headers?: Record<string, string>;
-  /** template of the request body; empty is a summary in JSON */
+  /** template of the request body. Default: a summary in JSON */
   payload?: string;
 }
 
 export interface Why {
-  /** empty if the due time has none */
+  /** empty if the due time has no execution */
   execution: string;
   job_name: string;
   /** requested due time */
@@ -1208,7 +1208,7 @@ export interface Why {
   rule?: string;
   /** the rule is the default, not set in the job */
   unsaid?: boolean;
-  /** says that it can run on no other member, if its own does not respond */
+  /** set if its member does not respond and no other member matches the job */
   place?: string;
   /** last lines of a failed execution's output */
   output?: string;

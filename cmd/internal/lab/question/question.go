@@ -147,7 +147,7 @@ func put(r *orrerypb.PutJobRequest) (Question, error) {
 	if r.GetRunOnCreate() {
 		return Question{}, unsupported("a job that is run only if it is new") // the API also runs existing jobs
 	}
-	body, err := encodeJSON(api.FromWords(wire.ToJob(r.GetJob())))
+	body, err := encodeJSON(api.FromDomain(wire.ToJob(r.GetJob())))
 	return Question{Method: "POST", Path: "/v1/jobs", Header: ifMatch(r.GetCheckVersion()), Body: body, read: parseWritten}, err
 }
 
@@ -286,7 +286,7 @@ func parseJobs(r *orrerypb.Response, body []byte) error {
 func views(jobs []api.Job) []*orrerypb.JobView {
 	all := make([]*orrerypb.JobView, len(jobs))
 	for i, j := range jobs {
-		def, err := j.Words(orrery.ClusterConfig{})
+		def, err := j.ToDomain(orrery.ClusterConfig{})
 		if err != nil {
 			def = orrery.Job{Name: j.Name, Description: "invalid job: " + err.Error()} // not written by our clients
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -52,10 +53,10 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 			put := wire.FromJob(j)
 			q := of(t, script.Put(j), "")
 			var asked api.Job
-			if unknown, err := api.Decode(q.Body, &asked); err != nil || len(unknown) > 0 {
+			if unknown, err := definition.Decode(q.Body, &asked); err != nil || len(unknown) > 0 {
 				t.Fatalf("%s: %v, unknown %q in %s", path, err, unknown, q.Body)
 			}
-			words, err := asked.Words(orrery.ClusterConfig{})
+			words, err := asked.ToDomain(orrery.ClusterConfig{})
 			if err != nil || !proto.Equal(wire.FromJob(words), put) {
 				t.Fatalf("%s: put\n%v\nthe API reads\n%v, %v", path, put, wire.FromJob(words), err)
 			}

@@ -6,41 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 // ParseJSON is like [Parse], but accepts only a sequence of JSON values.
-func ParseJSON(data []byte) ([]Value, error) {
-	return parseJSON(&jsonReader{data: stripFences(data), position: text.Position{Line: 1, Column: 1}})
-}
-
-// ParseJSONAt parses one valid JSON value that starts at the given position of a larger text. Like package json,
-// it accepts repeated names. It fails only if the value is nested too deeply.
-func ParseJSONAt(data []byte, at text.Position) (*Value, error) {
-	all, err := parseJSON(&jsonReader{data: data, position: at, allowRepeats: true})
-	if len(all) == 0 {
-		return &Value{Position: at}, err
-	}
-	return &all[0], nil
-}
-
-func parseJSON(r *jsonReader) (all []Value, err error) {
-	r.tokens = json.NewDecoder(bytes.NewReader(r.data))
-	r.tokens.UseNumber()
-	for {
-		r.valueStart = int(r.tokens.InputOffset())
-		token, err := r.next()
-		if errors.Is(err, io.EOF) {
+func ParseJSON(data []byte) (all []Value, err error) {
+	r := jsonReader{data: stripFences(data), position: text.Position{Line: 1, Column: 1}}
+	for syntax := json.NewDecoder(bytes.NewReader(r.data)); ; {
+		if err := syntax.Decode(new(json.RawMessage)); errors.Is(err, io.EOF) {
 			return all, nil
+		} else if err != nil {
+			return nil, r.syntaxError()
 		}
+		v, err := r.value(int(syntax.InputOffset()), 0)
 		if err != nil {
-			return nil, r.syntaxError(err)
-		}
-		v, err := r.value(token, 0)
-		if err != nil {
-			return nil, r.syntaxError(err)
+			return nil, err
 		}
 		if !v.None() {
 			all = append(all, v)
@@ -48,96 +32,124 @@ func parseJSON(r *jsonReader) (all []Value, err error) {
 	}
 }
 
-type jsonReader struct {
-	data       []byte
-	tokens     *json.Decoder
-	valueStart int           // earliest start of the outermost value
-	at         int           // bytes read so far
-	position   text.Position // position of at
-
-	allowRepeats bool // a map may have a name twice
-}
-
-// next reads a token and moves to its start.
-func (r *jsonReader) next() (json.Token, error) {
-	r.move(int(r.tokens.InputOffset()))
-	token, err := r.tokens.Token()
-	if err == nil {
-		rest := r.data[r.at:]
-		r.move(r.at + len(rest) - len(bytes.TrimLeft(rest, " \t\r\n,:")))
+// ParseJSONAt parses one valid JSON value that starts at the given position of a larger text. Like package json,
+// it accepts repeated names. It fails only if the value is nested too deeply, and then returns only its position.
+func ParseJSONAt(data []byte, at text.Position) (*Value, error) {
+	r := jsonReader{data: data, position: at, allowRepeats: true}
+	v, err := r.value(len(data), 0)
+	if err != nil {
+		v = Value{Position: at}
 	}
-	return token, err
+	return &v, err
 }
 
-// move advances to an offset. It never goes back, so that long lines take linear time.
-func (r *jsonReader) move(to int) {
-	to = max(to, r.at)
-	r.at, r.position = to, r.position.After(r.data[r.at:to])
+// jsonReader converts JSON whose syntax has been checked to values.
+type jsonReader struct {
+	data         []byte
+	offset       int           // of the next unread byte
+	position     text.Position // of that byte
+	allowRepeats bool          // a map may have a name twice
 }
 
-func (r *jsonReader) value(token json.Token, depth int) (Value, error) {
+func (r *jsonReader) advance(to int) {
+	r.offset, r.position = to, r.position.After(r.data[r.offset:to])
+}
+
+// peek skips white space and separators and returns the next byte.
+func (r *jsonReader) peek() byte {
+	r.advance(len(r.data) - len(bytes.TrimLeft(r.data[r.offset:], " \t\r\n,:")))
+	return r.data[r.offset]
+}
+
+// value reads the next value, which ends at or before the offset limit.
+func (r *jsonReader) value(limit, depth int) (Value, error) {
+	first := r.peek()
 	v := Value{Position: r.position}
-	switch token := token.(type) {
-	case string:
-		v.Text, v.Quoted = token, true
-	case json.Number:
-		v.Text = token.String()
-	case bool:
-		v.Text = "false"
-		if token {
-			v.Text = "true"
-		}
-	case json.Delim:
-		if depth > maxDepth {
-			return v, v.errorf("more than %d levels", maxDepth)
-		}
-		v.Kind = List
-		if token == '{' {
+	if first == '[' || first == '{' {
+		if v.Kind = List; first == '{' {
 			v.Kind = Map
 		}
-		return v, r.items(&v, depth)
+		err := r.items(&v, limit, depth)
+		return v, err
+	}
+	start, end := NextJSON(r.data[:limit], r.offset)
+	r.advance(end)
+	switch literal := r.data[start:end]; first {
+	case 'n':
+	case '"':
+		v.Text, v.Quoted = unquote(literal), true
+	default:
+		v.Text = string(literal)
 	}
 	return v, nil
 }
 
-func (r *jsonReader) items(v *Value, depth int) error {
-	var seen map[string]text.Position
-	if v.Kind == Map && !r.allowRepeats {
-		seen = map[string]text.Position{}
+func unquote(literal []byte) string {
+	if bytes.IndexByte(literal, '\\') < 0 && utf8.Valid(literal) {
+		return string(literal[1 : len(literal)-1])
 	}
-	for r.tokens.More() {
-		token, err := r.next()
+	var s string
+	_ = json.Unmarshal(literal, &s) // the syntax is valid
+	return s
+}
+
+func (r *jsonReader) items(v *Value, limit, depth int) error {
+	if depth > maxDepth {
+		return v.errorf("more than %d levels", maxDepth)
+	}
+	seen := map[string]text.Position{}
+	for r.advance(r.offset + 1); r.peek() != ']' && r.peek() != '}'; {
+		item, err := r.value(limit, depth+1)
 		if err != nil {
 			return err
 		}
-		item, err := r.value(token, depth+1)
-		if err != nil {
-			return err
-		}
-		if seen != nil && len(v.items)%2 == 0 {
+		if v.Kind == Map && !r.allowRepeats && len(v.items)%2 == 0 {
 			if first, ok := seen[item.Text]; ok {
 				return item.errorf("%s is set twice, first on line %d", item.Text, first.Line)
 			}
 			seen[item.Text] = item.Position
 		}
+		if len(v.items) == cap(v.items) {
+			v.items = slices.Grow(v.items, len(v.items)+2) // append grows long slices in small, wasteful steps
+		}
 		v.items = append(v.items, item)
 	}
-	_, err := r.next() // closing bracket
-	return err
+	r.advance(r.offset + 1)
+	return nil
+}
+
+// NextJSON returns the start and end offsets of the first value or name at or after from, in valid JSON. They are
+// equal at the end of a list or an object.
+func NextJSON(data []byte, from int) (start, end int) {
+	start = len(data) - len(bytes.TrimLeft(data[from:], " \t\r\n,:"))
+	depth, quoted := 0, false
+	for end = start; end < len(data); end++ {
+		switch c := data[end]; {
+		case quoted && c == '\\':
+			end++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '{' || c == '[':
+			depth++
+		case depth > 0 && (c == '}' || c == ']'):
+			depth--
+		case depth == 0 && strings.IndexByte(" \t\r\n,:}]", c) >= 0:
+			return start, end
+		}
+	}
+	return start, len(data)
 }
 
 const noComments = "JSON has no comments"
 
-// syntaxError returns an error with the position and, for common mistakes, the cause.
-func (r *jsonReader) syntaxError(err error) error {
-	var located *text.Error
-	if errors.As(err, &located) {
-		return err
-	}
+// syntaxError returns the position of the error in the next value and, for common mistakes, its cause.
+func (r *jsonReader) syntaxError() error {
 	offset := len(r.data)
 	var syntax *json.SyntaxError // only Unmarshal consistently sets the offset after the byte
-	if err = json.Unmarshal(r.data[r.valueStart:], new(json.RawMessage)); errors.As(err, &syntax) && !strings.HasPrefix(syntax.Error(), "unexpected end") {
-		offset = r.valueStart + int(syntax.Offset) - 1
+	err := json.Unmarshal(r.data[r.offset:], new(json.RawMessage))
+	if errors.As(err, &syntax) && !strings.HasPrefix(syntax.Error(), "unexpected end") {
+		offset = r.offset + int(syntax.Offset) - 1
 	}
 	before := bytes.TrimRight(r.data[:offset], " \t\n")
 	what := fmt.Sprint(err)

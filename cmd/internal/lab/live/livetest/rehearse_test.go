@@ -35,7 +35,7 @@ func TestAClusterDoesWhatWasRehearsed(t *testing.T) {
 		j.Executor, j.ExecutorConfig = "shell", c.command("takes="+takes.String())
 		j.StartsAt, j.ExpiresAt = api.Time{Time: from}, api.Time{Time: from.Add(time.Minute)}
 		c.put(j)
-		words, err := j.Words(orrery.ClusterConfig{})
+		words, err := j.ToDomain(orrery.ClusterConfig{})
 		if err != nil {
 			t.Fatal(err)
 		}
