@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// fleet is the size that the goals are stated for.
+// fleet is the number of jobs for which the goals are stated.
 const fleet = 100_000
 
 // filledState holds jobs that are due within an hour from fakeEpoch on, evenly.
@@ -36,9 +36,8 @@ func filledState(b *testing.B) *store.State {
 	return state
 }
 
-// BenchmarkTakeover is what passes on a new leader with 100 000 jobs between
-// LeadershipGained and the first fire that is proposed: nothing is cached, and thirty
-// seconds' worth of jobs, more than one page, have come due. The goal is 50 ms.
+// BenchmarkTakeover measures the time from LeadershipGained to the first proposed fire, with 100,000
+// jobs. Nothing is cached, and 30 s worth of jobs, more than one page, are due. The goal is 50 ms.
 func BenchmarkTakeover(b *testing.B) {
 	state := filledState(b)
 	for b.Loop() {

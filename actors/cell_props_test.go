@@ -29,7 +29,7 @@ func putJob(job *orrerypb.Job) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: job}}}
 }
 
-// writeJobs writes jobs at once, and the job "runner" anew.
+// writeJobs writes jobs concurrently, and rewrites the job "runner".
 func writeJobs(names ...string) *orrerypb.Request {
 	all := &orrerypb.WriteJobsRequest{}
 	for _, name := range append(names, "runner") {
@@ -57,7 +57,7 @@ func (c *cell) answer(ref uint64) *orrerypb.Answer {
 	return c.answers[ref][0].GetAnswer()
 }
 
-// must makes a request under a leader, and expects that it is done.
+// must makes a request under a leader, and expects it to succeed.
 func (c *cell) must(request *orrerypb.Request) {
 	ref := c.ask("m1", request)
 	c.settle(time.Second)
@@ -66,7 +66,7 @@ func (c *cell) must(request *orrerypb.Request) {
 	}
 }
 
-// dueRun goes through n things and then checks that each due time was decided once.
+// dueRun takes n random steps and then checks that each due time was decided once.
 func dueRun(draw func(int) int, n int, knobs ...string) error {
 	c := newCell(draw, knobs...)
 	defer c.state.Close()
@@ -132,7 +132,7 @@ func TestBrokenRulesOfDueTimesAreNoticed(t *testing.T) {
 	}
 }
 
-// noticed fails unless one run of a few breaks its promise.
+// noticed fails unless one of a few runs violates its property.
 func noticed(t *testing.T, run func(draw func(int) int) error) {
 	t.Helper()
 	for seed := range uint64(30) {
@@ -152,8 +152,7 @@ func (c *cell) raise() {
 	}})
 }
 
-// writeRun makes writes at both members while things go wrong, and checks what clients
-// were told against the state.
+// writeRun makes writes at both members under faults, and checks the answers against the state.
 func writeRun(draw func(int) int, n int, knobs ...string) error {
 	c := newCell(draw, knobs...)
 	defer c.state.Close()
@@ -186,7 +185,7 @@ func writeRun(draw func(int) int, n int, knobs ...string) error {
 	return c.broken
 }
 
-// checkPuts: done is there, not done is not, unknown is either.
+// checkPuts checks that confirmed writes exist and refused ones do not. Unknown ones may.
 func (c *cell) checkPuts(puts map[string]uint64) {
 	for name, ref := range puts {
 		def, _ := c.state.InForce(name)
@@ -202,7 +201,7 @@ func (c *cell) checkPuts(puts map[string]uint64) {
 	}
 }
 
-// checkRuns: as many executions as were promised, or up to as many more as nobody knows.
+// checkRuns expects one execution per confirmed run, and at most one per unknown outcome.
 func (c *cell) checkRuns(runs []uint64) {
 	done, unknown, created := 0, 0, 0
 	for _, ref := range runs {

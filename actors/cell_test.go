@@ -13,10 +13,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A cell is a server's actors of decisions around a real state, a log that does all that
-// the port allows, and an agent's gateway across a bad network. What happens next is
-// drawn: whose message is processed, what the log commits, loses or forgets, who leads,
-// what the network does, which timers are late. It notes what was promised to whom.
+// A cell is a server's deciding actors around a real state, a log that does everything the port
+// allows, and an agent's gateway across a bad network. Each step is random: which message is
+// processed, what the log commits or loses, which server leads, what the network does, which timers
+// are late. The cell records the answers to clients.
 //
 //	m1: store proposer scheduler chain janitor gateway, and a dispatcher that only passes on
 //	m2: gateway
@@ -42,7 +42,7 @@ type mailbox struct {
 	msgs []any
 }
 
-// decided is one due time's fate, as an entry brought it.
+// decided is the decision about one due time, as committed.
 type decided struct {
 	uid  uint64
 	from time.Time // a due time, or the first of a span
@@ -71,7 +71,7 @@ func newCell(draw func(int) int, knobs ...string) *cell {
 	return c
 }
 
-// passOn stands where the Dispatcher does, and chooses no members.
+// passOn stands in for the Dispatcher, and chooses no members.
 type passOn struct{ env Env }
 
 func (p passOn) Receive(msg any) {
@@ -148,7 +148,7 @@ func (c *cell) step() bool {
 	return true
 }
 
-// judge looks at what the Store tells of an entry.
+// checkEvents checks the Store's events for an entry.
 func (c *cell) judge(emitted []any) {
 	for _, e := range emitted {
 		event, ok := e.(*orrerypb.Event)
@@ -167,8 +167,7 @@ func (c *cell) judge(emitted []any) {
 	}
 }
 
-// note holds a decision against those before: each due time is decided once, and fires
-// only after it has come.
+// note checks a decision against earlier ones: each due time is decided once, and never fires early.
 func (c *cell) note(d decided) {
 	for _, before := range c.decisions {
 		if before.uid == d.uid && !d.from.After(before.to) && !d.to.Before(before.from) {
@@ -234,7 +233,7 @@ func (c *cell) ask(member string, request *orrerypb.Request) uint64 {
 	return c.asked
 }
 
-// settle lets everything come to rest under a leader, with a network that works.
+// settle runs until nothing is pending, with a leader and a working network.
 func (c *cell) settle(d time.Duration) {
 	if c.log.term == 0 {
 		c.log.lead()
@@ -255,7 +254,7 @@ func (c *cell) arrive() bool {
 	return true
 }
 
-// act does one thing that may happen.
+// act takes one random step.
 func (c *cell) act() {
 	switch c.draw(12) {
 	case 0, 1, 2, 3, 4:
@@ -277,8 +276,8 @@ func (c *cell) act() {
 	}
 }
 
-// cellLog is a log of one server. What it was given and lost sight of, it may commit
-// later under the term it came with, until another term begins.
+// cellLog is the log of one server. A proposal with an unknown outcome may still be committed in its
+// term, until another term begins.
 type cellLog struct {
 	cell    *cell
 	term    uint64 // in which the server leads; 0: it does not
@@ -370,7 +369,7 @@ func (l *cellLog) lose() {
 }
 
 // lead begins a leadership: some of what was pending is committed under its old term,
-// the rest is gone for good.
+// the rest is lost.
 func (l *cellLog) lead() {
 	if l.term != 0 {
 		return

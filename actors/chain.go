@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// chainPage is how many decisions are proposed at once: as many as fill an entry.
+	// chainPage is how many decisions are proposed together: as many as fill an entry.
 	chainPage = maxBatch
 
 	// chainPause is the delay after a round without progress.
@@ -23,7 +23,7 @@ type chainWake struct{ turn uint64 }
 // per row. An applied Trigger deletes its row, so a duplicate, or one from another leader, has
 // no effect.
 //
-//	idle ──LeadershipGained──▶ reading ──rows──▶ proposing ──all told──▶ reading
+//	idle ──LeadershipGained──▶ reading ──rows──▶ proposing ──all done──▶ reading
 //	                            ▲ │                  │
 //	               outbox_added │ │no rows           │no progress
 //	                            │ ▼                  ▼

@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// chainRun ends executions of a parent while things go wrong, and checks that each was
-// followed by one decision about its child.
+// chainRun ends executions of a parent under faults, and checks that each leads to one decision about
+// its child.
 func chainRun(draw func(int) int, n int, knobs ...string) error {
 	c := newCell(draw, knobs...)
 	defer c.state.Close()
@@ -68,7 +68,7 @@ func (c *cell) checkChain() {
 	}
 }
 
-// TestOneDecisionForEachParentExecutionAndChild, across any change of leaders.
+// The property holds across any change of leaders.
 func TestOneDecisionForEachParentExecutionAndChild(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		if err := chainRun(drawn(t), rapid.IntRange(0, 250).Draw(t, "things")); err != nil {
@@ -121,8 +121,8 @@ func TestChainDrainsUntilEmpty(t *testing.T) {
 	asked[ReadOutbox](t, env)
 }
 
-// TestChainPausesAfterARoundThatGotNowhere: it must not make a busy loop.
-func TestChainPausesAfterARoundThatGotNowhere(t *testing.T) {
+// A round without progress must not cause a busy loop.
+func TestChainPausesWithoutProgress(t *testing.T) {
 	for name, outcome := range map[string]Proposed{
 		"refused":         {Fate: FateRefused},
 		"unknown":         {Fate: FateUnknown},
@@ -142,7 +142,7 @@ func TestChainPausesAfterARoundThatGotNowhere(t *testing.T) {
 	}
 }
 
-func TestChainRestsWithoutALeadership(t *testing.T) {
+func TestChainIdlesWithoutLeadership(t *testing.T) {
 	env := newTestChain()
 	read := asked[ReadOutbox](t, env)
 	env.give(LeadershipLost{Term: 0})

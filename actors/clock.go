@@ -11,16 +11,16 @@ import (
 )
 
 // Clock is the cluster's time, as a function of a machine's boot-time clock. All leader actors
-// have the same one, from the Store, so jumps of a wall clock do not affect them. The zero
-// Clock is unknown.
+// get the same one from the Store, so jumps of a wall clock do not affect them. The zero Clock
+// is unknown.
 type Clock struct {
 	Wall time.Time // at Boot
 	Boot time.Duration
-	Owed time.Duration // a correction that begins at Boot, and is made gradually
+	Owed time.Duration // a correction that is slewed in, starting at Boot
 }
 
-// slewing is how many times longer than itself a gradual correction takes: schedules hardly
-// notice it, and it exceeds the drift of any working clock.
+// slewing is the ratio of a slew's duration to its size. Schedules hardly notice that rate, and
+// it exceeds the drift of any working clock.
 const slewing = 20
 
 // Known reports whether the time is known.
@@ -37,10 +37,10 @@ func (c Clock) At(boot time.Duration) time.Time {
 	return c.Wall.Add(passed + max(-made, min(c.Owed, made)))
 }
 
-// corrected reports whether the gradual correction is complete.
+// corrected reports whether the slew is complete.
 func (c Clock) corrected(boot time.Duration) bool { return boot-c.Boot >= slewing*c.Owed.Abs() }
 
-// set returns the clock after a correction in one step.
+// set returns the clock after a step.
 func (c Clock) set(by time.Duration) Clock {
 	if c.Known() {
 		c.Wall = c.Wall.Add(by)
@@ -72,9 +72,9 @@ func (c leaderClock) leaderTime() store.LeaderTime {
 	return store.LeaderTime{Now: c.now(), Term: c.term, Gained: c.At(c.gained), Ahead: c.ahead}
 }
 
-// This file keeps the cluster's time. It passes from leader to leader: each grant tells it, and
-// each heartbeat tells it back, so a new leader usually knows it. Only if no member does, it is
-// computed from the members' clocks. From then on it follows their median.
+// The cluster's time passes from leader to leader: each grant carries it and each heartbeat
+// returns it, so a new leader usually knows it. Only if no member does is it computed from the
+// members' wall clocks. From then on it follows their median.
 
 const (
 	// noSkew is how far the median may be off without a correction: the usual error of clocks
@@ -85,23 +85,23 @@ const (
 	// then, a clock that is behind does not count.
 	unsetFor = 10 * time.Minute
 
-	// shortly is how soon after the last stamp in the log a clock can only be by being right.
+	// shortly: a clock that is at most this far past the last stamp in the log is taken to be right.
 	shortly = time.Minute
 )
 
-// memberClock is a member's wall clock. A heartbeat contains its sending time. Its travel time
-// is only known relative to the fastest recent one, by the boot-time clocks of both.
+// memberClock estimates a member's wall clock from its heartbeats. A heartbeat's delay is only
+// known relative to the fastest recent one, by the boot-time clocks of both sides.
 type memberClock struct {
 	known  bool
 	least  time.Duration // minimum difference of the boot-time clocks in this window
-	former time.Duration // and in the previous one
+	former time.Duration // the minimum in the previous window
 	since  time.Duration // start of the window
 
-	shows time.Time     // at the last heartbeat
-	at    time.Duration // of its arrival, by Boot
-	up    time.Duration // how long its machine had run
+	shows time.Time     // the wall clock at the last heartbeat
+	at    time.Duration // when that arrived, by Boot
+	up    time.Duration // the machine's uptime
 
-	agreed bool // it has shown the cluster's time, so it is synchronized
+	agreed bool // it has matched the cluster's time, so it is synchronized
 }
 
 // clockWindow is how long a fastest heartbeat serves as the reference: longer than a queue may
@@ -123,11 +123,11 @@ func (c *memberClock) heard(h *orrerypb.Heartbeat, boot time.Duration) {
 // reading is what a clock shows now.
 type reading struct {
 	at    time.Time
-	up    time.Duration // how long its machine has run
+	up    time.Duration // the machine's uptime
 	clock *memberClock
 }
 
-// unset reports whether a clock may not have been set since its machine's start.
+// unset reports whether a clock may not have been synchronized since its machine booted.
 func (r reading) unset(now time.Time, skew time.Duration) bool {
 	return r.up < unsetFor && !r.clock.agreed && now.Sub(r.at) > skew
 }
@@ -144,17 +144,17 @@ func (d *Dispatcher) clocks() []reading {
 	return all
 }
 
-// hearTime takes over the time from a member that knows it, if this leader does not.
+// hearTime adopts the cluster's time from a heartbeat, if this leader does not know it.
 func (d *Dispatcher) hearTime(h *orrerypb.Heartbeat) {
 	if !d.clock.Known() && h.GetTimeNs() != 0 && h.GetClockSet() == d.clockSet {
 		d.setClock(Clock{Wall: wire.Time(h.GetTimeNs()), Boot: d.env.Boot()})
 	}
 }
 
-// findTime computes the time from the members' clocks, because nobody knows it: all agents have
-// just started. It needs a majority of the servers, and takes the median. If two clocks are in
-// the middle, the last stamp in the log decides: one that is behind it is wrong, and the only one
-// that is shortly after it is right. Else the machine that has run longer decides.
+// findTime computes the time from the members' clocks when no member knows it, because all agents
+// have just started. It needs a majority of the servers, and takes the median. Between two middle
+// clocks, the last stamp in the log decides: a clock behind it is wrong, and the only one shortly
+// after it is right. Otherwise the longer uptime decides.
 func (d *Dispatcher) findTime() {
 	if !d.heardMajority() {
 		return
@@ -183,15 +183,15 @@ func (d *Dispatcher) heardMajority() bool {
 	return 2*heard > len(servers)
 }
 
-// setClock gives all leader actors a clock. From the Store, it arrives in the order of their
-// leadership.
+// setClock sets the clock of all leader actors. It goes through the Store, so that it is ordered
+// with their leadership messages.
 func (d *Dispatcher) setClock(c Clock) {
 	d.clock.Clock = c
 	d.env.Send(Address{Actor: StoreName}, SetClock{d.term, c})
 }
 
-// followClocks corrects the time if it differs from the median of the members' clocks: by a
-// little gradually, by much in one step, through the log.
+// followClocks corrects the time toward the median of the members' clocks. It slews a small
+// offset, and steps a large one through the log.
 func (d *Dispatcher) followClocks() {
 	boot := d.env.Boot()
 	switch off := d.offMedian(); {
@@ -202,15 +202,15 @@ func (d *Dispatcher) followClocks() {
 		d.env.Emit(ProbeClockOff)
 		d.step(off)
 	case off.Abs() > noSkew && d.clock.corrected(boot):
-		// It begins later, so that until then all copies of the clock agree.
+		// The slew starts later, so that all copies of the clock agree until then.
 		from := boot + d.config.HeartbeatEvery
 		d.setClock(Clock{Wall: d.clock.At(from), Boot: from, Owed: off})
 	}
 }
 
-// offMedian returns how far the median is ahead of the time; 0 if the time is between the two in
-// the middle. A member that was not heard counts as if its clock were right, so only a
-// majority of all changes the time. It notes which clocks agree.
+// offMedian returns how far the median is ahead of the time, or 0 if the time lies between the two
+// middle clocks. A silent member counts as agreeing, so only a majority of all members changes the
+// time. It records which clocks agree.
 func (d *Dispatcher) offMedian() time.Duration {
 	now, clocks := d.clock.now(), d.clocks()
 	common, most := agreement(clocks, d.config.MaxClockSkew)
@@ -219,7 +219,7 @@ func (d *Dispatcher) offMedian() time.Duration {
 		switch {
 		case r.at.Sub(now).Abs() <= d.config.MaxClockSkew:
 			r.clock.agreed = true
-		case most && r.at.Sub(common).Abs() <= d.config.MaxClockSkew: // so many are not wrong by the same
+		case most && r.at.Sub(common).Abs() <= d.config.MaxClockSkew: // a majority is not wrong by the same amount
 		case r.unset(now, d.config.MaxClockSkew):
 			r.at = now
 		}
@@ -237,7 +237,7 @@ func (d *Dispatcher) offMedian() time.Duration {
 // agreement returns the time on which most clocks agree, if they do.
 func agreement(clocks []reading, skew time.Duration) (common time.Time, most bool) {
 	slices.SortFunc(clocks, func(a, b reading) int { return a.at.Compare(b.at) })
-	common = clocks[len(clocks)/2].at // is among them
+	common = clocks[len(clocks)/2].at // a majority includes the median
 	agree := 0
 	for _, r := range clocks {
 		if r.at.Sub(common).Abs() <= skew {

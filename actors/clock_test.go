@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestTimeNeverRunsBackwards: however it is corrected gradually, and in the end it is.
+// A slew never makes the time run backwards, and completes eventually.
 func TestTimeNeverRunsBackwards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		owed := time.Duration(rapid.Int64Range(-int64(time.Minute), int64(time.Minute)).Draw(t, "owed"))
@@ -34,7 +34,7 @@ func TestTimeNeverRunsBackwards(t *testing.T) {
 	})
 }
 
-// TestLeaderActorsGetOneClock: the one that the last leader told, and whatever it is set to.
+// Leader actors start with the previous leader's time, and all receive every change.
 func TestLeaderActorsGetOneClock(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	env.wall = env.wall.Add(-time.Hour) // its own is wrong
@@ -70,8 +70,8 @@ func TestLeaderActorsGetOneClock(t *testing.T) {
 	wantSet("set through the log", fakeEpoch.Add(time.Hour))
 }
 
-// TestOnlyWhoNeedsNoTimeWorksWithoutIt until the Dispatcher has found it.
-func TestOnlyWhoNeedsNoTimeWorksWithoutIt(t *testing.T) {
+// Only Proposer and Dispatcher are active until the Dispatcher has found the time.
+func TestLeaderActorsWaitForTheTime(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	env.give(ClockHeard{}, store.LeadershipGained{Term: 2})
 	sent := env.taken()
@@ -89,8 +89,8 @@ func TestOnlyWhoNeedsNoTimeWorksWithoutIt(t *testing.T) {
 	}
 }
 
-// TestAGrantTellsTheTime: a slow one only to who does not know it, or knows another.
-func TestAGrantTellsTheTime(t *testing.T) {
+// A slow grant only counts if the member has no time, or one from before a step.
+func TestAGrantCarriesTheTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		took time.Duration
 		set  uint64
@@ -208,7 +208,7 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 	}
 }
 
-// TestAClockThatWasRightCountsAgain, although its machine has just started.
+// A clock that once matched the cluster's time counts, even if its machine has just booted.
 func TestAClockThatWasRightCountsAgain(t *testing.T) {
 	k := newTimed(t, nil)
 	k.boot = time.Minute
@@ -225,7 +225,7 @@ func TestAClockThatWasRightCountsAgain(t *testing.T) {
 	}
 }
 
-// TestAMinorityThatIsHeardDoesNotSetTheTime: others are there, and were not heard yet.
+// Members that are alive but not heard yet count toward the majority.
 func TestAMinorityThatIsHeardDoesNotSetTheTime(t *testing.T) {
 	k := newTimed(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
 	k.roster = append(k.roster, Member{Name: "s4", Incarnation: 1, Server: true}, Member{Name: "s5", Incarnation: 1, Server: true})
@@ -239,7 +239,7 @@ func TestAMinorityThatIsHeardDoesNotSetTheTime(t *testing.T) {
 	}
 }
 
-// TestALeaderWithoutTheTimeFindsIt before anything is decided.
+// A leader without the time finds it before anything is decided.
 func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 	const s, m, h = time.Second, time.Minute, time.Hour
 	for name, c := range map[string]struct {
@@ -309,8 +309,8 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 	})
 }
 
-// TestAnEarlierClockThatWasAheadIsTakenBack: stamps after the time are wrong.
-func TestAnEarlierClockThatWasAheadIsTakenBack(t *testing.T) {
+// Stamps that lie in the future cause a step of the clock.
+func TestFutureStampsStepTheClock(t *testing.T) {
 	k := newTimed(t, map[string]time.Duration{"s2": 0, "s3": 0})
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	k.apply(&orrerypb.Command{AtNs: wire.Nanos(k.wall.Add(time.Hour)), Body: setPaused(false, false)})

@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// desk is a Dispatcher before a real state. The test plays the members, and says what
-// becomes of proposals and quorum checks.
+// desk is a Dispatcher with a real state. The test plays the members, and decides the outcomes of
+// proposals and quorum checks.
 type desk struct {
 	*fakeEnv
 	t       *testing.T
@@ -23,20 +23,20 @@ type desk struct {
 	state   *store.State
 	term    uint64
 	roster  []Member
-	led     string              // before this leader
+	led     string              // the previous leader
 	fate    Fate                // of proposals; FateApplied applies them at once
 	held    bool                // proposals wait for commit
 	waiting []Propose           // held
 	checks  []uint64            // begun and not answered
 	slow    bool                // checks wait for verify
-	unseen  []string            // servers that no gossip has told of
+	unseen  []string            // servers that gossip has not reported
 	clocks  []Clock             // that the Dispatcher has set
 	said    []sentMessage       // to members, since the last asked
 	toSched []any               // to the Scheduler, likewise
 	decided []*orrerypb.Command // applied
 	seqs    map[string]uint64   // of heartbeats
 	session map[string]uint64
-	machine map[string]string // which start of the machine, by member
+	machine map[string]string // boot ids, by member
 }
 
 func (k *desk) Propose(uint64, uint64, []byte)             { panic("the dispatcher proposes through the Proposer") }
@@ -137,7 +137,7 @@ func (k *desk) verify(ok bool) {
 	}
 }
 
-// apply has the state decide a command, and tells what happened.
+// apply applies a command to the state, and delivers its events.
 func (k *desk) apply(c *orrerypb.Command) *orrerypb.Answer {
 	k.t.Helper()
 	k.decided = append(k.decided, c)
@@ -214,7 +214,7 @@ func (k *desk) heartbeat(name string) *orrerypb.Heartbeat {
 	return h
 }
 
-// open brings a member into a session that both sides know, holding what it says.
+// open opens and confirms a member's session, with the given inventory.
 func (k *desk) open(name string, held ...*orrerypb.HeldAttempt) {
 	k.t.Helper()
 	k.session[name] = 0
@@ -259,7 +259,7 @@ func heardBy[M any](k *desk, name string) []M {
 // forget drops what was said so far.
 func (k *desk) forget() { k.said, k.toSched, k.decided = nil, nil, nil }
 
-// runs picks the distinct attempts that a member was told to run.
+// runs returns the distinct attempts that were sent to a member.
 func (k *desk) runs(name string) []*orrerypb.RunAttempt {
 	var runs []*orrerypb.RunAttempt
 	for _, r := range heardBy[*orrerypb.RunAttempt](k, name) {
@@ -270,7 +270,7 @@ func (k *desk) runs(name string) []*orrerypb.RunAttempt {
 	return runs
 }
 
-// theRun is the one attempt that a member was told to run.
+// theRun returns the only attempt that was sent to a member.
 func (k *desk) theRun(name string) *orrerypb.RunAttempt {
 	k.t.Helper()
 	runs := k.runs(name)
@@ -312,7 +312,7 @@ func (k *desk) wantSlot(id orrery.ExecutionID, slot int, state orrery.State, n i
 	}
 }
 
-// wantLost is about the reason of a slot's newest lost attempt; "" is none.
+// wantLost checks the reason of a slot's newest lost attempt; "" means none.
 func (k *desk) wantLost(id orrery.ExecutionID, reason orrery.Reason) {
 	k.t.Helper()
 	got := ""

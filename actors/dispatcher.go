@@ -47,7 +47,7 @@ type Dispatcher struct {
 	stopCollect func()
 
 	ref       uint64              // latest one issued
-	proposals map[uint64]settling // handlers for their outcomes
+	proposals map[uint64]settling // handlers of pending proposals
 
 	// Members and their sessions.
 	members  map[string]*member
@@ -65,7 +65,7 @@ type Dispatcher struct {
 	setting  bool        // a SetClock is proposed
 	own      memberClock // only agreed is used
 
-	// The mirror.
+	// The mirror of the state.
 	attempts   map[orrery.Fence]*attempt
 	executions map[orrery.ExecutionID][]*attempt
 	strays     map[orrery.Fence]stray
@@ -82,13 +82,13 @@ type Dispatcher struct {
 	losses   []loss
 	finishes finishes
 
-	starts uint64            // pending query about starts of machines
-	asked  map[string]string // its starts, by member
+	starts uint64            // the pending query about boot ids
+	asked  map[string]string // the boot ids in that query, by member
 
 	ready    readySweep
 	unplaced unplaced
 	retries  []*retry // by execution and slot
-	roomier  bool     // a member may have got room in this Receive
+	roomier  bool     // capacity may have become free in this Receive
 	edits    edits
 }
 
@@ -237,7 +237,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 	d.stopCollect = d.env.After(d.config.HeartbeatEvery, collected{d.term})
 }
 
-// rest discards all knowledge.
+// rest discards all state of a leadership.
 func (d *Dispatcher) rest() {
 	for _, stop := range []func(){d.stopTick, d.stopCollect} {
 		if stop != nil {
@@ -335,7 +335,7 @@ func (d *Dispatcher) flush() {
 }
 
 // settling handles the outcome of a proposal. It is data, not a function, so that a Dispatcher
-// can be serialized and resumed elsewhere.
+// can be serialized for recordings.
 type settling interface {
 	settle(d *Dispatcher, p Proposed)
 }

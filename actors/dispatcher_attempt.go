@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// attempt is an attempt assigned to a member whose end the state does not know.
+// attempt is an attempt that is assigned to a member and has not ended in the state.
 type attempt struct {
 	id     orrery.AttemptID
 	fence  orrery.Fence
@@ -25,15 +26,15 @@ type attempt struct {
 	record    *orrerypb.JobRecord
 	job       *orrery.Job
 
-	room    int  // that it takes; that of a process until its job is known
+	room    int  // processCost until its job is known
 	own     bool // assigned under this leadership: no other leader has sent it
 	sent    bool // RunAttempt was sent, by this leader
-	refused bool // the member says that it never started, and never will
+	refused bool // the member reports that it never started, and never will
 	held    bool // the member reported that it has it
 	losing  bool // a Lost is pending
-	doomed  bool // a Lost may still be applied, so there is no way back
+	doomed  bool // a Lost may still be applied, so it must be repeated
 	ended   bool // a Finish is pending
-	updated bool // an edit changed restartable since it fired; the member is told repeatedly
+	updated bool // an edit changed restartable since it fired; UpdateAttempt is sent repeatedly
 
 	restartable bool // another start could happen elsewhere
 }
@@ -107,7 +108,7 @@ func (d *Dispatcher) assigned(id orrery.AttemptID, fence orrery.Fence, to string
 	return a
 }
 
-// take changes how much room an attempt takes on its member.
+// take sets the capacity that an attempt uses on its member.
 func (d *Dispatcher) take(a *attempt, room int) {
 	m := d.member(a.member)
 	m.taken += room - a.room
@@ -117,7 +118,7 @@ func (d *Dispatcher) take(a *attempt, room int) {
 	a.room = room
 }
 
-// drop forgets an attempt whose end is in the state, and frees its room.
+// drop forgets an attempt that has ended in the state, and frees its capacity.
 func (d *Dispatcher) drop(fence orrery.Fence) {
 	a := d.attempts[fence]
 	if a == nil {
@@ -182,11 +183,7 @@ func (d *Dispatcher) readWanted() {
 	if d.readRef != 0 || len(d.wanted) == 0 {
 		return
 	}
-	ids := make([]orrery.ExecutionID, 0, min(len(d.wanted), pageSize))
-	for id := range d.wanted {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
+	ids := slices.Sorted(maps.Keys(d.wanted))
 	ids = ids[:min(len(ids), pageSize)]
 	for _, id := range ids {
 		delete(d.wanted, id)
@@ -213,7 +210,7 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	}
 }
 
-// pursue does the next step for an attempt, or repeats it.
+// pursue takes the next step for an attempt, or repeats the last one.
 func (d *Dispatcher) pursue(a *attempt) {
 	m := d.member(a.member)
 	if a.losing || a.ended || a.job == nil || m.untold {
@@ -230,7 +227,7 @@ func (d *Dispatcher) pursue(a *attempt) {
 		if a.unstarted() {
 			d.lose(a, orrery.ReasonRestarted)
 		} else {
-			d.tellRun(a, m, nil) // it will not start it, but say whether it ever did
+			d.tellRun(a, m, nil) // the member refuses, and reports whether it ever started
 		}
 	case a.cancelling != "":
 		d.tell(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling), Incarnation: a.incarnation})
@@ -248,7 +245,7 @@ func (d *Dispatcher) pursueAll(m *member) {
 	d.cancelStrays(m)
 }
 
-// run tells a member to start an attempt when its turn has come.
+// run sends an attempt to its member, once the member has capacity for it.
 func (d *Dispatcher) run(a *attempt, m *member) {
 	switch {
 	case !m.confirmed:
@@ -272,8 +269,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	d.tellRun(a, m, nil)
 }
 
-// secretsRead tells the member to start an attempt that needs secrets. Each repetition uses
-// their current values.
+// secretsRead sends an attempt that needs secrets. Each repetition uses their current values.
 func (d *Dispatcher) secretsRead(read SecretsRead) {
 	a := d.attempts[orrery.Fence(read.Ref)]
 	if a == nil || !a.sent || a.held || a.cancelling != "" {
@@ -308,9 +304,9 @@ func (d *Dispatcher) tellRun(a *attempt, m *member, secrets map[string][]byte) {
 	})
 }
 
-// startBy returns until when a first attempt may start, by the boot-time clock of its member; 0
-// means that there is no limit. The fastest recent heartbeat tells how far apart the clocks are,
-// but for the time that it took.
+// startBy returns the deadline for starting a first attempt, by its member's boot-time clock, or 0
+// if there is none. The clocks' offset comes from the fastest recent heartbeat, so it is off by
+// that heartbeat's delay.
 func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 	limit := a.job.StartDeadline
 	if limit == 0 || a.id.N > 1 || !m.clock.known {
@@ -325,7 +321,7 @@ func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 	return max(1, int64(d.env.Boot()+left-min(m.clock.least, m.clock.former)))
 }
 
-// runNext sends the attempts that waited for room on a member, oldest first.
+// runNext sends the attempts that waited for capacity on a member, oldest first.
 func (d *Dispatcher) runNext(m *member) {
 	for len(m.unsent) > 0 && !m.crowded() {
 		a := m.attempts[m.unsent[0]]
@@ -336,7 +332,7 @@ func (d *Dispatcher) runNext(m *member) {
 	}
 }
 
-// crowded reports whether a member has no room.
+// crowded reports whether a member has no capacity left.
 func (m *member) crowded() bool { return m.room > 0 && m.busy >= m.room }
 
 func (a *attempt) ref() *orrerypb.AttemptRef { return wire.FromAttempt(a.id, a.fence) }
@@ -373,7 +369,7 @@ func (d *Dispatcher) reconcile(m *member) {
 // unstarted reports whether an attempt certainly never started and never will.
 func (a *attempt) unstarted() bool { return a.refused || a.own && !a.sent && !a.held }
 
-// lose gives up an attempt.
+// lose declares an attempt lost.
 func (d *Dispatcher) lose(a *attempt, reason orrery.Reason) {
 	if a.losing {
 		return
@@ -387,9 +383,9 @@ type loss struct {
 	reason  orrery.Reason
 }
 
-// proposeLosses proposes the attempts to give up. If the proposal is refused, the next tick
-// checks them again. If its outcome is unknown, it is repeated until applied: the attempt may
-// already be given up, and another one running elsewhere.
+// proposeLosses proposes the lost attempts. If the proposal is refused, the next tick checks them
+// again. If its outcome is unknown, it is repeated until applied: the attempt may already be lost
+// in the state, and another one running elsewhere.
 func (d *Dispatcher) proposeLosses() {
 	losses := d.losses
 	d.losses = nil
@@ -424,14 +420,14 @@ func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reas
 func (d *Dispatcher) attemptStarted(m *orrerypb.AttemptStarted) {
 	a := d.current(m.GetAttempt(), m.GetMember())
 	if a == nil || a.held || m.GetIncarnation() != d.member(a.member).incarnation {
-		return // an agent that is gone may have lost it since
+		return // a previous incarnation may have lost it since
 	}
 	d.setHeld(a, true)
 	d.pursue(a)
 }
 
-// attemptRefused: it does not run there and never will, so it can be given up at once. Unless the
-// member says that it may have started before, it never did.
+// attemptRefused declares an attempt lost immediately: it does not run on the member and never
+// will. It never started there either, unless the reason is ReasonRestarted.
 func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 	_, fence := wire.ToAttempt(m.GetAttempt())
 	delete(d.strays, fence)
@@ -446,7 +442,8 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 	}
 	a.refused = true
 	if a.cancelling == "" {
-		d.ready.refuses(a.member, d.env.Boot())
+		m := d.member(a.member)
+		m.refused, m.refusedAt = true, d.env.Boot()
 	}
 	d.lose(a, orrery.ReasonRefused)
 }
@@ -461,25 +458,25 @@ func (d *Dispatcher) current(ref *orrerypb.AttemptRef, member string) *attempt {
 	return nil
 }
 
-// finishes are results on their way into the state, each once.
+// finishes queues results for the log, each once.
 type finishes struct {
 	known map[orrery.Fence]bool
 	queue []finish
 	later []finish      // not applied; proposed again at the next tick
-	busy  bool          // a Finish is pending, or the last one was just now
+	busy  bool          // a Finish is pending, or finishEvery has not passed
 	since time.Duration // by Boot; when it was proposed
 }
 
 // finishTurn is a timer of the Dispatcher: the next Finish may be proposed.
 type finishTurn struct{ term uint64 }
 
-// finishEvery is the shortest time between two Finishes. Nobody waits for an end as for a due
-// time: under load, ends share entries, and leave the log and the disks to starts.
+// finishEvery is the minimum time between two Finishes. Ends are less urgent than due times: under
+// load they share entries, which leaves the log and the disks to starts.
 const finishEvery = 20 * time.Millisecond
 
 type finish struct {
 	item   *orrerypb.FinishItem
-	member string // that gets the acknowledgement
+	member string // receives the acknowledgement
 }
 
 // maxFinishes bounds the pending results to a few entries' worth. Further ones are dropped, and

@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestAnAttemptIsToldUntilTheMemberAnswers(t *testing.T) {
+func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
 	k := working(t, orrery.Job{Timeout: time.Minute}, "m1")
 	k.trigger()
 	r := k.theRun("m1")
@@ -28,7 +28,7 @@ func TestAnAttemptIsToldUntilTheMemberAnswers(t *testing.T) {
 	}
 }
 
-func TestTheNextLeaderTakesUpWhatWasAssigned(t *testing.T) {
+func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.trigger()
@@ -41,7 +41,7 @@ func TestTheNextLeaderTakesUpWhatWasAssigned(t *testing.T) {
 	}
 }
 
-// refuses has a member say that it does not run what it was last told to.
+// refuses makes a member refuse the attempt that it received last.
 func (k *desk) refuses(name string, reason orrery.Reason) {
 	k.t.Helper()
 	runs := heardBy[*orrerypb.RunAttempt](k, name)
@@ -71,7 +71,7 @@ func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
 	k.wantLost(gone, orrery.ReasonRestarted)
 }
 
-func TestAStartedAttemptThatTheAgentBeforeToldOfIsNotHeld(t *testing.T) {
+func TestAttemptStartedOfAPreviousIncarnationIsIgnored(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
@@ -87,7 +87,7 @@ func TestAStartedAttemptThatTheAgentBeforeToldOfIsNotHeld(t *testing.T) {
 	k.wantLost(id, orrery.ReasonRestarted)
 }
 
-func TestARefusedAttemptIsLostAtOnce(t *testing.T) {
+func TestARefusedAttemptIsLostImmediately(t *testing.T) {
 	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
@@ -101,8 +101,8 @@ func TestARefusedAttemptIsLostAtOnce(t *testing.T) {
 	k.wantLost(id, orrery.ReasonRefused)
 }
 
-// What certainly never started is placed again, and uses no retry.
-func TestWhatNeverStartedIsPlacedAgain(t *testing.T) {
+// An attempt that certainly never started is placed again, and uses no retry.
+func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before func(k *desk) // what happens to the attempt on m1
 		lost   orrery.Reason // "": it is placed again
@@ -145,8 +145,8 @@ func (k *desk) restart(name string) {
 	k.open(name)
 }
 
-// An attempt that this leader assigned and never sent needs nobody's word.
-func TestWhatWasNeverSentIsPlacedAgain(t *testing.T) {
+// An attempt that this leader assigned and never sent needs no confirmation from its member.
+func TestUnsentAttemptsArePlacedAgain(t *testing.T) {
 	for _, onLost := range []orrery.OnLost{orrery.OnLostRetry, orrery.OnLostWait} {
 		k := upToDate(t, orrery.Job{Targets: orrery.TargetsAll, OnLost: onLost}, "m1")
 		for range 2 {
@@ -256,7 +256,7 @@ func TestALateResultIsAttachedAndAcknowledged(t *testing.T) {
 	}
 }
 
-func TestResultsThatComeWhileAFinishIsOnItsWayShareTheNext(t *testing.T) {
+func TestResultsDuringAFinishShareTheNext(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1", "m2")
 	for range 3 {
 		k.trigger()
@@ -278,7 +278,7 @@ func TestResultsThatComeWhileAFinishIsOnItsWayShareTheNext(t *testing.T) {
 	}
 }
 
-func TestACancelIsToldUntilTheAttemptEnds(t *testing.T) {
+func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	r := k.theRun("m1")
@@ -306,7 +306,7 @@ func TestACancelIsToldUntilTheAttemptEnds(t *testing.T) {
 	}
 }
 
-func TestStraysAreEndedWhereAnotherStartCouldMeetThem(t *testing.T) {
+func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 	atLeastOnce := orrery.Job{Retry: orrery.Retry{Max: 1}, Delivery: orrery.DeliveryAtLeastOnce}
 	for name, tt := range map[string]struct {
 		job       orrery.Job

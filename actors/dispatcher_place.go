@@ -10,19 +10,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Room is what attempts take on a member. Its configuration counts it in slots, one for each
-// process; otherwise, a slot is what an execution has on one of its members.
+// The cost of an attempt is the capacity that it uses on a member. The configuration counts
+// capacity in slots, one per process. (Elsewhere, a slot is an execution's part on one member.)
 //
-// A call to a server takes a small part of the room of a process: it costs a connection and a
-// few pages of memory and mostly waits, while a process costs megabytes and a core. Otherwise a
-// member could not keep up with a few hundred calls a second, as each is held until its end is
-// committed.
+// A call to a server costs far less than a process: a connection and a few pages of memory, against
+// megabytes and a core. At equal cost a member could not sustain a few hundred calls a second, as
+// each is held until its end is committed.
 const (
 	processRoom = 32
 	callRoom    = 1
 )
 
-// roomFor returns how much room an attempt takes.
+// roomFor returns the cost of an attempt.
 func roomFor(executor string) int {
 	if orrery.IsCall(executor) {
 		return callRoom
@@ -30,30 +29,22 @@ func roomFor(executor string) int {
 	return processRoom
 }
 
-// readySweep visits the executions that wait for members, in order, page by page, while there
-// is room.
+// readySweep scans the executions that wait for members, in order, page by page, while there is
+// capacity.
 type readySweep struct {
 	ref      uint64                      // of the current page; 0: no sweep
 	from     store.Turn                  // where the sweep started
 	after    store.Turn                  // the last one visited
 	limit    int                         // of the current page
-	unmet    store.Turn                  // the first one without room; 0: none
-	crowded  bool                        // a matching member of one of those was just full
+	unmet    store.Turn                  // the first one that could not be placed; 0: none
+	crowded  bool                        // in this sweep, one was not placed because its members are full
 	next     store.Turn                  // where to start the next sweep; 0: none is needed
-	hungry   store.Turn                  // no earlier one waits; 0: none waits at all
-	starving bool                        // one waits for a member that is full
+	hungry   store.Turn                  // a lower bound of all that wait; 0: none waits
+	starving bool                        // one waits for a full member, so new fires queue behind it
 	placed   map[orrery.ExecutionID]bool // an Assign is pending
-	refused  map[string]time.Duration    // by Boot; when a member was last unable to take an attempt
 }
 
-func (r *readySweep) refuses(member string, at time.Duration) {
-	if r.refused == nil {
-		r.refused = make(map[string]time.Duration)
-	}
-	r.refused[member] = at
-}
-
-// firstPage is small, as usually there is room for just one; each page is twice the
+// firstPage is small, as there is usually capacity for just one; each page is twice the
 // previous one, up to pageSize.
 const firstPage = 32
 
@@ -78,26 +69,25 @@ func (d *Dispatcher) candidates() []orrery.Candidate {
 	return all
 }
 
-// eligible reports whether a member has an open session, hears us and is heard, has not just
-// refused an attempt, and is the one whose tags gossip reports.
+// eligible reports whether a member has a session that works in both directions, has not just
+// refused an attempt, and has the incarnation whose tags gossip reports.
 func (d *Dispatcher) eligible(m *member) bool {
 	if d.env.Knob(KnobAssignWithoutSession) {
 		return m.known && m.roster.Status == MemberAlive
 	}
 	now, recent := d.env.Boot(), freshBeats*d.config.HeartbeatEvery
-	refusedAt, once := d.ready.refused[m.name]
-	heard, refuses := now-m.heardAt < recent, once && now-refusedAt < recent
-	hears := now-m.hears < recent+d.config.HeartbeatEvery // it tells of a grant with its next heartbeat
+	heard, refuses := now-m.heardAt < recent, m.refused && now-m.refusedAt < recent
+	hears := now-m.hears < recent+d.config.HeartbeatEvery // a grant is confirmed by the next heartbeat
 	return m.confirmed && heard && hears && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
 }
 
-// promised is a member that a pending proposal assigns, and the room that it takes there.
+// promised is the capacity that a pending proposal reserves on a member.
 type promised struct {
 	place *orrerypb.Place
 	room  int
 }
 
-// choose selects members and takes their room in candidates.
+// choose selects members and reserves capacity on them, also in candidates.
 func (d *Dispatcher) choose(p orrery.Placement, candidates []orrery.Candidate, key uint64) []promised {
 	if d.env.Knob(KnobIgnoreTags) {
 		p.Tags = nil
@@ -129,8 +119,7 @@ func placesOf(promises []promised) []*orrerypb.Place {
 	return places
 }
 
-// release gives back the room of a proposal. Once it is applied, the attempts themselves
-// count.
+// release frees the reservations of a proposal. Once it is applied, the attempts themselves count.
 func (d *Dispatcher) release(places ...promised) {
 	for _, p := range places {
 		if m := d.members[p.place.GetMember()]; m != nil {
@@ -139,8 +128,8 @@ func (d *Dispatcher) release(places ...promised) {
 	}
 }
 
-// fireDue chooses members for the fires that may start at once, and proposes all fires. While
-// older executions wait for room, new ones queue behind them.
+// fireDue chooses members for the fires that may start immediately, and proposes all fires. While
+// older executions wait for capacity, new ones queue behind them.
 func (d *Dispatcher) fireDue(m FireDue) {
 	candidates := d.candidates()
 	if d.phase != dispatcherPlacing {
@@ -172,8 +161,8 @@ func (f fireProposed) settle(d *Dispatcher, p Proposed) {
 	d.env.Send(Address{Actor: SchedulerName}, Proposed{Ref: f.ref, Fate: p.Fate, Answer: p.Answer})
 }
 
-// sweep looks for room for waiting executions, from a given one on. Room that has just become
-// free is offered to all that wait, in their order.
+// sweep tries to place waiting executions, from a given one on. Capacity that has just become free
+// is offered to all of them, in order.
 func (d *Dispatcher) sweep(from store.Turn) {
 	r := &d.ready
 	r.hungry = earlier(r.hungry, from)
@@ -222,7 +211,7 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 }
 
 // endSweep records which executions still wait: those before the start of the sweep, and those
-// without room.
+// that it could not place.
 func (d *Dispatcher) endSweep() {
 	r := &d.ready
 	if r.hungry >= r.from {
@@ -255,7 +244,7 @@ func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candi
 	return true
 }
 
-// assigning is an item to propose, with the members promised to it.
+// assigning is an item to propose, with its reservations.
 type assigning struct {
 	turn   store.Turn // if the execution waited for its first members
 	item   *orrerypb.AssignItem
@@ -277,8 +266,8 @@ func (d *Dispatcher) proposeAssigns() {
 
 type assignsProposed struct{ batch []assigning }
 
-// settle gives back the promised room. Items that were not applied are placed again at the next
-// tick at the earliest, so a log that refuses is not asked in a tight loop.
+// settle frees the reservations. Items that were not applied are placed again at the next tick at
+// the earliest, which avoids a tight loop while the log refuses proposals.
 func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 	again := !taken(p) || !p.Answer.GetChanged()
 	if again {
@@ -301,7 +290,7 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 	}
 }
 
-// useRoom offers room that may have become free to waiting executions.
+// useRoom offers free capacity to retries and waiting executions.
 func (d *Dispatcher) useRoom() {
 	if d.ready.hungry == 0 && len(d.retries) == 0 {
 		return
@@ -342,15 +331,15 @@ func earlier(a, b store.Turn) store.Turn {
 	return a
 }
 
-// unplaced contains the executions that may start but have no member, with the time of their
-// next check, by Boot. If one finds no member for misfire_after, the state is told, and decides
+// unplaced holds the executions that may start but have no member, with the time of their next
+// check, by Boot. One that finds no member for misfire_after is reported to the state, which decides
 // whether it keeps waiting. A new leader counts from when it starts placing.
 type unplaced struct {
 	look map[orrery.ExecutionID]time.Duration
-	ref  uint64 // of the current page of those that waited before this leadership
+	ref  uint64 // of the pending query for those that predate this leadership
 }
 
-// misfireAfter returns how long an execution waits for a member before the state is told.
+// misfireAfter returns how long an execution waits for a member before it is reported.
 func (d *Dispatcher) misfireAfter() time.Duration {
 	if d.env.Knob(KnobMissAtOnce) {
 		return 0

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-func TestAMembersSlotsBoundWhatRunsThere(t *testing.T) {
+func TestSlotsBoundAMembersAttempts(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	var ids []orrery.ExecutionID
 	for range 5 {
@@ -57,7 +57,7 @@ func TestAnExecutionWaitsForAMemberThatMatches(t *testing.T) {
 	k.wantSlot(id, 0, orrery.StateRunning, 1, "m2")
 }
 
-func TestAFireDoesNotOvertakeWhoWaitsForAFullMember(t *testing.T) {
+func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	for range 3 {
 		k.trigger()
@@ -76,7 +76,7 @@ func TestAFireDoesNotOvertakeWhoWaitsForAFullMember(t *testing.T) {
 	}
 }
 
-func TestWhoWaitsLongestGetsTheRoomThatComesWithAnother(t *testing.T) {
+func TestFreedCapacityGoesToTheOldestExecution(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	for range 2 {
 		k.trigger()
@@ -93,7 +93,7 @@ func TestWhoWaitsLongestGetsTheRoomThatComesWithAnother(t *testing.T) {
 	}
 }
 
-func TestAnAssignThatWasNotTakenIsMadeAgainButNotAtOnce(t *testing.T) {
+func TestARefusedAssignIsRepeatedAtTheNextTick(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.fate = FateRefused
 	id := k.trigger() // settles, or this would never return
@@ -102,7 +102,7 @@ func TestAnAssignThatWasNotTakenIsMadeAgainButNotAtOnce(t *testing.T) {
 	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
 }
 
-func TestOneAssignIsOnItsWayForAnExecution(t *testing.T) {
+func TestOneAssignIsPendingPerExecution(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.held = true
 	k.trigger()
@@ -192,7 +192,7 @@ func TestARetryOnTheSameMemberDoesNotWaitForOneThatFailed(t *testing.T) {
 	k.wantSlot(id, 0, orrery.StateRunning, 2, "m2")
 }
 
-func TestARetryWaitsForRoomAndIsPlacedOnce(t *testing.T) {
+func TestARetryWaitsForCapacityAndIsPlacedOnce(t *testing.T) {
 	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit, ExitCode: 1})
@@ -272,7 +272,7 @@ func (k *desk) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, told 
 	}
 }
 
-func TestTheStateIsToldWhoFindsNoMemberInTime(t *testing.T) {
+func TestUnplacedExecutionsAreReported(t *testing.T) {
 	k := deserted(t, orrery.Job{})
 	id := k.trigger()
 	k.passing(9*time.Second, "m1")
@@ -289,7 +289,7 @@ func TestTheStateIsToldWhoFindsNoMemberInTime(t *testing.T) {
 	}
 }
 
-func TestWhoFindsAMemberInTimeIsNotToldOf(t *testing.T) {
+func TestExecutionsPlacedInTimeAreNotReported(t *testing.T) {
 	k := deserted(t, orrery.Job{})
 	id := k.trigger()
 	k.passing(5*time.Second, "m1")
@@ -300,7 +300,7 @@ func TestWhoFindsAMemberInTimeIsNotToldOf(t *testing.T) {
 	k.wantUnplaced(id, orrery.CauseManual, false)
 }
 
-func TestANewLeaderCountsAnewWhoFindsNoMember(t *testing.T) {
+func TestANewLeaderRestartsTheUnplacedTimeout(t *testing.T) {
 	k := deserted(t, orrery.Job{})
 	id := k.trigger()
 	k.passing(9*time.Second, "m1")
@@ -312,7 +312,7 @@ func TestANewLeaderCountsAnewWhoFindsNoMember(t *testing.T) {
 	k.wantUnplaced(id, orrery.CauseManual, true)
 }
 
-func TestWhatTheStateWasNotToldItIsToldAgain(t *testing.T) {
+func TestAFailedUnplacedReportIsRepeated(t *testing.T) {
 	k := deserted(t, orrery.Job{})
 	id := k.trigger()
 	k.fate = FateRefused
@@ -339,7 +339,7 @@ func TestAMissedDueTimeWaitsForAMemberForItsWindow(t *testing.T) {
 	}
 }
 
-func TestNothingIsSaidOfWhoFindsNoMemberBeforeTheStateIsRaised(t *testing.T) {
+func TestUnplacedReportsWaitForTheVersion(t *testing.T) {
 	k := working(t, orrery.Job{Tags: map[string]string{"role": "web"}}, "m1")
 	id := k.trigger()
 	k.forget()

@@ -16,10 +16,10 @@ type retry struct {
 	slot, n   int                 // n: the attempt that ended
 	read      *store.JobExecution // nil: not yet
 	placed    bool                // a proposal is pending
-	since     time.Duration       // by Boot; since when it waits for a member that is not there; 0: it does not
+	since     time.Duration       // by Boot; when it began to wait for an absent member; 0: it does not
 }
 
-// retriesATime is how many waiting retries are examined when there is room again. Each tick
+// retriesATime is how many waiting retries are examined when capacity becomes free. Each tick
 // examines all.
 const retriesATime = 64
 
@@ -129,10 +129,10 @@ func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
 	}, places: places})
 }
 
-// chooseRetry chooses the member for a slot's next attempt by the job's policy. If it stays on the
-// same member, it waits there for its turn: executions that run on all members are given to a full
-// one, too, and would always be first. Otherwise it avoids the members of other slots and, with
-// node different, that of the previous attempt.
+// chooseRetry chooses the member for a slot's next attempt by the job's policy. A retry that stays
+// on its member is assigned even if that is full: executions that target all members are too, and
+// would otherwise starve it. Other retries avoid the members of other slots and, with
+// RetryDifferent, that of the previous attempt.
 func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []string {
 	job := &r.read.Definition.Job
 	p := job.Placement(d.config)
@@ -158,8 +158,8 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 	return one.Choose(matching, uint64(r.execution)<<16|uint64(r.slot), avoid...)
 }
 
-// stays reports whether a slot's next attempt runs on the member of the previous one: it is tied to
-// that, or the job asks for the same member and has not waited for it in vain.
+// stays reports whether a slot's next attempt runs on the previous attempt's member: it is pinned
+// there, or the job prefers the same member and the wait for it has not timed out.
 func (d *Dispatcher) stays(r *retry) bool {
 	if d.tied(r) {
 		return true
@@ -168,19 +168,19 @@ func (d *Dispatcher) stays(r *retry) bool {
 	return same && !d.inVain(r) && d.mayReturn(r.read.Execution.GetSlots()[r.slot].GetMember())
 }
 
-// tied reports whether only its own member may run a slot: it has its own part of the work.
+// tied reports whether a slot can only run on its own member, whose share of the work it is.
 func (d *Dispatcher) tied(r *retry) bool {
 	return r.read.Definition.Job.Placement(d.config).Targets == orrery.TargetsAll ||
 		orrery.CauseKind(r.read.Execution.GetCause()) == orrery.CauseBoot
 }
 
-// inVain reports whether a retry has waited for the member before for misfire_after.
+// inVain reports whether a retry has waited misfire_after for its previous member.
 func (d *Dispatcher) inVain(r *retry) bool {
 	return r.since != 0 && d.env.Boot()-r.since >= d.config.MisfireAfter
 }
 
-// awaitMembers notes which retries wait for the member before because it is not there, or no
-// longer suits the job.
+// awaitMembers records which retries wait because their previous member is absent or no longer
+// suits the job.
 func (d *Dispatcher) awaitMembers(candidates []orrery.Candidate) {
 	there := make(map[string]orrery.Candidate, len(candidates))
 	for _, c := range candidates {
@@ -199,15 +199,14 @@ func (d *Dispatcher) awaitMembers(candidates []orrery.Candidate) {
 	}
 }
 
-// mayReturn reports whether a member is there, or expected back soon.
+// mayReturn reports whether a member is present or expected back soon.
 func (d *Dispatcher) mayReturn(name string) bool {
 	m := d.members[name]
 	return m != nil && m.known && (m.confirmed || m.roster.Status <= MemberSuspect)
 }
 
-// reportStranded reports executions whose remaining slots all wait for members that have not
-// been there for misfire_after. The state decides how much longer they wait, and is told again
-// when that may be over.
+// reportStranded reports executions whose remaining slots have all waited misfire_after for absent
+// members. The state sets a deadline for the wait, at which they are reported again.
 func (d *Dispatcher) reportStranded() {
 	if !store.Strands(d.version) {
 		return
@@ -227,7 +226,7 @@ func (d *Dispatcher) reportStranded() {
 	}
 }
 
-// stranded reports whether the state is to be told of the retries of an execution.
+// stranded reports whether the retries of an execution must be reported to the state.
 func (d *Dispatcher) stranded(left []*retry) bool {
 	for _, r := range left {
 		if r.read == nil || r.placed || !d.tied(r) || !d.inVain(r) {

@@ -21,9 +21,9 @@ func upToDate(t *testing.T, job orrery.Job, members ...string) *desk {
 	return k
 }
 
-// A part of an execution that only one member may run, which does not return, holds up neither the next
-// execution nor the end of this one.
-func TestAMemberThatIsGoneForGoodHoldsUpNoJob(t *testing.T) {
+// A slot that is pinned to a member that never returns blocks neither the next execution nor the end
+// of this one.
+func TestAPermanentlyLostMemberBlocksNoJob(t *testing.T) {
 	everywhere := orrery.Job{Targets: orrery.TargetsAll, Overlap: orrery.OverlapSkip, Retry: orrery.Retry{Max: 1}}
 	k := upToDate(t, everywhere, "m1", "m2")
 	id := k.trigger()
@@ -67,7 +67,7 @@ func TestAPartWaitsForItsMemberAsLongAsABackoffMayLast(t *testing.T) {
 	}
 }
 
-// What does not suit the job any more is like one that is not there.
+// A member that no longer suits the job counts as absent.
 func TestARetryOnTheSameMemberDoesNotWaitForOneThatNoLongerSuits(t *testing.T) {
 	k := newDesk(t, "m1", "m2")
 	for i := range k.roster {
@@ -88,7 +88,7 @@ func TestARetryOnTheSameMemberDoesNotWaitForOneThatNoLongerSuits(t *testing.T) {
 	k.wantSlot(id, 0, orrery.StateRunning, 2, other)
 }
 
-// TestARetryWaitsForItsTurnOnAFullMember, as executions on all members do there.
+// A retry queues on a full member, like executions that target all members.
 func TestARetryWaitsForItsTurnOnAFullMember(t *testing.T) {
 	k := working(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1}}, "m1")
 	id := k.trigger()

@@ -21,30 +21,33 @@ type member struct {
 	incarnation uint64        // latest one heard
 	session     uint64        // 0: none
 	confirmed   bool          // it has used the session, so it received our messages
-	hears       time.Duration // when it last did, as far as it has told
+	hears       time.Duration // when it last received a grant, according to its heartbeats
 	seq         uint64        // of the latest heartbeat
 	heardAt     time.Duration // time of the last heartbeat
-	deadline    time.Duration // it is not silent before that: no lease lasts longer
+	deadline    time.Duration // no lease lasts longer; after that it counts as silent
+
+	refused   bool          // it has refused an attempt
+	refusedAt time.Duration // by Boot; when it last did
 
 	asked, next renewal // heartbeats that wait for the current quorum check, and for the next one
 
-	room      int // in all; 0: no limit
+	room      int // 0: no limit
 	executors []string
 	offers    uint32 // version of Apply, for servers
 	clock     memberClock
 
-	start     string // of its machine; "": it does not say
-	noted     string // the start recorded in the state
-	forgotten bool   // it has left, and the state has no start of it
+	start     string // its machine's boot id; "": not reported
+	noted     string // the boot id recorded in the state
+	forgotten bool   // it has left, and the state has no boot id for it
 
 	inventory []*orrerypb.HeldAttempt
 	untold    bool // its inventory waits until the state has been read
 
 	attempts map[orrery.Fence]*attempt
 	unsent   []orrery.Fence // ascending; may include attempts that are gone
-	taken    int            // room of all attempts
-	busy     int            // by those that were sent or are held
-	reserved int            // by pending proposals
+	taken    int            // cost of all its attempts
+	busy     int            // cost of those that were sent or are held
+	reserved int            // cost reserved by pending proposals
 }
 
 // SessionOpened and SessionClosed are emitted by the leader when a member requests its session,
@@ -72,7 +75,7 @@ type renewal struct {
 // arrived before it began.
 type checks struct {
 	begun   uint64 // number of the latest one
-	waiting bool   // for its answer
+	waiting bool   // its answer is pending
 	since   time.Duration
 }
 
@@ -114,15 +117,15 @@ func (d *Dispatcher) rosterRead(m RosterRead) {
 	d.advance()
 }
 
-// memberChanged handles news from the Roster. Sessions, not gossip, determine who is alive;
-// gossip provides tags, and reports who left for good.
+// memberChanged handles an update from the Roster. Sessions, not gossip, determine which members
+// are alive; gossip provides tags, and reports members that left.
 func (d *Dispatcher) memberChanged(about Member) {
 	m := d.member(about.Name)
 	m.known, m.roster = true, about
 	d.roomier = true
 }
 
-// announce tells members without a session who leads.
+// announce announces this leader to members without a session.
 func (d *Dispatcher) announce() {
 	for _, m := range d.membersByName() {
 		if m.known && m.session == 0 && m.roster.Status != MemberLeft {
@@ -131,8 +134,8 @@ func (d *Dispatcher) announce() {
 	}
 }
 
-// greet tells a member who leads as soon as it appears or reappears. It gets no work until it
-// opens a session, and a new leader places nothing before that.
+// greet announces this leader to a member as soon as it appears or reappears. It gets no work until
+// it opens a session, and a new leader places nothing before that.
 func (d *Dispatcher) greet(about Member) {
 	m := d.members[about.Name]
 	if about.Status == MemberAlive && (m.session == 0 || m.incarnation < about.Incarnation) {
@@ -140,14 +143,14 @@ func (d *Dispatcher) greet(about Member) {
 	}
 }
 
-// introduce tells a member who leads. If the message is lost, the next tick repeats it;
-// duplicates are harmless.
+// introduce sends LeaderKnown to a member. If it is lost, the next tick repeats it; duplicates are
+// harmless.
 func (d *Dispatcher) introduce(member string) {
 	d.env.Send(memberAddress(d.env, member, RosterName), &orrerypb.LeaderKnown{Term: d.term, Leader: d.env.Self()})
 }
 
 // staleHeartbeat reports whether a heartbeat is for another leadership or older than the last
-// one, and tells the sender about the current leadership if necessary.
+// one, and corrects the sender's view of the leadership if necessary.
 func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 	switch {
 	case h.GetMember() == "":
@@ -219,15 +222,15 @@ func (d *Dispatcher) open(m *member, h *orrerypb.Heartbeat) {
 	}
 }
 
-// sinceGranted returns how old the latest grant that a member received is, by its own clock.
+// sinceGranted returns the age of the latest grant that a member received, by its own clock.
 func sinceGranted(h *orrerypb.Heartbeat) time.Duration {
 	if h.GetGrantedNs() == 0 {
-		return 0 // an older release, which does not say
+		return 0 // an older release does not report it
 	}
 	return time.Duration(h.GetSentNs() - h.GetGrantedNs())
 }
 
-// confirm: the member receives our messages, so it can be given attempts.
+// confirm records that the member receives our messages, so it can be given attempts.
 func (d *Dispatcher) confirm(m *member) {
 	if m.confirmed {
 		return
@@ -240,7 +243,7 @@ func (d *Dispatcher) confirm(m *member) {
 
 // deaf reports whether a member is heard but has not received our messages for lost_after,
 // while attempts wait for it. It then counts as silent and gets no lease, so these attempts can
-// be given up before they ever start.
+// be declared lost before they ever start.
 func (d *Dispatcher) deaf(m *member) bool {
 	if d.env.Boot()-m.hears < d.lostAfter() {
 		return false
@@ -361,8 +364,8 @@ func (d *Dispatcher) floor(m *member) orrery.Fence {
 	return floor
 }
 
-// judge closes the sessions of members that were silent for lost_after, and gives up their
-// attempts. By its own clock, such a member has already stopped what must not run twice.
+// judge closes the sessions of members that were silent for lost_after, and declares their attempts
+// lost. By its own clock, such a member has already stopped everything that must not run twice.
 func (d *Dispatcher) judge() {
 	now := d.env.Boot()
 	for _, m := range d.membersByName() {
@@ -379,9 +382,9 @@ func (d *Dispatcher) judge() {
 	}
 }
 
-// silence ends a session. If the member is heard but deaf, only attempts it never started are
-// given up: the others continue, and their results arrive. Jobs that wait for their member do so
-// until it leaves, which ends its processes.
+// silence ends a session. If the member is heard but deaf, only attempts that it never started are
+// lost: the others continue, and their results arrive. Jobs with OnLostWait wait until the member
+// leaves, which ends its processes.
 func (d *Dispatcher) silence(m *member, heard bool) {
 	reason, left := orrery.ReasonSilent, m.roster.Status == MemberLeft
 	if left {
@@ -442,11 +445,11 @@ func (raiseProposed) settle(d *Dispatcher, p Proposed) {
 	}
 }
 
-// What follows runs jobs that are due when a machine starts, once per start, on that member.
-// Members report an id of their machine's start; the state records those already handled.
+// Boot jobs run once per boot of a machine, on that member. Members report their machine's boot id;
+// the state records the ids already handled.
 
-// lookForStarts queries the state about all members whose start may not be recorded yet, until
-// it is. Members are included once gossip has reported their tags.
+// lookForStarts queries the state about all members whose boot id may not be recorded yet, until it
+// is. Members are included once gossip has reported their tags.
 func (d *Dispatcher) lookForStarts() {
 	if d.phase != dispatcherPlacing || d.starts != 0 || d.env.Knob(KnobIgnoreStarts) {
 		return
@@ -488,7 +491,7 @@ func (d *Dispatcher) startsRead(m StartsRead) {
 	}
 }
 
-// dueOnBoot returns the jobs that are due at a machine's start now.
+// dueOnBoot returns the boot jobs that are currently in force.
 func (d *Dispatcher) dueOnBoot(jobs []*store.Definition) []*store.Definition {
 	return slices.DeleteFunc(jobs, func(def *store.Definition) bool {
 		return def.Schedule == nil || !def.Schedule.OnBoot() || !d.inForce(&def.Job)
@@ -512,7 +515,7 @@ func (d *Dispatcher) inForce(job *orrery.Job) bool {
 	return !now.Before(job.StartsAt) && (job.ExpiresAt.IsZero() || now.Before(job.ExpiresAt))
 }
 
-// noteStart records a start and runs the jobs that are due.
+// noteStart records a boot id and runs the jobs that are due.
 func (d *Dispatcher) noteStart(m *member, start string, jobs []*orrerypb.JobBase) {
 	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start, Jobs: jobs}
 	d.propose(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Boot{Boot: boot}}}}, startProposed{m, start})

@@ -48,8 +48,8 @@ func TestALeaderMakesItselfKnownUntilASessionIsOpen(t *testing.T) {
 	}
 }
 
-// A member that is there, or there again, need not wait for the next tick to hear who leads.
-func TestALeaderMakesItselfKnownToWhoeverComes(t *testing.T) {
+// A member that appears or reappears learns of the leader before the next tick.
+func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 	k := newDesk(t, "m1")
 	k.lead()
 	k.open("m1")
@@ -126,7 +126,7 @@ func TestAQuorumCheckThatIsNeverAnsweredIsBegunAgain(t *testing.T) {
 	}
 }
 
-func TestACheckSlowerThanTheHeartbeatsGrantsAllTheSame(t *testing.T) {
+func TestASlowQuorumCheckStillGrants(t *testing.T) {
 	k := newDesk(t, "m1")
 	k.lead()
 	k.slow = true
@@ -183,7 +183,7 @@ func TestANewLeaderCountsTheWholeOfLostAfterFromItsBarrier(t *testing.T) {
 	k.wantLost(id, orrery.ReasonSilent)
 }
 
-func TestALeaderThatWasPausedItselfJudgesNobodyAtOnce(t *testing.T) {
+func TestAPausedLeaderSkipsOneSilenceCheck(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
@@ -196,7 +196,7 @@ func TestALeaderThatWasPausedItselfJudgesNobodyAtOnce(t *testing.T) {
 	k.wantLost(id, "")
 }
 
-func TestTheJobSaysWhatFollowsASilence(t *testing.T) {
+func TestOnLostDecidesAfterASilence(t *testing.T) {
 	for name, tt := range map[string]struct {
 		onLost orrery.OnLost
 		state  orrery.State
@@ -215,7 +215,7 @@ func TestTheJobSaysWhatFollowsASilence(t *testing.T) {
 	}
 }
 
-func TestWhatWaitsForAMemberEndsWhenThatLeaves(t *testing.T) {
+func TestOnLostWaitEndsWhenTheMemberLeaves(t *testing.T) {
 	k := working(t, orrery.Job{OnLost: orrery.OnLostWait}, "m1")
 	id := k.trigger()
 	k.starts("m1", k.theRun("m1"))
@@ -226,7 +226,7 @@ func TestWhatWaitsForAMemberEndsWhenThatLeaves(t *testing.T) {
 	k.wantLost(id, orrery.ReasonShutdown)
 }
 
-func TestOnlyWhatCouldStartAgainIsLeased(t *testing.T) {
+func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 	retry := orrery.Retry{Max: 1}
 	for name, tt := range map[string]struct {
 		job                    orrery.Job
@@ -250,7 +250,7 @@ func TestOnlyWhatCouldStartAgainIsLeased(t *testing.T) {
 	}
 }
 
-func TestAnEditThatMakesARunningAttemptRestartableIsToldAgainAndAgain(t *testing.T) {
+func TestUpdateAttemptIsRepeated(t *testing.T) {
 	for name, takeover := range map[string]bool{"by the leader that saw it": false, "by the next": true} {
 		t.Run(name, func(t *testing.T) {
 			k := working(t, orrery.Job{}, "m1")
@@ -360,7 +360,7 @@ func TestWhenAllMembersHaveASessionNothingIsWaitedFor(t *testing.T) {
 	}
 }
 
-func TestTheSessionOfTheLeaderBeforeIsNotWaitedFor(t *testing.T) {
+func TestThePreviousLeadersSessionIsNotAwaited(t *testing.T) {
 	k := newDesk(t, "m1", "m2")
 	k.led = "m2" // killed, and the gossip calls it alive
 	k.put(orrery.Job{})
@@ -399,7 +399,7 @@ func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
 	}
 }
 
-func TestTheFloorStopsAtWhatTheMemberHasNotToldOf(t *testing.T) {
+func TestTheFloorStopsAtUnconfirmedAttempts(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.trigger()
@@ -424,7 +424,7 @@ func TestTheFloorStopsAtWhatTheMemberHasNotToldOf(t *testing.T) {
 	}
 }
 
-func TestAMemberThatDoesNotHearIsAsGoodAsSilent(t *testing.T) {
+func TestADeafMemberCountsAsSilent(t *testing.T) {
 	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	heard, unheard := k.trigger(), k.trigger()
 	k.starts("m1", k.runs("m1")[0])
@@ -484,7 +484,7 @@ func TestSilenceIsNoShorterThanTheLeaseHoweverLateItWasGranted(t *testing.T) {
 	k.wantLost(id, "")
 }
 
-func TestTheHeartbeatOfTheAgentBeforeIsNotGrantedToTheNext(t *testing.T) {
+func TestAHeartbeatIsNotGrantedToTheNextIncarnation(t *testing.T) {
 	k := newDesk(t, "m1")
 	k.lead()
 	k.slow = true
@@ -609,8 +609,7 @@ func TestTheVersionOfApplyIsRaisedWhenEveryServerOffersIt(t *testing.T) {
 	}
 }
 
-// started is a desk in version 3 with a job of @reboot for role web, which m1 has, and
-// machines that say which start it is.
+// started is a desk with a @reboot job for role web, which m1 has, and members that report boot ids.
 func started(t *testing.T) *desk {
 	k := newDesk(t, "m1", "m2")
 	k.roster[0].Tags, k.roster[1].Tags = map[string]string{"role": "web"}, map[string]string{"role": "db"}

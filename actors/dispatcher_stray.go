@@ -10,14 +10,11 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file handles strays, which are attempts that a member runs although the state has given
-// them up, and edits that change whether the lease ends a running attempt.
-
-// stray is an attempt that a member runs although the state has given it up.
+// stray is an attempt that a member runs although the state has declared it lost.
 type stray struct {
 	member *member
 	ref    *orrerypb.AttemptRef
-	judged bool // it should be ended
+	judged bool // it must be cancelled
 }
 
 func (d *Dispatcher) addStray(m *member, ref *orrerypb.AttemptRef) {
@@ -31,7 +28,7 @@ func (d *Dispatcher) forgetStrays(m *member) {
 	maps.DeleteFunc(d.strays, func(_ orrery.Fence, s stray) bool { return s.member == m })
 }
 
-// cancelStrays tells a member to end the strays that should be.
+// cancelStrays sends CancelAttempt for a member's strays that must end.
 func (d *Dispatcher) cancelStrays(m *member) {
 	for _, fence := range sortedFences(d.strays) {
 		if s := d.strays[fence]; s.member == m && s.judged {
@@ -94,7 +91,7 @@ func (d *Dispatcher) configSet() {
 	d.readEdited()
 }
 
-// jobEdited: a new version may allow what the running one did not.
+// jobEdited rereads a running job, whose new version may allow an overlap that the old one did not.
 func (d *Dispatcher) jobEdited(name string, uid orrery.UID) {
 	if d.running[uid] > 0 {
 		d.edits.jobs[name] = true
@@ -128,7 +125,7 @@ func (d *Dispatcher) jobRead(m JobRead) {
 	d.readEdited()
 }
 
-// applyEdit tells the members whose attempts became restartable, or no longer are.
+// applyEdit notifies the members whose attempts became restartable, or no longer are.
 func (d *Dispatcher) applyEdit(def *store.Definition) {
 	for _, fence := range sortedFences(d.attempts) {
 		a := d.attempts[fence]

@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestAnythingLateOrDoubledChangesNothing(t *testing.T) {
+func TestLateOrDuplicateMessagesChangeNothing(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.trigger()
 	k.passing(2*time.Second, "m1")
@@ -64,9 +64,9 @@ func (k *desk) heartbeatWithSlots(name string, slots uint32) *orrerypb.Heartbeat
 	return h
 }
 
-// An order hands on all that an attempt is told, what its parents left it too. A field that is new is to
-// be given a value here.
-func TestAnOrderLeavesNothingOut(t *testing.T) {
+// RunAttempt carries everything that an attempt needs, including its parents' output. A new field
+// must get a value here.
+func TestRunAttemptSetsEveryField(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.forget()
 	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}

@@ -1,14 +1,14 @@
-// Package actors implements a member's decisions: one actor per file, each a plain struct that
-// handles one message at a time. Its only access to the world is its Env and the ports it was
-// given.
+// Package actors implements a member's decisions. Each actor is a plain struct that handles one
+// message at a time, in files named after it. Its only access to the world is its Env and the
+// ports it was given.
 //
 // On the leader, the Scheduler, Dispatcher, Chain, Janitor and Notifier derive commands from
 // the state; the Proposer submits them to the log; the Store applies committed entries and
 // reports events. On every member, the Gateway serves clients, the Executor runs processes, and
 // the Roster follows gossip.
 //
-// The leader's actors hold no truth: they discard their knowledge on LeadershipLost, and derive
-// it from the state again on LeadershipGained. Nothing acts on uncommitted data.
+// The leader's actors keep only derived state: they discard it on LeadershipLost, and rebuild it
+// from the replicated state on LeadershipGained. Nothing acts on uncommitted data.
 //
 // The package starts no goroutines, reads no clocks, opens no files and sends only through Env:
 // the same actors run in the simulator and over real networks. Only props.go depends on the
@@ -26,7 +26,7 @@ func unexpected(actor string, msg any) {
 	panic(fmt.Sprintf("actors: %s was sent %T", actor, msg))
 }
 
-// Address identifies an actor of a member. An empty Member means the own one.
+// Address identifies an actor of a member. An empty Member means this member.
 type Address struct {
 	Member string
 	Actor  string
@@ -48,7 +48,7 @@ const (
 )
 
 // Env is an actor's interface to the world. All effects go through it, and only during Receive.
-// The tests of package envtest hold what follows.
+// Package envtest tests this contract.
 //
 // Messages within a member are delivered once, in the order of their sender, until the agent
 // ends. Those between members may be lost, delayed, duplicated or reordered without notice to
@@ -58,7 +58,7 @@ type Env interface {
 	Self() string
 	Incarnation() uint64
 
-	// Now returns the member's wall clock, and nothing of any other. It may be wrong, jump or
+	// Now returns the member's wall clock, without a monotonic reading. It may be wrong, jump or
 	// stand still: use it only for stamps and to compare clocks.
 	Now() time.Time
 

@@ -23,11 +23,11 @@ type fakeEnv struct {
 	incarnation uint64
 	wall        time.Time
 	boot        time.Duration
-	actor       Actor // who gets what give and pass deliver
+	actor       Actor // receives what give and pass deliver
 
 	sent    []sentMessage // since the last taken
 	emitted []any         // since the last takenEvents; without probes
-	probes  map[Probe]int // how often the actor came by
+	probes  map[Probe]int // how often each was emitted
 	armed   []*fakeTimer  // neither stopped nor fired, in the order of arming
 	spent   []*fakeTimer  // the latest of those that were stopped or fired
 	knobs   map[string]bool
@@ -82,10 +82,10 @@ func (e *fakeEnv) Knob(name string) bool {
 	return e.knobs[name]
 }
 
-// Send records the message. What goes to another member must be able to travel.
+// Send records the message. Messages for other members must be protobuf messages.
 func (e *fakeEnv) Send(to Address, msg any) {
 	if _, travels := msg.(proto.Message); to.Member != "" && to.Member != e.self && !travels {
-		panic(fmt.Sprintf("%T was sent to %v, and is no wire message", msg, to))
+		panic(fmt.Sprintf("%T was sent to %v, but is not a wire message", msg, to))
 	}
 	s := sentMessage{to, msg}
 	if e.onSend != nil {
@@ -147,8 +147,7 @@ func (e *fakeEnv) fire(t *fakeTimer) {
 	e.give(t.msg)
 }
 
-// nextTimer is the armed timer that comes first, of equals the one armed first; nil:
-// there is none.
+// nextTimer returns the next armed timer, the oldest among equals, or nil.
 func (e *fakeEnv) nextTimer() *fakeTimer {
 	var next *fakeTimer
 	for _, t := range e.armed {
@@ -173,7 +172,7 @@ func (e *fakeEnv) takenEvents() []any {
 	return emitted
 }
 
-// reboot is the agent starting again: another incarnation, no timers, the clocks go on.
+// reboot restarts the agent: a new incarnation without timers. The clocks continue.
 func (e *fakeEnv) reboot() {
 	e.incarnation++
 	e.armed, e.spent, e.sent = nil, nil, nil

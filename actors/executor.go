@@ -21,7 +21,7 @@ type AttemptBegun struct {
 	Job     string
 }
 
-// AttemptEnded is emitted when a process has ended, before anyone is notified.
+// AttemptEnded is emitted when a process has ended, before the leader is notified.
 type AttemptEnded struct {
 	Attempt orrery.AttemptID
 	Fence   orrery.Fence
@@ -36,7 +36,7 @@ type Drain struct {
 	Undo bool // accept attempts again
 }
 
-// Drained is emitted once per Drain, when a leader knows about it: the agent may stop without
+// Drained is emitted once per Drain, when a leader has acknowledged it: the agent may stop without
 // losing attempts.
 type Drained struct{}
 
@@ -49,15 +49,15 @@ var noExecutor = []string{""}
 
 // ExecutorBoot is the initial information for an Executor.
 type ExecutorBoot struct {
-	Records      map[string][]byte // ignored: what the first release noted on its disk
+	Records      map[string][]byte // ignored: the first release's on-disk records
 	Processes    []ProcessFound    // from its supervisor
-	Former       []uint64          // incarnations before, of which Processes has all that began and was not forgotten
-	Slots        int               // attempts at once; 0: no limit
+	Former       []uint64          // earlier incarnations for which Processes lists every started, unforgotten process
+	Slots        int               // concurrent attempts; 0: no limit
 	Executors    []string          // offered until an Offer; nil: all
 	Server       bool
-	ApplyVersion uint32 // that a server offers
+	ApplyVersion uint32 // the newest version of Apply that a server supports
 	Drains       bool   // start as after a Drain
-	Start        string // names this start of the machine, as no other does; "": nobody can tell
+	Start        string // the machine's boot id, unique per boot; "": unknown
 }
 
 // overload is how many times its slots an Executor accepts before it refuses. The Dispatcher
@@ -65,8 +65,8 @@ type ExecutorBoot struct {
 // twice is a bug somewhere, which the machine must survive.
 const overload = 2
 
-// soon is the factor by which a member retries sooner than usual if it asked for a session
-// before the leader had taken over: its attempts would wait for it.
+// soon is the factor by which a member retries faster if it asked for a session before the leader
+// had taken over: its attempts are waiting for that session.
 const soon = 10
 
 // Executor keeps a member's session with the leader, and runs the attempts assigned to the
@@ -74,23 +74,23 @@ const soon = 10
 //
 // The session:
 //
-//	apart ──HeartbeatGranted──▶ leased ──lease over, newer leader──▶ apart
+//	unleased ──HeartbeatGranted──▶ leased ──lease over, newer leader──▶ unleased
 //
-// While apart, every heartbeat requests a session and lists all held attempts. While leased,
+// While unleased, every heartbeat requests a session and lists all held attempts. While leased,
 // attempts may start. Results are sent in both, until acknowledged.
 //
 // An attempt, by its fence:
 //
 //	unknown ──RunAttempt──▶ running ──ProcessEnded──▶ ended ──AttemptDoneAck──▶ acked
 //	   │
-//	   └──CancelAttempt, not able──▶ barred
+//	   └──CancelAttempt, refused──▶ barred
 //
 // Barred and acked fences are remembered until the leader's floor has passed them, so a late
 // copy of a RunAttempt never starts one again.
 //
-// Nothing of this is on the member's disk. What was passed to the Supervisor is found there by
-// the next agent, with its result, or died with the machine. What was not never starts: the
-// next agent has another incarnation, and refuses what was assigned to this one.
+// None of this is on the member's disk. An attempt that was passed to the Supervisor is found
+// there by the next agent, with its result, or died with the machine. Any other never starts: the
+// next agent has another incarnation, and refuses attempts assigned to this one.
 type Executor struct {
 	env  Env
 	sup  Supervisor
@@ -107,7 +107,7 @@ type Executor struct {
 
 	clock    Clock         // the cluster's time
 	clockSet uint64        // see ClockSet.Index
-	off      time.Duration // the latest reported deviation of the own clock
+	off      time.Duration // the wall clock's offset, as last reported
 
 	beats    uint64 // number of the current timer
 	draining bool
@@ -123,7 +123,7 @@ type Executor struct {
 type held struct {
 	run    *orrerypb.RunAttempt // must not be modified
 	leased bool                 // the supervisor ends it when the lease expires
-	ending bool                 // the supervisor was told to end it
+	ending bool                 // End was called
 	ended  bool                 // its result is sent until acknowledged
 	told   bool                 // the result was sent at least once
 	result orrery.Result
@@ -238,7 +238,7 @@ func (x *Executor) overtaken(m *orrerypb.HeartbeatGranted) bool {
 	return true
 }
 
-// follow switches to a new leader and requests a session at once. The lease continues: the new
+// follow switches to a new leader and requests a session immediately. The lease continues: the new
 // leader waits the whole of lost_after, counted from after the last grant of the old one.
 func (x *Executor) follow(term uint64, leader string) {
 	x.term, x.leader = term, leader
@@ -309,7 +309,7 @@ func (x *Executor) inventory() []*orrerypb.HeldAttempt {
 }
 
 // granted accepts a lease. Of several grants, the one for the latest heartbeat counts, in any
-// order of arrival. A new session is confirmed at once: until then, the leader does not know
+// order of arrival. A new session is confirmed immediately: until then, the leader does not know
 // that it is heard, and places nothing here.
 func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
 	opened := !x.leaseRuns()
@@ -339,7 +339,7 @@ func (x *Executor) raiseFloor(floor orrery.Fence) {
 	}
 }
 
-// leaseClock returns the clock for leases, which nobody can set back.
+// leaseClock returns the clock for leases, which cannot be set back.
 func (x *Executor) leaseClock() time.Duration {
 	if x.env.Knob(KnobLeaseByWallClock) {
 		return time.Duration(wire.Nanos(x.env.Now()))
@@ -347,7 +347,7 @@ func (x *Executor) leaseClock() time.Duration {
 	return x.env.Boot()
 }
 
-// tellLease tells the supervisor when the lease ends, by its own clock.
+// tellLease passes the end of the lease to the supervisor, by the boot-time clock.
 func (x *Executor) tellLease() {
 	until := x.until + x.env.Boot() - x.leaseClock()
 	if x.env.Knob(KnobIgnoreLease) {
@@ -364,7 +364,7 @@ func (x *Executor) mayStart(m *orrerypb.RunAttempt) bool {
 	return m.GetTerm() == x.term && m.GetSession() == x.session && (x.leaseRuns() || x.env.Knob(KnobIgnoreLease))
 }
 
-// tell sends a message to the leader's Dispatcher. Without a leader it is lost; important
+// tell sends a message to the leader's Dispatcher. Without a leader it is dropped; important
 // messages are repeated.
 func (x *Executor) tell(msg any) {
 	if x.leader != "" {
@@ -392,9 +392,8 @@ type ClockCompared struct {
 // comparedFrom is the smallest change that is reported: more than a message usually takes.
 const comparedFrom = 250 * time.Millisecond
 
-// hearTime takes over the cluster's time from a grant. It may be late by the time that the
-// grant has travelled, which is less than that since the heartbeat. So a slow grant only counts
-// if there was no other.
+// hearTime adopts the cluster's time from a grant. It is late by the grant's delay, which is less
+// than the round trip since the heartbeat. So a slow grant only counts if there was no other.
 func (x *Executor) hearTime(m *orrerypb.HeartbeatGranted) {
 	took := x.leaseClock() - time.Duration(m.GetSentNs())
 	if m.GetTimeNs() == 0 || took > comparedFrom && x.clock.Known() && x.clockSet == m.GetClockSet() {

@@ -63,8 +63,8 @@ func (x *Executor) isOver(fence orrery.Fence) bool {
 	return remembered || fence < x.floor
 }
 
-// answerOver says that a fence is over. If it is not barred, the state has known how it ended,
-// and the leader only waits for it if an older state was restored since.
+// answerOver replies that a fence is over. Unless it is barred, the state once had its result, so
+// the leader only asks for it after an older state was restored.
 func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 	x.env.Emit(ProbeFenceOver)
 	if how, remembered := x.over[orrery.Fence(ref.GetFence())]; remembered && how == barred {
@@ -74,7 +74,7 @@ func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 	}
 }
 
-// able reports whether the member can take another attempt of a kind.
+// able reports whether the member can accept another attempt for an executor.
 func (x *Executor) able(executor string) bool {
 	if x.boot.Executors != nil && !slices.Contains(x.boot.Executors, executor) {
 		return false
@@ -136,8 +136,8 @@ func (x *Executor) refuse(ref *orrerypb.AttemptRef, reason orrery.Reason) {
 	})
 }
 
-// updateAttempt: an edit changed whether another start could happen elsewhere. The leader
-// repeats it while the attempt runs, so an unknown attempt can be ignored.
+// updateAttempt records whether another start could happen elsewhere, after an edit. The leader
+// repeats the message while the attempt runs, so an unknown attempt can be ignored.
 func (x *Executor) updateAttempt(m *orrerypb.UpdateAttempt) {
 	_, fence := wire.ToAttempt(m.GetAttempt())
 	h := x.attempts[fence]
@@ -150,8 +150,8 @@ func (x *Executor) updateAttempt(m *orrerypb.UpdateAttempt) {
 	}
 }
 
-// processStarted only matters for a start that the previous agent had requested and that had
-// not happened yet when this one looked: it has been declared over since.
+// processStarted only matters for a start that the previous agent requested and that was still
+// pending when this one booted: the attempt has since been declared over.
 func (x *Executor) processStarted(fence orrery.Fence) {
 	if h := x.attempts[fence]; h == nil || h.ended {
 		x.sup.End(fence, orrery.ReasonRestarted)
@@ -173,7 +173,7 @@ func (x *Executor) processEnded(m ProcessEnded) {
 	x.tellDone(h)
 }
 
-// acknowledged: the result is in the state. Only the fence is remembered.
+// acknowledged forgets a result that is in the state. Only the fence is remembered.
 func (x *Executor) acknowledged(fence orrery.Fence) {
 	if h := x.attempts[fence]; h != nil && h.ended {
 		x.forget(fence)

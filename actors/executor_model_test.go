@@ -14,10 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// post is a member's Executor between leaders that say what leaders may say, on a
-// network and a machine that do what those may do. What happens next is drawn.
-// It judges by what the processes did and what was on the wire, not by what the
-// Executor believes.
+// post is a member's Executor with random leaders, network and machine, each doing anything that
+// its contract allows. It judges by what the processes did and what was on the wire, not by the
+// Executor's state.
 type post struct {
 	draw func(n int) int // 0 to n-1
 	env  *fakeEnv
@@ -89,7 +88,7 @@ func (p *post) began(f *fakeProcess) {
 	}
 }
 
-// wire judges what the Executor says, and lets the leader hear of it or not.
+// wire checks a message of the Executor, and delivers or drops it.
 func (p *post) wire(msg any) {
 	switch m := msg.(type) {
 	case *orrerypb.Heartbeat:
@@ -111,12 +110,12 @@ func (p *post) wire(msg any) {
 	}
 }
 
-// told judges a result: it is what the process did, or that it never was one.
+// checkResult checks that a result matches what the process did, or that no process ever ran.
 func (p *post) told(m *orrerypb.AttemptDone) {
 	fence := m.GetAttempt().GetFence()
 	truth, ended := p.truth[fence]
 	if p.pending[fence] {
-		return // the state has it: a note that outlived its deletion is told for nothing
+		return // the state has it: repeating it is harmless
 	}
 	if !ended {
 		if m.GetResult().GetReason() != string(orrery.ReasonRestarted) {
@@ -135,7 +134,7 @@ func (p *post) told(m *orrerypb.AttemptDone) {
 	}
 }
 
-// step does one thing that may happen.
+// step takes one random step.
 func (p *post) step() {
 	switch p.draw(14) {
 	case 0:
@@ -287,7 +286,7 @@ func (p *post) answer() {
 	}
 }
 
-// die ends the agent, the machine, or all that it ever wrote; and it is born again.
+// die ends the agent, the machine, or also its disk, and starts the agent again.
 func (p *post) die() {
 	switch p.draw(5) {
 	case 0:
@@ -307,8 +306,8 @@ func (p *post) die() {
 	p.birth()
 }
 
-// calm is what must hold when at last everything is delivered: each process that ended
-// has its result told at every heartbeat, until it was acknowledged and never more.
+// calm checks the state after everything is delivered: each ended process has its result sent with
+// every heartbeat until it is acknowledged, and never afterwards.
 func (p *post) calm() {
 	p.bag = nil
 	p.term++
@@ -361,7 +360,7 @@ func TestNoNetworkMakesAnExecutorStartTwiceOrLoseAResult(t *testing.T) {
 	})
 }
 
-// The draws of rapid lean to the small; these do not.
+// rapid's draws are biased toward small values; these are uniform.
 func TestNoMachineMakesAnExecutorStartTwiceOrLoseAResult(t *testing.T) {
 	for seed := range uint64(500) {
 		if err := newPost(seeded(seed)).play(600); err != nil {

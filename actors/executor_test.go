@@ -29,14 +29,14 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-// start is the birth of an agent.
+// start starts an agent.
 func (b *bench) start(boot ExecutorBoot) {
 	b.x = NewExecutor(b.fakeEnv, nil, b.sup, boot)
 	b.actor = b.x
 	b.give(Start{})
 }
 
-// again is the agent's death and next birth, with what it left.
+// again restarts the agent, keeping its supervisor.
 func (b *bench) again() {
 	b.sup.crash()
 	b.reboot()
@@ -210,7 +210,7 @@ func TestGrantsThatAreNotForThisAgentAndLeaderChangeNothing(t *testing.T) {
 	}
 }
 
-func TestAnAttemptStartsOnceHoweverOftenItIsTold(t *testing.T) {
+func TestAnAttemptStartsOnceHoweverOftenItIsSent(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.give(runOf(1), runOf(1))
@@ -227,9 +227,8 @@ func TestAnAttemptStartsOnceHoweverOftenItIsTold(t *testing.T) {
 	b.wantBegun(1)
 }
 
-// A leader whose state is older than the end of an attempt is told that nobody runs it: a snapshot was
-// restored since.
-func TestALeaderIsToldThatAnAttemptIsOver(t *testing.T) {
+// A leader whose state predates the end of an attempt, after a restore, learns that it does not run.
+func TestAFenceThatIsOverIsRefused(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.run(1)
@@ -289,7 +288,7 @@ func TestWithoutAnOpenSessionNothingStarts(t *testing.T) {
 	}
 }
 
-func TestAnAcknowledgementOfWhatWasNotToldIsNone(t *testing.T) {
+func TestAnAckWithoutAResultIsIgnored(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.run(1)
@@ -347,7 +346,7 @@ func TestACancelEndsTheProcessOnceAndForItsReason(t *testing.T) {
 	b.want(b.taken(), doneOf(1, 1, orrery.Result{Reason: orrery.ReasonUser}))
 }
 
-func TestAResultIsToldUntilAcknowledged(t *testing.T) {
+func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.run(1)
@@ -372,7 +371,7 @@ func TestAResultIsToldUntilAcknowledged(t *testing.T) {
 	}
 }
 
-func TestANewLeaderIsToldEveryResultAtOnce(t *testing.T) {
+func TestANewLeaderGetsAllResultsImmediately(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.run(1)
@@ -454,7 +453,7 @@ func TestAnEditChangesWhetherTheLeaseEndsAProcess(t *testing.T) {
 	}
 }
 
-func TestALateOrDoubledBeatIsNone(t *testing.T) {
+func TestStaleHeartbeatTimersAreIgnored(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	for range 3 {
@@ -468,7 +467,7 @@ func TestALateOrDoubledBeatIsNone(t *testing.T) {
 	}
 }
 
-func TestAProcessOfTheAgentBeforeThatBeginsLateIsEnded(t *testing.T) {
+func TestALateProcessOfThePreviousAgentIsEnded(t *testing.T) {
 	b := newBench(t)
 	b.again()
 	b.lead(benchTerm)
@@ -486,7 +485,7 @@ func TestAnUnexpectedMessageIsABug(t *testing.T) {
 			t.Error("it was taken")
 		}
 	}()
-	b.give(Applied{}) // a word of another actor
+	b.give(Applied{}) // a message for another actor
 }
 
 // TestTheLeaderOfATermCanBeCorrected: the log may name the leader before for a new term.
@@ -529,7 +528,7 @@ func TestALeaderThatHasNotTakenOverIsSoonAskedAgain(t *testing.T) {
 	}
 }
 
-func TestAMemberThatDrainsOffersNothingAndCarriesOutWhatItHas(t *testing.T) {
+func TestADrainingMemberOffersNothingAndFinishesItsAttempts(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.give(Drain{})
@@ -584,7 +583,7 @@ func TestAMemberHasDrainedWhenTheLeaderKnows(t *testing.T) {
 	}
 }
 
-func TestAMemberThatDrainsNoLongerOffersAllAgain(t *testing.T) {
+func TestUndoingADrainOffersAllExecutors(t *testing.T) {
 	b := newBench(t)
 	b.lead(benchTerm)
 	b.give(Drain{})

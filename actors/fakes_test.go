@@ -29,7 +29,7 @@ type fakeProcess struct {
 	start    StartProcess
 	leased   bool
 	began    time.Duration
-	termAt   time.Duration // when it was told to end; 0: it was not
+	termAt   time.Duration // when End was called; 0: it was not
 	why      orrery.Reason
 	stubborn bool // it ignores TERM
 	ended    bool
@@ -116,8 +116,7 @@ func (s *fakeSupervisor) running() []*fakeProcess {
 	return running
 }
 
-// crash is the end of the agent: answers on their way to it are lost. An end is told
-// again to the next agent, as found.
+// crash ends the agent: pending answers are lost. The next agent finds ended processes at its boot.
 func (s *fakeSupervisor) crash() { s.answers = nil }
 
 // powerLoss ends every process, and nobody will know how. What had ended is kept.
@@ -130,7 +129,7 @@ func (s *fakeSupervisor) powerLoss() {
 	}
 }
 
-// found is what the next agent is born with.
+// found returns the processes that the next agent boots with.
 func (s *fakeSupervisor) found() []ProcessFound {
 	var all []ProcessFound
 	for _, fence := range slices.Sorted(maps.Keys(s.processes)) {
@@ -150,9 +149,9 @@ func attemptRef(fence uint64) *orrerypb.AttemptRef {
 	return wire.FromAttempt(orrery.AttemptID{Execution: orrery.ExecutionID(fence + 1000), Slot: 0, N: 1}, orrery.Fence(fence))
 }
 
-// verdict is what a world around actors says of the promises that it watches.
+// verdict records the first violated property of a test world.
 type verdict struct {
-	broken error // the first one that was; nil: all are kept
+	broken error // nil: all hold
 }
 
 func (v *verdict) breach(format string, args ...any) {

@@ -16,10 +16,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A field is two servers and three members on a network that loses, doubles, delays and
-// cuts. The servers lead in turns, and the one that was deposed does not know it for a
-// while. Everything is real but the log, the gossip and the processes. What
-// happens next is drawn; what the processes did is judged.
+// A field is two servers and three members on a network that loses, duplicates, delays and
+// partitions. The servers lead in turns, and a deposed one does not notice for a while. Everything
+// is real except the log, gossip and the processes. Steps are random; the processes are judged.
 //
 //	s1, s2:      store proposer scheduler dispatcher
 //	m1, m2, m3:  executor
@@ -129,7 +128,7 @@ func (f *field) spawn(member, name string, incarnation uint64, knobs []string, b
 	f.boxes = append(f.boxes, &mailbox{to: at, msgs: []any{Start{}}})
 }
 
-// birth starts the agent of a member, for the first time or again.
+// birth starts or restarts the agent of a member.
 func (f *field) birth(name string, knobs []string) {
 	m := f.member(name)
 	if m == nil {
@@ -244,7 +243,7 @@ func (f *field) ends(p *fakeProcess) {
 	}
 }
 
-// acknowledges judges an acknowledgement: the log has brought the result to somebody.
+// acknowledges checks an acknowledgement: some server must have applied the result.
 func (f *field) acknowledges(fence orrery.Fence) {
 	if a := f.record(fence); a == nil || a.GetResult() == nil {
 		f.breach("the result of fence %d was acknowledged and is not in the state", fence)
@@ -275,7 +274,7 @@ func executionsOf(s *fieldServer) []*orrerypb.ExecutionRecord {
 	}}).GetExecutions()
 }
 
-// step does one thing that may happen.
+// step takes one random step.
 func (f *field) step() {
 	switch n := f.draw(37); {
 	case n < 18:
@@ -424,7 +423,7 @@ func (f *field) knobs() []string {
 	return slices.Sorted(maps.Keys(f.actors[Address{"s1", StoreName}].knobs))
 }
 
-// elect makes a server the leader. Whoever led is not told yet.
+// elect makes a server the leader. The previous one does not notice yet.
 func (f *field) elect(i int) {
 	s := f.servers[i]
 	for s.delivered < len(f.log.entries) {
@@ -436,7 +435,7 @@ func (f *field) elect(i int) {
 	f.post(Address{s.name, StoreName}, store.LeadershipGained{Term: s.term})
 }
 
-// depose tells a server that its leadership is over.
+// depose notifies a server that its leadership is over.
 func (f *field) depose(s *fieldServer) {
 	if s.term != 0 {
 		f.post(Address{s.name, StoreName}, store.LeadershipLost{Term: s.term})
@@ -444,8 +443,7 @@ func (f *field) depose(s *fieldServer) {
 	}
 }
 
-// commit lets the log speak: to a server that has not heard of an entry, to one that is
-// deposed and does not know, to one that waits for an answer.
+// commit delivers the log's next message: an entry, a loss of leadership, or a pending answer.
 func (f *field) commit() {
 	s := f.servers[f.draw(2)]
 	switch n := f.draw(8); {
@@ -559,8 +557,7 @@ func (l *serverLog) Propose(seq, term uint64, entry []byte) {
 	}
 }
 
-// judge looks at what a leader has decided: it places attempts only where it granted a
-// lease.
+// checkEntry checks that a leader places attempts only on members that it granted a lease.
 func (l *serverLog) judge(term uint64, entry *orrerypb.Entry) {
 	var places []*orrerypb.Place
 	for _, c := range entry.GetCommands() {
@@ -597,8 +594,8 @@ func (l *serverLog) Applied(uint64)                             {}
 func (l *serverLog) SnapshotChunk(uint64, uint64, []byte, bool) {}
 func (l *serverLog) Restored(uint64, error)                     {}
 
-// calm is what must hold some time after the last fault: every execution is closed,
-// every result is in the state as it was, nobody remembers an attempt.
+// calm checks the state some time after the last fault: every execution is closed, every result is
+// in the state unchanged, and no member holds an attempt.
 func (f *field) calm() {
 	f.cooled = true
 	clear(f.cut)
@@ -623,7 +620,7 @@ func (f *field) calm() {
 
 func (f *field) quiet() bool { return f.unrest() == "" }
 
-// unrest says what is left to be done.
+// unrest describes what is still pending.
 func (f *field) unrest() string {
 	s := f.servers[f.log.leader]
 	for _, x := range executionsOf(s) {
@@ -701,8 +698,8 @@ func TestEveryRuleOfTheDispatcherThatIsBrokenIsNoticed(t *testing.T) {
 	}
 }
 
-// A member that hears the deposed leader and not the new one must lose its lease: or it
-// runs on while the new one gives its attempt up and starts another.
+// A member that hears only the deposed leader must lose its lease. Otherwise it keeps running while
+// the new leader declares its attempt lost and starts another.
 func TestADeposedLeaderCannotKeepALeaseAlive(t *testing.T) {
 	for name, tt := range map[string]struct {
 		knobs  []string

@@ -72,8 +72,8 @@ type (
 //	         ┌──▶ parked (no leader) ──LeaderHeard, a while──▶ routing
 //	         ├──▶ sent to a member ────ClientReply─────────▶ answered
 //	routing ─┼──▶ reading the state ───ReadDone────────────▶ answered
-//	         ├──▶ verifying the lead ──Verified──▶ reading
-//	         └──▶ in line ──▶ reading the job ──▶ proposing ──Proposed─▶ answered
+//	         ├──▶ quorum check ────────Verified──▶ reading
+//	         └──▶ queued ───▶ reading the job ──▶ proposing ──Proposed─▶ answered
 //
 // At the deadline, the answer is Unknown for a write that was sent or proposed, and Unavailable
 // for one that certainly did not happen.
@@ -168,7 +168,7 @@ func (g *Gateway) arrived(m *orrerypb.ClientRequest) {
 	g.admit(from, m.GetRequest(), time.Duration(max(0, m.GetAgeNs())))
 }
 
-// admit accepts a request, or refuses it at once.
+// admit accepts a request, or refuses it immediately.
 func (g *Gateway) admit(from origin, body *orrerypb.Request, age time.Duration) {
 	r := &clientRequest{origin: from, body: body, kind: kindOf(body), since: g.env.Boot() - age}
 	if refused := g.check(r); refused != nil {
@@ -188,6 +188,7 @@ func (g *Gateway) admit(from origin, body *orrerypb.Request, age time.Duration) 
 func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 	switch {
 	case r.kind == requestInvalid:
+		// The API matches this text, also from members of other releases.
 		return refusal(orrery.Invalid, "a request of a kind that this member does not know")
 	case len(g.open) >= maxOpen:
 		return refusal(orrery.Unavailable, "%d requests are open at this member; try again", len(g.open))
@@ -199,7 +200,7 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 		return nil
 	}
 	if _, err := proto.Marshal(r.body); err != nil {
-		return refusal(orrery.Invalid, "a text of the request is not UTF-8")
+		return refusal(orrery.Invalid, "the request contains text that is not UTF-8")
 	}
 	return nil
 }
@@ -214,8 +215,7 @@ func (g *Gateway) identified(body *orrerypb.Request, key uint64) *orrerypb.Reque
 	}
 }
 
-// route sends a request on its way, for the first time or again. Earlier queries may still be
-// answered.
+// route routes a request, for the first time or again. Earlier queries may still be answered.
 func (g *Gateway) route(r *clientRequest) {
 	if r.mayHaveHappened() && g.env.Knob(KnobRetryAsNew) {
 		r.body = g.identified(r.body, g.draw())
@@ -312,14 +312,14 @@ func (g *Gateway) replied(m *orrerypb.ClientReply) {
 	}
 }
 
-// overdue: the client has waited long enough.
+// overdue answers a request that has reached its deadline.
 func (g *Gateway) overdue(key uint64) {
 	if r := g.open[key]; r != nil {
 		g.giveUp(r)
 	}
 }
 
-// turnAway tells another Gateway that this member does not lead.
+// turnAway replies to another Gateway that this member is not the leader.
 func (g *Gateway) turnAway(r *clientRequest) {
 	g.env.Emit(ProbeTurnedAway)
 	if r.refusal == nil {
@@ -373,7 +373,7 @@ func (g *Gateway) answer(r *clientRequest, response *orrerypb.Response) {
 		g.env.Send(r.origin.to, Answered{Ref: r.origin.id, Response: response})
 		return
 	}
-	if proto.Size(response) > maxReplyBytes {
+	if proto.Size(response) > maxReplyBytes { // the API matches the text, also from members of other releases
 		response = &orrerypb.Response{Answer: refusal(orrery.Invalid, "the answer is longer than a message between members; ask for a page of it")}
 	}
 	g.env.Send(r.origin.to, &orrerypb.ClientReply{Id: r.origin.id, Incarnation: r.origin.incarnation, Response: response})
@@ -396,8 +396,8 @@ type clientRequest struct {
 	turn     uint64           // of its timer
 	tries    int              // proposals that failed because of other changes
 	proposed bool             // a proposal is pending
-	risked   bool             // a proposal of it may have been applied
-	sendings int              // to other members, except those known to have had no effect
+	risked   bool             // an earlier proposal may have been applied
+	sendings int              // times forwarded, except those known to have had no effect
 	refusal  *orrerypb.Answer // the last refusal; nil: none
 	write    *writeInHand     // leader only
 
@@ -481,9 +481,9 @@ func readKind(consistent bool) requestKind {
 // computed and proposed again. Over a slow network, a hundred clients of one job could block
 // everything else.
 //
-// A line contains the write in progress, by job name, and the waiting ones in order of arrival.
-// The newest goes next: under overload, clients soon give up the oldest requests, so serving
-// those first would serve nobody.
+// It maps a job's name to its queue: the write in progress, then the waiting ones in order of
+// arrival. The newest goes next: under overload, clients soon abandon the oldest requests, so
+// serving those first would be wasted.
 type turns map[string][]*clientRequest
 
 // contended returns the job for which a write competes with others.
@@ -500,7 +500,7 @@ func contended(r *orrerypb.Request) (job string, yes bool) {
 }
 
 // doubles reports whether the same Gateway has forwarded the request before and that copy is
-// still in line: one answer is enough.
+// still queued: one answer is enough.
 func (t turns) doubles(r *clientRequest) bool {
 	return r.origin.passedOn() && slices.ContainsFunc(t.copies(r), func(other *clientRequest) bool {
 		return other.origin.to == r.origin.to && other.origin.incarnation == r.origin.incarnation
@@ -512,7 +512,7 @@ func (t turns) stands(r *clientRequest) bool {
 	return slices.Contains(t[job], r)
 }
 
-// take adds a write to its line if it is not there yet, and reports whether it is its turn.
+// take adds a write to its queue if it is not there yet, and reports whether it is its turn.
 func (t turns) take(r *clientRequest) bool {
 	job, yes := contended(r.body)
 	if !yes {
@@ -524,7 +524,7 @@ func (t turns) take(r *clientRequest) bool {
 	return t[job][0] == r
 }
 
-// leave removes a write from its line and returns the next one, or nil if there is none or it
+// leave removes a write from its queue and returns the next one, or nil if there is none or it
 // was not its turn.
 func (t turns) leave(r *clientRequest) (next *clientRequest) {
 	job, _ := contended(r.body)

@@ -16,7 +16,7 @@ import (
 type jobEdit struct {
 	JobRead
 	at  time.Time
-	ran time.Time // the last run elsewhere: no due time before it is run again; zero: unknown
+	ran time.Time // an imported job's last run; earlier due times do not fire; zero: unknown
 }
 
 // put returns the command that writes a job.
@@ -163,8 +163,8 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// minHeartbeats is how many heartbeats a member may miss at least before its attempts are lost:
-// single losses are normal.
+// minHeartbeats is the minimum number of heartbeats that a member may miss before its attempts
+// are lost: single losses are normal.
 const minHeartbeats = 3
 
 // checkConfig checks the cluster's settings.
@@ -216,12 +216,9 @@ func (e jobEdit) clear(request *orrerypb.ClearHistoryRequest) *orrerypb.Command_
 // maxTally exceeds any real count, and is the largest exact integer in many JSON parsers.
 const maxTally = 1 << 53
 
-// PutJobRequest.tally contains the counts of a new job from elsewhere. It is ignored for an
-// existing job, which keeps its own. If the state cannot store it yet, the write waits for the
-// version that can, and otherwise fails with Unavailable: lost counts would be noticed too
-// late.
-
-// tally returns the counts for a write, or nil if there are none or the job exists.
+// tally returns the imported counts for a new job, or nil. They are ignored for an existing job,
+// which keeps its own. If the state cannot store them yet, the write waits for the version that
+// can, and otherwise fails with Unavailable: lost counts would be noticed too late.
 func (e jobEdit) tally(t *orrerypb.Tally) (*orrerypb.Tally, error) {
 	switch {
 	case t == nil || e.Definition != nil:
@@ -234,7 +231,7 @@ func (e jobEdit) tally(t *orrerypb.Tally) (*orrerypb.Tally, error) {
 	now := wire.Nanos(e.at)
 	return &orrerypb.Tally{
 		Successes: t.Successes, Errors: t.Errors,
-		LastSuccessNs: min(t.LastSuccessNs, now), LastErrorNs: min(t.LastErrorNs, now), // the clock there may have been ahead
+		LastSuccessNs: min(t.LastSuccessNs, now), LastErrorNs: min(t.LastErrorNs, now), // the source's clock may have been ahead
 	}, nil
 }
 
@@ -247,7 +244,7 @@ const (
 	// with its chain.
 	MaxSecret = 64 << 10
 
-	// maxSealed leaves room for the overhead of sealing.
+	// maxSealed allows for the overhead of sealing.
 	maxSealed = MaxSecret + 1<<10
 )
 

@@ -35,7 +35,7 @@ func skipping(job *orrerypb.Job) *orrerypb.Job {
 	return job
 }
 
-// TestAnUnchangedScheduleKeepsItsNext, and a changed one begins after all that is past.
+// An unchanged schedule keeps its next due time; a changed one starts after all past ones.
 func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 	described := every("7m")
 	described.Description = "the same schedule"
@@ -85,8 +85,8 @@ func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 	}
 }
 
-// TestAnEditDecidesFirstWhatWasDue, under the old version; while paused nothing fires.
-func TestAnEditDecidesFirstWhatWasDue(t *testing.T) {
+// An edit first decides the due times of the old version. While paused, nothing fires.
+func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 	due := func(job *orrerypb.Job, head time.Duration, change func(*jobEdit)) jobEdit {
 		e := editOf(job, &orrerypb.JobState{NextNs: after(head)})
 		if change != nil {
@@ -159,7 +159,7 @@ func TestToggleIsAbsolute(t *testing.T) {
 	}
 }
 
-func TestToggleDecidesFirstWhatWasDue(t *testing.T) {
+func TestToggleSettlesDueTimesFirst(t *testing.T) {
 	edit := editOf(every("10s"), &orrerypb.JobState{NextNs: after(0)})
 	command, err := edit.toggle(&orrerypb.ToggleRequest{Name: "a"})
 	if err != nil || command.SetEnabled.GetEnabled() || len(command.SetEnabled.GetSettle().GetFires()) != 1 {
@@ -194,7 +194,7 @@ func TestBackfillRunsTheDueTimesOfASpan(t *testing.T) {
 	}
 }
 
-func TestSettingsThatCannotWork(t *testing.T) {
+func TestInvalidSettings(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*orrery.ClusterConfig)
 		err    string
@@ -228,9 +228,9 @@ func jobOf(read ReadJob, version uint64) JobRead {
 	return answer
 }
 
-// TestAWriteThatOthersThwartedIsComputedAgain, a few times; a conflict with what the
-// client asked for is the client's.
-func TestAWriteThatOthersThwartedIsComputedAgain(t *testing.T) {
+// A write whose job changed concurrently is recomputed a few times. A conflict with the client's own
+// version check is returned.
+func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.give(ask(1, putJob(shell("a", "@manually"))))
 	var bases []uint64
@@ -268,8 +268,8 @@ func TestAWriteThatOthersThwartedIsComputedAgain(t *testing.T) {
 	})
 }
 
-// TestRunOnCreate: a job that is new runs once it is written; whoever retries finds the
-// one run again; half of it is unknown.
+// A new job runs once after it is written. A retry finds the same run, and a partial success is
+// reported as unknown.
 func TestRunOnCreate(t *testing.T) {
 	start := func(answer *orrerypb.Answer) *fakeEnv {
 		env, _ := newLeadingGateway()
@@ -404,9 +404,9 @@ func raised(read ReadJob, version uint32) JobRead {
 	return answer
 }
 
-// TestAHistoryIsClearedOnceEveryServerKnowsHow: until the state was raised, the client is
-// told so and nothing is proposed; the same request is taken once it was.
-func TestAHistoryIsClearedOnceEveryServerKnowsHow(t *testing.T) {
+// Until the version is raised, the request is refused and nothing is proposed. Afterwards the same
+// request succeeds.
+func TestClearHistoryWaitsForTheVersion(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.give(ask(1, clearHistory("a")))
 	env.give(raised(asked[ReadJob](t, env), 1))
@@ -438,9 +438,9 @@ func TestAClearThatTheGatewayDoesNotHoldBack(t *testing.T) {
 	}
 }
 
-// TestAnEntryNeedsWhatItsCommandsNeed, and no more: a server of the former release stops
-// at an entry that it cannot obey, and at no other.
-func TestAnEntryNeedsWhatItsCommandsNeed(t *testing.T) {
+// An entry needs exactly the version that its commands need: a server of an earlier release stops at
+// an entry that it cannot apply, and at no other.
+func TestAnEntryNeedsTheVersionOfItsCommands(t *testing.T) {
 	env, log := newTestProposer()
 	env.give(LeadershipGained{Term: 1})
 	clearing := propose(1, 2)
@@ -453,7 +453,7 @@ func TestAnEntryNeedsWhatItsCommandsNeed(t *testing.T) {
 	if len(needs) != 4 || needs[0] != 1 || needs[1] != 2 || needs[2] != 1 || needs[3] != 1 {
 		t.Fatalf("the entries need %v", needs)
 	}
-	env.give(propose(1, 5), clearing, propose(1, 6)) // all flights are taken: one entry
+	env.give(propose(1, 5), clearing, propose(1, 6)) // too many are in flight, so they share an entry
 	env.give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
 	if e := log.proposed[4].entry; len(e.GetCommands()) != 3 || e.GetNeedsVersion() != 2 {
 		t.Fatalf("%d commands, the entry needs %d", len(e.GetCommands()), e.GetNeedsVersion())
@@ -467,7 +467,7 @@ func counted(job *orrerypb.Job, t *orrerypb.Tally) *orrerypb.Request {
 	return r
 }
 
-func TestAJobThatIsCreatedKeepsWhatItHasCounted(t *testing.T) {
+func TestAnImportedJobKeepsItsCounts(t *testing.T) {
 	tally := &orrerypb.Tally{Successes: 41, Errors: 2, LastSuccessNs: after(-time.Hour), LastErrorNs: after(time.Hour)}
 	put := func(e jobEdit, tally *orrerypb.Tally) (*orrerypb.PutJob, error) {
 		command, err := e.put(counted(every("7m"), tally).GetPutJob())
@@ -497,7 +497,7 @@ func TestAJobThatIsCreatedKeepsWhatItHasCounted(t *testing.T) {
 	}
 }
 
-// What an export says has run does not run again where it is restored.
+// A due time that already ran according to an export does not run again after the import.
 func TestADueTimeThatRanElsewhereIsNotDue(t *testing.T) {
 	for name, test := range map[string]struct {
 		tally *orrerypb.Tally
@@ -515,7 +515,7 @@ func TestADueTimeThatRanElsewhereIsNotDue(t *testing.T) {
 	}
 }
 
-// A cluster that begins is raised in a moment; one that is being upgraded says why not now.
+// A new cluster raises its version within a moment; one that is being upgraded explains the refusal.
 func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))

@@ -49,8 +49,8 @@ func (g *Gateway) readDone(m ReadDone) {
 	g.finish(r, response)
 }
 
-// consult makes a consistent read wait for proof that this server leads. If it has waited too
-// long, it starts another check.
+// consult makes a consistent read wait for a quorum check. If it has waited too long, it starts
+// another check.
 func (g *Gateway) consult(r *clientRequest) {
 	if g.env.Knob(KnobReadWithoutQuorum) {
 		g.readState(r)
@@ -104,8 +104,8 @@ func (g *Gateway) verified(m store.Verified) {
 	g.beginCheck()
 }
 
-// hear handles news of the leader. Requests that wait for a leader, or were sent to another
-// one, are sent there.
+// hear handles a change of the leader. Requests that wait for a leader, or were sent to another
+// one, are sent to it.
 func (g *Gateway) hear(m LeaderHeard) {
 	g.heard = m
 	if g.term == 0 {

@@ -97,9 +97,9 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 	})
 }
 
-// TestUnavailableIsSaidOnlyOfWhatDidNotHappen: what was never sent or proposed is
-// unavailable at the deadline, what was is unknown, and a read did nothing anyhow.
-func TestUnavailableIsSaidOnlyOfWhatDidNotHappen(t *testing.T) {
+// At the deadline, a write that was never sent or proposed is unavailable, and one that was is
+// unknown. A read is always unavailable.
+func TestUnavailableMeansNoEffect(t *testing.T) {
 	sentTo2 := func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m2"}) }
 	leading := func(env *fakeEnv) { env.give(gained(env, 1, time.Time{})) }
 	fate := func(fate Fate) func(*fakeEnv) {
@@ -197,8 +197,8 @@ func TestARetryHasOneEffect(t *testing.T) {
 	}
 }
 
-// TestALeaderThatLosesItsLeadAsksTheNext: the request id tells what became of it.
-func TestALeaderThatLosesItsLeadAsksTheNext(t *testing.T) {
+// The request id lets the next leader report the outcome.
+func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	for name, fate := range map[string]Fate{"refused": FateRefused, "unknown": FateUnknown} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
@@ -263,8 +263,8 @@ func TestALeaderThatLosesItsLeadAsksTheNext(t *testing.T) {
 	})
 }
 
-// TestTimersOfTheGatewayThatAreOver: stopped, late or doubled ones send nothing again.
-func TestTimersOfTheGatewayThatAreOver(t *testing.T) {
+// Stopped, late or duplicated timers resend nothing.
+func TestGatewayIgnoresStaleTimers(t *testing.T) {
 	late := func(env *fakeEnv) {
 		for _, timer := range slices.Clone(env.spent) {
 			if _, ok := timer.msg.(gatewayAgain); ok {
@@ -293,8 +293,8 @@ func TestTimersOfTheGatewayThatAreOver(t *testing.T) {
 	late(env)
 }
 
-// TestWhatIsNotDoneSaysWhy in words that a client can act on.
-func TestWhatIsNotDoneSaysWhy(t *testing.T) {
+// Refusals give a reason that a client can act on.
+func TestRefusalsGiveAReason(t *testing.T) {
 	env, _ := newTestGateway()
 	text := func() string {
 		t.Helper()
@@ -331,7 +331,7 @@ func TestWhatIsNotDoneSaysWhy(t *testing.T) {
 	}
 }
 
-func TestWhatAnotherGatewayPassedOnIsNotPassedOnFurther(t *testing.T) {
+func TestARequestIsForwardedOnlyOnce(t *testing.T) {
 	env, _ := newTestGateway()
 	env.give(LeaderHeard{Term: 1, Leader: "m2"}, &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")})
 	sent := env.taken()
@@ -348,8 +348,8 @@ func TestWhatAnotherGatewayPassedOnIsNotPassedOnFurther(t *testing.T) {
 	})
 }
 
-// TestADoubledSendingIsAnsweredOnce: open, or answered already, or turned away.
-func TestADoubledSendingIsAnsweredOnce(t *testing.T) {
+// TestADuplicateRequestIsAnsweredOnce: open, or answered already, or turned away.
+func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
 	request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")}
 	env, _ := newTestGateway()
 	env.give(request, proto.Clone(request))
@@ -382,7 +382,7 @@ func TestADoubledSendingIsAnsweredOnce(t *testing.T) {
 	})
 }
 
-func TestGatewayRefusesWhatCanNeverBe(t *testing.T) {
+func TestGatewayRefusesInvalidRequests(t *testing.T) {
 	long := putJob(shell("a", "@manually"))
 	long.GetPutJob().Job.ExecutorConfig["command"] = strings.Repeat("x", MaxRequest)
 	for name, request := range map[string]*orrerypb.Request{
@@ -413,7 +413,7 @@ func TestALeaderDoesNotBeginAgainWhenItHearsOfItself(t *testing.T) {
 	asked[ReadJob](t, env)
 }
 
-func TestARequestThatNamesNobodyToAnswerIsDropped(t *testing.T) {
+func TestARequestWithoutAReplyAddressIsDropped(t *testing.T) {
 	for name, request := range map[string]*orrerypb.ClientRequest{
 		"no member":      {Id: 1, Request: runJob("a")},
 		"the own member": {Id: 1, Member: "m1", Request: runJob("a")},
@@ -429,7 +429,7 @@ func TestARequestThatNamesNobodyToAnswerIsDropped(t *testing.T) {
 	}
 }
 
-func TestGatewayBoundsWhatIsOpen(t *testing.T) {
+func TestGatewayBoundsOpenRequests(t *testing.T) {
 	env, _ := newTestGateway()
 	for ref := range uint64(maxOpen) {
 		env.give(ask(ref, runJob("a")))
@@ -448,7 +448,7 @@ func TestGatewayBoundsWhatIsOpen(t *testing.T) {
 	}
 }
 
-func TestReadsAreAnsweredByTheOwnState(t *testing.T) {
+func TestReadsUseTheLocalState(t *testing.T) {
 	env, _ := newTestGateway()
 	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, getJob("a", false)))
 	read := asked[Read](t, env)
@@ -497,8 +497,8 @@ func TestAnAgentAsksAServer(t *testing.T) {
 	}
 }
 
-// TestAnAnswerForAnEarlierIncarnationIsNobodys: its ids began again.
-func TestAnAnswerForAnEarlierIncarnationIsNobodys(t *testing.T) {
+// An answer for an earlier incarnation is dropped, as request numbers restart.
+func TestAnAnswerForAnEarlierIncarnationIsDropped(t *testing.T) {
 	env := newTestAgentGateway()
 	env.incarnation = 2
 	env.give(LeaderHeard{Term: 1, Leader: "s1"}, ask(1, runJob("a")))

@@ -80,18 +80,12 @@ func runCommand(job string) *orrerypb.Command_Trigger {
 // jobWanted returns the job that a write is computed from.
 func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 	switch b := r.GetBody().(type) {
-	case *orrerypb.Request_PutJob:
-		return b.PutJob.GetJob().GetName(), true
-	case *orrerypb.Request_DeleteJob:
-		return b.DeleteJob.GetName(), true
-	case *orrerypb.Request_Toggle:
-		return b.Toggle.GetName(), true
 	case *orrerypb.Request_Backfill:
 		return b.Backfill.GetName(), true
 	case *orrerypb.Request_ClearHistory:
 		return b.ClearHistory.GetName(), true
 	}
-	return "", false
+	return contended(r)
 }
 
 // inHand returns the write that a query was for, or nil if it no longer waits.
@@ -149,14 +143,7 @@ func (g *Gateway) jobRead(m JobRead) {
 
 // settlesDues reports whether a write also decides due times.
 func settlesDues(c *orrerypb.Command) bool {
-	for _, settle := range []*orrerypb.Decision{
-		c.GetPutJob().GetSettle(), c.GetDeleteJob().GetSettle(), c.GetSetEnabled().GetSettle(),
-	} {
-		if settle != nil {
-			return true
-		}
-	}
-	return false
+	return c.GetPutJob().GetSettle() != nil || c.GetDeleteJob().GetSettle() != nil || c.GetSetEnabled().GetSettle() != nil
 }
 
 // propose submits a command with the leader's stamp and the client's request id.
@@ -172,8 +159,8 @@ func (g *Gateway) propose(r *clientRequest, command *orrerypb.Command, at time.T
 	})
 }
 
-// issued returns when a request was first sent or, if its client did not say, reached its first
-// gateway. That gateway reports the latter as a time span before the leader's now.
+// issued returns when the client first sent a request or, if it did not say, when the request
+// reached its first gateway, which reports that as an age.
 func (g *Gateway) issued(r *clientRequest, at time.Time) int64 {
 	if r.body.GetIssuedNs() != 0 {
 		return r.body.GetIssuedNs()
@@ -198,7 +185,7 @@ func (g *Gateway) proposed(m Proposed) {
 	}
 }
 
-// notTaken routes a write again: at once if there is another leader, or after a while if this
+// notTaken routes a write again: immediately if there is another leader, or after a delay if this
 // one may still accept it.
 func (g *Gateway) notTaken(r *clientRequest, why string) {
 	r.refusal = refusal(orrery.Unavailable, "%s", why)
@@ -209,7 +196,7 @@ func (g *Gateway) notTaken(r *clientRequest, why string) {
 	g.tryAgain(r, refusedAfter)
 }
 
-// applied: the command was applied and answered. The client also receives the resulting job, so
+// applied handles the answer to an applied command. The client also receives the resulting job, so
 // it need not read it.
 func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrerypb.JobView) {
 	g.markAnswer(r, answer)
@@ -331,7 +318,7 @@ func (g *Gateway) versionRead(m VersionRead) {
 
 // checkRaised rejects a write that some server may not know yet. The state cannot check this,
 // as a server of the former release could not decode the command. No stored answer can be
-// missed: if the request was ever executed, the state is raised for good.
+// missed: if the request was ever executed, the version was raised, and it is never lowered.
 func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 	if g.env.Knob(KnobApplyNewEarly) {
 		return nil
@@ -354,18 +341,17 @@ func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version
 	return true
 }
 
-// PauseRequest asks for one of two pauses, by its field writes:
+// setPaused returns the command for a PauseRequest, whose field writes selects one of two pauses:
 //
 //	writes  paused
-//	false   true    the schedule stops: no due time is fired, the misfire policy says what is owed afterwards
-//	false   false   it goes on
-//	true    true    put_job is refused: code unavailable, text [store.WritesPausedText], with the mark writes_paused;
-//	                due times, runs, toggles and deletes go on
-//	true    false   jobs are taken again
+//	false   true    no due time fires; the misfire policy decides about them afterwards
+//	false   false   scheduling resumes
+//	true    true    put_job is refused with code unavailable, [store.WritesPausedText] and the flag
+//	                writes_paused; due times, runs, toggles and deletes continue
+//	true    false   put_job is accepted again
 //
-// A StatusRequest returns both, as paused and writes_paused. Before version 3 there is a single
-// pause, which both requests begin and end; for its upgrade see store/settings.go.
-
+// A StatusRequest returns both, as paused and writes_paused. In the first release there is a single
+// pause, which both requests begin and end; package store describes its upgrade.
 func setPaused(paused, writes bool) *orrerypb.Command_SetPaused {
 	return &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: paused, Writes: writes}}
 }

@@ -14,7 +14,7 @@ func pauseWrites(paused bool) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: paused, Writes: true}}}
 }
 
-// TestPausesOfWrites: until every server knows them there is one pause, which it begins and ends.
+// Until every server supports pausing writes there is a single pause, which that request begins and ends.
 func TestPausesOfWrites(t *testing.T) {
 	for name, test := range map[string]struct {
 		paused  bool
@@ -38,8 +38,8 @@ func TestPausesOfWrites(t *testing.T) {
 	}
 }
 
-// TestAWriteThatAPauseRefusesIsToldSo at once, by the leader and by whom it passes through.
-func TestAWriteThatAPauseRefusesIsToldSo(t *testing.T) {
+// A write during a pause is refused immediately, by the leader and by a forwarding member.
+func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	refused := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: store.WritesPausedText, WritesPaused: true}
 	told := func(t *testing.T, env *fakeEnv) {
 		t.Helper()
@@ -97,9 +97,9 @@ func takeTurn(t *testing.T, env *fakeEnv, read ReadJob) (id string) {
 	return p.Command.GetRequestId()
 }
 
-// TestWritesOfAJobGoOneAfterTheOther: computed from one state they would thwart each
-// other. The newest goes next; other jobs are not held up.
-func TestWritesOfAJobGoOneAfterTheOther(t *testing.T) {
+// Concurrent writes of a job would invalidate each other, so they are serialized. The newest goes
+// next; other jobs are not delayed.
+func TestWritesOfAJobAreSerialized(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.give(ask(1, written("a", "first")))
 	read := asked[ReadJob](t, env)
@@ -130,8 +130,8 @@ func TestWritesOfAJobGoOneAfterTheOther(t *testing.T) {
 	}
 }
 
-// TestAWriteThatIsGivenUpLeavesTheLine, whether it waited or it was its turn.
-func TestAWriteThatIsGivenUpLeavesTheLine(t *testing.T) {
+// An abandoned write leaves the queue, whether it was waiting or in progress.
+func TestAnAbandonedWriteLeavesTheQueue(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.give(ask(1, written("a", "first")), ask(2, written("a", "second")))
 	env.taken()
@@ -148,8 +148,7 @@ func TestAWriteThatIsGivenUpLeavesTheLine(t *testing.T) {
 	asked[ReadJob](t, env)
 }
 
-// TestCopiesOfAWriteShareItsTurn: of one gateway, one is kept; of others, each is
-// answered.
+// Copies from the same gateway are merged; those from different gateways are each answered.
 func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	env, _ := newLeadingGateway()
 	sending := func(id uint64, member string) *orrerypb.ClientRequest {
@@ -177,8 +176,8 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	}
 }
 
-// TestALineEndsWithTheLeadership: who waits goes to the next leader.
-func TestALineEndsWithTheLeadership(t *testing.T) {
+// Queued writes go to the next leader.
+func TestWriteQueuesEndWithTheLeadership(t *testing.T) {
 	env, _ := newLeadingGateway()
 	env.give(ask(1, written("a", "first")), ask(2, written("a", "second")))
 	env.taken()

@@ -19,7 +19,7 @@ const (
 // janitorWake is the Janitor's timer.
 type janitorWake struct{ turn uint64 }
 
-// Janitor runs on the leader and deletes what retention no longer keeps, in small entries.
+// Janitor runs on the leader and deletes records past their retention, in small entries.
 //
 //	idle ──LeadershipGained──▶ waiting ──wake──▶ reading ──Forget──▶ proposing
 //	                              ▲                 │  ▲                │  │

@@ -17,7 +17,7 @@ func newTestJanitor() *fakeEnv {
 	return env
 }
 
-// TestJanitorForgetsUntilNothingIsLeft, and looks again every minute.
+// The Janitor deletes until nothing remains, and checks again every minute.
 func TestJanitorForgetsUntilNothingIsLeft(t *testing.T) {
 	env := newTestJanitor()
 	env.pass(janitorFirst - 1)
@@ -46,7 +46,7 @@ func TestJanitorForgetsUntilNothingIsLeft(t *testing.T) {
 	asked[ReadRetention](t, env)
 }
 
-// TestJanitorWaitsAfterAForgetThatDidNothing: it must not make a busy loop.
+// A Forget without effect must not cause a busy loop.
 func TestJanitorWaitsAfterAForgetThatDidNothing(t *testing.T) {
 	for name, outcome := range map[string]Proposed{
 		"refused":         {Fate: FateRefused},
@@ -68,7 +68,7 @@ func TestJanitorWaitsAfterAForgetThatDidNothing(t *testing.T) {
 	}
 }
 
-func TestJanitorRestsWithoutALeadership(t *testing.T) {
+func TestJanitorIdlesWithoutLeadership(t *testing.T) {
 	env := newTestJanitor()
 	env.pass(janitorFirst)
 	read := asked[ReadRetention](t, env)
@@ -95,8 +95,7 @@ func TestJanitorThatNeverForgetsIsNoticed(t *testing.T) {
 // forgetPiece is how much one Forget of a janitorWorld drops.
 const forgetPiece = 3
 
-// janitorWorld is the Janitor between a Store and a Proposer that answer late, in any
-// order and again, and what is there to forget.
+// janitorWorld is the Janitor with a Store and a Proposer that answer late, out of order and repeatedly.
 type janitorWorld struct {
 	env  *fakeEnv
 	term uint64 // the latest
@@ -108,8 +107,8 @@ type janitorWorld struct {
 	asked   []any            // questions and commands without an answer
 	current any              // the one of this leadership; nil: the Janitor waits
 	offered *orrerypb.Forget // the answer to its latest question, until it is proposed
-	told    []any            // answers, to be told again
-	restful time.Duration    // by Boot: until then it has nothing to say
+	told    []any            // answers to deliver again
+	restful time.Duration    // by Boot: it must be silent until then
 	asks    int              // ever
 
 	verdict
@@ -163,8 +162,8 @@ func (w *janitorWorld) checkProposed(to Address, m Propose) {
 	w.offered = nil
 }
 
-// gain and lose are the Store's word. What was asked under a leadership before may be
-// answered yet, and is nothing to this one.
+// gain and lose change the leadership. Queries of an earlier one may still be answered, and must be
+// ignored.
 
 func (w *janitorWorld) gain() {
 	w.lose()
@@ -232,7 +231,7 @@ func (w *janitorWorld) rest(current bool) {
 	}
 }
 
-// tell delivers an answer. One that the Janitor does not wait for leads to nothing.
+// deliver delivers an answer. One that the Janitor does not wait for must have no effect.
 func (w *janitorWorld) tell(current bool, answer any) {
 	asks := w.asks
 	w.told = append(w.told, answer)
@@ -242,7 +241,7 @@ func (w *janitorWorld) tell(current bool, answer any) {
 	}
 }
 
-// act does one thing that may happen.
+// act takes one random step.
 func (w *janitorWorld) act(draw func(int) int) {
 	switch draw(12) {
 	case 0, 1, 2:
@@ -265,7 +264,7 @@ func (w *janitorWorld) act(draw func(int) int) {
 		if draw(3) == 0 {
 			w.lose()
 		} else {
-			w.env.give(LeadershipLost{Term: w.term - uint64(1+draw(2))}) // old news
+			w.env.give(LeadershipLost{Term: w.term - uint64(1+draw(2))}) // stale
 		}
 	case 8:
 		w.outOfLimbo()
@@ -308,8 +307,8 @@ func (w *janitorWorld) settle() {
 	}
 }
 
-// quiet is a time without faults, under the leader there is or a new one. In one wait all
-// is forgotten that there is to forget; then it only looks, once in a while.
+// quiet runs without faults, under the current or a new leader. Everything is deleted within one
+// interval; afterwards the Janitor only polls.
 func (w *janitorWorld) quiet() {
 	if !w.lead {
 		w.gain()
@@ -345,8 +344,8 @@ func janitorRun(draw func(int) int, n int, knobs ...string) error {
 	return w.broken
 }
 
-// TestJanitorForgetsOneThingAfterAnother: one question or Forget at a time, only under
-// the leadership held, with a rest after each that led nowhere; and all of it in the end.
+// The Janitor has one query or Forget pending at a time, only while it leads, pauses after each
+// without effect, and eventually deletes everything.
 func TestJanitorForgetsOneThingAfterAnother(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		if err := janitorRun(drawn(t), rapid.IntRange(0, 150).Draw(t, "things")); err != nil {
@@ -356,7 +355,7 @@ func TestJanitorForgetsOneThingAfterAnother(t *testing.T) {
 	t.Run("nothing forgotten is noticed", func(t *testing.T) {
 		noticed(t, func(draw func(int) int) error { return janitorRun(draw, 150, KnobNeverForget) })
 	})
-	// The draws of rapid lean to the small; these do not.
+	// rapid's draws are biased toward small values; these are uniform.
 	for seed := range uint64(200) {
 		if err := janitorRun(seeded(seed), 150); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

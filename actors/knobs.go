@@ -47,18 +47,18 @@ const (
 var Knobs = orrery.Knobs{
 	{Name: KnobIgnoreFence, Component: "Executor", Breaks: "the executor starts an attempt again when the order is repeated"},
 	{Name: KnobIgnoreLease, Component: "lease", Breaks: "a cut-off executor starts attempts, and keeps its processes, without a lease"},
-	{Name: KnobIgnoreIncarnation, Component: "Executor", Breaks: "the executor starts what was assigned to the previous agent"},
+	{Name: KnobIgnoreIncarnation, Component: "Executor", Breaks: "the executor starts attempts that were assigned to the previous agent"},
 	{Name: KnobDropResult, Component: "Executor", Breaks: "the executor reports a result once and forgets it"},
-	{Name: KnobLostAtOnce, Component: "lease", Breaks: "the dispatcher gives up a member's attempts after one missing heartbeat"},
+	{Name: KnobLostAtOnce, Component: "lease", Breaks: "the dispatcher declares a member's attempts lost after one missing heartbeat"},
 	{Name: KnobAckBeforeCommit, Component: "Dispatcher", Breaks: "the dispatcher acknowledges a result before it is committed"},
-	{Name: KnobIgnoreTags, Component: "Dispatcher", Breaks: "the dispatcher chooses members whatever their tags"},
+	{Name: KnobIgnoreTags, Component: "Dispatcher", Breaks: "the dispatcher chooses members regardless of their tags"},
 	{Name: KnobNeverRedeliver, Component: "Dispatcher", Breaks: "the dispatcher never repeats an order to an executor"},
 	{Name: KnobAssignWithoutSession, Component: "Dispatcher", Breaks: "the dispatcher places attempts on members that gossip calls alive"},
 	{Name: KnobGrantWithoutQuorum, Component: "lease", Breaks: "the dispatcher renews leases without checking that it still leads"},
 	{Name: KnobWaitForEver, Component: "Dispatcher", Breaks: "the dispatcher lets a due time wait for a member forever"},
 	{Name: KnobMissAtOnce, Component: "Dispatcher", Breaks: "the dispatcher counts a due time as missed if no member is found by the next tick"},
-	{Name: KnobKeepLostSlot, Component: "Dispatcher", Breaks: "the slot of a lost attempt is never given back"},
-	{Name: KnobIgnoreStarts, Component: "Dispatcher", Breaks: "the dispatcher does not look for machines that have started"},
+	{Name: KnobKeepLostSlot, Component: "Dispatcher", Breaks: "the slot of a lost attempt is never freed"},
+	{Name: KnobIgnoreStarts, Component: "Dispatcher", Breaks: "the dispatcher ignores machines that have booted"},
 	{Name: KnobLeaseByWallClock, Component: "lease", Breaks: "the executor measures its lease by the wall clock, which may be set back"},
 	{Name: KnobRaiseFloorEarly, Component: "Dispatcher", Breaks: "the dispatcher declares fences outdated before their member has heard of them"},
 	{Name: KnobBelieveOld, Component: "Roster", Breaks: "of two incarnations of a member, the roster believes the older one"},
@@ -83,9 +83,8 @@ var Knobs = orrery.Knobs{
 	{Name: KnobChronos511, Component: "Scheduler", Breaks: "a scheduler that loses its leadership and regains it fires nothing"},
 }
 
-// The first release noted each attempt on its member's disk before it started, and its end
-// before it was told. These names of its probes and of its knob remain for who refers to them.
-// No actor uses them.
+// Probes and a knob of the first release, which recorded attempts on the member's disk. They remain
+// for compatibility; no actor uses them.
 const (
 	ProbeFloorPassedNote   = Probe("executor-floor-passed-note")
 	ProbeLeaseOverInNoting = Probe("executor-lease-over-in-noting")

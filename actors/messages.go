@@ -9,7 +9,9 @@ import (
 )
 
 // This file contains messages between the actors of one member. They are small values,
-// delivered once and in order. A Ref is chosen by the asker and returned in the answer.
+// delivered once and in order. A Ref is chosen by the sender and returned in the answer.
+//
+// The names of message types and their exported fields appear in simulation traces and recordings.
 
 // LeadershipGained activates the actors of a leader. The Store sends it after it has applied
 // all entries of earlier terms, and once the cluster's time is known. Only Proposer and
@@ -23,16 +25,15 @@ type LeadershipGained struct {
 	Config   orrery.ClusterConfig
 	Version  uint32 // current version of Apply
 
-	// Silence is how long a member must have been silent since the gain until all its attempts
-	// have certainly ended: LostAfter, or its value when the member's lease was granted.
+	// Silence is how long after the gain a silent member's attempts have certainly ended:
+	// LostAfter, or its larger value when the member's lease was granted.
 	Silence time.Duration
 }
 
 // LeadershipLost makes them discard everything they know. From the Store.
 type LeadershipLost struct{ Term uint64 }
 
-// ClockHeard tells the Store of a server the cluster's time, as the leader told it in a grant.
-// From the Executor.
+// ClockHeard passes the cluster's time from a grant to a server's Store. From the Executor.
 type ClockHeard struct {
 	Clock Clock
 	Index uint64 // see ClockSet
@@ -50,7 +51,7 @@ type ClockSet struct {
 	Index uint64 // of the last entry that set the time; 0: none did
 }
 
-// ClockBad and ClockGood are sent by nobody.
+// ClockBad and ClockGood are never sent.
 //
 // Deprecated: the Scheduler has the cluster's time, not a clock that may be wrong.
 type (
@@ -65,7 +66,7 @@ type Happened struct {
 	Events []*orrerypb.Event
 }
 
-// Applied tells the Proposer that one of its entries was applied. From the Store.
+// Applied reports to the Proposer that one of its entries was applied. From the Store.
 type Applied struct {
 	Index   uint64
 	Seq     uint64              // of the ticket
@@ -112,7 +113,7 @@ type DueItem struct {
 	Item      *orrerypb.FireItem
 	Placement orrery.Placement
 	Priority  int    // the highest is placed first
-	Start     bool   // one of its fires may start at once, so it needs members
+	Start     bool   // one of its fires may start immediately, so it needs members
 	Key       uint64 // spreads the choice of members evenly
 }
 
@@ -124,8 +125,8 @@ type BackoffElapsed struct {
 	N         int // the attempt that failed
 }
 
-// LeaderHeard tells Gateway and Executor who leads. From the Roster. An empty Leader means
-// nobody.
+// LeaderHeard reports the leader to Gateway and Executor. From the Roster. An empty Leader means
+// that none is known.
 type LeaderHeard struct {
 	Term   uint64
 	Leader string
@@ -151,7 +152,7 @@ type Member struct {
 }
 
 // MemberChanged is sent by the membership port to the Roster, and by the Roster to the
-// Dispatcher, Gateway and Executor of its member. News of an older incarnation is ignored.
+// Dispatcher, Gateway and Executor of its member. Updates of an older incarnation are ignored.
 type MemberChanged struct{ Member Member }
 
 // RosterWanted asks the Roster for all members. The answer is RosterRead.
@@ -166,8 +167,8 @@ type RosterRead struct {
 
 // Membership is the interface to gossip, which reports MemberChanged to the Roster.
 //
-// It may consider a dead member alive for seconds, or a living one suspect or failed; tell
-// different members different things in a different order; deliver old news after new;
+// It may consider a dead member alive for seconds, or a live one suspect or failed; give different
+// members different updates in a different order; deliver stale updates after newer ones;
 // temporarily lose tags; and report a new incarnation of a member without ever having reported
 // its failure.
 type Membership interface {
@@ -177,22 +178,24 @@ type Membership interface {
 
 // Supervisor is the interface to the processes of a member. They belong to a separate process
 // that outlives the agent: they continue when the agent crashes, is paused or upgraded; a power
-// loss ends them. Answers are messages to the Executor. The tests of package supervisortest hold
-// what follows.
+// loss ends them. Answers are messages to the Executor. Package supervisortest tests this contract.
 //
-// It may take any time; not report a Start before the agent crashes, and know the process
-// afterwards; lose orders with the agent that gave them; obey SetLease before orders that were
-// given earlier; end a process at any moment; find that a process ignores TERM; deliver
-// ProcessEnded again after each boot until it is forgotten; fail to start.
+// It may:
+//   - take any time, fail to start a process, or end one at any moment;
+//   - find that a process ignores TERM;
+//   - not report a Start before the agent crashes, and still know the process afterwards;
+//   - lose calls together with the agent that made them;
+//   - apply SetLease before earlier calls;
+//   - deliver ProcessEnded again after each boot, until Forget.
 //
-// It never begins a process after an agent has booted that an earlier agent requested and that
-// ProcessFound did not name; never starts a fence twice; never lets a leased process outlive
-// the lease; never reports an end while the process runs, or another result than before; and,
-// while its disk works, never loses a result that it has reported, even with the power, until
-// Forget.
+// It never:
+//   - starts an earlier agent's process after a new agent has booted, unless ProcessFound named it;
+//   - starts a fence twice;
+//   - lets a leased process outlive the lease;
+//   - reports an end while the process runs, or a different result than before;
+//   - loses a reported result before Forget, even in a power loss, as long as its disk works.
 //
-// Except by Start, orders for a fence that it does not know have no effect, also if that is
-// started later.
+// Except for Start, calls for an unknown fence have no effect, even if it is started later.
 type Supervisor interface {
 	// Start starts a process. It never starts a known fence again, but may repeat its answer.
 	Start(StartProcess)
@@ -206,7 +209,7 @@ type Supervisor interface {
 	SetLease(until time.Duration)
 	// SetLeased changes whether the lease ends a process.
 	SetLeased(fence orrery.Fence, leased bool)
-	// Forget drops what is known of an ended process. One that runs is not forgotten.
+	// Forget drops the record of an ended process. It ignores a running one.
 	Forget(fence orrery.Fence)
 }
 
@@ -220,7 +223,7 @@ type StartProcess struct {
 
 // ProcessStarted and ProcessEnded are the Supervisor's answers. Result.Reason says what ended
 // it: exit, timeout, cut_off, the reason given to End, or start_failed, with the exit code 127
-// of a shell. Result.Output is the end of what it wrote.
+// of a shell. Result.Output is the tail of its output.
 type ProcessStarted struct{ Fence orrery.Fence }
 
 type ProcessEnded struct {
@@ -332,8 +335,8 @@ type SecretsRead struct {
 	Sealed map[string][]byte // must not be modified
 }
 
-// ReadStarts asks which starts of machines are new to the state, by member, and what is due
-// then. The answer is StartsRead.
+// ReadStarts asks which members' boot ids are new to the state, and which jobs run at a boot. The
+// answer is StartsRead.
 type ReadStarts struct {
 	ReplyTo string
 	Ref     uint64
@@ -343,9 +346,9 @@ type ReadStarts struct {
 type StartsRead struct {
 	Ref    uint64
 	News   map[string]bool
-	Jobs   []*store.Definition // that mention a start; none without new starts or while the schedule is paused
-	Noted  []string            // members with a recorded start
-	Paused bool                // no job runs at a machine's start; new starts wait
+	Jobs   []*store.Definition // boot jobs; none without new boot ids or while the schedule is paused
+	Noted  []string            // members with a recorded boot id
+	Paused bool                // boot jobs wait until scheduling resumes
 }
 
 // ReadOutbox requests due chain decisions, in order. The answer is OutboxRead.

@@ -19,7 +19,7 @@ const (
 	// the others.
 	maxNotices = 64
 
-	// noticePage is how many rows are read at once.
+	// noticePage is how many rows one query reads.
 	noticePage = 256
 
 	// noticePause is the delay before the second try, doubled for each further one up to
@@ -32,7 +32,7 @@ const (
 	noticePatience = 10 * time.Second
 
 	// noticeKept is how long a notification is retried: after that it is stale, and the outbox
-	// must not grow for ever because a receiver is gone.
+	// must not grow forever because a receiver is gone.
 	noticeKept = 24 * time.Hour
 
 	// startKept is how long a notification is retried once there is a newer one about the same
@@ -78,11 +78,11 @@ type notifierWake struct{}
 // row is deleted after delivery, so if the leader fails in between, the next one sends it
 // again.
 //
-//	row read ──▶ waiting ──room──▶ sent ──NotifyDone ok──▶ done ──Drained applied──▶ gone
-//	  │           ▲ ▲ └─no room─▶ parked ▲ ├──NotifyDone error──┐  ▲
-//	  ▼           │ └────────────────┘   │ └──no answer─────────┤  │
-//	 held ─former─┘ ◀─────────────────pause─────────────────────┴──┴─ too old, or for good
-//	      is done
+//	row read ──▶ waiting ──ready──▶ sent ──NotifyDone ok──▶ done ──Drained applied──▶ gone
+//
+//	row read ──earlier notice pending──▶ held ──that one done──▶ waiting
+//	waiting ──lane full──▶ parked ──lane free──▶ waiting
+//	sent ──error, timeout──▶ waiting (after a backoff), or done if too old or final
 //
 // Each receiver is notified of an execution in order: missed, started, slow, ended. A notification is
 // held until the previous one is delivered or given up. Receivers do not wait for each other.
@@ -136,7 +136,7 @@ const (
 // noticeLane holds the notices for one host, or for one address.
 type noticeLane struct {
 	sent   int
-	parked []*notice // ready, but without room
+	parked []*notice // ready, but the lane is full
 }
 
 // noticeAbout identifies an execution and one of its two receivers: the job's own, or the
@@ -251,7 +251,7 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 	}
 }
 
-// crowdedOut gives up a row that the state dropped. If it is being sent, it is not retried.
+// crowdedOut abandons a row that the state dropped. If it is being sent, it is not retried.
 func (n *Notifier) crowdedOut(id uint64) {
 	notice := n.notices[id]
 	if notice == nil || notice.step == noticeDone {
@@ -301,8 +301,8 @@ func (n *Notifier) note(rows []*orrerypb.Notification) {
 	}
 }
 
-// hold keeps back a notice until the previous one about the execution is done, and shortens the
-// retries of that.
+// hold holds a notice until the previous one about the execution is done, and shortens that one's
+// retries.
 func (n *Notifier) hold(next *notice) bool {
 	former := n.former[noticeAboutOf(next.row)]
 	if former == nil || n.env.Knob(KnobTellEndEarly) {
@@ -316,7 +316,7 @@ func (n *Notifier) hold(next *notice) bool {
 	return true
 }
 
-// over releases the notice that was held for another, which is done.
+// over releases the notice that was held for one that is done.
 func (n *Notifier) over(former *notice) {
 	if about := noticeAboutOf(former.row); n.former[about] == former {
 		delete(n.former, about)
@@ -455,8 +455,8 @@ func (n *Notifier) end(notice *notice) {
 	n.over(notice)
 }
 
-// unsend makes room for another notice. Two notices each that are parked for its host and its
-// address are tried again, so that a receiver that had little room can get more.
+// unsend frees a notice's place in its lanes. It unparks two notices per lane, so that a receiver's
+// share can grow again.
 func (n *Notifier) unsend(notice *notice) {
 	if i := slices.Index(n.sent, notice); i >= 0 {
 		n.sent = slices.Delete(n.sent, i, i+1)
@@ -517,7 +517,7 @@ func (n *Notifier) startDrain() {
 	})
 }
 
-// drain: the rows are deleted, or the command failed and is repeated.
+// drain handles the outcome of a Drained: the rows are deleted, or the command is repeated.
 func (n *Notifier) drain(applied bool) {
 	n.draining = 0
 	drained := n.drained

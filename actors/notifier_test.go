@@ -22,7 +22,7 @@ type notifierWorld struct {
 	hanging []uint64        // effects on their way
 	had     map[uint64]bool // effects that were had
 	asked   []any           // questions and commands without an answer
-	done    NotifyDone      // told last
+	done    NotifyDone      // the latest answer
 	broken  string
 
 	hosts uint64                   // receivers that take turns; 0: the members'
@@ -30,7 +30,7 @@ type notifierWorld struct {
 	ended map[uint64]time.Duration // likewise, when
 }
 
-// beginning is the start of an execution that somebody is told of.
+// beginning is the start of an execution that has a notification.
 type beginning struct {
 	id   uint64
 	host string
@@ -59,7 +59,7 @@ func (w *notifierWorld) Notify(n *orrerypb.Notification) {
 	}
 }
 
-// tell adds a row for the start or the end of an execution.
+// addRow adds a row for the start or the end of an execution.
 func (w *notifierWorld) tell(kind string, execution uint64, host string) {
 	w.last++
 	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.wall.UnixNano(), Kind: kind, Execution: execution}
@@ -75,7 +75,7 @@ func (w *notifierWorld) tell(kind string, execution uint64, host string) {
 	w.env.give(closedOne)
 }
 
-// forgive takes starts for told that were rightly given up.
+// forgive counts start notifications as delivered if they were rightly abandoned.
 func (w *notifierWorld) forgive() {
 	for _, dropped := range ofAny[NotificationDropped](w.env.emitted) {
 		end, over := w.ended[dropped.Notification.GetExecution()]
@@ -172,9 +172,9 @@ func (w *notifierWorld) settle() {
 	}
 }
 
-// TestEveryNotificationHasItsEffectBeforeItLeavesTheOutbox: at least once, whoever
-// leads, whatever hangs; no more than so many at once.
-func TestEveryNotificationHasItsEffectBeforeItLeavesTheOutbox(t *testing.T) {
+// Every notification is delivered at least once, under any leader and with hanging receivers, and
+// their concurrency is bounded.
+func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newNotifierWorld()
 		t.Repeat(map[string]func(*rapid.T){
@@ -236,7 +236,7 @@ func TestEveryNotificationHasItsEffectBeforeItLeavesTheOutbox(t *testing.T) {
 	})
 }
 
-func TestNotifierRestsWithoutALeadership(t *testing.T) {
+func TestNotifierIdlesWithoutLeadership(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
 	w.lead()
@@ -250,7 +250,7 @@ func TestNotifierRestsWithoutALeadership(t *testing.T) {
 	}
 }
 
-func TestNotifierBoundsWhatIsOnItsWay(t *testing.T) {
+func TestNotifierBoundsConcurrency(t *testing.T) {
 	w := newNotifierWorld()
 	w.hosts = maxNotices
 	for range 3 * maxNotices {
@@ -268,8 +268,8 @@ func TestNotifierBoundsWhatIsOnItsWay(t *testing.T) {
 	}
 }
 
-// TestNotifierDrainsAgainWhatWasNotDecided, after a pause.
-func TestNotifierDrainsAgainWhatWasNotDecided(t *testing.T) {
+// TestNotifierRepeatsAFailedDrain, after a pause.
+func TestNotifierRepeatsAFailedDrain(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
 	w.lead()
@@ -307,7 +307,7 @@ func TestNotifierThatDrainsFirstIsNoticed(t *testing.T) {
 	}
 }
 
-func TestNotifierTriesAgainWithPauses(t *testing.T) {
+func TestNotifierRetriesWithBackoff(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
 	w.lead()
@@ -327,9 +327,8 @@ func TestNotifierTriesAgainWithPauses(t *testing.T) {
 	}
 }
 
-// TestNotifierDoesNotWaitForEver: receivers that never answer hold up neither their own
-// notifications nor those of others.
-func TestNotifierDoesNotWaitForEver(t *testing.T) {
+// Receivers that never answer block neither their own notifications nor those of others.
+func TestNotifierTimesOut(t *testing.T) {
 	w := newNotifierWorld()
 	w.hosts = maxNotices + 1
 	w.lead()
@@ -360,9 +359,8 @@ func (w *notifierWorld) work() {
 	}
 }
 
-// TestNotifierTellsOfTheStartFirst, however often that takes, and of the end as soon as it was
-// told.
-func TestNotifierTellsOfTheStartFirst(t *testing.T) {
+// The start is delivered first, however many tries that takes, and the end right afterwards.
+func TestNotifierDeliversTheStartFirst(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
 	w.tell(store.NotificationBefore, 7, "h")
@@ -387,7 +385,7 @@ func TestNotifierTellsOfTheStartFirst(t *testing.T) {
 	}
 }
 
-// TestNotifierKeepsTheOrderOfMany: an attempt that never began can be taken back after its start was told.
+// An attempt that never started can be withdrawn after its start was notified.
 func TestNotifierKeepsTheOrderOfMany(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
@@ -402,7 +400,7 @@ func TestNotifierKeepsTheOrderOfMany(t *testing.T) {
 	}
 }
 
-// TestNotifierDoesNotHoldAnEndForLong: whoever cannot be told of the start hears of the end.
+// A receiver that cannot be notified of the start still gets the end.
 func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 	for name, answer := range map[string]func(w *notifierWorld){
 		"a failure": func(w *notifierWorld) { w.effect(0, false, false) },
@@ -440,9 +438,8 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 	}
 }
 
-// TestOneReceiverHoldsUpNobody: however much is to be told to one that hangs, and to a second,
-// a third is told at once; and when they answer again they are told all.
-func TestOneReceiverHoldsUpNobody(t *testing.T) {
+// Two hanging receivers with any backlog do not delay a third. When they recover, they get everything.
+func TestOneReceiverBlocksNoOther(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
 	w.hosts = 2
@@ -486,7 +483,7 @@ func TestOneAddressHoldsUpNoOtherOnItsHost(t *testing.T) {
 	}
 }
 
-func TestNotifierThatTellsOfAnEndEarlyIsNoticed(t *testing.T) {
+func TestNotifierThatSendsAnEndEarlyIsNoticed(t *testing.T) {
 	w := newNotifierWorld(KnobTellEndEarly)
 	w.lead()
 	w.tell(store.NotificationBefore, 7, "h")
@@ -496,8 +493,8 @@ func TestNotifierThatTellsOfAnEndEarlyIsNoticed(t *testing.T) {
 	}
 }
 
-// TestNotifierGivesUpWhatIsRefusedForGood at the first try.
-func TestNotifierGivesUpWhatIsRefusedForGood(t *testing.T) {
+// A final error is not retried.
+func TestNotifierDropsAfterAFinalError(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
 	w.lead()
@@ -514,9 +511,8 @@ func TestNotifierGivesUpWhatIsRefusedForGood(t *testing.T) {
 	}
 }
 
-// TestNotifierWaitsAsLongAsItIsTold: refusals of a receiver that is left alone are no
-// tries, however many they are, and do not make the pauses longer.
-func TestNotifierWaitsAsLongAsItIsTold(t *testing.T) {
+// Answers with Wait do not count as tries, and do not lengthen the backoff.
+func TestNotifierHonoursWait(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
 	w.lead()
@@ -537,9 +533,9 @@ func TestNotifierWaitsAsLongAsItIsTold(t *testing.T) {
 	}
 }
 
-// TestNotifierGivesUpWhatTheStateDropped: a receiver that is gone must not fill its memory
+// TestNotifierAbandonsDroppedRows: a receiver that is gone must not fill its memory
 // either, whether the row waits or is on its way.
-func TestNotifierGivesUpWhatTheStateDropped(t *testing.T) {
+func TestNotifierAbandonsDroppedRows(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
 	for range 2 {
@@ -591,8 +587,8 @@ func TestNotifierReadsEachRowOnce(t *testing.T) {
 	}
 }
 
-// TestNotifierGivesUpOldNews: a receiver that is gone must not fill the outbox for ever.
-func TestNotifierGivesUpOldNews(t *testing.T) {
+// A receiver that is gone must not fill the outbox forever.
+func TestNotifierDropsOldNotifications(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
 	w.lead()

@@ -104,7 +104,7 @@ func probesInCode(t *testing.T) (constants map[string]string, used map[string]bo
 
 // The knobs here break rules of one actor that a short test shows better than a storm.
 
-func TestALeaseCountsByAClockThatNobodySetsBack(t *testing.T) {
+func TestALeaseIgnoresTheWallClock(t *testing.T) {
 	for knob, starts := range map[string]int{"": 0, KnobLeaseByWallClock: 1} {
 		b := newBench(t)
 		b.knobs[knob] = knob != ""

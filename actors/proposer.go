@@ -24,7 +24,7 @@ const (
 	maxFlights = 4
 
 	// maxQueue bounds the waiting commands to 32 full entries, a second's worth of the fastest
-	// log. Further ones are refused at once.
+	// log. Further ones are refused immediately.
 	maxQueue = 16_384
 
 	// proposeDeadline is the timeout for an outcome, longer than any election. A log that has
@@ -40,7 +40,7 @@ type proposeOverdue struct{ seq uint64 }
 // commands were computed.
 //
 //	           ┌─other term, queue full──────────────────────────────▶ refused
-//	Propose ───┼─▶ queued ──flight free──▶ in flight ──Applied───────▶ applied
+//	Propose ───┼─▶ queued ──slot is free─▶ in flight ──Applied───────▶ applied
 //	           │     └─LeadershipLost, overdue─▶ refused
 //	           │                             ├─ProposalFailed────────▶ refused or unknown
 //	           │                             └─LeadershipLost, overdue─▶ unknown
@@ -158,7 +158,7 @@ func (p *Proposer) refuses(m Propose) Probe {
 	return ""
 }
 
-// fill proposes waiting commands in entries while flights are free.
+// fill proposes queued commands while fewer than maxFlights entries are in flight.
 func (p *Proposer) fill() {
 	for len(p.queue) > 0 && len(p.flights) < maxFlights {
 		p.fly(p.batch())
@@ -168,7 +168,7 @@ func (p *Proposer) fill() {
 	}
 }
 
-// batch takes as many commands off the queue as fit into one entry, but at least one: askers
+// batch takes as many commands off the queue as fit into one entry, but at least one: senders
 // are responsible for the size of a command.
 func (p *Proposer) batch() []waitingCommand {
 	n, size := 0, 0
@@ -218,7 +218,7 @@ func (p *Proposer) fly(batch []waitingCommand) {
 	p.log.Propose(f.seq, p.term, encoded)
 }
 
-// applied: the entry came out of the log.
+// applied reports the answers of an applied entry.
 func (p *Proposer) applied(m Applied) {
 	f, ok := p.land(m.Seq)
 	if !ok {
@@ -255,7 +255,7 @@ func (p *Proposer) failed(m store.ProposalFailed) {
 	p.fill()
 }
 
-// overdue gives up an entry, and the commands that have waited as long without being proposed.
+// overdue abandons an entry, and the commands that have been queued for as long.
 func (p *Proposer) overdue(seq uint64) {
 	f, ok := p.land(seq)
 	if !ok {
@@ -272,7 +272,7 @@ func (p *Proposer) overdue(seq uint64) {
 	p.fill()
 }
 
-// land removes a flight. There is none if its outcome was already reported.
+// land removes an entry in flight. There is none if its outcome was already reported.
 func (p *Proposer) land(seq uint64) (flight, bool) {
 	i := slices.IndexFunc(p.flights, func(f flight) bool { return f.seq == seq })
 	if i < 0 {
@@ -293,7 +293,7 @@ func (p *Proposer) tellAll(batch []waitingCommand, fate Fate) {
 	}
 }
 
-// keep proposes commands again in the next leadership, whoever leads in between.
+// keep saves commands for this server's next leadership, for KnobProposeInOldTerm.
 func (p *Proposer) keep(batch []waitingCommand) {
 	for _, w := range batch {
 		w.asker = asker{} // already answered

@@ -56,7 +56,7 @@ func newTestProposer() (*fakeEnv, *sinkLog) {
 	return env, log
 }
 
-// command is one that a test can tell from others.
+// command returns a command with a recognizable number.
 func command(n uint64) *orrerypb.Command {
 	return &orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: n}}}
 }
@@ -94,7 +94,7 @@ type proposerWorld struct {
 	applied map[uint64]bool // commands that came out of the log
 }
 
-// outcomes notes what the Proposer told, and that it told it once and truly.
+// outcomes records the Proposer's replies, and checks that each is unique and true.
 func (w *proposerWorld) outcomes(t *rapid.T) {
 	for ; len(w.log.proposed) > 0; w.log.proposed = w.log.proposed[1:] {
 		entry := w.log.proposed[0]
@@ -206,7 +206,7 @@ func TestProposerKeepsTheOrderOfCommands(t *testing.T) {
 }
 
 func TestProposerBatches(t *testing.T) {
-	fill := func(env *fakeEnv) { // the flights that the first commands take
+	fill := func(env *fakeEnv) { // the first commands fill all entries in flight
 		for n := range uint64(maxFlights) {
 			env.give(propose(1, n))
 		}
@@ -255,7 +255,7 @@ func TestProposerBatches(t *testing.T) {
 	})
 }
 
-func TestProposerRefusesAtOnce(t *testing.T) {
+func TestProposerRefusesImmediately(t *testing.T) {
 	for name, test := range map[string]struct {
 		before []any
 		term   uint64
@@ -291,8 +291,8 @@ func TestProposerRefusesAtOnce(t *testing.T) {
 	})
 }
 
-// TestProposerWithoutATermKnowsNone: term 0 is no leadership, whoever says so.
-func TestProposerWithoutATermKnowsNone(t *testing.T) {
+// Term 0 never counts as a leadership.
+func TestProposerRefusesTermZero(t *testing.T) {
 	env, log := newTestProposer()
 	env.give(propose(0, 1))
 	if told := ofType[Proposed](env.taken()); len(told) != 1 || told[0].Fate != FateRefused || len(log.proposed) != 0 {
@@ -300,8 +300,8 @@ func TestProposerWithoutATermKnowsNone(t *testing.T) {
 	}
 }
 
-// TestProposerTellsWhatFailed: at once, and makes room for the next entry.
-func TestProposerTellsWhatFailed(t *testing.T) {
+// A failed proposal is reported immediately, and lets the next entry be proposed.
+func TestProposerReportsFailures(t *testing.T) {
 	for _, unknown := range []bool{false, true} {
 		env, log := newTestProposer()
 		env.give(LeadershipGained{Term: 1})
@@ -320,7 +320,7 @@ func TestProposerTellsWhatFailed(t *testing.T) {
 	}
 }
 
-func TestProposerTellsInTime(t *testing.T) {
+func TestProposerTimesOut(t *testing.T) {
 	env, _ := newTestProposer()
 	env.give(LeadershipGained{Term: 1})
 	for n := range uint64(maxFlights + 1) {

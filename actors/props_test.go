@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-func TestWhatRunsWhere(t *testing.T) {
+func TestActorsOfServersAndAgents(t *testing.T) {
 	state, err := store.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ type passedTo struct{ got []any }
 
 func (n *passedTo) Receive(msg any) { n.got = append(n.got, msg) }
 
-// told is protoactor's context, as far as it says what the message is.
+// messageContext is the part of protoactor's context that returns the message.
 type told struct {
 	actor.Context
 	msg any
@@ -55,7 +55,6 @@ type told struct {
 
 func (c told) Message() any { return c.msg }
 
-// TestNothingOfProtoactorReachesAnActorAndNothingElseIsLost.
 func TestNothingOfProtoactorReachesAnActorAndNothingElseIsLost(t *testing.T) {
 	n := &passedTo{}
 	h := hosted{n}

@@ -23,11 +23,13 @@ type RosterBoot struct {
 type rosterAsk struct{}
 
 // Roster tracks the members, as gossip reports them, and the leader, as reported by the log,
-// the leader or a server. It is the only place that distinguishes old news from new.
+// the leader or a server. It is the only place that discards stale updates.
 //
 // For a member, a higher incarnation is newer. Within one, any status may follow any other, as
 // networks heal, but nothing follows left. For leaders, a higher term is newer; within one the
 // latest report counts, as the log may briefly name the previous leader for a new term.
+//
+// Recordings of earlier releases are read into its fields by name.
 type Roster struct {
 	env  Env
 	port Membership
@@ -35,9 +37,9 @@ type Roster struct {
 
 	members map[string]Member
 	term    uint64 // latest known
-	leader  string // in term; "": nobody, as far as is known
+	leader  string // in term; "": unknown
 	led     string // the last leader that was another member
-	asked   int    // number of questions so far
+	asked   int    // number of AskLeader messages sent
 }
 
 // NewRoster returns the Roster of a member.
@@ -80,7 +82,7 @@ func (r *Roster) start() {
 	}
 }
 
-// changed handles news of a member. A member knows itself best.
+// changed handles an update of a member. Updates of this member only change its tags.
 func (r *Roster) changed(m Member) {
 	known := r.members[m.Name]
 	r.mark(m, known)
@@ -101,8 +103,7 @@ func (r *Roster) changed(m Member) {
 	r.tellMember(m)
 }
 
-// retag adopts tags of this member that its operator changed. Everything else a member knows
-// best itself.
+// retag adopts tags of this member that its operator changed.
 func (r *Roster) retag(m Member) {
 	if m.Incarnation != r.self.Incarnation || m.Tags == nil || maps.Equal(m.Tags, r.self.Tags) {
 		return
@@ -112,7 +113,7 @@ func (r *Roster) retag(m Member) {
 	r.tellMember(r.self)
 }
 
-// mark emits probes for rare news of a member.
+// mark emits probes for rare updates.
 func (r *Roster) mark(news, known Member) {
 	again := known.Name != "" && news.Incarnation > known.Incarnation
 	switch {
@@ -133,7 +134,7 @@ func (r *Roster) mark(news, known Member) {
 	}
 }
 
-// older reports whether news of a member is older than what is known.
+// older reports whether an update is older than what is known.
 func (r *Roster) older(news, known Member) bool {
 	if r.env.Knob(KnobBelieveOld) && known.Name != "" && news.Incarnation != known.Incarnation {
 		return news.Incarnation > known.Incarnation
@@ -163,7 +164,7 @@ func (r *Roster) list() []Member {
 	return list
 }
 
-// hear handles news of the leader if it is newer than what is known.
+// hear adopts a report of the leader if it is newer than what is known.
 func (r *Roster) hear(term uint64, leader string, newer bool) {
 	if term < r.term && leader != "" {
 		r.env.Emit(ProbeOldLeader)
@@ -180,9 +181,9 @@ func (r *Roster) hear(term uint64, leader string, newer bool) {
 	r.env.Send(Address{Actor: ExecutorName}, heard)
 }
 
-// tell answers a question about the leader if this member leads, and otherwise forwards it to
-// the leader it knows. Only the leader answers, as nobody would correct a wrong answer to an
-// agent. The term in the question grows at each server, so it cannot loop.
+// tell answers an AskLeader if this member leads, and otherwise forwards it to the leader it knows.
+// Only the leader answers, as nothing would correct a wrong answer to an agent. The term in the
+// message grows at each server, so it cannot loop.
 func (r *Roster) tell(m *orrerypb.AskLeader) {
 	switch {
 	case r.leader == r.self.Name:

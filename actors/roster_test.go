@@ -60,7 +60,7 @@ func TestRosterStarts(t *testing.T) {
 	}
 }
 
-func TestRosterTellsOldNewsFromNew(t *testing.T) {
+func TestRosterIgnoresStaleUpdates(t *testing.T) {
 	alive := func(incarnation uint64) Member {
 		return Member{Name: "m2", Incarnation: incarnation, Tags: map[string]string{"a": "b"}}
 	}
@@ -116,7 +116,7 @@ func TestRosterTellsOldNewsFromNew(t *testing.T) {
 			t.Errorf("knows %+v", m)
 		}
 		env.taken()
-		for _, tags := range []map[string]string{nil, {"role": "db"}} { // forgotten, and told again
+		for _, tags := range []map[string]string{nil, {"role": "db"}} { // lost, then reported again
 			env.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: tags}})
 		}
 		if told := env.taken(); len(told) != 0 {
@@ -237,7 +237,7 @@ func TestAgentsAskServersInTurn(t *testing.T) {
 	}
 }
 
-// TestNotAllAgentsAskTheSameServerFirst: the own name draws who comes first.
+// The member's name determines which server it asks first.
 func TestNotAllAgentsAskTheSameServerFirst(t *testing.T) {
 	first := map[string]bool{}
 	for i := range 10 {
@@ -256,8 +256,8 @@ func TestNotAllAgentsAskTheSameServerFirst(t *testing.T) {
 	}
 }
 
-// TestOnlyTheLeaderTellsWhoLeads: others pass the question on, once a term.
-func TestOnlyTheLeaderTellsWhoLeads(t *testing.T) {
+// Other servers forward the question, once per term.
+func TestOnlyTheLeaderAnswersAskLeader(t *testing.T) {
 	ask := func(term uint64) *orrerypb.AskLeader { return &orrerypb.AskLeader{Term: term, Member: "a1"} }
 	for name, test := range map[string]struct {
 		heard store.LeaderChanged
@@ -287,7 +287,7 @@ func TestOnlyTheLeaderTellsWhoLeads(t *testing.T) {
 	}
 }
 
-func TestTheRosterRemembersWhoLedBefore(t *testing.T) {
+func TestRosterRemembersThePreviousLeader(t *testing.T) {
 	env := newFakeEnv("m1")
 	env.actor = NewRoster(env, &tagSink{}, RosterBoot{Member: Member{Name: env.self, Incarnation: 1, Server: true}})
 	led := func() string {

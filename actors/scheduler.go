@@ -74,7 +74,7 @@ type schedulerWake struct{ turn uint64 }
 // reads again; when nothing is due, it waits for the next due time.
 //
 // If its zone data differ from the last leader's, it first updates all next due times; see
-// scheduler_zones.go.
+// maxMoved.
 //
 //	idle ──LeadershipGained──▶ reading ──something due──▶ firing
 //	  ▲                         ▲   │ ▲                     │
@@ -96,17 +96,17 @@ type Scheduler struct {
 	wakeAt  time.Duration // by Boot; only while waiting
 	firedAt time.Duration // by Boot; the last FireDue
 	pausing bool          // the wait is for the next FireDue; nothing ends it early
-	more    bool          // is due than fitted into the last FireDue
+	more    bool          // more was due than fit into the last FireDue
 
 	ahead    time.Duration // how far a due time may be decided ahead without being undecided again
-	zoneSet  uint64        // for which the following fields apply
+	zoneSet  uint64        // the zone setting for which the next two fields hold
 	followed orrery.UID    // next due times of jobs up to this one match the zone data
 	looked   orrery.UID    // likewise, once the pending MoveDue is applied; 0: all do
 
 	told  map[timerKey]time.Duration // by Boot; timers that were handled but were still in the state
 	fired map[orrery.UID]jobHead     // the decisions in the last FireDue
 	aside map[orrery.UID]jobAside    // jobs that are skipped for a while
-	led   bool                       // before, in this life; only for KnobChronos511
+	led   bool                       // it has led before; only for KnobChronos511
 }
 
 type schedulerStep uint8
@@ -237,7 +237,7 @@ func (s *Scheduler) read() {
 	})
 }
 
-// readAfter reads what is due at a time, by Boot, or at once if there is more to fire.
+// readAfter reads what is due at a time, by Boot, or immediately if there is more to fire.
 func (s *Scheduler) readAfter(at time.Duration) {
 	if left := at - s.env.Boot(); left > 0 && !s.more {
 		s.wait(left)
@@ -388,8 +388,6 @@ func (s *Scheduler) propose(command *orrerypb.Command) {
 	s.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: SchedulerName, Term: s.term, Command: command})
 }
 
-// This file decides jobs that are due.
-
 // due decides the jobs whose next due time has come, up to one entry's worth.
 func (s *Scheduler) due(m DueRead) []DueItem {
 	var items []DueItem
@@ -492,11 +490,11 @@ func mayStart(job *orrery.Job, open int) bool {
 	return open == 0 || job.Overlap == orrery.OverlapAllow && !job.Ephemeral && (job.MaxParallel == 0 || open < job.MaxParallel)
 }
 
-// The state stores next due times as instants, but governments change local time. It also
+// The state stores next due times as instants, but governments change local time. So it also
 // records the release of the zone data that they were computed with. A leader with another
 // release first moves them, a page of jobs at a time, and fires nothing until then: a job could
-// otherwise fire twice. The same happens when the cluster's time zone changes, and when its clock
-// was ahead: then some due times are decided that have not come, and the next ones too far away.
+// otherwise fire twice. The same happens when the cluster's time zone changes, and after its clock
+// was ahead, which leaves future due times decided and the next ones too far away.
 
 // maxMoved is how many jobs one message covers: some milliseconds.
 const maxMoved = 256
@@ -556,15 +554,5 @@ func decisionRecord(d orrery.Decision) *orrerypb.Decision {
 	if d.Due.IsZero() {
 		return nil
 	}
-	record := &orrerypb.Decision{
-		DueNs:         wire.Nanos(d.Due),
-		SkippedFromNs: wire.Nanos(d.Skipped.From),
-		SkippedToNs:   wire.Nanos(d.Skipped.To),
-		SkippedReason: string(d.Skipped.Reason),
-		NextNs:        wire.Nanos(d.Next),
-	}
-	for _, f := range d.Fires {
-		record.Fires = append(record.Fires, &orrerypb.FireTime{DueNs: wire.Nanos(f.Due), CatchUp: f.CatchUp})
-	}
-	return record
+	return wire.FromDecision(d)
 }

@@ -73,8 +73,8 @@ func TestSchedulerReadsFiresAndReadsAgain(t *testing.T) {
 	asked[ReadDue](t, env)
 }
 
-// TestDueTimesShareEntries: the next FireDue waits until fireEvery has passed, for what comes due
-// meanwhile. Only a full one is followed at once.
+// The next FireDue waits for fireEvery, to collect more due times. Only a full one is followed
+// immediately.
 func TestDueTimesShareEntries(t *testing.T) {
 	env := newTestScheduler()
 	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{dueJob(1, "@every 10s", env.wall)}})
@@ -119,9 +119,9 @@ func TestSchedulerWaitsForTheHead(t *testing.T) {
 	}
 }
 
-// TestSchedulerIsWokenByWhatHappened: a head may move earlier while it waits. In any
+// TestSchedulerIsWokenByEvents: a head may move earlier while it waits. In any
 // other step it reads again anyway.
-func TestSchedulerIsWokenByWhatHappened(t *testing.T) {
+func TestSchedulerIsWokenByEvents(t *testing.T) {
 	env := newTestScheduler()
 	read := asked[ReadDue](t, env)
 	if env.give(Happened{Index: 1}); len(env.taken()) != 0 {
@@ -134,7 +134,7 @@ func TestSchedulerIsWokenByWhatHappened(t *testing.T) {
 	}
 }
 
-func TestSchedulerDropsWhatIsStale(t *testing.T) {
+func TestSchedulerDropsStaleMessages(t *testing.T) {
 	env := newTestScheduler()
 	read := asked[ReadDue](t, env)
 	job := dueJob(1, "@every 10s", env.wall)
@@ -188,7 +188,7 @@ func TestSchedulerMakesARefusedDecisionAgain(t *testing.T) {
 	}
 }
 
-// TestPauseStopsScheduledFiresOnly: back-offs, deadlines and cancels go on.
+// Backoffs, deadlines and cancellations continue during a pause.
 func TestPauseStopsScheduledFiresOnly(t *testing.T) {
 	env := newTestScheduler()
 	env.give(DueRead{
@@ -218,9 +218,9 @@ func TestPauseStopsScheduledFiresOnly(t *testing.T) {
 	}
 }
 
-// TestSchedulerTellsATimerOnceAndAgainWhenItStands: the state keeps it until it is
-// decided, which must not make a busy loop, nor hide the timers behind it.
-func TestSchedulerTellsATimerOnceAndAgainWhenItStands(t *testing.T) {
+// The state keeps a timer until its action is applied. That must neither cause a busy loop nor hide
+// later timers.
+func TestSchedulerRepeatsATimerThatRemains(t *testing.T) {
 	env := newTestScheduler()
 	timers := []store.Timer{{Kind: store.TimerBackoff, Execution: 7, N: 1}}
 	read := asked[ReadDue](t, env)
@@ -296,8 +296,7 @@ func TestTheSchedulerFollowsTheClock(t *testing.T) {
 	}
 }
 
-// TestNoJobHoldsUpTheOthers: one whose schedule cannot be read, one that Apply will not
-// decide as Scheduler does.
+// Neither an unreadable schedule nor a decision that Apply ignores blocks other jobs.
 func TestNoJobHoldsUpTheOthers(t *testing.T) {
 	bad, good := dueJob(1, "*/5 * * * * * on Mars", fakeEpoch), dueJob(2, "@every 10s", fakeEpoch)
 	items := func(batch []FireDue) (uids []uint64) {
@@ -397,7 +396,7 @@ func TestAnEntryHoldsAtMost512Decisions(t *testing.T) {
 	}
 }
 
-func TestStartIsAGuessAtRoom(t *testing.T) {
+func TestMayStart(t *testing.T) {
 	for name, test := range map[string]struct {
 		overlap  orrery.Overlap
 		parallel int
@@ -420,8 +419,8 @@ func TestStartIsAGuessAtRoom(t *testing.T) {
 	}
 }
 
-// TestMembersAreWantedOnlyForWhatMayStart: for a fire, and where there is room for it.
-func TestMembersAreWantedOnlyForWhatMayStart(t *testing.T) {
+// Members are chosen only for a fire that the overlap policy lets start.
+func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
 	missed := dueJob(1, "@every 1h", fakeEpoch.Add(-25*time.Hour)) // out of the window but for the latest
 	missed.Job.Misfire = orrery.MisfireSkip
 	busy := dueJob(2, "@every 10s", fakeEpoch)
@@ -452,8 +451,7 @@ func TestDecisionRecordIsWhole(t *testing.T) {
 	}
 }
 
-// TestNextDueTimesFollowTheZoneData: a leader that knows the clocks otherwise than the one before
-// moves what is due next before it fires anything.
+// A leader with other zone data than its predecessor moves next due times before it fires anything.
 func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 	env := newTestScheduler()
 	nine := time.Date(2026, 12, 2, 16, 0, 0, 0, time.UTC) // in Vancouver, since it stays on summer time

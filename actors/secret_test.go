@@ -19,8 +19,8 @@ func putSecret(name, sealed string) *orrerypb.Request {
 	return &orrerypb.Request{Author: ann, Body: &orrerypb.Request_PutSecret{PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed)}}}
 }
 
-// TestACommandSaysWhoAskedForIt, whichever way its request went.
-func TestACommandSaysWhoAskedForIt(t *testing.T) {
+// A command carries its author, whichever way its request went.
+func TestACommandCarriesItsAuthor(t *testing.T) {
 	env, _ := newLeadingGateway()
 	run := runJob("a")
 	run.Author = ann
@@ -65,7 +65,7 @@ func TestSecretsWaitForEveryServerToKnowThem(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoSecretIsRefused(t *testing.T) {
+func TestInvalidSecretsAreRefused(t *testing.T) {
 	for name, request := range map[string]*orrerypb.Request{
 		"a name that no job can refer to": putSecret("a b", "x"),
 		"nothing sealed":                  putSecret("a", ""),
@@ -80,9 +80,8 @@ func TestWhatIsNoSecretIsRefused(t *testing.T) {
 	}
 }
 
-// TestAnAttemptGetsTheSecretsThatAreSetWhenItIsTold: only those of its job, and no value of one
-// that is not for it.
-func TestAnAttemptGetsTheSecretsThatAreSetWhenItIsTold(t *testing.T) {
+// An attempt gets the current values of its job's secrets, and of no others.
+func TestAnAttemptGetsCurrentSecrets(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	admin := &orrerypb.Author{Who: "eve", Admin: true}
 	set := func(name, sealed string, forAdmins bool) {
@@ -120,8 +119,8 @@ type hooks struct{ sent []*orrerypb.Notification }
 
 func (h *hooks) Notify(n *orrerypb.Notification) { h.sent = append(h.sent, n) }
 
-// TestAWebhookGetsTheSecretsThatAreSetWhenItIsSent, at each try anew.
-func TestAWebhookGetsTheSecretsThatAreSetWhenItIsSent(t *testing.T) {
+// Each try of a webhook gets the current values of its secrets.
+func TestAWebhookGetsCurrentSecrets(t *testing.T) {
 	env, port := newFakeEnv("m1"), &hooks{}
 	env.actor = NewNotifier(env, port)
 	env.give(Start{}, gained(env, 1, time.Time{}))

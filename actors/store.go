@@ -38,7 +38,7 @@ type SnapshotRefused struct {
 // committed entries in order. It sends the answers to its own Proposer and, while this server
 // leads, the events to the leader's actors.
 //
-// It also keeps the cluster's time: as the leader tells it, or for all leader actors.
+// It also keeps the cluster's time: a follower's from the leader's grants, a leader's for its actors.
 //
 //	following ──store.LeadershipGained──▶ leading
 //	          ◀─store.LeadershipLost─────
@@ -48,7 +48,7 @@ type Store struct {
 	state *store.State
 
 	term  uint64   // of the current leadership; 0: none
-	led   []string // actors that know of it
+	led   []string // actors that were notified of the leadership
 	clock Clock
 
 	snapshot      *store.Snapshot // being read by the log; nil: none
@@ -101,7 +101,7 @@ func (s *Store) stale(msg any) bool {
 		return s.snapshot == nil || m.ID != s.snapshotID
 	case store.LeadershipLost:
 		return m.Term != s.term
-	case ClockHeard: // a leader knows better, and an older time may be wrong
+	case ClockHeard: // a leader has its own time, and one from before a step is wrong
 		return s.term != 0 || m.Index != s.state.Meta().GetClockSet()
 	case SetClock:
 		return s.term == 0 || m.Term != s.term
@@ -235,7 +235,7 @@ func (s *Store) tellGained(names []string) {
 	s.led = leaderActors[:len(s.led)+len(names)]
 }
 
-// tellClock gives the actors of a leader its clock, and activates those that waited for it.
+// tellClock sends the clock to the leader's actors, and activates those that waited for it.
 func (s *Store) tellClock() {
 	for _, name := range s.led {
 		if name != ProposerName {
@@ -247,8 +247,8 @@ func (s *Store) tellClock() {
 	}
 }
 
-// clockReset handles a state in which the time was set by another entry. A follower may have
-// missed that, so it waits for the leader to tell the time again.
+// clockReset handles a restored state whose time was stepped. A follower may have missed the step,
+// so it waits for the next grant.
 func (s *Store) clockReset() {
 	if s.term == 0 {
 		s.clock = Clock{}
@@ -264,7 +264,7 @@ func (s *Store) stepDown() {
 }
 
 // leaderActors are notified of leadership in this order: the Proposer must know the term before
-// anyone proposes under it. The first of them need no time.
+// anyone proposes under it. The first timeless of them do not need the cluster's time.
 var leaderActors = []string{
 	ProposerName, DispatcherName, GatewayName, SchedulerName, ChainName, JanitorName, NotifierName,
 }
@@ -287,7 +287,7 @@ var interests = map[string][]string{
 	store.EventAttemptAssigned:     {DispatcherName, NotifierName},
 	store.EventAttemptEnded:        {DispatcherName},
 	store.EventAttemptLost:         {DispatcherName},
-	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due at once
+	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due immediately
 	store.EventWatched:             {SchedulerName},
 	store.EventMissed:              {NotifierName},
 	store.EventSlow:                {NotifierName},
@@ -326,7 +326,7 @@ func (s *Store) closeSnapshot() {
 	s.snapshot = nil
 }
 
-// restore replaces the state. A snapshot in progress ends without its last piece; the log knows
+// restore replaces the state. A snapshot in progress ends without its last chunk; the log knows
 // that, as it sent the Restore.
 func (s *Store) restore(m store.Restore) {
 	s.dropSnapshot()

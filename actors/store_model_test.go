@@ -30,7 +30,7 @@ type storeWorld struct {
 
 	term    uint64            // the latest
 	leading uint64            // the term that this server leads in; 0: it does not
-	leads   map[string]uint64 // what each leader's actor was told
+	leads   map[string]uint64 // the term that each leader actor was notified of
 
 	wanted    wantedSnapshot
 	snapshots uint64 // ids given
@@ -174,7 +174,7 @@ func (w *storeWorld) checkHappened(m moment, sent []sentMessage) (told int) {
 
 func equalMessages[M proto.Message](a, b M) bool { return proto.Equal(a, b) }
 
-// Applied is the log's ear.
+// Applied implements [store.Log].
 func (w *storeWorld) Applied(index uint64) {
 	if index != w.giving || w.state.Index() != index {
 		w.breach("the log was told that entry %d was applied; it was given %d and the state is at %d", index, w.giving, w.state.Index())
@@ -182,7 +182,7 @@ func (w *storeWorld) Applied(index uint64) {
 	w.giving = 0
 }
 
-// lead and lose are the log's word; a leadership may follow another without a word.
+// lead and lose change the leadership. A gain may follow another without a loss.
 
 func (w *storeWorld) lead() {
 	w.term++
@@ -199,7 +199,7 @@ func (w *storeWorld) lose(term uint64) {
 	w.hear()
 }
 
-// hear notes what the leader's actors were told: for each one, gained and lost take turns.
+// hear records the leader actors' messages: for each one, gained and lost must alternate.
 func (w *storeWorld) hear() {
 	for _, s := range w.env.taken() {
 		name := s.To.Actor
@@ -295,7 +295,7 @@ func (w *storeWorld) restore(from io.Reader, good bool) {
 	}
 }
 
-// Restored is the log's ear.
+// Restored implements [store.Log].
 func (w *storeWorld) Restored(id uint64, err error) {
 	if id != w.offered.index {
 		w.breach("restore %d was answered, asked was %d", id, w.offered.index)
@@ -322,8 +322,8 @@ func (w *storeWorld) ask() {
 	}
 }
 
-// check holds the state against the other server's at the same entry, and what the
-// leader's actors believe against the log's word.
+// check compares the state with the other server's at the same entry, and the leader actors' term
+// with the log's.
 func (w *storeWorld) check(t *rapid.T) {
 	if want := w.moments[w.at-1].hash; w.state.Index() != w.at || w.state.Hash() != want {
 		w.breach("the state is at %d with hash %x, want %d with %x", w.state.Index(), w.state.Hash(), w.at, want)
@@ -378,8 +378,7 @@ func someTicket(t *rapid.T) *orrerypb.Ticket {
 	}
 }
 
-// damaged is a snapshot that ends too early, that cannot be read further, or in which a
-// bit is another.
+// damaged returns a snapshot that is truncated, fails to read, or has a flipped bit.
 func damaged(t *rapid.T, whole []byte) io.Reader {
 	at := rapid.IntRange(0, len(whole)-1).Draw(t, "damage at")
 	switch rapid.IntRange(0, 2).Draw(t, "damage") {
@@ -462,7 +461,7 @@ func TestStoreShowsWhatTheLogCommitted(t *testing.T) {
 	})
 }
 
-// anotherLeader is news for the Roster, and for nobody else.
+// anotherLeader changes the leader, which only the Roster must learn.
 func (w *storeWorld) anotherLeader(t *rapid.T) {
 	news := store.LeaderChanged{Term: w.term, Leader: rapid.SampledFrom([]string{"", "m1", "m2"}).Draw(t, "leader")}
 	w.env.give(news)

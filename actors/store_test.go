@@ -28,7 +28,7 @@ func newTestStore(t *testing.T) (*fakeEnv, *sinkLog, *store.State) {
 	return env, log, state
 }
 
-// timeHeard tells a Store the time, as a leader did before.
+// timeHeard gives a Store the time, as from an earlier leader.
 func timeHeard(env *fakeEnv) ClockHeard {
 	return ClockHeard{Clock: Clock{Wall: env.wall, Boot: env.boot}}
 }
@@ -133,8 +133,8 @@ func TestStoreAnswersItsOwnProposerOnly(t *testing.T) {
 	}
 }
 
-// TestStoreTellsWhatHappenedOnlyWhileLeading: and only those whom it concerns.
-func TestStoreTellsWhatHappenedOnlyWhileLeading(t *testing.T) {
+// Events are sent only while leading, and only to the actors that need them.
+func TestStorePublishesEventsOnlyWhileLeading(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	env.give(committed(1, 1, nil, pauseCommand(true)), store.LeadershipGained{Term: 1})
 	env.taken()
@@ -156,9 +156,8 @@ func TestStoreTellsWhatHappenedOnlyWhileLeading(t *testing.T) {
 	}
 }
 
-// TestTheNotifierHearsOfWhatItIsToTell: of the start of an execution when it starts, and of a
-// row that the state has dropped.
-func TestTheNotifierHearsOfWhatItIsToTell(t *testing.T) {
+// The Notifier learns of the start of an execution, and of rows that the state has dropped.
+func TestTheNotifierGetsItsEvents(t *testing.T) {
 	env, _, state := newTestStore(t)
 	index := uint64(0)
 	commit := func(commands ...*orrerypb.Command) (kinds []string) {
@@ -208,7 +207,7 @@ func TestEveryInterestIsOfALeaderActor(t *testing.T) {
 	}
 }
 
-func TestStoreTellsOfLeadership(t *testing.T) {
+func TestStoreAnnouncesLeadership(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	env.give(committed(1, 1, nil, pauseCommand(true)), store.LeadershipGained{Term: 4})
 	var names []string
@@ -305,7 +304,7 @@ func bulkyJobs(n int) (commands []*orrerypb.Command) {
 	return commands
 }
 
-func TestStoreSnapshotsThatAreOver(t *testing.T) {
+func TestStoreIgnoresStaleSnapshots(t *testing.T) {
 	for name, test := range map[string]struct {
 		then []any
 		next uint64
@@ -350,7 +349,7 @@ type failingReader struct{}
 
 func (failingReader) Read([]byte) (int, error) { return 0, errors.New("torn") }
 
-func TestStoreAnswersQuestions(t *testing.T) {
+func TestStoreAnswersQueries(t *testing.T) {
 	env, _, _ := newTestStore(t)
 	for _, question := range []any{
 		ReadDue{ReplyTo: "asker", Ref: 1}, ReadReady{ReplyTo: "asker", Ref: 1}, ReadOpen{ReplyTo: "asker", Ref: 1},

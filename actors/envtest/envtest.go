@@ -1,4 +1,4 @@
-// Package envtest holds what [actors.Env] promises as tests, to be run against every implementation: the
+// Package envtest is the conformance suite for [actors.Env]. Both implementations must pass it: the
 // simulated world and the real host.
 package envtest
 
@@ -12,34 +12,34 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Member is a member of a cluster. Agents live on it one after the other; none does at first.
+// Member is a member of a cluster. It runs one agent at a time, and none at first.
 type Member interface {
 	// Start starts an agent with these actors.
 	Start(all ...actors.Named)
 
-	// Crash ends the agent at once.
+	// Crash ends the agent immediately.
 	Crash()
 
-	// Collect frees the memory that nobody uses.
+	// Collect runs the garbage collector.
 	Collect()
 
-	// Until lets time pass, looks at cond again and again, and stops when it holds; false when it
-	// does not within so long. No actor does anything while cond looks, or between calls.
+	// Until advances time and polls cond until it holds. It returns false if that takes longer than
+	// within. No actor runs during cond, or between calls.
 	Until(within time.Duration, cond func() bool) bool
 }
 
-// Run runs the suite. with calls each test with a member that nobody has used.
+// Run runs the suite. with must call each test with a fresh member.
 func Run(t *testing.T, with func(t *testing.T, test func(t *testing.T, m Member))) {
 	for _, test := range []struct {
 		promise string
 		test    func(s *suite)
 	}{
-		{"messages within a member come once, in order, one at a time", testMessages},
-		{"a message to nobody is dropped", testNobody},
-		{"a timer goes off once, and not before its time", testTimers},
-		{"a timer that was stopped in time is silent", testStopped},
-		{"nothing is kept of stopped timers", testFreed},
-		{"the clock of the boot goes on", testBoot},
+		{"messages within a member arrive once, in order, one at a time", testMessages},
+		{"a message to an unknown actor is dropped", testNobody},
+		{"a timer fires once, and never early", testTimers},
+		{"a timer that was stopped in time does not fire", testStopped},
+		{"stopped timers are freed", testFreed},
+		{"the boot clock continues across restarts", testBoot},
 		{"nothing outlives the agent", testCrash},
 	} {
 		t.Run(test.promise, func(t *testing.T) {
@@ -48,7 +48,7 @@ func Run(t *testing.T, with func(t *testing.T, test func(t *testing.T, m Member)
 	}
 }
 
-// patience is how long anything that has to happen may take.
+// patience is the timeout for anything that must happen.
 const patience = time.Minute
 
 // suite is one test and its member.
@@ -57,7 +57,7 @@ type suite struct {
 	Member
 }
 
-// actor does what a function says with each message after the first, which is Start.
+// actor passes each message to a function, and checks that the first one is Start.
 type actor struct {
 	s       *suite
 	name    string
@@ -69,11 +69,11 @@ type actor struct {
 
 func (a *actor) Receive(msg any) {
 	if a.busy {
-		a.s.Errorf("%s is given %v while it handles another message", a.name, msg)
+		a.s.Errorf("%s received %v while it handles another message", a.name, msg)
 	}
 	a.busy = true
 	if _, start := msg.(actors.Start); start == a.started {
-		a.s.Errorf("%s is given %T%+v; started before: %v", a.name, msg, msg, a.started)
+		a.s.Errorf("%s received %T%+v; started before: %v", a.name, msg, msg, a.started)
 	}
 	a.started = true
 	a.do(a.env, msg)
@@ -88,7 +88,7 @@ func (s *suite) actor(name string, do func(env actors.Env, msg any)) actors.Name
 func (s *suite) reaches(what string, cond func() bool) {
 	s.Helper()
 	if !s.Until(patience, cond) {
-		s.Fatalf("after %v %s has not come about", patience, what)
+		s.Fatalf("timed out after %v waiting for: %s", patience, what)
 	}
 }
 
@@ -110,7 +110,7 @@ func testMessages(s *suite) {
 			return
 		}
 		if m.n != next[m.from] {
-			s.Errorf("the sink is given message %d of %s in place of %d", m.n, m.from, next[m.from])
+			s.Errorf("the sink received message %d of %s in place of %d", m.n, m.from, next[m.from])
 		}
 		next[m.from] = m.n + 1
 		if m.from == "a" { // answers itself too, which takes its turn
@@ -147,7 +147,7 @@ func testNobody(s *suite) {
 	}))
 	s.pass(time.Second)
 	if want := []any{actors.Start{}, "after"}; !slices.Equal(got, want) {
-		s.Errorf("the sink is given %v, want %v", got, want)
+		s.Errorf("the sink received %v, want %v", got, want)
 	}
 }
 
@@ -200,7 +200,7 @@ func testStopped(s *suite) {
 	}))
 	s.pass(time.Minute)
 	if want := []any{actors.Start{}, "first", "second", "third"}; !slices.Equal(got, want) {
-		s.Errorf("the actor is given %v, want %v", got, want)
+		s.Errorf("the actor received %v, want %v", got, want)
 	}
 }
 
@@ -234,11 +234,11 @@ func testBoot(s *suite) {
 	clock := s.actor("clock", func(env actors.Env, _ any) {
 		now := env.Boot()
 		if incarnation > 0 && now < boot {
-			s.Errorf("the clock of the boot goes from %v to %v", boot, now)
+			s.Errorf("the boot clock goes from %v to %v", boot, now)
 		}
 		boot = now
 		if wall := env.Now(); wall != wall.Round(0) {
-			s.Errorf("%v is more than the wall clock", wall)
+			s.Errorf("%v has a monotonic reading", wall)
 		}
 		env.After(time.Millisecond, "again")
 		incarnation, self = env.Incarnation(), env.Self()
@@ -254,7 +254,7 @@ func testBoot(s *suite) {
 			began = boot
 			s.pass(10 * time.Second)
 			if passed := boot - began; passed < 9*time.Second || passed > 11*time.Second {
-				s.Errorf("in 10s the clock of the boot counts %v", passed)
+				s.Errorf("in 10s the boot clock counts %v", passed)
 			}
 		}
 		s.Crash()
@@ -280,9 +280,9 @@ func testCrash(s *suite) {
 	s.Start(s.actor("sink", func(_ actors.Env, msg any) { next = append(next, msg) }))
 	s.pass(10 * time.Second)
 	if len(heard) != before {
-		s.Errorf("an actor of an agent that has ended is given %v", heard[before:])
+		s.Errorf("an actor of an agent that has ended received %v", heard[before:])
 	}
 	if len(next) != 1 {
-		s.Errorf("the next agent's is given %v", next)
+		s.Errorf("the next agent's actor received %v", next)
 	}
 }

@@ -1,5 +1,5 @@
-// Package supervisortest holds what [actors.Supervisor] promises as tests, to be run against every
-// implementation: the model that simulations use, and the real supervisor with its processes.
+// Package supervisortest is the conformance suite for [actors.Supervisor]. Both implementations must
+// pass it: the simulator's model, and the real supervisor with its processes.
 package supervisortest
 
 import (
@@ -17,35 +17,35 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Machine is the machine of a member. Agents live on it one after the other; none does at first.
+// Machine is the machine of a member. It runs one agent at a time, and none at first.
 type Machine interface {
-	// Boot starts an agent, and returns its supervisor with what that holds. hear receives what the
-	// Executor is told: only during Until, and one message at a time.
+	// Boot starts an agent, and returns its supervisor and the processes found there. hear receives
+	// the messages for the Executor: only during Until, and one at a time.
 	Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessFound)
 
-	// Crash ends the agent at once, and nothing else.
+	// Crash ends the agent immediately, and nothing else.
 	Crash()
 
-	// PowerLoss ends everything at once, and takes what is not on the disk.
+	// PowerLoss ends everything immediately, and loses all data that is not on disk.
 	PowerLoss()
 
 	// Order returns the order for a process that behaves as described.
 	Order(fence orrery.Fence, p Process) *orrerypb.RunAttempt
 
-	// Began returns how many processes have begun under a fence, and Runs whether one runs now.
+	// Began returns how many processes have started under a fence, and Runs whether one runs now.
 	Began(fence orrery.Fence) int
 	Runs(fence orrery.Fence) bool
 
-	// Now returns the clock of leases. Late is how long after its time anything may happen.
+	// Now returns the clock of leases. Late is how late any event may be.
 	Now() time.Duration
 	Late() time.Duration
 
-	// Until lets time pass, looks at cond again and again, and stops when it holds; false when it
-	// does not within so long.
+	// Until advances time and polls cond until it holds. It returns false if that takes longer than
+	// within.
 	Until(within time.Duration, cond func() bool) bool
 }
 
-// Process describes what a process does. The zero value succeeds at once.
+// Process describes what a process does. The zero value succeeds immediately.
 type Process struct {
 	Missing     bool   // there is no such command
 	Output      string // written first
@@ -54,27 +54,27 @@ type Process struct {
 	IgnoresTERM bool
 }
 
-// Run runs the suite. with calls each test with a machine that nobody has used.
+// Run runs the suite. with must call each test with a fresh machine.
 func Run(t *testing.T, with func(t *testing.T, test func(t *testing.T, m Machine))) {
 	for _, test := range []struct {
 		promise string
 		test    func(s *suite)
 	}{
-		{"the end of a process is told with its result", testResults},
+		{"the end of a process is reported with its result", testResults},
 		{"the end of the output is kept", testOutput},
 		{"a fence starts once", testStartsOnce},
 		{"processes outlive the agent", testOutlive},
-		{"nothing begins for a former agent", testFormerAgent},
+		{"nothing starts for a previous agent", testFormerAgent},
 		{"results are kept until they are forgotten", testKept},
-		{"what was told survives the power", testPower},
+		{"reported results survive a power loss", testPower},
 		{"TERM comes first, and KILL after the grace", testEnd},
-		{"what has ended or is not known cannot be ended", testEndNothing},
+		{"End ignores ended and unknown processes", testEndNothing},
 		{"a process ends with its timeout", testTimeout},
-		{"nothing leased begins without a lease", testNoLease},
-		{"what is leased ends with the lease", testLease},
+		{"leased processes do not start without a lease", testNoLease},
+		{"leased processes end with the lease", testLease},
 		{"the latest lease counts", testLatestLease},
 		{"a lease needs no agent", testLeaseWithoutAgent},
-		{"a lease holds what a former agent began", testInheritedLease},
+		{"a lease covers the processes of a previous agent", testInheritedLease},
 	} {
 		t.Run(test.promise, func(t *testing.T) {
 			with(t, func(t *testing.T, m Machine) {
@@ -86,19 +86,19 @@ func Run(t *testing.T, with func(t *testing.T, test func(t *testing.T, m Machine
 	}
 }
 
-// patience is how long anything that has to happen may take on a busy machine.
+// patience is the timeout for anything that must happen, on a busy machine.
 const patience = time.Minute
 
 // suite is one test: a machine, and what its agents know.
 type suite struct {
 	*testing.T
 	machine Machine
-	results map[orrery.Fence]orrery.Result // of all that was told or found to have ended
+	results map[orrery.Fence]orrery.Result // reported or found
 
 	// Of the current agent.
 	actors.Supervisor
 	found   []actors.ProcessFound
-	asked   map[orrery.Fence]int // how often the end of a process may be told
+	asked   map[orrery.Fence]int // how often the end of a process may be reported
 	ended   map[orrery.Fence]int // how often it was
 	started map[orrery.Fence]bool
 }
@@ -130,15 +130,15 @@ func (s *suite) hear(msg any) {
 	switch m := msg.(type) {
 	case actors.ProcessStarted:
 		if s.started[m.Fence] = true; s.ended[m.Fence] > 0 {
-			s.Fatalf("%d is told to have started after its end", m.Fence)
+			s.Fatalf("the start of %d is reported after its end", m.Fence)
 		}
 	case actors.ProcessEnded:
 		if s.ended[m.Fence]++; s.ended[m.Fence] > s.asked[m.Fence] {
-			s.Fatalf("the end of %d is told for the %d. time, and was asked for %d times", m.Fence, s.ended[m.Fence], s.asked[m.Fence])
+			s.Fatalf("the end of %d is reported %d times, want at most %d", m.Fence, s.ended[m.Fence], s.asked[m.Fence])
 		}
 		s.end(m.Fence, m.Result)
 	default:
-		s.Fatalf("the Executor is told %T%+v, which is no message of the port", msg, msg)
+		s.Fatalf("the Executor received the unexpected message %T%+v", msg, msg)
 	}
 }
 
@@ -171,7 +171,7 @@ func (s *suite) runs(fences ...orrery.Fence) {
 	})
 }
 
-// wait waits for the end of a process to be told or found.
+// wait waits for the end of a process to be reported or found.
 func (s *suite) wait(fence orrery.Fence) (r orrery.Result) {
 	s.Helper()
 	s.reaches(fmt.Sprintf("the end of %d", fence), func() (ok bool) { r, ok = s.results[fence]; return ok })
@@ -204,7 +204,7 @@ func (s *suite) never(fence orrery.Fence) {
 func (s *suite) reaches(what string, cond func() bool) {
 	s.Helper()
 	if !s.machine.Until(patience, cond) {
-		s.Fatalf("after %v %s has not come about", patience, what)
+		s.Fatalf("timed out after %v waiting for: %s", patience, what)
 	}
 }
 
@@ -229,19 +229,19 @@ func testResults(s *suite) {
 	s.start(3, Process{Missing: true})
 	s.start(4, Process{Hangs: true})
 	if r := s.wait(1); !r.Succeeded || r.Reason != orrery.ReasonNone || r.ExitCode != 0 || r.Started.IsZero() || r.Finished.Before(r.Started) {
-		s.Errorf("a success is told as %+v", r)
+		s.Errorf("a success is reported as %+v", r)
 	}
 	if r := s.wait(2); r.ExitCode != 3 {
-		s.Errorf("exit code 3 is told as %+v", r)
+		s.Errorf("exit code 3 is reported as %+v", r)
 	}
 	s.endsWith(2, orrery.ReasonExit)
 	if r := s.wait(3); r.ExitCode != 127 || !r.Started.IsZero() || s.started[3] {
-		s.Errorf("what cannot be started is told as %+v", r)
+		s.Errorf("what cannot be started is reported as %+v", r)
 	}
 	s.endsWith(3, orrery.ReasonStartFailed)
-	s.reaches("that a start is told", func() bool { return s.started[4] })
+	s.reaches("a report of the start", func() bool { return s.started[4] })
 	if _, ended := s.results[4]; ended || !s.machine.Runs(4) {
-		s.Error("a process ended that nobody told to")
+		s.Error("a process ended without an order")
 	}
 }
 
@@ -369,10 +369,10 @@ func testPower(s *suite) {
 		s.wait(fence)
 		s.machine.PowerLoss()
 		if s.machine.Runs(rounds + fence) {
-			s.Fatalf("%d outlives the power", rounds+fence)
+			s.Fatalf("%d survives a power loss", rounds+fence)
 		}
-		s.boot()                                                                 // which holds the results against those before
-		if left := slices.DeleteFunc(s.found, func(f actors.ProcessFound) bool { // what the power ended may be told
+		s.boot()                                                                 // compares the results with the earlier ones
+		if left := slices.DeleteFunc(s.found, func(f actors.ProcessFound) bool { // processes ended by the power loss may be reported
 			return f.Ended != nil && f.Ended.Reason == orrery.ReasonRestarted
 		}); len(left) != int(fence) {
 			s.Fatalf("found %+v, want the ends of 1 to %d", left, fence)
@@ -417,7 +417,7 @@ func testEndNothing(s *suite) {
 	s.heard(4)
 	s.End(2, orrery.ReasonReplaced)
 	s.endsWith(2, orrery.ReasonReplaced)
-	s.reboot() // which holds the results against those before
+	s.reboot() // compares the results with the earlier ones
 }
 
 func testTimeout(s *suite) {
@@ -498,7 +498,7 @@ func testLatestLease(s *suite) {
 	s.order(3, Process{Hangs: true}, leased(0))
 	s.runs(3)
 	now = s.machine.Now()
-	s.SetLease(now + 100*time.Millisecond) // sooner than anybody looks who was not told
+	s.SetLease(now + 100*time.Millisecond) // shorter than any polling interval
 	s.dies(3, now+100*time.Millisecond, now+100*time.Millisecond)
 }
 
