@@ -144,12 +144,12 @@ func (c *cell) step() bool {
 	b.msgs = b.msgs[1:]
 	env := c.actors[b.to]
 	env.give(msg)
-	c.judge(env.takenEvents())
+	c.checkEvents(env.takenEvents())
 	return true
 }
 
 // checkEvents checks the Store's events for an entry.
-func (c *cell) judge(emitted []any) {
+func (c *cell) checkEvents(emitted []any) {
 	for _, e := range emitted {
 		event, ok := e.(*orrerypb.Event)
 		if !ok {

@@ -76,10 +76,10 @@ func (c *Chain) Receive(msg any) {
 			c.read()
 		}
 	case OutboxRead:
-		c.mark(m.Rows)
+		c.emitProbes(m.Rows)
 		c.propose(m.Rows)
 	case Proposed:
-		c.told(m)
+		c.proposed(m)
 	case chainWake:
 		c.read()
 	default:
@@ -117,8 +117,8 @@ func (c *Chain) read() {
 	c.env.Send(Address{Actor: StoreName}, ReadOutbox{ReplyTo: ChainName, Ref: c.turn, Limit: chainPage})
 }
 
-// mark emits probes for rare states of the outbox.
-func (c *Chain) mark(rows []*orrerypb.OutboxRow) {
+// emitProbes emits probes for rare states of the outbox.
+func (c *Chain) emitProbes(rows []*orrerypb.OutboxRow) {
 	if c.fresh && len(rows) > 0 {
 		c.env.Emit(ProbeOutboxLeft)
 	}
@@ -149,8 +149,8 @@ func (c *Chain) propose(rows []*orrerypb.OutboxRow) {
 	}
 }
 
-// told handles one outcome. After the last of a round, the outbox is read again.
-func (c *Chain) told(m Proposed) {
+// proposed handles one outcome. After the last of a round, the outbox is read again.
+func (c *Chain) proposed(m Proposed) {
 	c.open--
 	c.progress = c.progress || m.Fate == FateApplied && m.Answer.GetChanged()
 	switch {

@@ -107,12 +107,12 @@ func TestChainDrainsUntilEmpty(t *testing.T) {
 			t.Fatalf("proposed %v", p)
 		}
 	}
-	told := Proposed{Ref: proposed[0].Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}}
-	env.give(told, Proposed{Ref: proposed[0].Ref, Fate: FateUnknown}, Happened{})
+	reported := Proposed{Ref: proposed[0].Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}}
+	env.give(reported, Proposed{Ref: proposed[0].Ref, Fate: FateUnknown}, Happened{})
 	if sent := env.taken(); len(sent) != 0 {
 		t.Fatalf("before the last outcome: %v", sent)
 	}
-	env.give(told)
+	env.give(reported)
 	env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref}) // empty
 	if sent := env.taken(); len(sent) != 0 || len(env.armed) != 0 {
 		t.Fatalf("with nothing to do: %v", sent)

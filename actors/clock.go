@@ -19,9 +19,9 @@ type Clock struct {
 	Owed time.Duration // a correction that is slewed in, starting at Boot
 }
 
-// slewing is the ratio of a slew's duration to its size. Schedules hardly notice that rate, and
+// slewFactor is the ratio of a slew's duration to its size. Schedules hardly notice that rate, and
 // it exceeds the drift of any working clock.
-const slewing = 20
+const slewFactor = 20
 
 // Known reports whether the time is known.
 func (c Clock) Known() bool { return !c.Wall.IsZero() }
@@ -33,15 +33,15 @@ func (c Clock) At(boot time.Duration) time.Time {
 		return time.Time{}
 	}
 	passed := boot - c.Boot
-	made := max(0, passed/slewing)
+	made := max(0, passed/slewFactor)
 	return c.Wall.Add(passed + max(-made, min(c.Owed, made)))
 }
 
 // corrected reports whether the slew is complete.
-func (c Clock) corrected(boot time.Duration) bool { return boot-c.Boot >= slewing*c.Owed.Abs() }
+func (c Clock) corrected(boot time.Duration) bool { return boot-c.Boot >= slewFactor*c.Owed.Abs() }
 
-// set returns the clock after a step.
-func (c Clock) set(by time.Duration) Clock {
+// stepped returns the clock after a step.
+func (c Clock) stepped(by time.Duration) Clock {
 	if c.Known() {
 		c.Wall = c.Wall.Add(by)
 	}
@@ -77,29 +77,29 @@ func (c leaderClock) leaderTime() store.LeaderTime {
 // members' wall clocks. From then on it follows their median.
 
 const (
-	// noSkew is how far the median may be off without a correction: the usual error of clocks
+	// skewTolerance is how far the median may be off without a correction: the usual error of clocks
 	// that are synchronized.
-	noSkew = 10 * time.Millisecond
+	skewTolerance = 10 * time.Millisecond
 
-	// unsetFor is how long a machine may take after its start to synchronize its clock. Until
+	// syncGrace is how long a machine may take after its start to synchronize its clock. Until
 	// then, a clock that is behind does not count.
-	unsetFor = 10 * time.Minute
+	syncGrace = 10 * time.Minute
 
-	// shortly: a clock that is at most this far past the last stamp in the log is taken to be right.
-	shortly = time.Minute
+	// nearStamp: a clock that is at most this far past the last stamp in the log is taken to be right.
+	nearStamp = time.Minute
 )
 
 // memberClock estimates a member's wall clock from its heartbeats. A heartbeat's delay is only
 // known relative to the fastest recent one, by the boot-time clocks of both sides.
 type memberClock struct {
-	known  bool
-	least  time.Duration // minimum difference of the boot-time clocks in this window
-	former time.Duration // the minimum in the previous window
-	since  time.Duration // start of the window
+	known         bool
+	minOffset     time.Duration // minimum difference of the boot-time clocks in this window
+	prevMinOffset time.Duration // the minimum in the previous window
+	since         time.Duration // start of the window
 
-	shows time.Time     // the wall clock at the last heartbeat
-	at    time.Duration // when that arrived, by Boot
-	up    time.Duration // the machine's uptime
+	wall   time.Time     // the wall clock at the last heartbeat
+	at     time.Duration // when that arrived, by Boot
+	uptime time.Duration // the machine's uptime
 
 	agreed bool // it has matched the cluster's time, so it is synchronized
 }
@@ -108,44 +108,44 @@ type memberClock struct {
 // stay full, and too short for the clocks to drift.
 const clockWindow = 30 * time.Second
 
-func (c *memberClock) heard(h *orrerypb.Heartbeat, boot time.Duration) {
-	way := boot - time.Duration(h.GetSentNs())
+func (c *memberClock) observe(h *orrerypb.Heartbeat, boot time.Duration) {
+	offset := boot - time.Duration(h.GetSentNs())
 	switch {
 	case !c.known:
-		c.known, c.least, c.former, c.since = true, way, way, boot
+		c.known, c.minOffset, c.prevMinOffset, c.since = true, offset, offset, boot
 	case boot-c.since >= clockWindow:
-		c.former, c.least, c.since = c.least, way, boot
+		c.prevMinOffset, c.minOffset, c.since = c.minOffset, offset, boot
 	}
-	c.least = min(c.least, way)
-	c.shows, c.at, c.up = wire.Time(h.GetWallNs()).Add(way-min(c.least, c.former)), boot, time.Duration(h.GetSentNs())
+	c.minOffset = min(c.minOffset, offset)
+	c.wall, c.at, c.uptime = wire.Time(h.GetWallNs()).Add(offset-min(c.minOffset, c.prevMinOffset)), boot, time.Duration(h.GetSentNs())
 }
 
 // reading is what a clock shows now.
 type reading struct {
-	at    time.Time
-	up    time.Duration // the machine's uptime
-	clock *memberClock
+	at     time.Time
+	uptime time.Duration // the machine's uptime
+	clock  *memberClock
 }
 
-// unset reports whether a clock may not have been synchronized since its machine booted.
-func (r reading) unset(now time.Time, skew time.Duration) bool {
-	return r.up < unsetFor && !r.clock.agreed && now.Sub(r.at) > skew
+// unsynced reports whether a clock may not have been synchronized since its machine booted.
+func (r reading) unsynced(now time.Time, skew time.Duration) bool {
+	return r.uptime < syncGrace && !r.clock.agreed && now.Sub(r.at) > skew
 }
 
 // clocks returns the readings of all clocks that are known, with this member's first.
 func (d *Dispatcher) clocks() []reading {
 	boot := d.env.Boot()
-	all := []reading{{d.env.Now(), boot, &d.own}}
+	all := []reading{{d.env.Now(), boot, &d.ownClock}}
 	for _, m := range d.membersByName() {
 		if m.confirmed && m.clock.known && m.name != d.env.Self() {
-			all = append(all, reading{m.clock.shows.Add(boot - m.clock.at), m.clock.up, &m.clock})
+			all = append(all, reading{m.clock.wall.Add(boot - m.clock.at), m.clock.uptime, &m.clock})
 		}
 	}
 	return all
 }
 
-// hearTime adopts the cluster's time from a heartbeat, if this leader does not know it.
-func (d *Dispatcher) hearTime(h *orrerypb.Heartbeat) {
+// adoptTime adopts the cluster's time from a heartbeat, if this leader does not know it.
+func (d *Dispatcher) adoptTime(h *orrerypb.Heartbeat) {
 	if !d.clock.Known() && h.GetTimeNs() != 0 && h.GetClockSet() == d.clockSet {
 		d.setClock(Clock{Wall: wire.Time(h.GetTimeNs()), Boot: d.env.Boot()})
 	}
@@ -159,15 +159,15 @@ func (d *Dispatcher) findTime() {
 	if !d.heardMajority() {
 		return
 	}
-	all := slices.DeleteFunc(d.clocks(), func(r reading) bool { return r.unset(d.lastAt, d.config.MaxClockSkew) })
+	all := slices.DeleteFunc(d.clocks(), func(r reading) bool { return r.unsynced(d.lastAt, d.config.MaxClockSkew) })
 	if len(all) == 0 {
 		d.setClock(Clock{Wall: d.lastAt, Boot: d.env.Boot()})
 		return
 	}
-	slices.SortStableFunc(all, func(a, b reading) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.up, b.up)) })
+	slices.SortStableFunc(all, func(a, b reading) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.uptime, b.uptime)) })
 	median, other := all[(len(all)-1)/2], all[len(all)/2]
-	decided := median.at.Sub(d.lastAt) <= shortly && other.at.Sub(d.lastAt) > shortly
-	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || !decided && median.up < other.up {
+	decided := median.at.Sub(d.lastAt) <= nearStamp && other.at.Sub(d.lastAt) > nearStamp
+	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || !decided && median.uptime < other.uptime {
 		median = other
 	}
 	d.setClock(Clock{Wall: median.at, Boot: d.env.Boot()})
@@ -194,24 +194,24 @@ func (d *Dispatcher) setClock(c Clock) {
 // offset, and steps a large one through the log.
 func (d *Dispatcher) followClocks() {
 	boot := d.env.Boot()
-	switch off := d.offMedian(); {
-	case d.setting:
+	switch off := d.medianOffset(); {
+	case d.stepping:
 	case d.lastAt.Sub(d.clock.now()) > d.config.MaxClockSkew:
-		d.step(0) // an earlier leader was ahead
+		d.stepClock(0) // an earlier leader was ahead
 	case off.Abs() > d.config.MaxClockSkew:
 		d.env.Emit(ProbeClockOff)
-		d.step(off)
-	case off.Abs() > noSkew && d.clock.corrected(boot):
+		d.stepClock(off)
+	case off.Abs() > skewTolerance && d.clock.corrected(boot):
 		// The slew starts later, so that all copies of the clock agree until then.
 		from := boot + d.config.HeartbeatEvery
 		d.setClock(Clock{Wall: d.clock.At(from), Boot: from, Owed: off})
 	}
 }
 
-// offMedian returns how far the median is ahead of the time, or 0 if the time lies between the two
+// medianOffset returns how far the median is ahead of the time, or 0 if the time lies between the two
 // middle clocks. A silent member counts as agreeing, so only a majority of all members changes the
 // time. It records which clocks agree.
-func (d *Dispatcher) offMedian() time.Duration {
+func (d *Dispatcher) medianOffset() time.Duration {
 	now, clocks := d.clock.now(), d.clocks()
 	common, most := agreement(clocks, d.config.MaxClockSkew)
 	var off []time.Duration
@@ -220,7 +220,7 @@ func (d *Dispatcher) offMedian() time.Duration {
 		case r.at.Sub(now).Abs() <= d.config.MaxClockSkew:
 			r.clock.agreed = true
 		case most && r.at.Sub(common).Abs() <= d.config.MaxClockSkew: // a majority is not wrong by the same amount
-		case r.unset(now, d.config.MaxClockSkew):
+		case r.unsynced(now, d.config.MaxClockSkew):
 			r.at = now
 		}
 		off = append(off, r.at.Sub(now))
@@ -247,15 +247,15 @@ func agreement(clocks []reading, skew time.Duration) (common time.Time, most boo
 	return common, agree > 1 && 2*agree > len(clocks)
 }
 
-// step sets the time through the log, so that all servers adjust what they measure by it.
-func (d *Dispatcher) step(by time.Duration) {
+// stepClock sets the time through the log, so that all servers adjust what they measure by it.
+func (d *Dispatcher) stepClock(by time.Duration) {
 	if !store.KnowsSetClock(d.version) {
 		return
 	}
-	d.setting = true
+	d.stepping = true
 	d.propose(&orrerypb.Command{Body: &orrerypb.Command_SetClock{SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: d.clockSet}}}, clockProposed{})
 }
 
 type clockProposed struct{}
 
-func (clockProposed) settle(d *Dispatcher, _ Proposed) { d.setting = false }
+func (clockProposed) settle(d *Dispatcher, _ Proposed) { d.stepping = false }

@@ -27,7 +27,7 @@ func TestTimeNeverRunsBackwards(t *testing.T) {
 				last = now
 			}
 		}
-		late := time.Hour + slewing*owed.Abs() + time.Second
+		late := time.Hour + slewFactor*owed.Abs() + time.Second
 		if got, want := c.At(late), fakeEpoch.Add(late-time.Hour+owed); !got.Equal(want) {
 			t.Fatalf("it is %v in the end, want %v", got, want)
 		}
@@ -48,13 +48,13 @@ func TestLeaderActorsGetOneClock(t *testing.T) {
 	wantSet := func(when string, want time.Time) {
 		t.Helper()
 		sent := env.taken()
-		var told []string
+		var reported []string
 		for _, s := range sent {
 			if set, ok := s.Msg.(ClockSet); ok && set.Clock.At(env.boot).Equal(want) {
-				told = append(told, s.To.Actor)
+				reported = append(reported, s.To.Actor)
 			}
 		}
-		if !slices.Equal(told, leaderActors[1:]) {
+		if !slices.Equal(reported, leaderActors[1:]) {
 			t.Errorf("%s: sent %v, want %v to all but the Proposer", when, sent, want)
 		}
 	}
@@ -85,7 +85,7 @@ func TestLeaderActorsWaitForTheTime(t *testing.T) {
 	}
 	env.give(store.LeadershipLost{Term: 2})
 	if lost := ofType[LeadershipLost](env.taken()); len(lost) != len(leaderActors) {
-		t.Errorf("%d were told that it is over", len(lost))
+		t.Errorf("%d received LeadershipLost", len(lost))
 	}
 }
 
@@ -105,14 +105,14 @@ func TestAGrantCarriesTheTime(t *testing.T) {
 			x := NewExecutor(env, nil, newFakeSupervisor(func() time.Duration { return env.boot }), ExecutorBoot{Server: true})
 			env.actor = x
 			grant := func(took time.Duration, at time.Time, set uint64) {
-				x.hearTime(&orrerypb.HeartbeatGranted{SentNs: int64(env.boot - took), TimeNs: at.UnixNano(), ClockSet: set})
+				x.adoptTime(&orrerypb.HeartbeatGranted{SentNs: int64(env.boot - took), TimeNs: at.UnixNano(), ClockSet: set})
 			}
 			grant(time.Second, fakeEpoch, 0)
 			grant(c.took, fakeEpoch.Add(time.Minute), c.set)
 			heard := ofType[ClockHeard](env.taken())
 			last := heard[len(heard)-1]
 			if want := fakeEpoch.Add(c.want); !last.Clock.At(env.boot).Equal(want) || last.Index != x.clockSet {
-				t.Errorf("it told the Store %v, want %v", last, want)
+				t.Errorf("it sent the Store %v, want %v", last, want)
 			}
 			emitted := env.takenEvents()
 			if c.want != 0 && !slices.Equal(emitted, []any{ClockCompared{Ahead: -c.want}}) || c.want == 0 && len(emitted) != 0 {
@@ -171,18 +171,18 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 		want time.Duration // how far the time is ahead of the leader's clock in the end
 		step bool          // through the log
 	}{
-		"all agree":                                {off: map[string]time.Duration{"s2": 0, "s3": 0}},
-		"one is off":                               {off: map[string]time.Duration{"s2": h, "s3": 0}},
-		"a little":                                 {off: map[string]time.Duration{"s2": s, "s3": s}, want: s},
-		"the two others are ahead":                 {off: map[string]time.Duration{"s2": 3 * s, "s3": h}, want: 3 * s, step: true},
-		"the two others are behind":                {off: map[string]time.Duration{"s2": -3 * s, "s3": -h}, want: -3 * s, step: true},
-		"the two others are off, either side":      {off: map[string]time.Duration{"s2": 3 * s, "s3": -h}},
-		"one against one":                          {off: map[string]time.Duration{"s2": h}},
-		"agents count, too":                        {off: map[string]time.Duration{"m2": h, "m3": h}, want: h, step: true},
-		"slow heartbeats are no slow clocks":       {off: map[string]time.Duration{"s2": 0, "s3": 0}, late: 5 * s},
-		"a clock that is behind may not be set":    {off: map[string]time.Duration{"s2": -2 * h, "s3": -h}, up: map[string]time.Duration{"s2": s}},
-		"but so many are not wrong by the same":    {off: map[string]time.Duration{"s2": -h, "s3": -h}, up: map[string]time.Duration{"s2": s, "s3": s}, want: -h, step: true},
-		"and one that is ahead, or long behind is": {off: map[string]time.Duration{"s2": h, "s3": h}, up: map[string]time.Duration{"s2": s}, want: h, step: true},
+		"all agree":                                   {off: map[string]time.Duration{"s2": 0, "s3": 0}},
+		"one is off":                                  {off: map[string]time.Duration{"s2": h, "s3": 0}},
+		"a little":                                    {off: map[string]time.Duration{"s2": s, "s3": s}, want: s},
+		"the two others are ahead":                    {off: map[string]time.Duration{"s2": 3 * s, "s3": h}, want: 3 * s, step: true},
+		"the two others are behind":                   {off: map[string]time.Duration{"s2": -3 * s, "s3": -h}, want: -3 * s, step: true},
+		"the two others are off, either side":         {off: map[string]time.Duration{"s2": 3 * s, "s3": -h}},
+		"one against one":                             {off: map[string]time.Duration{"s2": h}},
+		"agents count, too":                           {off: map[string]time.Duration{"m2": h, "m3": h}, want: h, step: true},
+		"slow heartbeats do not count as slow clocks": {off: map[string]time.Duration{"s2": 0, "s3": 0}, late: 5 * s},
+		"a clock that is behind may not be set":       {off: map[string]time.Duration{"s2": -2 * h, "s3": -h}, up: map[string]time.Duration{"s2": s}},
+		"but so many are not wrong by the same":       {off: map[string]time.Duration{"s2": -h, "s3": -h}, up: map[string]time.Duration{"s2": s, "s3": s}, want: -h, step: true},
+		"and one that is ahead, or long behind is":    {off: map[string]time.Duration{"s2": h, "s3": h}, up: map[string]time.Duration{"s2": s}, want: h, step: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newTimed(t, c.off)
@@ -194,7 +194,7 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 			for range 25 {
 				k.beats()
 			}
-			if off := k.d.clock.now().Sub(k.wall) - c.want; off.Abs() > noSkew {
+			if off := k.d.clock.now().Sub(k.wall) - c.want; off.Abs() > skewTolerance {
 				t.Errorf("the time is off by %v", off)
 			}
 			stepped := slices.ContainsFunc(k.decided, func(c *orrerypb.Command) bool { return c.GetSetClock() != nil })
@@ -202,7 +202,7 @@ func TestTheTimeFollowsTheMedianOfAllClocks(t *testing.T) {
 				t.Errorf("it was set %v, and through the log: %v", k.clocks, stepped)
 			}
 			if c.step && k.probes[ProbeClockOff] == 0 {
-				t.Error("nothing tells of it")
+				t.Error("no probe reports it")
 			}
 		})
 	}
@@ -219,7 +219,7 @@ func TestAClockThatWasRightCountsAgain(t *testing.T) {
 		for range 5 {
 			k.beats()
 		}
-		if off := k.d.clock.now().Sub(k.wall); off.Abs() > noSkew {
+		if off := k.d.clock.now().Sub(k.wall); off.Abs() > skewTolerance {
 			t.Errorf("after the clock went ahead by %v, the time is off by %v", ahead, off)
 		}
 	}
@@ -283,7 +283,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 			}
 		})
 	}
-	t.Run("any member that knows it tells", func(t *testing.T) {
+	t.Run("any member that knows it supplies it", func(t *testing.T) {
 		k := newTimed(t, map[string]time.Duration{"s2": time.Hour, "s3": time.Hour})
 		k.give(LeadershipGained{Term: 1, Boot: k.boot, ClockSet: 7})
 		k.settle()
@@ -292,7 +292,7 @@ func TestALeaderWithoutTheTimeFindsIt(t *testing.T) {
 			h.TimeNs, h.ClockSet = wire.Nanos(k.wall.Add(time.Minute)), set
 			k.give(h)
 			if known := k.d.clock.Known(); known != (set == 7) || known && !k.d.clock.now().Equal(k.wall.Add(time.Minute)) {
-				t.Errorf("told under %d, it is %v", set, k.d.clock)
+				t.Errorf("with ClockSet %d the clock is %v", set, k.d.clock)
 			}
 		}
 	})

@@ -147,7 +147,7 @@ func (k *desk) apply(c *orrerypb.Command) *orrerypb.Answer {
 	answers, events := k.state.Apply(k.state.Index()+1, k.term, &orrerypb.Entry{Term: k.term, Commands: []*orrerypb.Command{c}})
 	for _, e := range events {
 		if e.GetKind() == store.EventClockSet {
-			k.give(ClockSet{k.d.clock.set(time.Duration(e.GetForNs())), k.state.Meta().GetClockSet()})
+			k.give(ClockSet{k.d.clock.stepped(time.Duration(e.GetForNs())), k.state.Meta().GetClockSet()})
 		}
 	}
 	concerned := slices.DeleteFunc(events, func(e *orrerypb.Event) bool {
@@ -234,7 +234,7 @@ func (k *desk) beat(name string) {
 	k.settle()
 }
 
-// passing lets time pass, with a heartbeat of the given members before every second of it.
+// passing lets time pass, with a heartbeat of the given members every second.
 func (k *desk) passing(d time.Duration, alive ...string) {
 	for ; d > 0; d -= time.Second {
 		for _, name := range alive {
@@ -275,7 +275,7 @@ func (k *desk) theRun(name string) *orrerypb.RunAttempt {
 	k.t.Helper()
 	runs := k.runs(name)
 	if len(runs) != 1 {
-		k.t.Fatalf("%s was told to run %v, want one attempt", name, runs)
+		k.t.Fatalf("%s was sent %v, want one attempt", name, runs)
 	}
 	return runs[0]
 }

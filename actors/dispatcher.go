@@ -36,34 +36,34 @@ type Dispatcher struct {
 	env Env
 	log store.Log
 
-	phase  dispatcherPhase
-	term   uint64 // of the current leadership; 0: none
-	config orrery.ClusterConfig
-	barred time.Duration // by Boot; leases from earlier leaders have expired then
+	phase        dispatcherPhase
+	term         uint64 // of the current leadership; 0: none
+	config       orrery.ClusterConfig
+	oldLeasesEnd time.Duration // by Boot; leases from earlier leaders have expired then
 
 	ticks       uint64 // number of the current tick
 	tickAt      time.Duration
 	stopTick    func()
 	stopCollect func()
 
-	ref       uint64              // latest one issued
-	proposals map[uint64]settling // handlers of pending proposals
+	ref       uint64                     // latest one issued
+	proposals map[uint64]proposalHandler // handlers of pending proposals
 
 	// Members and their sessions.
-	members  map[string]*member
-	rostered bool   // the Roster has been read
-	led      string // the previous leader, which has probably failed: its session is not awaited
-	sessions uint64 // latest one issued
-	checks   checks
-	version  uint32 // current version of Apply
-	raised   uint32 // the proposed one
+	members    map[string]*member
+	haveRoster bool   // the Roster has been read
+	prevLeader string // the previous leader, which has probably failed: its session is not awaited
+	sessions   uint64 // latest one issued
+	checks     checks
+	version    uint32 // current version of Apply
+	raised     uint32 // the proposed one
 
 	// The time.
 	clock    leaderClock // not known at first, if no member knew it
 	clockSet uint64      // index of the entry that last set it
 	lastAt   time.Time   // latest stamp by earlier leaders, unless it was set since
-	setting  bool        // a SetClock is proposed
-	own      memberClock // only agreed is used
+	stepping bool        // a SetClock is proposed
+	ownClock memberClock // only agreed is used
 
 	// The mirror of the state.
 	attempts   map[orrery.Fence]*attempt
@@ -78,18 +78,18 @@ type Dispatcher struct {
 	readRef    uint64
 
 	// To be proposed at the end of this Receive.
-	assigns  []assigning
+	assigns  []assignment
 	losses   []loss
 	finishes finishes
 
-	starts uint64            // the pending query about boot ids
-	asked  map[string]string // the boot ids in that query, by member
+	bootsRef   uint64            // the pending query about boot ids
+	bootsAsked map[string]string // the boot ids in that query, by member
 
-	ready    readySweep
-	unplaced unplaced
-	retries  []*retry // by execution and slot
-	roomier  bool     // capacity may have become free in this Receive
-	edits    edits
+	ready         readySweep
+	unplaced      unplaced
+	retries       []*retry // by execution and slot
+	capacityFreed bool     // capacity may have become free in this Receive
+	edits         edits
 }
 
 type dispatcherPhase uint8
@@ -103,7 +103,7 @@ const (
 // NewDispatcher returns the Dispatcher of a server.
 func NewDispatcher(env Env, log store.Log) *Dispatcher {
 	d := &Dispatcher{env: env, log: log}
-	d.rest()
+	d.reset()
 	return d
 }
 
@@ -117,7 +117,7 @@ func (d *Dispatcher) Receive(msg any) {
 	case LeadershipGained:
 		d.lead(m)
 	case LeadershipLost:
-		d.rest()
+		d.reset()
 	case ClockSet:
 		if m.Index != d.clockSet {
 			d.clockSet, d.lastAt = m.Index, time.Time{}
@@ -206,7 +206,7 @@ func (d *Dispatcher) stale(msg any) bool {
 	case ReadyRead:
 		return m.Ref != d.ready.ref && m.Ref != d.unplaced.ref
 	case StartsRead:
-		return m.Ref != d.starts
+		return m.Ref != d.bootsRef
 	case JobRead:
 		return m.Ref != d.edits.ref
 	case BackoffElapsed:
@@ -224,12 +224,12 @@ func (d *Dispatcher) stale(msg any) bool {
 }
 
 func (d *Dispatcher) lead(m LeadershipGained) {
-	d.rest()
+	d.reset()
 	d.phase, d.term = dispatcherTakingOver, m.Term
 	d.config, d.version = m.Config.WithDefaults(), m.Version
 	d.clock, d.clockSet, d.lastAt = newLeaderClock(d.env, m), m.ClockSet, m.LastAt
 	if m.Silence > d.config.LostAfter {
-		d.barred = m.Boot + m.Silence
+		d.oldLeasesEnd = m.Boot + m.Silence
 	}
 	d.env.Send(Address{Actor: RosterName}, RosterWanted{ReplyTo: DispatcherName})
 	d.readOpen(0)
@@ -237,8 +237,8 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 	d.stopCollect = d.env.After(d.config.HeartbeatEvery, collected{d.term})
 }
 
-// rest discards all state of a leadership.
-func (d *Dispatcher) rest() {
+// reset discards all state of a leadership.
+func (d *Dispatcher) reset() {
 	for _, stop := range []func(){d.stopTick, d.stopCollect} {
 		if stop != nil {
 			stop()
@@ -248,7 +248,7 @@ func (d *Dispatcher) rest() {
 		env: d.env, log: d.log,
 		ref: d.ref, ticks: d.ticks + 1, sessions: d.sessions, // never reused
 		checks:     checks{begun: d.checks.begun},
-		proposals:  make(map[uint64]settling),
+		proposals:  make(map[uint64]proposalHandler),
 		members:    make(map[string]*member),
 		attempts:   make(map[orrery.Fence]*attempt),
 		executions: make(map[orrery.ExecutionID][]*attempt),
@@ -257,7 +257,7 @@ func (d *Dispatcher) rest() {
 		strays:     make(map[orrery.Fence]stray),
 		running:    make(map[orrery.UID]int),
 		ready:      readySweep{placed: make(map[orrery.ExecutionID]bool)},
-		unplaced:   unplaced{look: make(map[orrery.ExecutionID]time.Duration)},
+		unplaced:   unplaced{checkAt: make(map[orrery.ExecutionID]time.Duration)},
 		edits:      edits{jobs: make(map[string]bool)},
 	}
 }
@@ -281,7 +281,7 @@ func (d *Dispatcher) advance() {
 	d.phase = dispatcherPlacing
 	d.readUnplaced(0)
 	d.sweep(1)
-	d.roomier = true
+	d.capacityFreed = true
 }
 
 func (d *Dispatcher) armTick() {
@@ -296,7 +296,7 @@ func (d *Dispatcher) tick() {
 	if d.env.Boot()-d.tickAt > 2*d.config.HeartbeatEvery {
 		d.env.Emit(ProbeTickLate)
 	} else {
-		d.judge()
+		d.expireSessions()
 	}
 	d.armTick()
 	d.checkOverdue()
@@ -308,14 +308,14 @@ func (d *Dispatcher) tick() {
 	d.followClocks()
 	d.raiseVersion()
 	for _, m := range d.membersByName() {
-		d.pursueAll(m)
+		d.driveAll(m)
 	}
-	d.finishes.again()
-	d.retryAgain()
-	d.lookForUnplaced()
-	d.lookForStarts()
-	if d.ready.hungry != 0 {
-		d.sweep(d.ready.hungry)
+	d.finishes.requeue()
+	d.checkRetries()
+	d.checkUnplaced()
+	d.checkBoots()
+	if d.ready.firstWaiting != 0 {
+		d.sweep(d.ready.firstWaiting)
 	}
 }
 
@@ -324,29 +324,29 @@ func (d *Dispatcher) flush() {
 	if d.term == 0 || !d.clock.Known() {
 		return
 	}
-	if d.roomier && d.phase == dispatcherPlacing {
-		d.useRoom()
+	if d.capacityFreed && d.phase == dispatcherPlacing {
+		d.placeWaiting()
 	}
-	d.roomier = false
+	d.capacityFreed = false
 	d.readWanted()
 	d.proposeAssigns()
 	d.proposeLosses()
 	d.proposeFinish()
 }
 
-// settling handles the outcome of a proposal. It is data, not a function, so that a Dispatcher
+// proposalHandler handles the outcome of a proposal. It is data, not a function, so that a Dispatcher
 // can be serialized for recordings.
-type settling interface {
+type proposalHandler interface {
 	settle(d *Dispatcher, p Proposed)
 }
 
 // propose submits a command, and calls then with the outcome.
-func (d *Dispatcher) propose(command *orrerypb.Command, then settling) {
+func (d *Dispatcher) propose(command *orrerypb.Command, then proposalHandler) {
 	d.proposeAt(d.clock.now(), command, then)
 }
 
 // proposeAt submits a command that was computed at a given time, which becomes its stamp.
-func (d *Dispatcher) proposeAt(at time.Time, command *orrerypb.Command, then settling) {
+func (d *Dispatcher) proposeAt(at time.Time, command *orrerypb.Command, then proposalHandler) {
 	d.ref++
 	d.proposals[d.ref] = then
 	command.AtNs = wire.Nanos(at)
@@ -359,9 +359,9 @@ func (d *Dispatcher) proposed(m Proposed) {
 	then.settle(d, m)
 }
 
-// taken reports whether a command was applied. If its entry was committed under another
+// tookEffect reports whether a command was applied. If its entry was committed under another
 // leadership, it was not.
-func taken(m Proposed) bool {
+func tookEffect(m Proposed) bool {
 	if m.Fate != FateApplied {
 		return false
 	}
@@ -369,15 +369,15 @@ func taken(m Proposed) bool {
 	return code != orrery.Unavailable && code != orrery.Unknown
 }
 
-// ask sends a query to the Store under a new reference.
-func (d *Dispatcher) ask(question func(ref uint64) any) (ref uint64) {
+// query sends a query to the Store under a new reference.
+func (d *Dispatcher) query(question func(ref uint64) any) (ref uint64) {
 	d.ref++
 	d.env.Send(Address{Actor: StoreName}, question(d.ref))
 	return d.ref
 }
 
-// batch returns how many items the next command carries.
-func (d *Dispatcher) batch() int {
+// batchSize returns how many items the next command carries.
+func (d *Dispatcher) batchSize() int {
 	if d.env.Chance("dispatcher-batch-of-one") {
 		return 1
 	}
@@ -392,6 +392,6 @@ func (d *Dispatcher) membersByName() []*member {
 	return members
 }
 
-func (d *Dispatcher) tell(m *member, msg any) {
+func (d *Dispatcher) send(m *member, msg any) {
 	d.env.Send(memberAddress(d.env, m.name, ExecutorName), msg)
 }

@@ -26,15 +26,15 @@ type attempt struct {
 	record    *orrerypb.JobRecord
 	job       *orrery.Job
 
-	room    int  // processCost until its job is known
-	own     bool // assigned under this leadership: no other leader has sent it
-	sent    bool // RunAttempt was sent, by this leader
-	refused bool // the member reports that it never started, and never will
-	held    bool // the member reported that it has it
-	losing  bool // a Lost is pending
-	doomed  bool // a Lost may still be applied, so it must be repeated
-	ended   bool // a Finish is pending
-	updated bool // an edit changed restartable since it fired; UpdateAttempt is sent repeatedly
+	cost      int  // processCost until its job is known
+	own       bool // assigned under this leadership: no other leader has sent it
+	sent      bool // RunAttempt was sent, by this leader
+	refused   bool // the member reports that it never started, and never will
+	held      bool // the member reported that it has it
+	losing    bool // a Lost is pending
+	maybeLost bool // a Lost may still be applied, so it must be repeated
+	ended     bool // a Finish is pending
+	updated   bool // an edit changed restartable since it fired; UpdateAttempt is sent repeatedly
 
 	restartable bool // another start could happen elsewhere
 }
@@ -43,7 +43,7 @@ type attempt struct {
 const pageSize = 512
 
 func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
-	d.openRef = d.ask(func(ref uint64) any {
+	d.openRef = d.query(func(ref uint64) any {
 		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize}
 	})
 }
@@ -60,7 +60,7 @@ func (d *Dispatcher) openRead(m OpenRead) {
 	}
 	d.mirrored = true
 	for _, m := range d.membersByName() {
-		if m.untold {
+		if m.unreconciled {
 			d.reconcile(m)
 		}
 	}
@@ -80,14 +80,14 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 			continue
 		}
 		a.execution, a.record, a.job = x, je.Record, &je.Definition.Job
-		d.take(a, roomFor(a.job.Executor))
+		d.setCost(a, costOf(a.job.Executor))
 		a.restartable = restartable(*a.job, a.id.N)
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
 			a.cancelling = orrery.Reason(reason)
 		}
 		d.followEdits(a)
-		d.pursue(a)
+		d.drive(a)
 	}
 }
 
@@ -102,20 +102,20 @@ func (d *Dispatcher) assigned(id orrery.AttemptID, fence orrery.Fence, to string
 	d.newest = max(d.newest, fence)
 	m := d.member(to)
 	m.attempts[fence] = a
-	d.take(a, processRoom)
+	d.setCost(a, processCost)
 	i, _ := slices.BinarySearch(m.unsent, fence)
 	m.unsent = slices.Insert(m.unsent, i, fence)
 	return a
 }
 
-// take sets the capacity that an attempt uses on its member.
-func (d *Dispatcher) take(a *attempt, room int) {
+// setCost sets the capacity that an attempt uses on its member.
+func (d *Dispatcher) setCost(a *attempt, cost int) {
 	m := d.member(a.member)
-	m.taken += room - a.room
+	m.load += cost - a.cost
 	if a.sent || a.held {
-		m.busy += room - a.room
+		m.busy += cost - a.cost
 	}
-	a.room = room
+	a.cost = cost
 }
 
 // drop forgets an attempt that has ended in the state, and frees its capacity.
@@ -134,9 +134,9 @@ func (d *Dispatcher) drop(fence orrery.Fence) {
 	}
 	m := d.member(a.member)
 	delete(m.attempts, fence)
-	d.take(a, 0)
+	d.setCost(a, 0)
 	d.runNext(m)
-	d.roomier = true
+	d.capacityFreed = true
 }
 
 func (d *Dispatcher) forgetRunning(uid orrery.UID) {
@@ -153,12 +153,12 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		switch e.GetKind() {
 		case store.EventAttemptAssigned:
 			d.assigned(id, fence, e.GetMember(), e.GetIncarnation()).own = true
-			delete(d.unplaced.look, execution)
+			delete(d.unplaced.checkAt, execution)
 			d.wanted[id.Execution] = true
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 			d.drop(fence)
 			if e.GetKind() == store.EventAttemptLost && d.env.Knob(KnobKeepLostSlot) {
-				d.member(e.GetMember()).taken += processRoom
+				d.member(e.GetMember()).load += processCost
 			}
 		case store.EventCancelling:
 			d.cancelling(execution, orrery.Reason(e.GetReason()))
@@ -166,7 +166,7 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			d.awaitMember(execution)
 			d.sweep(store.TurnOf(e.GetRank(), execution))
 		case store.EventExecutionClosed:
-			delete(d.unplaced.look, execution)
+			delete(d.unplaced.checkAt, execution)
 			d.forgetRetries(execution)
 		case store.EventJobPut:
 			d.jobEdited(e.GetJob(), orrery.UID(e.GetUid()))
@@ -189,7 +189,7 @@ func (d *Dispatcher) readWanted() {
 		delete(d.wanted, id)
 	}
 	d.reading = ids
-	d.readRef = d.ask(func(ref uint64) any { return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids} })
+	d.readRef = d.query(func(ref uint64) any { return ReadExecutions{ReplyTo: DispatcherName, Ref: ref, IDs: ids} })
 }
 
 func (d *Dispatcher) executionsRead(m ExecutionsRead) {
@@ -201,7 +201,7 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	}
 	for _, id := range ids {
 		je := read[id]
-		d.judgeStrays(id, je)
+		d.resolveStrays(id, je)
 		d.retryRead(id, je)
 		d.unplacedRead(id, je)
 		if je.Execution != nil {
@@ -210,37 +210,37 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	}
 }
 
-// pursue takes the next step for an attempt, or repeats the last one.
-func (d *Dispatcher) pursue(a *attempt) {
+// drive takes the next step for an attempt, or repeats the last one.
+func (d *Dispatcher) drive(a *attempt) {
 	m := d.member(a.member)
-	if a.losing || a.ended || a.job == nil || m.untold {
+	if a.losing || a.ended || a.job == nil || m.unreconciled {
 		return // it is ending, or too little is known yet
 	}
 	switch {
-	case a.doomed:
-		d.lose(a, orrery.ReasonSilent)
+	case a.maybeLost:
+		d.markLost(a, orrery.ReasonSilent)
 	case m.session == 0 && a.unstarted() && d.env.Boot() >= m.deadline:
-		d.lose(a, orrery.ReasonSilent) // even if the job waits for its member
+		d.markLost(a, orrery.ReasonSilent) // even if the job waits for its member
 	case m.session == 0: // the timeout for silent members decides
 	case !a.held && a.incarnation < m.incarnation && !d.env.Knob(KnobIgnoreIncarnation):
 		d.env.Emit(ProbeMemberRestarted)
 		if a.unstarted() {
-			d.lose(a, orrery.ReasonRestarted)
+			d.markLost(a, orrery.ReasonRestarted)
 		} else {
-			d.tellRun(a, m, nil) // the member refuses, and reports whether it ever started
+			d.sendRun(a, m, nil) // the member refuses, and reports whether it ever started
 		}
 	case a.cancelling != "":
-		d.tell(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling), Incarnation: a.incarnation})
+		d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: a.ref(), Reason: string(a.cancelling), Incarnation: a.incarnation})
 	case !a.held:
 		d.run(a, m)
 	case a.updated:
-		d.tell(m, &orrerypb.UpdateAttempt{Term: d.term, Attempt: a.ref(), Restartable: a.restartable})
+		d.send(m, &orrerypb.UpdateAttempt{Term: d.term, Attempt: a.ref(), Restartable: a.restartable})
 	}
 }
 
-func (d *Dispatcher) pursueAll(m *member) {
+func (d *Dispatcher) driveAll(m *member) {
 	for _, a := range m.byFence() {
-		d.pursue(a)
+		d.drive(a)
 	}
 	d.cancelStrays(m)
 }
@@ -254,11 +254,11 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		return
 	case a.sent:
 		d.env.Emit(ProbeAttemptRepeated)
-	case m.crowded():
+	case m.full():
 		return
 	default:
 		a.sent = true
-		m.busy += a.room
+		m.busy += a.cost
 	}
 	if names := a.record.GetSecrets(); len(names) > 0 {
 		d.env.Send(Address{Actor: StoreName}, ReadSecrets{
@@ -266,7 +266,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		})
 		return
 	}
-	d.tellRun(a, m, nil)
+	d.sendRun(a, m, nil)
 }
 
 // secretsRead sends an attempt that needs secrets. Each repetition uses their current values.
@@ -276,13 +276,13 @@ func (d *Dispatcher) secretsRead(read SecretsRead) {
 		return
 	}
 	if m := d.member(a.member); m.session != 0 {
-		d.tellRun(a, m, read.Sealed)
+		d.sendRun(a, m, read.Sealed)
 	}
 }
 
-func (d *Dispatcher) tellRun(a *attempt, m *member, secrets map[string][]byte) {
+func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 	x, definition := a.execution, a.record.GetJob()
-	d.tell(m, &orrerypb.RunAttempt{
+	d.send(m, &orrerypb.RunAttempt{
 		Term:           d.term,
 		Session:        m.session,
 		Incarnation:    a.incarnation,
@@ -318,22 +318,22 @@ func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 		from = wire.Time(a.execution.GetDueNs())
 	}
 	left := from.Add(limit).Sub(d.clock.now())
-	return max(1, int64(d.env.Boot()+left-min(m.clock.least, m.clock.former)))
+	return max(1, int64(d.env.Boot()+left-min(m.clock.minOffset, m.clock.prevMinOffset)))
 }
 
 // runNext sends the attempts that waited for capacity on a member, oldest first.
 func (d *Dispatcher) runNext(m *member) {
-	for len(m.unsent) > 0 && !m.crowded() {
+	for len(m.unsent) > 0 && !m.full() {
 		a := m.attempts[m.unsent[0]]
 		m.unsent = m.unsent[1:]
 		if a != nil && !a.sent && !a.held {
-			d.pursue(a)
+			d.drive(a)
 		}
 	}
 }
 
-// crowded reports whether a member has no capacity left.
-func (m *member) crowded() bool { return m.room > 0 && m.busy >= m.room }
+// full reports whether a member has no capacity left.
+func (m *member) full() bool { return m.capacity > 0 && m.busy >= m.capacity }
 
 func (a *attempt) ref() *orrerypb.AttemptRef { return wire.FromAttempt(a.id, a.fence) }
 
@@ -342,9 +342,9 @@ func (d *Dispatcher) setHeld(a *attempt, held bool) {
 	m, was := d.member(a.member), a.sent || a.held
 	a.held = held
 	if is := a.sent || a.held; is && !was {
-		m.busy += a.room
+		m.busy += a.cost
 	} else if was && !is {
-		m.busy -= a.room
+		m.busy -= a.cost
 	}
 }
 
@@ -359,18 +359,18 @@ func (d *Dispatcher) reconcile(m *member) {
 			d.addStray(m, h.GetAttempt())
 		}
 	}
-	m.inventory, m.untold = nil, false
+	m.inventory, m.unreconciled = nil, false
 	for _, a := range m.byFence() {
 		d.setHeld(a, held[a.fence])
 	}
-	d.pursueAll(m)
+	d.driveAll(m)
 }
 
 // unstarted reports whether an attempt certainly never started and never will.
 func (a *attempt) unstarted() bool { return a.refused || a.own && !a.sent && !a.held }
 
-// lose declares an attempt lost.
-func (d *Dispatcher) lose(a *attempt, reason orrery.Reason) {
+// markLost declares an attempt lost.
+func (d *Dispatcher) markLost(a *attempt, reason orrery.Reason) {
 	if a.losing {
 		return
 	}
@@ -389,7 +389,7 @@ type loss struct {
 func (d *Dispatcher) proposeLosses() {
 	losses := d.losses
 	d.losses = nil
-	for batch := range slices.Chunk(losses, d.batch()) {
+	for batch := range slices.Chunk(losses, d.batchSize()) {
 		command := &orrerypb.Lost{}
 		for _, l := range batch {
 			command.Items = append(command.Items, &orrerypb.LostItem{Attempt: l.attempt.ref(), Reason: string(l.reason), Unstarted: l.attempt.unstarted()})
@@ -402,8 +402,8 @@ type lossesProposed struct{ batch []loss }
 
 func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 	for _, l := range l.batch {
-		l.attempt.losing = taken(p)
-		l.attempt.doomed = l.attempt.doomed || p.Fate == FateUnknown
+		l.attempt.losing = tookEffect(p)
+		l.attempt.maybeLost = l.attempt.maybeLost || p.Fate == FateUnknown
 	}
 	if p.Fate == FateUnknown {
 		d.env.Emit(ProbeLossUnknown)
@@ -413,7 +413,7 @@ func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reason) {
 	for _, a := range d.executions[execution] {
 		a.cancelling = reason
-		d.pursue(a)
+		d.drive(a)
 	}
 }
 
@@ -423,7 +423,7 @@ func (d *Dispatcher) attemptStarted(m *orrerypb.AttemptStarted) {
 		return // a previous incarnation may have lost it since
 	}
 	d.setHeld(a, true)
-	d.pursue(a)
+	d.drive(a)
 }
 
 // attemptRefused declares an attempt lost immediately: it does not run on the member and never
@@ -437,7 +437,7 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 	}
 	d.env.Emit(ProbeAttemptRefused)
 	if m.GetReason() == string(orrery.ReasonRestarted) {
-		d.lose(a, orrery.ReasonRestarted)
+		d.markLost(a, orrery.ReasonRestarted)
 		return
 	}
 	a.refused = true
@@ -445,7 +445,7 @@ func (d *Dispatcher) attemptRefused(m *orrerypb.AttemptRefused) {
 		m := d.member(a.member)
 		m.refused, m.refusedAt = true, d.env.Boot()
 	}
-	d.lose(a, orrery.ReasonRefused)
+	d.markLost(a, orrery.ReasonRefused)
 }
 
 // current returns the attempt that a member's message is about, if it is assigned to that
@@ -483,8 +483,8 @@ type finish struct {
 // repeated by their members.
 const maxFinishes = 16 * maxItems
 
-// again moves the results that were not applied back into the queue.
-func (f *finishes) again() {
+// requeue moves the results that were not applied back into the queue.
+func (f *finishes) requeue() {
 	f.queue = append(f.queue, f.later...)
 	f.later = nil
 }
@@ -520,7 +520,7 @@ func (d *Dispatcher) proposeFinish() {
 	if f.busy || len(f.queue) == 0 {
 		return
 	}
-	n := min(d.batch(), len(f.queue))
+	n := min(d.batchSize(), len(f.queue))
 	batch := f.queue[:n:n]
 	f.queue, f.busy, f.since = f.queue[n:], true, d.env.Boot()
 	command := &orrerypb.Finish{}
@@ -540,7 +540,7 @@ func (f finishProposed) settle(d *Dispatcher, p Proposed) {
 	} else {
 		d.finishes.busy = false
 	}
-	if !taken(p) {
+	if !tookEffect(p) {
 		d.env.Emit(ProbeResultAgain)
 		d.finishes.later = append(d.finishes.later, f.batch...)
 		return

@@ -13,18 +13,18 @@ func TestRunAttemptIsRepeatedUntilAnswered(t *testing.T) {
 	k.trigger()
 	r := k.theRun("m1")
 	if r.GetSession() != k.session["m1"] || r.GetTerm() != 1 || r.GetIncarnation() != 1 || r.GetTimeoutNs() != int64(time.Minute) || r.GetKillGraceNs() != int64(10*time.Second) {
-		t.Errorf("it was told %v", r)
+		t.Errorf("it received %v", r)
 	}
 	k.forget()
 	k.passing(3*time.Second, "m1")
 	if n := len(heardBy[*orrerypb.RunAttempt](k, "m1")); n != 3 {
-		t.Errorf("in three heartbeats it was told %d times", n)
+		t.Errorf("in three heartbeats it was sent %d times", n)
 	}
 	k.starts("m1", r)
 	k.forget()
 	k.passing(3*time.Second, "m1")
 	if n := len(heardBy[*orrerypb.RunAttempt](k, "m1")); n != 0 {
-		t.Errorf("started, it was told %d times", n)
+		t.Errorf("started, it was sent %d times", n)
 	}
 }
 
@@ -37,7 +37,7 @@ func TestTheNextLeaderResumesAssignedAttempts(t *testing.T) {
 	k.depose()
 	k.open("m1", &orrerypb.HeldAttempt{Attempt: runs[0].GetAttempt()})
 	if r := k.theRun("m1"); r.GetAttempt().GetFence() != runs[1].GetAttempt().GetFence() || r.GetTerm() != 2 || r.GetSession() != k.session["m1"] {
-		t.Errorf("it was told %v", r)
+		t.Errorf("it received %v", r)
 	}
 }
 
@@ -46,7 +46,7 @@ func (k *desk) refuses(name string, reason orrery.Reason) {
 	k.t.Helper()
 	runs := heardBy[*orrerypb.RunAttempt](k, name)
 	if len(runs) == 0 {
-		k.t.Fatalf("%s was told to run nothing", name)
+		k.t.Fatalf("%s received no attempt", name)
 	}
 	k.give(&orrerypb.AttemptRefused{
 		Term: k.term, Attempt: runs[len(runs)-1].GetAttempt(), Member: name, Incarnation: k.incarnationOf(name), Reason: string(reason),
@@ -63,8 +63,8 @@ func TestAnAttemptOfAnotherIncarnationIsLostAndNotRestarted(t *testing.T) {
 	k.roster[0].Incarnation = 2
 	k.forget()
 	k.open("m1", &orrerypb.HeldAttempt{Attempt: runs[0].GetAttempt()})
-	if told := k.theRun("m1"); told.GetIncarnation() != 1 || told.GetAttempt().GetExecution() != uint64(gone) {
-		t.Errorf("it was told %v, which it could start", told)
+	if reported := k.theRun("m1"); reported.GetIncarnation() != 1 || reported.GetAttempt().GetExecution() != uint64(gone) {
+		t.Errorf("it received %v, which it could start", reported)
 	}
 	k.refuses("m1", orrery.ReasonRestarted)
 	k.wantLost(kept, "")
@@ -116,7 +116,7 @@ func TestUnstartedAttemptsArePlacedAgain(t *testing.T) {
 			k.restart("m1")
 			k.refuses("m1", orrery.ReasonRestarted)
 		}},
-		"its member is silent, and was told of it": {lost: orrery.ReasonSilent, before: func(k *desk) { k.passing(31*time.Second, "m2") }},
+		"it was sent, and its member is silent": {lost: orrery.ReasonSilent, before: func(k *desk) { k.passing(31*time.Second, "m2") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := upToDate(t, orrery.Job{}, "m1")
@@ -154,7 +154,7 @@ func TestUnsentAttemptsArePlacedAgain(t *testing.T) {
 		}
 		id := k.trigger() // there is room for two
 		if n := len(k.runs("m1")); n != 2 {
-			t.Fatalf("m1 was told to run %d", n)
+			t.Fatalf("m1 received %d attempts", n)
 		}
 		k.roster = append(k.roster, Member{Name: "m2", Incarnation: 1})
 		k.give(MemberChanged{k.roster[1]})
@@ -188,7 +188,7 @@ func TestALossOfUnknownFateIsNeverTakenBack(t *testing.T) {
 	k.open("m1")
 	k.passing(3*time.Second, "m1")
 	if runs := k.runs("m1"); len(runs) != 0 {
-		t.Errorf("while the loss may be decided, it was told to run %v", runs)
+		t.Errorf("while the loss may be decided, it was sent %v", runs)
 	}
 	k.fate = FateRefused // what was proposed again; the first may be decided still
 	k.passing(2*time.Second, "m1")
@@ -196,7 +196,7 @@ func TestALossOfUnknownFateIsNeverTakenBack(t *testing.T) {
 	k.passing(2*time.Second, "m1")
 	k.wantLost(id, orrery.ReasonSilent)
 	if runs := k.runs("m1"); len(runs) != 0 {
-		t.Errorf("it was told to run %v", runs)
+		t.Errorf("it was sent %v", runs)
 	}
 }
 
@@ -287,19 +287,19 @@ func TestACancelIsRepeatedUntilTheAttemptEnds(t *testing.T) {
 	k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}}})
 	k.settle()
 	k.passing(2*time.Second, "m1")
-	if told := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(told) != 3 || told[0].GetReason() != "user" {
-		t.Errorf("it was told %v", told)
+	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 3 || reported[0].GetReason() != "user" {
+		t.Errorf("it received %v", reported)
 	}
 	k.depose()
 	k.open("m1", &orrerypb.HeldAttempt{Attempt: r.GetAttempt()})
-	if told := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(told) == 0 || told[0].GetReason() != "user" {
-		t.Errorf("by the next leader it was told %v", told)
+	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) == 0 || reported[0].GetReason() != "user" {
+		t.Errorf("by the next leader it received %v", reported)
 	}
 	k.finishes("m1", r, orrery.Result{Reason: orrery.ReasonUser})
 	k.forget()
 	k.passing(2*time.Second, "m1")
-	if told := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(told) != 0 {
-		t.Errorf("ended, it was told %v", told)
+	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 {
+		t.Errorf("ended, it received %v", reported)
 	}
 	if o := k.execution(id).GetOutcome(); orrery.Outcome(o) != orrery.OutcomeCancelled {
 		t.Errorf("the outcome is %d", o)
@@ -334,15 +334,15 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 			k.forget()
 			k.open("m1", &orrerypb.HeldAttempt{Attempt: r.GetAttempt()})
 			k.passing(2*time.Second, "m1")
-			told := heardBy[*orrerypb.CancelAttempt](k, "m1")
-			if got := len(told) >= 2; got != tt.cancelled {
-				t.Errorf("it was told %v", told)
+			reported := heardBy[*orrerypb.CancelAttempt](k, "m1")
+			if got := len(reported) >= 2; got != tt.cancelled {
+				t.Errorf("it received %v", reported)
 			}
 			k.finishes("m1", r, orrery.Result{Reason: orrery.ReasonSilent})
 			k.forget()
 			k.passing(2*time.Second, "m1")
-			if told := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(told) != 0 {
-				t.Errorf("ended, it was told %v", told)
+			if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 {
+				t.Errorf("ended, it received %v", reported)
 			}
 		})
 	}

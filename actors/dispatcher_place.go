@@ -17,31 +17,31 @@ import (
 // megabytes and a core. At equal cost a member could not sustain a few hundred calls a second, as
 // each is held until its end is committed.
 const (
-	processRoom = 32
-	callRoom    = 1
+	processCost = 32
+	callCost    = 1
 )
 
-// roomFor returns the cost of an attempt.
-func roomFor(executor string) int {
+// costOf returns the cost of an attempt.
+func costOf(executor string) int {
 	if orrery.IsCall(executor) {
-		return callRoom
+		return callCost
 	}
-	return processRoom
+	return processCost
 }
 
 // readySweep scans the executions that wait for members, in order, page by page, while there is
 // capacity.
 type readySweep struct {
-	ref      uint64                      // of the current page; 0: no sweep
-	from     store.Turn                  // where the sweep started
-	after    store.Turn                  // the last one visited
-	limit    int                         // of the current page
-	unmet    store.Turn                  // the first one that could not be placed; 0: none
-	crowded  bool                        // in this sweep, one was not placed because its members are full
-	next     store.Turn                  // where to start the next sweep; 0: none is needed
-	hungry   store.Turn                  // a lower bound of all that wait; 0: none waits
-	starving bool                        // one waits for a full member, so new fires queue behind it
-	placed   map[orrery.ExecutionID]bool // an Assign is pending
+	ref           uint64                      // of the current page; 0: no sweep
+	from          store.Turn                  // where the sweep started
+	after         store.Turn                  // the last one visited
+	limit         int                         // of the current page
+	firstUnplaced store.Turn                  // the first one that could not be placed; 0: none
+	memberFull    bool                        // in this sweep, one was not placed because its members are full
+	next          store.Turn                  // where to start the next sweep; 0: none is needed
+	firstWaiting  store.Turn                  // a lower bound of all that wait; 0: none waits
+	backlogged    bool                        // one waits for a full member, so new fires queue behind it
+	placed        map[orrery.ExecutionID]bool // an Assign is pending
 }
 
 // firstPage is small, as there is usually capacity for just one; each page is twice the
@@ -61,8 +61,8 @@ func (d *Dispatcher) candidates() []orrery.Candidate {
 	for _, m := range d.membersByName() {
 		if d.eligible(m) {
 			all = append(all, orrery.Candidate{
-				Member: m.name, Tags: m.roster.Tags, Running: m.taken + m.reserved,
-				Slots: m.room, Executors: m.executors,
+				Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
+				Slots: m.capacity, Executors: m.executors,
 			})
 		}
 	}
@@ -77,53 +77,53 @@ func (d *Dispatcher) eligible(m *member) bool {
 	}
 	now, recent := d.env.Boot(), freshBeats*d.config.HeartbeatEvery
 	heard, refuses := now-m.heardAt < recent, m.refused && now-m.refusedAt < recent
-	hears := now-m.hears < recent+d.config.HeartbeatEvery // a grant is confirmed by the next heartbeat
+	hears := now-m.grantSeenAt < recent+d.config.HeartbeatEvery // a grant is confirmed by the next heartbeat
 	return m.confirmed && heard && hears && !refuses && m.known && m.roster.Status != MemberLeft && m.roster.Incarnation == m.incarnation
 }
 
-// promised is the capacity that a pending proposal reserves on a member.
-type promised struct {
+// reservation is the capacity that a pending proposal reserves on a member.
+type reservation struct {
 	place *orrerypb.Place
-	room  int
+	cost  int
 }
 
 // choose selects members and reserves capacity on them, also in candidates.
-func (d *Dispatcher) choose(p orrery.Placement, candidates []orrery.Candidate, key uint64) []promised {
+func (d *Dispatcher) choose(p orrery.Placement, candidates []orrery.Candidate, key uint64) []reservation {
 	if d.env.Knob(KnobIgnoreTags) {
 		p.Tags = nil
 	}
-	return d.promise(candidates, p.Choose(candidates, key), roomFor(p.Executor))
+	return d.reserve(candidates, p.Choose(candidates, key), costOf(p.Executor))
 }
 
-func (d *Dispatcher) promise(candidates []orrery.Candidate, names []string, room int) []promised {
-	var places []promised
+func (d *Dispatcher) reserve(candidates []orrery.Candidate, names []string, cost int) []reservation {
+	var places []reservation
 	for _, name := range names {
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == name })
-		candidates[i].Running += room
+		candidates[i].Running += cost
 		m := d.members[name]
-		m.reserved += room
+		m.reserved += cost
 		incarnation := m.incarnation
 		if d.env.Knob(KnobAssignWithoutSession) {
 			incarnation = m.roster.Incarnation
 		}
-		places = append(places, promised{&orrerypb.Place{Member: name, Incarnation: incarnation}, room})
+		places = append(places, reservation{&orrerypb.Place{Member: name, Incarnation: incarnation}, cost})
 	}
 	return places
 }
 
-func placesOf(promises []promised) []*orrerypb.Place {
-	places := make([]*orrerypb.Place, len(promises))
-	for i, p := range promises {
+func placesOf(reservations []reservation) []*orrerypb.Place {
+	places := make([]*orrerypb.Place, len(reservations))
+	for i, p := range reservations {
 		places[i] = p.place
 	}
 	return places
 }
 
 // release frees the reservations of a proposal. Once it is applied, the attempts themselves count.
-func (d *Dispatcher) release(places ...promised) {
+func (d *Dispatcher) release(places ...reservation) {
 	for _, p := range places {
 		if m := d.members[p.place.GetMember()]; m != nil {
-			m.reserved = max(0, m.reserved-p.room)
+			m.reserved = max(0, m.reserved-p.cost)
 		}
 	}
 }
@@ -136,11 +136,11 @@ func (d *Dispatcher) fireDue(m FireDue) {
 		d.env.Emit(ProbeFireHeldBack)
 	}
 	command := &orrerypb.Fire{}
-	var places []promised
+	var places []reservation
 	slices.SortStableFunc(m.Items, func(a, b DueItem) int { return b.Priority - a.Priority })
 	for _, due := range m.Items {
 		item := due.Item
-		if due.Start && !d.ready.starving && len(places) < maxPlaces {
+		if due.Start && !d.ready.backlogged && len(places) < maxPlaces {
 			if chosen := d.choose(due.Placement, candidates, due.Key); chosen != nil {
 				item = &orrerypb.FireItem{Uid: item.GetUid(), Version: item.GetVersion(), Decision: item.GetDecision(), Members: placesOf(chosen)}
 				places = append(places, chosen...)
@@ -153,7 +153,7 @@ func (d *Dispatcher) fireDue(m FireDue) {
 
 type fireProposed struct {
 	ref    uint64 // of the Scheduler's FireDue
-	places []promised
+	places []reservation
 }
 
 func (f fireProposed) settle(d *Dispatcher, p Proposed) {
@@ -165,9 +165,9 @@ func (f fireProposed) settle(d *Dispatcher, p Proposed) {
 // is offered to all of them, in order.
 func (d *Dispatcher) sweep(from store.Turn) {
 	r := &d.ready
-	r.hungry = earlier(r.hungry, from)
-	if d.roomier {
-		from = r.hungry
+	r.firstWaiting = earlier(r.firstWaiting, from)
+	if d.capacityFreed {
+		from = r.firstWaiting
 	}
 	if d.phase != dispatcherPlacing {
 		return
@@ -177,13 +177,13 @@ func (d *Dispatcher) sweep(from store.Turn) {
 		return
 	}
 	r.from, r.after, r.limit, r.next = from, from-1, firstPage, 0
-	r.unmet, r.crowded = 0, false
+	r.firstUnplaced, r.memberFull = 0, false
 	d.readReady()
 }
 
 func (d *Dispatcher) readReady() {
 	r := &d.ready
-	r.ref = d.ask(func(ref uint64) any {
+	r.ref = d.query(func(ref uint64) any {
 		return ReadReady{ReplyTo: DispatcherName, Ref: ref, After: r.after.Execution(), Rank: r.after.Rank(), Limit: r.limit}
 	})
 }
@@ -195,17 +195,17 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 	for _, je := range m.Executions {
 		r.after = turnOf(je.Execution)
 		if !r.placed[r.after.Execution()] && !d.placeReady(je, candidates) {
-			r.unmet = earlier(r.unmet, r.after)
+			r.firstUnplaced = earlier(r.firstUnplaced, r.after)
 		}
 	}
 	more := len(m.Executions) == r.limit
-	if more && hasRoom(candidates) {
+	if more && hasCapacity(candidates) {
 		r.limit = min(2*r.limit, pageSize)
 		d.readReady()
 		return
 	}
 	if more {
-		r.unmet, r.crowded = earlier(r.unmet, r.after+1), true
+		r.firstUnplaced, r.memberFull = earlier(r.firstUnplaced, r.after+1), true
 	}
 	d.endSweep()
 }
@@ -214,11 +214,11 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 // that it could not place.
 func (d *Dispatcher) endSweep() {
 	r := &d.ready
-	if r.hungry >= r.from {
-		r.hungry, r.starving = r.unmet, r.crowded
+	if r.firstWaiting >= r.from {
+		r.firstWaiting, r.backlogged = r.firstUnplaced, r.memberFull
 	}
-	r.starving = r.starving || r.crowded
-	if r.unmet != 0 {
+	r.backlogged = r.backlogged || r.memberFull
+	if r.firstUnplaced != 0 {
 		d.env.Emit(ProbeNoRoom)
 	}
 	if next := r.next; next != 0 {
@@ -232,7 +232,7 @@ func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candi
 	p := je.Definition.Job.Placement(d.config)
 	places := d.choose(p, candidates, x.GetId())
 	if places == nil {
-		d.ready.crowded = d.ready.crowded || p.Choose(idle(candidates), x.GetId()) != nil
+		d.ready.memberFull = d.ready.memberFull || p.Choose(idle(candidates), x.GetId()) != nil
 		return false
 	}
 	item := &orrerypb.AssignItem{Execution: x.GetId()}
@@ -240,22 +240,22 @@ func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candi
 		item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(i), N: 1, Place: p.place})
 	}
 	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
-	d.assigns = append(d.assigns, assigning{turnOf(x), item, places})
+	d.assigns = append(d.assigns, assignment{turnOf(x), item, places})
 	return true
 }
 
-// assigning is an item to propose, with its reservations.
-type assigning struct {
+// assignment is an item to propose, with its reservations.
+type assignment struct {
 	turn   store.Turn // if the execution waited for its first members
 	item   *orrerypb.AssignItem
-	places []promised
+	places []reservation
 }
 
 // proposeAssigns proposes the placements made in this Receive.
 func (d *Dispatcher) proposeAssigns() {
 	assigns := d.assigns
 	d.assigns = nil
-	for batch := range slices.Chunk(assigns, d.batch()) {
+	for batch := range slices.Chunk(assigns, d.batchSize()) {
 		command := &orrerypb.Assign{}
 		for _, a := range batch {
 			command.Items = append(command.Items, a.item)
@@ -264,16 +264,16 @@ func (d *Dispatcher) proposeAssigns() {
 	}
 }
 
-type assignsProposed struct{ batch []assigning }
+type assignsProposed struct{ batch []assignment }
 
 // settle frees the reservations. Items that were not applied are placed again at the next tick at
 // the earliest, which avoids a tight loop while the log refuses proposals.
 func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
-	again := !taken(p) || !p.Answer.GetChanged()
+	again := !tookEffect(p) || !p.Answer.GetChanged()
 	if again {
 		d.env.Emit(ProbeAssignAgain)
 	} else {
-		d.roomier = true // the choice may have included members whose attempts have ended since
+		d.capacityFreed = true // the choice may have included members whose attempts have ended since
 	}
 	for _, a := range a.batch {
 		d.release(a.places...)
@@ -284,24 +284,24 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 		if d.ready.placed[id] {
 			delete(d.ready.placed, id)
 			if again {
-				d.ready.hungry = earlier(d.ready.hungry, a.turn)
+				d.ready.firstWaiting = earlier(d.ready.firstWaiting, a.turn)
 			}
 		}
 	}
 }
 
-// useRoom offers free capacity to retries and waiting executions.
-func (d *Dispatcher) useRoom() {
-	if d.ready.hungry == 0 && len(d.retries) == 0 {
+// placeWaiting offers free capacity to retries and waiting executions.
+func (d *Dispatcher) placeWaiting() {
+	if d.ready.firstWaiting == 0 && len(d.retries) == 0 {
 		return
 	}
 	candidates := d.candidates()
-	if !hasRoom(candidates) {
+	if !hasCapacity(candidates) {
 		return
 	}
-	d.placeRetries(candidates, retriesATime)
-	if d.ready.hungry != 0 && d.ready.ref == 0 {
-		d.sweep(d.ready.hungry)
+	d.placeRetries(candidates, retryBatch)
+	if d.ready.firstWaiting != 0 && d.ready.ref == 0 {
+		d.sweep(d.ready.firstWaiting)
 	}
 }
 
@@ -314,7 +314,7 @@ func idle(candidates []orrery.Candidate) []orrery.Candidate {
 	return idle
 }
 
-func hasRoom(candidates []orrery.Candidate) bool {
+func hasCapacity(candidates []orrery.Candidate) bool {
 	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool { return c.Slots == 0 || c.Running < c.Slots })
 }
 
@@ -335,8 +335,8 @@ func earlier(a, b store.Turn) store.Turn {
 // check, by Boot. One that finds no member for misfire_after is reported to the state, which decides
 // whether it keeps waiting. A new leader counts from when it starts placing.
 type unplaced struct {
-	look map[orrery.ExecutionID]time.Duration
-	ref  uint64 // of the pending query for those that predate this leadership
+	checkAt map[orrery.ExecutionID]time.Duration
+	ref     uint64 // of the pending query for those that predate this leadership
 }
 
 // misfireAfter returns how long an execution waits for a member before it is reported.
@@ -349,7 +349,7 @@ func (d *Dispatcher) misfireAfter() time.Duration {
 
 // readUnplaced reads, page by page, the executions that wait when this leader starts placing.
 func (d *Dispatcher) readUnplaced(after store.Turn) {
-	d.unplaced.ref = d.ask(func(ref uint64) any {
+	d.unplaced.ref = d.query(func(ref uint64) any {
 		return ReadReady{ReplyTo: DispatcherName, Ref: ref, After: after.Execution(), Rank: after.Rank(), Limit: pageSize}
 	})
 }
@@ -366,17 +366,17 @@ func (d *Dispatcher) unplacedPage(m ReadyRead) {
 
 // awaitMember starts the timeout of a waiting execution.
 func (d *Dispatcher) awaitMember(id orrery.ExecutionID) {
-	d.unplaced.look[id] = d.env.Boot() + d.misfireAfter()
+	d.unplaced.checkAt[id] = d.env.Boot() + d.misfireAfter()
 }
 
-// lookForUnplaced reads the executions whose timeout has passed. Reports are repeated until
+// checkUnplaced reads the executions whose timeout has passed. Reports are repeated until
 // applied, and start once the state's version supports them.
-func (d *Dispatcher) lookForUnplaced() {
+func (d *Dispatcher) checkUnplaced() {
 	if d.phase != dispatcherPlacing || !store.KnowsUnplaced(d.version) || d.env.Knob(KnobWaitForEver) {
 		return
 	}
 	now := d.env.Boot()
-	for id, at := range d.unplaced.look {
+	for id, at := range d.unplaced.checkAt {
 		if at <= now {
 			d.wanted[id] = true
 			d.awaitMember(id)
@@ -388,26 +388,26 @@ func (d *Dispatcher) lookForUnplaced() {
 // for a missed due time.
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
-	if _, waits := d.unplaced.look[id]; !waits || d.ready.placed[id] {
+	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] {
 		return
 	}
 	if !x.GetReady() {
-		delete(d.unplaced.look, id)
+		delete(d.unplaced.checkAt, id)
 		return
 	}
 	if x.GetReason() == string(orrery.ReasonUnplaced) {
 		left, ends := d.mayWait(je)
 		switch {
 		case !ends:
-			delete(d.unplaced.look, id)
+			delete(d.unplaced.checkAt, id)
 			return
 		case left >= 0:
-			d.unplaced.look[id] = d.env.Boot() + left + time.Millisecond
+			d.unplaced.checkAt[id] = d.env.Boot() + left + time.Millisecond
 			return
 		}
 	}
 	d.env.Emit(ProbeUnplaced)
-	d.assigns = append(d.assigns, assigning{item: &orrerypb.AssignItem{Execution: uint64(id)}})
+	d.assigns = append(d.assigns, assignment{item: &orrerypb.AssignItem{Execution: uint64(id)}})
 }
 
 // mayWait returns how much longer a missed due time may wait for a member; ends is false if

@@ -18,30 +18,30 @@ func TestSlotsBoundAMembersAttempts(t *testing.T) {
 	}
 	runs := k.runs("m1")
 	if len(runs) != 2 {
-		t.Fatalf("it was told to run %d attempts with 2 slots", len(runs))
+		t.Fatalf("it was sent %d attempts with 2 slots", len(runs))
 	}
 	k.forget()
 	k.finishes("m1", runs[0], orrery.Result{Succeeded: true})
 	if r := k.theRun("m1"); r.GetAttempt().GetExecution() != uint64(ids[2]) {
-		t.Errorf("the oldest that waits is %d; it was told to run %v", ids[2], r)
+		t.Errorf("the oldest that waits is %d; it was sent %v", ids[2], r)
 	}
 }
 
 func TestAnHTTPCallTakesAPartOfASlot(t *testing.T) {
 	k := working(t, orrery.Job{Executor: orrery.ExecutorHTTP}, "m1")
-	for range 2*processRoom + 3 {
+	for range 2*processCost + 3 {
 		k.trigger()
 	}
 	runs := k.runs("m1")
-	if len(runs) != 2*processRoom {
-		t.Fatalf("it was told to run %d calls with 2 slots", len(runs))
+	if len(runs) != 2*processCost {
+		t.Fatalf("it was sent %d calls with 2 slots", len(runs))
 	}
 	k.forget()
 	for _, r := range runs[:2] {
 		k.finishes("m1", r, orrery.Result{Succeeded: true})
 	}
 	if n := len(k.runs("m1")); n != 2 {
-		t.Errorf("after 2 ended it was told to run %d", n)
+		t.Errorf("after 2 ended it was sent %d", n)
 	}
 }
 
@@ -229,14 +229,14 @@ func TestPartsForBusyMembersWaitThere(t *testing.T) {
 		k.trigger()
 	}
 	if n := len(k.runs("m1")); n != 2 {
-		t.Fatalf("m1 was told to run %d attempts with 2 slots", n)
+		t.Fatalf("m1 was sent %d attempts with 2 slots", n)
 	}
 	r := k.runs("m1")[0]
 	k.starts("m1", r)
 	k.forget()
 	k.finishes("m1", r, orrery.Result{Succeeded: true})
 	if n := len(k.runs("m1")); n != 1 {
-		t.Errorf("when a slot became free it was told to run %d", n)
+		t.Errorf("when a slot became free it was sent %d", n)
 	}
 }
 
@@ -264,11 +264,11 @@ func (k *desk) due() orrery.ExecutionID {
 	return orrery.ExecutionID(k.state.Meta().GetLastExecution())
 }
 
-func (k *desk) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, told bool) {
+func (k *desk) wantUnplaced(id orrery.ExecutionID, cause orrery.CauseKind, reported bool) {
 	k.t.Helper()
 	x := k.execution(id)
-	if got := x.GetReason() == string(orrery.ReasonUnplaced); got != told || orrery.CauseKind(x.GetCause()) != cause {
-		k.t.Errorf("execution %d is %v, want cause %v, and that it waits for a member: %v", id, x, cause, told)
+	if got := x.GetReason() == string(orrery.ReasonUnplaced); got != reported || orrery.CauseKind(x.GetCause()) != cause {
+		k.t.Errorf("execution %d is %v, want cause %v, and that it waits for a member: %v", id, x, cause, reported)
 	}
 }
 
@@ -282,10 +282,10 @@ func TestUnplacedExecutionsAreReported(t *testing.T) {
 	k.forget()
 	k.passing(time.Minute, "m1")
 	if len(k.decided) != 0 {
-		t.Errorf("told once, the state was asked to decide %v", k.decided)
+		t.Errorf("after one report, the state was asked to decide %v", k.decided)
 	}
-	if len(k.d.unplaced.look) != 0 {
-		t.Errorf("it still looks after %v", k.d.unplaced.look)
+	if len(k.d.unplaced.checkAt) != 0 {
+		t.Errorf("it still looks after %v", k.d.unplaced.checkAt)
 	}
 }
 

@@ -19,9 +19,9 @@ type retry struct {
 	since     time.Duration       // by Boot; when it began to wait for an absent member; 0: it does not
 }
 
-// retriesATime is how many waiting retries are examined when capacity becomes free. Each tick
+// retryBatch is how many waiting retries are examined when capacity becomes free. Each tick
 // examines all.
-const retriesATime = 64
+const retryBatch = 64
 
 // backoffElapsed adds a slot whose next attempt is due. The Scheduler repeats this while the
 // timer is in the state.
@@ -49,7 +49,7 @@ func (d *Dispatcher) retryRead(id orrery.ExecutionID, je store.JobExecution) {
 			return false
 		}
 		r.read = &je
-		d.roomier = true
+		d.capacityFreed = true
 		return true
 	})
 }
@@ -87,8 +87,8 @@ func (d *Dispatcher) retryProposed(id orrery.ExecutionID, slot, n int, again boo
 	})
 }
 
-// retryAgain examines all retries. Those whose proposal was not applied are read again first.
-func (d *Dispatcher) retryAgain() {
+// checkRetries examines all retries. Those whose proposal was not applied are read again first.
+func (d *Dispatcher) checkRetries() {
 	for _, r := range d.retries {
 		if r.read == nil && !r.placed {
 			d.wanted[r.execution] = true
@@ -111,19 +111,19 @@ func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, limit int) {
 		if limit--; limit < 0 {
 			return
 		}
-		if hasRoom(candidates) || d.stays(r) {
+		if hasCapacity(candidates) || d.stays(r) {
 			d.placeRetry(r, candidates)
 		}
 	}
 }
 
 func (d *Dispatcher) placeRetry(r *retry, candidates []orrery.Candidate) {
-	places := d.promise(candidates, d.chooseRetry(r, candidates), roomFor(r.read.Definition.Job.Executor))
+	places := d.reserve(candidates, d.chooseRetry(r, candidates), costOf(r.read.Definition.Job.Executor))
 	if places == nil {
 		return
 	}
 	r.placed = true
-	d.assigns = append(d.assigns, assigning{item: &orrerypb.AssignItem{
+	d.assigns = append(d.assigns, assignment{item: &orrerypb.AssignItem{
 		Execution: uint64(r.execution),
 		Slots:     []*orrerypb.SlotAssignment{{Slot: uint32(r.slot), N: uint32(r.n + 1), Place: places[0].place}},
 	}, places: places})
@@ -161,36 +161,36 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 // stays reports whether a slot's next attempt runs on the previous attempt's member: it is pinned
 // there, or the job prefers the same member and the wait for it has not timed out.
 func (d *Dispatcher) stays(r *retry) bool {
-	if d.tied(r) {
+	if d.pinned(r) {
 		return true
 	}
 	same := r.read.Definition.Job.Retry.Node == orrery.RetrySame && r.n > 0
-	return same && !d.inVain(r) && d.mayReturn(r.read.Execution.GetSlots()[r.slot].GetMember())
+	return same && !d.waitedTooLong(r) && d.mayReturn(r.read.Execution.GetSlots()[r.slot].GetMember())
 }
 
-// tied reports whether a slot can only run on its own member, whose share of the work it is.
-func (d *Dispatcher) tied(r *retry) bool {
+// pinned reports whether a slot can only run on its own member, whose share of the work it is.
+func (d *Dispatcher) pinned(r *retry) bool {
 	return r.read.Definition.Job.Placement(d.config).Targets == orrery.TargetsAll ||
 		orrery.CauseKind(r.read.Execution.GetCause()) == orrery.CauseBoot
 }
 
-// inVain reports whether a retry has waited misfire_after for its previous member.
-func (d *Dispatcher) inVain(r *retry) bool {
+// waitedTooLong reports whether a retry has waited misfire_after for its previous member.
+func (d *Dispatcher) waitedTooLong(r *retry) bool {
 	return r.since != 0 && d.env.Boot()-r.since >= d.config.MisfireAfter
 }
 
 // awaitMembers records which retries wait because their previous member is absent or no longer
 // suits the job.
 func (d *Dispatcher) awaitMembers(candidates []orrery.Candidate) {
-	there := make(map[string]orrery.Candidate, len(candidates))
+	present := make(map[string]orrery.Candidate, len(candidates))
 	for _, c := range candidates {
-		there[c.Member] = c
+		present[c.Member] = c
 	}
 	for _, r := range d.retries {
 		if r.read == nil {
 			continue
 		}
-		c, ok := there[r.read.Execution.GetSlots()[r.slot].GetMember()]
+		c, ok := present[r.read.Execution.GetSlots()[r.slot].GetMember()]
 		if ok && r.read.Definition.Job.Placement(d.config).Suits(c) {
 			r.since = 0
 		} else {
@@ -220,7 +220,7 @@ func (d *Dispatcher) reportStranded() {
 				r.placed = true
 			}
 			d.env.Emit(ProbeStranded)
-			d.assigns = append(d.assigns, assigning{item: item})
+			d.assigns = append(d.assigns, assignment{item: item})
 		}
 		i = end
 	}
@@ -229,10 +229,10 @@ func (d *Dispatcher) reportStranded() {
 // stranded reports whether the retries of an execution must be reported to the state.
 func (d *Dispatcher) stranded(left []*retry) bool {
 	for _, r := range left {
-		if r.read == nil || r.placed || !d.tied(r) || !d.inVain(r) {
+		if r.read == nil || r.placed || !d.pinned(r) || !d.waitedTooLong(r) {
 			return false
 		}
 	}
-	until, told := left[0].read.StrandedUntil()
-	return !told || !d.clock.now().Before(until)
+	until, reported := left[0].read.StrandedUntil()
+	return !reported || !d.clock.now().Before(until)
 }

@@ -21,7 +21,7 @@ type member struct {
 	incarnation uint64        // latest one heard
 	session     uint64        // 0: none
 	confirmed   bool          // it has used the session, so it received our messages
-	hears       time.Duration // when it last received a grant, according to its heartbeats
+	grantSeenAt time.Duration // when it last received a grant, according to its heartbeats
 	seq         uint64        // of the latest heartbeat
 	heardAt     time.Duration // time of the last heartbeat
 	deadline    time.Duration // no lease lasts longer; after that it counts as silent
@@ -29,23 +29,23 @@ type member struct {
 	refused   bool          // it has refused an attempt
 	refusedAt time.Duration // by Boot; when it last did
 
-	asked, next renewal // heartbeats that wait for the current quorum check, and for the next one
+	checking, next renewal // heartbeats that wait for the current quorum check, and for the next one
 
-	room      int // 0: no limit
-	executors []string
-	offers    uint32 // version of Apply, for servers
-	clock     memberClock
+	capacity     int // 0: no limit
+	executors    []string
+	applyVersion uint32 // version of Apply, for servers
+	clock        memberClock
 
-	start     string // its machine's boot id; "": not reported
-	noted     string // the boot id recorded in the state
-	forgotten bool   // it has left, and the state has no boot id for it
+	bootID         string // its machine's boot id; "": not reported
+	recordedBootID string // the boot id recorded in the state
+	forgotten      bool   // it has left, and the state has no boot id for it
 
-	inventory []*orrerypb.HeldAttempt
-	untold    bool // its inventory waits until the state has been read
+	inventory    []*orrerypb.HeldAttempt
+	unreconciled bool // its inventory waits until the state has been read
 
 	attempts map[orrery.Fence]*attempt
 	unsent   []orrery.Fence // ascending; may include attempts that are gone
-	taken    int            // cost of all its attempts
+	load     int            // cost of all its attempts
 	busy     int            // cost of those that were sent or are held
 	reserved int            // cost reserved by pending proposals
 }
@@ -84,16 +84,16 @@ const (
 	// gets no new work: one lost frame is common, three are not.
 	freshBeats = 3
 
-	// checkPatience is the number of heartbeats after which an unanswered quorum check is
+	// checkTimeoutBeats is the number of heartbeats after which an unanswered quorum check is
 	// repeated.
-	checkPatience = 3
+	checkTimeoutBeats = 3
 )
 
 func (d *Dispatcher) member(name string) *member {
 	m := d.members[name]
 	if m == nil {
 		m = &member{
-			name: name, deadline: max(d.barred, d.env.Boot()+d.lostAfter()),
+			name: name, deadline: max(d.oldLeasesEnd, d.env.Boot()+d.lostAfter()),
 			attempts: make(map[orrery.Fence]*attempt),
 		}
 		d.members[name] = m
@@ -112,7 +112,7 @@ func (d *Dispatcher) rosterRead(m RosterRead) {
 	for _, about := range m.Members {
 		d.memberChanged(about)
 	}
-	d.rostered, d.led = true, m.Led
+	d.haveRoster, d.prevLeader = true, m.Led
 	d.announce()
 	d.advance()
 }
@@ -122,7 +122,7 @@ func (d *Dispatcher) rosterRead(m RosterRead) {
 func (d *Dispatcher) memberChanged(about Member) {
 	m := d.member(about.Name)
 	m.known, m.roster = true, about
-	d.roomier = true
+	d.capacityFreed = true
 }
 
 // announce announces this leader to members without a session.
@@ -184,17 +184,17 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	}
 	m.seq = h.GetSeq()
 	if h.GetSession() != 0 {
-		m.hears = max(m.hears, now-sinceGranted(h))
+		m.grantSeenAt = max(m.grantSeenAt, now-sinceGranted(h))
 	}
 	if d.deaf(m) {
 		d.env.Emit(ProbeMemberDeaf)
 		return
 	}
 	m.deadline = max(m.deadline, now+d.lostAfter())
-	m.room, m.executors = int(h.GetSlots())*processRoom, h.GetExecutors()
-	m.offers, m.start = h.GetApplyVersion(), h.GetBoot()
-	m.clock.heard(h, now)
-	d.hearTime(h)
+	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
+	m.applyVersion, m.bootID = h.GetApplyVersion(), h.GetBoot()
+	m.clock.observe(h, now)
+	d.adoptTime(h)
 	if h.GetSession() != 0 {
 		d.confirm(m)
 	}
@@ -211,12 +211,12 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 func (d *Dispatcher) open(m *member, h *orrerypb.Heartbeat) {
 	if m.session == 0 || m.incarnation != h.GetIncarnation() {
 		d.sessions++
-		m.session, m.hears, m.clock = d.sessions, d.env.Boot(), memberClock{}
-		m.asked, m.next = renewal{}, renewal{} // of another incarnation, by another clock
+		m.session, m.grantSeenAt, m.clock = d.sessions, d.env.Boot(), memberClock{}
+		m.checking, m.next = renewal{}, renewal{} // of another incarnation, by another clock
 		d.env.Emit(SessionOpened{m.name, h.GetIncarnation(), m.session})
 	}
 	m.incarnation, m.confirmed = h.GetIncarnation(), false
-	m.inventory, m.untold = h.GetHeld(), true
+	m.inventory, m.unreconciled = h.GetHeld(), true
 	if d.mirrored {
 		d.reconcile(m)
 	}
@@ -236,8 +236,8 @@ func (d *Dispatcher) confirm(m *member) {
 		return
 	}
 	m.confirmed = true
-	d.pursueAll(m)
-	d.roomier = true
+	d.driveAll(m)
+	d.capacityFreed = true
 	d.advance()
 }
 
@@ -245,7 +245,7 @@ func (d *Dispatcher) confirm(m *member) {
 // while attempts wait for it. It then counts as silent and gets no lease, so these attempts can
 // be declared lost before they ever start.
 func (d *Dispatcher) deaf(m *member) bool {
-	if d.env.Boot()-m.hears < d.lostAfter() {
+	if d.env.Boot()-m.grantSeenAt < d.lostAfter() {
 		return false
 	}
 	for _, a := range m.attempts {
@@ -265,11 +265,11 @@ func (d *Dispatcher) allConfirmed() bool {
 
 func (d *Dispatcher) othersConfirmed() bool {
 	for _, m := range d.members {
-		if m.known && !m.confirmed && m.roster.Status <= MemberSuspect && m.name != d.led && m.name != d.env.Self() {
+		if m.known && !m.confirmed && m.roster.Status <= MemberSuspect && m.name != d.prevLeader && m.name != d.env.Self() {
 			return false
 		}
 	}
-	return d.rostered
+	return d.haveRoster
 }
 
 // check starts a quorum check for waiting heartbeats, unless one is pending.
@@ -281,8 +281,8 @@ func (d *Dispatcher) check() {
 	d.checks.waiting, d.checks.since = true, d.env.Boot()
 	for _, m := range d.members {
 		if m.next.seq != 0 {
-			m.asked, m.next = m.next, renewal{}
-			m.asked.check = d.checks.begun
+			m.checking, m.next = m.next, renewal{}
+			m.checking.check = d.checks.begun
 		}
 	}
 	d.log.Verify(store.VerifySeq(store.VerifierDispatcher, d.checks.begun), d.term)
@@ -300,7 +300,7 @@ func (d *Dispatcher) renewing() bool {
 // checkOverdue repeats a quorum check that was not answered in time. A late answer still counts
 // for the heartbeats that arrived before that check began.
 func (d *Dispatcher) checkOverdue() {
-	if d.checks.waiting && d.env.Boot()-d.checks.since >= checkPatience*d.config.HeartbeatEvery {
+	if d.checks.waiting && d.env.Boot()-d.checks.since >= checkTimeoutBeats*d.config.HeartbeatEvery {
 		d.env.Emit(ProbeCheckOverdue)
 		d.checks.waiting = false
 		d.check()
@@ -313,11 +313,11 @@ func (d *Dispatcher) verified(v store.Verified) {
 	}
 	n := v.Seq - store.VerifySeq(store.VerifierDispatcher, 0)
 	for _, m := range d.membersByName() {
-		if m.asked.seq != 0 && m.asked.check <= n {
+		if m.checking.seq != 0 && m.checking.check <= n {
 			if v.OK {
-				d.grant(m, m.asked)
+				d.grant(m, m.checking)
 			}
-			m.asked = renewal{}
+			m.checking = renewal{}
 		}
 	}
 	if n == d.checks.begun {
@@ -332,7 +332,7 @@ func (d *Dispatcher) grant(m *member, r renewal) {
 		return
 	}
 	m.deadline = max(m.deadline, r.received+d.lostAfter())
-	d.tell(m, &orrerypb.HeartbeatGranted{
+	d.send(m, &orrerypb.HeartbeatGranted{
 		Term:             d.term,
 		Session:          m.session,
 		Incarnation:      m.incarnation,
@@ -364,9 +364,9 @@ func (d *Dispatcher) floor(m *member) orrery.Fence {
 	return floor
 }
 
-// judge closes the sessions of members that were silent for lost_after, and declares their attempts
+// expireSessions closes the sessions of members that were silent for lost_after, and declares their attempts
 // lost. By its own clock, such a member has already stopped everything that must not run twice.
-func (d *Dispatcher) judge() {
+func (d *Dispatcher) expireSessions() {
 	now := d.env.Boot()
 	for _, m := range d.membersByName() {
 		if now < m.deadline {
@@ -378,14 +378,14 @@ func (d *Dispatcher) judge() {
 			}
 			continue
 		}
-		d.silence(m, now-m.heardAt < d.lostAfter())
+		d.closeSession(m, now-m.heardAt < d.lostAfter())
 	}
 }
 
-// silence ends a session. If the member is heard but deaf, only attempts that it never started are
+// closeSession ends a session. If the member is heard but deaf, only attempts that it never started are
 // lost: the others continue, and their results arrive. Jobs with OnLostWait wait until the member
 // leaves, which ends its processes.
-func (d *Dispatcher) silence(m *member, heard bool) {
+func (d *Dispatcher) closeSession(m *member, heard bool) {
 	reason, left := orrery.ReasonSilent, m.roster.Status == MemberLeft
 	if left {
 		reason = orrery.ReasonShutdown
@@ -396,11 +396,11 @@ func (d *Dispatcher) silence(m *member, heard bool) {
 	for _, a := range m.byFence() {
 		if a.job != nil && (left || a.job.OnLost != orrery.OnLostWait) && !(heard && a.held) {
 			d.env.Emit(ProbeMemberSilent)
-			d.lose(a, reason)
+			d.markLost(a, reason)
 		}
 	}
-	m.session, m.confirmed, m.untold = 0, false, false
-	m.asked, m.next = renewal{}, renewal{}
+	m.session, m.confirmed, m.unreconciled = 0, false, false
+	m.checking, m.next = renewal{}, renewal{}
 	d.forgetStrays(m)
 }
 
@@ -426,8 +426,8 @@ func (d *Dispatcher) raiseVersion() {
 		if m == nil || !m.confirmed {
 			return
 		}
-		if least == 0 || m.offers < least {
-			least = m.offers
+		if least == 0 || m.applyVersion < least {
+			least = m.applyVersion
 		}
 	}
 	if least <= max(d.raised, firstVersion) {
@@ -440,7 +440,7 @@ func (d *Dispatcher) raiseVersion() {
 type raiseProposed struct{}
 
 func (raiseProposed) settle(d *Dispatcher, p Proposed) {
-	if !taken(p) {
+	if !tookEffect(p) {
 		d.raised = 0
 	}
 }
@@ -448,45 +448,45 @@ func (raiseProposed) settle(d *Dispatcher, p Proposed) {
 // Boot jobs run once per boot of a machine, on that member. Members report their machine's boot id;
 // the state records the ids already handled.
 
-// lookForStarts queries the state about all members whose boot id may not be recorded yet, until it
+// checkBoots queries the state about all members whose boot id may not be recorded yet, until it
 // is. Members are included once gossip has reported their tags.
-func (d *Dispatcher) lookForStarts() {
-	if d.phase != dispatcherPlacing || d.starts != 0 || d.env.Knob(KnobIgnoreStarts) {
+func (d *Dispatcher) checkBoots() {
+	if d.phase != dispatcherPlacing || d.bootsRef != 0 || d.env.Knob(KnobIgnoreStarts) {
 		return
 	}
 	starts, left := make(map[string]string), false
 	for _, m := range d.members {
-		if d.eligible(m) && m.roster.Tags != nil && m.start != "" && m.start != m.noted {
-			starts[m.name] = m.start
+		if d.eligible(m) && m.roster.Tags != nil && m.bootID != "" && m.bootID != m.recordedBootID {
+			starts[m.name] = m.bootID
 		}
 		m.forgotten = m.forgotten && m.roster.Status == MemberLeft
 		left = left || m.roster.Status == MemberLeft && !m.forgotten
 	}
 	if len(starts) > 0 || left {
-		d.starts = d.ask(func(ref uint64) any { return ReadStarts{ReplyTo: DispatcherName, Ref: ref, Starts: starts} })
-		d.asked = starts
+		d.bootsRef = d.query(func(ref uint64) any { return ReadStarts{ReplyTo: DispatcherName, Ref: ref, Starts: starts} })
+		d.bootsAsked = starts
 	}
 }
 
 func (d *Dispatcher) startsRead(m StartsRead) {
-	asked := d.asked
-	d.starts, d.asked = 0, nil
+	asked := d.bootsAsked
+	d.bootsRef, d.bootsAsked = 0, nil
 	due := d.dueOnBoot(m.Jobs)
 	for _, member := range d.membersByName() {
 		start, noted := asked[member.name], slices.Contains(m.Noted, member.name)
 		switch {
 		case member.roster.Status == MemberLeft:
 			if !member.forgotten && noted {
-				d.noteStart(member, "", nil)
+				d.recordBoot(member, "", nil)
 			}
 			member.forgotten = true
-		case start == "" || start != member.start: // not asked about, or it restarted in the meantime
+		case start == "" || start != member.bootID: // not asked about, or it restarted in the meantime
 		case !m.News[member.name]:
 			if noted {
-				member.noted = start
+				member.recordedBootID = start
 			}
 		case !m.Paused:
-			d.noteStart(member, start, d.basesFor(due, member))
+			d.recordBoot(member, start, d.basesFor(due, member))
 		}
 	}
 }
@@ -515,8 +515,8 @@ func (d *Dispatcher) inForce(job *orrery.Job) bool {
 	return !now.Before(job.StartsAt) && (job.ExpiresAt.IsZero() || now.Before(job.ExpiresAt))
 }
 
-// noteStart records a boot id and runs the jobs that are due.
-func (d *Dispatcher) noteStart(m *member, start string, jobs []*orrerypb.JobBase) {
+// recordBoot records a boot id and runs the jobs that are due.
+func (d *Dispatcher) recordBoot(m *member, start string, jobs []*orrerypb.JobBase) {
 	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start, Jobs: jobs}
 	d.propose(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Boot{Boot: boot}}}}, startProposed{m, start})
 }
@@ -527,10 +527,10 @@ type startProposed struct {
 }
 
 func (s startProposed) settle(_ *Dispatcher, p Proposed) {
-	switch done := taken(p) && p.Answer.GetCode() == ""; {
+	switch done := tookEffect(p) && p.Answer.GetCode() == ""; {
 	case s.start == "":
-		s.member.noted, s.member.forgotten = "", done
+		s.member.recordedBootID, s.member.forgotten = "", done
 	case done:
-		s.member.noted = s.start
+		s.member.recordedBootID = s.start
 	}
 }

@@ -44,7 +44,7 @@ func TestALeaderMakesItselfKnownUntilASessionIsOpen(t *testing.T) {
 	k.forget()
 	k.give(h)
 	if known := heardBy[*orrerypb.LeaderKnown](k, "m2"); len(known) != 1 {
-		t.Error("who speaks to an older leader is not told of this one")
+		t.Error("a heartbeat for an older leader was not answered with LeaderKnown")
 	}
 }
 
@@ -54,8 +54,8 @@ func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 	k.lead()
 	k.open("m1")
 	for name, c := range map[string]struct {
-		news Member
-		told int
+		update   Member
+		reported int
 	}{
 		"a new one":                    {Member{Name: "m9", Incarnation: 1, Status: MemberAlive}, 1},
 		"a new one that failed":        {Member{Name: "m8", Incarnation: 1, Status: MemberFailed}, 0},
@@ -64,9 +64,9 @@ func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 		"the next life of one is gone": {Member{Name: "m1", Incarnation: 1 << 40, Status: MemberLeft}, 0},
 	} {
 		k.forget()
-		k.give(MemberChanged{c.news})
-		if known := heardBy[*orrerypb.LeaderKnown](k, c.news.Name); len(known) != c.told || c.told > 0 && known[0].GetLeader() != "s1" {
-			t.Errorf("%s: %s heard %v", name, c.news.Name, known)
+		k.give(MemberChanged{c.update})
+		if known := heardBy[*orrerypb.LeaderKnown](k, c.update.Name); len(known) != c.reported || c.reported > 0 && known[0].GetLeader() != "s1" {
+			t.Errorf("%s: %s heard %v", name, c.update.Name, known)
 		}
 	}
 }
@@ -264,15 +264,15 @@ func TestUpdateAttemptIsRepeated(t *testing.T) {
 			}
 			k.forget()
 			k.passing(3*time.Second, "m1")
-			told := heardBy[*orrerypb.UpdateAttempt](k, "m1")
-			if len(told) < 3 || !told[0].GetRestartable() || !proto.Equal(told[0].GetAttempt(), r.GetAttempt()) {
-				t.Errorf("it was told %v", told)
+			reported := heardBy[*orrerypb.UpdateAttempt](k, "m1")
+			if len(reported) < 3 || !reported[0].GetRestartable() || !proto.Equal(reported[0].GetAttempt(), r.GetAttempt()) {
+				t.Errorf("it received %v", reported)
 			}
 			k.put(orrery.Job{})
 			k.forget()
 			k.passing(time.Second, "m1")
-			if told := heardBy[*orrerypb.UpdateAttempt](k, "m1"); len(told) == 0 || told[0].GetRestartable() {
-				t.Errorf("taken back, it was told %v", told)
+			if reported := heardBy[*orrerypb.UpdateAttempt](k, "m1"); len(reported) == 0 || reported[0].GetRestartable() {
+				t.Errorf("taken back, it received %v", reported)
 			}
 		})
 	}
@@ -301,7 +301,7 @@ func TestNothingIsPlacedOnAMemberWithoutASession(t *testing.T) {
 			k.roster = []Member{{Name: "m1", Incarnation: 1}}
 			k.open("m1")
 		},
-		"the gossip tells of the agent before": func(k *desk) {
+		"gossip reports the previous incarnation": func(k *desk) {
 			k.roster[0].Incarnation = 2
 			k.open("m1")
 			k.give(MemberChanged{Member{Name: "m1", Incarnation: 1}})
@@ -538,8 +538,8 @@ func TestASessionThatOpensBeforeTheStateWasReadIsReconciledAfter(t *testing.T) {
 	}
 	k.settle()
 	k.passing(2*time.Second, "m1")
-	if told := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(told) != 0 || len(k.runs("m1")) != 0 {
-		t.Errorf("it was told %v, and to run %v", told, k.runs("m1"))
+	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 || len(k.runs("m1")) != 0 {
+		t.Errorf("it received %v and the attempts %v", reported, k.runs("m1"))
 	}
 }
 
@@ -561,13 +561,13 @@ func TestTheVersionOfApplyIsRaisedWhenEveryServerOffersIt(t *testing.T) {
 		offers map[string]uint32 // 0: never heard; of s9, never seen
 		want   uint32            // 0: it is not raised
 	}{
-		"all offer it":                {map[string]uint32{"s2": 3, "s3": 3}, 3},
-		"the least offered":           {map[string]uint32{"s2": 3, "s3": 2}, 2},
-		"one does not offer it":       {map[string]uint32{"s2": 3, "s3": 1}, 0},
-		"one was not heard":           {map[string]uint32{"s2": 3, "s3": 0}, 0},
-		"one was never seen":          {map[string]uint32{"s2": 3, "s9": 0}, 0},
-		"agents have no say":          {map[string]uint32{"s2": 3, "m1": 1}, 3},
-		"an agent alone is no reason": {map[string]uint32{"m1": 3}, 0},
+		"all offer it":          {map[string]uint32{"s2": 3, "s3": 3}, 3},
+		"the least offered":     {map[string]uint32{"s2": 3, "s3": 2}, 2},
+		"one does not offer it": {map[string]uint32{"s2": 3, "s3": 1}, 0},
+		"one was not heard":     {map[string]uint32{"s2": 3, "s3": 0}, 0},
+		"one was never seen":    {map[string]uint32{"s2": 3, "s9": 0}, 0},
+		"agents have no say":    {map[string]uint32{"s2": 3, "m1": 1}, 3},
+		"agents do not count":   {map[string]uint32{"m1": 3}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newDesk(t)

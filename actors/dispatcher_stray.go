@@ -14,7 +14,7 @@ import (
 type stray struct {
 	member *member
 	ref    *orrerypb.AttemptRef
-	judged bool // it must be cancelled
+	cancel bool // it must be cancelled
 }
 
 func (d *Dispatcher) addStray(m *member, ref *orrerypb.AttemptRef) {
@@ -31,16 +31,16 @@ func (d *Dispatcher) forgetStrays(m *member) {
 // cancelStrays sends CancelAttempt for a member's strays that must end.
 func (d *Dispatcher) cancelStrays(m *member) {
 	for _, fence := range sortedFences(d.strays) {
-		if s := d.strays[fence]; s.member == m && s.judged {
-			d.tell(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: s.ref, Reason: string(orrery.ReasonSilent)})
+		if s := d.strays[fence]; s.member == m && s.cancel {
+			d.send(m, &orrerypb.CancelAttempt{Term: d.term, Attempt: s.ref, Reason: string(orrery.ReasonSilent)})
 		}
 	}
 }
 
-// judgeStrays decides about the strays of an execution that was read. A stray is cancelled if
+// resolveStrays decides about the strays of an execution that was read. A stray is cancelled if
 // another start could overlap with it, or if its execution was cancelled. Otherwise it may
 // finish, and its result is added to its record.
-func (d *Dispatcher) judgeStrays(id orrery.ExecutionID, je store.JobExecution) {
+func (d *Dispatcher) resolveStrays(id orrery.ExecutionID, je store.JobExecution) {
 	for _, fence := range sortedFences(d.strays) {
 		s := d.strays[fence]
 		if orrery.ExecutionID(s.ref.GetExecution()) != id {
@@ -50,7 +50,7 @@ func (d *Dispatcher) judgeStrays(id orrery.ExecutionID, je store.JobExecution) {
 			delete(d.strays, fence)
 			continue
 		}
-		s.judged = true
+		s.cancel = true
 		d.strays[fence] = s
 		d.cancelStrays(s.member)
 	}
@@ -113,7 +113,7 @@ func (d *Dispatcher) readEdited() {
 	}
 	d.edits.name = slices.Min(slices.Collect(maps.Keys(d.edits.jobs)))
 	delete(d.edits.jobs, d.edits.name)
-	d.edits.ref = d.ask(func(ref uint64) any { return ReadJob{ReplyTo: DispatcherName, Ref: ref, Name: d.edits.name} })
+	d.edits.ref = d.query(func(ref uint64) any { return ReadJob{ReplyTo: DispatcherName, Ref: ref, Name: d.edits.name} })
 }
 
 func (d *Dispatcher) jobRead(m JobRead) {
@@ -139,7 +139,7 @@ func (d *Dispatcher) applyEdit(def *store.Definition) {
 		if now != a.restartable {
 			d.env.Emit(ProbeRestartableAfter)
 			a.restartable, a.updated = now, true
-			d.pursue(a)
+			d.drive(a)
 		}
 	}
 }

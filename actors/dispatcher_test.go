@@ -51,10 +51,10 @@ func TestADispatcherTakesOverPagesOfAttempts(t *testing.T) {
 	k.depose()
 	k.open("m1", held...)
 	if len(k.d.attempts) != pageSize+10 || len(k.runs("m1")) != 0 {
-		t.Errorf("it knows %d attempts and told to run %d", len(k.d.attempts), len(k.runs("m1")))
+		t.Errorf("it knows %d attempts and sent %d", len(k.d.attempts), len(k.runs("m1")))
 	}
-	if told := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(told) != 0 {
-		t.Errorf("it took %d for strays", len(told))
+	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 {
+		t.Errorf("it took %d for strays", len(reported))
 	}
 }
 
@@ -70,7 +70,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	k := working(t, orrery.Job{}, "m1")
 	k.forget()
 	parents := []*orrerypb.Parent{{Job: "first", Execution: 6, Outcome: uint32(orrery.OutcomeFailed), Output: []byte("output")}}
-	k.d.tellRun(&attempt{
+	k.d.sendRun(&attempt{
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true,
 		job: &orrery.Job{
 			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive,

@@ -65,9 +65,9 @@ type ExecutorBoot struct {
 // twice is a bug somewhere, which the machine must survive.
 const overload = 2
 
-// soon is the factor by which a member retries faster if it asked for a session before the leader
+// fastRetry is the factor by which a member retries faster if it asked for a session before the leader
 // had taken over: its attempts are waiting for that session.
-const soon = 10
+const fastRetry = 10
 
 // Executor keeps a member's session with the leader, and runs the attempts assigned to the
 // member, each at most once.
@@ -105,9 +105,9 @@ type Executor struct {
 	every   time.Duration // between heartbeats
 	seq     uint64        // of the latest heartbeat
 
-	clock    Clock         // the cluster's time
-	clockSet uint64        // see ClockSet.Index
-	off      time.Duration // the wall clock's offset, as last reported
+	clock       Clock         // the cluster's time
+	clockSet    uint64        // see ClockSet.Index
+	clockOffset time.Duration // the wall clock's offset, as last reported
 
 	beats    uint64 // number of the current timer
 	draining bool
@@ -121,12 +121,12 @@ type Executor struct {
 
 // held is an attempt that was passed to the supervisor.
 type held struct {
-	run    *orrerypb.RunAttempt // must not be modified
-	leased bool                 // the supervisor ends it when the lease expires
-	ending bool                 // End was called
-	ended  bool                 // its result is sent until acknowledged
-	told   bool                 // the result was sent at least once
-	result orrery.Result
+	run      *orrerypb.RunAttempt // must not be modified
+	leased   bool                 // the supervisor ends it when the lease expires
+	ending   bool                 // End was called
+	ended    bool                 // its result is sent until acknowledged
+	reported bool                 // the result was sent at least once
+	result   orrery.Result
 }
 
 // ending says why a fence is over.
@@ -164,7 +164,7 @@ func (x *Executor) Receive(msg any) {
 		x.follow(m.Term, m.Leader)
 	case *orrerypb.NotLeader:
 		if m.GetTerm() == x.term {
-			x.beatIn(x.every / soon)
+			x.beatIn(x.every / fastRetry)
 		} else {
 			x.follow(m.GetTerm(), m.GetLeader())
 		}
@@ -194,7 +194,7 @@ func (x *Executor) Receive(msg any) {
 	}
 }
 
-// drain makes the member offer no executors, or all of its own again.
+// drain makes the member offer no executors, or all its executors again.
 func (x *Executor) drain(yes bool) {
 	switch {
 	case !yes:
@@ -218,7 +218,7 @@ func (x *Executor) stale(msg any) bool {
 		}
 		return m.GetTerm() < x.term || m.GetLeader() == ""
 	case *orrerypb.HeartbeatGranted:
-		return m.GetTerm() != x.term || m.GetIncarnation() != x.env.Incarnation() || x.overtaken(m)
+		return m.GetTerm() != x.term || m.GetIncarnation() != x.env.Incarnation() || x.superseded(m)
 	case *orrerypb.RunAttempt:
 		return m.GetTerm() != x.term || m.GetAttempt().GetFence() == 0
 	case *orrerypb.CancelAttempt:
@@ -229,8 +229,8 @@ func (x *Executor) stale(msg any) bool {
 	return false
 }
 
-// overtaken reports whether a later heartbeat was already granted.
-func (x *Executor) overtaken(m *orrerypb.HeartbeatGranted) bool {
+// superseded reports whether a later heartbeat was already granted.
+func (x *Executor) superseded(m *orrerypb.HeartbeatGranted) bool {
 	if time.Duration(m.GetSentNs()) >= x.sent {
 		return false
 	}
@@ -250,7 +250,7 @@ func (x *Executor) follow(term uint64, leader string) {
 func (x *Executor) beat() {
 	x.beatIn(x.every)
 	if x.env.Knob(KnobLeaseByWallClock) {
-		x.tellLease()
+		x.updateLease()
 	}
 	if x.leader == "" {
 		return
@@ -258,7 +258,7 @@ func (x *Executor) beat() {
 	x.heartbeat()
 	for _, fence := range x.fences() {
 		if h := x.attempts[fence]; h.ended {
-			x.tellDone(h)
+			x.reportDone(h)
 		}
 	}
 }
@@ -292,10 +292,10 @@ func (x *Executor) heartbeat() {
 	if x.draining {
 		h.Executors = noExecutor
 	}
-	if !x.leaseRuns() {
+	if !x.hasLease() {
 		h.Session, h.Inventory, h.Held = 0, true, x.inventory()
 	}
-	x.tell(h)
+	x.send(h)
 }
 
 // inventory lists the attempts that run or have ended here.
@@ -312,15 +312,15 @@ func (x *Executor) inventory() []*orrerypb.HeldAttempt {
 // order of arrival. A new session is confirmed immediately: until then, the leader does not know
 // that it is heard, and places nothing here.
 func (x *Executor) granted(m *orrerypb.HeartbeatGranted) {
-	opened := !x.leaseRuns()
+	opened := !x.hasLease()
 	x.session = m.GetSession()
 	x.sent = time.Duration(m.GetSentNs())
 	x.until = x.sent + time.Duration(m.GetLostAfterNs()) - orrery.LeaseMargin
 	if every := time.Duration(m.GetHeartbeatEveryNs()); every > 0 {
 		x.every = every
 	}
-	x.tellLease()
-	x.hearTime(m)
+	x.updateLease()
+	x.adoptTime(m)
 	x.raiseFloor(orrery.Fence(m.GetFenceFloor()))
 	if x.drained > 0 && m.GetSeq() >= x.drained {
 		x.drained = 0
@@ -347,8 +347,8 @@ func (x *Executor) leaseClock() time.Duration {
 	return x.env.Boot()
 }
 
-// tellLease passes the end of the lease to the supervisor, by the boot-time clock.
-func (x *Executor) tellLease() {
+// updateLease passes the end of the lease to the supervisor, by the boot-time clock.
+func (x *Executor) updateLease() {
 	until := x.until + x.env.Boot() - x.leaseClock()
 	if x.env.Knob(KnobIgnoreLease) {
 		until += 1000 * time.Hour
@@ -356,17 +356,17 @@ func (x *Executor) tellLease() {
 	x.sup.SetLease(until)
 }
 
-// leaseRuns reports whether there is an open session with the current leader.
-func (x *Executor) leaseRuns() bool { return x.session != 0 && x.leaseClock() < x.until }
+// hasLease reports whether there is an open session with the current leader.
+func (x *Executor) hasLease() bool { return x.session != 0 && x.leaseClock() < x.until }
 
 // mayStart reports whether the session in m allows a start now.
 func (x *Executor) mayStart(m *orrerypb.RunAttempt) bool {
-	return m.GetTerm() == x.term && m.GetSession() == x.session && (x.leaseRuns() || x.env.Knob(KnobIgnoreLease))
+	return m.GetTerm() == x.term && m.GetSession() == x.session && (x.hasLease() || x.env.Knob(KnobIgnoreLease))
 }
 
-// tell sends a message to the leader's Dispatcher. Without a leader it is dropped; important
+// send sends a message to the leader's Dispatcher. Without a leader it is dropped; important
 // messages are repeated.
-func (x *Executor) tell(msg any) {
+func (x *Executor) send(msg any) {
 	if x.leader != "" {
 		x.env.Send(memberAddress(x.env, x.leader, DispatcherName), msg)
 	}
@@ -389,22 +389,22 @@ type ClockCompared struct {
 	Ahead time.Duration // negative: it is behind
 }
 
-// comparedFrom is the smallest change that is reported: more than a message usually takes.
-const comparedFrom = 250 * time.Millisecond
+// minOffsetChange is the smallest change that is reported: more than a message usually takes.
+const minOffsetChange = 250 * time.Millisecond
 
-// hearTime adopts the cluster's time from a grant. It is late by the grant's delay, which is less
+// adoptTime adopts the cluster's time from a grant. It is late by the grant's delay, which is less
 // than the round trip since the heartbeat. So a slow grant only counts if there was no other.
-func (x *Executor) hearTime(m *orrerypb.HeartbeatGranted) {
+func (x *Executor) adoptTime(m *orrerypb.HeartbeatGranted) {
 	took := x.leaseClock() - time.Duration(m.GetSentNs())
-	if m.GetTimeNs() == 0 || took > comparedFrom && x.clock.Known() && x.clockSet == m.GetClockSet() {
+	if m.GetTimeNs() == 0 || took > minOffsetChange && x.clock.Known() && x.clockSet == m.GetClockSet() {
 		return
 	}
 	x.clock, x.clockSet = Clock{Wall: wire.Time(m.GetTimeNs()), Boot: x.env.Boot()}, m.GetClockSet()
 	if x.boot.Server {
 		x.env.Send(Address{Actor: StoreName}, ClockHeard{x.clock, x.clockSet})
 	}
-	if ahead := x.env.Now().Sub(x.clock.Wall); (ahead - x.off).Abs() >= comparedFrom {
-		x.off = ahead
+	if ahead := x.env.Now().Sub(x.clock.Wall); (ahead - x.clockOffset).Abs() >= minOffsetChange {
+		x.clockOffset = ahead
 		x.env.Emit(ClockCompared{ahead})
 	}
 }

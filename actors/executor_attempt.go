@@ -30,11 +30,11 @@ func (x *Executor) runAttempt(m *orrerypb.RunAttempt) {
 		x.env.Emit(ProbeStartWithoutLease)
 		return
 	}
-	if !x.able(m.GetExecutor()) {
+	if !x.canAccept(m.GetExecutor()) {
 		x.bar(m.GetAttempt(), orrery.ReasonRefused)
 		return
 	}
-	x.begin(m)
+	x.start(m)
 }
 
 // refuseForeign refuses an attempt that was assigned to another incarnation and that the supervisor
@@ -51,9 +51,9 @@ func (x *Executor) refuseForeign(ref *orrerypb.AttemptRef, incarnation uint64) {
 func (x *Executor) runAgain(h *held) {
 	x.env.Emit(ProbeToldToRunAgain)
 	if h.ended {
-		x.tellDone(h)
+		x.reportDone(h)
 	} else {
-		x.tellStarted(h)
+		x.reportStarted(h)
 	}
 }
 
@@ -74,22 +74,22 @@ func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 	}
 }
 
-// able reports whether the member can accept another attempt for an executor.
-func (x *Executor) able(executor string) bool {
+// canAccept reports whether the member can accept another attempt for an executor.
+func (x *Executor) canAccept(executor string) bool {
 	if x.boot.Executors != nil && !slices.Contains(x.boot.Executors, executor) {
 		return false
 	}
 	busy := 0
 	for _, h := range x.attempts {
 		if !h.ended {
-			busy += roomFor(h.run.GetExecutor())
+			busy += costOf(h.run.GetExecutor())
 		}
 	}
-	return x.boot.Slots == 0 || busy < overload*processRoom*x.boot.Slots
+	return x.boot.Slots == 0 || busy < overload*processCost*x.boot.Slots
 }
 
-// begin passes an attempt to the supervisor.
-func (x *Executor) begin(m *orrerypb.RunAttempt) {
+// start passes an attempt to the supervisor.
+func (x *Executor) start(m *orrerypb.RunAttempt) {
 	id, fence := wire.ToAttempt(m.GetAttempt())
 	h := &held{run: m, leased: m.GetExclusive() && m.GetRestartable()}
 	x.attempts[fence] = h
@@ -100,7 +100,7 @@ func (x *Executor) begin(m *orrerypb.RunAttempt) {
 		Grace:   time.Duration(m.GetKillGraceNs()),
 	})
 	x.env.Emit(AttemptBegun{id, fence, m.GetJob()})
-	x.tellStarted(h)
+	x.reportStarted(h)
 }
 
 // cancelAttempt ends an attempt, or ensures that it never starts if its RunAttempt is still on
@@ -117,7 +117,7 @@ func (x *Executor) cancelAttempt(m *orrerypb.CancelAttempt) {
 		x.env.Emit(ProbeCancelBeforeRun)
 		x.bar(m.GetAttempt(), orrery.Reason(m.GetReason()))
 	case h.ended:
-		x.tellDone(h)
+		x.reportDone(h)
 	case !h.ending:
 		h.ending = true
 		x.sup.End(fence, orrery.Reason(m.GetReason()))
@@ -131,7 +131,7 @@ func (x *Executor) bar(ref *orrerypb.AttemptRef, reason orrery.Reason) {
 }
 
 func (x *Executor) refuse(ref *orrerypb.AttemptRef, reason orrery.Reason) {
-	x.tell(&orrerypb.AttemptRefused{
+	x.send(&orrerypb.AttemptRefused{
 		Term: x.term, Attempt: ref, Member: x.env.Self(), Incarnation: x.env.Incarnation(), Reason: string(reason),
 	})
 }
@@ -170,7 +170,7 @@ func (x *Executor) processEnded(m ProcessEnded) {
 	id, _ := wire.ToAttempt(h.run.GetAttempt())
 	h.ended, h.result = true, m.Result
 	x.env.Emit(AttemptEnded{id, m.Fence, h.run.GetJob(), m.Result})
-	x.tellDone(h)
+	x.reportDone(h)
 }
 
 // acknowledged forgets a result that is in the state. Only the fence is remembered.
@@ -188,21 +188,21 @@ func (x *Executor) forget(fence orrery.Fence) {
 	}
 }
 
-func (x *Executor) tellStarted(h *held) {
-	x.tell(&orrerypb.AttemptStarted{
+func (x *Executor) reportStarted(h *held) {
+	x.send(&orrerypb.AttemptStarted{
 		Term: x.term, Attempt: h.run.GetAttempt(), Member: x.env.Self(), Incarnation: x.env.Incarnation(),
 	})
 }
 
-func (x *Executor) tellDone(h *held) {
+func (x *Executor) reportDone(h *held) {
 	if x.leader == "" {
 		return
 	}
-	if h.told {
+	if h.reported {
 		x.env.Emit(ProbeResultRepeated)
 	}
-	h.told = true
-	x.tell(&orrerypb.AttemptDone{
+	h.reported = true
+	x.send(&orrerypb.AttemptDone{
 		Member: x.env.Self(), Incarnation: x.env.Incarnation(), Attempt: h.run.GetAttempt(), Result: wire.FromResult(h.result),
 	})
 	if x.env.Knob(KnobDropResult) {

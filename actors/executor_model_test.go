@@ -29,15 +29,15 @@ type post struct {
 	serial uint64 // session of the newest leader
 	fence  uint64 // newest assigned
 
-	assigned map[uint64]*orrerypb.RunAttempt
-	heard    map[uint64]bool             // leader knows that the member holds, held or never will hold it
-	leases   map[[2]uint64]time.Duration // by term and session: end of the longest lease that was delivered
-	begun    map[uint64]int
-	barred   map[uint64]bool
-	truth    map[uint64]orrery.Result // of processes that ended by themselves or were ended
-	untold   map[uint64]bool          // fences whose result was lost with the whole machine
-	acked    map[uint64]bool          // acknowledged on the wire
-	pending  map[uint64]bool          // acknowledgements delivered
+	assigned    map[uint64]*orrerypb.RunAttempt
+	heard       map[uint64]bool             // leader knows that the member holds, held or never will hold it
+	leases      map[[2]uint64]time.Duration // by term and session: end of the longest lease that was delivered
+	begun       map[uint64]int
+	barred      map[uint64]bool
+	truth       map[uint64]orrery.Result // of processes that ended by themselves or were ended
+	lostResults map[uint64]bool          // fences whose result was lost with the whole machine
+	acked       map[uint64]bool          // acknowledged on the wire
+	pending     map[uint64]bool          // acknowledgements delivered
 
 	verdict
 }
@@ -51,7 +51,7 @@ func newPost(draw func(int) int, knobs ...string) *post {
 		draw: draw, env: env, sup: newFakeSupervisor(env.Boot),
 		assigned: make(map[uint64]*orrerypb.RunAttempt), heard: make(map[uint64]bool),
 		leases: make(map[[2]uint64]time.Duration), begun: make(map[uint64]int), barred: make(map[uint64]bool),
-		truth: make(map[uint64]orrery.Result), untold: make(map[uint64]bool),
+		truth: make(map[uint64]orrery.Result), lostResults: make(map[uint64]bool),
 		acked: make(map[uint64]bool), pending: make(map[uint64]bool),
 	}
 	env.onSend = func(s sentMessage) { p.wire(s.Msg) }
@@ -106,12 +106,12 @@ func (p *post) wire(msg any) {
 		}
 		p.barred[fence] = true
 	case *orrerypb.AttemptDone:
-		p.told(m)
+		p.checkResult(m)
 	}
 }
 
 // checkResult checks that a result matches what the process did, or that no process ever ran.
-func (p *post) told(m *orrerypb.AttemptDone) {
+func (p *post) checkResult(m *orrerypb.AttemptDone) {
 	fence := m.GetAttempt().GetFence()
 	truth, ended := p.truth[fence]
 	if p.pending[fence] {
@@ -119,13 +119,13 @@ func (p *post) told(m *orrerypb.AttemptDone) {
 	}
 	if !ended {
 		if m.GetResult().GetReason() != string(orrery.ReasonRestarted) {
-			p.breach("fence %d has no result and was told as %v", fence, m.GetResult())
+			p.breach("fence %d has no result and was reported as %v", fence, m.GetResult())
 		}
 		if f := p.sup.processes[orrery.Fence(fence)]; f != nil && !f.ended {
-			p.breach("fence %d runs and was told as never started", fence)
+			p.breach("fence %d runs and was reported as never started", fence)
 		}
 	} else if !proto.Equal(m.GetResult(), wire.FromResult(truth)) {
-		p.breach("fence %d ended as %v and was told as %v", fence, truth, m.GetResult())
+		p.breach("fence %d ended as %v and was reported as %v", fence, truth, m.GetResult())
 	}
 	p.heard[fence] = true
 	if p.draw(3) > 0 {
@@ -294,7 +294,7 @@ func (p *post) die() {
 	case 1:
 		p.sup.powerLoss()
 		for fence := range uint64(p.fence) {
-			p.untold[fence+1] = true
+			p.lostResults[fence+1] = true
 		}
 		clear(p.sup.processes)
 	default:
@@ -316,22 +316,22 @@ func (p *post) calm() {
 	for len(p.sup.answers) > 0 {
 		p.answer()
 	}
-	told := make(map[uint64]bool)
+	reported := make(map[uint64]bool)
 	p.env.onSend = func(s sentMessage) {
 		if m, ok := s.Msg.(*orrerypb.AttemptDone); ok {
-			p.told(m)
-			told[m.GetAttempt().GetFence()] = true
+			p.checkResult(m)
+			reported[m.GetAttempt().GetFence()] = true
 		}
 	}
 	p.env.pass(p.x.every)
 	for _, fence := range slices.Sorted(maps.Keys(p.truth)) {
-		if !told[fence] && !p.pending[fence] && !p.untold[fence] {
-			p.breach("fence %d ended and its result is told no more", fence)
+		if !reported[fence] && !p.pending[fence] && !p.lostResults[fence] {
+			p.breach("fence %d ended and its result is no longer sent", fence)
 		}
 	}
-	for fence := range told {
+	for fence := range reported {
 		if p.pending[fence] && p.acked[fence] && p.x.attempts[orrery.Fence(fence)] == nil {
-			p.breach("fence %d was acknowledged and is told again", fence)
+			p.breach("fence %d was acknowledged and is sent again", fence)
 		}
 	}
 	for fence := range p.x.over {

@@ -338,8 +338,8 @@ func TestACancelEndsTheProcessOnceAndForItsReason(t *testing.T) {
 	b.taken()
 	cancel := &orrerypb.CancelAttempt{Term: benchTerm, Attempt: attemptRef(1), Reason: "user"}
 	b.give(cancel, cancel)
-	if b.sup.told != 1 {
-		t.Errorf("the supervisor was told %d times", b.sup.told)
+	if b.sup.endCalls != 1 {
+		t.Errorf("End was called %d times", b.sup.endCalls)
 	}
 	b.sup.keepLease()
 	b.supervised()
@@ -358,13 +358,13 @@ func TestAResultIsRepeatedUntilAcknowledged(t *testing.T) {
 	for range 3 {
 		b.pass(time.Second)
 		if got := ofType[*orrerypb.AttemptDone](b.taken()); len(got) != 1 || !proto.Equal(got[0], doneOf(1, 1, result)) {
-			t.Fatalf("a heartbeat later it was told %v", got)
+			t.Fatalf("a heartbeat later it received %v", got)
 		}
 	}
 	b.give(&orrerypb.AttemptDoneAck{Fence: 1})
 	b.pass(3 * time.Second)
 	if got := ofType[*orrerypb.AttemptDone](b.taken()); len(got) != 0 {
-		t.Errorf("acknowledged, it was told %v", got)
+		t.Errorf("acknowledged, it received %v", got)
 	}
 	if len(b.sup.processes) != 0 {
 		t.Errorf("left behind: %v", b.sup.processes)
@@ -381,7 +381,7 @@ func TestANewLeaderGetsAllResultsImmediately(t *testing.T) {
 	b.give(LeaderHeard{benchTerm + 1, "s1"})
 	sent := b.taken()
 	if done := ofType[*orrerypb.AttemptDone](sent); len(done) != 1 || done[0].GetAttempt().GetFence() != 1 {
-		t.Errorf("it was told %v", done)
+		t.Errorf("it received %v", done)
 	}
 	held := ofType[*orrerypb.Heartbeat](sent)[0].GetHeld()
 	want := []*orrerypb.HeldAttempt{{Attempt: attemptRef(1), Ended: true}, {Attempt: attemptRef(2)}}
@@ -405,7 +405,7 @@ func TestAProcessOutlivesItsAgent(t *testing.T) {
 	b.wantBegun(2)
 	b.pass(time.Second)
 	if done := ofType[*orrerypb.AttemptDone](b.taken()); len(done) != 1 || !proto.Equal(done[0], doneOf(1, 2, orrery.Result{Succeeded: true})) {
-		t.Errorf("it was told %v", done)
+		t.Errorf("it received %v", done)
 	}
 }
 
@@ -505,7 +505,7 @@ func TestTheLeaderOfATermCanBeCorrected(t *testing.T) {
 	}
 	b.give(LeaderHeard{benchTerm, "s3"})
 	if sent := b.taken(); len(sent) != 0 {
-		t.Errorf("an older leader was told %v", sent)
+		t.Errorf("an older leader received %v", sent)
 	}
 }
 

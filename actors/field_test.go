@@ -379,7 +379,7 @@ func (f *field) pass(d time.Duration) {
 	}
 }
 
-// propose asks for an execution, through whoever leads.
+// propose asks for an execution, through the current leader.
 func (f *field) propose() {
 	jobs := fieldJobs()
 	f.asked++
@@ -538,7 +538,7 @@ func (l *serverLog) Propose(seq, term uint64, entry []byte) {
 		fail(fate%2 == 1)
 		return
 	}
-	l.judge(term, decoded)
+	l.checkEntry(term, decoded)
 	appends := func() {
 		if l.leads(term) {
 			l.f.log.append(term, decoded)
@@ -558,7 +558,7 @@ func (l *serverLog) Propose(seq, term uint64, entry []byte) {
 }
 
 // checkEntry checks that a leader places attempts only on members that it granted a lease.
-func (l *serverLog) judge(term uint64, entry *orrerypb.Entry) {
+func (l *serverLog) checkEntry(term uint64, entry *orrerypb.Entry) {
 	var places []*orrerypb.Place
 	for _, c := range entry.GetCommands() {
 		for _, item := range c.GetFire().GetItems() {

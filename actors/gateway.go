@@ -27,10 +27,10 @@ const (
 	// election, but not too long for a person.
 	requestDeadline = 5 * time.Second
 
-	// againAfter is when an unanswered request is repeated, and refusedAfter when a refused one
+	// resendAfter is when an unanswered request is repeated, and retryRefusedAfter when a refused one
 	// is: there may be a leader by then.
-	againAfter   = time.Second
-	refusedAfter = 250 * time.Millisecond
+	resendAfter       = time.Second
+	retryRefusedAfter = 250 * time.Millisecond
 
 	// MaxRequest bounds a request in bytes, to keep entries near the size of a batch.
 	MaxRequest = 256 << 10
@@ -82,7 +82,7 @@ type Gateway struct {
 	server bool
 	log    store.Log // servers only
 
-	heard LeaderHeard // the leader, according to the Roster
+	leader LeaderHeard // the leader, according to the Roster
 
 	term  uint64 // of the current leadership; 0: none
 	clock leaderClock
@@ -93,9 +93,9 @@ type Gateway struct {
 	last uint64                    // last number issued, for requests, queries and turns
 	open map[uint64]*clientRequest // by key
 	refs map[uint64]*clientRequest // pending queries, by ref
-	seen seenSendings
+	seen dedupSet
 
-	turns  turns // leader only
+	queues writeQueues // leader only
 	checks quorumChecks
 }
 
@@ -103,7 +103,7 @@ type Gateway struct {
 func NewGateway(env Env, server bool, log store.Log) *Gateway {
 	return &Gateway{
 		env: env, server: server, log: log,
-		open: make(map[uint64]*clientRequest), refs: make(map[uint64]*clientRequest), seen: newSeenSendings(maxSeen),
+		open: make(map[uint64]*clientRequest), refs: make(map[uint64]*clientRequest), seen: newDedupSet(maxSeen),
 	}
 }
 
@@ -118,7 +118,7 @@ func (g *Gateway) Receive(msg any) {
 	case *orrerypb.ClientReply:
 		g.replied(m)
 	case LeaderHeard:
-		g.hear(m)
+		g.leaderChanged(m)
 	case LeadershipGained:
 		g.lead(m)
 	case LeadershipLost:
@@ -138,7 +138,7 @@ func (g *Gateway) Receive(msg any) {
 	case store.Verified:
 		g.verified(m)
 	case gatewayAgain:
-		g.again(m)
+		g.retry(m)
 	case gatewayOverdue:
 		g.overdue(m.key)
 	default:
@@ -146,7 +146,7 @@ func (g *Gateway) Receive(msg any) {
 	}
 }
 
-func (g *Gateway) draw() uint64 {
+func (g *Gateway) nextID() uint64 {
 	g.last++
 	return g.last
 }
@@ -161,7 +161,7 @@ func (g *Gateway) arrived(m *orrerypb.ClientRequest) {
 	if !foreign || actor != GatewayName && actor != ClientName {
 		return
 	}
-	if !g.seen.note(from) {
+	if !g.seen.add(from) {
 		g.env.Emit(ProbeSendingDoubled)
 		return
 	}
@@ -175,9 +175,9 @@ func (g *Gateway) admit(from origin, body *orrerypb.Request, age time.Duration) 
 		g.answer(r, &orrerypb.Response{Answer: refused})
 		return
 	}
-	r.key = g.draw()
+	r.key = g.nextID()
 	if r.kind == requestWrite && body.GetRequestId() == "" {
-		r.body = g.identified(body, r.key)
+		r.body = g.withRequestID(body, r.key)
 	}
 	g.open[r.key] = r
 	r.stopOverdue = g.env.After(max(0, requestDeadline-age), gatewayOverdue{r.key})
@@ -205,8 +205,8 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 	return nil
 }
 
-// identified gives a write a unique id, so that it can safely be sent again.
-func (g *Gateway) identified(body *orrerypb.Request, key uint64) *orrerypb.Request {
+// withRequestID gives a write a unique id, so that it can safely be sent again.
+func (g *Gateway) withRequestID(body *orrerypb.Request, key uint64) *orrerypb.Request {
 	return &orrerypb.Request{
 		RequestId: fmt.Sprintf("%s/%d/%d", g.env.Self(), g.env.Incarnation(), key),
 		IssuedNs:  body.GetIssuedNs(),
@@ -218,7 +218,7 @@ func (g *Gateway) identified(body *orrerypb.Request, key uint64) *orrerypb.Reque
 // route routes a request, for the first time or again. Earlier queries may still be answered.
 func (g *Gateway) route(r *clientRequest) {
 	if r.mayHaveHappened() && g.env.Knob(KnobRetryAsNew) {
-		r.body = g.identified(r.body, g.draw())
+		r.body = g.withRequestID(r.body, g.nextID())
 	}
 	switch {
 	case r.kind == requestRead && g.server:
@@ -226,60 +226,60 @@ func (g *Gateway) route(r *clientRequest) {
 	case r.kind == requestRead:
 		g.forward(r, g.reader())
 	case g.term != 0 && r.kind == requestConsistent:
-		g.consult(r)
+		g.verifyRead(r)
 	case g.term != 0:
-		g.begin(r)
-	case r.origin.passedOn():
-		g.turnAway(r)
+		g.beginWrite(r)
+	case r.origin.forwarded():
+		g.rejectNotLeader(r)
 	default:
-		g.forward(r, g.heard.Leader)
+		g.forward(r, g.leader.Leader)
 	}
 }
 
 // forward sends a request to another member. It is parked if there is none, or if this member
 // is about to lead.
 func (g *Gateway) forward(r *clientRequest, member string) {
-	g.tryAgain(r, againAfter)
+	g.retryAfter(r, resendAfter)
 	if member == "" || member == g.env.Self() {
 		g.env.Emit(ProbeParked)
 		return
 	}
-	if r.sendings > 0 {
+	if r.forwards > 0 {
 		g.env.Emit(ProbeForwardedAgain)
 	}
-	r.sendings++
+	r.forwards++
 	g.env.Send(Address{Member: member, Actor: GatewayName}, &orrerypb.ClientRequest{
-		Id: g.ask(r), Member: g.env.Self(), Incarnation: g.env.Incarnation(), Request: r.body,
+		Id: g.newRef(r), Member: g.env.Self(), Incarnation: g.env.Incarnation(), Request: r.body,
 		AgeNs: int64(g.env.Boot() - r.since),
 	})
 }
 
-// ask returns a new ref for a query about a request.
-func (g *Gateway) ask(r *clientRequest) uint64 {
-	ref := g.draw()
+// newRef returns a new ref for a query about a request.
+func (g *Gateway) newRef(r *clientRequest) uint64 {
+	ref := g.nextID()
 	g.refs[ref] = r
 	r.refs = append(r.refs, ref)
 	return ref
 }
 
-// about returns the request that an answer is for, and closes the query. It returns nil for a
+// takeRef returns the request that an answer is for, and closes the query. It returns nil for a
 // duplicate or late answer.
-func (g *Gateway) about(ref uint64) *clientRequest {
+func (g *Gateway) takeRef(ref uint64) *clientRequest {
 	r := g.refs[ref]
 	delete(g.refs, ref)
 	return r
 }
 
-// tryAgain routes the request again after a delay.
-func (g *Gateway) tryAgain(r *clientRequest, d time.Duration) {
-	if r.stopAgain != nil {
-		r.stopAgain()
+// retryAfter routes the request again after a delay.
+func (g *Gateway) retryAfter(r *clientRequest, d time.Duration) {
+	if r.stopRetry != nil {
+		r.stopRetry()
 	}
-	r.turn = g.draw()
-	r.stopAgain = g.env.After(d, gatewayAgain{r.key, r.turn})
+	r.turn = g.nextID()
+	r.stopRetry = g.env.After(d, gatewayAgain{r.key, r.turn})
 }
 
-func (g *Gateway) again(m gatewayAgain) {
+func (g *Gateway) retry(m gatewayAgain) {
 	if r := g.open[m.key]; r != nil && r.turn == m.turn && !r.proposed {
 		g.route(r)
 	}
@@ -291,7 +291,7 @@ func (g *Gateway) replied(m *orrerypb.ClientReply) {
 	if m.GetIncarnation() != g.env.Incarnation() {
 		return
 	}
-	r := g.about(m.GetId())
+	r := g.takeRef(m.GetId())
 	if r == nil {
 		g.env.Emit(ProbeReplyLate)
 		return
@@ -299,14 +299,14 @@ func (g *Gateway) replied(m *orrerypb.ClientReply) {
 	answer := m.GetResponse().GetAnswer()
 	switch code := orrery.Code(answer.GetCode()); {
 	case answer.GetWritesPaused():
-		r.sendings--
+		r.forwards--
 		g.refusedByPause(r, answer)
 	case code == orrery.Unavailable, code == orrery.Unknown:
 		if code == orrery.Unavailable {
-			r.sendings--
+			r.forwards--
 		}
 		r.refusal = answer
-		g.tryAgain(r, refusedAfter)
+		g.retryAfter(r, retryRefusedAfter)
 	default:
 		g.finish(r, m.GetResponse())
 	}
@@ -319,8 +319,8 @@ func (g *Gateway) overdue(key uint64) {
 	}
 }
 
-// turnAway replies to another Gateway that this member is not the leader.
-func (g *Gateway) turnAway(r *clientRequest) {
+// rejectNotLeader replies to another Gateway that this member is not the leader.
+func (g *Gateway) rejectNotLeader(r *clientRequest) {
 	g.env.Emit(ProbeTurnedAway)
 	if r.refusal == nil {
 		r.refusal = refusal(orrery.Unavailable, "%s does not lead", g.env.Self())
@@ -349,8 +349,8 @@ func (g *Gateway) giveUp(r *clientRequest) {
 func (g *Gateway) finish(r *clientRequest, response *orrerypb.Response) {
 	g.drop(r)
 	g.answer(r, response)
-	if next := g.turns.leave(r); next != nil {
-		g.begin(next)
+	if next := g.queues.leave(r); next != nil {
+		g.beginWrite(next)
 	}
 }
 
@@ -359,8 +359,8 @@ func (g *Gateway) drop(r *clientRequest) {
 	for _, ref := range r.refs {
 		delete(g.refs, ref)
 	}
-	if r.stopAgain != nil {
-		r.stopAgain()
+	if r.stopRetry != nil {
+		r.stopRetry()
 	}
 	r.stopOverdue()
 	delete(g.open, r.key)
@@ -392,22 +392,22 @@ type clientRequest struct {
 	kind   requestKind
 	since  time.Duration // by Boot, when it reached its first gateway
 
-	refs     []uint64         // its pending queries
-	turn     uint64           // of its timer
-	tries    int              // proposals that failed because of other changes
-	proposed bool             // a proposal is pending
-	risked   bool             // an earlier proposal may have been applied
-	sendings int              // times forwarded, except those known to have had no effect
-	refusal  *orrerypb.Answer // the last refusal; nil: none
-	write    *writeInHand     // leader only
+	refs         []uint64         // its pending queries
+	turn         uint64           // of its timer
+	tries        int              // proposals that failed because of other changes
+	proposed     bool             // a proposal is pending
+	maybeApplied bool             // an earlier proposal may have been applied
+	forwards     int              // times forwarded, except those known to have had no effect
+	refusal      *orrerypb.Answer // the last refusal; nil: none
+	write        *pendingWrite    // leader only
 
 	stopOverdue func()
-	stopAgain   func()
+	stopRetry   func()
 }
 
 // mayHaveHappened reports whether a write may have been done, or still be.
 func (r *clientRequest) mayHaveHappened() bool {
-	return r.kind == requestWrite && (r.risked || r.proposed || r.sendings > 0)
+	return r.kind == requestWrite && (r.maybeApplied || r.proposed || r.forwards > 0)
 }
 
 // origin is where a request came from and where its answer goes.
@@ -417,9 +417,9 @@ type origin struct {
 	incarnation uint64
 }
 
-// passedOn reports whether another member's Gateway forwarded the request to this one as the
+// forwarded reports whether another member's Gateway forwarded the request to this one as the
 // leader. It is not forwarded again.
-func (o origin) passedOn() bool { return o.to.Actor == GatewayName }
+func (o origin) forwarded() bool { return o.to.Actor == GatewayName }
 
 type requestKind uint8
 
@@ -476,7 +476,7 @@ func readKind(consistent bool) requestKind {
 	return requestRead
 }
 
-// turns serializes the writes of each job at the leader. Each write is computed from the
+// writeQueues serializes the writes of each job at the leader. Each write is computed from the
 // current job, so of several concurrent ones only one succeeds, and all others are read,
 // computed and proposed again. Over a slow network, a hundred clients of one job could block
 // everything else.
@@ -484,7 +484,7 @@ func readKind(consistent bool) requestKind {
 // It maps a job's name to its queue: the write in progress, then the waiting ones in order of
 // arrival. The newest goes next: under overload, clients soon abandon the oldest requests, so
 // serving those first would be wasted.
-type turns map[string][]*clientRequest
+type writeQueues map[string][]*clientRequest
 
 // contended returns the job for which a write competes with others.
 func contended(r *orrerypb.Request) (job string, yes bool) {
@@ -499,21 +499,21 @@ func contended(r *orrerypb.Request) (job string, yes bool) {
 	return "", false
 }
 
-// doubles reports whether the same Gateway has forwarded the request before and that copy is
+// isDuplicate reports whether the same Gateway has forwarded the request before and that copy is
 // still queued: one answer is enough.
-func (t turns) doubles(r *clientRequest) bool {
-	return r.origin.passedOn() && slices.ContainsFunc(t.copies(r), func(other *clientRequest) bool {
+func (t writeQueues) isDuplicate(r *clientRequest) bool {
+	return r.origin.forwarded() && slices.ContainsFunc(t.copies(r), func(other *clientRequest) bool {
 		return other.origin.to == r.origin.to && other.origin.incarnation == r.origin.incarnation
-	}) && !t.stands(r)
+	}) && !t.contains(r)
 }
 
-func (t turns) stands(r *clientRequest) bool {
+func (t writeQueues) contains(r *clientRequest) bool {
 	job, _ := contended(r.body)
 	return slices.Contains(t[job], r)
 }
 
-// take adds a write to its queue if it is not there yet, and reports whether it is its turn.
-func (t turns) take(r *clientRequest) bool {
+// enter adds a write to its queue if it is not there yet, and reports whether it is its turn.
+func (t writeQueues) enter(r *clientRequest) bool {
 	job, yes := contended(r.body)
 	if !yes {
 		return true
@@ -526,30 +526,30 @@ func (t turns) take(r *clientRequest) bool {
 
 // leave removes a write from its queue and returns the next one, or nil if there is none or it
 // was not its turn.
-func (t turns) leave(r *clientRequest) (next *clientRequest) {
+func (t writeQueues) leave(r *clientRequest) (next *clientRequest) {
 	job, _ := contended(r.body)
-	line := t[job]
-	i := slices.Index(line, r)
+	queue := t[job]
+	i := slices.Index(queue, r)
 	if i < 0 {
 		return nil
 	}
-	line = slices.Delete(line, i, i+1)
-	if len(line) == 0 {
+	queue = slices.Delete(queue, i, i+1)
+	if len(queue) == 0 {
 		delete(t, job)
 		return nil
 	}
-	t[job] = line
+	t[job] = queue
 	if i > 0 {
 		return nil
 	}
-	newest := line[len(line)-1]
-	copy(line[1:], line)
-	line[0] = newest
+	newest := queue[len(queue)-1]
+	copy(queue[1:], queue)
+	queue[0] = newest
 	return newest
 }
 
 // copies returns the waiting writes that are copies of the same request.
-func (t turns) copies(r *clientRequest) (same []*clientRequest) {
+func (t writeQueues) copies(r *clientRequest) (same []*clientRequest) {
 	job, _ := contended(r.body)
 	for _, other := range t[job] {
 		if other != r && other.body.GetRequestId() == r.body.GetRequestId() {
@@ -559,20 +559,20 @@ func (t turns) copies(r *clientRequest) (same []*clientRequest) {
 	return same
 }
 
-// seenSendings remembers recent messages from other members, to detect duplicates.
-type seenSendings struct {
+// dedupSet remembers recent messages from other members, to detect duplicates.
+type dedupSet struct {
 	known map[origin]bool
 	order []origin // a ring once it has reached limit; next is the oldest
 	next  int
 	limit int
 }
 
-func newSeenSendings(limit int) seenSendings {
-	return seenSendings{known: make(map[origin]bool), limit: limit}
+func newDedupSet(limit int) dedupSet {
+	return dedupSet{known: make(map[origin]bool), limit: limit}
 }
 
-// note records a message and reports whether it is new.
-func (s *seenSendings) note(o origin) bool {
+// add records a message and reports whether it is new.
+func (s *dedupSet) add(o origin) bool {
 	if s.known[o] {
 		return false
 	}

@@ -45,7 +45,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: request.GetJob(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionRecord(settled), NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets,
+		Settle: decisionOrNil(settled), NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets,
 	}}, nil
 }
 
@@ -53,7 +53,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 func (e jobEdit) delete(request *orrerypb.JobRequest) *orrerypb.Command_DeleteJob {
 	return &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{
 		Name: request.GetName(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionRecord(e.settle()),
+		Settle: decisionOrNil(e.settle()),
 	}}
 }
 
@@ -67,7 +67,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 		command.Enabled = e.State.GetDisabled()
 	}
 	settled := e.settle()
-	command.Settle = decisionRecord(settled)
+	command.Settle = decisionOrNil(settled)
 	if command.Enabled && e.State.GetDisabled() {
 		if e.Schedule == nil {
 			return nil, e.Unreadable
@@ -259,16 +259,16 @@ func checkSecret(s *orrerypb.PutSecret) error {
 	return nil
 }
 
-// listInHand is the progress of a write of several jobs. Each job is read on its own: if one
+// pendingList is the progress of a write of several jobs. Each job is read on its own: if one
 // changes meanwhile, the state rejects the whole list, which is then computed again.
-type listInHand struct {
+type pendingList struct {
 	refs  []uint64 // of the queries, by job: first those to write, then those to delete
 	reads []JobRead
 	left  int
 }
 
 // awaits reports whether a query is for this write.
-func (w *writeInHand) awaits(ref uint64) bool {
+func (w *pendingWrite) awaits(ref uint64) bool {
 	return w.ref == ref || w.list != nil && slices.Contains(w.list.refs, ref)
 }
 
@@ -281,9 +281,9 @@ func (g *Gateway) beginList(r *clientRequest, list *orrerypb.WriteJobsRequest) {
 	for _, d := range list.GetDeletes() {
 		names = append(names, d.GetName())
 	}
-	r.write.list = &listInHand{reads: make([]JobRead, len(names)), left: len(names)}
+	r.write.list = &pendingList{reads: make([]JobRead, len(names)), left: len(names)}
 	for _, name := range names {
-		ref := g.ask(r)
+		ref := g.newRef(r)
 		r.write.list.refs = append(r.write.list.refs, ref)
 		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: ref, Name: name})
 	}
@@ -308,7 +308,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	g.propose(r, command, at)
 }
 
-func (l *listInHand) command(request *orrerypb.WriteJobsRequest, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {
+func (l *pendingList) command(request *orrerypb.WriteJobsRequest, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {
 	list := &orrerypb.WriteJobs{Memo: request.GetMemo()}
 	for i, put := range request.GetPuts() {
 		command, err := edit(l.reads[i]).put(put)

@@ -110,7 +110,7 @@ func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 		"cannot be read, and is not due": {due(shell("a", "when it suits"), time.Minute, nil), 0, "", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := decisionRecord(test.edit.settle())
+			d := decisionOrNil(test.edit.settle())
 			if len(d.GetFires()) != test.fires || d.GetSkippedReason() != string(test.skipped) || d.GetNextNs() != test.next {
 				t.Fatalf("settled %v", d)
 			}
@@ -242,7 +242,7 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 		if sent := env.taken(); len(sent) != 0 {
 			t.Fatalf("at once: %v", sent)
 		}
-		env.pass(triesAfter << version)
+		env.pass(firstRecomputeDelay << version)
 	}
 	if len(bases) != maxTries-1 || bases[0] != 1 || bases[maxTries-2] != maxTries-1 {
 		t.Fatalf("computed from versions %v", bases)
@@ -252,7 +252,7 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 	if r := answered(t, env); codeOf(r) != orrery.Unavailable {
 		t.Fatalf("answered %v: another copy of the request may still be taken", r)
 	}
-	t.Run("a conflict is told", func(t *testing.T) {
+	t.Run("a conflict is returned", func(t *testing.T) {
 		request := putJob(shell("a", "@manually"))
 		request.GetPutJob().CheckVersion = 5
 		env.give(ask(2, request))
@@ -523,7 +523,7 @@ func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
 	if sent := env.taken(); len(sent) != 0 {
 		t.Fatalf("at once: %v", sent)
 	}
-	env.pass(refusedAfter)
+	env.pass(retryRefusedAfter)
 	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 3})
 	if p := asked[Propose](t, env); p.Command.GetPutJob().GetTally().GetSuccesses() != 1 {
 		t.Fatalf("proposed %v", p.Command)
@@ -532,13 +532,13 @@ func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
 		env, _ := newLeadingGateway()
 		env.give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
 		var answers []Answered
-		for range requestDeadline / refusedAfter {
+		for range requestDeadline / retryRefusedAfter {
 			sent := env.taken()
 			answers = append(answers, ofType[Answered](sent)...)
 			for _, read := range ofType[ReadJob](sent) {
 				env.give(JobRead{Ref: read.Ref, Version: 2})
 			}
-			env.pass(refusedAfter)
+			env.pass(retryRefusedAfter)
 		}
 		answers = append(answers, ofType[Answered](env.taken())...)
 		if len(answers) != 1 || codeOf(answers[0].Response) != orrery.Unavailable {

@@ -11,9 +11,9 @@ import (
 // quorumChecks shares quorum checks among consistent reads. Reads that arrive during a check
 // wait for the next one, as a check must begin after the read arrived.
 type quorumChecks struct {
-	begun    uint64 // the latest check
-	underway bool
-	waiting  []*checkedRead // in the order of arrival
+	begun   uint64 // the latest check
+	pending bool
+	waiting []*checkedRead // in the order of arrival
 }
 
 // checkedRead waits for a check numbered n or higher.
@@ -24,7 +24,7 @@ type checkedRead struct {
 
 // stop ends the checks of a leadership. Their answers are ignored.
 func (q *quorumChecks) stop() {
-	q.underway = false
+	q.pending = false
 	q.waiting = nil
 }
 
@@ -34,24 +34,24 @@ func (q *quorumChecks) forget(r *clientRequest) {
 
 // readState queries the local state.
 func (g *Gateway) readState(r *clientRequest) {
-	g.env.Send(Address{Actor: StoreName}, Read{ReplyTo: GatewayName, Ref: g.ask(r), Request: r.body})
+	g.env.Send(Address{Actor: StoreName}, Read{ReplyTo: GatewayName, Ref: g.newRef(r), Request: r.body})
 }
 
 func (g *Gateway) readDone(m ReadDone) {
-	r := g.about(m.Ref)
+	r := g.takeRef(m.Ref)
 	if r == nil {
 		return
 	}
 	response := m.Response
 	if response.GetLeader() == "" {
-		response.Leader = g.heard.Leader
+		response.Leader = g.leader.Leader
 	}
 	g.finish(r, response)
 }
 
-// consult makes a consistent read wait for a quorum check. If it has waited too long, it starts
+// verifyRead makes a consistent read wait for a quorum check. If it has waited too long, it starts
 // another check.
-func (g *Gateway) consult(r *clientRequest) {
+func (g *Gateway) verifyRead(r *clientRequest) {
 	if g.env.Knob(KnobReadWithoutQuorum) {
 		g.readState(r)
 		return
@@ -59,21 +59,21 @@ func (g *Gateway) consult(r *clientRequest) {
 	q := &g.checks
 	if i := slices.IndexFunc(q.waiting, func(c *checkedRead) bool { return c.request == r }); i >= 0 {
 		g.env.Emit(ProbeReadCheckOverdue)
-		q.underway = false
+		q.pending = false
 	} else {
 		q.waiting = append(q.waiting, &checkedRead{r, q.begun + 1})
 	}
-	g.tryAgain(r, againAfter)
+	g.retryAfter(r, resendAfter)
 	g.beginCheck()
 }
 
 func (g *Gateway) beginCheck() {
 	q := &g.checks
-	if q.underway || len(q.waiting) == 0 {
+	if q.pending || len(q.waiting) == 0 {
 		return
 	}
 	q.begun++
-	q.underway = true
+	q.pending = true
 	g.log.Verify(store.VerifySeq(store.VerifierGateway, q.begun), g.term)
 }
 
@@ -90,7 +90,7 @@ func (g *Gateway) verified(m store.Verified) {
 	}
 	q.waiting = waiting
 	if m.Seq == store.VerifySeq(store.VerifierGateway, q.begun) {
-		q.underway = false
+		q.pending = false
 	}
 	for _, c := range answered {
 		if m.OK {
@@ -98,23 +98,23 @@ func (g *Gateway) verified(m store.Verified) {
 		} else {
 			g.env.Emit(ProbeReadUnverified)
 			c.request.refusal = refusal(orrery.Unavailable, "%s could not make sure that it leads", g.env.Self())
-			g.tryAgain(c.request, refusedAfter)
+			g.retryAfter(c.request, retryRefusedAfter)
 		}
 	}
 	g.beginCheck()
 }
 
-// hear handles a change of the leader. Requests that wait for a leader, or were sent to another
+// leaderChanged handles a change of the leader. Requests that wait for a leader, or were sent to another
 // one, are sent to it.
-func (g *Gateway) hear(m LeaderHeard) {
-	g.heard = m
+func (g *Gateway) leaderChanged(m LeaderHeard) {
+	g.leader = m
 	if g.term == 0 {
 		g.routeAll()
 	}
 }
 
 func (g *Gateway) lead(m LeadershipGained) {
-	g.term, g.clock, g.turns = m.Term, newLeaderClock(g.env, m), turns{}
+	g.term, g.clock, g.queues = m.Term, newLeaderClock(g.env, m), writeQueues{}
 	g.routeAll()
 }
 
@@ -123,7 +123,7 @@ func (g *Gateway) stepDown(term uint64) {
 	if term != g.term {
 		return
 	}
-	g.term, g.turns = 0, nil
+	g.term, g.queues = 0, nil
 	g.checks.stop()
 	g.routeAll()
 }
@@ -154,7 +154,7 @@ func (g *Gateway) memberChanged(m Member) {
 // reader picks the next server to read from.
 func (g *Gateway) reader() string {
 	if len(g.servers) == 0 {
-		return g.heard.Leader
+		return g.leader.Leader
 	}
 	g.nextRead++
 	return g.servers[g.nextRead%len(g.servers)]

@@ -109,7 +109,7 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 				for _, p := range ofType[Propose](env.taken()) {
 					env.give(Proposed{Ref: p.Ref, Fate: fate})
 				}
-				env.pass(refusedAfter)
+				env.pass(retryRefusedAfter)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 						env.give(reply(sent, orrery.Unavailable))
 					}
 				}
-				env.pass(refusedAfter)
+				env.pass(retryRefusedAfter)
 			}
 		}, orrery.Unavailable},
 		"a read was sent":            {getJob("a", true), sentTo2, orrery.Unavailable},
@@ -164,15 +164,15 @@ func TestARetryHasOneEffect(t *testing.T) {
 	env, _ := newTestGateway()
 	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, runJob("a")))
 	first := sentRequest(t, env, "m2")
-	env.pass(againAfter)
+	env.pass(resendAfter)
 	second := sentRequest(t, env, "m2")
 	env.give(reply(second, orrery.Unavailable)) // turned away
-	env.pass(refusedAfter)
+	env.pass(retryRefusedAfter)
 	third := sentRequest(t, env, "m2")
 	env.give(LeaderHeard{Term: 2, Leader: "m3"})
 	fourth := sentRequest(t, env, "m3")
 	env.give(reply(fourth, orrery.Unknown)) // it lost its lead meanwhile
-	env.pass(refusedAfter)
+	env.pass(retryRefusedAfter)
 	fifth := sentRequest(t, env, "m3")
 	ids := []uint64{first.GetId(), second.GetId(), third.GetId(), fourth.GetId(), fifth.GetId()}
 	if slices.Sort(ids); len(slices.Compact(ids)) != 5 {
@@ -183,7 +183,7 @@ func TestARetryHasOneEffect(t *testing.T) {
 			t.Fatalf("sent again as %v", s)
 		}
 	}
-	if want := int64(againAfter + 2*refusedAfter); fifth.GetAgeNs() != want {
+	if want := int64(resendAfter + 2*retryRefusedAfter); fifth.GetAgeNs() != want {
 		t.Errorf("age %d, want %d", fifth.GetAgeNs(), want)
 	}
 	env.give(reply(first, "")) // the first was done after all
@@ -230,7 +230,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 			env.give(ask(1, runJob("a")))
 			first := asked[Propose](t, env)
 			env.give(Proposed{Ref: first.Ref, Fate: fate})
-			env.pass(refusedAfter)
+			env.pass(retryRefusedAfter)
 			second := asked[Propose](t, env)
 			if second.Command.GetRequestId() != first.Command.GetRequestId() {
 				t.Fatalf("proposed again as %v", second.Command)
@@ -246,7 +246,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 			}
 		}
 	})
-	t.Run("what another gateway passed on is told to it", func(t *testing.T) {
+	t.Run("a forwarded request is answered to its gateway", func(t *testing.T) {
 		env, _ := newLeadingGateway()
 		request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")}
 		env.give(request)
@@ -254,11 +254,11 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 		env.give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: FateUnknown}, LeaderHeard{Term: 2, Leader: "m2"})
 		got := sentTo(env.taken(), "m3", GatewayName)
 		if len(got) != 1 {
-			t.Fatalf("told %v", got)
+			t.Fatalf("sent %v", got)
 		}
-		told := got[0].(*orrerypb.ClientReply)
-		if told.GetId() != 4 || told.GetIncarnation() != 6 || codeOf(told.GetResponse()) != orrery.Unknown {
-			t.Fatalf("told %v", told)
+		reported := got[0].(*orrerypb.ClientReply)
+		if reported.GetId() != 4 || reported.GetIncarnation() != 6 || codeOf(reported.GetResponse()) != orrery.Unknown {
+			t.Fatalf("sent %v", reported)
 		}
 	})
 }
@@ -284,7 +284,7 @@ func TestGatewayIgnoresStaleTimers(t *testing.T) {
 	env.give(gained(env, 2, time.Time{}), LeaderHeard{Term: 2, Leader: "m1"}) // proposed
 	p := asked[Propose](t, env)
 	late(env)
-	env.pass(2 * againAfter)
+	env.pass(2 * resendAfter)
 	if sent := env.taken(); len(sent) != 0 {
 		t.Fatalf("while it is proposed: %v", sent)
 	}
@@ -370,12 +370,12 @@ func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
 		asked[Propose](t, env)
 	}
 	t.Run("as long as there is room to remember it", func(t *testing.T) {
-		s := newSeenSendings(2)
+		s := newDedupSet(2)
 		for _, step := range []struct {
 			id  uint64
 			new bool
 		}{{1, true}, {2, true}, {1, false}, {3, true}, {2, false}, {1, true}, {3, false}, {2, true}, {3, true}} {
-			if got := s.note(origin{id: step.id}); got != step.new {
+			if got := s.add(origin{id: step.id}); got != step.new {
 				t.Fatalf("sending %d: new is %v", step.id, got)
 			}
 		}
@@ -470,7 +470,7 @@ func TestAnAgentAsksAServer(t *testing.T) {
 		t.Fatalf("knows nobody, and sent %v", sent)
 	}
 	env.give(LeaderHeard{Term: 1, Leader: "s9"})
-	env.pass(againAfter)
+	env.pass(resendAfter)
 	sentRequest(t, env, "s9")
 	for _, m := range []Member{
 		{Name: "s2", Server: true}, {Name: "s1", Server: true}, {Name: "s1", Server: true}, {Name: "a2"},
@@ -481,7 +481,7 @@ func TestAnAgentAsksAServer(t *testing.T) {
 	var got []string
 	var last *orrerypb.ClientRequest
 	for range 3 {
-		env.pass(againAfter)
+		env.pass(resendAfter)
 		for _, s := range env.taken() {
 			if r, ok := s.Msg.(*orrerypb.ClientRequest); ok {
 				got, last = append(got, s.To.Member), r
@@ -556,7 +556,7 @@ func TestAConsistentReadThatCannotBeVerified(t *testing.T) {
 	t.Run("is checked again when the check hangs", func(t *testing.T) {
 		env, log := newLeadingGateway()
 		env.give(ask(1, getJob("a", true)))
-		env.pass(againAfter)
+		env.pass(resendAfter)
 		if len(log.verified) != 2 {
 			t.Fatalf("%d checks", len(log.verified))
 		}
@@ -567,7 +567,7 @@ func TestAConsistentReadThatCannotBeVerified(t *testing.T) {
 		env, log := newLeadingGateway()
 		env.give(ask(1, getJob("a", true)))
 		env.give(store.Verified{Seq: log.verified[0]})
-		env.pass(refusedAfter)
+		env.pass(retryRefusedAfter)
 		if len(log.verified) != 2 {
 			t.Fatalf("%d checks", len(log.verified))
 		}

@@ -14,37 +14,37 @@ const (
 	// applied.
 	maxTries = 8
 
-	// triesAfter is the pause before the second try, doubled for each further one, so that the
+	// firstRecomputeDelay is the pause before the second try, doubled for each further one, so that the
 	// Scheduler gets its turn.
-	triesAfter = 5 * time.Millisecond
+	firstRecomputeDelay = 5 * time.Millisecond
 )
 
-// writeInHand is the progress of a write at the leader's Gateway.
-type writeInHand struct {
+// pendingWrite is the progress of a write at the leader's Gateway.
+type pendingWrite struct {
 	term    uint64           // in which it is computed
 	ref     uint64           // of the pending query
 	written *orrerypb.Answer // the job is written and should now run; nil: not yet
-	list    *listInHand      // nil: it is a write of a single object
+	list    *pendingList     // nil: it is a write of a single object
 }
 
-// begin starts a write. It checks nothing that the state can check: the state must first look
+// beginWrite starts a write. It checks nothing that the state can check: the state must first look
 // for a stored answer to the request id.
-func (g *Gateway) begin(r *clientRequest) {
-	if g.turns.doubles(r) {
+func (g *Gateway) beginWrite(r *clientRequest) {
+	if g.queues.isDuplicate(r) {
 		g.drop(r)
 		return
 	}
-	if !g.turns.take(r) {
+	if !g.queues.enter(r) {
 		return
 	}
-	r.write = &writeInHand{term: g.term}
+	r.write = &pendingWrite{term: g.term}
 	if name, wanted := jobWanted(r.body); wanted {
-		r.write.ref = g.ask(r)
+		r.write.ref = g.newRef(r)
 		g.env.Send(Address{Actor: StoreName}, ReadJob{ReplyTo: GatewayName, Ref: r.write.ref, Name: name})
 		return
 	}
 	if versionWanted(r.body) {
-		r.write.ref = g.ask(r)
+		r.write.ref = g.newRef(r)
 		g.env.Send(Address{Actor: StoreName}, ReadVersion{ReplyTo: GatewayName, Ref: r.write.ref})
 		return
 	}
@@ -88,9 +88,9 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 	return contended(r)
 }
 
-// inHand returns the write that a query was for, or nil if it no longer waits.
-func (g *Gateway) inHand(ref uint64) *clientRequest {
-	r := g.about(ref)
+// writeFor returns the write that a query was for, or nil if it no longer waits.
+func (g *Gateway) writeFor(ref uint64) *clientRequest {
+	r := g.takeRef(ref)
 	if r == nil || !r.write.awaits(ref) {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (g *Gateway) inHand(ref uint64) *clientRequest {
 
 // jobRead computes the command for a write of a job.
 func (g *Gateway) jobRead(m JobRead) {
-	r := g.inHand(m.Ref)
+	r := g.writeFor(m.Ref)
 	if r == nil {
 		return
 	}
@@ -155,7 +155,7 @@ func (g *Gateway) propose(r *clientRequest, command *orrerypb.Command, at time.T
 	}
 	r.proposed = true
 	g.env.Send(Address{Actor: ProposerName}, Propose{
-		ReplyTo: GatewayName, Ref: g.ask(r), Term: r.write.term, Command: command,
+		ReplyTo: GatewayName, Ref: g.newRef(r), Term: r.write.term, Command: command,
 	})
 }
 
@@ -169,7 +169,7 @@ func (g *Gateway) issued(r *clientRequest, at time.Time) int64 {
 }
 
 func (g *Gateway) proposed(m Proposed) {
-	r := g.about(m.Ref)
+	r := g.takeRef(m.Ref)
 	if r == nil {
 		return
 	}
@@ -178,28 +178,28 @@ func (g *Gateway) proposed(m Proposed) {
 	case FateApplied:
 		g.applied(r, m.Answer, m.Job)
 	case FateRefused:
-		g.notTaken(r, "the leader did not take it")
+		g.retryWrite(r, "the leader did not take it")
 	case FateUnknown:
-		r.risked = true
-		g.notTaken(r, "the leader lost its lead while it was decided")
+		r.maybeApplied = true
+		g.retryWrite(r, "the leader lost its lead while it was decided")
 	}
 }
 
-// notTaken routes a write again: immediately if there is another leader, or after a delay if this
+// retryWrite routes a write again: immediately if there is another leader, or after a delay if this
 // one may still accept it.
-func (g *Gateway) notTaken(r *clientRequest, why string) {
+func (g *Gateway) retryWrite(r *clientRequest, why string) {
 	r.refusal = refusal(orrery.Unavailable, "%s", why)
 	if g.term != r.write.term {
 		g.route(r)
 		return
 	}
-	g.tryAgain(r, refusedAfter)
+	g.retryAfter(r, retryRefusedAfter)
 }
 
 // applied handles the answer to an applied command. The client also receives the resulting job, so
 // it need not read it.
 func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrerypb.JobView) {
-	g.markAnswer(r, answer)
+	g.emitAnswerProbes(r, answer)
 	done := &orrerypb.Response{Answer: answer}
 	if job != nil {
 		done.Jobs = []*orrerypb.JobView{job}
@@ -209,13 +209,13 @@ func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrery
 	case answer.GetWritesPaused():
 		g.refusedByPause(r, answer)
 	case orrery.Code(answer.GetCode()) == orrery.Unavailable:
-		g.thwarted(r, answer)
+		g.recompute(r, answer)
 	case r.write.written != nil:
 		done.Answer = withExecution(r.write.written, answer)
 		g.decided(r, done)
 	case isPut && put.PutJob.GetRunOnCreate() && answer.GetChanged() && answer.GetVersion() == 1:
 		r.write.written = answer
-		r.risked = true // from here on it is partly done
+		r.maybeApplied = true // from here on it is partly done
 		g.propose(r, &orrerypb.Command{Body: runCommand(put.PutJob.GetJob().GetName())}, g.clock.now())
 	default:
 		g.decided(r, done)
@@ -224,14 +224,14 @@ func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrery
 
 // decided answers a write and the copies of the same request.
 func (g *Gateway) decided(r *clientRequest, response *orrerypb.Response) {
-	for _, same := range g.turns.copies(r) {
+	for _, same := range g.queues.copies(r) {
 		g.finish(same, response)
 	}
 	g.finish(r, response)
 }
 
-// markAnswer emits probes for rare answers of the state.
-func (g *Gateway) markAnswer(r *clientRequest, answer *orrerypb.Answer) {
+// emitAnswerProbes emits probes for rare answers of the state.
+func (g *Gateway) emitAnswerProbes(r *clientRequest, answer *orrerypb.Answer) {
 	switch orrery.Code(answer.GetCode()) {
 	case orrery.Unavailable:
 		g.env.Emit(ProbeWriteThwarted)
@@ -240,17 +240,17 @@ func (g *Gateway) markAnswer(r *clientRequest, answer *orrerypb.Answer) {
 	}
 }
 
-// thwarted recomputes a write whose job changed in the meantime. After too many tries the
+// recompute recomputes a write whose job changed in the meantime. After too many tries the
 // answer is Unavailable, not Conflict, which would be final: another copy of the request may
 // still succeed.
-func (g *Gateway) thwarted(r *clientRequest, answer *orrerypb.Answer) {
+func (g *Gateway) recompute(r *clientRequest, answer *orrerypb.Answer) {
 	r.tries++
 	if r.tries == maxTries {
 		g.finish(r, &orrerypb.Response{Answer: answer})
 		return
 	}
 	r.refusal = answer
-	g.tryAgain(r, triesAfter<<r.tries)
+	g.retryAfter(r, firstRecomputeDelay<<r.tries)
 }
 
 // withExecution returns the answer to a write that also ran the job.
@@ -282,7 +282,7 @@ func versionWanted(r *orrerypb.Request) bool {
 
 // versionRead computes the command for such a write.
 func (g *Gateway) versionRead(m VersionRead) {
-	r := g.inHand(m.Ref)
+	r := g.writeFor(m.Ref)
 	if r == nil {
 		return
 	}
@@ -337,7 +337,7 @@ func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version
 		return false
 	}
 	r.refusal = refusal(orrery.Unavailable, "%s", err)
-	g.tryAgain(r, refusedAfter)
+	g.retryAfter(r, retryRefusedAfter)
 	return true
 }
 
@@ -360,9 +360,9 @@ func setPaused(paused, writes bool) *orrerypb.Command_SetPaused {
 // answer, as the same request may be executed later. So it is only given once no other copy of
 // the request can still arrive.
 func (g *Gateway) refusedByPause(r *clientRequest, answer *orrerypb.Answer) {
-	if r.sendings > 0 {
+	if r.forwards > 0 {
 		r.refusal = answer
-		g.tryAgain(r, refusedAfter)
+		g.retryAfter(r, retryRefusedAfter)
 		return
 	}
 	g.decided(r, &orrerypb.Response{Answer: answer})

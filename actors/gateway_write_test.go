@@ -41,7 +41,7 @@ func TestPausesOfWrites(t *testing.T) {
 // A write during a pause is refused immediately, by the leader and by a forwarding member.
 func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	refused := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: store.WritesPausedText, WritesPaused: true}
-	told := func(t *testing.T, env *fakeEnv) {
+	wantPaused := func(t *testing.T, env *fakeEnv) {
 		t.Helper()
 		if r := answered(t, env); !r.GetAnswer().GetWritesPaused() {
 			t.Fatalf("answered %v", r)
@@ -52,7 +52,7 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 		env.give(ask(1, putJob(shell("a", "@manually"))))
 		env.give(jobOf(asked[ReadJob](t, env), 1))
 		env.give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: refused})
-		told(t, env)
+		wantPaused(t, env)
 	})
 	passedOn := func(t *testing.T) (*fakeEnv, *orrerypb.ClientReply) {
 		env, _ := newTestGateway()
@@ -64,11 +64,11 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	t.Run("at another member", func(t *testing.T) {
 		env, answer := passedOn(t)
 		env.give(answer)
-		told(t, env)
+		wantPaused(t, env)
 	})
-	t.Run("but not while another sending of it may be carried out", func(t *testing.T) {
+	t.Run("but not while another copy may still be executed", func(t *testing.T) {
 		env, first := passedOn(t)
-		env.pass(againAfter)
+		env.pass(resendAfter)
 		second := reply(sentRequest(t, env, "m2"), orrery.Unavailable)
 		second.Response.Answer = refused
 		env.give(second)
@@ -76,7 +76,7 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 			t.Fatalf("at once: %v", sent)
 		}
 		env.give(first)
-		told(t, env)
+		wantPaused(t, env)
 	})
 }
 
@@ -117,7 +117,7 @@ func TestWritesOfAJobAreSerialized(t *testing.T) {
 		}
 		sent := env.taken()
 		if answers := ofType[Answered](sent); len(answers) != 1 || answers[0].Response.GetAnswer().GetVersion() != 1 {
-			t.Fatalf("told %v", answers)
+			t.Fatalf("sent %v", answers)
 		}
 		if reads := ofType[ReadJob](sent); len(reads) == 1 {
 			read = reads[0]
@@ -125,8 +125,8 @@ func TestWritesOfAJobAreSerialized(t *testing.T) {
 			t.Fatalf("then it asked %v", sent)
 		}
 	}
-	if g := env.actor.(*Gateway); len(g.turns["a"]) != 0 || len(g.open) != 1 {
-		t.Errorf("left are %v, %d open", g.turns, len(g.open))
+	if g := env.actor.(*Gateway); len(g.queues["a"]) != 0 || len(g.open) != 1 {
+		t.Errorf("left are %v, %d open", g.queues, len(g.open))
 	}
 }
 
@@ -136,13 +136,13 @@ func TestAnAbandonedWriteLeavesTheQueue(t *testing.T) {
 	env.give(ask(1, written("a", "first")), ask(2, written("a", "second")))
 	env.taken()
 	env.pass(requestDeadline)
-	for _, told := range ofType[Answered](env.taken()) {
-		if codeOf(told.Response) != orrery.Unavailable {
-			t.Errorf("told %v", told)
+	for _, reported := range ofType[Answered](env.taken()) {
+		if codeOf(reported.Response) != orrery.Unavailable {
+			t.Errorf("sent %v", reported)
 		}
 	}
-	if g := env.actor.(*Gateway); len(g.turns) != 0 || len(g.open) != 0 {
-		t.Fatalf("left are %v, %d open", g.turns, len(g.open))
+	if g := env.actor.(*Gateway); len(g.queues) != 0 || len(g.open) != 0 {
+		t.Fatalf("left are %v, %d open", g.queues, len(g.open))
 	}
 	env.give(ask(3, written("a", "third")))
 	asked[ReadJob](t, env)
@@ -157,8 +157,8 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	env.give(ask(1, written("a", "before")))
 	read := asked[ReadJob](t, env)
 	env.give(sending(1, "m2"), sending(2, "m2"), sending(1, "m3"))
-	if g := env.actor.(*Gateway); len(g.turns["a"]) != 3 || len(g.open) != 3 {
-		t.Fatalf("%d in line, %d open; want two of the copies", len(g.turns["a"]), len(g.open))
+	if g := env.actor.(*Gateway); len(g.queues["a"]) != 3 || len(g.open) != 3 {
+		t.Fatalf("%d in line, %d open; want two of the copies", len(g.queues["a"]), len(g.open))
 	}
 	takeTurn(t, env, read)
 	read = asked[ReadJob](t, env)
@@ -168,7 +168,7 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	sent := env.taken()
 	for _, member := range []string{"m2", "m3"} {
 		if got := sentTo(sent, member, GatewayName); len(got) != 1 || got[0].(*orrerypb.ClientReply).GetResponse().GetAnswer().GetVersion() != 1 {
-			t.Errorf("%s was told %v", member, got)
+			t.Errorf("%s received %v", member, got)
 		}
 	}
 	if len(sent) != 2 {

@@ -48,7 +48,7 @@ func (j *Janitor) Receive(msg any) {
 		j.term, j.clock = m.Term, newLeaderClock(j.env, m)
 		j.wait(janitorFirst)
 	case LeadershipLost:
-		j.step()
+		j.nextStep()
 		j.term = 0
 	case ClockSet:
 		j.clock.Clock = m.Clock
@@ -57,7 +57,7 @@ func (j *Janitor) Receive(msg any) {
 	case RetentionRead:
 		j.propose(m.Forget)
 	case Proposed:
-		j.told(m)
+		j.proposed(m)
 	default:
 		unexpected(JanitorName, msg)
 	}
@@ -78,8 +78,8 @@ func (j *Janitor) stale(msg any) bool {
 	return false
 }
 
-// step begins a new step; pending answers and timers become stale.
-func (j *Janitor) step() {
+// nextStep begins a new step; pending answers and timers become stale.
+func (j *Janitor) nextStep() {
 	if j.stop != nil {
 		j.stop()
 		j.stop = nil
@@ -88,12 +88,12 @@ func (j *Janitor) step() {
 }
 
 func (j *Janitor) wait(d time.Duration) {
-	j.step()
+	j.nextStep()
 	j.stop = j.env.After(d, janitorWake{j.turn})
 }
 
 func (j *Janitor) read() {
-	j.step()
+	j.nextStep()
 	j.env.Send(Address{Actor: StoreName}, ReadRetention{ReplyTo: JanitorName, Ref: j.turn, Now: j.clock.now()})
 }
 
@@ -105,14 +105,14 @@ func (j *Janitor) propose(forget *orrerypb.Forget) {
 	if len(forget.GetExpired()) > 0 {
 		j.env.Emit(ProbeJobExpired)
 	}
-	j.step()
+	j.nextStep()
 	j.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: JanitorName, Ref: j.turn, Term: j.term,
 		Command: &orrerypb.Command{AtNs: wire.Nanos(j.clock.now()), Body: &orrerypb.Command_Forget{Forget: forget}},
 	})
 }
 
-func (j *Janitor) told(m Proposed) {
+func (j *Janitor) proposed(m Proposed) {
 	switch {
 	case m.Fate != FateApplied:
 		j.env.Emit(ProbeForgetLost)

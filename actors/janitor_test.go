@@ -107,7 +107,7 @@ type janitorWorld struct {
 	asked   []any            // questions and commands without an answer
 	current any              // the one of this leadership; nil: the Janitor waits
 	offered *orrerypb.Forget // the answer to its latest question, until it is proposed
-	told    []any            // answers to deliver again
+	answers []any            // answers to deliver again
 	restful time.Duration    // by Boot: it must be silent until then
 	asks    int              // ever
 
@@ -157,7 +157,7 @@ func (w *janitorWorld) checkProposed(to Address, m Propose) {
 		w.breach("at %v in term %d it proposed %v to %v", w.env.wall, w.term, m, to)
 	}
 	if w.offered == nil || m.Command.GetForget() != w.offered {
-		w.breach("it proposed %v, it was told %v", m.Command, w.offered)
+		w.breach("it proposed %v, it received %v", m.Command, w.offered)
 	}
 	w.offered = nil
 }
@@ -189,9 +189,9 @@ func (w *janitorWorld) answer(i int, fate Fate) {
 	}
 	switch m := msg.(type) {
 	case ReadRetention:
-		w.tell(current, w.retention(current, m))
+		w.deliver(current, w.retention(current, m))
 	case Propose:
-		w.tell(current, w.decide(current, m, fate))
+		w.deliver(current, w.decide(current, m, fate))
 	}
 }
 
@@ -232,9 +232,9 @@ func (w *janitorWorld) rest(current bool) {
 }
 
 // deliver delivers an answer. One that the Janitor does not wait for must have no effect.
-func (w *janitorWorld) tell(current bool, answer any) {
+func (w *janitorWorld) deliver(current bool, answer any) {
 	asks := w.asks
-	w.told = append(w.told, answer)
+	w.answers = append(w.answers, answer)
 	w.env.give(answer)
 	if !current && w.asks != asks {
 		w.breach("an answer that is over, %v, led to something", answer)
@@ -253,8 +253,8 @@ func (w *janitorWorld) act(draw func(int) int) {
 			w.answer(n-1, FateApplied)
 		}
 	case 4:
-		if len(w.told) > 0 {
-			w.tell(false, w.told[draw(len(w.told))])
+		if len(w.answers) > 0 {
+			w.deliver(false, w.answers[draw(len(w.answers))])
 		}
 	case 5:
 		w.surplus += draw(3 * forgetPiece)

@@ -27,9 +27,9 @@ const (
 	noticePause    = time.Second
 	noticePauseMax = 5 * time.Minute
 
-	// noticePatience is the timeout for an answer. Without it, receivers that never answer
+	// noticeTimeout is the timeout for an answer. Without it, receivers that never answer
 	// could hold up all others.
-	noticePatience = 10 * time.Second
+	noticeTimeout = 10 * time.Second
 
 	// noticeKept is how long a notification is retried: after that it is stale, and the outbox
 	// must not grow forever because a receiver is gone.
@@ -97,13 +97,13 @@ type Notifier struct {
 	clock leaderClock
 	fresh bool // nothing was read in this leadership yet
 
-	notices map[uint64]*notice // rows that were read and still exist, by id
-	last    uint64             // id of the last row read
-	waiting waitingNotices     // a heap by time
-	sent    []*notice          // at most maxNotices
-	done    []uint64           // to be drained
-	lanes   map[string]*noticeLane
-	former  map[noticeAbout]*notice // the latest pending notice about an execution, which holds back the next
+	notices  map[uint64]*notice // rows that were read and still exist, by id
+	last     uint64             // id of the last row read
+	waiting  waitingNotices     // a heap by time
+	sent     []*notice          // at most maxNotices
+	done     []uint64           // to be drained
+	lanes    map[string]*noticeLane
+	previous map[noticeAbout]*notice // the latest pending notice about an execution, which holds back the next
 
 	reading  uint64   // pending query; 0: none
 	draining uint64   // pending Drained; 0: none
@@ -120,7 +120,7 @@ type notice struct {
 	tries int
 	from  time.Duration // by Boot; when waiting: earliest time to send; when sent: timeout; when held: since
 	gone  bool          // the state has dropped it
-	then  *notice       // the next one about the execution, held until this one is done
+	next  *notice       // the next one about the execution, held until this one is done
 }
 
 type noticeStep uint8
@@ -171,18 +171,18 @@ func (n *Notifier) Receive(msg any) {
 	switch m := msg.(type) {
 	case Start:
 	case LeadershipGained:
-		n.rest()
+		n.reset()
 		n.term, n.clock, n.notices, n.fresh = m.Term, newLeaderClock(n.env, m), make(map[uint64]*notice), true
-		n.lanes, n.former = make(map[string]*noticeLane), make(map[noticeAbout]*notice)
+		n.lanes, n.previous = make(map[string]*noticeLane), make(map[noticeAbout]*notice)
 		n.read()
 	case LeadershipLost:
-		n.rest()
+		n.reset()
 	case ClockSet:
 		n.clock.Clock = m.Clock
 	case Happened:
 		n.happened(m.Events)
 	case NotificationsRead:
-		n.note(m.Notifications)
+		n.rowsRead(m.Notifications)
 	case SecretsRead:
 		n.secretsRead(m)
 	case NotifyDone:
@@ -221,9 +221,9 @@ func (n *Notifier) isSent(id uint64) bool {
 	return notice != nil && notice.step == noticeSent
 }
 
-// rest discards everything: notifications that were sent but not drained are repeated by the
+// reset discards everything: notifications that were sent but not drained are repeated by the
 // next leader.
-func (n *Notifier) rest() {
+func (n *Notifier) reset() {
 	n.stopTimer()
 	*n = Notifier{env: n.env, port: n.port, ref: n.ref}
 }
@@ -243,7 +243,7 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 		case store.EventAttemptAssigned, store.EventExecutionClosed, store.EventMissed, store.EventSlow:
 			added = true
 		case store.EventNotificationDropped:
-			n.crowdedOut(e.GetNotification())
+			n.evicted(e.GetNotification())
 		}
 	}
 	if added {
@@ -251,8 +251,8 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 	}
 }
 
-// crowdedOut abandons a row that the state dropped. If it is being sent, it is not retried.
-func (n *Notifier) crowdedOut(id uint64) {
+// evicted abandons a row that the state dropped. If it is being sent, it is not retried.
+func (n *Notifier) evicted(id uint64) {
 	notice := n.notices[id]
 	if notice == nil || notice.step == noticeDone {
 		return
@@ -261,7 +261,7 @@ func (n *Notifier) crowdedOut(id uint64) {
 	if notice.step != noticeSent {
 		n.env.Emit(NotificationDropped{Notification: notice.row, Err: "more notifications wait than are kept"})
 		delete(n.notices, id)
-		n.over(notice)
+		n.releaseNext(notice)
 	}
 }
 
@@ -277,7 +277,7 @@ func (n *Notifier) read() {
 	})
 }
 
-func (n *Notifier) note(rows []*orrerypb.Notification) {
+func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 	n.reading = 0
 	if n.fresh && len(rows) > 0 {
 		n.env.Emit(ProbeNoticesLeft)
@@ -289,7 +289,7 @@ func (n *Notifier) note(rows []*orrerypb.Notification) {
 		held := n.hold(fresh)
 		switch row.GetKind() {
 		case store.NotificationMissed, store.NotificationBefore, store.NotificationSlow:
-			n.former[noticeAboutOf(row)] = fresh
+			n.previous[noticeAboutOf(row)] = fresh
 		}
 		if !held {
 			heap.Push(&n.waiting, fresh)
@@ -304,27 +304,27 @@ func (n *Notifier) note(rows []*orrerypb.Notification) {
 // hold holds a notice until the previous one about the execution is done, and shortens that one's
 // retries.
 func (n *Notifier) hold(next *notice) bool {
-	former := n.former[noticeAboutOf(next.row)]
-	if former == nil || n.env.Knob(KnobTellEndEarly) {
+	previous := n.previous[noticeAboutOf(next.row)]
+	if previous == nil || n.env.Knob(KnobTellEndEarly) {
 		return false
 	}
-	former.then, next.step = next, noticeHeld
-	if last := next.from + startKept; former.step == noticeWaiting && former.from > last {
-		former.from = last
+	previous.next, next.step = next, noticeHeld
+	if last := next.from + startKept; previous.step == noticeWaiting && previous.from > last {
+		previous.from = last
 		heap.Init(&n.waiting)
 	}
 	return true
 }
 
-// over releases the notice that was held for one that is done.
-func (n *Notifier) over(former *notice) {
-	if about := noticeAboutOf(former.row); n.former[about] == former {
-		delete(n.former, about)
+// releaseNext releases the notice that was held for one that is done.
+func (n *Notifier) releaseNext(previous *notice) {
+	if about := noticeAboutOf(previous.row); n.previous[about] == previous {
+		delete(n.previous, about)
 	}
-	if next := former.then; next != nil && !next.gone {
+	if next := previous.next; next != nil && !next.gone {
 		n.wait(next, n.env.Boot())
 	}
-	former.then = nil
+	previous.next = nil
 }
 
 // wait schedules a notice for sending.
@@ -382,7 +382,7 @@ func (n *Notifier) sendOrPark(notice *notice, now time.Duration) {
 }
 
 func (n *Notifier) send(notice *notice, now time.Duration) {
-	notice.step, notice.from = noticeSent, now+noticePatience
+	notice.step, notice.from = noticeSent, now+noticeTimeout
 	notice.tries++
 	n.sent = append(n.sent, notice)
 	if n.env.Knob(KnobDrainBeforeEffect) {
@@ -429,7 +429,7 @@ func (n *Notifier) answered(m NotifyDone) {
 // failed schedules a retry, or gives up.
 func (n *Notifier) failed(notice *notice, m NotifyDone) {
 	left := noticeKept - n.clock.now().Sub(wire.Time(notice.row.GetAtNs()))
-	if next := notice.then; next != nil {
+	if next := notice.next; next != nil {
 		left = min(left, next.from+startKept-n.env.Boot())
 	}
 	if m.Final || notice.gone || left <= 0 {
@@ -438,7 +438,7 @@ func (n *Notifier) failed(notice *notice, m NotifyDone) {
 		return
 	}
 	n.env.Emit(ProbeNoticeFailed)
-	n.unsend(notice)
+	n.freeLanes(notice)
 	pause := noticeBackoff(notice.tries)
 	if m.Wait > 0 {
 		notice.tries--
@@ -449,15 +449,15 @@ func (n *Notifier) failed(notice *notice, m NotifyDone) {
 
 // end schedules a row for deletion, after it was delivered or given up.
 func (n *Notifier) end(notice *notice) {
-	n.unsend(notice)
+	n.freeLanes(notice)
 	notice.step = noticeDone
 	n.done = append(n.done, notice.row.GetId())
-	n.over(notice)
+	n.releaseNext(notice)
 }
 
-// unsend frees a notice's place in its lanes. It unparks two notices per lane, so that a receiver's
+// freeLanes frees a notice's place in its lanes. It unparks two notices per lane, so that a receiver's
 // share can grow again.
-func (n *Notifier) unsend(notice *notice) {
+func (n *Notifier) freeLanes(notice *notice) {
 	if i := slices.Index(n.sent, notice); i >= 0 {
 		n.sent = slices.Delete(n.sent, i, i+1)
 		for _, name := range notice.lanes {

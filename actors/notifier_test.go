@@ -55,12 +55,12 @@ func (w *notifierWorld) Notify(n *orrerypb.Notification) {
 	w.forgive()
 	start := w.begun[n.GetExecution()]
 	if n.GetKind() == store.NotificationAfter && start != nil && (start.host != "") == (n.GetWebhook() != nil) && !w.had[start.id] {
-		w.broken = "somebody was told of an end, and not of its start"
+		w.broken = "an end was notified before its start"
 	}
 }
 
 // addRow adds a row for the start or the end of an execution.
-func (w *notifierWorld) tell(kind string, execution uint64, host string) {
+func (w *notifierWorld) addRow(kind string, execution uint64, host string) {
 	w.last++
 	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.wall.UnixNano(), Kind: kind, Execution: execution}
 	if host != "" {
@@ -193,7 +193,7 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				}
 			},
 			"begin": func(t *rapid.T) {
-				w.tell(store.NotificationBefore, w.last+1, rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "host"))
+				w.addRow(store.NotificationBefore, w.last+1, rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "host"))
 			},
 			"end": func(t *rapid.T) {
 				open := slices.DeleteFunc(slices.Sorted(maps.Keys(w.begun)), func(x uint64) bool { _, over := w.ended[x]; return over })
@@ -201,7 +201,7 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 					t.Skip()
 				}
 				x := rapid.SampledFrom(open).Draw(t, "execution")
-				w.tell(store.NotificationAfter, x, w.begun[x].host)
+				w.addRow(store.NotificationAfter, x, w.begun[x].host)
 			},
 			"answer": func(t *rapid.T) {
 				if len(w.asked) == 0 {
@@ -215,11 +215,11 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				}
 				w.effect(rapid.IntRange(0, len(w.hanging)-1).Draw(t, "which"), rapid.Bool().Draw(t, "had"), rapid.Bool().Draw(t, "ok"))
 			},
-			"crowded":    func(*rapid.T) { w.crowdOut() },
-			"told twice": func(*rapid.T) { w.env.give(w.done) },
-			"lead":       func(*rapid.T) { w.lead() },
-			"lose":       func(*rapid.T) { w.env.give(LeadershipLost{Term: w.term}) },
-			"time":       func(t *rapid.T) { w.env.pass(time.Duration(rapid.IntRange(0, 600).Draw(t, "s")) * time.Second) },
+			"crowded":        func(*rapid.T) { w.crowdOut() },
+			"answered twice": func(*rapid.T) { w.env.give(w.done) },
+			"lead":           func(*rapid.T) { w.lead() },
+			"lose":           func(*rapid.T) { w.env.give(LeadershipLost{Term: w.term}) },
+			"time":           func(t *rapid.T) { w.env.pass(time.Duration(rapid.IntRange(0, 600).Draw(t, "s")) * time.Second) },
 			"stale timer": func(t *rapid.T) {
 				if n := len(w.env.spent); n > 0 {
 					w.env.fire(w.env.spent[rapid.IntRange(0, n-1).Draw(t, "timer")])
@@ -340,10 +340,10 @@ func TestNotifierTimesOut(t *testing.T) {
 		t.Fatalf("%d are on their way, want %d", len(w.hanging), maxNotices)
 	}
 	w.hanging = nil // and never answer
-	w.env.pass(noticePatience)
+	w.env.pass(noticeTimeout)
 	w.work()
 	if len(w.hanging) != 1 || w.hanging[0] != maxNotices+1 {
-		t.Fatalf("after %v %v are on their way, want the one that found no room", noticePatience, w.hanging)
+		t.Fatalf("after %v %v are on their way, want the one that found no room", noticeTimeout, w.hanging)
 	}
 	w.env.pass(noticePause)
 	w.work()
@@ -363,10 +363,10 @@ func (w *notifierWorld) work() {
 func TestNotifierDeliversTheStartFirst(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
-	w.tell(store.NotificationBefore, 7, "h")
-	w.tell(store.NotificationAfter, 7, "h")
-	w.tell(store.NotificationAfter, 8, "h") // nobody wanted to know of its start
-	w.tell(store.NotificationAfter, 7, "")  // nor do the members
+	w.addRow(store.NotificationBefore, 7, "h")
+	w.addRow(store.NotificationAfter, 7, "h")
+	w.addRow(store.NotificationAfter, 8, "h") // nobody wanted to know of its start
+	w.addRow(store.NotificationAfter, 7, "")  // nor do the members
 	w.work()
 	if !slices.Equal(w.hanging, []uint64{1, 3, 4}) {
 		t.Fatalf("%v are on their way", w.hanging)
@@ -390,7 +390,7 @@ func TestNotifierKeepsTheOrderOfMany(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
 	for _, kind := range []string{store.NotificationBefore, store.NotificationMissed, store.NotificationBefore, store.NotificationAfter} {
-		w.tell(kind, 7, "h")
+		w.addRow(kind, 7, "h")
 	}
 	for id := uint64(1); id <= 4; id++ {
 		if w.work(); !slices.Equal(w.hanging, []uint64{id}) {
@@ -412,7 +412,7 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 	} {
 		w := newNotifierWorld()
 		w.lead()
-		w.tell(store.NotificationBefore, 7, "h")
+		w.addRow(store.NotificationBefore, 7, "h")
 		w.work()
 		for w.env.boot < 30*time.Minute { // by now the pauses are long
 			if len(w.hanging) > 0 {
@@ -420,20 +420,20 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 			}
 			w.env.pass(time.Second)
 		}
-		w.tell(store.NotificationAfter, 7, "h")
+		w.addRow(store.NotificationAfter, 7, "h")
 		w.work()
-		told := w.env.boot
+		reported := w.env.boot
 		for !slices.Contains(w.hanging, 2) {
 			if len(w.hanging) > 0 {
 				answer(w)
 			}
 			w.env.pass(time.Second)
-			if w.work(); w.env.boot > told+startKept+noticePatience+time.Second {
-				t.Fatalf("%s: after %v nobody is told of the end", name, w.env.boot-told)
+			if w.work(); w.env.boot > reported+startKept+noticeTimeout+time.Second {
+				t.Fatalf("%s: after %v the end is not notified", name, w.env.boot-reported)
 			}
 		}
-		if w.broken != "" || w.env.boot < told+startKept {
-			t.Errorf("%s: after %v it is told of the end; %s", name, w.env.boot-told, w.broken)
+		if w.broken != "" || w.env.boot < reported+startKept {
+			t.Errorf("%s: after %v the end is notified; %s", name, w.env.boot-reported, w.broken)
 		}
 	}
 }
@@ -448,15 +448,15 @@ func TestOneReceiverBlocksNoOther(t *testing.T) {
 	}
 	w.work()
 	before := len(w.hanging)
-	w.tell(store.NotificationAfter, 7, "another")
+	w.addRow(store.NotificationAfter, 7, "another")
 	if w.work(); len(w.hanging) != before+1 || before < maxNotices/2 {
 		t.Fatalf("%d are on their way, and then %d", before, len(w.hanging))
 	}
 	if w.settle(); len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
-	if n := w.env.actor.(*Notifier); len(n.lanes)+len(n.former)+len(n.notices) != 0 {
-		t.Errorf("it remembers %d receivers, %d executions and %d notices", len(n.lanes), len(n.former), len(n.notices))
+	if n := w.env.actor.(*Notifier); len(n.lanes)+len(n.previous)+len(n.notices) != 0 {
+		t.Errorf("it remembers %d receivers, %d executions and %d notices", len(n.lanes), len(n.previous), len(n.notices))
 	}
 }
 
@@ -465,12 +465,12 @@ func TestOneAddressHoldsUpNoOtherOnItsHost(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
 	for execution := range uint64(4 * maxNotices) {
-		w.tell(store.NotificationAfter, execution, "shared/hangs")
+		w.addRow(store.NotificationAfter, execution, "shared/hangs")
 	}
 	w.work()
 	before := len(w.hanging)
 	for i := range 3 {
-		w.tell(store.NotificationAfter, uint64(5*maxNotices+i), "shared/works")
+		w.addRow(store.NotificationAfter, uint64(5*maxNotices+i), "shared/works")
 	}
 	if w.work(); len(w.hanging) != before+3 || before < maxNotices/4 {
 		t.Fatalf("%d are on their way, and then %d", before, len(w.hanging))
@@ -486,8 +486,8 @@ func TestOneAddressHoldsUpNoOtherOnItsHost(t *testing.T) {
 func TestNotifierThatSendsAnEndEarlyIsNoticed(t *testing.T) {
 	w := newNotifierWorld(KnobTellEndEarly)
 	w.lead()
-	w.tell(store.NotificationBefore, 7, "h")
-	w.tell(store.NotificationAfter, 7, "h")
+	w.addRow(store.NotificationBefore, 7, "h")
+	w.addRow(store.NotificationAfter, 7, "h")
 	if w.work(); w.broken == "" {
 		t.Fatal("nobody noticed")
 	}
@@ -503,7 +503,7 @@ func TestNotifierDropsAfterAFinalError(t *testing.T) {
 	w.had[1] = true // so that the drop is not taken for a breach
 	w.env.give(NotifyDone{ID: 1, Err: "400 Bad Request", Final: true})
 	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 || dropped[0].Err != "400 Bad Request" {
-		t.Fatalf("told %v", dropped)
+		t.Fatalf("dropped %v", dropped)
 	}
 	w.settle()
 	if len(w.outbox) != 0 {
@@ -546,15 +546,15 @@ func TestNotifierAbandonsDroppedRows(t *testing.T) {
 	w.env.takenEvents()
 	w.crowdOut()
 	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 || dropped[0].Notification.GetId() != 1 {
-		t.Fatalf("of one that waits told %v", dropped)
+		t.Fatalf("for a waiting row it dropped %v", dropped)
 	}
 	w.crowdOut()
 	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 0 {
-		t.Fatalf("of one on its way told %v", dropped)
+		t.Fatalf("for a row being sent it dropped %v", dropped)
 	}
 	w.effect(0, false, false)
 	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 || dropped[0].Notification.GetId() != 2 {
-		t.Fatalf("of one that came back told %v", dropped)
+		t.Fatalf("for a row that failed it dropped %v", dropped)
 	}
 	w.env.pass(time.Hour)
 	if w.settle(); len(w.hanging) != 0 || len(w.env.actor.(*Notifier).notices) != 0 {
@@ -599,7 +599,7 @@ func TestNotifierDropsOldNotifications(t *testing.T) {
 	w.effect(0, false, false)
 	dropped := w.env.takenEvents()
 	if len(dropped) != 1 || dropped[0].(NotificationDropped).Notification.GetId() != 1 {
-		t.Fatalf("told %v", dropped)
+		t.Fatalf("dropped %v", dropped)
 	}
 	w.settle()
 	if len(w.outbox) != 0 {

@@ -18,10 +18,10 @@ const (
 	maxBatch      = 512
 	maxBatchBytes = 1 << 20
 
-	// maxFlights is how many entries are in flight: while one is written the next one fills,
+	// maxInFlight is how many entries are in flight: while one is written the next one fills,
 	// and two more hide the latency to the followers. More would make entries smaller, not
 	// latency shorter.
-	maxFlights = 4
+	maxInFlight = 4
 
 	// maxQueue bounds the waiting commands to 32 full entries, a second's worth of the fastest
 	// log. Further ones are refused immediately.
@@ -50,30 +50,30 @@ type Proposer struct {
 	env Env
 	log store.Log
 
-	term    uint64 // of the current leadership; 0: none
-	seq     uint64 // of the latest ticket
-	queue   []waitingCommand
-	flights []flight         // in the order of proposals
-	refused []waitingCommand // only for KnobProposeInOldTerm
+	term     uint64 // of the current leadership; 0: none
+	seq      uint64 // of the latest ticket
+	queue    []queuedCommand
+	inFlight []pendingEntry  // in the order of proposals
+	refused  []queuedCommand // only for KnobProposeInOldTerm
 }
 
-// waitingCommand is a command that is not in an entry yet.
-type waitingCommand struct {
-	asker   asker
+// queuedCommand is a command that is not in an entry yet.
+type queuedCommand struct {
+	replyTo replyTo
 	command *orrerypb.Command
 	since   time.Duration // by Boot
 }
 
-// asker is the receiver of an outcome.
-type asker struct {
+// replyTo is the receiver of an outcome.
+type replyTo struct {
 	actor string
 	ref   uint64
 }
 
-// flight is an entry that was proposed.
-type flight struct {
+// pendingEntry is an entry that was proposed.
+type pendingEntry struct {
 	seq      uint64
-	batch    []waitingCommand
+	batch    []queuedCommand
 	stopWait func()
 }
 
@@ -114,34 +114,34 @@ func (p *Proposer) stepDown(term uint64) {
 		return
 	}
 	p.term = 0
-	flights, queue := p.flights, p.queue
-	p.flights, p.queue = nil, nil
-	if len(flights) > 0 {
+	inFlight, queue := p.inFlight, p.queue
+	p.inFlight, p.queue = nil, nil
+	if len(inFlight) > 0 {
 		p.env.Emit(ProbeOutcomeUnknown)
 	}
 	if len(queue) > 0 {
 		p.env.Emit(ProbeQueueDropped)
 	}
-	for _, f := range flights {
+	for _, f := range inFlight {
 		f.stopWait()
-		p.tellAll(f.batch, FateUnknown)
+		p.replyAll(f.batch, FateUnknown)
 	}
-	p.tellAll(queue, FateRefused)
+	p.replyAll(queue, FateRefused)
 }
 
 func (p *Proposer) propose(m Propose) {
-	to := asker{m.ReplyTo, m.Ref}
+	to := replyTo{m.ReplyTo, m.Ref}
 	if reason := p.refuses(m); reason != "" {
 		p.env.Emit(reason)
-		p.tell(to, Proposed{Fate: FateRefused})
+		p.reply(to, Proposed{Fate: FateRefused})
 		return
 	}
 	if p.env.Knob(KnobAckBeforeCommitWrite) && isWrite(m.Command) {
-		p.tell(to, Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}})
-		to = asker{}
+		p.reply(to, Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}})
+		to = replyTo{}
 	}
-	p.queue = append(p.queue, waitingCommand{asker: to, command: m.Command, since: p.env.Boot()})
-	if len(p.flights) == maxFlights {
+	p.queue = append(p.queue, queuedCommand{replyTo: to, command: m.Command, since: p.env.Boot()})
+	if len(p.inFlight) == maxInFlight {
 		p.env.Emit(ProbeFlightsFull)
 	}
 	p.fill()
@@ -158,10 +158,10 @@ func (p *Proposer) refuses(m Propose) Probe {
 	return ""
 }
 
-// fill proposes queued commands while fewer than maxFlights entries are in flight.
+// fill proposes queued commands while fewer than maxInFlight entries are in flight.
 func (p *Proposer) fill() {
-	for len(p.queue) > 0 && len(p.flights) < maxFlights {
-		p.fly(p.batch())
+	for len(p.queue) > 0 && len(p.inFlight) < maxInFlight {
+		p.proposeEntry(p.batch())
 	}
 	if len(p.queue) == 0 {
 		p.queue = nil // release the memory of the longest queue
@@ -170,7 +170,7 @@ func (p *Proposer) fill() {
 
 // batch takes as many commands off the queue as fit into one entry, but at least one: senders
 // are responsible for the size of a command.
-func (p *Proposer) batch() []waitingCommand {
+func (p *Proposer) batch() []queuedCommand {
 	n, size := 0, 0
 	for n < min(len(p.queue), maxBatch) {
 		size += proto.Size(p.queue[n].command)
@@ -187,14 +187,14 @@ func (p *Proposer) batch() []waitingCommand {
 	return batch
 }
 
-func (p *Proposer) fly(batch []waitingCommand) {
+func (p *Proposer) proposeEntry(batch []queuedCommand) {
 	p.seq++
 	entry := &orrerypb.Entry{
 		Term:     p.term,
 		Ticket:   &orrerypb.Ticket{Member: p.env.Self(), Incarnation: p.env.Incarnation(), Seq: p.seq},
 		Commands: make([]*orrerypb.Command, len(batch)),
 	}
-	f := flight{seq: p.seq, batch: batch}
+	f := pendingEntry{seq: p.seq, batch: batch}
 	fires, edits := false, false
 	for i, w := range batch {
 		entry.Commands[i] = w.command
@@ -206,7 +206,7 @@ func (p *Proposer) fly(batch []waitingCommand) {
 		p.env.Emit(ProbeEditBesideFire)
 	}
 	f.stopWait = p.env.After(proposeDeadline, proposeOverdue{f.seq})
-	p.flights = append(p.flights, f)
+	p.inFlight = append(p.inFlight, f)
 	if local, ok := p.log.(store.LocalLog); ok {
 		local.ProposeLocal(f.seq, p.term, entry)
 		return
@@ -220,7 +220,7 @@ func (p *Proposer) fly(batch []waitingCommand) {
 
 // applied reports the answers of an applied entry.
 func (p *Proposer) applied(m Applied) {
-	f, ok := p.land(m.Seq)
+	f, ok := p.takeInFlight(m.Seq)
 	if !ok {
 		p.env.Emit(ProbeLandedLate)
 		return
@@ -236,13 +236,13 @@ func (p *Proposer) applied(m Applied) {
 		if m.Jobs != nil {
 			outcome.Job = m.Jobs[i]
 		}
-		p.tell(w.asker, outcome)
+		p.reply(w.replyTo, outcome)
 	}
 	p.fill()
 }
 
 func (p *Proposer) failed(m store.ProposalFailed) {
-	f, ok := p.land(m.Seq)
+	f, ok := p.takeInFlight(m.Seq)
 	if !ok {
 		return
 	}
@@ -251,58 +251,58 @@ func (p *Proposer) failed(m store.ProposalFailed) {
 		p.env.Emit(ProbeOutcomeUnknown)
 		fate = FateUnknown
 	}
-	p.tellAll(f.batch, fate)
+	p.replyAll(f.batch, fate)
 	p.fill()
 }
 
 // overdue abandons an entry, and the commands that have been queued for as long.
 func (p *Proposer) overdue(seq uint64) {
-	f, ok := p.land(seq)
+	f, ok := p.takeInFlight(seq)
 	if !ok {
 		return
 	}
 	p.env.Emit(ProbeEntryOverdue)
-	p.tellAll(f.batch, FateUnknown)
+	p.replyAll(f.batch, FateUnknown)
 	latest := p.env.Boot() - proposeDeadline
 	for len(p.queue) > 0 && p.queue[0].since <= latest {
 		w := p.queue[0]
 		p.queue = p.queue[1:]
-		p.tell(w.asker, Proposed{Fate: FateRefused})
+		p.reply(w.replyTo, Proposed{Fate: FateRefused})
 	}
 	p.fill()
 }
 
-// land removes an entry in flight. There is none if its outcome was already reported.
-func (p *Proposer) land(seq uint64) (flight, bool) {
-	i := slices.IndexFunc(p.flights, func(f flight) bool { return f.seq == seq })
+// takeInFlight removes an entry in flight. There is none if its outcome was already reported.
+func (p *Proposer) takeInFlight(seq uint64) (pendingEntry, bool) {
+	i := slices.IndexFunc(p.inFlight, func(f pendingEntry) bool { return f.seq == seq })
 	if i < 0 {
-		return flight{}, false
+		return pendingEntry{}, false
 	}
-	f := p.flights[i]
+	f := p.inFlight[i]
 	f.stopWait()
-	p.flights = slices.Delete(p.flights, i, i+1)
+	p.inFlight = slices.Delete(p.inFlight, i, i+1)
 	return f, true
 }
 
-func (p *Proposer) tellAll(batch []waitingCommand, fate Fate) {
+func (p *Proposer) replyAll(batch []queuedCommand, fate Fate) {
 	for _, w := range batch {
-		p.tell(w.asker, Proposed{Fate: fate})
+		p.reply(w.replyTo, Proposed{Fate: fate})
 	}
 	if fate == FateRefused && p.env.Knob(KnobProposeInOldTerm) {
-		p.keep(batch)
+		p.saveForNextTerm(batch)
 	}
 }
 
-// keep saves commands for this server's next leadership, for KnobProposeInOldTerm.
-func (p *Proposer) keep(batch []waitingCommand) {
+// saveForNextTerm saves commands for this server's next leadership, for KnobProposeInOldTerm.
+func (p *Proposer) saveForNextTerm(batch []queuedCommand) {
 	for _, w := range batch {
-		w.asker = asker{} // already answered
+		w.replyTo = replyTo{} // already answered
 		p.refused = append(p.refused, w)
 	}
 }
 
-func (p *Proposer) tell(to asker, outcome Proposed) {
-	if to == (asker{}) {
+func (p *Proposer) reply(to replyTo, outcome Proposed) {
+	if to == (replyTo{}) {
 		return // already answered because of a knob
 	}
 	outcome.Ref = to.ref

@@ -104,12 +104,12 @@ func (w *proposerWorld) outcomes(t *rapid.T) {
 		w.flying = append(w.flying, entry)
 	}
 	for _, p := range ofType[Proposed](w.env.taken()) {
-		if fate, told := w.fates[p.Ref]; told {
-			t.Fatalf("command %d was told %d, and before %d", p.Ref, p.Fate, fate)
+		if fate, reported := w.fates[p.Ref]; reported {
+			t.Fatalf("command %d got fate %d after %d", p.Ref, p.Fate, fate)
 		}
 		w.fates[p.Ref] = p.Fate
 		if (p.Fate == FateApplied) != (w.applied[p.Ref]) {
-			t.Fatalf("command %d was told %d; it came out of the log: %v", p.Ref, p.Fate, w.applied[p.Ref])
+			t.Fatalf("command %d got fate %d; it came out of the log: %v", p.Ref, p.Fate, w.applied[p.Ref])
 		}
 		if p.Fate == FateApplied && p.Answer.GetExecution() != p.Ref {
 			t.Fatalf("command %d got the answer of command %d", p.Ref, p.Answer.GetExecution())
@@ -146,11 +146,11 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 				entry := w.flying[i]
 				w.flying = slices.Delete(w.flying, i, i+1)
 				for _, n := range commandsOf(entry.entry) {
-					fate, told := w.fates[n]
-					if told && fate == FateRefused {
+					fate, reported := w.fates[n]
+					if reported && fate == FateRefused {
 						t.Fatalf("command %d was refused and came out of the log", n)
 					}
-					w.applied[n] = !told
+					w.applied[n] = !reported
 				}
 				w.env.give(Applied{Seq: entry.seq, Answers: answersFor(entry.entry)})
 			},
@@ -178,7 +178,7 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 		w.env.give(LeadershipLost{Term: w.term})
 		w.outcomes(t)
 		for n := uint64(1); n <= w.asked; n++ {
-			if _, told := w.fates[n]; !told {
+			if _, reported := w.fates[n]; !reported {
 				t.Fatalf("nobody said what became of command %d", n)
 			}
 		}
@@ -200,14 +200,14 @@ func TestProposerKeepsTheOrderOfCommands(t *testing.T) {
 	if !slices.Equal(want, got) {
 		t.Fatalf("%d commands came out as %v…", len(want), got[:10])
 	}
-	if n := len(log.proposed); n != maxFlights+(3000-maxFlights+maxBatch-1)/maxBatch {
+	if n := len(log.proposed); n != maxInFlight+(3000-maxInFlight+maxBatch-1)/maxBatch {
 		t.Errorf("3000 commands went in %d entries", n)
 	}
 }
 
 func TestProposerBatches(t *testing.T) {
 	fill := func(env *fakeEnv) { // the first commands fill all entries in flight
-		for n := range uint64(maxFlights) {
+		for n := range uint64(maxInFlight) {
 			env.give(propose(1, n))
 		}
 	}
@@ -219,7 +219,7 @@ func TestProposerBatches(t *testing.T) {
 			env.give(propose(1, 100+n))
 		}
 		env.give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
-		if n := len(log.proposed[maxFlights].entry.GetCommands()); n != maxBatch {
+		if n := len(log.proposed[maxInFlight].entry.GetCommands()); n != maxBatch {
 			t.Fatalf("%d commands in an entry", n)
 		}
 	})
@@ -234,10 +234,10 @@ func TestProposerBatches(t *testing.T) {
 		}
 		env.give(big(10, maxBatchBytes/2), big(11, maxBatchBytes/2), big(12, maxBatchBytes+1), big(13, 1))
 		var sizes []int
-		for i := range maxFlights {
+		for i := range maxInFlight {
 			env.give(Applied{Seq: uint64(i + 1), Answers: answersFor(log.proposed[i].entry)})
 		}
-		for _, p := range log.proposed[maxFlights:] {
+		for _, p := range log.proposed[maxInFlight:] {
 			sizes = append(sizes, len(p.entry.GetCommands()))
 		}
 		if !slices.Equal(sizes, []int{1, 1, 1, 1}) {
@@ -269,24 +269,24 @@ func TestProposerRefusesImmediately(t *testing.T) {
 			env, log := newTestProposer()
 			env.give(test.before...)
 			env.give(propose(test.term, 1))
-			told := ofType[Proposed](env.taken())
-			if len(told) != 1 || told[0].Fate != FateRefused || len(log.proposed) != 0 {
-				t.Fatalf("told %v, proposed %v", told, log.proposed)
+			reported := ofType[Proposed](env.taken())
+			if len(reported) != 1 || reported[0].Fate != FateRefused || len(log.proposed) != 0 {
+				t.Fatalf("sent %v, proposed %v", reported, log.proposed)
 			}
 		})
 	}
 	t.Run("beyond the bound of the queue", func(t *testing.T) {
 		env, _ := newTestProposer()
 		env.give(LeadershipGained{Term: 1})
-		for n := range uint64(maxFlights + maxQueue) {
+		for n := range uint64(maxInFlight + maxQueue) {
 			env.give(propose(1, n))
 		}
-		if told := env.taken(); len(told) != 0 {
-			t.Fatalf("%d were told before the bound", len(told))
+		if reported := env.taken(); len(reported) != 0 {
+			t.Fatalf("%d were answered before the bound", len(reported))
 		}
 		env.give(propose(1, 1<<20))
-		if told := ofType[Proposed](env.taken()); len(told) != 1 || told[0].Fate != FateRefused {
-			t.Fatalf("told %v", told)
+		if reported := ofType[Proposed](env.taken()); len(reported) != 1 || reported[0].Fate != FateRefused {
+			t.Fatalf("sent %v", reported)
 		}
 	})
 }
@@ -295,8 +295,8 @@ func TestProposerRefusesImmediately(t *testing.T) {
 func TestProposerRefusesTermZero(t *testing.T) {
 	env, log := newTestProposer()
 	env.give(propose(0, 1))
-	if told := ofType[Proposed](env.taken()); len(told) != 1 || told[0].Fate != FateRefused || len(log.proposed) != 0 {
-		t.Fatalf("told %v", told)
+	if reported := ofType[Proposed](env.taken()); len(reported) != 1 || reported[0].Fate != FateRefused || len(log.proposed) != 0 {
+		t.Fatalf("sent %v", reported)
 	}
 }
 
@@ -305,13 +305,13 @@ func TestProposerReportsFailures(t *testing.T) {
 	for _, unknown := range []bool{false, true} {
 		env, log := newTestProposer()
 		env.give(LeadershipGained{Term: 1})
-		for n := range uint64(maxFlights + 1) {
+		for n := range uint64(maxInFlight + 1) {
 			env.give(propose(1, n))
 		}
 		env.give(store.ProposalFailed{Seq: 2, Unknown: unknown})
 		want := map[bool]Fate{false: FateRefused, true: FateUnknown}[unknown]
-		if told := ofType[Proposed](env.taken()); len(told) != 1 || told[0].Fate != want || told[0].Ref != 1 || len(log.proposed) != maxFlights+1 {
-			t.Fatalf("told %v, %d entries", told, len(log.proposed))
+		if reported := ofType[Proposed](env.taken()); len(reported) != 1 || reported[0].Fate != want || reported[0].Ref != 1 || len(log.proposed) != maxInFlight+1 {
+			t.Fatalf("sent %v, %d entries", reported, len(log.proposed))
 		}
 		env.give(LeadershipLost{Term: 1})
 		if len(env.armed) != 0 {
@@ -323,19 +323,19 @@ func TestProposerReportsFailures(t *testing.T) {
 func TestProposerTimesOut(t *testing.T) {
 	env, _ := newTestProposer()
 	env.give(LeadershipGained{Term: 1})
-	for n := range uint64(maxFlights + 1) {
+	for n := range uint64(maxInFlight + 1) {
 		env.give(propose(1, n))
 	}
 	env.pass(proposeDeadline - 1)
-	if told := env.taken(); len(told) != 0 {
-		t.Fatalf("told %v before the deadline", told)
+	if reported := env.taken(); len(reported) != 0 {
+		t.Fatalf("sent %v before the deadline", reported)
 	}
 	env.pass(1)
 	fates := map[Fate]int{}
 	for _, p := range ofType[Proposed](env.taken()) {
 		fates[p.Fate]++
 	}
-	if fates[FateUnknown] != maxFlights || fates[FateRefused] != 1 {
-		t.Fatalf("what was proposed is unknown, what was not is refused; told %v", fates)
+	if fates[FateUnknown] != maxInFlight || fates[FateRefused] != 1 {
+		t.Fatalf("what was proposed is unknown, what was not is refused; sent %v", fates)
 	}
 }

@@ -60,11 +60,11 @@ func (r *Roster) Receive(msg any) {
 	case RosterWanted:
 		r.env.Send(Address{Actor: m.ReplyTo}, RosterRead{Members: r.list(), Led: r.led})
 	case store.LeaderChanged:
-		r.hear(m.Term, m.Leader, m.Term >= r.term)
+		r.leaderReported(m.Term, m.Leader, m.Term >= r.term)
 	case *orrerypb.LeaderKnown:
-		r.hear(m.GetTerm(), m.GetLeader(), m.GetLeader() != "" && m.GetTerm() >= r.term)
+		r.leaderReported(m.GetTerm(), m.GetLeader(), m.GetLeader() != "" && m.GetTerm() >= r.term)
 	case *orrerypb.AskLeader:
-		r.tell(m)
+		r.answerAskLeader(m)
 	case rosterAsk:
 		r.ask()
 	default:
@@ -76,7 +76,7 @@ func (r *Roster) Receive(msg any) {
 // leader, as it has no log to learn it from.
 func (r *Roster) start() {
 	r.port.SetTags(r.self.Tags)
-	r.tellMember(r.self)
+	r.publish(r.self)
 	if !r.self.Server {
 		r.env.After(askEvery, rosterAsk{})
 	}
@@ -85,7 +85,7 @@ func (r *Roster) start() {
 // changed handles an update of a member. Updates of this member only change its tags.
 func (r *Roster) changed(m Member) {
 	known := r.members[m.Name]
-	r.mark(m, known)
+	r.emitProbes(m, known)
 	if m.Name == r.self.Name {
 		r.retag(m)
 		return
@@ -100,7 +100,7 @@ func (r *Roster) changed(m Member) {
 		return
 	}
 	r.members[m.Name] = m
-	r.tellMember(m)
+	r.publish(m)
 }
 
 // retag adopts tags of this member that its operator changed.
@@ -110,37 +110,37 @@ func (r *Roster) retag(m Member) {
 	}
 	r.self.Tags = m.Tags
 	r.members[r.self.Name] = r.self
-	r.tellMember(r.self)
+	r.publish(r.self)
 }
 
-// mark emits probes for rare updates.
-func (r *Roster) mark(news, known Member) {
-	again := known.Name != "" && news.Incarnation > known.Incarnation
+// emitProbes emits probes for rare updates.
+func (r *Roster) emitProbes(update, known Member) {
+	again := known.Name != "" && update.Incarnation > known.Incarnation
 	switch {
-	case news.Name == r.self.Name:
-		if news.Status != MemberAlive {
+	case update.Name == r.self.Name:
+		if update.Status != MemberAlive {
 			r.env.Emit(ProbeDoubted)
 		}
-	case news.Incarnation < known.Incarnation:
+	case update.Incarnation < known.Incarnation:
 		r.env.Emit(ProbeOldIncarnation)
 	case again && known.Status == MemberLeft:
 		r.env.Emit(ProbeCameBack)
 	case again && known.Status == MemberAlive:
 		r.env.Emit(ProbeRestartUnannounced)
-	case news.Status == MemberLeft:
+	case update.Status == MemberLeft:
 		r.env.Emit(ProbeMemberLeft)
-	case news.Tags == nil && known.Tags != nil:
+	case update.Tags == nil && known.Tags != nil:
 		r.env.Emit(ProbeTagsForgotten)
 	}
 }
 
 // older reports whether an update is older than what is known.
-func (r *Roster) older(news, known Member) bool {
-	if r.env.Knob(KnobBelieveOld) && known.Name != "" && news.Incarnation != known.Incarnation {
-		return news.Incarnation > known.Incarnation
+func (r *Roster) older(update, known Member) bool {
+	if r.env.Knob(KnobBelieveOld) && known.Name != "" && update.Incarnation != known.Incarnation {
+		return update.Incarnation > known.Incarnation
 	}
-	return news.Incarnation < known.Incarnation ||
-		news.Incarnation == known.Incarnation && known.Status == MemberLeft
+	return update.Incarnation < known.Incarnation ||
+		update.Incarnation == known.Incarnation && known.Status == MemberLeft
 }
 
 func sameMember(a, b Member) bool {
@@ -148,7 +148,7 @@ func sameMember(a, b Member) bool {
 		a.Incarnation == b.Incarnation && a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
 }
 
-func (r *Roster) tellMember(m Member) {
+func (r *Roster) publish(m Member) {
 	if r.self.Server {
 		r.env.Send(Address{Actor: DispatcherName}, MemberChanged{m})
 	}
@@ -164,8 +164,8 @@ func (r *Roster) list() []Member {
 	return list
 }
 
-// hear adopts a report of the leader if it is newer than what is known.
-func (r *Roster) hear(term uint64, leader string, newer bool) {
+// leaderReported adopts a report of the leader if it is newer than what is known.
+func (r *Roster) leaderReported(term uint64, leader string, newer bool) {
 	if term < r.term && leader != "" {
 		r.env.Emit(ProbeOldLeader)
 	}
@@ -181,10 +181,10 @@ func (r *Roster) hear(term uint64, leader string, newer bool) {
 	r.env.Send(Address{Actor: ExecutorName}, heard)
 }
 
-// tell answers an AskLeader if this member leads, and otherwise forwards it to the leader it knows.
+// answerAskLeader answers an AskLeader if this member leads, and otherwise forwards it to the leader it knows.
 // Only the leader answers, as nothing would correct a wrong answer to an agent. The term in the
 // message grows at each server, so it cannot loop.
-func (r *Roster) tell(m *orrerypb.AskLeader) {
+func (r *Roster) answerAskLeader(m *orrerypb.AskLeader) {
 	switch {
 	case r.leader == r.self.Name:
 		r.env.Send(Address{Member: m.GetMember(), Actor: RosterName}, &orrerypb.LeaderKnown{Term: r.term, Leader: r.leader})

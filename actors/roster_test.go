@@ -37,24 +37,24 @@ func roster(env *fakeEnv) []Member {
 
 func TestRosterStarts(t *testing.T) {
 	for name, test := range map[string]struct {
-		server bool
-		told   []string
-		timers int
+		server   bool
+		reported []string
+		timers   int
 	}{
 		"a server, who hears of leaders from its log": {true, []string{DispatcherName, GatewayName, ExecutorName}, 0},
-		"an agent, who has to ask":                    {false, []string{GatewayName, ExecutorName}, 1},
+		"an agent, which has to ask":                  {false, []string{GatewayName, ExecutorName}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, gossip := newFakeEnv("m1"), &tagSink{}
 			self := Member{Name: "m1", Incarnation: 1, Server: test.server, Tags: map[string]string{"a": "b"}}
 			env.actor = NewRoster(env, gossip, RosterBoot{Member: self})
 			env.give(Start{})
-			var told []string
+			var reported []string
 			for _, s := range env.taken() {
-				told = append(told, s.To.Actor)
+				reported = append(reported, s.To.Actor)
 			}
-			if !slices.Equal(told, test.told) || len(env.armed) != test.timers || gossip.tags["a"] != "b" {
-				t.Fatalf("told %v, %d timers, tags %v", told, len(env.armed), gossip.tags)
+			if !slices.Equal(reported, test.reported) || len(env.armed) != test.timers || gossip.tags["a"] != "b" {
+				t.Fatalf("sent %v, %d timers, tags %v", reported, len(env.armed), gossip.tags)
 			}
 		})
 	}
@@ -66,12 +66,12 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 	}
 	with := func(m Member, s MemberStatus) Member { m.Status = s; return m }
 	for name, test := range map[string]struct {
-		news []Member
-		want Member
-		told int
+		news     []Member
+		want     Member
+		reported int
 	}{
 		"a member is new":                            {[]Member{alive(5)}, alive(5), 1},
-		"the same news twice are told once":          {[]Member{alive(5), alive(5)}, alive(5), 1},
+		"a repeated update is published once":        {[]Member{alive(5), alive(5)}, alive(5), 1},
 		"it has no tags, which were not known first": {[]Member{{Name: "m2", Incarnation: 5}, {Name: "m2", Incarnation: 5, Tags: map[string]string{}}}, Member{Name: "m2", Incarnation: 5, Tags: map[string]string{}}, 2},
 		"an older incarnation changes nothing":       {[]Member{alive(5), with(alive(4), MemberFailed)}, alive(5), 1},
 		"a newer one replaces, its failure untold":   {[]Member{alive(5), alive(6)}, alive(6), 2},
@@ -89,8 +89,8 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 			for _, m := range test.news {
 				env.give(MemberChanged{m})
 			}
-			if told := len(sentTo(env.taken(), "", GatewayName)); told != test.told {
-				t.Errorf("told %d times, want %d", told, test.told)
+			if reported := len(sentTo(env.taken(), "", GatewayName)); reported != test.reported {
+				t.Errorf("sent %d times, want %d", reported, test.reported)
 			}
 			got := roster(env)[1]
 			if !sameMember(got, test.want) {
@@ -109,8 +109,8 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 		env := newTestRoster(true)
 		env.taken()
 		env.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Status: MemberFailed, Tags: map[string]string{"role": "db"}}})
-		if told := sentTo(env.taken(), "", DispatcherName); len(told) != 1 {
-			t.Errorf("the Dispatcher was told %v", told)
+		if reported := sentTo(env.taken(), "", DispatcherName); len(reported) != 1 {
+			t.Errorf("the Dispatcher received %v", reported)
 		}
 		if m := roster(env)[0]; m.Status != MemberAlive || m.Tags["role"] != "db" {
 			t.Errorf("knows %+v", m)
@@ -119,8 +119,8 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 		for _, tags := range []map[string]string{nil, {"role": "db"}} { // lost, then reported again
 			env.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: tags}})
 		}
-		if told := env.taken(); len(told) != 0 {
-			t.Errorf("then it told %v", told)
+		if reported := env.taken(); len(reported) != 0 {
+			t.Errorf("then it sent %v", reported)
 		}
 	})
 }
@@ -167,7 +167,7 @@ func TestRosterKnowsTheLeader(t *testing.T) {
 	}{
 		"from its log":                            {[]any{log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
 		"from another member":                     {[]any{known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"doubled, it is told once":                {[]any{known(3, "m2"), known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"a duplicate is published once":           {[]any{known(3, "m2"), known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
 		"an older term changes nothing":           {[]any{known(3, "m2"), known(2, "m3"), log(1, "m1")}, []LeaderHeard{{3, "m2"}}},
 		"a newer term replaces":                   {[]any{known(3, "m2"), known(4, "m3")}, []LeaderHeard{{3, "m2"}, {4, "m3"}}},
 		"its log knows that there is nobody":      {[]any{log(3, "m2"), log(3, "")}, []LeaderHeard{{3, "m2"}, {3, ""}}},

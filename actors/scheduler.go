@@ -29,20 +29,20 @@ const (
 	// hour.
 	maxWait = time.Hour
 
-	// retellAfter is when the action for a timer is repeated if the timer is still in the
+	// repeatTimerAfter is when the action for a timer is repeated if the timer is still in the
 	// state: the first one has certainly been decided or lost.
-	retellAfter = proposeDeadline
+	repeatTimerAfter = proposeDeadline
 
 	// unreadableFor is how long a job with an unreadable schedule is skipped, in practice until
 	// another leader or an edit. Then it is reported again.
 	unreadableFor = time.Hour
 
-	// deafFor is how long a job is skipped if Apply ignored its decision. It is short, as the
+	// ignoredFor is how long a job is skipped if Apply ignored its decision. It is short, as the
 	// reason may just have been a pause.
-	deafFor = time.Second
+	ignoredFor = time.Second
 
-	// early is how early KnobFireEarly fires.
-	early = time.Minute
+	// knobEarlyBy is how early KnobFireEarly fires.
+	knobEarlyBy = time.Minute
 
 	// lateWake is the delay of a timer that is reported: more than that of a busy leader.
 	lateWake = time.Second
@@ -98,15 +98,15 @@ type Scheduler struct {
 	pausing bool          // the wait is for the next FireDue; nothing ends it early
 	more    bool          // more was due than fit into the last FireDue
 
-	ahead    time.Duration // how far a due time may be decided ahead without being undecided again
-	zoneSet  uint64        // the zone setting for which the next two fields hold
-	followed orrery.UID    // next due times of jobs up to this one match the zone data
-	looked   orrery.UID    // likewise, once the pending MoveDue is applied; 0: all do
+	ahead     time.Duration // how far a due time may be decided ahead without being undecided again
+	zoneSet   uint64        // the zone setting for which the next two fields hold
+	followed  orrery.UID    // next due times of jobs up to this one match the zone data
+	following orrery.UID    // likewise, once the pending MoveDue is applied; 0: all do
 
-	told  map[timerKey]time.Duration // by Boot; timers that were handled but were still in the state
-	fired map[orrery.UID]jobHead     // the decisions in the last FireDue
-	aside map[orrery.UID]jobAside    // jobs that are skipped for a while
-	led   bool                       // it has led before; only for KnobChronos511
+	handled  map[timerKey]time.Duration // by Boot; timers that were handled but were still in the state
+	fired    map[orrery.UID]jobHead     // the decisions in the last FireDue
+	deferred map[orrery.UID]deferredJob // jobs that are skipped for a while
+	led      bool                       // it has led before; only for KnobChronos511
 }
 
 type schedulerStep uint8
@@ -132,8 +132,8 @@ type jobHead struct {
 	due     time.Time
 }
 
-// jobAside is a job that is skipped for now.
-type jobAside struct {
+// deferredJob is a job that is skipped for now.
+type deferredJob struct {
 	jobHead
 	until time.Duration // by Boot
 }
@@ -153,7 +153,7 @@ func (s *Scheduler) Receive(msg any) {
 	case LeadershipGained:
 		s.lead(m)
 	case LeadershipLost:
-		s.rest()
+		s.reset()
 	case ClockSet:
 		s.clock.Clock = m.Clock
 		s.wake()
@@ -195,9 +195,9 @@ func (s *Scheduler) stale(msg any) bool {
 }
 
 func (s *Scheduler) lead(m LeadershipGained) {
-	s.rest()
+	s.reset()
 	s.term, s.clock = m.Term, newLeaderClock(s.env, m)
-	s.aside = make(map[orrery.UID]jobAside)
+	s.deferred = make(map[orrery.UID]deferredJob)
 	if s.led && s.env.Knob(KnobChronos511) {
 		return
 	}
@@ -205,9 +205,9 @@ func (s *Scheduler) lead(m LeadershipGained) {
 	s.read()
 }
 
-func (s *Scheduler) rest() {
+func (s *Scheduler) reset() {
 	s.enter(schedulerIdle)
-	s.term, s.told, s.fired, s.aside, s.followed = 0, nil, nil, nil, 0
+	s.term, s.handled, s.fired, s.deferred, s.followed = 0, nil, nil, nil, 0
 }
 
 // enter begins a step.
@@ -233,7 +233,7 @@ func (s *Scheduler) read() {
 		ReplyTo: SchedulerName, Ref: s.turn,
 		Now: s.now(), Timers: s.clock.leaderTime(),
 		// Timers and jobs that were already handled must not hide later ones.
-		Limit: maxDue + max(len(s.told), len(s.aside)),
+		Limit: maxDue + max(len(s.handled), len(s.deferred)),
 	})
 }
 
@@ -250,7 +250,7 @@ func (s *Scheduler) readAfter(at time.Duration) {
 // now returns the time by which due times are judged.
 func (s *Scheduler) now() time.Time {
 	if s.env.Knob(KnobFireEarly) {
-		return s.clock.now().Add(early)
+		return s.clock.now().Add(knobEarlyBy)
 	}
 	return s.clock.now()
 }
@@ -258,8 +258,8 @@ func (s *Scheduler) now() time.Time {
 // decide handles what was read: timers individually, due times in one FireDue.
 func (s *Scheduler) decide(m DueRead) {
 	firing := !m.Paused
-	s.mark(m)
-	s.tellTimers(m.Timers)
+	s.emitProbes(m)
+	s.handleTimers(m.Timers)
 	if m.OtherZones {
 		if m.ZoneSet != s.zoneSet {
 			s.zoneSet, s.followed = m.ZoneSet, 0
@@ -279,9 +279,9 @@ func (s *Scheduler) decide(m DueRead) {
 	s.wait(s.untilNext(m, firing))
 }
 
-// mark emits probes for rare situations.
-func (s *Scheduler) mark(m DueRead) {
-	takingOver := s.told == nil // nothing was read before
+// emitProbes emits probes for rare situations.
+func (s *Scheduler) emitProbes(m DueRead) {
+	takingOver := s.handled == nil // nothing was read before
 	switch {
 	case len(m.Jobs) == 0:
 	case m.Paused:
@@ -301,7 +301,7 @@ func (s *Scheduler) decided(fate Fate) {
 	}
 	switch {
 	case fate == FateApplied && s.step == schedulerFollowing:
-		s.followed = s.looked
+		s.followed = s.following
 		s.read()
 	case fate == FateApplied:
 		s.readAfter(s.firedAt + fireEvery)
@@ -325,40 +325,40 @@ func (s *Scheduler) untilNext(m DueRead, firing bool) time.Duration {
 		wait = min(wait, m.NextDue.Sub(s.now()))
 	}
 	if firing {
-		for _, a := range s.aside {
+		for _, a := range s.deferred {
 			wait = min(wait, a.until-s.env.Boot())
 		}
 	}
 	if !m.NextTimer.IsZero() {
 		wait = min(wait, m.NextTimer.Sub(s.clock.now()))
 	}
-	if len(s.told) > 0 {
-		wait = min(wait, retellAfter)
+	if len(s.handled) > 0 {
+		wait = min(wait, repeatTimerAfter)
 	}
 	return wait
 }
 
-// tellTimers handles expired timers, except recently handled ones. A timer stays in the state
+// handleTimers handles expired timers, except recently handled ones. A timer stays in the state
 // until its action is decided.
-func (s *Scheduler) tellTimers(timers []store.Timer) {
+func (s *Scheduler) handleTimers(timers []store.Timer) {
 	now := s.env.Boot()
-	told := make(map[timerKey]time.Duration, len(timers))
+	reported := make(map[timerKey]time.Duration, len(timers))
 	for _, t := range timers {
 		key := timerKey{t.Kind, t.Execution, t.Slot, t.N}
-		at, known := s.told[key]
-		if !known || now-at >= retellAfter {
+		at, known := s.handled[key]
+		if !known || now-at >= repeatTimerAfter {
 			if known {
 				s.env.Emit(ProbeTimerToldAgain)
 			}
-			s.tellTimer(t)
+			s.handleTimer(t)
 			at = now
 		}
-		told[key] = at
+		reported[key] = at
 	}
-	s.told = told
+	s.handled = reported
 }
 
-func (s *Scheduler) tellTimer(t store.Timer) {
+func (s *Scheduler) handleTimer(t store.Timer) {
 	switch t.Kind {
 	case store.TimerBackoff:
 		s.env.Send(Address{Actor: DispatcherName}, BackoffElapsed{
@@ -392,52 +392,52 @@ func (s *Scheduler) propose(command *orrerypb.Command) {
 func (s *Scheduler) due(m DueRead) []DueItem {
 	var items []DueItem
 	fires, now := 0, s.now()
-	aside, fired := make(map[orrery.UID]jobAside), s.fired
+	deferred, fired := make(map[orrery.UID]deferredJob), s.fired
 	takingOver := fired == nil // nothing was decided in this leadership
 	s.fired = make(map[orrery.UID]jobHead)
 	for _, job := range m.Jobs {
 		uid, head := orrery.UID(job.Record.GetUid()), jobHead{job.Record.GetVersion(), job.Head}
-		if a, ok := s.leftAlone(uid, head, fired[uid]); ok {
-			aside[uid] = a
+		if a, ok := s.shouldDefer(uid, head, fired[uid]); ok {
+			deferred[uid] = a
 			continue
 		}
 		if takingOver && s.env.Knob(KnobDkron998) {
-			aside[uid] = jobAside{head, s.env.Boot() + unreadableFor}
+			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
 		item, err := s.dueItem(job, m.Config, now, takingOver)
 		if err != nil {
 			s.env.Emit(ScheduleUnreadable{Job: job.Record.GetJob().GetName(), UID: uid, Version: head.version, Err: err})
-			aside[uid] = jobAside{head, s.env.Boot() + unreadableFor}
+			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
 		fires += max(1, len(item.Item.Decision.Fires))
 		if fires > maxDue {
 			s.env.Emit(ProbePageOfDuesFull)
-			maps.Copy(s.aside, aside)
+			maps.Copy(s.deferred, deferred)
 			s.more = true
 			return items
 		}
 		items = append(items, item)
 		s.fired[uid] = head
 	}
-	s.aside = aside // forget those that are no longer in the state
+	s.deferred = deferred // forget those that are no longer in the state
 	s.more = len(items) == maxDue
 	return items
 }
 
-// leftAlone reports whether to skip a job for now, because its schedule cannot be read, or
+// shouldDefer reports whether to skip a job for now, because its schedule cannot be read, or
 // because its head did not move after the last FireDue.
-func (s *Scheduler) leftAlone(uid orrery.UID, head, fired jobHead) (jobAside, bool) {
-	if a := s.aside[uid]; a.jobHead == head && s.env.Boot() < a.until {
+func (s *Scheduler) shouldDefer(uid orrery.UID, head, fired jobHead) (deferredJob, bool) {
+	if a := s.deferred[uid]; a.jobHead == head && s.env.Boot() < a.until {
 		return a, true
 	}
 	if fired != head {
-		return jobAside{}, false
+		return deferredJob{}, false
 	}
 	s.env.Emit(ProbeDecisionIgnored)
 	s.env.Emit(DecisionIgnored{UID: uid, Version: head.version, Head: head.due})
-	return jobAside{head, s.env.Boot() + deafFor}, true
+	return deferredJob{head, s.env.Boot() + ignoredFor}, true
 }
 
 func (s *Scheduler) dueItem(due store.DueJob, config orrery.ClusterConfig, now time.Time, takingOver bool) (DueItem, error) {
@@ -450,13 +450,13 @@ func (s *Scheduler) dueItem(due store.DueJob, config orrery.ClusterConfig, now t
 		head = schedule.Prev(head.Add(-1))
 	}
 	decision := orrery.Decide(schedule, job.MisfirePolicy(config), head, now)
-	s.markDecision(schedule, decision)
+	s.emitDecisionProbes(schedule, decision)
 	if s.env.Knob(KnobForgetDue) {
 		decision.Fires = nil
 	}
 	return DueItem{
 		Item: &orrerypb.FireItem{
-			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionRecord(decision),
+			Uid: record.GetUid(), Version: record.GetVersion(), Decision: decisionOrNil(decision),
 		},
 		Placement: job.Placement(config),
 		Priority:  job.Priority,
@@ -465,8 +465,8 @@ func (s *Scheduler) dueItem(due store.DueJob, config orrery.ClusterConfig, now t
 	}, nil
 }
 
-// markDecision emits probes for rare decisions.
-func (s *Scheduler) markDecision(schedule *orrery.Schedule, d orrery.Decision) {
+// emitDecisionProbes emits probes for rare decisions.
+func (s *Scheduler) emitDecisionProbes(schedule *orrery.Schedule, d orrery.Decision) {
 	if !d.Skipped.To.IsZero() {
 		s.env.Emit(ProbeMisfire)
 	}
@@ -516,7 +516,7 @@ func (s *Scheduler) follow(m NextDuesRead) {
 			})
 		}
 	}
-	s.looked = m.Last
+	s.following = m.Last
 	if len(moved) == 0 && m.Last != 0 {
 		s.readNext(m.Last)
 		return
@@ -549,8 +549,8 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) (next int64, ok b
 	return wire.Nanos(at), !at.Equal(job.Head)
 }
 
-// decisionRecord encodes a decision for the log, or returns nil if it decides nothing.
-func decisionRecord(d orrery.Decision) *orrerypb.Decision {
+// decisionOrNil encodes a decision for the log, or returns nil if it decides nothing.
+func decisionOrNil(d orrery.Decision) *orrerypb.Decision {
 	if d.Due.IsZero() {
 		return nil
 	}

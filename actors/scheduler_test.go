@@ -225,8 +225,8 @@ func TestSchedulerRepeatsATimerThatRemains(t *testing.T) {
 	timers := []store.Timer{{Kind: store.TimerBackoff, Execution: 7, N: 1}}
 	read := asked[ReadDue](t, env)
 	env.give(DueRead{Ref: read.Ref, Timers: timers})
-	if told := ofType[BackoffElapsed](env.taken()); len(told) != 1 {
-		t.Fatalf("told %v", told)
+	if reported := ofType[BackoffElapsed](env.taken()); len(reported) != 1 {
+		t.Fatalf("sent %v", reported)
 	}
 	env.give(Happened{})
 	read = asked[ReadDue](t, env)
@@ -235,19 +235,19 @@ func TestSchedulerRepeatsATimerThatRemains(t *testing.T) {
 	}
 	env.give(DueRead{Ref: read.Ref, Timers: timers})
 	if sent := env.taken(); len(sent) != 0 {
-		t.Fatalf("told again: %v", sent)
+		t.Fatalf("sent again: %v", sent)
 	}
-	env.pass(retellAfter)
+	env.pass(repeatTimerAfter)
 	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Timers: timers})
-	if told := ofType[BackoffElapsed](env.taken()); len(told) != 1 {
-		t.Fatalf("after a while told %v", told)
+	if reported := ofType[BackoffElapsed](env.taken()); len(reported) != 1 {
+		t.Fatalf("after a while sent %v", reported)
 	}
 	env.give(gained(env, 2, time.Time{}))
 	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Timers: timers})
-	if told := ofType[BackoffElapsed](env.taken()); len(told) != 1 || told[0].Term != 2 {
-		t.Fatalf("a new leader told %v", told)
+	if reported := ofType[BackoffElapsed](env.taken()); len(reported) != 1 || reported[0].Term != 2 {
+		t.Fatalf("a new leader sent %v", reported)
 	}
-	env.pass(retellAfter)
+	env.pass(repeatTimerAfter)
 	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref})
 	if env.nextTimer().at-env.boot != maxWait {
 		t.Fatal("it waits for a timer that is gone")
@@ -322,10 +322,10 @@ func TestNoJobHoldsUpTheOthers(t *testing.T) {
 		if read.Limit != maxDue+1 || len(env.takenEvents()) != 0 || env.nextTimer().at-env.boot != unreadableFor-fireEvery {
 			t.Fatalf("asked for %d, waits %v", read.Limit, env.nextTimer().at-env.boot)
 		}
-		mended := dueJob(1, "@every 10s", fakeEpoch)
-		mended.Record.Version = 2
+		fixed := dueJob(1, "@every 10s", fakeEpoch)
+		fixed.Record.Version = 2
 		env.give(Happened{})
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{mended}})
+		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{fixed}})
 		if got := items(fires(env)); len(got) != 1 || got[0] != 1 {
 			t.Fatalf("after an edit fired %v", got)
 		}
@@ -361,7 +361,7 @@ func TestNoJobHoldsUpTheOthers(t *testing.T) {
 		if len(env.taken()) != 0 {
 			t.Fatal("it was tried again at once")
 		}
-		env.pass(deafFor)
+		env.pass(ignoredFor)
 		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
 		if len(fires(env)) != 1 {
 			t.Fatal("it was not tried again")
@@ -437,7 +437,7 @@ func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
 
 func TestDecisionRecordIsWhole(t *testing.T) {
 	at := func(s int) time.Time { return fakeEpoch.Add(time.Duration(s) * time.Second) }
-	got := decisionRecord(orrery.Decision{
+	got := decisionOrNil(orrery.Decision{
 		Due: at(0), Skipped: orrery.Span{From: at(0), To: at(1), Reason: orrery.ReasonMisfire},
 		Fires: []orrery.FireTime{{Due: at(2), CatchUp: true}, {Due: at(3)}}, Next: at(4),
 	})
@@ -446,7 +446,7 @@ func TestDecisionRecordIsWhole(t *testing.T) {
 		got.GetFires()[0].GetDueNs() != ns(2) || !got.GetFires()[0].GetCatchUp() || got.GetFires()[1].GetCatchUp() || got.GetNextNs() != ns(4) {
 		t.Fatal(got)
 	}
-	if decisionRecord(orrery.Decision{Next: at(4)}) != nil {
+	if decisionOrNil(orrery.Decision{Next: at(4)}) != nil {
 		t.Fatal("a decision about nothing")
 	}
 }
@@ -470,7 +470,7 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 	env.give(NextDuesRead{Ref: page.Ref, Jobs: []store.NextDue{job(1, nine)}, Last: 1})
 	page = asked[ReadNextDues](t, env) // nothing to move on the first
 	if page.After != 1 {
-		t.Fatalf("it goes on after %d", page.After)
+		t.Fatalf("it continues after %d", page.After)
 	}
 	last := NextDuesRead{Jobs: []store.NextDue{job(2, nine), job(3, nine.Add(time.Hour))}}
 	last.Ref = page.Ref

@@ -58,7 +58,7 @@ func TestSecretsWaitForEveryServerToKnowThem(t *testing.T) {
 	if sent := env.taken(); len(sent) > 0 {
 		t.Fatalf("it did not wait: %v", sent)
 	}
-	env.pass(refusedAfter)
+	env.pass(retryRefusedAfter)
 	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 	if p := asked[Propose](t, env); p.Command.GetPutSecret().GetName() != "a" {
 		t.Errorf("proposed %v", p.Command)
@@ -103,14 +103,14 @@ func TestAnAttemptGetsCurrentSecrets(t *testing.T) {
 	set("root", "x", true)
 	k.trigger()
 	if got := k.theRun("m1").GetSecrets(); len(got) != 2 || string(got["db"]) != "old" || len(got["root"]) != 0 {
-		t.Errorf("it was told %q", got)
+		t.Errorf("it received %q", got)
 	}
 	set("db", "new", false)
 	set("later", "y", false)
 	k.forget()
 	k.passing(time.Second, "m1")
 	if got := k.theRun("m1").GetSecrets(); len(got) != 3 || string(got["db"]) != "new" || string(got["later"]) != "y" {
-		t.Errorf("told again, it was told %q", got)
+		t.Errorf("on repetition it received %q", got)
 	}
 }
 

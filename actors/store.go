@@ -47,14 +47,14 @@ type Store struct {
 	log   store.Log
 	state *store.State
 
-	term  uint64   // of the current leadership; 0: none
-	led   []string // actors that were notified of the leadership
-	clock Clock
+	term   uint64   // of the current leadership; 0: none
+	active []string // actors that were notified of the leadership
+	clock  Clock
 
 	snapshot      *store.Snapshot // being read by the log; nil: none
 	snapshotID    uint64
 	snapshotIndex uint64
-	snapshotPiece int // bytes read between two messages
+	chunkSize     int // bytes read between two messages
 }
 
 // NewStore returns the Store of a server with its state: empty, or as restored before the log
@@ -82,11 +82,11 @@ func (s *Store) Receive(msg any) {
 		s.clock = m.Clock
 	case SetClock:
 		s.clock = m.Clock
-		s.tellClock()
+		s.publishClock()
 	case store.SnapshotWanted:
 		s.openSnapshot(m.ID)
 	case store.NextChunk:
-		s.giveChunk()
+		s.sendChunk()
 	case store.Restore:
 		s.restore(m)
 	default:
@@ -114,31 +114,31 @@ func (s *Store) apply(m store.Committed) {
 		panic(fmt.Sprintf("actors: store was given entry %d after %d", m.Index, s.state.Index()))
 	}
 	entry := s.decode(m)
-	s.mark(m, entry)
+	s.emitProbes(m, entry)
 	answers, events := s.state.Apply(m.Index, m.Term, entry)
 	s.log.Applied(m.Index)
 	for _, e := range events {
 		s.env.Emit(e)
 		if e.GetKind() == store.EventClockSet {
-			s.clock = s.clock.set(time.Duration(e.GetForNs()))
-			s.tellClock()
+			s.clock = s.clock.stepped(time.Duration(e.GetForNs()))
+			s.publishClock()
 		}
 	}
 	s.env.Emit(StateHash{Index: m.Index, Hash: s.state.Hash()})
 	if t := entry.GetTicket(); s.isOwn(t) {
 		s.env.Send(Address{Actor: ProposerName}, Applied{
-			Index: m.Index, Seq: t.GetSeq(), Answers: answers, Jobs: s.shown(entry.GetCommands(), answers),
+			Index: m.Index, Seq: t.GetSeq(), Answers: answers, Jobs: s.jobViews(entry.GetCommands(), answers),
 		})
 	}
 	if s.term != 0 {
-		s.tell(m.Index, events)
+		s.publish(m.Index, events)
 	}
 }
 
-// shown returns the jobs that clients wrote or ran, so that they need not ask for the result.
-func (s *Store) shown(commands []*orrerypb.Command, answers []*orrerypb.Answer) (jobs []*orrerypb.JobView) {
+// jobViews returns the jobs that clients wrote or ran, so that they need not ask for the result.
+func (s *Store) jobViews(commands []*orrerypb.Command, answers []*orrerypb.Answer) (jobs []*orrerypb.JobView) {
 	for i, c := range commands {
-		if uid := answers[i].GetUid(); uid != 0 && showsJob(c) {
+		if uid := answers[i].GetUid(); uid != 0 && returnsJob(c) {
 			if jobs == nil {
 				jobs = make([]*orrerypb.JobView, len(commands))
 			}
@@ -148,7 +148,7 @@ func (s *Store) shown(commands []*orrerypb.Command, answers []*orrerypb.Answer) 
 	return jobs
 }
 
-func showsJob(c *orrerypb.Command) bool {
+func returnsJob(c *orrerypb.Command) bool {
 	return c.GetPutJob() != nil || c.GetSetEnabled() != nil || c.GetClearHistory() != nil || c.GetTrigger().GetManual() != nil
 }
 
@@ -157,8 +157,8 @@ func (s *Store) isOwn(t *orrerypb.Ticket) bool {
 	return t.GetMember() == s.env.Self() && t.GetIncarnation() == s.env.Incarnation()
 }
 
-// mark emits probes for rare entries.
-func (s *Store) mark(m store.Committed, entry *orrerypb.Entry) {
+// emitProbes emits probes for rare entries.
+func (s *Store) emitProbes(m store.Committed, entry *orrerypb.Entry) {
 	if s.snapshot != nil {
 		s.env.Emit(ProbeSnapshotSpannedEntries)
 	}
@@ -186,9 +186,9 @@ func (s *Store) decode(m store.Committed) *orrerypb.Entry {
 	return entry
 }
 
-// tell sends events to the leader's actors that need them.
-func (s *Store) tell(index uint64, events []*orrerypb.Event) {
-	for _, name := range s.led {
+// publish sends events to the leader's actors that need them.
+func (s *Store) publish(index uint64, events []*orrerypb.Event) {
+	for _, name := range s.active {
 		var concerned []*orrerypb.Event
 		for _, e := range events {
 			if slices.Contains(interests[e.GetKind()], name) {
@@ -209,15 +209,15 @@ func (s *Store) lead(term uint64) {
 	boot := s.env.Boot()
 	s.term, s.clock = term, Clock{Wall: s.clock.At(boot), Boot: boot}
 	if s.clock.Known() {
-		s.tellGained(leaderActors)
+		s.activate(leaderActors)
 	} else {
 		s.env.Emit(ProbeTimeUnknown)
-		s.tellGained(leaderActors[:timeless])
+		s.activate(leaderActors[:numUntimed])
 	}
 }
 
-// tellGained activates actors of the leader, in addition to those that are active.
-func (s *Store) tellGained(names []string) {
+// activate activates actors of the leader, in addition to those that are active.
+func (s *Store) activate(names []string) {
 	meta := s.state.Meta()
 	gained := LeadershipGained{
 		Term:     s.term,
@@ -232,18 +232,18 @@ func (s *Store) tellGained(names []string) {
 	for _, name := range names {
 		s.env.Send(Address{Actor: name}, gained)
 	}
-	s.led = leaderActors[:len(s.led)+len(names)]
+	s.active = leaderActors[:len(s.active)+len(names)]
 }
 
-// tellClock sends the clock to the leader's actors, and activates those that waited for it.
-func (s *Store) tellClock() {
-	for _, name := range s.led {
+// publishClock sends the clock to the leader's actors, and activates those that waited for it.
+func (s *Store) publishClock() {
+	for _, name := range s.active {
 		if name != ProposerName {
 			s.env.Send(Address{Actor: name}, ClockSet{s.clock, s.state.Meta().GetClockSet()})
 		}
 	}
-	if len(s.led) == timeless && s.clock.Known() {
-		s.tellGained(leaderActors[timeless:])
+	if len(s.active) == numUntimed && s.clock.Known() {
+		s.activate(leaderActors[numUntimed:])
 	}
 }
 
@@ -253,23 +253,23 @@ func (s *Store) clockReset() {
 	if s.term == 0 {
 		s.clock = Clock{}
 	}
-	s.tellClock()
+	s.publishClock()
 }
 
 func (s *Store) stepDown() {
-	for _, name := range s.led {
+	for _, name := range s.active {
 		s.env.Send(Address{Actor: name}, LeadershipLost{s.term})
 	}
-	s.term, s.led = 0, nil
+	s.term, s.active = 0, nil
 }
 
 // leaderActors are notified of leadership in this order: the Proposer must know the term before
-// anyone proposes under it. The first timeless of them do not need the cluster's time.
+// anyone proposes under it. The first numUntimed of them do not need the cluster's time.
 var leaderActors = []string{
 	ProposerName, DispatcherName, GatewayName, SchedulerName, ChainName, JanitorName, NotifierName,
 }
 
-const timeless = 2
+const numUntimed = 2
 
 // interests lists the leader's actors that need each kind of event. Kinds that are not listed
 // result from their own actions.
@@ -298,15 +298,15 @@ var interests = map[string][]string{
 func (s *Store) openSnapshot(id uint64) {
 	s.dropSnapshot()
 	s.snapshot, s.snapshotID, s.snapshotIndex = s.state.Snapshot(), id, s.state.Index()
-	s.snapshotPiece = snapshotChunk
+	s.chunkSize = snapshotChunk
 	if s.env.Chance("store-small-chunks") {
-		s.snapshotPiece = smallChunk
+		s.chunkSize = smallChunk
 	}
-	s.giveChunk()
+	s.sendChunk()
 }
 
-func (s *Store) giveChunk() {
-	chunk, last := s.snapshot.Next(s.snapshotPiece)
+func (s *Store) sendChunk() {
+	chunk, last := s.snapshot.Next(s.chunkSize)
 	s.log.SnapshotChunk(s.snapshotID, s.snapshotIndex, chunk, last)
 	if last {
 		s.closeSnapshot()
@@ -370,8 +370,8 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 	case ReadNotifications:
 		return m.ReplyTo, NotificationsRead{Ref: m.Ref, Notifications: s.state.Notifications(m.After, m.Limit)}
 	case ReadStarts:
-		news, jobs, noted := s.state.NewStarts(m.Starts)
-		return m.ReplyTo, StartsRead{Ref: m.Ref, News: news, Jobs: jobs, Noted: noted, Paused: s.state.Paused()}
+		update, jobs, noted := s.state.NewStarts(m.Starts)
+		return m.ReplyTo, StartsRead{Ref: m.Ref, News: update, Jobs: jobs, Noted: noted, Paused: s.state.Paused()}
 	case ReadRetention:
 		return m.ReplyTo, RetentionRead{Ref: m.Ref, Forget: s.state.Retention(m.Now)}
 	case ReadSecrets:

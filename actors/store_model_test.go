@@ -117,38 +117,38 @@ func (w *storeWorld) deliver() {
 	w.env.give(m.entry)
 	w.at = m.entry.Index
 	if w.giving != 0 {
-		w.breach("the log was not told that entry %d was applied", w.at)
+		w.breach("Applied was not called for entry %d", w.at)
 	}
 	emitted := w.env.takenEvents()
 	if n := len(emitted); n != len(m.events)+1 || emitted[n-1] != (StateHash{Index: w.at, Hash: m.hash}) {
 		w.breach("entry %d emitted %v, want %d events and the hash %x", w.at, emitted, len(m.events), m.hash)
 	}
 	sent := w.env.taken()
-	told := w.checkApplied(m, sent) + w.checkHappened(m, sent)
-	if told != len(sent) {
+	reported := w.checkApplied(m, sent) + w.checkHappened(m, sent)
+	if reported != len(sent) {
 		w.breach("entry %d was followed by %v", w.at, sent)
 	}
 }
 
-// checkApplied: the own Proposer hears once of its own entries, and of no others.
+// checkApplied: the local Proposer receives each of its entries once, and no others.
 func (w *storeWorld) checkApplied(m moment, sent []sentMessage) int {
 	applied := ofType[Applied](sent)
 	own := m.ticket.GetMember() == w.env.self && m.ticket.GetIncarnation() == w.env.incarnation
 	switch {
 	case len(applied) != len(sentTo(sent, "", ProposerName)):
-		w.breach("entry %d: somebody else than the proposer was told %v", w.at, applied)
+		w.breach("entry %d: an actor other than the proposer received %v", w.at, applied)
 	case !own && len(applied) > 0:
-		w.breach("the proposer was told of entry %d, of ticket %v", w.at, m.ticket)
+		w.breach("the proposer received entry %d, of ticket %v", w.at, m.ticket)
 	case own && (len(applied) != 1 || applied[0].Index != w.at || applied[0].Seq != m.ticket.GetSeq() ||
 		!slices.EqualFunc(applied[0].Answers, m.answers, equalMessages)):
-		w.breach("the proposer was told %v of entry %d, of ticket %v with answers %v", applied, w.at, m.ticket, m.answers)
+		w.breach("the proposer received %v of entry %d, of ticket %v with answers %v", applied, w.at, m.ticket, m.answers)
 	}
 	return len(applied)
 }
 
 // checkHappened: while this server leads, each leader's actor hears once of the events
 // that concern it, in order; otherwise nobody hears anything.
-func (w *storeWorld) checkHappened(m moment, sent []sentMessage) (told int) {
+func (w *storeWorld) checkHappened(m moment, sent []sentMessage) (reported int) {
 	for _, name := range leaderActors {
 		var want, got []*orrerypb.Event
 		for _, e := range m.events {
@@ -158,18 +158,18 @@ func (w *storeWorld) checkHappened(m moment, sent []sentMessage) (told int) {
 		}
 		for _, msg := range sentTo(sent, "", name) {
 			if h, ok := msg.(Happened); ok {
-				told++
+				reported++
 				got = append(got, h.Events...)
 				if h.Index != w.at || len(h.Events) == 0 {
-					w.breach("entry %d: %s was told %v", w.at, name, h)
+					w.breach("entry %d: %s received %v", w.at, name, h)
 				}
 			}
 		}
 		if !slices.EqualFunc(got, want, equalMessages) {
-			w.breach("entry %d, leading in term %d: %s was told %v, want %v", w.at, w.leading, name, got, want)
+			w.breach("entry %d, leading in term %d: %s received %v, want %v", w.at, w.leading, name, got, want)
 		}
 	}
-	return told
+	return reported
 }
 
 func equalMessages[M proto.Message](a, b M) bool { return proto.Equal(a, b) }
@@ -177,7 +177,7 @@ func equalMessages[M proto.Message](a, b M) bool { return proto.Equal(a, b) }
 // Applied implements [store.Log].
 func (w *storeWorld) Applied(index uint64) {
 	if index != w.giving || w.state.Index() != index {
-		w.breach("the log was told that entry %d was applied; it was given %d and the state is at %d", index, w.giving, w.state.Index())
+		w.breach("Applied was called for entry %d; it was given %d and the state is at %d", index, w.giving, w.state.Index())
 	}
 	w.giving = 0
 }
@@ -215,7 +215,7 @@ func (w *storeWorld) hear() {
 			}
 			w.leads[name] = 0
 		default:
-			w.breach("%s was told %T with a change of leadership", name, s.Msg)
+			w.breach("%s received %T with a change of leadership", name, s.Msg)
 		}
 	}
 }
@@ -285,13 +285,13 @@ func (w *storeWorld) restore(from io.Reader, good bool) {
 	}
 	if !good {
 		if refused, ok := emitted[0].(SnapshotRefused); !ok || refused.Index != w.offered.index {
-			w.breach("of a snapshot that was refused was told %v", emitted)
+			w.breach("a refused snapshot emitted %v", emitted)
 		}
 		return
 	}
 	w.at = w.offered.index
 	if want := (StateHash{Index: w.at, Hash: w.moments[w.at-1].hash, Restored: true}); emitted[0] != want {
-		w.breach("of a snapshot was told %v, want %v", emitted, want)
+		w.breach("a snapshot emitted %v, want %v", emitted, want)
 	}
 }
 
@@ -463,9 +463,9 @@ func TestStoreShowsWhatTheLogCommitted(t *testing.T) {
 
 // anotherLeader changes the leader, which only the Roster must learn.
 func (w *storeWorld) anotherLeader(t *rapid.T) {
-	news := store.LeaderChanged{Term: w.term, Leader: rapid.SampledFrom([]string{"", "m1", "m2"}).Draw(t, "leader")}
-	w.env.give(news)
-	if sent := w.env.taken(); len(sent) != 1 || sent[0] != (sentMessage{Address{Actor: RosterName}, news}) {
-		w.breach("of %v was told %v", news, sent)
+	update := store.LeaderChanged{Term: w.term, Leader: rapid.SampledFrom([]string{"", "m1", "m2"}).Draw(t, "leader")}
+	w.env.give(update)
+	if sent := w.env.taken(); len(sent) != 1 || sent[0] != (sentMessage{Address{Actor: RosterName}, update}) {
+		w.breach("for %v it sent %v", update, sent)
 	}
 }

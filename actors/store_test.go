@@ -111,8 +111,8 @@ func TestStoreAppliesInTheOrderOfTheLog(t *testing.T) {
 
 func TestStoreAnswersItsOwnProposerOnly(t *testing.T) {
 	for name, test := range map[string]struct {
-		ticket *orrerypb.Ticket
-		told   int
+		ticket   *orrerypb.Ticket
+		reported int
 	}{
 		"own ticket":                {ownTicket(9), 1},
 		"another member's":          {&orrerypb.Ticket{Member: "m2", Incarnation: 1, Seq: 9}, 0},
@@ -122,12 +122,12 @@ func TestStoreAnswersItsOwnProposerOnly(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env, _, _ := newTestStore(t)
 			env.give(committed(1, 1, test.ticket, pauseCommand(true)))
-			told := ofType[Applied](env.taken())
-			if len(told) != test.told {
-				t.Fatalf("told %v", told)
+			reported := ofType[Applied](env.taken())
+			if len(reported) != test.reported {
+				t.Fatalf("sent %v", reported)
 			}
-			if test.told == 1 && (told[0].Seq != 9 || told[0].Index != 1 || len(told[0].Answers) != 1) {
-				t.Fatalf("told %v", told)
+			if test.reported == 1 && (reported[0].Seq != 9 || reported[0].Index != 1 || len(reported[0].Answers) != 1) {
+				t.Fatalf("sent %v", reported)
 			}
 		})
 	}
@@ -141,11 +141,11 @@ func TestStorePublishesEventsOnlyWhileLeading(t *testing.T) {
 	env.give(committed(2, 1, nil, pauseCommand(false)))
 	sent := env.taken()
 	if got := sentTo(sent, "", SchedulerName); len(got) != 1 || got[0].(Happened).Index != 2 {
-		t.Fatalf("the scheduler was told %v", got)
+		t.Fatalf("the scheduler received %v", got)
 	}
 	for _, name := range []string{ChainName, NotifierName, DispatcherName, JanitorName, ProposerName, GatewayName} {
 		if got := sentTo(sent, "", name); len(got) != 0 {
-			t.Errorf("%s was told %v", name, got)
+			t.Errorf("%s received %v", name, got)
 		}
 	}
 	env.give(store.LeadershipLost{Term: 1})
@@ -179,7 +179,7 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 	if got := commit(&orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{{
 		Execution: 1, Slots: []*orrerypb.SlotAssignment{{N: 1, Place: &orrerypb.Place{Member: "m1", Incarnation: 1}}},
 	}}}}}); !slices.Equal(got, []string{store.EventAttemptAssigned}) {
-		t.Errorf("of a start it was told %v", got)
+		t.Errorf("of a start it received %v", got)
 	}
 	var heard []string
 	for dropped := uint64(0); dropped == 0 && index < 100; {
@@ -193,7 +193,7 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 		dropped = state.Meta().GetLastNotification() - state.Meta().GetNotifications()
 	}
 	if !slices.Contains(heard, store.EventNotificationDropped) {
-		t.Error("of a row that the state dropped it was not told")
+		t.Error("it was not notified of a dropped row")
 	}
 }
 
@@ -201,7 +201,7 @@ func TestEveryInterestIsOfALeaderActor(t *testing.T) {
 	for kind, names := range interests {
 		for _, name := range names {
 			if !slices.Contains(leaderActors, name) {
-				t.Errorf("%s concerns %s, who is not told of leadership", kind, name)
+				t.Errorf("%s concerns %s, which is not a leader actor", kind, name)
 			}
 		}
 	}
@@ -214,16 +214,16 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 	for _, s := range env.taken() {
 		gained := s.Msg.(LeadershipGained)
 		if gained.Term != 4 || !gained.Wall.Equal(env.wall) || gained.Boot != env.boot || !gained.LastAt.Equal(fakeEpoch) || gained.Config.LostAfter == 0 {
-			t.Errorf("%s was told %+v", s.To.Actor, gained)
+			t.Errorf("%s received %+v", s.To.Actor, gained)
 		}
 		names = append(names, s.To.Actor)
 	}
 	if !slices.Equal(names, leaderActors) || names[0] != ProposerName {
-		t.Fatalf("told %v", names)
+		t.Fatalf("sent %v", names)
 	}
 	t.Run("a loss of an earlier term is old news", func(t *testing.T) {
 		if env.give(store.LeadershipLost{Term: 3}); len(env.taken()) != 0 {
-			t.Fatal("it was told")
+			t.Fatal("a message was sent")
 		}
 	})
 	t.Run("a leadership that follows another ends it", func(t *testing.T) {
@@ -239,7 +239,7 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 	t.Run("who leads goes to the roster", func(t *testing.T) {
 		env.give(store.LeaderChanged{Term: 6, Leader: "m1"})
 		if got := sentTo(env.taken(), "", RosterName); len(got) != 1 || got[0] != (store.LeaderChanged{Term: 6, Leader: "m1"}) {
-			t.Fatalf("told %v", got)
+			t.Fatalf("sent %v", got)
 		}
 	})
 }
@@ -284,8 +284,8 @@ func TestStoreSnapshotIsAPointInTime(t *testing.T) {
 	if restored.Hash() != hash || restored.Index() != 1 || len(restoredTo.restored) != 1 || restoredTo.restored[0] != nil {
 		t.Fatalf("restored to %d with hash %x, want 1 with %x", restored.Index(), restored.Hash(), hash)
 	}
-	if told := other.takenEvents(); len(told) != 1 || told[0] != (StateHash{Index: 1, Hash: hash, Restored: true}) {
-		t.Fatalf("told %v", told)
+	if reported := other.takenEvents(); len(reported) != 1 || reported[0] != (StateHash{Index: 1, Hash: hash, Restored: true}) {
+		t.Fatalf("sent %v", reported)
 	}
 	other.give(committed(2, 1, nil, pauseCommand(false)))
 	other.give(store.Restore{ID: 9, Index: 5, Term: 1, From: bytes.NewReader(whole)}) // the log knows where it stands
@@ -333,7 +333,7 @@ func TestStoreIgnoresStaleSnapshots(t *testing.T) {
 			t.Fatalf("restored %v, at %d", log.restored, state.Index())
 		}
 		if _, ok := env.takenEvents()[0].(SnapshotRefused); !ok {
-			t.Fatal("nobody was told")
+			t.Fatal("nothing was reported")
 		}
 	})
 	t.Run("a source that fails is refused", func(t *testing.T) {
