@@ -36,6 +36,7 @@ func newNemesis(w *World) *nemesis {
 	for _, m := range w.members {
 		m.release = n.firstRelease()
 	}
+	w.history.Upgrade = n.firstRelease() != store.Version
 	for _, s := range w.scenario.Steps {
 		n.AddStep(s, stream("step/"+fmt.Sprint(s.When, s.Verb, s.Job)), n.take)
 	}

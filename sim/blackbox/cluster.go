@@ -47,7 +47,7 @@ func watch(h *promise.History) *cluster {
 		if now.timeless {
 			c.timeless = append(c.timeless, span{at, until})
 		}
-		if now.lossy {
+		if now.loss > 0 {
 			c.lossy = append(c.lossy, span{at, until})
 		}
 		leaders := now.leaders()
@@ -80,6 +80,9 @@ func changesOf(h *promise.History) []time.Duration {
 	for _, c := range h.Clocks {
 		times = append(times, c.At)
 	}
+	for _, c := range h.Crashes {
+		times = append(times, c.At)
+	}
 	slices.Sort(times)
 	return slices.Compact(times)
 }
@@ -90,7 +93,8 @@ type conditions struct {
 	broken   map[string]bool  // members that do not work, or badly
 	cuts     []*promise.Fault // links that are cut
 	timeless bool             // half of the servers have a wrong clock
-	lossy    bool             // the network loses frames
+	loss     uint32           // the share of frames that the network loses, in millionths: faults add up
+	delay    time.Duration    // the longest delay that faults add to a frame
 	rough    bool             // so much is wrong that nobody can be expected to work
 	among    string           // names all faults that matter among the servers
 	healed   []string         // members that no fault affects any more
@@ -113,6 +117,9 @@ func look(h *promise.History, at time.Duration) *conditions {
 	}
 	for i := range h.Faults {
 		if f := &h.Faults[i]; at >= f.From && (f.To < 0 || at < max(f.To, f.From+1)) {
+			if f.Verb == "tear" && !torn(h, f, at) {
+				continue
+			}
 			if f.Verb == "disk-rot" {
 				f = rotten(h, f, at)
 			}
@@ -120,6 +127,13 @@ func look(h *promise.History, at time.Duration) *conditions {
 		}
 	}
 	return now
+}
+
+// torn reports whether a tear has cut the power yet. It waits for the member's next write, which may never come.
+func torn(h *promise.History, tear *promise.Fault, at time.Duration) bool {
+	return slices.ContainsFunc(h.Crashes, func(c promise.Crash) bool {
+		return c.PowerLost && slices.Contains(tear.Members, c.Member) && tear.From <= c.At && c.At <= at
+	})
 }
 
 // rotten returns what a rotting disk amounts to at a time. A running agent does not read its disk, but one that has
@@ -146,8 +160,11 @@ func (c *conditions) suffer(i int, f *promise.Fault, at time.Duration) {
 	case "namesake", "disk-rot", "skew", "jump", "drift": // who runs does not notice; for clocks see wrongClocks
 		return
 	case "drop", "duplicate", "corrupt", "delay":
-		c.rough = c.rough || f.Chance > mildChance || f.Amount > mildDelay
-		c.lossy = c.lossy || f.Verb == "drop" || f.Verb == "corrupt"
+		if f.Verb == "drop" || f.Verb == "corrupt" {
+			c.loss += f.Chance
+		}
+		c.delay += f.Amount
+		c.rough = c.rough || max(f.Chance, c.loss) > mildChance || c.delay > mildDelay
 		matters = true
 	case "partition", "clog", "narrow":
 		c.cuts = append(c.cuts, f)

@@ -48,7 +48,7 @@ func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone 
 
 func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration) *judge {
 	j := &judge{cluster: watch(h), history: h, settings: s.Cluster, limit: cmp.Or(limit, usual), paused: pauses(h), cancels: cancels(h)}
-	j.former = slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Upgrade || f.Verb == scenario.Swarm })
+	j.former = h.Upgrade || slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Upgrade })
 	j.divided = slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Rekey })
 	return j
 }

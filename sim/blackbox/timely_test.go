@@ -2,6 +2,7 @@ package blackbox
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,8 +125,13 @@ func TestTimely(t *testing.T) {
 			silent(t)
 			t.Faults = []promise.Fault{{Verb: "drop", Chance: 300_000, From: 200 * s, To: 390 * s}}
 		}, ""},
-		"a normal network":   {"job a every 1m", func(t *story) { silent(t); t.Faults = []promise.Fault{{Verb: "drop", Chance: 10_000, To: 600 * s}} }, "due at 00:04:02"},
-		"one clock is wrong": {"job a every 1m", func(t *story) { silent(t); t.Clocks = []promise.Clock{{Member: "m1", At: 100 * s, Offset: time.Hour}} }, "due at 00:04:02"},
+		"mild losses add up": {"job a every 1m misfire skip", func(t *story) {
+			silent(t)
+			t.Faults = slices.Repeat([]promise.Fault{{Verb: "drop", Chance: 50_000, From: 200 * s, To: 390 * s}}, 2)
+		}, ""},
+		"a tear that never happens": {"job a every 1m misfire skip", func(t *story) { silent(t); t.fault("tear", 200*s, 390*s, "m2", "m3") }, "due at 00:04:02"},
+		"a normal network":          {"job a every 1m", func(t *story) { silent(t); t.Faults = []promise.Fault{{Verb: "drop", Chance: 10_000, To: 600 * s}} }, "due at 00:04:02"},
+		"one clock is wrong":        {"job a every 1m", func(t *story) { silent(t); t.Clocks = []promise.Clock{{Member: "m1", At: 100 * s, Offset: time.Hour}} }, "due at 00:04:02"},
 		"two clocks are wrong": {"job a every 1m misfire skip", func(t *story) {
 			silent(t)
 			t.Clocks = []promise.Clock{{Member: "m1", At: 100 * s, Offset: time.Hour}, {Member: "m2", At: 100 * s, Offset: time.Hour}, {Member: "m2", At: 390 * s}}

@@ -62,8 +62,8 @@ type timekeeping struct {
 }
 
 // mostlyWrong returns the times at which the clocks of more than half of the members were wrong enough to
-// mislead a leader, plus the recovery after each. Once members have left, half of the rest is enough: no clock
-// breaks that tie.
+// mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
+// members have left, and if the clocks were wrong before the log had its first time stamp.
 func (h *History) mostlyWrong() spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
@@ -82,19 +82,23 @@ func (h *History) mostlyWrong() spans {
 	for _, f := range leaves {
 		turns = append(turns, f.From, f.until(h))
 	}
-	skew := h.Config.WithDefaults().MaxClockSkew
+	skew, stamped := h.Config.WithDefaults().MaxClockSkew, h.End
+	if i := slices.IndexFunc(h.Commits, func(c Commit) bool { return c.Entry != nil }); i >= 0 {
+		stamped = h.Commits[i].At
+	}
 	return h.when(turns, putRight, func(from, to time.Duration) bool {
-		off, left := 0, 0
+		off, left, fromStart := 0, 0, false
 		for name, pieces := range clocks {
 			if slices.ContainsFunc(leaves, func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }) {
 				left++
-			} else if slices.ContainsFunc(pieces, func(p piece) bool {
+			} else if i := slices.IndexFunc(pieces, func(p piece) bool {
 				return p.At <= from && to <= p.to && max(p.ahead(from).Abs(), p.ahead(to).Abs()) > skew/2
-			}) {
+			}); i >= 0 {
 				off++
+				fromStart = fromStart || pieces[i].At <= stamped
 			}
 		}
-		return 2*off > len(clocks) || left > 0 && off > 0 && 2*off >= len(clocks)-left
+		return 2*off > len(clocks) || (left > 0 || fromStart) && off > 0 && 2*off >= len(clocks)-left
 	})
 }
 

@@ -48,6 +48,7 @@ type History struct {
 	Retained  []orrery.ExecutionID // in the state at the end, if the history may be beyond its limits
 	Core      []string             // members repaired by the last heal, including the links among them; empty: all
 
+	Upgrade bool // the members started as a previous release
 	Stopped bool // ended early, so nothing was due at the end
 	API     bool // clients used the HTTP API; see FillIn
 

@@ -177,6 +177,16 @@ func (r *reader) event(e *orrerypb.Event) {
 		if len(r.configs) > 0 {
 			r.config = wire.ToConfig(r.configs[0]).WithDefaults()
 			r.configs = r.configs[1:]
+			r.configured()
+		}
+	}
+}
+
+// configured applies new settings to the jobs that a client wrote ahead of them and that have not been due yet.
+func (r *reader) configured() {
+	for _, j := range r.jobs {
+		if v := j.current(); v != nil && len(j.decisions) == 0 {
+			v.def, v.config = withCompat(v.def, r.config), r.config
 		}
 	}
 }
