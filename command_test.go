@@ -9,7 +9,7 @@ import (
 
 func TestNeedsShell(t *testing.T) {
 	tests := map[string]string{ // the operator; "": none
-		// What a person reads as a shell does.
+		// Commands that need a shell.
 		"cp a b > /dev/null 2>&1":                  ">",
 		"cp a b 2>/dev/null":                       ">",
 		"backup.sh >>/var/log/backup.log":          ">",
@@ -56,7 +56,7 @@ func TestNeedsShell(t *testing.T) {
 		`sh -c "ls $HOME" > /tmp/list`: ">",
 		`python3 x.py "$HOME"`:         "$HOME",
 
-		// What its program is to get as it is written.
+		// Arguments that the program interprets itself.
 		`bash -c "for f in $HOME/*; do ls $f; done"`:       "",
 		`sudo -u bob /bin/bash -lc "echo $(whoami)"`:       "",
 		`docker exec web sh -c "echo $PATH"`:               "",
@@ -106,7 +106,7 @@ func TestNeedsShell(t *testing.T) {
 	}
 }
 
-// What is in single quotes is the program's, whatever it is.
+// Text in single quotes never needs a shell.
 func TestQuotesNeedNoShell(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.ReplaceAll(rapid.String().Draw(t, "text"), "'", "")

@@ -9,8 +9,8 @@ import (
 	"github.com/kballard/go-shellquote"
 )
 
-// Without a shell, Dkron splits commands by rules of its own.
-func TestDkronWords(t *testing.T) {
+// Without a shell, Dkron splits commands by its own rules.
+func TestDkronSplit(t *testing.T) {
 	for command, want := range map[string][]string{
 		`echo a; echo b`:         {"echo", "a"},
 		`printf "a\tb\n"`:        {"printf", "a\tb\n"},
@@ -44,7 +44,7 @@ func TestDkronWords(t *testing.T) {
 	}
 }
 
-// What a definition for Dkron leaves unsaid means what it does there, for a job and for the cluster.
+// Unset fields get Dkron's defaults, whether the job or the cluster sets compat.
 func TestDefaultsAsInDkron(t *testing.T) {
 	for name, c := range map[string]struct {
 		job  Job
@@ -52,7 +52,7 @@ func TestDefaultsAsInDkron(t *testing.T) {
 	}{
 		"a command": {Job{Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": "echo a; echo b"}},
 			map[string]string{"command": "echo a", "shell": "false", "keep_children": "true"}},
-		"a word that is no boolean there": {Job{Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": `a "\t"`, "shell": "yes"}},
+		"not a boolean in Dkron": {Job{Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": `a "\t"`, "shell": "yes"}},
 			map[string]string{"command": "a '\t'", "shell": "false", "keep_children": "true"}},
 		"a command for a shell": {Job{Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": "echo a; echo b", "shell": "1", "keep_children": "false"}},
 			map[string]string{"command": "echo a; echo b", "shell": "1", "keep_children": "false"}},
@@ -94,7 +94,7 @@ func TestSchedulesAsInDkron(t *testing.T) {
 	}{
 		"an invoice on the day that Dkron draws": {Job{Name: "invoice", Schedule: "0 0 6 ~ * *"}, "2027-03-01T00:00:00Z", "2027-03-22T05:00:00Z", "2027-03-12T05:00:00Z"},
 		"every 15 minutes from that one on":      {Job{Name: "invoice", Schedule: "0 ~/15 * * * *"}, "2027-03-01T00:00:00Z", "2027-03-01T00:29:00Z", "2027-03-01T00:07:00Z"},
-		"a word ignores the job's zone":          {Job{Name: "a", Schedule: "@daily", Timezone: "Asia/Tokyo"}, "2027-03-01T00:00:00Z", "2027-03-01T23:00:00Z", "2027-03-01T15:00:00Z"},
+		"a descriptor ignores the job's zone":    {Job{Name: "a", Schedule: "@daily", Timezone: "Asia/Tokyo"}, "2027-03-01T00:00:00Z", "2027-03-01T23:00:00Z", "2027-03-01T15:00:00Z"},
 		"fields do not":                          {Job{Name: "a", Schedule: "0 0 0 * * *", Timezone: "Asia/Tokyo"}, "2027-03-01T00:00:00Z", "2027-03-01T15:00:00Z", "2027-03-01T15:00:00Z"},
 		"a time that the clock skips":            {Job{Name: "a", Schedule: "0 30 2 * * *"}, "2027-03-27T12:00:00Z", "2027-03-29T00:30:00Z", "2027-03-28T01:00:00Z"},
 		"a time that it repeats":                 {Job{Name: "a", Schedule: "0 30 2 * * *"}, "2027-10-31T00:30:00Z", "2027-10-31T01:30:00Z", "2027-11-01T01:30:00Z"},
@@ -128,7 +128,7 @@ func TestSchedulesAsInDkron(t *testing.T) {
 	}
 }
 
-// Options that Dkron ignores are ignored, and told.
+// Options that Dkron ignores are ignored with a warning.
 func TestOptionsThatDkronIgnores(t *testing.T) {
 	j := Job{Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": "a", "colour": "red", "shell": "perhaps"}}
 	if j.CheckOptions() == nil {
@@ -151,8 +151,8 @@ func TestOptionsThatDkronIgnores(t *testing.T) {
 	}
 }
 
-// A command that was meant for a shell has none in Dkron, and is not told that it has one here.
-func TestACommandWithoutTheShellThatItNeeds(t *testing.T) {
+// A command with shell syntax runs without a shell in Dkron, and the warning says so.
+func TestDkronCommandWithShellSyntaxWarns(t *testing.T) {
 	j := Job{Name: "a", Schedule: "@manually", Executor: ExecutorShell, ExecutorConfig: map[string]string{"command": "echo a; echo b"}}
 	want := []string{"executor_config: command: contains ; but runs without a shell, as in Dkron; write shell: true to use one"}
 	if got := j.Warnings(ClusterConfig{Compat: CompatDkron}, time.Now()); !slices.Equal(got, want) {

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// noon is where the tests count from.
+// noon is the reference time of the tests.
 var noon = time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // schedule is due from noon on, for a hundred years.
@@ -23,7 +23,7 @@ func schedule(t rapid.TB, text string) *Schedule {
 	return s
 }
 
-// shown writes a decision with its times as spans since noon, a catch-up with a star.
+// shown formats a decision with times relative to noon, and a star for a catch-up.
 func shown(d Decision) string {
 	since := func(t time.Time) string {
 		if t.IsZero() {
@@ -103,10 +103,10 @@ func TestSettle(t *testing.T) {
 		head, now time.Duration
 		want      string
 	}{
-		"before the head":       {60e9, 59e9, "next 1m0s"},
-		"the head":              {60e9, 60e9, "skip 1m0s-1m0s paused, next 2m0s"},
-		"and what is late":      {60e9, 181e9, "skip 1m0s-3m0s paused, next 4m0s"},
-		"a head that is no due": {61e9, 62e9, "skip 1m1s-1m1s paused, next 2m0s"},
+		"before the head":               {60e9, 59e9, "next 1m0s"},
+		"the head":                      {60e9, 60e9, "skip 1m0s-1m0s paused, next 2m0s"},
+		"and what is late":              {60e9, 181e9, "skip 1m0s-3m0s paused, next 4m0s"},
+		"a head that is not a due time": {61e9, 62e9, "skip 1m1s-1m1s paused, next 2m0s"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -118,7 +118,7 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// TestDecideIsPaced: a long queue is decided in parts, each due time in one of them.
+// A long backlog is decided in several parts, each due time in exactly one.
 func TestDecideIsPaced(t *testing.T) {
 	s := schedule(t, "@every 1s")
 	tests := map[string]struct {
@@ -157,7 +157,7 @@ func TestDecideIsPaced(t *testing.T) {
 	}
 }
 
-// TestDecideAfterALongGap: a walk through fifty years of seconds would not return.
+// Iterating over fifty years of seconds would time out.
 func TestDecideAfterALongGap(t *testing.T) {
 	now := noon.Add(50 * 365 * 24 * time.Hour)
 	for _, text := range []string{"@every 1s", "* * * * * *"} {
@@ -175,7 +175,7 @@ func TestDecideAfterALongGap(t *testing.T) {
 	}
 }
 
-// decideSlowly is Decide as its contract reads: it looks at each due time.
+// decideSlowly is a reference implementation of Decide that visits every due time.
 func decideSlowly(s *Schedule, p MisfirePolicy, head, now time.Time) Decision {
 	var missed, young []time.Time
 	due := head
@@ -206,8 +206,7 @@ func decideSlowly(s *Schedule, p MisfirePolicy, head, now time.Time) Decision {
 	return d
 }
 
-// TestDecideAgainstWalk: every due time from the head to the next is decided once, as
-// the walk would decide it.
+// Every due time from the head to the next is decided once, as the reference decides it.
 func TestDecideAgainstWalk(t *testing.T) {
 	schedules := rapid.SampledFrom([]string{
 		"@every 1s", "@every 7s", "@every 1h", "*/13 * * * * *", "5,6,40 */2 * * * *", "0 30 1 * * *", "0 0 4 L * *",
@@ -250,8 +249,8 @@ func TestMisfirePolicy(t *testing.T) {
 	}
 }
 
-// changedZones are zones of which testdata/zones-2025c.zip has what release 2025c said: around
-// the time given, a later one says otherwise.
+// changedZones are zones whose rules around the given time differ between release 2025c, in
+// testdata/zones-2025c.zip, and the embedded one.
 var changedZones = map[string]time.Time{
 	"America/Vancouver": time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC),
 	"America/Winnipeg":  time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC),
@@ -260,7 +259,7 @@ var changedZones = map[string]time.Time{
 	"Africa/Casablanca": time.Date(2026, 9, 20, 0, 0, 0, 0, time.UTC),
 }
 
-// inRelease answers do with the zones of another release in use.
+// inRelease returns the result of do with the zone data of another release.
 func inRelease(t rapid.TB, archive string, do func()) {
 	text, err := os.ReadFile(archive)
 	if err != nil {
@@ -274,15 +273,14 @@ func inRelease(t rapid.TB, archive string, do func()) {
 	do()
 }
 
-// TestNewZoneDataMoveDueTimes goes through some days of a job whose zone changes its clock otherwise than
-// was known, with the newer data from some moment on. By the clock on the wall each due time
-// comes once.
+// A job runs for some days in a zone whose rules changed, and switches to the new zone data at some
+// point. By the wall clock, each due time occurs once.
 func TestNewZoneDataMoveDueTimes(t *testing.T) {
 	const dayAndTime = "2006-01-02 15:04"
 	rapid.Check(t, func(t *rapid.T) {
 		names := []string{"Africa/Casablanca", "America/Havana", "America/Vancouver", "America/Winnipeg", "Europe/Chisinau"}
 		zone := rapid.SampledFrom(names).Draw(t, "zone")
-		hours := rapid.SliceOfNDistinct(rapid.IntRange(2, 11), 1, 4, rapid.ID).Draw(t, "half the hours") // never when a clock is turned
+		hours := rapid.SliceOfNDistinct(rapid.IntRange(2, 11), 1, 4, rapid.ID).Draw(t, "half the hours") // never during a clock change
 		slices.Sort(hours)
 		for i := range hours {
 			hours[i] *= 2
@@ -304,7 +302,7 @@ func TestNewZoneDataMoveDueTimes(t *testing.T) {
 		for next = newer.Follow(next, last, begins, false); len(ran) < 20*len(hours); next = newer.Next(next) {
 			ran = append(ran, next.In(newer.Zone()).Format(dayAndTime))
 		}
-		wall := mustParse(t, ScheduleSpec{Text: text, Zone: "UTC"}) // a clock that is never turned
+		wall := mustParse(t, ScheduleSpec{Text: text, Zone: "UTC"}) // a zone without DST
 		begun, err := time.Parse(dayAndTime, ran[0])
 		if err != nil {
 			t.Fatal(err)
@@ -317,7 +315,7 @@ func TestNewZoneDataMoveDueTimes(t *testing.T) {
 	})
 }
 
-// TestTheSameZoneDataMoveNothing: servers ask again whenever they are not sure.
+// Follow with unchanged zone data moves nothing, so servers can call it when in doubt.
 func TestTheSameZoneDataMoveNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone, from, until := drawStretch(t, 96*time.Hour)
@@ -382,9 +380,9 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// TestWhatFollowsFollowsStill: a leader that took over in the midst asks about jobs that were moved
-// already, also to another zone altogether.
-func TestWhatFollowsFollowsStill(t *testing.T) {
+// A leader that takes over halfway calls Follow for jobs that were already moved, even to a
+// different zone.
+func TestFollowIsIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		hours := rapid.SliceOfNDistinct(rapid.IntRange(0, 23), 1, 4, rapid.ID).Draw(t, "hours")
 		zones := rapid.SampledFrom([]string{"Europe/Berlin", "Europe/Helsinki", "Europe/Moscow", "Asia/Tokyo", "Asia/Kolkata", "America/New_York", "UTC"})

@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// TestReasonsAreAll finds the constants in the sources.
-func TestReasonsAreAll(t *testing.T) {
+// TestReasonsIsComplete finds the constants in the sources.
+func TestReasonsIsComplete(t *testing.T) {
 	found := 0
 	files, err := filepath.Glob("*.go")
 	if err != nil {

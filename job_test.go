@@ -31,7 +31,7 @@ func TestScheduleSpec(t *testing.T) {
 		"a zone in the text": {func(j *Job, want *ScheduleSpec) {
 			j.Schedule, want.Text, want.Zone = "CRON_TZ=Asia/Tokyo @daily", "CRON_TZ=Asia/Tokyo @daily", ""
 		}},
-		"what to do when clocks are turned": {func(j *Job, want *ScheduleSpec) { j.DST, want.DST = DST{GapSkip, RepeatBoth}, DST{GapSkip, RepeatBoth} }},
+		"DST rules": {func(j *Job, want *ScheduleSpec) { j.DST, want.DST = DST{GapSkip, RepeatBoth}, DST{GapSkip, RepeatBoth} }},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -95,18 +95,18 @@ func TestFindCycle(t *testing.T) {
 		edges string // "a>b a>c": a needs b and c, in this order
 		want  string
 	}{
-		"alone":                               {"", ""},
-		"a chain is no cycle":                 {"a>b b>c", ""},
-		"a diamond is no cycle":               {"a>b a>c b>d c>d", ""},
-		"itself":                              {"a>a", "a a"},
-		"two":                                 {"a>b b>a", "a b a"},
-		"the way there and back":              {"a>b b>c c>d d>a", "a b c d a"},
-		"the shortest":                        {"a>b b>c c>a a>d d>a", "a d a"},
-		"the first named of the shortest":     {"a>c a>b b>d c>d d>a", "a c d a"},
-		"one step in, the first named again":  {"a>b b>y b>x x>a y>a", "a b y a"},
-		"a cycle among others is not its own": {"a>b b>c c>b", ""},
-		"what it needs may be unknown":        {"a>nowhere", ""},
-		"needing one twice is one":            {"a>b a>b b>a", "a b a"},
+		"alone":                              {"", ""},
+		"a chain is not a cycle":             {"a>b b>c", ""},
+		"a diamond is not a cycle":           {"a>b a>c b>d c>d", ""},
+		"itself":                             {"a>a", "a a"},
+		"two":                                {"a>b b>a", "a b a"},
+		"the way there and back":             {"a>b b>c c>d d>a", "a b c d a"},
+		"the shortest":                       {"a>b b>c c>a a>d d>a", "a d a"},
+		"the first named of the shortest":    {"a>c a>b b>d c>d d>a", "a c d a"},
+		"one step in, the first named again": {"a>b b>y b>x x>a y>a", "a b y a"},
+		"a cycle among other jobs does not count": {"a>b b>c c>b", ""},
+		"what it needs may be unknown":            {"a>nowhere", ""},
+		"needing one twice is one":                {"a>b a>b b>a", "a b a"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -127,12 +127,12 @@ func needsOf(edges string) func(string) []string {
 	return func(job string) []string { return needs[job] }
 }
 
-// TestFindCycleAgainstClosure holds the answer against the transitive closure.
+// The result is compared with the transitive closure.
 func TestFindCycleAgainstClosure(t *testing.T) {
 	const jobs = 7
 	rapid.Check(t, func(t *rapid.T) {
 		var needs [jobs][]int
-		var steps [jobs][jobs]int // of the shortest way; 0: none
+		var steps [jobs][jobs]int // of the shortest path; 0: none
 		for _, edge := range rapid.SliceOfN(rapid.IntRange(0, jobs*jobs-1), 0, 14).Draw(t, "edges") {
 			from, to := edge/jobs, edge%jobs
 			needs[from] = append(needs[from], to)

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Notify says who is notified of a job's executions, and when. Each notification is delivered
+// Notify configures the notifications about a job's executions. Each notification is delivered
 // at least once, unless its receiver is unreachable for a day or more, or the cluster's queue
 // is full.
 type Notify struct {
@@ -214,7 +214,7 @@ func CheckPayload(field, text string) error {
 	return Webhook{Payload: text}.checkNoSecrets(field)
 }
 
-// These are here because no other file may import net/url.
+// escapePath and escapeQuery are here because no other file may import net/url.
 func escapePath(text string) string  { return url.PathEscape(text) }
 func escapeQuery(text string) string { return url.QueryEscape(text) }
 

@@ -25,7 +25,7 @@ type failing interface {
 	Fatal(...any)
 }
 
-// sent is the request that a webhook makes of an execution.
+// sent returns the request that a webhook makes for an execution.
 func sent(t failing, payload, contentType string, n Notice) Webhook {
 	t.Helper()
 	h := Webhook{URL: "http://h", Payload: payload, Headers: map[string]string{}}
@@ -118,8 +118,8 @@ func TestAddressAndHeaders(t *testing.T) {
 	}
 }
 
-// What was stored before addresses and headers were templates goes on as it was.
-func TestWhatIsNoTemplateIsSentAsItIs(t *testing.T) {
+// URLs and headers that were stored before they became templates still work.
+func TestInvalidTemplateIsSentUnchanged(t *testing.T) {
 	h := Webhook{URL: "http://h/{{token}}", Headers: map[string]string{"X": "{{ .Nobody }}"}, Payload: "x"}
 	if got, err := h.Fill(failure("")); err != nil || got.URL != h.URL || got.Headers["X"] != h.Headers["X"] {
 		t.Errorf("sent %+v, %v", got, err)
@@ -139,7 +139,7 @@ func TestContentTypes(t *testing.T) {
 	}
 }
 
-// Without a payload a receiver gets the facts.
+// Without a payload, the body is a JSON summary.
 func TestSummary(t *testing.T) {
 	want := `{"attempt":2,"cause":"scheduled","due":null,"execution":42,"exit_code":3,"finished_at":"2026-01-02T03:04:05Z","job":"nightly backup","kind":"after","member":"m2","news":"","outcome":"failed","output":"<x>","reason":"exit","started_at":"2026-01-02T03:03:05Z"}`
 	if got := sent(t, "", "", failure("<x>")).Payload; got != want {
@@ -147,8 +147,8 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-// Whatever a job prints, the JSON that it is put into stays JSON and says just that; the
-// payload of Dkron's documentation, which is JSON inside a form, likewise.
+// Any job output keeps a JSON payload valid and arrives unchanged. So it does in the payload from
+// Dkron's documentation, which is JSON inside a form.
 func TestNoValueBreaksItsPayload(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		output := rapid.OneOf(rapid.String(), rapid.StringMatching(`["\\{}%&+=\n<>]{0,9}`)).Draw(t, "output")
@@ -175,7 +175,7 @@ func TestTemplatesThatAreRefused(t *testing.T) {
 	whole := `{{$a := "\""}}` + strings.Repeat(`{{$a = json $a}}`, 40)
 	queried := `{{$a := "%"}}` + strings.Repeat(`{{$a = urlquery $a $a}}`, 40)
 	escaped := `{{$a := "\\"}}` + strings.Repeat(`{{$a = js $a}}`, 40)
-	long := `{{$a := "1"}}` + strings.Repeat(`{{$a = print $a $a}}`, 11) // each layout can make twice as long a text
+	long := `{{$a := "1"}}` + strings.Repeat(`{{$a = print $a $a}}`, 11) // each layout can double the text
 	formats, piped := long+`{{.StartTime.Format $a}}`, long+`{{$a | (.StartTime).Format}}`
 	appended := `{{$a := "1"}}{{$b := ""}}` + strings.Repeat(`{{$b = $.Due.AppendFormat $b (print $b $b $b)}}`, 40)
 	for payload, want := range map[string]string{

@@ -6,32 +6,32 @@ import (
 	"time"
 )
 
-// TestWhoIsTold holds the whole table: what a job says, what the cluster says, and whom of
-// the two the start and each end is told.
-func TestWhoIsTold(t *testing.T) {
-	type told struct{ own, members bool }
-	start := func(on NotifyOn, c ClusterNotify) (w told) {
+// The full table: for each job and cluster setting, which webhooks are notified of the start and of
+// each outcome.
+func TestNotifiesStartAndEnd(t *testing.T) {
+	type notified struct{ own, members bool }
+	start := func(on NotifyOn, c ClusterNotify) (w notified) {
 		n := Notify{On: on, Before: Webhook{URL: "http://h"}}
 		w.own, w.members = n.NotifiesStart(c)
 		return w
 	}
-	end := func(on NotifyOn, c ClusterNotify, how Outcome) (w told) {
+	end := func(on NotifyOn, c ClusterNotify, how Outcome) (w notified) {
 		n := Notify{On: on, After: Webhook{URL: "http://h"}}
 		w.own, w.members = n.NotifiesEnd(c, how)
 		return w
 	}
 	failures, all := ClusterNotify{Before: true, After: NotifyEndsFailure}, ClusterNotify{Before: true, After: NotifyEndsAll}
-	both, own, nobody := told{true, true}, told{own: true}, told{}
-	for name, test := range map[string]struct{ got, want told }{
+	both, own, nobody := notified{true, true}, notified{own: true}, notified{}
+	for name, test := range map[string]struct{ got, want notified }{
 		"a start":                            {start(NotifyDefault, all), both},
-		"a start nobody configured":          {start(NotifyDefault, ClusterNotify{After: NotifyEndsAll}), own},
+		"a start without webhooks":           {start(NotifyDefault, ClusterNotify{After: NotifyEndsAll}), own},
 		"a start, always":                    {start(NotifyAlways, all), both},
 		"a start, of interest if it fails":   {start(NotifyFailure, all), nobody},
 		"a start, never":                     {start(NotifyNever, all), nobody},
 		"a success":                          {end(NotifyDefault, all, OutcomeSucceeded), both},
 		"a success among failures":           {end(NotifyDefault, failures, OutcomeSucceeded), own},
 		"a success, always":                  {end(NotifyAlways, failures, OutcomeSucceeded), both},
-		"a success nobody configured":        {end(NotifyAlways, ClusterNotify{Before: true}, OutcomeSucceeded), own},
+		"a success without webhooks":         {end(NotifyAlways, ClusterNotify{Before: true}, OutcomeSucceeded), own},
 		"a success, of interest if it fails": {end(NotifyFailure, all, OutcomeSucceeded), nobody},
 		"a failure":                          {end(NotifyDefault, failures, OutcomeFailed), both},
 		"a failure, of interest":             {end(NotifyFailure, failures, OutcomeFailed), both},
@@ -41,15 +41,15 @@ func TestWhoIsTold(t *testing.T) {
 		"a cancellation, among all":          {end(NotifyDefault, all, OutcomeCancelled), both},
 	} {
 		if test.got != test.want {
-			t.Errorf("%s: told %+v, want %+v", name, test.got, test.want)
+			t.Errorf("%s: got %+v, want %+v", name, test.got, test.want)
 		}
 	}
 	if own, _ := (Notify{On: NotifyAlways}).NotifiesEnd(all, OutcomeFailed); own {
-		t.Error("a job without a webhook of its own has one told")
+		t.Error("a job without a webhook notifies one")
 	}
 }
 
-func TestPayloadsThatAreDoubted(t *testing.T) {
+func TestPayloadWarnings(t *testing.T) {
 	asJSON := map[string]string{"content-type": "application/json"}
 	for payload, test := range map[string]struct {
 		headers map[string]string
@@ -68,8 +68,8 @@ func TestPayloadsThatAreDoubted(t *testing.T) {
 	}
 }
 
-// TestWhatIsToldOfAJob: what a job says of news wins over what the cluster says.
-func TestWhatIsToldOfAJob(t *testing.T) {
+// A job's When overrides the cluster's.
+func TestReceivers(t *testing.T) {
 	all, failures := ClusterNotify{After: NotifyEndsAll}, ClusterNotify{After: NotifyEndsFailure}
 	failed := Occasion{News: NewsFailure, Ended: OutcomeFailed}
 	succeeded, again := Occasion{Ended: OutcomeSucceeded}, Occasion{Recovers: NewsFailure, Ended: OutcomeSucceeded}
@@ -86,7 +86,7 @@ func TestWhatIsToldOfAJob(t *testing.T) {
 		"a failure":                         {Notify{}, all, failed, true, AudienceAll},
 		"a success":                         {Notify{}, all, succeeded, true, AudienceRegular},
 		"a recovery":                        {Notify{}, all, again, true, AudienceAll},
-		"one that nobody asked for":         {Notify{}, all, slow, false, AudienceNone},
+		"an unrequested one":                {Notify{}, all, slow, false, AudienceNone},
 		"one that the cluster asks for":     {Notify{}, when(all, NewsSlow), slow, false, AudienceAll},
 		"a failure that it does not":        {Notify{}, when(all, NewsSlow), failed, true, AudienceRegular},
 		"a recovery, where failures matter": {Notify{}, failures, again, true, AudienceNone},
@@ -94,24 +94,24 @@ func TestWhatIsToldOfAJob(t *testing.T) {
 		"a job that wants nothing":          {Notify{On: NotifyNever}, when(all, NewsAll), slow, false, AudienceNone},
 		"a job that wants all":              {Notify{On: NotifyAlways}, all, succeeded, true, AudienceAll},
 
-		"a job that says when":               {Notify{When: NewsMissed}, all, missed, true, AudienceAll},
-		"and of what it does not say":        {Notify{When: NewsMissed}, when(all, NewsAll), failed, false, AudienceWatchers},
-		"and that did not end":               {Notify{When: NewsMissed}, when(all, NewsAll), slow, false, AudienceNone},
-		"and that is both":                   {Notify{When: NewsMissed}, all, late, true, AudienceAll},
-		"a recovery of what was told":        {Notify{When: NewsFailure | NewsRecovery}, all, again, true, AudienceAll},
-		"a recovery of what was not":         {Notify{When: NewsSlow | NewsRecovery}, all, again, false, AudienceWatchers},
-		"no receiver of the members":         {Notify{When: NewsSlow}, ClusterNotify{}, slow, true, AudienceNone},
-		"one of them that wants failures":    {Notify{When: NewsSlow}, failures, slow, true, AudienceAll},
-		"that hears of no recovery, however": {Notify{When: NewsAll}, failures, again, true, AudienceNone},
+		"a job that says when":                {Notify{When: NewsMissed}, all, missed, true, AudienceAll},
+		"and of what it does not say":         {Notify{When: NewsMissed}, when(all, NewsAll), failed, false, AudienceWatchers},
+		"and that did not end":                {Notify{When: NewsMissed}, when(all, NewsAll), slow, false, AudienceNone},
+		"and that is both":                    {Notify{When: NewsMissed}, all, late, true, AudienceAll},
+		"recovery from a reported problem":    {Notify{When: NewsFailure | NewsRecovery}, all, again, true, AudienceAll},
+		"recovery from an unreported problem": {Notify{When: NewsSlow | NewsRecovery}, all, again, false, AudienceWatchers},
+		"no receiver of the members":          {Notify{When: NewsSlow}, ClusterNotify{}, slow, true, AudienceNone},
+		"one of them that wants failures":     {Notify{When: NewsSlow}, failures, slow, true, AudienceAll},
+		"that hears of no recovery, however":  {Notify{When: NewsAll}, failures, again, true, AudienceNone},
 	} {
 		test.notify.After.URL = "http://h"
 		if own, members := test.notify.Receivers(test.cluster, test.about); own != test.own || members != test.members {
-			t.Errorf("%s: told %t and %d, want %t and %d", name, own, members, test.own, test.members)
+			t.Errorf("%s: got %t and %d, want %t and %d", name, own, members, test.own, test.members)
 		}
 	}
 }
 
-func TestWhatIsSlow(t *testing.T) {
+func TestSlowThreshold(t *testing.T) {
 	for name, test := range map[string]struct {
 		notify  Notify
 		longest time.Duration

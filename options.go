@@ -64,7 +64,7 @@ func IsCall(executor string) bool {
 // ProcessorOptions returns the options of a processor. It does not know plugins.
 func ProcessorOptions(name string) (*OptionSet, bool) { return setNamed(processorSets, name) }
 
-// ExecutorSets lists the known executors, ours first. Callers must not modify it.
+// ExecutorSets lists the known executors, built-in ones first. Callers must not modify it.
 func ExecutorSets() []*OptionSet { return executorSets }
 
 // ProcessorSets is like ExecutorSets, for processors.

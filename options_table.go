@@ -317,7 +317,7 @@ func warnVariables(text string) string {
 	all := commaVariables(text)
 	for i, p := range all {
 		if i+1 < len(all) && strings.Contains(p.Value, "=") && !inQuotes(text, p) {
-			return "env: the value of " + quoted(p.Name) + " ends at the comma before " + quoted(all[i+1].Name) + "; write an object if the comma is part of it"
+			return "env: the value of " + quoted(p.Name) + " ends at the comma before " + quoted(all[i+1].Name) + "; write env as an object to keep the comma in the value"
 		}
 		if found := otherVariable.FindStringSubmatch(p.Value); found != nil && !inQuotes(text, p) {
 			return "env: " + quoted(found[1]) + " is part of the value of " + quoted(p.Name) + "; separate variables with commas"

@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestOptionTable: what the sets say of themselves is true: names are their own, defaults
-// and old meanings can be read, and no hint is an option.
+// The table is consistent: names are unique, defaults and old values parse, and no hint is itself
+// an option.
 func TestOptionTable(t *testing.T) {
 	for _, s := range slices.Concat(executorSets, processorSets) {
 		seen := map[string]bool{}
@@ -65,7 +65,7 @@ func TestOptionsAreChecked(t *testing.T) {
 		{"shell", map[string]string{"command": "date", "payload": "hello"}, "payload: expected base64"},
 		{"shell", map[string]string{"command": "date", "payload": "hello world"}, "payload: expected base64"},
 		{"shell", map[string]string{"command": "it's"}, "command: cannot be split into arguments"},
-		{"shell", map[string]string{ // what a provider for Terraform sends with each job
+		{"shell", map[string]string{ // sent by a Terraform provider with every job
 			"command": "date", "timeout": "9s", "project": "dms", "mem_limit_kb": "16384", "cwd": "", "shell": "false", "allowed_exitcodes": "0, 199, 255"}, ""},
 		{"shell", map[string]string{"command": "date", "mem_limit_kb": "lots"}, `mem_limit "lotsKB": expected a positive size`},
 		{"http", map[string]string{"url": "http://localhost"}, ""},
@@ -123,8 +123,7 @@ func TestOptionsAreChecked(t *testing.T) {
 	}
 }
 
-// The documentation of Dkron's executor grpc shows a job of the executor http.
-// All wrong options are named at once, and what may be missing because its name is wrong is not.
+// All invalid options are reported together, but not a missing one whose name may be misspelled.
 func TestEachWrongOptionIsNamed(t *testing.T) {
 	for want, config := range map[string]map[string]string{
 		"mem_limit, timeout": {"command": "date", "mem_limit": "lots", "timeout": "soon"},
@@ -143,6 +142,7 @@ func TestEachWrongOptionIsNamed(t *testing.T) {
 	}
 }
 
+// Dkron's documentation of its grpc executor shows a job with the executor http.
 func TestGRPCJobAsDkronShowsIt(t *testing.T) {
 	j := Job{Executor: "http", ExecutorConfig: map[string]string{"url": "127.0.0.1:9000/test.TestService/Test", "body": `{"key": "value"}`, "timeout": "30", "expectCode": "0"}}
 	if err := j.CheckOptions(); err == nil || !strings.Contains(err.Error(), "executor: the url names a gRPC method, which http cannot call: expected grpc") {
@@ -266,7 +266,7 @@ func TestOptionWarnings(t *testing.T) {
 	}
 }
 
-// TestOptionErrors: the first error is kept, whatever is read after it.
+// The first error is kept, whatever is read after it.
 func TestOptionErrors(t *testing.T) {
 	shell, _ := ExecutorOptions(ExecutorShell)
 	v := shell.Read(map[string]string{"timeout": "soon", "mem_limit": "much"})
@@ -282,8 +282,8 @@ func TestOptionErrors(t *testing.T) {
 	}
 }
 
-// TestPairsComeBack: an object becomes a text that is read as what it was, whatever is in it.
-func TestPairsComeBack(t *testing.T) {
+// Any object survives the round trip through its text form.
+func TestPairsRoundTrip(t *testing.T) {
 	value := rapid.StringOf(rapid.SampledFrom([]rune(`aB=,; :"{}[]#é` + "\n'\\")))
 	rapid.Check(t, func(t *rapid.T) {
 		given := rapid.MapOfN(rapid.StringMatching(`[A-Za-z_][\w.-]*`), value, 0, 4).Draw(t, "variables")
@@ -307,7 +307,7 @@ func TestPairsComeBack(t *testing.T) {
 	})
 }
 
-// TestNoTextPanics: what cannot be read is an error of one line.
+// Unparseable values give a one-line error.
 func TestNoTextPanics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(rapid.String(), rapid.StringOf(rapid.SampledFrom([]rune(`1a=,-x{}[]":/ `+"\n")))).Draw(t, "text")
@@ -369,7 +369,7 @@ func TestCommandsForAnotherInterpreter(t *testing.T) {
 	}
 }
 
-// Variables as they are written for a shell or another tool work, or get a warning or an error.
+// Variables in the syntax of a shell or another tool either work, or get a warning or an error.
 func TestVariablesAsPeopleWriteThem(t *testing.T) {
 	const asText = "is passed as plain text"
 	for text, c := range map[string]struct {

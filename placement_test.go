@@ -23,7 +23,7 @@ func TestCount(t *testing.T) {
 		"the smallest number counts":        {map[string]string{"role": "web:3", "zone": "a:2", "disk": "ssd"}, false, 2, 2},
 		"all":                               {nil, true, 0, 0},
 		"a port is not of the number":       {map[string]string{"addr": "10.0.0.1:6868"}, false, 1, 0},
-		"what is no number is of the value": {map[string]string{"addr": "a:b"}, false, 1, 0},
+		"a non-number is part of the value": {map[string]string{"addr": "a:b"}, false, 1, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -57,7 +57,7 @@ func TestMatches(t *testing.T) {
 		"a colon in the value":           {map[string]string{"addr": "10.0.0.1:80:1"}, true},
 		"as it is shown":                 {map[string]string{"addr": "10.0.0.1:80"}, true},
 		"Dkron's role":                   {map[string]string{"role": "dkron:1"}, true},
-		"and one of its own":             {map[string]string{"role": "dkron", "zone": "b"}, false},
+		"and another tag":                {map[string]string{"role": "dkron", "zone": "b"}, false},
 		"a server":                       {map[string]string{"server": "true:1"}, true},
 		"as Python writes it":            {map[string]string{"server": "True"}, true},
 		"no agent":                       {map[string]string{"server": "false"}, false},
@@ -109,7 +109,7 @@ func TestChoose(t *testing.T) {
 		"to be avoided, and the other is full for now": {one, []Candidate{b, full}, "b", ""},
 		"one that offers the executor":                 {Placement{Executor: "http"}, []Candidate{a, b}, "", "b"},
 		"one that may offer any executor":              {Placement{Executor: "kafka"}, []Candidate{a, b, c}, "", "c"},
-		"a port is no number of members":               {Placement{Tags: proxied}, []Candidate{x, y}, "", "x"},
+		"a port is not a member count":                 {Placement{Tags: proxied}, []Candidate{x, y}, "", "x"},
 		"a number after a port is":                     {Placement{Tags: map[string]string{"proxy": "10.0.0.1:80:2"}}, []Candidate{x, y}, "", "x y"},
 		"all that offer the executor":                  {Placement{Executor: "shell", Targets: TargetsAll}, []Candidate{a, b, c}, "", "a b c"},
 	}
@@ -132,7 +132,7 @@ func TestPlacementOfJob(t *testing.T) {
 	}
 }
 
-// TestChooseAsPromised holds any choice against the words of Choose.
+// Every choice satisfies the documentation of Choose.
 func TestChooseAsPromised(t *testing.T) {
 	role := rapid.SampledFrom([]string{"web", "db"})
 	few := rapid.IntRange(0, 3)
@@ -185,8 +185,7 @@ func TestChooseAsPromised(t *testing.T) {
 	})
 }
 
-// TestChooseIsEven: over many keys, equals are chosen equally often, and whom one
-// choice takes says nothing about the next.
+// Over many keys, equal members are chosen equally often, and consecutive choices are independent.
 func TestChooseIsEven(t *testing.T) {
 	const members, keys = 10, 10_000
 	var candidates []Candidate
@@ -213,8 +212,8 @@ func TestChooseIsEven(t *testing.T) {
 	}
 }
 
-// TestDrawIsForEver: servers of two versions must agree.
-func TestDrawIsForEver(t *testing.T) {
+// TestMixNeverChanges: servers of two versions must agree.
+func TestMixNeverChanges(t *testing.T) {
 	if got, want := mix(0), uint64(0xe220a8397b1dcdaf); got != want { // the first number of splitmix64 seeded with 0
 		t.Errorf("mix(0) = %#x, want %#x", got, want)
 	}
@@ -253,17 +252,17 @@ func TestShortfall(t *testing.T) {
 		candidates []Candidate
 		want       string
 	}{
-		"somebody matches":         {Placement{Tags: tags{"role": "web:2"}}, cluster, ""},
-		"no tags":                  {Placement{}, cluster, ""},
-		"nobody is there":          {Placement{}, nil, "no member is alive"},
-		"a value that nobody has":  {Placement{Tags: tags{"rack": "7", "role": "db"}}, cluster, "no member has rack=7; db1 has rack=07, role=db"},
-		"the number is no value":   {Placement{Tags: tags{"rack": "7:2"}}, cluster, "no member has rack=7; db1 has rack=07"},
-		"each alone, not together": {Placement{Tags: tags{"rack": "12", "role": "db"}}, cluster, "no member has rack=12 and role=db; db1 has rack=07, role=db; web1 has role=web, rack=12"},
-		"a name that nobody has":   {Placement{Tags: tags{"rak": "12", "role": "web"}}, cluster, "no member has rak=12; web1 has rack=12, role=web; web2 has no rak, role=web"},
-		"nothing like it":          {Placement{Tags: tags{"gpu": "yes"}}, lineup("a dc=dc1", "b dc=dc1"), "no member has gpu=yes; a has no gpu; b has no gpu"},
-		"a value of several words": {Placement{Tags: tags{"os": "Debian 12"}}, cluster[:1], `no member has os="Debian 12"; db1 has no os`},
-		"an executor":              {Placement{Tags: tags{"role": "db"}, Executor: "shell"}, http, "no matching member offers the executor shell: db1"},
-		"all are full":             {Placement{}, full, "no free slot on a, b, c and 2 more"},
+		"somebody matches":                   {Placement{Tags: tags{"role": "web:2"}}, cluster, ""},
+		"no tags":                            {Placement{}, cluster, ""},
+		"nobody is there":                    {Placement{}, nil, "no member is alive"},
+		"an unknown value":                   {Placement{Tags: tags{"rack": "7", "role": "db"}}, cluster, "no member has rack=7; db1 has rack=07, role=db"},
+		"the count is not part of the value": {Placement{Tags: tags{"rack": "7:2"}}, cluster, "no member has rack=7; db1 has rack=07"},
+		"each alone, not together":           {Placement{Tags: tags{"rack": "12", "role": "db"}}, cluster, "no member has rack=12 and role=db; db1 has rack=07, role=db; web1 has role=web, rack=12"},
+		"an unknown name":                    {Placement{Tags: tags{"rak": "12", "role": "web"}}, cluster, "no member has rak=12; web1 has rack=12, role=web; web2 has no rak, role=web"},
+		"nothing like it":                    {Placement{Tags: tags{"gpu": "yes"}}, lineup("a dc=dc1", "b dc=dc1"), "no member has gpu=yes; a has no gpu; b has no gpu"},
+		"a value of several words":           {Placement{Tags: tags{"os": "Debian 12"}}, cluster[:1], `no member has os="Debian 12"; db1 has no os`},
+		"an executor":                        {Placement{Tags: tags{"role": "db"}, Executor: "shell"}, http, "no matching member offers the executor shell: db1"},
+		"all are full":                       {Placement{}, full, "no free slot on a, b, c and 2 more"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := test.placement.Shortfall(test.candidates); got != test.want {
@@ -273,8 +272,7 @@ func TestShortfall(t *testing.T) {
 	}
 }
 
-// TestShortfallIsShort: one line for any cluster and any tags, and there exactly when nobody
-// is chosen.
+// The text is one line for any cluster and tags, and is non-empty exactly if no member is chosen.
 func TestShortfallIsShort(t *testing.T) {
 	text := rapid.OneOf(rapid.StringMatching(`[a-c]{1,2}`), rapid.StringN(0, 100, 300))
 	rapid.Check(t, func(t *rapid.T) {
@@ -294,7 +292,7 @@ func TestShortfallIsShort(t *testing.T) {
 	})
 }
 
-// TestShortfallOfAThousand names the one that was meant.
+// Among a thousand members, the text names the closest match.
 func TestShortfallOfAThousand(t *testing.T) {
 	var lines []string
 	for i := range 1000 {
@@ -306,7 +304,7 @@ func TestShortfallOfAThousand(t *testing.T) {
 	}
 }
 
-func TestShortfallNamesThoseThatDrain(t *testing.T) {
+func TestShortfallNamesDrainingMembers(t *testing.T) {
 	p := Placement{Tags: map[string]string{"role": "web"}, Executor: "shell"}
 	web := map[string]string{"role": "web"}
 	a, b := Candidate{Member: "a", Tags: web, Drains: true}, Candidate{Member: "b", Tags: web}

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestWhatIsRedacted(t *testing.T) {
+func TestRedactOptions(t *testing.T) {
 	for _, test := range []struct{ option, value, want string }{
 		{"command", "backup --all", "backup --all"},
 		{"command", "PGPASSWORD=x pg_dump -h db --token 'a b' --key /etc/key -u $ME", "PGPASSWORD=[redacted] pg_dump -h db --token [redacted] --key /etc/key -u $ME"},
@@ -44,7 +44,7 @@ func TestWhatIsRedacted(t *testing.T) {
 	}
 }
 
-func TestWhatIsRedactedOfACommand(t *testing.T) {
+func TestRedactCommand(t *testing.T) {
 	for command, want := range map[string]string{
 		`curl -sS -d '{"password": "X"}' https://h/login`:                                                     `curl -sS -d [redacted] https://h/login`,
 		`curl -su me:X --data-raw=X --json "$BODY" -o x.json https://h`:                                       `curl -su [redacted] --data-raw=[redacted] --json "$BODY" -o x.json https://h`,
@@ -123,25 +123,25 @@ func textsOf(j Job) (all []string) {
 	return all
 }
 
-// Each text that may be hidden is refused by itself, and no other text.
-func TestWhatWasRedactedIsNotWritten(t *testing.T) {
+// The marker is rejected in each field that can be redacted, and in no other.
+func TestCheckShown(t *testing.T) {
 	for name, test := range map[string]struct {
 		job  Job
 		want string
 	}{
-		"a variable":           {Job{ExecutorConfig: map[string]string{"env": "A=1,B=[redacted]"}}, `executor_config["env"]`},
-		"a header":             {Job{ExecutorConfig: map[string]string{"headers": "Authorization: [redacted]"}}, `executor_config["headers"]`},
-		"a query":              {Job{ExecutorConfig: map[string]string{"url": "http://h/?a=[redacted]"}}, `executor_config["url"]`},
-		"a path":               {Job{ExecutorConfig: map[string]string{"url": "http://h/x/[redacted]"}}, `executor_config["url"]`},
-		"a command's":          {Job{ExecutorConfig: map[string]string{"command": "PW_TOKEN=[redacted] x"}}, `executor_config["command"]`},
-		"a note":               {Job{Metadata: map[string]string{"token": "[redacted]"}}, `metadata["token"]`},
-		"a processor":          {Job{Processors: map[string]map[string]string{"x": {"password": "[redacted]"}}}, `processors["x"]["password"]`},
-		"a webhook's user":     {Job{Notify: Notify{After: Webhook{URL: "https://[redacted]@h/"}}}, "notify.after.url"},
-		"a webhook's payload":  {Job{Notify: Notify{Before: Webhook{Payload: "[redacted]"}}}, "notify.before.payload"},
-		"a payload's part":     {Job{Notify: Notify{Before: Webhook{Payload: `[redacted]{{secret "x"}}[redacted]`}}}, "notify.before.payload"},
-		"a payload of its own": {Job{Notify: Notify{Before: Webhook{Payload: `{"name": "[redacted]"}`}}, ExecutorConfig: map[string]string{"body": "[redacted]s"}}, ""},
-		"one of two":           {Job{ExecutorConfig: map[string]string{"env": "A=[redacted],B=x [redacted]"}}, `executor_config["env"]`},
-		"a text of its own":    {Job{ExecutorConfig: map[string]string{"command": "sed 's/[0-9]/[redacted]/'"}, Metadata: map[string]string{"note": "[redacted]"}, Description: "[redacted]"}, ""},
+		"a variable":                       {Job{ExecutorConfig: map[string]string{"env": "A=1,B=[redacted]"}}, `executor_config["env"]`},
+		"a header":                         {Job{ExecutorConfig: map[string]string{"headers": "Authorization: [redacted]"}}, `executor_config["headers"]`},
+		"a query":                          {Job{ExecutorConfig: map[string]string{"url": "http://h/?a=[redacted]"}}, `executor_config["url"]`},
+		"a path":                           {Job{ExecutorConfig: map[string]string{"url": "http://h/x/[redacted]"}}, `executor_config["url"]`},
+		"a command's":                      {Job{ExecutorConfig: map[string]string{"command": "PW_TOKEN=[redacted] x"}}, `executor_config["command"]`},
+		"a note":                           {Job{Metadata: map[string]string{"token": "[redacted]"}}, `metadata["token"]`},
+		"a processor":                      {Job{Processors: map[string]map[string]string{"x": {"password": "[redacted]"}}}, `processors["x"]["password"]`},
+		"a webhook's user":                 {Job{Notify: Notify{After: Webhook{URL: "https://[redacted]@h/"}}}, "notify.after.url"},
+		"a webhook's payload":              {Job{Notify: Notify{Before: Webhook{Payload: "[redacted]"}}}, "notify.before.payload"},
+		"a payload's part":                 {Job{Notify: Notify{Before: Webhook{Payload: `[redacted]{{secret "x"}}[redacted]`}}}, "notify.before.payload"},
+		"the marker in the user's payload": {Job{Notify: Notify{Before: Webhook{Payload: `{"name": "[redacted]"}`}}, ExecutorConfig: map[string]string{"body": "[redacted]s"}}, ""},
+		"one of two":                       {Job{ExecutorConfig: map[string]string{"env": "A=[redacted],B=x [redacted]"}}, `executor_config["env"]`},
+		"the marker in the user's text":    {Job{ExecutorConfig: map[string]string{"command": "sed 's/[0-9]/[redacted]/'"}, Metadata: map[string]string{"note": "[redacted]"}, Description: "[redacted]"}, ""},
 	} {
 		err := test.job.CheckShown()
 		if (err == nil) != (test.want == "") || err != nil && !strings.HasPrefix(err.Error(), test.want+": ") {
@@ -194,7 +194,7 @@ func TestCommandsForReaders(t *testing.T) {
 	}
 }
 
-// TestReadersSeeNoArgument, whichever program takes it and however it is quoted.
+// This holds for any program and any quoting.
 func TestReadersSeeNoArgument(t *testing.T) {
 	forms := []string{"%", "'%'", `"a %"`, "-z%", "--opt=%", "--opt %", "a=%", "u:%@h", "https://h/%", "https://h?%", "$(get %)", "`get %`", "<<< %", "x;%", "x|%", "\\\n%", "| other %", "; P=% other", "\nother %"}
 	rapid.Check(t, func(t *rapid.T) {

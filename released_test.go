@@ -28,9 +28,8 @@ func released(t *testing.T, name string) []string {
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
-// TestWhatWasExportedIsExported: each name of the first release has its type or signature, and no
-// interface asks more of those who implement it.
-func TestWhatWasExportedIsExported(t *testing.T) {
+// Every released name keeps its type or signature, and no released interface gains a method.
+func TestReleasedNamesAreExported(t *testing.T) {
 	now := exported(t)
 	interfaces, methods := map[string]bool{}, map[string]bool{}
 	for _, line := range released(t, "api.txt") {
@@ -51,7 +50,7 @@ func TestWhatWasExportedIsExported(t *testing.T) {
 			continue
 		}
 		if name, _, _ := strings.Cut(words[2], "."); interfaces[words[0]+" "+name] {
-			t.Errorf("who implements the interface lacks it: %s", line)
+			t.Errorf("new method in a released interface: %s", line)
 		}
 	}
 }
@@ -103,7 +102,7 @@ type exports struct {
 
 func (e exports) say(parts ...string) { e.all[e.pkg+" "+strings.Join(parts, " ")] = true }
 
-// text is a piece of source in one line.
+// text formats a syntax node as one line.
 func (e exports) text(node any) string {
 	var b bytes.Buffer
 	if err := printer.Fprint(&b, e.fset, node); err != nil {
@@ -173,7 +172,7 @@ func (e exports) named(s *ast.TypeSpec) {
 	}
 }
 
-// signature is that of a function, without the names of its parameters.
+// signature formats a function type without parameter names.
 func (e exports) signature(f *ast.FuncType) string {
 	return "(" + e.types(f.Params) + ") (" + e.types(f.Results) + ")"
 }

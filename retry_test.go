@@ -50,7 +50,7 @@ func TestDelayWithoutJitter(t *testing.T) {
 		"thousandths are rounded down":      {Backoff{Initial: 3, Factor: 1500, Max: 100}, []time.Duration{3, 4, 6, 9, 13, 19}},
 		"rounding may hold it where it was": {Backoff{Initial: 1, Factor: 1999, Max: 100}, []time.Duration{1, 1, 1}},
 		"the least that overflows":          {Backoff{Initial: math.MaxInt64 - 1, Factor: 1001, Max: math.MaxInt64}, []time.Duration{math.MaxInt64 - 1, math.MaxInt64}},
-		"what would overflow is the longest": {
+		"overflow saturates": {
 			Backoff{Initial: math.MaxInt64 / 2, Factor: math.MaxInt, Max: math.MaxInt64},
 			[]time.Duration{math.MaxInt64 / 2, math.MaxInt64, math.MaxInt64},
 		},
@@ -96,8 +96,7 @@ func TestDelayStaysInBounds(t *testing.T) {
 	})
 }
 
-// TestJitterSpreads: jitter uses its whole width, evenly, and another execution or
-// attempt has another.
+// Jitter is uniform over its whole range, and differs between executions and attempts.
 func TestJitterSpreads(t *testing.T) {
 	retry := Retry{Backoff: Backoff{Initial: 1000, Factor: 1000, Max: 1000, Jitter: 100}}
 	byIdentity, byAttempt := map[time.Duration]int{}, map[time.Duration]int{}
@@ -115,8 +114,8 @@ func TestJitterSpreads(t *testing.T) {
 	}
 }
 
-// TestDelayIsForEver: servers of two versions must agree.
-func TestDelayIsForEver(t *testing.T) {
+// TestDelayNeverChanges: servers of two versions must agree.
+func TestDelayNeverChanges(t *testing.T) {
 	var got []time.Duration
 	for n := range 4 {
 		got = append(got, Retry{}.Delay(n+1, 0xfeed))

@@ -21,11 +21,11 @@ var benchmarkSpecs = []struct {
 	{"weekdays in New York", ScheduleSpec{Text: "0 9 * * MON-FRI", Zone: "America/New_York"}},
 	{"last Friday in Cairo", ScheduleSpec{Text: "0 0 * * 5L", Zone: "Africa/Cairo"}},
 	{"29 February over 2100", ScheduleSpec{Text: "0 0 0 29 2 ? 2104", Zone: "Europe/Berlin"}},
-	// The worst: a date that its zone leaves out in most years, and skips.
+	// The worst case: a time that its zone skips in most years.
 	{"mostly in a gap", ScheduleSpec{Text: "0 30 2 8-14 3 ?", Zone: "America/New_York", DST: DST{Gap: GapSkip}}},
 }
 
-// A list as long as it may be.
+// A list of the maximum length.
 var longestList = strings.Repeat("0 3 1 * *;", maxScheduleText/10)
 
 var benchmarkNow = time.Date(2026, 3, 28, 13, 14, 15, 16, time.UTC)
@@ -74,7 +74,7 @@ func BenchmarkParse(b *testing.B) {
 	}
 }
 
-func BenchmarkWords(b *testing.B) {
+func BenchmarkDescribe(b *testing.B) {
 	for _, bench := range benchmarkSpecs {
 		b.Run(bench.name, func(b *testing.B) {
 			s := mustParse(b, bench.spec)

@@ -223,8 +223,8 @@ func highest(set uint64, n int) (int, bool) {
 
 // civil returns the date of a day counted from 1970-01-01, in the proleptic Gregorian calendar.
 //
-// Years are taken to begin on 1 March, so that a leap day ends one, and in eras of 400, which all have the
-// same 146 097 days. The days before the months of such a year are (153·m + 2)/5.
+// It counts years from 1 March, so that a leap day is the last of its year, and in eras of 400
+// years, which all have 146 097 days. Month m of such a year starts on day (153·m + 2)/5.
 func civil(day int64) (year, month, date int) {
 	day += daysBefore1970
 	era := floorDiv(day, daysPerEra)

@@ -7,13 +7,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Equal words, equal due times: what the words leave out is nothing that fields, periods or instants say.
-func TestWordsTellSchedulesApart(t *testing.T) {
+// Schedules with equal descriptions have equal due times.
+func TestDescriptionsAreUnambiguous(t *testing.T) {
 	specs := map[string]ScheduleSpec{}
 	found, again := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		for range 20 {
-			spec := ScheduleSpec{Text: drawWordy(t)}
+			spec := ScheduleSpec{Text: drawSimilar(t)}
 			s, err := ParseSchedule(spec)
 			if err != nil {
 				continue // never due
@@ -35,11 +35,11 @@ func TestWordsTellSchedulesApart(t *testing.T) {
 	}
 }
 
-// drawWordy draws a schedule out of few, so that some mean the same.
-func drawWordy(t *rapid.T) string {
+// drawSimilar draws from a small set of schedules, so that some are equivalent.
+func drawSimilar(t *rapid.T) string {
 	kind := rapid.IntRange(0, 10).Draw(t, "kind")
 	if kind == 10 {
-		return drawWordy(t) + ";" + drawWordy(t)
+		return drawSimilar(t) + ";" + drawSimilar(t)
 	}
 	if kind == 1 {
 		return fmt.Sprintf("@every %s%s", rapid.SampledFrom([]string{"1d", "7d", "1w", "14d", "2w"}).Draw(t, "period"),
@@ -61,7 +61,7 @@ func drawWordy(t *rapid.T) string {
 	return text
 }
 
-// meaning is all that the due times of a schedule follow from, where no clock is turned.
+// meaning returns everything that determines a schedule's due times in a zone without DST.
 func meaning(times timetable) string {
 	var c *calendar
 	switch times := times.(type) {

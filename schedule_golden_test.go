@@ -42,7 +42,7 @@ func TestScheduleText(t *testing.T) {
 					t.Fatal(err)
 				}
 			default:
-				t.Errorf("%s does not say what the code does; read the difference, then -update\n%s", file, firstDifference(string(given), got))
+				t.Errorf("%s is out of date; check the difference, then run with -update\n%s", file, firstDifference(string(given), got))
 			}
 		})
 	}
@@ -77,9 +77,9 @@ func runScheduleText(t *testing.T, text string) string {
 	return strings.Join(blocks, "\n\n") + "\n"
 }
 
-// testCures: a schedule that a message says to write can be read, and needs no such message, but
-// that periods of days count from the job's creation.
-func testCures(t *testing.T, spec ScheduleSpec, message string) {
+// checkSuggestions checks that a suggested schedule parses without warnings, except the one that intervals
+// of days count from the job's creation.
+func checkSuggestions(t *testing.T, spec ScheduleSpec, message string) {
 	t.Helper()
 	if turned := regexp.MustCompile(`range (\S+) is reversed: write (\S+)`).FindStringSubmatch(message); turned != nil {
 		message = fmt.Sprintf("write %q", strings.Replace(spec.Text, turned[1], turned[2], 1))
@@ -96,9 +96,9 @@ func testCures(t *testing.T, spec ScheduleSpec, message string) {
 		other := spec
 		other.Text = cure
 		if withSuggestion, err := ParseSchedule(other); err != nil {
-			t.Errorf("%s\nits cure fails: %v", message, err)
+			t.Errorf("%s\nthe suggestion is invalid: %v", message, err)
 		} else if warnings := strings.Join(withSuggestion.Warnings(), "\n"); warnings != "" && !strings.Contains(warnings, "counts from the creation") {
-			t.Errorf("%s\nits cure is doubtful: %s", message, warnings)
+			t.Errorf("%s\nthe suggestion has warnings: %s", message, warnings)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func runScheduleCommand(t *testing.T, command, text string, several bool) string
 	}
 	s, err := ParseSchedule(spec)
 	if err != nil {
-		testCures(t, spec, err.Error())
+		checkSuggestions(t, spec, err.Error())
 		return err.Error() + "\n"
 	}
 	switch verb {
@@ -127,7 +127,7 @@ func runScheduleCommand(t *testing.T, command, text string, several bool) string
 			return "none\n"
 		}
 		for _, warning := range warnings {
-			testCures(t, spec, warning)
+			checkSuggestions(t, spec, warning)
 		}
 		return strings.Join(warnings, "\n") + "\n"
 	}
@@ -203,7 +203,7 @@ func localTime(t *testing.T, text string, zone *time.Location) time.Time {
 			return at
 		}
 	}
-	t.Fatalf("%q is no time", text)
+	t.Fatalf("%q is not a time", text)
 	return time.Time{}
 }
 

@@ -9,15 +9,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The model is the meaning of schedules by brute force: it asks package time what the clock shows at each
-// instant of a stretch, and shares no code with the scheduler.
+// The model computes due times by brute force: it asks package time for the local time of every
+// instant in a range, and shares no code with the scheduler.
 
-// modelField is one field as text and as a question about a date, which is what the clock shows, in UTC.
+// modelField is one field, as text and as a predicate on a local time expressed in UTC.
 type modelField struct {
 	text     string
 	matches  func(shown time.Time) bool
 	star     bool // robfig's: a * without a step
-	interval bool // were it a field of the time of day
+	interval bool // if used as a time-of-day field
 }
 
 type modelSchedule struct {
@@ -48,7 +48,8 @@ func (m *modelSchedule) interval() bool {
 // due lists the due times in [from, until), by looking at each grain-th second. The grain must divide all
 // transitions and due times of the stretch.
 func (m *modelSchedule) due(zone *time.Location, dst DST, from, until time.Time, grain time.Duration) []time.Time {
-	// Beyond the longest gap or repetition; a quicker one where seconds are looked at, which no day-long turn needs.
+	// The margin exceeds the longest gap or repetition. It is smaller for tests of seconds, which have
+	// no day-long changes.
 	margin := 72 * time.Hour
 	if grain < time.Minute {
 		margin = 3 * time.Hour
@@ -88,7 +89,7 @@ func (m *modelSchedule) due(zone *time.Location, dst DST, from, until time.Time,
 	return sorted
 }
 
-// modelRange says which numbers a field takes and what the clock shows of it.
+// modelRange is the range of a field, and how to read its value from a time.
 type modelRange struct {
 	min, max int
 	words    []string
@@ -139,7 +140,7 @@ func (r modelRange) drawList(t *rapid.T, draw func(*rapid.T) modelField) modelFi
 	return list
 }
 
-// drawMember draws what robfig accepts as a member of a list: * ? 5 1-5, each with or without a step.
+// drawMember draws a list item that robfig accepts: * ? 5 1-5, each with or without a step.
 func (r modelRange) drawMember(t *rapid.T) modelField {
 	low, high, f := r.min, r.max, modelField{interval: true}
 	switch rapid.SampledFrom([]string{"star", "value", "range"}).Draw(t, "kind") {
@@ -175,7 +176,7 @@ func (r modelRange) drawStar() modelField {
 	return modelField{text: "*", matches: func(time.Time) bool { return true }, star: true, interval: true}
 }
 
-// drawModel draws a schedule. Its days are mostly open, as schedules are, so that a short stretch has some.
+// drawModel draws a schedule. Its day fields are mostly *, so that a short range has due times.
 func drawModel(t *rapid.T, second, minute, hour func(modelRange, *rapid.T) modelField) *modelSchedule {
 	m := &modelSchedule{}
 	for i, draw := range []func(modelRange, *rapid.T) modelField{second, minute, hour} {

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// shifts are instants at which some zone turns its clock, one of each kind that we know of.
+// shifts are clock changes, one of each known kind.
 var shifts = []struct{ zone, at string }{
 	{"America/New_York", "2026-03-08T07:00:00Z"},
 	{"America/New_York", "2026-11-01T06:00:00Z"},
@@ -33,7 +33,7 @@ var shifts = []struct{ zone, at string }{
 	{"Asia/Pyongyang", "2018-05-04T15:00:00Z"},       // no daylight saving
 	{"America/Caracas", "2016-05-01T07:00:00Z"},      // likewise
 	{"Asia/Kathmandu", "1985-12-31T18:30:00Z"},       // a quarter of an hour
-	{"America/Scoresbysund", "2024-03-31T01:00:00Z"}, // daylight saving and zone at once: nothing turns
+	{"America/Scoresbysund", "2024-03-31T01:00:00Z"}, // DST and a zone change cancel out
 }
 
 func mustParse(t rapid.TB, spec ScheduleSpec) *Schedule {
@@ -52,7 +52,7 @@ func drawDST(t *rapid.T) DST {
 	}
 }
 
-// drawStretch draws a zone and a stretch of time around one of its turns.
+// drawStretch draws a zone and a time range around one of its clock changes.
 func drawStretch(t *rapid.T, longest time.Duration) (zone *time.Location, from, until time.Time) {
 	shift := rapid.SampledFrom(shifts).Draw(t, "turn")
 	zone, err := LoadZone(shift.zone)
@@ -68,7 +68,7 @@ func drawStretch(t *rapid.T, longest time.Duration) (zone *time.Location, from, 
 	return zone, from, from.Add(longest)
 }
 
-// checkStretch holds Next, Prev and Preview against the model's list of due times, both ways.
+// checkStretch compares Next, Prev and Preview with the model's due times, in both directions.
 func checkStretch(t rapid.TB, spec ScheduleSpec, want []time.Time, from, until time.Time) {
 	s, err := ParseSchedule(spec)
 	if err != nil {
@@ -99,7 +99,7 @@ func checkStretch(t rapid.TB, spec ScheduleSpec, want []time.Time, from, until t
 	compare(t, spec, "Prev", backward, want, s.Zone())
 }
 
-// compare says where two lists of due times part.
+// compare reports the first difference between two lists of due times.
 func compare(t rapid.TB, spec ScheduleSpec, how string, got, want []time.Time, zone *time.Location) {
 	t.Helper()
 	for i := range max(len(got), len(want)) {
@@ -110,7 +110,7 @@ func compare(t rapid.TB, spec ScheduleSpec, how string, got, want []time.Time, z
 	}
 }
 
-func TestFixedTimesAcrossTurns(t *testing.T) {
+func TestFixedTimesAcrossDST(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawModel(t, zeroField, fixedField, fixedField)
 		zone, from, until := drawStretch(t, 60*time.Hour)
@@ -120,7 +120,7 @@ func TestFixedTimesAcrossTurns(t *testing.T) {
 	})
 }
 
-func TestIntervalsAcrossTurns(t *testing.T) {
+func TestIntervalsAcrossDST(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawModel(t, zeroField, anyField, anyField)
 		zone, from, until := drawStretch(t, 40*time.Hour)
@@ -130,8 +130,8 @@ func TestIntervalsAcrossTurns(t *testing.T) {
 	})
 }
 
-// Each of a list's schedules is due as it would be alone, and an instant that several have is one.
-func TestListsAcrossTurns(t *testing.T) {
+// A list is the union of its schedules.
+func TestListsAcrossDST(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone, from, until := drawStretch(t, 40*time.Hour)
 		dst := drawDST(t)
@@ -152,8 +152,8 @@ func TestListsAcrossTurns(t *testing.T) {
 	})
 }
 
-// @every in days is a fixed time on each so many dates.
-func TestDaysAcrossTurns(t *testing.T) {
+// @every in days is a fixed time on every n-th date.
+func TestDaysAcrossDST(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone, from, until := drawStretch(t, 10*24*time.Hour)
 		anchor := from.Add(time.Duration(rapid.IntRange(-30*24*60, 5*24*60).Draw(t, "minutes to the anchor")) * time.Minute)
@@ -175,7 +175,7 @@ func TestDaysAcrossTurns(t *testing.T) {
 	})
 }
 
-// Five fields are a crontab's: a day field that begins with a star leaves the choice to the other.
+// Five fields follow crontab rules: if a day field starts with a star, both must match.
 func TestCrontabDays(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawModel(t, zeroField, zeroField, zeroField)
@@ -193,8 +193,8 @@ func TestCrontabDays(t *testing.T) {
 	})
 }
 
-// Seconds, in the hours around the turns of zones and times that counted seconds.
-func TestSecondsAcrossTurns(t *testing.T) {
+// Seconds, around clock changes whose offsets are not whole minutes.
+func TestSecondsAcrossDST(t *testing.T) {
 	for name, c := range map[string]struct {
 		zone, shift string
 	}{
@@ -231,7 +231,7 @@ func TestSecondsAcrossTurns(t *testing.T) {
 	}
 }
 
-// Where the clock is never turned, robfig's own iteration is right.
+// In a zone without DST, robfig's iteration is right.
 func TestAgreesWithRobfig(t *testing.T) {
 	parser := cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
 	rapid.Check(t, func(t *rapid.T) {
@@ -267,7 +267,8 @@ func TestAgreesWithRobfig(t *testing.T) {
 	})
 }
 
-// drawSpecial draws one of the days that are ours, with its definition in words turned into a question.
+// drawSpecial draws one of the special days (L, W, #), with a predicate that follows its
+// documentation.
 func drawSpecial(t *rapid.T) (day, weekday modelField) {
 	star := modelRange{}.drawStar()
 	w := rapid.IntRange(0, 7).Draw(t, "weekday")
@@ -379,7 +380,7 @@ func TestEveryKeepsItsPhase(t *testing.T) {
 	})
 }
 
-// The life of a job cuts its due times, and does nothing else to them.
+// StartsAt and ExpiresAt only cut off due times.
 func TestStartsAndExpiresCut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.SampledFrom([]string{"*/7 * * * *", "30 2 * * *", "@every 1h7m", "0 0 L * *", "@at 2026-03-29T01:00:00Z", "15 2,3 * * SUN"}).Draw(t, "text")

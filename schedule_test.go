@@ -30,7 +30,7 @@ func TestCivilIsTheGregorianCalendar(t *testing.T) {
 	}
 }
 
-func TestRuleWords(t *testing.T) {
+func TestDSTRuleNames(t *testing.T) {
 	for _, rule := range []GapRule{GapShift, GapSkip} {
 		if got, err := ParseGapRule(rule.String()); err != nil || got != rule {
 			t.Errorf("gap %s is read as %s, %v", rule, got, err)
@@ -105,7 +105,7 @@ func TestScheduleZone(t *testing.T) {
 	}
 }
 
-// Whatever zone and clock reading a caller's time has, the answer is the same instant, in UTC.
+// Results are the same instants, in UTC, whatever the zone and monotonic reading of the argument.
 func TestAnswersAreUTC(t *testing.T) {
 	s := mustParse(t, ScheduleSpec{Text: "30 2 * * *", Zone: "Europe/Berlin"})
 	at := time.Date(2026, 1, 1, 12, 0, 0, 1, time.UTC)
@@ -135,7 +135,7 @@ func TestOnBoot(t *testing.T) {
 	}
 }
 
-// What is written as @after fires once, up to its grace late, whatever the job's policy says.
+// @after fires once, up to its grace late, whatever the job's policy.
 func TestGrace(t *testing.T) {
 	due := time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)
 	s := mustParse(t, ScheduleSpec{Text: "@after 2027-01-31T08:00:00Z <PT2H"})
@@ -155,7 +155,7 @@ func TestGrace(t *testing.T) {
 	}
 }
 
-// The zero Preview, and what marks it sets.
+// Preview marks shifted and repeated times, and is empty for a count below 1.
 func TestPreview(t *testing.T) {
 	s := mustParse(t, ScheduleSpec{Text: "30 2 * * *", Zone: "Europe/Berlin"})
 	at := time.Date(2026, 3, 28, 0, 0, 0, 0, time.UTC)
@@ -174,8 +174,8 @@ func TestPreview(t *testing.T) {
 	}
 }
 
-// TestMinutesAreThoseOfNext holds them against the due times one by one, most of all where clocks are turned.
-func TestMinutesAreThoseOfNext(t *testing.T) {
+// AppendMinutes agrees with Next, especially around clock changes.
+func TestAppendMinutesAgreesWithNext(t *testing.T) {
 	texts := []string{
 		"* * * * *", "*/7 * * * *", "30 2 * * *", "30 0-3 * * *", "15,45 1,2,3 * * *", "*/20 30 2 * * *", "0-10/5 59 23 * * *", "* 30 2 * * *", "0 30 2 * * 0", "0 0 L * *", "@hourly",
 		"@every 90s", "@every 1500ms", "@every 37s", "@every 5h", "@every 1d", "@every 2w", "30 2 * * *; */30 * * * *", "@every 40s; * 2 * * *; 30 2 * * *", "@at 2026-03-29T01:00:00Z", "@manually", "@reboot", "~ ~ * * *",
@@ -196,7 +196,7 @@ func TestMinutesAreThoseOfNext(t *testing.T) {
 			DST:    DST{GapRule(rapid.IntRange(0, 1).Draw(t, "gap")), RepeatRule(rapid.IntRange(0, 2).Draw(t, "repeat"))},
 			Anchor: near.Add(-time.Duration(rapid.Int64Range(-3600, 1e6).Draw(t, "anchor")) * time.Second).UnixNano(),
 		}
-		if strings.Contains(spec.Text, ";") { // what a list has twice within a second is told once
+		if strings.Contains(spec.Text, ";") { // due times of a list within one second count once
 			spec.Anchor = time.Unix(0, spec.Anchor).Truncate(time.Second).UnixNano()
 		}
 		if rapid.Bool().Draw(t, "bounded") {
@@ -207,7 +207,7 @@ func TestMinutesAreThoseOfNext(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got, want []string
-		for _, m := range s.AppendMinutes([]DueMinute{{near.Unix() / 60, 1}}, near, until)[1:] { // nothing joins what is another's
+		for _, m := range s.AppendMinutes([]DueMinute{{near.Unix() / 60, 1}}, near, until)[1:] { // the caller's element is not extended
 			got = append(got, fmt.Sprint(time.Unix(m.Minute*60, 0).UTC(), m.Times()))
 		}
 		for due := s.Next(near.Add(-1)); !due.IsZero() && due.Before(until); {
@@ -237,8 +237,8 @@ func BenchmarkMinutes(b *testing.B) {
 	}
 }
 
-// TestWhereASchedulesMistakeIs: the text before the ^ is where the mistake begins; none: no position is told.
-func TestWhereASchedulesMistakeIs(t *testing.T) {
+// The ^ marks the offset of the error; without it, the error has no position.
+func TestMistakeAt(t *testing.T) {
 	for _, marked := range []string{
 		"0 ^99 * * *",
 		"0 9 * * MON,^FUN",

@@ -84,7 +84,7 @@ func TestWebhooksWithWrongReferences(t *testing.T) {
 	}
 }
 
-// Who reads an error or a log finds the receiver by what the definition says.
+// Errors and logs name a receiver by its secret reference.
 func TestReceiversThatAreSecret(t *testing.T) {
 	for address, want := range map[string]string{
 		"secret://hook":                      "secret://hook",
@@ -93,7 +93,7 @@ func TestReceiversThatAreSecret(t *testing.T) {
 		`https://{{secret "host"}}/{{.Job}}`: "https://host",
 	} {
 		if got := (Webhook{URL: address}).Receiver(); got != want {
-			t.Errorf("%s: told of as %s, want %s", address, got, want)
+			t.Errorf("%s: got of as %s, want %s", address, got, want)
 		}
 	}
 }
@@ -118,12 +118,12 @@ func TestSecretsAreFilledIn(t *testing.T) {
 		"text":                     {ExecutorHTTP, "body", `k: {{secret "pw"}}`, `k: a"b,C=d&e+f/g`},
 		"somebody else's":          {"lua", "env", `PW={{secret "line"}}`, `PW=x`},
 
-		// What is no reference stays as it is, to the letter.
-		"a command":               {ExecutorShell, "command", `echo {{secret "pw"}}`, `echo {{secret "pw"}}`},
-		"a folder":                {ExecutorShell, "cwd", "secret://pw", "secret://pw"},
-		"another template's":      {ExecutorHTTP, "body", `{{ secret "kv/a" }} {{secret}} see secret://pw`, `{{ secret "kv/a" }} {{secret}} see secret://pw`},
-		"variables without one":   {ExecutorShell, "env", "SECRET=x , B=secret", "SECRET=x , B=secret"},
-		"variables that are none": {ExecutorShell, "env", `{"PW": "{{secret \"pw\"}}"`, `{"PW": "{{secret \"pw\"}}"`},
+		// Text that is not a reference is unchanged.
+		"a command":             {ExecutorShell, "command", `echo {{secret "pw"}}`, `echo {{secret "pw"}}`},
+		"a folder":              {ExecutorShell, "cwd", "secret://pw", "secret://pw"},
+		"another template's":    {ExecutorHTTP, "body", `{{ secret "kv/a" }} {{secret}} see secret://pw`, `{{ secret "kv/a" }} {{secret}} see secret://pw`},
+		"variables without one": {ExecutorShell, "env", "SECRET=x , B=secret", "SECRET=x , B=secret"},
+		"malformed variables":   {ExecutorShell, "env", `{"PW": "{{secret \"pw\"}}"`, `{"PW": "{{secret \"pw\"}}"`},
 	} {
 		config := map[string]string{test.option: test.value}
 		got, err := FillSecrets(test.executor, config, secrets)
@@ -140,7 +140,7 @@ func TestSecretsAreFilledIn(t *testing.T) {
 	}
 }
 
-// Whatever a secret holds, the variable or header that it is put into has just that.
+// Any secret value arrives unchanged in its variable or header.
 func TestNoSecretBreaksItsVariable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value := rapid.StringMatching(`[ -~\n]{0,20}`).Draw(t, "value")

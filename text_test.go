@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// TestWords: every value of every enumeration, up to the last constant and no further,
-// has a text of its own that reads back.
-func TestWords(t *testing.T) {
+// Every value of every enumeration, up to the last constant and no further, has a unique name that
+// parses back.
+func TestEnumNames(t *testing.T) {
 	testWords(t, OverlapReplace)
 	testWords(t, QueueKeepLatest)
 	testWords(t, MisfireAll)
@@ -38,7 +38,7 @@ func testWords[W interface {
 		for w := W(0); w <= last; w++ {
 			text, err := w.MarshalText()
 			if err != nil || string(text) != w.String() || len(text) == 0 || seen[string(text)] {
-				t.Fatalf("%d: text %q, string %q, error %v; want one word, of its own", uint8(w), text, w, err)
+				t.Fatalf("%d: text %q, string %q, error %v; want one unique word", uint8(w), text, w, err)
 			}
 			seen[string(text)] = true
 			if back, err := read(last, string(text)); err != nil || back != w {
@@ -57,14 +57,14 @@ func testWords[W interface {
 	})
 }
 
-// read unmarshals a text into a variable that holds w before.
+// read unmarshals a text into a variable that initially holds w.
 func read[W ~uint8](w W, text string) (W, error) {
 	err := any(&w).(encoding.TextUnmarshaler).UnmarshalText([]byte(text))
 	return w, err
 }
 
-// TestWordsInFull holds the words themselves: they are in the API and in everybody's files.
-func TestWordsInFull(t *testing.T) {
+// The names are pinned: they are in the API and in users' files.
+func TestEnumNamesNeverChange(t *testing.T) {
 	all := []any{
 		[]Overlap{0, 1, 2, 3}, []QueueKeep{0, 1}, []Misfire{0, 1, 2}, []OnLost{0, 1, 2}, []Delivery{0, 1, 2}, []Targets{0, 1}, []Join{0, 1},
 		[]NeedOn{0, 1, 2, 3}, []RetryOn{0, 1, 2}, []RetryNode{0, 1, 2}, []CauseKind{0, 1, 2, 3, 4, 5}, []Outcome{0, 1, 2, 3, 4, 5}, []State{0, 1, 2, 3, 4},
@@ -87,7 +87,7 @@ func TestWordsInFull(t *testing.T) {
 	}
 }
 
-func TestWordsInJSON(t *testing.T) {
+func TestEnumsInJSON(t *testing.T) {
 	given := Need{Job: "extract", On: NeedLost}
 	text, err := json.Marshal(given)
 	if want := `{"Job":"extract","On":"lost"}`; err != nil || string(text) != want {

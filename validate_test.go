@@ -48,7 +48,7 @@ func TestValidateText(t *testing.T) {
 					t.Fatal(err)
 				}
 			default:
-				t.Errorf("%s does not say what the code does; read the difference, then -update\n%s", file, firstDifference(string(given), got))
+				t.Errorf("%s is out of date; check the difference, then run with -update\n%s", file, firstDifference(string(given), got))
 			}
 		})
 	}
@@ -180,12 +180,12 @@ func TestDefaults(t *testing.T) {
 	tests := map[string]struct {
 		edit func(given, want *Job)
 	}{
-		"what was not given":       {func(given, want *Job) {}},
-		"a queue has room for one": {func(given, want *Job) { given.Overlap, want.Overlap, want.QueueLimit = OverlapQueue, OverlapQueue, 1 }},
+		"what was not given": {func(given, want *Job) {}},
+		"a queue holds one":  {func(given, want *Job) { given.Overlap, want.Overlap, want.QueueLimit = OverlapQueue, OverlapQueue, 1 }},
 		"http is delivered at least once": {func(given, want *Job) {
 			given.Executor, want.Executor, want.Delivery = "http", "http", DeliveryAtLeastOnce
 		}},
-		"what nobody knows is exclusive": {func(given, want *Job) { given.Executor, want.Executor = "kafka", "kafka" }},
+		"an unknown executor is exclusive": {func(given, want *Job) { given.Executor, want.Executor = "kafka", "kafka" }},
 		"a longer first delay is the longest too": {func(given, want *Job) {
 			given.Retry.Backoff.Initial, want.Retry.Backoff.Initial, want.Retry.Backoff.Max = time.Hour, time.Hour, time.Hour
 		}},
@@ -223,8 +223,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestValidateSeesThroughDefaults: whether defaults are explicit does not matter, and
-// neither does the order of maps, whatever is wrong.
+// The result depends neither on whether defaults are explicit nor on map order.
 func TestValidateSeesThroughDefaults(t *testing.T) {
 	number := rapid.SampledFrom([]int{-1, 0, 0, 0, 1, 1000, 1_000_000})
 	span := rapid.SampledFrom([]time.Duration{-1, 0, 0, 0, 1, time.Second, time.Hour})
@@ -274,7 +273,7 @@ func TestNamesOfAnyScript(t *testing.T) {
 	}
 }
 
-// TestOneWayToWriteAName: what is accepted instead of a name is accepted, and stays.
+// The suggested spelling of a name is valid and stable.
 func TestOneWayToWriteAName(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringN(1, 10, maxNameBytes/4).Draw(t, "name")
@@ -285,7 +284,7 @@ func TestOneWayToWriteAName(t *testing.T) {
 	})
 }
 
-func TestLettersInDisguise(t *testing.T) {
+func TestMixedScriptsWarn(t *testing.T) {
 	for name, want := range map[string]string{
 		"backup": "", "резервная-backup": "", "отчётPDF": "", "αβγ-test": "",
 		"bаckup":       `name: "bаckup" mixes scripts: some of its letters are Cyrillic look-alikes`,

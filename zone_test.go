@@ -41,7 +41,7 @@ func allZones(t *testing.T) map[string]*zone {
 	return all
 }
 
-// What calendar.window takes for granted.
+// calendar.window relies on this.
 func TestSpansOutlastTheirTransitions(t *testing.T) {
 	zones := allZones(t)
 	if len(zones) < 400 {
@@ -61,8 +61,9 @@ func TestSpansOutlastTheirTransitions(t *testing.T) {
 	}
 }
 
-// The spans say what package time says: at both sides of every transition and once a month in every
-// zone, every three hours through decades of past, present and rule-made transitions in some.
+// The spans agree with package time: on both sides of every transition and once a month in every
+// zone, and in some zones every three hours through decades of past, present and rule-based
+// transitions.
 func TestSpansAgreeWithPackageTime(t *testing.T) {
 	const month = 30*secondsPerDay + 4321
 	agree := func(name string, z *zone, unix int64) {

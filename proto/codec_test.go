@@ -90,19 +90,19 @@ func TestEveryKindReachesItsReceivers(t *testing.T) {
 					t.Fatal(err)
 				}
 				if !proto.Equal(got, msg.Interface()) {
-					t.Errorf("the message is another after the wire")
+					t.Errorf("the message changed in the round trip")
 				}
 				if e.FromMember != "server-1" || e.FromIncarnation != 1_795_340_000 || e.FromActor != "executor" ||
 					e.ToMember != "server-2" || e.ToActor != actor || e.Kind != k.number {
-					t.Errorf("the addresses are others after the wire")
+					t.Errorf("the addresses changed in the round trip")
 				}
 			})
 		}
 	}
 }
 
-// What members say to each other is declared between Envelope and Request; each message
-// there that is not part of another must have its kind, and nothing else may have one.
+// Messages between members are declared between Envelope and Request. Exactly those that are not
+// nested in another must have a kind.
 func TestTheTableHoldsAllMessagesBetweenMembers(t *testing.T) {
 	messages := orrerypb.File_orrery_proto.Messages()
 	first, end := messages.ByName("Envelope").Index()+1, messages.ByName("Request").Index()
@@ -149,7 +149,7 @@ func TestEncodeEnvelopeRefuses(t *testing.T) {
 		msg  proto.Message
 		want string
 	}{
-		"what members do not exchange": {
+		"not a message between members": {
 			address("store"), &orrerypb.StateMeta{}, "encode envelope: orrery.v1.StateMeta is not a message between members"},
 		"an actor that does not take it": {
 			address("store"), heartbeat(), `encode envelope: Heartbeat goes to dispatcher, not to actor "store"`},
@@ -307,7 +307,7 @@ func TestMarshalPanicsOnABug(t *testing.T) {
 	Marshal(&orrerypb.Job{Name: "\xff"})
 }
 
-// FuzzDecodeEnvelope: no bytes make it panic, and what it takes it takes again.
+// No input panics, and accepted input survives a round trip.
 func FuzzDecodeEnvelope(f *testing.F) {
 	for _, k := range kinds {
 		msg := k.message.ProtoReflect().New()
@@ -337,7 +337,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 	})
 }
 
-// FuzzDecodeEntry: no bytes make it panic, and what it takes it takes again.
+// No input panics, and accepted input survives a round trip.
 func FuzzDecodeEntry(f *testing.F) {
 	bodies := (&orrerypb.Command{}).ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
 	for i := range bodies.Len() {

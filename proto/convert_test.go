@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// wire sends m over the wire: what comes back has no nil that was an empty map before.
+// wire encodes and decodes m, which turns empty maps into nil.
 func wire[T any, M interface {
 	*T
 	proto.Message
@@ -95,7 +95,7 @@ func empties(m protoreflect.Message, path string) (names []string) {
 	return names
 }
 
-func TestEveryFieldOfAWordCrossesTheWire(t *testing.T) {
+func TestConversionsCoverEveryField(t *testing.T) {
 	for name, test := range map[string]struct {
 		word  any
 		there proto.Message
@@ -137,7 +137,7 @@ func toAttempt(w *orrerypb.AttemptRef) attempt {
 // The wire has no difference between an empty collection and none.
 var sameWord = cmpopts.EquateEmpty()
 
-// anyTime is any instant that the wire can tell from none: 1970 itself reads as none.
+// anyTime is any instant except the Unix epoch, which the wire reads as none.
 var anyTime = rapid.Custom(func(t *rapid.T) time.Time { return Time(rapid.Int64().Draw(t, "ns")) })
 
 // counts that travel in 32 bits
@@ -152,7 +152,7 @@ func anyWord[T any]() *rapid.Generator[T] {
 	})
 }
 
-func TestWordsSurviveTheWire(t *testing.T) {
+func TestConversionsRoundTrip(t *testing.T) {
 	t.Run("job", rapid.MakeCheck(func(t *rapid.T) {
 		survives(t, anyWord[orrery.Job](), func(j orrery.Job) orrery.Job { return ToJob(wire(t, FromJob(j))) })
 	}))
@@ -177,7 +177,7 @@ func survives[T any](t *rapid.T, words *rapid.Generator[T], roundTrip func(T) T)
 	}
 }
 
-func TestWordsOfTheWireAreTotal(t *testing.T) {
+func TestConversionsAcceptAnyMessage(t *testing.T) {
 	for name, test := range map[string]struct{ got, want any }{
 		"no job is the zero job":            {ToJob(nil), orrery.Job{}},
 		"no config is the zero config":      {ToConfig(nil), orrery.ClusterConfig{}},

@@ -11,7 +11,7 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
-func TestDecisionsComeBackAsTheyWent(t *testing.T) {
+func TestDecisionRoundTrip(t *testing.T) {
 	instants := rapid.Custom(func(t *rapid.T) time.Time {
 		return wire.Time(rapid.Int64().Draw(t, "ns"))
 	})

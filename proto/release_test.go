@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// sinceVersion2 are the fields that a server whose Apply is of version 1 never heard of.
+// sinceVersion2 are the fields that a server of Apply version 1 does not know.
 var sinceVersion2 = []protoreflect.FullName{
 	"orrery.v1.Command.clear_history", "orrery.v1.JobState.counts_since_ns", "orrery.v1.Request.clear_history",
 	"orrery.v1.Request.stats", "orrery.v1.Response.days", "orrery.v1.Job.notify", "orrery.v1.Event.notification",
@@ -24,7 +24,7 @@ var sinceVersion2 = []protoreflect.FullName{
 	"orrery.v1.Notification.uid", "orrery.v1.Notification.reason", "orrery.v1.Notification.webhook",
 }
 
-// release is a codec as another release had it: the wire without some of its fields.
+// release is the codec of another release: the schema without some fields.
 type release struct {
 	file    protoreflect.FileDescriptor
 	unknown []protoreflect.FullName
@@ -50,7 +50,7 @@ func without(message *descriptorpb.DescriptorProto, scope string, unknown []prot
 	})
 }
 
-// read is what the release makes of the bytes of m.
+// read decodes m as the release would.
 func (r release) read(t interface{ Fatal(...any) }, m proto.Message) *dynamicpb.Message {
 	name := m.ProtoReflect().Descriptor().Name()
 	former := dynamicpb.NewMessage(r.file.Messages().ByName(name))
@@ -60,7 +60,7 @@ func (r release) read(t interface{ Fatal(...any) }, m proto.Message) *dynamicpb.
 	return former
 }
 
-// forget takes out of m what the release does not know, at any depth.
+// forget removes the fields of m that the release does not know, at any depth.
 func (r release) forget(m protoreflect.Message) {
 	eachMessage(m, func(m protoreflect.Message) {
 		m.Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
@@ -124,8 +124,8 @@ func anyMessage(t *rapid.T) proto.Message {
 	return m.Interface()
 }
 
-// optional are the fields that a release can be without. One of a oneof stays: it is not
-// a oneof without any.
+// optional returns the fields that a release can lack. One field of each oneof stays, as a oneof
+// cannot be empty.
 var optional = func() (names []protoreflect.FullName) {
 	for _, m := range wireMessages {
 		fields := m.Descriptor().Fields()
@@ -139,8 +139,7 @@ var optional = func() (names []protoreflect.FullName) {
 	return names
 }()
 
-// misreads says what is wrong with how the release reads a message, and with what it
-// passes on of it; "": nothing.
+// misreads describes how the release fails to read or forward a message, or returns "".
 func (r release) misreads(t interface{ Fatal(...any) }, written proto.Message) string {
 	read := r.read(t, written)
 	passedOn := written.ProtoReflect().New().Interface()
@@ -173,8 +172,8 @@ func unsetOf(written, read protoreflect.Message) (missing protoreflect.FullName)
 	return missing
 }
 
-// A release that lacks any fields reads what this one writes: the fields that it knows
-// are as they were written, and what it passes on or writes again still has the others.
+// A release that lacks any fields can read this one's messages: known fields are unchanged, and
+// unknown ones survive when it forwards or rewrites them.
 func TestAFormerReleaseReadsThisOne(t *testing.T) {
 	t.Run("the one before version 2 of apply", func(t *testing.T) {
 		former := releaseWithout(t, sinceVersion2)
@@ -197,7 +196,7 @@ func TestAFormerReleaseReadsThisOne(t *testing.T) {
 	}))
 }
 
-// A number that was given to another field is what no release can read.
+// The test detects a field number that was reused.
 func TestAFieldThatMovedIsNoticed(t *testing.T) {
 	file := protodesc.ToFileDescriptorProto(orrerypb.File_orrery_proto)
 	for _, m := range file.MessageType {
@@ -215,9 +214,9 @@ func TestAFieldThatMovedIsNoticed(t *testing.T) {
 	}
 }
 
-// A command that a release does not know comes to it without a body, which is how Apply
-// notices a bug; a request without a body is refused by the Gateway.
-func TestAFormerReleaseDoesNotMistakeWhatItDoesNotKnow(t *testing.T) {
+// An unknown command decodes without a body, which is how Apply notices a bug. The Gateway rejects
+// a request without a body.
+func TestUnknownCommandsDecodeWithoutBody(t *testing.T) {
 	former := releaseWithout(t, sinceVersion2)
 	for name, m := range map[string]proto.Message{
 		"command": &orrerypb.Command{RequestId: "r", Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}}},
@@ -233,7 +232,7 @@ func TestAFormerReleaseDoesNotMistakeWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-// anyUnknown draws fields that no release up to now has, of every type there is.
+// anyUnknown draws unknown fields of every wire type.
 func anyUnknown(t *rapid.T) (b []byte) {
 	for range rapid.IntRange(0, 3).Draw(t, "unknown fields") {
 		number := protowire.Number(rapid.IntRange(1000, 5000).Draw(t, "number"))
@@ -254,8 +253,8 @@ func anyUnknown(t *rapid.T) (b []byte) {
 	return b
 }
 
-// Fields that a later release adds to any message change nothing of what a reader gets:
-// the same envelope, the same message, the same entry but for the fields themselves.
+// Fields that a later release adds to any message do not change the decoded envelope, message or
+// entry.
 func TestFieldsOfLaterReleasesChangeNothing(t *testing.T) {
 	bare := func(m proto.Message) proto.Message {
 		eachMessage(m.ProtoReflect(), func(m protoreflect.Message) { m.SetUnknown(nil) })

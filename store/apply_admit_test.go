@@ -10,9 +10,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestWhatFindsNoMemberFollowsTheMisfirePolicy has no member at all: due times come every
-// ten seconds, and each execution that may start is told of ten seconds later.
-func TestWhatFindsNoMemberFollowsTheMisfirePolicy(t *testing.T) {
+// There are no members: due times come every ten seconds, and each ready execution is reported as
+// unplaced ten seconds later.
+func TestUnplacedFollowsMisfirePolicy(t *testing.T) {
 	tests := map[string]struct {
 		job  orrery.Job
 		want string // the executions in the end
@@ -85,7 +85,7 @@ func TestWhatFindsNoMemberFollowsTheMisfirePolicy(t *testing.T) {
 	}
 }
 
-// TestAJobIsUnplacedUntilItRuns: between two due times, too, and no longer.
+// The job is listed as unplaced between due times too, until it runs.
 func TestAJobIsUnplacedUntilItRuns(t *testing.T) {
 	s := waiting(t, orrery.Job{Schedule: "@every 10s", Misfire: orrery.MisfireSkip})
 	for _, step := range []struct {
@@ -120,9 +120,8 @@ func waiting(t *testing.T, job orrery.Job) *script {
 	return s
 }
 
-// TestAMissedDueTimeWaitsForAMemberAsLongAsItsWindow: then whoever waits longer is let go
-// with it, and the next one has its turn.
-func TestAMissedDueTimeWaitsForAMemberAsLongAsItsWindow(t *testing.T) {
+// When the window ends, it is skipped together with older ones, and the next one takes its turn.
+func TestUnplacedWaitsForMisfireWindow(t *testing.T) {
 	s := waiting(t, orrery.Job{Schedule: "@manually", Misfire: orrery.MisfireAll, MisfireWindow: time.Minute})
 	for _, line := range []string{"at 40s", "fire job fires=10s,15s,40s next=10h", "assign 1", "assign 2", "assign 3", "at 70s"} {
 		s.run(line)
@@ -140,9 +139,8 @@ func TestAMissedDueTimeWaitsForAMemberAsLongAsItsWindow(t *testing.T) {
 	}
 }
 
-// TestADueTimeWaitsForAMemberAsLongAsItsScheduleLets: that of @after says how late it may be,
-// and neither the window nor the misfire policy of its job does.
-func TestADueTimeWaitsForAMemberAsLongAsItsScheduleLets(t *testing.T) {
+// The grace of @after decides how long it waits, not the job's misfire policy or window.
+func TestUnplacedWaitsForScheduleGrace(t *testing.T) {
 	for _, policy := range []orrery.Misfire{orrery.MisfireOnce, orrery.MisfireSkip} {
 		s := waiting(t, orrery.Job{Schedule: "@after 2026-01-01T00:00:10Z <PT1M", Misfire: policy})
 		for _, step := range []struct{ at, want string }{
@@ -162,7 +160,7 @@ func TestADueTimeWaitsForAMemberAsLongAsItsScheduleLets(t *testing.T) {
 	}
 }
 
-// TestTheLatestOfMissedDueTimesWaits: whichever the leader tells of first.
+// The order of the leader's reports does not matter.
 func TestTheLatestOfMissedDueTimesWaits(t *testing.T) {
 	s := waiting(t, orrery.Job{Schedule: "@every 10s"})
 	for _, line := range []string{"at 30s", "fire job fires=10s next=20s", "fire job fires=20s next=40s", "assign 2", "assign 1"} {
@@ -175,9 +173,8 @@ func TestTheLatestOfMissedDueTimesWaits(t *testing.T) {
 	}
 }
 
-// TestADueTimeDoesNotLookAtAllThatWait: of those in its way it reads the first that decides,
-// or all when none has a member, and never the queue behind them.
-func TestADueTimeDoesNotLookAtAllThatWait(t *testing.T) {
+// A due time reads its blockers up to the first that has a member, and never the queue behind them.
+func TestAdmissionDoesNotScanTheQueue(t *testing.T) {
 	s := waiting(t, orrery.Job{Schedule: "@every 10s", Overlap: orrery.OverlapQueue, QueueLimit: 100})
 	for range 50 {
 		s.run("run job")

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// machines is a script with jobs that are due when a machine starts.
+// machines is a script with @reboot jobs.
 func machines(t *testing.T, jobs ...orrery.Job) *script {
 	s := newScript()
 	t.Cleanup(func() { _ = s.state.Close() })
@@ -24,13 +24,13 @@ func machines(t *testing.T, jobs ...orrery.Job) *script {
 	return s
 }
 
-func TestAStartOfAMachineRunsItsJobsOnceAndThere(t *testing.T) {
+func TestBootRunsJobsOnceOnItsMember(t *testing.T) {
 	s := machines(t, orrery.Job{Name: "a", Schedule: "@reboot"}, orrery.Job{Name: "b", Schedule: "@reboot", Overlap: orrery.OverlapSkip})
 	if got := s.run("boot m1 one a b"); !strings.Contains(got, "a 1.0.1 fence 1 on m1") || !strings.Contains(got, "b 2.0.1 fence 2 on m1") {
 		t.Fatalf("the first start: %s", got)
 	}
 	if got := s.run("boot m1 one a b"); got != "unchanged\n" {
-		t.Errorf("told again: %s", got)
+		t.Errorf("repeated: %s", got)
 	}
 	if got := s.run("boot m2 one a b"); !strings.Contains(got, "a 3.0.1 fence 3 on m2") || !strings.Contains(got, "skipped b 4 skipped (overlap) because of 2") {
 		t.Errorf("on another machine: %s", got)
@@ -40,7 +40,7 @@ func TestAStartOfAMachineRunsItsJobsOnceAndThere(t *testing.T) {
 	}
 }
 
-func TestAStartIsTakenOnlyWithTheJobsAsTheyAre(t *testing.T) {
+func TestBootRequiresCurrentJobs(t *testing.T) {
 	s := machines(t, orrery.Job{Name: "a", Schedule: "@reboot"})
 	s.run("disable a")
 	if got := s.run("boot m1 one a"); !strings.HasPrefix(got, "unavailable: ") {
@@ -67,7 +67,7 @@ func TestNewStarts(t *testing.T) {
 	}
 }
 
-func TestBeforeVersion3NobodyAsksForStarts(t *testing.T) {
+func TestNoBootsBeforeVersion3(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
 	if news, _, _ := s.state.NewStarts(map[string]string{"m1": "one"}); len(news) != 0 {

@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// list writes jobs at once, each as a line of a script would.
+// list writes jobs atomically, each given as a script line.
 func (s *script) list(lines ...string) string {
 	list := &orrerypb.WriteJobs{}
 	for _, line := range lines {
@@ -23,7 +23,7 @@ func (s *script) list(lines ...string) string {
 	}}})
 }
 
-// A list is written if the jobs fit together after it, and otherwise not at all.
+// A list is written if the result is consistent, and otherwise not at all.
 func TestAListIsWrittenAsAWhole(t *testing.T) {
 	for name, test := range map[string]struct {
 		before []string // jobs
@@ -50,15 +50,15 @@ func TestAListIsWrittenAsAWhole(t *testing.T) {
 			[]string{"put once ephemeral", "put b needs=once", "run once", "assign 1 on=m1", "done 1 ok"},
 			[]string{"put b"}, "job_deleted once",
 		},
-		"a job that was over is needed anew": {
+		"a job that was over is needed again": {
 			[]string{"put once ephemeral", "put b needs=once", "run once", "assign 1 on=m1", "done 1 ok"},
 			[]string{"put b", "put c needs=once"}, "job_put c v1",
 		},
 		"a ring":                    {[]string{"put a"}, []string{"put z", "put a needs=b", "put b needs=a"}, "lead back"},
 		"no common root":            {[]string{"put a"}, []string{"put z", "put b needs=a,z"}, "no common job"},
 		"of a job not in it":        {[]string{"put e", "put c needs=e", "put d needs=c,e"}, []string{"put z", "put c"}, "no common job"},
-		"a parent that is none":     {nil, []string{"put z", "put b needs=a"}, "not found"},
-		"a parent that goes":        {[]string{"put a"}, []string{"put z", "put b needs=a", "delete a"}, "not found"},
+		"a missing parent":          {nil, []string{"put z", "put b needs=a"}, "not found"},
+		"a deleted parent":          {[]string{"put a"}, []string{"put z", "put b needs=a", "delete a"}, "not found"},
 		"a child that stays":        {[]string{"put a", "put b needs=a"}, []string{"put z", "delete a"}, "has dependents: b"},
 		"a version that is gone":    {[]string{"put a"}, []string{"put z", "put a if-match=7"}, "at version 1"},
 		"a job that is there":       {[]string{"put a"}, []string{"put z", "put a base=0/0"}, "changed while"},

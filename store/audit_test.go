@@ -14,8 +14,8 @@ func noteCommand(at time.Duration, about string) *orrerypb.Command {
 	return &orrerypb.Command{AtNs: ns(at), Author: &orrerypb.Author{Who: "ann"}, Body: &orrerypb.Command_Note{Note: &orrerypb.Note{Action: ActionLeave, About: about}}}
 }
 
-// Rows are bounded by their number at once, and by their age as the rest of the history is.
-func TestWhoDidWhatIsBounded(t *testing.T) {
+// The number of rows is bounded immediately, and their age by retention.
+func TestAuditLogIsBounded(t *testing.T) {
 	s := newState(t)
 	s.Apply(1, 1, entryOf(raising(Version)))
 	notes := make([]*orrerypb.Command, auditKept+2)
@@ -35,9 +35,9 @@ func TestWhoDidWhatIsBounded(t *testing.T) {
 	}
 }
 
-// Who restores an older state, or that of another cluster, stays known, and so does what was
-// done since it was written.
-func TestWhoDidWhatOutlivesARestore(t *testing.T) {
+// Restoring an older state, or that of another cluster, keeps the audit rows of the restore and of
+// everything since the backup.
+func TestAuditLogSurvivesRestore(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
 	s.run("raise-version 3")

@@ -141,8 +141,8 @@ func BenchmarkPut(b *testing.B) {
 	}
 }
 
-// BenchmarkTakeover is what a new leader reads before its first decision: the head of
-// the due times with the first page of jobs, the timers, and what is under way.
+// BenchmarkTakeover measures what a new leader reads before its first decision: the first page of
+// due jobs, the timers, and the running executions.
 func BenchmarkTakeover(b *testing.B) {
 	s := filled(b, fleet)
 	for range 1000 {

@@ -58,7 +58,7 @@ func TestChainOfAJob(t *testing.T) {
 	}
 }
 
-// What a deleted job still runs starts no job that needs another one of the same name.
+// An execution of a deleted job does not trigger the dependents of a new job with the same name.
 func TestADeletedJobHasNoChildren(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()

@@ -110,7 +110,7 @@ type end struct {
 }
 
 type endCount struct {
-	begun int64 // in minutes since 1970
+	start int64 // in minutes since 1970
 	by    [orrery.OutcomeSkipped + 1]uint64
 }
 
@@ -128,15 +128,15 @@ func (e *ends) settle() {
 }
 
 func (e *ends) count(at int64, outcome orrery.Outcome, n uint64) {
-	begun := at / minute
-	if begun < 0 || int(outcome) >= len(endCount{}.by) {
+	start := at / minute
+	if start < 0 || int(outcome) >= len(endCount{}.by) {
 		return
 	}
-	c := &e.minutes[begun%int64(len(e.minutes))]
-	if c.begun < begun {
-		*c = endCount{begun: begun}
+	c := &e.minutes[start%int64(len(e.minutes))]
+	if c.start < start {
+		*c = endCount{start: start}
 	}
-	if c.begun == begun {
+	if c.start == start {
 		c.by[outcome] += n
 	}
 }
@@ -153,7 +153,7 @@ func (e *ends) recall(execution string, last int64) {
 func (e *ends) before(now int64) (by []uint64, cut bool) {
 	by = make([]uint64, len(endCount{}.by))
 	for _, c := range e.minutes {
-		if e.counts(now/minute - c.begun) {
+		if e.counts(now/minute - c.start) {
 			for outcome, n := range c.by {
 				by[outcome] += n
 			}
@@ -167,7 +167,7 @@ func (e *ends) before(now int64) (by []uint64, cut bool) {
 func (e *ends) failuresBefore(now int64) []uint64 {
 	by := make([]uint64, endMinutes)
 	for _, c := range e.minutes {
-		if age := now/minute - c.begun; e.counts(age) {
+		if age := now/minute - c.start; e.counts(age) {
 			by[max(age, 0)] += c.by[orrery.OutcomeFailed] + c.by[orrery.OutcomeLost]
 		}
 	}

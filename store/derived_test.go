@@ -41,7 +41,7 @@ func TestStreaks(t *testing.T) {
 		want, restored string // restored: after a snapshot, if that differs
 	}{
 		"a success ends it":        {runs: []string{"10s a fail", "20s a ok"}},
-		"it begins anew":           {runs: []string{"10s a fail", "20s a ok", "30s a fail", "40s a fail"}, want: "a: 2 since 30s, cut false"},
+		"a success resets it":      {runs: []string{"10s a fail", "20s a ok", "30s a fail", "40s a fail"}, want: "a: 2 since 30s, cut false"},
 		"a further failure counts": {runs: []string{"10s a fail", "20s b fail", "30s a fail"}, want: "b: 1 since 20s, cut false; a: 2 since 10s, cut false"},
 		"it outlasts the history": {
 			runs: []string{"10s b fail", "20s b fail", "30s b fail", "40s b fail"},
@@ -79,7 +79,7 @@ func TestFailuresAreCountedByMinute(t *testing.T) {
 	}
 }
 
-// A quantile is a span that was counted, to a quarter.
+// Quantiles are accurate to 25 %.
 func TestQuantilesAreExactToAQuarter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ran := time.Duration(rapid.Int64Range(0, int64(10000*time.Hour)).Draw(t, "ran"))
@@ -171,7 +171,7 @@ func TestOneLongRunIsNotUsual(t *testing.T) {
 	}
 }
 
-// TestSpansWithout an attempt are those before it, and the ones with it are left alone.
+// The result is the histogram before the attempt, and the argument is not modified.
 func TestSpansWithout(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var s *orrerypb.Spans

@@ -13,18 +13,18 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// formerRelease is one that is in use. Its folder in testdata was written by its own code: it ran
-// the commands, and wrote the snapshot at the line that says so and the entries of the log that
-// came after. These are the hashes that it had at the snapshot and in the end.
+// formerRelease is an earlier release. Its own code wrote its folder in testdata: it ran the
+// commands, took the snapshot at the marked line, and wrote the later log entries. The hashes are
+// those of its state at the snapshot and at the end.
 type formerRelease struct {
-	folder               string
-	atSnapshot, inTheEnd uint64
-	goesOn               func(*testing.T, *script) // raises its state
+	folder            string
+	atSnapshot, atEnd uint64
+	afterRaise        func(*testing.T, *script) // raises its state
 }
 
 var formers = map[string]formerRelease{
-	"version 2": {"former", 0x12ae4a98907accbb, 0xe5b9de2587627880, testGoesOn},
-	"version 5": {"former5", 0xc67e851b8e6a1add, 0x3774c29b9bd207dc, testVersion5GoesOn},
+	"version 2": {"former", 0x12ae4a98907accbb, 0xe5b9de2587627880, raiseVersion2},
+	"version 5": {"former5", 0xc67e851b8e6a1add, 0x3774c29b9bd207dc, raiseVersion5},
 }
 
 func (f formerRelease) file(t *testing.T, name string) []byte {
@@ -36,9 +36,9 @@ func (f formerRelease) file(t *testing.T, name string) []byte {
 	return data
 }
 
-// TestWhatTheFormerReleaseWroteGoesOn: its snapshot opens, its entries do what they did
-// there, and what it left is taken over when the state is raised.
-func TestWhatTheFormerReleaseWroteGoesOn(t *testing.T) {
+// A release's snapshot loads, its entries have the same effect as there, and its records are
+// migrated when the state is raised.
+func TestReleasedSnapshotsAndLogsLoad(t *testing.T) {
 	for name, f := range formers {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()
@@ -62,16 +62,16 @@ func TestWhatTheFormerReleaseWroteGoesOn(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if got := s.state.Hash(); got != f.inTheEnd {
-				t.Errorf("after its entries the state has hash %#x, want %#x", got, f.inTheEnd)
+			if got := s.state.Hash(); got != f.atEnd {
+				t.Errorf("after its entries the state has hash %#x, want %#x", got, f.atEnd)
 			}
-			f.goesOn(t, s)
+			f.afterRaise(t, s)
 		})
 	}
 }
 
-// TestThisReleaseWritesWhatTheFormerOneDid while the cluster is not raised.
-func TestThisReleaseWritesWhatTheFormerOneDid(t *testing.T) {
+// Until the cluster is raised, this release computes the same state as the earlier one.
+func TestUnraisedStateMatchesReleases(t *testing.T) {
 	for name, f := range formers {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()
@@ -81,19 +81,19 @@ func TestThisReleaseWritesWhatTheFormerOneDid(t *testing.T) {
 					s.run(line)
 				}
 			}
-			if got := s.state.Hash(); got != f.inTheEnd {
-				t.Errorf("the state has hash %#x, want %#x", got, f.inTheEnd)
+			if got := s.state.Hash(); got != f.atEnd {
+				t.Errorf("the state has hash %#x, want %#x", got, f.atEnd)
 			}
 		})
 	}
 }
 
-// goOn runs lines and compares what they tell.
-func goOn(t *testing.T, s *script, steps [][2]string) {
+// runSteps runs script lines and compares their output.
+func runSteps(t *testing.T, s *script, steps [][2]string) {
 	t.Helper()
 	for _, step := range steps {
 		if got := s.run(step[0]); got != step[1] {
-			t.Errorf("%s: told\n%swant\n%s", step[0], got, step[1])
+			t.Errorf("%s: got\n%swant\n%s", step[0], got, step[1])
 		}
 		if err := s.state.CheckInvariants(); err != nil {
 			t.Errorf("after %s: %v", step[0], err)
@@ -101,9 +101,9 @@ func goOn(t *testing.T, s *script, steps [][2]string) {
 	}
 }
 
-// testVersion5GoesOn raises the state of the release at version 5 and goes on.
-func testVersion5GoesOn(t *testing.T, s *script) {
-	goOn(t, s, [][2]string{
+// raiseVersion5 raises the state of version 5 and applies more commands.
+func raiseVersion5(t *testing.T, s *script) {
+	runSteps(t, s, [][2]string{
 		{"at 60s", ""},
 		{"raise-version 6", "done\n  version_raised v6\n"},
 		{"chain 7 both", "done uid 7 v1 execution 13\n  outbox_settled both 13 after 7 root 7\n  execution_created both 13 chain after 10 root 7\n  execution_ready both 13\n"},
@@ -113,9 +113,9 @@ func testVersion5GoesOn(t *testing.T, s *script) {
 	})
 }
 
-// testGoesOn raises the state of the former release and goes on.
-func testGoesOn(t *testing.T, s *script) {
-	goOn(t, s, [][2]string{
+// raiseVersion2 raises the state of version 2 and applies more commands.
+func raiseVersion2(t *testing.T, s *script) {
+	runSteps(t, s, [][2]string{
 		{"at 30s", ""},
 		{"raise-version 3", "done\n  version_raised v3\n  writes_paused\n  job_deleted gone v1 (over)\n"},
 		{"put new", "unavailable: " + WritesPausedText + "\n"},
@@ -139,7 +139,7 @@ func testGoesOn(t *testing.T, s *script) {
 	}
 }
 
-// TestFormerVersionsAreKept: the latest twenty, with who wrote them, and fewer where they are large.
+// The latest twenty versions are kept with their authors, or fewer if they are large.
 func TestFormerVersionsAreKept(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -178,8 +178,8 @@ func TestFormerVersionsAreKept(t *testing.T) {
 		command := &orrerypb.Command{AtNs: s.now.Nanoseconds(), Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 			Job: large, Base: &orrerypb.JobBase{Uid: state.Uid, Version: state.Version},
 		}}}
-		if told := s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}}); !strings.HasPrefix(told, "done") {
-			t.Fatal(told)
+		if output := s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}}); !strings.HasPrefix(output, "done") {
+			t.Fatal(output)
 		}
 	}
 	if v := look(); len(v.GetFormer()) != 1 {

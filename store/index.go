@@ -439,7 +439,7 @@ type LeaderTime struct {
 	Now    time.Time     // its own time
 	Term   uint64        // in which it is the leader
 	Gained time.Time     // when it became the leader, by its own time
-	Ahead  time.Duration // how far the stamps of earlier leaders were ahead of its own time then; at least 0
+	Ahead  time.Duration // how far earlier leaders' stamps were ahead at that moment; at least 0
 }
 
 // expiresAt returns when t expires in the leader's time. A timer that this leader set expires at

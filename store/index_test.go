@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestNextDuesLooksAtNoMoreThanItMay: most jobs of a cluster may be run by hand.
-func TestNextDuesLooksAtNoMoreThanItMay(t *testing.T) {
+// The limit counts jobs without a due time too: most jobs of a cluster may be manual.
+func TestNextDuesRespectsLimit(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
 	for _, line := range []string{"put a", "put b", "put c next=10s", "put d", "put e next=20s"} {
@@ -32,8 +32,7 @@ func TestNextDuesLooksAtNoMoreThanItMay(t *testing.T) {
 	}
 }
 
-// TestSilence holds that a lower lost_after counts for a new leader only when leases that
-// were granted before have run out.
+// A lower lost_after only applies to a new leader once earlier leases have expired.
 func TestSilence(t *testing.T) {
 	s := openState(t)
 	defer s.Close()

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Each rule that can be broken on purpose is broken by a few commands, and somebody
-// notices: the invariants, or a script, whose output is no longer what is written.
+// A few commands trigger each knob, and either the invariants or a script's output detect it.
 func TestBrokenRulesAreNoticed(t *testing.T) {
 	const (
 		invariants = "the invariants"
@@ -76,8 +75,8 @@ func runCommands(t *testing.T, commands string) (printed string, wrong error) {
 	return printed, s.state.CheckInvariants()
 }
 
-// A server that restarted applies the same entries to another state: that is what the
-// promise that states agree is for.
+// With the knob, a restarted server reaches a different state from the same entries. The promise
+// that states agree must catch that.
 func TestDivergingServersHaveOtherHashes(t *testing.T) {
 	hash := func(restarted bool) uint64 {
 		s := newScript()
@@ -96,7 +95,7 @@ func TestDivergingServersHaveOtherHashes(t *testing.T) {
 	}
 }
 
-func TestMutateRefusesWhatIsNoKnob(t *testing.T) {
+func TestMutateRejectsUnknownKnob(t *testing.T) {
 	defer func() {
 		if recover() == nil {
 			t.Error("it was accepted")

@@ -229,7 +229,7 @@ func (t *tx) unset(key string) (former string, had bool) {
 // changed passes the former value of a key to every cut.
 func (k *kv) changed(key, former string, had bool) {
 	for _, c := range k.cuts {
-		c.keep(key, former, had)
+		c.preserve(key, former, had)
 	}
 }
 

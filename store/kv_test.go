@@ -47,7 +47,7 @@ var (
 	anyValue = rapid.StringN(0, 20, 40)
 )
 
-// kvModel holds a kv against a map, and its cuts against copies of the map.
+// kvModel compares a kv with a map, and its cuts with copies of the map.
 type kvModel struct {
 	kv    *kv
 	model map[string]string
@@ -59,7 +59,7 @@ type cutModel struct {
 	want []former // what is still to be read, in order
 }
 
-func (m *kvModel) change(t *rapid.T, tr *tx, model map[string]string) {
+func (m *kvModel) mutate(t *rapid.T, tr *tx, model map[string]string) {
 	for range rapid.IntRange(1, 6).Draw(t, "changes") {
 		key := anyKey.Draw(t, "key")
 		if rapid.Bool().Draw(t, "put") {
@@ -79,18 +79,18 @@ func (m *kvModel) change(t *rapid.T, tr *tx, model map[string]string) {
 }
 
 func (m *kvModel) Update(t *rapid.T) {
-	m.kv.update(func(tr *tx) { m.change(t, tr, m.model) })
+	m.kv.update(func(tr *tx) { m.mutate(t, tr, m.model) })
 }
 
 func (m *kvModel) UpdateThatPanics(t *rapid.T) {
 	lost := maps.Clone(m.model)
 	defer func() {
 		if got := recover(); got != "on purpose" {
-			t.Fatalf("the panic did not go on up: %v", got)
+			t.Fatalf("the panic did not propagate: %v", got)
 		}
 	}()
 	m.kv.update(func(tr *tx) {
-		m.change(t, tr, lost)
+		m.mutate(t, tr, lost)
 		panic("on purpose")
 	})
 }
@@ -210,7 +210,7 @@ func TestKVIsAMapThatCanBeCut(t *testing.T) {
 	})
 }
 
-// A bare map is the same, but for what a panic leaves.
+// A bare map behaves the same, except after a panic.
 func TestABareKVIsAMapThatCanBeCut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &kvModel{kv: openBare(), model: map[string]string{}}
@@ -220,7 +220,7 @@ func TestABareKVIsAMapThatCanBeCut(t *testing.T) {
 	})
 }
 
-func TestKVRefusesWhatWouldHang(t *testing.T) {
+func TestKVPanicsOnMisuse(t *testing.T) {
 	for name, misuse := range map[string]func(k *kv){
 		"a transaction inside a transaction": func(k *kv) {
 			k.update(func(*tx) { k.view(func(*tx) {}) })
@@ -275,7 +275,7 @@ func TestRecordHashNeverChanges(t *testing.T) {
 	}
 }
 
-// Each bit of a record moves each bit of the hash about every second time.
+// Flipping any bit of a record flips each bit of the hash about half the time.
 func TestRecordHashSpreads(t *testing.T) {
 	const rounds = 400
 	var flips [64]int
@@ -303,7 +303,7 @@ func TestRecordHashSpreads(t *testing.T) {
 	}
 }
 
-func TestRecordHashTellsNeighboursApart(t *testing.T) {
+func TestRecordHashSeparatesSimilarRecords(t *testing.T) {
 	seen := map[uint64]string{}
 	note := func(key, value string) {
 		record := fmt.Sprintf("%q=%q", key, value)

@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestNoOrdinaryCommandPanics, at the version of any release in use, whatever was restored before:
-// a backup of the same cluster, or a snapshot by a server that starts again.
+// This holds at every released version, also after a backup was restored or a server restarted from
+// a snapshot.
 func TestNoOrdinaryCommandPanics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := &ordinary{machine: &machine{term: 1, now: 1, ends: map[int64]*orrerypb.DayCount{}}}
@@ -135,7 +135,7 @@ func (o *ordinary) check(t *rapid.T) {
 	}
 }
 
-// restart goes on from a snapshot, on a server that offers no more than the state needs.
+// restart continues from a snapshot, on a server that offers no more than the state needs.
 func (o *ordinary) restart(t *rapid.T) {
 	o.read(t, written(o.servers[0], 512), max(o.servers[0].Meta().Version, 2))
 }

@@ -13,10 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Any sequence of commands, whether they come from an up-to-date leader, from one that
-// is late, twice, or out of order, keeps the invariants; a doubled entry of a leader
-// changes nothing but what is asked for twice; and all servers agree, whichever release
-// each of them runs.
+// Any sequence of commands keeps the invariants, whether they are current, late, duplicated or out
+// of order. A duplicated entry only repeats commands that are not idempotent by design, and all
+// servers agree, whichever release each runs.
 func TestAnySequenceOfEntriesKeepsTheInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachine(t)
@@ -48,7 +47,7 @@ type machine struct {
 	now      int64 // seconds since epoch
 	requests int
 	late     []*orrerypb.Entry
-	ends     map[int64]*orrerypb.DayCount // told of since the state was raised, by day
+	ends     map[int64]*orrerypb.DayCount // from the events since the state was raised, by day
 }
 
 func newMachine(t *rapid.T) *machine {
@@ -85,20 +84,20 @@ func (m *machine) check(t *rapid.T) {
 	m.checkDays(t)
 }
 
-// checkDays holds the counts by day against the ends that were told of.
+// checkDays compares the day counts with the events.
 func (m *machine) checkDays(t *rapid.T) {
 	days := m.servers[0].Answer(&orrerypb.Request{Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{}}}).Days
 	for _, got := range days {
 		if want := m.ends[got.DayNs]; want.GetSucceeded() != got.Succeeded || want.GetFailed() != got.Failed {
-			t.Fatalf("the day %s counts %v, told was %v", since(got.DayNs), got, want)
+			t.Fatalf("the day %s counts %v, the events have %v", since(got.DayNs), got, want)
 		}
 	}
 	if len(days) != len(m.ends) {
-		t.Fatalf("%d days are counted, told was of %d", len(days), len(m.ends))
+		t.Fatalf("%d days are counted, the events have %d", len(days), len(m.ends))
 	}
 }
 
-// tally counts an end that was told of.
+// tally counts the event of an execution's end.
 func (m *machine) tally(e *orrerypb.Event) {
 	outcome := orrery.Outcome(e.Outcome)
 	if e.Kind != EventExecutionClosed || outcome == orrery.OutcomeCancelled || m.servers[0].Meta().Version < versionDayCounts {
@@ -118,14 +117,14 @@ func (m *machine) tally(e *orrerypb.Event) {
 // apply appends an entry to the log. Its answers and events are the same on both servers.
 func (m *machine) apply(t *rapid.T, e *orrerypb.Entry) []*orrerypb.Answer {
 	m.log, m.terms = append(m.log, e), append(m.terms, m.term)
-	var told [2]string
+	var output [2]string
 	var answers []*orrerypb.Answer
 	for i, s := range m.servers {
 		got, events := s.Apply(uint64(len(m.log)), m.term, e)
 		for _, a := range got {
-			told[i] += renderAnswer(a)
+			output[i] += renderAnswer(a)
 		}
-		told[i] += renderEvents(events)
+		output[i] += renderEvents(events)
 		answers = got
 		if i == 0 {
 			for _, e := range events {
@@ -133,16 +132,16 @@ func (m *machine) apply(t *rapid.T, e *orrerypb.Entry) []*orrerypb.Answer {
 			}
 		}
 	}
-	if told[0] != told[1] {
-		t.Fatalf("two servers told\n%s\nand\n%s", told[0], told[1])
+	if output[0] != output[1] {
+		t.Fatalf("two servers printed\n%s\nand\n%s", output[0], output[1])
 	}
 	return answers
 }
 
 func (m *machine) propose(t *rapid.T) { m.apply(t, m.entry(t)) }
 
-// double delivers a command twice: the second time it changes nothing, unless it asks
-// for something that has no identity without a request id.
+// double delivers a command twice. The duplicate changes nothing, unless the command needs a
+// request id to be idempotent.
 func (m *machine) double(t *rapid.T) {
 	e := m.entry(t)
 	e.Commands = e.Commands[:1]
@@ -175,7 +174,7 @@ func repeats(c *orrerypb.Command) bool {
 	return false
 }
 
-// records is the hash of the state but for the settings.
+// records returns the hash of the state without the settings.
 func (m *machine) records() uint64 {
 	s := m.servers[0]
 	var meta string
@@ -200,8 +199,8 @@ func (m *machine) deliver(t *rapid.T) {
 // restart replaces a server by one that read the log again.
 func (m *machine) restart(t *rapid.T) { m.replay(t, m.servers[1].Offers()) }
 
-// upgrade replaces a server by one of this release, that read the log again or goes on
-// from what the former one wrote.
+// upgrade replaces a server with one of this release, which replays the log or restores the old
+// server's snapshot.
 func (m *machine) upgrade(t *rapid.T) {
 	if m.servers[1].Offers() == Version {
 		t.Skip("it is of this release")
@@ -565,7 +564,7 @@ func (m *machine) assign(t *rapid.T) *orrerypb.Command {
 	return &orrerypb.Command{Body: &orrerypb.Command_Assign{Assign: &orrerypb.Assign{Items: []*orrerypb.AssignItem{item}}}}
 }
 
-// gone says that the members of all slots that wait for their next attempt are not there.
+// gone reports that the members of all slots in back-off are absent.
 func (m *machine) gone(id orrery.ExecutionID) (slots []*orrerypb.SlotAssignment) {
 	for i, slot := range m.servers[0].Executions([]orrery.ExecutionID{id})[0].Execution.Slots {
 		if slot.State == uint32(orrery.StateBackoff) {

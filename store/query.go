@@ -149,7 +149,7 @@ type list[T interface{ forget() }] struct {
 	// each calls fn for the candidates in index order until fn returns false.
 	each       func(descending bool, fn func(T) bool)
 	total      int             // of candidates
-	begins     bool            // each only yields the candidates up to the end of the page; total counts all
+	partial    bool            // each only yields the candidates up to the end of the page; total counts all
 	keep       []func(T) bool  // conditions that must all hold, cheap ones first
 	key        func(T) sortKey // nil: index order
 	show       func(T)         // receives the page, in order
@@ -227,7 +227,7 @@ func (l *list[T]) runSorted() (uint64, error) {
 		}
 	}
 	n := len(all)
-	if l.begins {
+	if l.partial {
 		n = l.total
 	}
 	return uint64(n), l.page.check(n)

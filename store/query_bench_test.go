@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
-// BenchmarkPages is what the first pages of the web interface ask of a state with 10 000 jobs and 1 000 000
-// executions. All else waits meanwhile.
+// BenchmarkPages runs the queries of the web interface's first pages on 10 000 jobs and 1 000 000
+// executions. They block everything else.
 func BenchmarkPages(b *testing.B) {
 	now := time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)
 	s, err := storetest.Busy(10_000, 100, now)

@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestRecentExecutions holds what is found page by page, however little each page looks at,
-// against a look at all there is; also after a restore, which finds out anew who failed.
+// Paging finds the same executions as a full scan, however few each page examines; also after a
+// restore, which rebuilds the index of failures.
 func TestRecentExecutions(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -90,7 +90,7 @@ func TestRecentExecutions(t *testing.T) {
 	}
 }
 
-// TestRecentExecutionsOfALeaderWithAnotherClock: what it created seems older than what was there before.
+// Executions created by a leader with a slow clock seem older than earlier ones.
 func TestRecentExecutionsOfALeaderWithAnotherClock(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -120,7 +120,7 @@ func play(t *testing.T, lines ...string) *script {
 	return s
 }
 
-// TestRunsOfJobs: skips are none, what runs is the first, what waits is counted.
+// Skips are left out, running executions come first, and waiting ones are counted.
 func TestRunsOfJobs(t *testing.T) {
 	s := play(t, "raise-version 3", "put a history=50 overlap=skip", "put b overlap=queue queue_limit=9", "put c")
 	for n := range 30 {
@@ -205,7 +205,7 @@ func TestFindJobs(t *testing.T) {
 	}
 }
 
-// TestCounts are the same whether a state was made or read from a snapshot, but for ends that it forgot.
+// Counts are the same after a snapshot restore, except for ends that left the history.
 func TestCounts(t *testing.T) {
 	s := play(t, "raise-version 3", "put a history=2 retries=1", "put b overlap=queue queue_limit=9", "put c disabled", "put d", "delete d",
 		"at 10s", "run a", "assign 1 on=m1", "done 1 ok",

@@ -141,7 +141,7 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 	if err != nil {
 		return err
 	}
-	each, begins := q.jobsByName(req.After), false
+	each, partial := q.jobsByName(req.After), false
 	switch few, ok := q.fewJobs(req); {
 	case req.After != "":
 	case ok:
@@ -152,7 +152,7 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 	case key != nil:
 		each = q.jobsByUID
 		if next := q.nextJobs(req); next != nil && len(keep) == 0 {
-			each, begins = q.jobsOf(next), true
+			each, partial = q.jobsOf(next), true
 		}
 	}
 	if req.After != "" && (key != nil || req.Descending) {
@@ -163,7 +163,7 @@ func (q query) jobs(req *orrerypb.ListJobsRequest, r *orrerypb.Response) error {
 		view = (*lazyJob).brief
 	}
 	l := list[*lazyJob]{
-		each: each, total: q.s.kv.count(nameSpace), begins: begins, keep: keep, key: key,
+		each: each, total: q.s.kv.count(nameSpace), partial: partial, keep: keep, key: key,
 		show:       func(j *lazyJob) { r.Jobs = append(r.Jobs, view(j)) },
 		descending: req.Descending, page: page{req.Start, req.Limit},
 	}
@@ -312,9 +312,9 @@ var jobStatuses = []named[[]orrery.Outcome]{
 	{statusFailed, []orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}},
 	{statusPartly, nil},
 	{statusRunning, nil},
-	{"cancelled", []orrery.Outcome{orrery.OutcomeCancelled}}, // ours
+	{"cancelled", []orrery.Outcome{orrery.OutcomeCancelled}}, // not in Dkron
 	{"untriggered", []orrery.Outcome{orrery.OutcomeNone}},
-	{statusUnplaced, nil}, // ours: see unplaced
+	{statusUnplaced, nil}, // not in Dkron: see unplaced
 }
 
 const (

@@ -20,8 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// clients are what a state looks like from outside: commands go in one by one, a
-// second apart, and what every list should hold is worked out the slow way.
+// clients drives a state with one command a second, and computes the expected lists by brute force.
 type clients struct {
 	s  *State
 	at int64
@@ -189,7 +188,7 @@ func anyPage(t *rapid.T) page {
 	return page{rapid.Uint64Range(0, 7).Draw(t, "start"), rapid.Uint64Range(0, 4).Draw(t, "limit")}
 }
 
-// paged cuts the page out of all the slow way; nil, false: it lies behind.
+// paged returns a page of all, or nil and false if it starts past the end.
 func paged[T any](all []T, p page) ([]T, bool) {
 	if p.start > uint64(len(all)) {
 		return nil, false
@@ -201,7 +200,7 @@ func paged[T any](all []T, p page) ([]T, bool) {
 	return rest, true
 }
 
-func TestListsHoldWhatWasAskedFor(t *testing.T) {
+func TestListsMatchModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, err := Open()
 		if err != nil {
@@ -512,22 +511,22 @@ func TestABriefListHasTheStatesAlone(t *testing.T) {
 	}
 }
 
-func TestStatusTellsTheSettingsInForce(t *testing.T) {
+func TestStatusReturnsCurrentSettings(t *testing.T) {
 	c := some(t)
 	c.do(&orrerypb.Command{Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: true}}})
 	c.do(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{
 		Config: &orrerypb.ClusterConfig{Zone: "Europe/Berlin"}}}})
 	r := c.s.Answer(&orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 	if notes := len(c.s.Notifications(0, 1000)); r.Notifications != uint64(notes) || notes == 0 {
-		t.Errorf("status tells of %d notifications, and %d wait", r.Notifications, notes)
+		t.Errorf("status reports %d notifications, and %d wait", r.Notifications, notes)
 	}
 	if !r.Paused || r.Config.Zone != "Europe/Berlin" || r.Config.LostAfterNs != 30e9 || r.Index != c.s.Index() {
 		t.Errorf("status gives %v", r)
 	}
 }
 
-// Pages of equal ones neither overlap nor leave one out, however long the list.
-func TestEqualOnesKeepTheirOrder(t *testing.T) {
+// Pages of records with equal sort keys neither overlap nor omit any.
+func TestPagingIsStable(t *testing.T) {
 	c := &clients{s: newState(t), at: 1}
 	var waiting, running, got []uint64
 	c.put(&orrerypb.Job{Name: "a", Schedule: "@hourly", History: 100}, 1)

@@ -14,8 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestRaise: a state restored by hand has all it had, under counters that neither it nor
-// the state it replaces ever came to.
+// A manually restored state keeps all records, with counters above those of both states.
 func TestRaise(t *testing.T) {
 	s := newState(t)
 	for i := range 3 {
@@ -67,9 +66,9 @@ func TestRaise(t *testing.T) {
 	}
 }
 
-// A backup knows what was to run, not what has run since: a payment that it still has ahead
-// of it is not sent again. What passed a moment ago, and what goes on, is decided as ever.
-func TestWhatHasPassedDoesNotRunAgainWhenItIsRestored(t *testing.T) {
+// A backup knows what was pending, not what has run since: a pending payment is not sent again. Due
+// times that passed a moment ago, and recurring ones, are decided as usual.
+func TestRestoreSkipsPastOneTimeJobs(t *testing.T) {
 	now := epoch.Add(time.Hour)
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -108,7 +107,7 @@ func TestWhatHasPassedDoesNotRunAgainWhenItIsRestored(t *testing.T) {
 	}
 	history := got.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Job: "payment"}}})
 	if x := history.Executions; len(x) != 1 || x[0].Outcome != uint32(orrery.OutcomeSkipped) || x[0].Reason != "misfire" || x[0].Id <= restoreGap {
-		t.Errorf("of the payment is told %v", x)
+		t.Errorf("the history of the payment is %v", x)
 	}
 }
 
@@ -197,7 +196,7 @@ func ahead(s *State) (work []string) {
 	return work
 }
 
-func TestARestoreLeavesOutWhatMayHaveRun(t *testing.T) {
+func TestRestoreDropsWorkThatMayHaveRun(t *testing.T) {
 	for name, test := range map[string]struct {
 		since []string // what the same cluster did after the backup; nil: it is a new one
 		skip  bool
@@ -237,7 +236,7 @@ func TestARestoreLeavesOutWhatMayHaveRun(t *testing.T) {
 	}
 }
 
-func TestARestoreRecordsWhatItLeftOut(t *testing.T) {
+func TestRestoreRecordsDroppedWork(t *testing.T) {
 	got, r := restored(t, written(busy(t).state, 1000), newState(t), true)
 	at := func(hour time.Duration) time.Time { return epoch.Add(hour * time.Hour) }
 	want := []Missed{

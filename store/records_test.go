@@ -18,7 +18,7 @@ var laterFields = func() (b []byte) {
 	return protowire.AppendString(protowire.AppendTag(b, 903, protowire.BytesType), "later")
 }()
 
-func TestPeekSeesWhatDecodingSees(t *testing.T) {
+func TestPeekAgreesWithDecode(t *testing.T) {
 	number := rapid.OneOf(rapid.Int64(), rapid.Int64Range(-2, 200))
 	rapid.Check(t, func(t *rapid.T) {
 		x := &orrerypb.ExecutionRecord{
@@ -69,7 +69,7 @@ func TestPeekSeesTextsAndMaps(t *testing.T) {
 	})
 }
 
-func TestPeekPanicsOnWhatIsNoRecord(t *testing.T) {
+func TestPeekPanicsOnMalformedRecord(t *testing.T) {
 	for name, record := range map[string]string{
 		"a group":                "\x0b\x0c",
 		"the end inside a tag":   "\x80",

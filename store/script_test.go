@@ -52,16 +52,16 @@ type options struct {
 }
 
 func parseLine(line string) (verb string, o options) {
-	words := strings.Fields(line)
+	splitList := strings.Fields(line)
 	o.at = make(map[string]string)
-	for _, word := range words[1:] {
+	for _, word := range splitList[1:] {
 		if key, value, ok := strings.Cut(word, "="); ok {
 			o.at[key] = value
 		} else {
 			o.rest = append(o.rest, word)
 		}
 	}
-	return words[0], o
+	return splitList[0], o
 }
 
 func (o options) has(key string) bool { _, ok := o.at[key]; return ok }
@@ -110,7 +110,7 @@ func parseSpan(s string) time.Duration {
 	return d
 }
 
-// run carries out one line and returns what is to be seen of it.
+// run carries out one line and returns its output.
 func (s *script) run(line string) string {
 	verb, o := parseLine(line)
 	if command := s.command(verb, o); command != nil {
@@ -135,7 +135,7 @@ func (s *script) run(line string) string {
 	case "restore":
 		return s.restore()
 	default:
-		return s.look(verb, o)
+		return s.inspect(verb, o)
 	}
 	return ""
 }
@@ -160,13 +160,13 @@ func (s *script) restore() string {
 	return fmt.Sprintf("restored entry %d\n", s.state.Index())
 }
 
-// command builds the command of a verb; nil: the verb is none.
+// command builds the command for a verb, or returns nil for an unknown verb.
 func (s *script) command(verb string, o options) *orrerypb.Command {
 	switch verb {
 	case "put":
 		return &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 			Job: jobOf(o.rest[0], o), Base: s.base(o), CheckVersion: o.number("if-match", 0),
-			Settle: s.settleOf(o), NextNs: o.instant("next"), Tally: tallyOf(o), Secrets: words(o.text("secrets", "")),
+			Settle: s.settleOf(o), NextNs: o.instant("next"), Tally: tallyOf(o), Secrets: splitList(o.text("secrets", "")),
 		}}}
 	case "delete":
 		return &orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{
@@ -189,7 +189,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			backfill.DueNs = append(backfill.DueNs, ns(parseSpan(due)))
 		}
 		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: backfill}})
-	case "boot": // a member, which start, and the jobs; without a start the member has left
+	case "boot": // a member, a boot id, and the jobs; without a boot id the member has left
 		boot := &orrerypb.Boot{Place: placesOn(o.rest[0])[0]}
 		if len(o.rest) > 1 {
 			boot.Boot = o.rest[1]
@@ -251,7 +251,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			drained.Notification = append(drained.Notification, parseUint(id))
 		}
 		return &orrerypb.Command{Body: &orrerypb.Command_Drained{Drained: drained}}
-	case "move": // a job's next due time, or with zones= what they all follow from; late=yes: of before the zone was set
+	case "move": // a job's next due time, or with zones= the release of the zone data; late=yes: computed before the zone was set
 		move := &orrerypb.MoveDue{Zones: o.text("zones", ""), ZoneSet: s.state.Meta().ZoneSet}
 		if o.has("late") {
 			move.ZoneSet--
@@ -262,7 +262,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			})
 		}
 		return &orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: move}}
-	case "set-clock": // by=<how far ahead>; late=yes: of before it was set last
+	case "set-clock": // by=<how far ahead>; late=yes: computed before the last step
 		set := &orrerypb.SetClock{ByNs: int64(o.span("by")), ClockSet: s.state.Meta().ClockSet}
 		if o.has("late") {
 			set.ClockSet--
@@ -274,7 +274,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 	return nil
 }
 
-// authorOf reads who asks: by=<name>, with ! behind it an admin; nobody unless it is said.
+// authorOf parses by=<name>; a trailing ! marks an admin. Without it there is no author.
 func authorOf(o options) *orrerypb.Author {
 	if !o.has("by") {
 		return nil
@@ -283,7 +283,7 @@ func authorOf(o options) *orrerypb.Author {
 	return &orrerypb.Author{Who: who, From: "10.0.0.9", Member: "m1", Admin: admin}
 }
 
-// tallyOf reads what a job brings along: tally=<successes>/<errors>, with succeeded= and failed=.
+// tallyOf parses imported counters: tally=<successes>/<errors>, with succeeded= and failed=.
 func tallyOf(o options) *orrerypb.Tally {
 	if !o.has("tally") {
 		return nil
@@ -307,9 +307,9 @@ func compatOf(o options) uint32 {
 	return uint32(compat)
 }
 
-// newsOf reads words with commas between them.
+// newsOf parses comma-separated event names.
 func newsOf(o options, key string) orrery.News {
-	news, err := orrery.ParseNews(words(o.text(key, "")))
+	news, err := orrery.ParseNews(splitList(o.text(key, "")))
 	must(err)
 	return news
 }
@@ -352,7 +352,7 @@ func jobOf(name string, o options) *orrerypb.Job {
 	if o.has("command") {
 		j.ExecutorConfig = map[string]string{"command": o.at["command"]}
 	}
-	for _, need := range words(o.text("needs", "")) {
+	for _, need := range splitList(o.text("needs", "")) {
 		parent, on, _ := strings.Cut(need, ":")
 		n := orrery.Need{Job: parent}
 		if on != "" {
@@ -365,7 +365,7 @@ func jobOf(name string, o options) *orrerypb.Job {
 	return wire.FromJob(j)
 }
 
-func words(list string) []string {
+func splitList(list string) []string {
 	if list == "" {
 		return nil
 	}
@@ -424,7 +424,7 @@ func (s *script) decisionOf(name string, o options) *orrerypb.Decision {
 		from, to, _ := strings.Cut(span, "..")
 		d.SkippedFromNs, d.SkippedToNs, d.SkippedReason = ns(parseSpan(from)), ns(parseSpan(to)), reason
 	}
-	for _, fire := range words(o.text("fires", "")) {
+	for _, fire := range splitList(o.text("fires", "")) {
 		due, catchUp := strings.CutSuffix(fire, "!")
 		d.Fires = append(d.Fires, &orrerypb.FireTime{DueNs: ns(parseSpan(due)), CatchUp: catchUp})
 	}
@@ -433,7 +433,7 @@ func (s *script) decisionOf(name string, o options) *orrerypb.Decision {
 
 func placesOn(list string) []*orrerypb.Place {
 	var places []*orrerypb.Place
-	for _, member := range words(list) {
+	for _, member := range splitList(list) {
 		places = append(places, &orrerypb.Place{Member: member, Incarnation: 7})
 	}
 	return places
@@ -443,7 +443,7 @@ func placesOn(list string) []*orrerypb.Place {
 // a later one, gone=<slot>.<n> for one whose member is not there.
 func slotsOf(o options) []*orrerypb.SlotAssignment {
 	var slots []*orrerypb.SlotAssignment
-	for _, gone := range words(o.at["gone"]) {
+	for _, gone := range splitList(o.at["gone"]) {
 		slot, n, _ := strings.Cut(gone, ".")
 		slots = append(slots, &orrerypb.SlotAssignment{Slot: uint32(parseUint(slot)), N: uint32(parseUint(n))})
 	}
@@ -497,14 +497,14 @@ func (s *script) forgetOf(o options) *orrerypb.Forget {
 		AuditBeforeNs: o.instant("audit-before"),
 		Limit:         uint32(o.number("limit", 0)),
 	}
-	for _, name := range words(o.text("expired", "")) {
+	for _, name := range splitList(o.text("expired", "")) {
 		f.Expired = append(f.Expired, &orrerypb.ExpiredJob{Uid: s.uid(name), Version: o.number("version", s.version(name))})
 	}
 	return f
 }
 
-// look answers a question about the state.
-func (s *script) look(verb string, o options) string {
+// inspect answers a question about the state.
+func (s *script) inspect(verb string, o options) string {
 	var b strings.Builder
 	now := epoch.Add(s.now)
 	switch verb {

@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A state that version 2 paused is raised with both pauses, which are one: a client that
-// knows but one way to end it gets out, and nobody else is surprised.
+// A state paused under version 2 is raised with both pauses, linked: a client that knows only one
+// way to resume ends both, and other clients see no difference.
 func TestThePauseOfVersion2IsTakenOver(t *testing.T) {
 	for name, test := range map[string]struct {
 		lines            []string // between the raise and the question
@@ -33,7 +33,7 @@ func TestThePauseOfVersion2IsTakenOver(t *testing.T) {
 				t.Errorf("schedule paused: %t, writes paused: %t; want %t, %t", status.Paused, status.WritesPaused, test.schedule, test.writes)
 			}
 			if got := s.run("put a"); strings.Contains(got, WritesPausedText) != test.writes {
-				t.Errorf("a write was told %q", got)
+				t.Errorf("a write got %q", got)
 			}
 		})
 	}

@@ -263,9 +263,9 @@ func (c *cut) close() {
 	}
 }
 
-// keep is called after every change. If the transaction is then undone, the kept value equals
+// preserve is called after every change. If the transaction is then undone, the kept value equals
 // the current one, which is harmless.
-func (c *cut) keep(key, value string, had bool) {
+func (c *cut) preserve(key, value string, had bool) {
 	if c.blind || key <= c.cursor || c.known[key] {
 		return
 	}

@@ -57,8 +57,8 @@ func written(s *State, max int) (all []byte) {
 	}
 }
 
-// snapshotModel changes a state while snapshots of it are written, and holds what is
-// restored from each against what the state was.
+// snapshotModel changes a state while snapshots are written, and compares each restored snapshot
+// with the state when it was opened.
 type snapshotModel struct {
 	state *State
 	model map[string]string
@@ -185,8 +185,8 @@ func TestRestoreTakesTheStateOver(t *testing.T) {
 	}
 }
 
-// TestTheLogKnowsWhereItsSnapshotStands, whatever the snapshot says.
-func TestTheLogKnowsWhereItsSnapshotStands(t *testing.T) {
+// The log's index and term override those in the snapshot.
+func TestRestoreAtOverridesIndex(t *testing.T) {
 	s := newState(t)
 	if err := s.RestoreAt(9, 4, bytes.NewReader(written(raw(t, 7, 3, nil), 64))); err != nil {
 		t.Fatal(err)
@@ -321,7 +321,7 @@ func TestRestoreNoticesEveryDamagedBit(t *testing.T) {
 	untouched(t, s)
 }
 
-func TestRestoreTellsAReaderThatFails(t *testing.T) {
+func TestRestoreReportsReadErrors(t *testing.T) {
 	good := small(t)
 	for length := range len(good) + 1 {
 		s := raw(t, 7, 2, map[string]string{"old": "record"})
@@ -397,8 +397,8 @@ func mapsOpen() int {
 	return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "buntdb.(*DB).backgroundManager")
 }
 
-// FuzzRestore: no bytes make it panic or take memory that they do not pay for. With
-// seal, the input is frames without checksums, so that the fuzzer comes past them.
+// No input panics or allocates out of proportion to its size. With seal, the input is frames
+// without checksums, so that the fuzzer gets past them.
 func FuzzRestore(f *testing.F) {
 	f.Add(small(f), false)
 	f.Add([]byte{frameHeader, 2, 8, 1, frameChunk, 6, 10, 1, 'a', 18, 1, 'b', frameTrailer, 2, 8, 1}, true)

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestApplyPanicsOnWhatItCannotObey(t *testing.T) {
+func TestApplyPanicsOnUnusableEntry(t *testing.T) {
 	put := &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Name: "a"}}}}
 	tests := map[string]struct {
 		index uint64
@@ -51,7 +51,7 @@ func TestAnEntryOfTheLogItselfMovesTheIndexOnly(t *testing.T) {
 	}
 }
 
-// The entry belongs to whoever decoded it: several servers of a simulation may share it.
+// Apply must not modify the entry: several servers of a simulation may share it.
 func TestApplyDoesNotChangeTheEntry(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -66,7 +66,7 @@ func TestApplyDoesNotChangeTheEntry(t *testing.T) {
 	}
 }
 
-// Outputs are cut to their tail, whoever sends more.
+// Output is cut to its tail, even if a member sends more.
 func TestARecordKeepsTheTailOfTheOutput(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -80,8 +80,7 @@ func TestARecordKeepsTheTailOfTheOutput(t *testing.T) {
 	}
 }
 
-// A slot tells of its newest attempts only, or a job that retries for a year would
-// grow for a year.
+// A slot keeps only its newest attempts, or a job that retries for a year would grow for a year.
 func TestARecordKeepsTheNewestAttempts(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -102,7 +101,7 @@ func TestARecordKeepsTheNewestAttempts(t *testing.T) {
 	}
 }
 
-// Nobody has to drain the notifications: the outbox holds the newest.
+// If nothing drains the outbox, it keeps the newest notifications.
 func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -114,7 +113,7 @@ func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 		dropped = s.run(fmt.Sprintf("cancel %d", id+1))
 	}
 	if want := fmt.Sprintf("  notification_dropped a %d notification %d\n", more, more); !strings.HasSuffix(dropped, want) {
-		t.Errorf("told %q, want at its end %q", dropped, want)
+		t.Errorf("got %q, want at its end %q", dropped, want)
 	}
 	if oldest := s.state.Notifications(0, 1)[0].Id; oldest != more+1 || s.state.Meta().Notifications != notificationsKept {
 		t.Errorf("the oldest is %d of %d", oldest, s.state.Meta().Notifications)
@@ -151,8 +150,8 @@ func TestTheDaysAreBounded(t *testing.T) {
 	}
 }
 
-// What the cache of versions holds can be seen in nothing but time.
-func TestTheCacheOfVersionsIsBoundedAndForgetsWhatTheStateForgot(t *testing.T) {
+// The cache of versions affects only performance.
+func TestVersionCacheIsBounded(t *testing.T) {
 	var v versions
 	for uid := uint64(1); uid <= 3*versionsCached; uid++ {
 		v.put(define(&orrerypb.JobRecord{Uid: uid, Version: 1, Job: &orrerypb.Job{}}, orrery.CompatDefault))
@@ -176,8 +175,8 @@ func TestTheCacheOfVersionsIsBoundedAndForgetsWhatTheStateForgot(t *testing.T) {
 	}
 }
 
-// TestWhoActsOnAJobSharesOneSchedule, until the cluster is given another zone.
-func TestWhoActsOnAJobSharesOneSchedule(t *testing.T) {
+// The parsed schedule is shared until the cluster's zone changes.
+func TestParsedScheduleIsShared(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
 	s.run("put a")
@@ -191,9 +190,9 @@ func TestWhoActsOnAJobSharesOneSchedule(t *testing.T) {
 	}
 }
 
-// TestTimersGoOffByTheLeadersOwnTime holds what a leader makes of timers that it set, and of
-// those that leaders before it set by clocks that were ahead of its own.
-func TestTimersGoOffByTheLeadersOwnTime(t *testing.T) {
+// This covers timers that the leader set itself, and those of earlier leaders whose clocks were
+// ahead.
+func TestTimersExpireInLeaderTime(t *testing.T) {
 	gained := epoch.Add(time.Hour)
 	leader := LeaderTime{Term: 7, Gained: gained, Ahead: 20 * time.Minute}
 	set := func(term uint64, at, span time.Duration) Timer {

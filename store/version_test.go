@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestOpenAsRefusesWhatNoReleaseOffered(t *testing.T) {
+func TestOpenAsRejectsUnknownVersion(t *testing.T) {
 	for _, version := range []uint32{0, Version + 1} {
 		_, err := OpenAs(version)
 		want := fmt.Sprintf("open the state: version %d of apply, want 1 to %d", version, Version)
@@ -23,9 +23,9 @@ func TestOpenAsRefusesWhatNoReleaseOffered(t *testing.T) {
 	}
 }
 
-// A server of the former release stops at what it cannot obey, and says so. Nothing is
-// left of the entry.
-func TestAFormerReleaseStopsAtWhatItDoesNotKnow(t *testing.T) {
+// A server of an earlier release stops with a message at an entry that it cannot apply. The entry
+// has no effect.
+func TestFormerReleaseStopsAtNewerEntry(t *testing.T) {
 	clearing := &orrerypb.Command{Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}}}
 	for name, test := range map[string]struct {
 		entry *orrerypb.Entry
@@ -67,8 +67,8 @@ func history(t *testing.T, release uint32) *script {
 	return s
 }
 
-// This release goes on where the former one stopped: from its snapshot, with its
-// records, and knows more of them only once the state is raised.
+// This release continues from an earlier one's snapshot, and only adds to its records once the
+// state is raised.
 func TestTheStateOfAFormerReleaseIsTakenOver(t *testing.T) {
 	former, now := history(t, 1), history(t, 2)
 	if former.state.Hash() != now.state.Hash() {
@@ -82,7 +82,7 @@ func TestTheStateOfAFormerReleaseIsTakenOver(t *testing.T) {
 	upgraded.index, upgraded.now = former.index, former.now
 	for _, line := range []string{"clear a", "raise-version 2", "put c", "assign 2 slot=0 n=2 on=m2", "done 2 ok", "chain 1 b", "clear a", "jobs"} {
 		if got, want := upgraded.run(line), now.run(line); got != want {
-			t.Errorf("%s: the upgraded server told\n%s\nwant\n%s", line, got, want)
+			t.Errorf("%s: the upgraded server printed\n%s\nwant\n%s", line, got, want)
 		}
 		if err := upgraded.state.CheckInvariants(); err != nil {
 			t.Errorf("after %s: %v", line, err)
@@ -108,9 +108,9 @@ func TestARaisedStateIsRefusedByAFormerRelease(t *testing.T) {
 	}
 }
 
-// What follows from the build, and not from the version that the state was raised to,
-// makes two states of one while a cluster is upgraded.
-func TestWhatFollowsFromTheReleaseHasOtherHashes(t *testing.T) {
+// Behaviour that depends on the build, rather than on the state's version, makes states diverge
+// during an upgrade.
+func TestUngatedBehaviourDiverges(t *testing.T) {
 	hash := func(release uint32) uint64 {
 		s := newScriptAs(release)
 		defer func() { _ = s.state.Close() }()

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// dumb is a log that says nothing of itself.
+// dumb is a log that sends no messages.
 type dumb struct{ applied uint64 }
 
 func (*dumb) Propose(uint64, uint64, []byte)             {}
@@ -43,7 +43,7 @@ func verdictOn(breach func(r *Recorder)) (err error) {
 	return errors.New("nothing to say")
 }
 
-// TestRecorderNotices plays what no log may do.
+// Each case is a violation of the log's contract.
 func TestRecorderNotices(t *testing.T) {
 	entry := func(index, term uint64, data string) store.Committed {
 		return store.Committed{Index: index, Term: term, Entry: []byte(data)}
@@ -114,7 +114,7 @@ func TestRecorderNotices(t *testing.T) {
 			r.Verify(0, 2)
 			r.Deliver(0, store.Verified{Seq: store.VerifySeq(store.VerifierGateway, 1), OK: true})
 		}, "although a later term had a leader before the check"},
-		"a check that nobody began": {func(r *Recorder) { r.Deliver(0, store.Verified{Seq: 5}) }, "which it did not begin"},
+		"an unrequested check": {func(r *Recorder) { r.Deliver(0, store.Verified{Seq: 5}) }, "which it did not begin"},
 		"a snapshot of what it has": {func(r *Recorder) {
 			r.Deliver(0, entry(1, 1, "a"))
 			r.Deliver(0, store.Restore{ID: 1, Index: 1, Term: 1, From: bytes.NewReader(nil)})
@@ -133,8 +133,8 @@ func TestRecorderNotices(t *testing.T) {
 			r.React()
 			r.Deliver(1, store.Restore{ID: 1, Index: 2, Term: 1, From: bytes.NewReader(encode([]Entry{{1, 1, "a"}, {2, 1, "b"}}))})
 		}, "with id 1, which is zero or was used before"},
-		"a word to the dead": {func(r *Recorder) { r.End(1); r.Deliver(1, entry(1, 1, "a")) }, "server 1 is down"},
-		"a word of its own":  {func(r *Recorder) { r.Deliver(1, "hello") }, "not a message of a log"},
+		"a message to a stopped server": {func(r *Recorder) { r.End(1); r.Deliver(1, entry(1, 1, "a")) }, "server 1 is down"},
+		"an unknown message":            {func(r *Recorder) { r.Deliver(1, "hello") }, "not a message of a log"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

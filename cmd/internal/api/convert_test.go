@@ -332,7 +332,7 @@ func TestARedactedJobIsNotWrittenBack(t *testing.T) {
 	for job, refused := range map[*orrery.Job]bool{&whole: false, new(whole.Redacted()): true} {
 		j := api.FromDomain(*job)
 		_, err := j.ToDomain(orrery.ClusterConfig{})
-		if problems := j.Problems(orrery.ClusterConfig{}); (err != nil) != refused || (len(problems) > 0) != refused || refused && !strings.Contains(err.Error(), "in place of a secret") {
+		if problems := j.Problems(orrery.ClusterConfig{}); (err != nil) != refused || (len(problems) > 0) != refused || refused && !strings.Contains(err.Error(), "instead of a secret") {
 			t.Errorf("%v: %v, %v", job.ExecutorConfig, err, problems)
 		}
 	}

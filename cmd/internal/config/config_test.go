@@ -237,7 +237,7 @@ func TestProblems(t *testing.T) {
 		"addresses":             {file: ok + "bind-addr: '{{ Get }}'\nhttp-addr: a:b:c\nadvertise-addr: 1.2.3.4:99999\n", want: []string{"bind-addr: ", "http-addr: ", "advertise-addr: "}},
 		"names":                 {file: ok + "node-name: a b\ntags: {'a b': c}\n", want: []string{`node-name "a b": ' ' at byte 1`, `tags "a b"`}},
 		"webhooks":              {file: ok + "webhook-endpoint: example.com/x\nwebhook-headers: Bearer\n", want: []string{"webhook-endpoint: expected a URL", "webhook-headers: header 1"}},
-		"templates":             {file: ok + "webhook-endpoint: http://h/{{.Exitcode}}\nwebhook-headers: 'X: {{.Job}}'\n", want: []string{"did you mean .ExitCode?", "{{.Job}} is nothing"}},
+		"templates":             {file: ok + "webhook-endpoint: http://h/{{.Exitcode}}\nwebhook-headers: 'X: {{.Job}}'\n", want: []string{"did you mean .ExitCode?", "{{.Job}} is not a field"}},
 		"a zone":                {file: ok + "timezone: Mars/Olympus\n", want: []string{"timezone: ", "Mars/Olympus", "(orrery.yml:2:11)"}},
 		"dev of three":          {args: []string{"--dev", "--bootstrap-expect=3"}, want: []string{"bootstrap-expect 3: dev is a cluster of one"}},
 		"no token file":         {file: ok + "api-token-file: /nowhere\n", want: []string{"api-token-file: ", "/nowhere"}},

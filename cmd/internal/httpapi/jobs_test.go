@@ -354,7 +354,7 @@ func TestListsOfJobs(t *testing.T) {
 		}
 	}
 	for query, text := range map[string]string{
-		"?_start=6": "behind", "?_start=x": "_start", "?_start=3&_end=2": "_end 2: expected at least _start, 3", "?_start=-1": "_start",
+		"?_start=6": "is past the", "?_start=x": "_start", "?_start=3&_end=2": "_end 2: expected at least _start, 3", "?_start=-1": "_start",
 		"?_sort=color": "unknown sort", "?_order=up": "expected ASC or DESC", "?status=odd": "unknown status", "?disabled=maybe": "expected true or false",
 	} {
 		w.a.ask("GET", "/v1/jobs"+query, "").want(400, text)

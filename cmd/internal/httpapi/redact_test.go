@@ -130,7 +130,7 @@ func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs/a/definition", "", with("read")).want(200, "# Your token may not write jobs")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=sword", "", with("read")).want(200, "[]")
 	w.a.ask("GET", "/v1/jobs?fields=name&search=mytool", "", with("read")).want(200, `"a"`)
-	w.a.ask("POST", "/v1/jobs", job(orrery.Redacted), with("write")).want(400, "in place of a secret")
+	w.a.ask("POST", "/v1/jobs", job(orrery.Redacted), with("write")).want(400, "instead of a secret")
 	if r := w.a.ask("POST", "/v1/jobs:plan", job("other"), with("read")).want(200, `"action":"update"`); strings.Contains(r.body, "swordfish") {
 		t.Errorf("a plan shows %s", r.body)
 	}

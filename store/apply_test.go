@@ -15,13 +15,12 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestACommandThatPanicsHasNoEffect: whatever a bug breaks off, and wherever, the state and all
-// that it keeps beside its records are as if the command had not been in its entry: on a server
-// that applied it, on one that read the log again, and on one that was given a snapshot.
+// Wherever a command panics, the records and all derived data are as if it had not been in its
+// entry: on a server that applied it, one that replayed the log, and one that restored a snapshot.
 func TestACommandThatPanicsHasNoEffect(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &machine{term: 1, now: 1, ends: map[int64]*orrerypb.DayCount{}}
-		m.servers = [2]*State{openState(t), openState(t)} // the second is given what did not panic
+		m.servers = [2]*State{openState(t), openState(t)} // the second only gets the commands that did not panic
 		defer m.close()
 		f := &faults{machine: m, bugs: map[string]bool{}}
 		for range rapid.IntRange(1, 4).Draw(t, "bugs") {
@@ -40,7 +39,7 @@ func TestACommandThatPanicsHasNoEffect(t *testing.T) {
 	})
 }
 
-// buggy are events in the middle of all that commands do.
+// buggy lists events that occur in the middle of commands.
 var buggy = []string{
 	EventJobPut, EventJobDeleted, EventJobEnabled, EventJobDisabled, EventDecided, EventExecutionCreated, EventExecutionReady,
 	EventExecutionClosed, EventSkipped, EventAttemptAssigned, EventAttemptEnded, EventAttemptLost, EventBackoffSet, EventOutboxAdded,
@@ -81,19 +80,19 @@ func (f *faults) apply(t *rapid.T, e *orrerypb.Entry) {
 			got += renderAnswer(a)
 		}
 	}
-	told := slices.DeleteFunc(events, func(e *orrerypb.Event) bool { return e.Kind == EventCommandPanicked })
+	output := slices.DeleteFunc(events, func(e *orrerypb.Event) bool { return e.Kind == EventCommandPanicked })
 	f.rest = append(f.rest, rest)
 	wanted, wantedEvents := f.servers[1].Apply(index, f.term, rest)
 	var want string
 	for _, a := range wanted {
 		want += renderAnswer(a)
 	}
-	if got, want := got+renderEvents(told), want+renderEvents(wantedEvents); got != want {
-		t.Fatalf("beside a bug it told\n%s\nwant\n%s", got, want)
+	if got, want := got+renderEvents(output), want+renderEvents(wantedEvents); got != want {
+		t.Fatalf("beside a bug it printed\n%s\nwant\n%s", got, want)
 	}
 }
 
-// apart returns a command that decides about several jobs as one for each.
+// apart splits a command about several jobs into one per job.
 func apart(c *orrerypb.Command) []*orrerypb.Command {
 	parts := split(part{0, c})
 	if parts == nil {
@@ -111,7 +110,7 @@ func mapped[A, B any](all []A, f func(A) B) (got []B) {
 
 func (f *faults) check(t *rapid.T) { alike(t, f.servers[0], f.servers[1]) }
 
-// alike fails unless two states agree, in all that is kept beside the records, too.
+// alike fails unless two states agree, including their derived data.
 func alike(t interface{ Fatalf(string, ...any) }, a, b *State) {
 	a.faults = nil
 	if err := a.CheckInvariants(); err != nil {
@@ -160,8 +159,8 @@ func (f *faults) restore(t *rapid.T) {
 	}
 }
 
-// TestWhatIsKeptBesideTheRecordsIsUndone: what left the history, and what was saved halfway.
-func TestWhatIsKeptBesideTheRecordsIsUndone(t *testing.T) {
+// This covers executions that left the history, and half-saved ones.
+func TestPanicUndoesDerivedData(t *testing.T) {
 	for name, test := range map[string]struct{ before, command, panics string }{
 		"the unsuccessful": {"put a history=1 overlap=queue\n run a\n cancel 1\n run a\n assign 2 on=m1\n run a", "done 2 ok", EventExecutionReady},
 		"the followed":     {"put a ephemeral disabled\n run a\n assign 1 on=m1\n done 1 ok\n at 1h", "forget expired=a before=1h", EventHistoryForgotten},
@@ -179,15 +178,14 @@ func TestWhatIsKeptBesideTheRecordsIsUndone(t *testing.T) {
 				}
 			}
 			if got := s.run(test.command); !strings.HasPrefix(got, "internal: ") {
-				t.Errorf("told %s", got)
+				t.Errorf("got %s", got)
 			}
 			alike(t, s.state, want.state)
 		})
 	}
 }
 
-// TestABugCostsOneJob: where a leader decides about many at once, only that fails for which
-// Apply panics.
+// If a leader's command covers many jobs, only the one that panics fails.
 func TestABugCostsOneJob(t *testing.T) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
@@ -206,26 +204,26 @@ func TestABugCostsOneJob(t *testing.T) {
 	}
 	command := &orrerypb.Command{AtNs: ns(s.now), Body: &orrerypb.Command_Fire{Fire: fire}}
 	got := s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}})
-	for _, want := range []string{"done\n", "created a 1 ", "created c 2 ", "command_panicked b (fire: no b, at fault_test.go:"} {
+	for _, want := range []string{"done\n", "created a 1 ", "created c 2 ", "command_panicked b (fire: no b, at apply_test.go:"} {
 		if !strings.Contains(got, want) {
-			t.Errorf("told\n%s\nwant %q in it", got, want)
+			t.Errorf("got\n%s\nwant %q in it", got, want)
 		}
 	}
-	if got := s.run("fire b fires=10s next=20s"); !strings.HasPrefix(got, "internal: the command hit a bug and had no effect: no b, at fault_test.go:") {
-		t.Errorf("told %s", got)
+	if got := s.run("fire b fires=10s next=20s"); !strings.HasPrefix(got, "internal: the command hit a bug and had no effect: no b, at apply_test.go:") {
+		t.Errorf("got %s", got)
 	}
 	if due, _ := s.state.Due(epoch.Add(s.now), 10); len(due) != 1 || due[0].Job.Name != "b" {
 		t.Errorf("due are %v, want b alone", due)
 	}
 }
 
-// TestWhatCannotBeSavedHasNoEffect: such a panic comes only when all commands were executed.
-func TestWhatCannotBeSavedHasNoEffect(t *testing.T) {
+// Such a panic comes only after all commands were executed.
+func TestPanicWhileSavingHasNoEffect(t *testing.T) {
 	run := func(job string) *orrerypb.Command {
 		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: job}}})
 	}
 	bad := run("a")
-	bad.RequestId = "r" // no text can be saved that is not UTF-8
+	bad.RequestId = "r" // invalid UTF-8 cannot be encoded
 	note := &orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: "\xff"}}}}
 	s, want := newScript(), newScript()
 	defer func() { _, _ = s.state.Close(), want.state.Close() }()
@@ -238,7 +236,7 @@ func TestWhatCannotBeSavedHasNoEffect(t *testing.T) {
 	}
 	alike(t, s.state, want.state)
 	if _, events := s.state.Apply(3, 1, entryOf(note)); len(events) != 1 || events[0].Kind != EventCommandPanicked {
-		t.Errorf("told %v", events)
+		t.Errorf("got %v", events)
 	}
 	want.state.Apply(3, 1, nil)
 	alike(t, s.state, want.state)
