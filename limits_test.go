@@ -49,7 +49,7 @@ var limits = []struct {
 	{"time to send a body", "cmd/internal/httpapi", "stillFor", inTime},
 	{"concurrent requests", "cmd/internal/httpapi", "maxRequests", inNumbers},
 	{"wrong tokens", "cmd/internal/httpapi", "freeGuesses", inNumbers},
-	{"unauthenticated connections", "cmd/internal/cluster/transport", "maxShaking", inNumbers},
+	{"unauthenticated connections", "cmd/internal/cluster/transport", "maxHandshakes", inNumbers},
 	{"unauthenticated connections", "cmd/internal/cluster/gossip", "maxStreams", inNumbers},
 	{"client connections", "cmd/internal/httpapi", "maxConnections", inNumbers},
 	{"name", ".", "maxNameBytes", inBytes},

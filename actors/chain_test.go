@@ -134,7 +134,7 @@ func TestChainPausesWithoutProgress(t *testing.T) {
 			outcome.Ref = asked[Propose](t, env).Ref
 			env.give(outcome, Happened{})
 			if sent := env.taken(); len(sent) != 0 {
-				t.Fatalf("at once: %v", sent)
+				t.Fatalf("sent without a pause: %v", sent)
 			}
 			env.pass(chainPause)
 			asked[ReadOutbox](t, env)

@@ -152,7 +152,7 @@ func TestUnsentAttemptsArePlacedAgain(t *testing.T) {
 		for range 2 {
 			k.trigger()
 		}
-		id := k.trigger() // there is room for two
+		id := k.trigger() // it has two slots
 		if n := len(k.runs("m1")); n != 2 {
 			t.Fatalf("m1 received %d attempts", n)
 		}
@@ -209,7 +209,7 @@ func TestAResultIsAcknowledgedOnlyFromACommittedFinish(t *testing.T) {
 		"it changed nothing":                  {Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{}}, true},
 		"the entry was of another leadership": {Proposed{Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)}}, false},
 		"it was refused":                      {Proposed{Fate: FateRefused}, false},
-		"nobody knows":                        {Proposed{Fate: FateUnknown}, false},
+		"the outcome is unknown":              {Proposed{Fate: FateUnknown}, false},
 		"it was proposed and is not decided":  {Proposed{Ref: 1 << 40}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -315,7 +315,7 @@ func TestStraysAreCancelledIfTheyCouldOverlap(t *testing.T) {
 	}{
 		"a retry follows":              {orrery.Job{Retry: orrery.Retry{Max: 1}}, nil, true},
 		"the next execution may begin": {orrery.Job{Overlap: orrery.OverlapSkip}, nil, true},
-		"nobody would start it again":  {orrery.Job{}, nil, false},
+		"no other start can follow":    {orrery.Job{}, nil, false},
 		"two at once do no harm":       {atLeastOnce, nil, false},
 		"its execution was cancelled": {atLeastOnce, func(k *desk, id orrery.ExecutionID) {
 			k.apply(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}}})

@@ -64,7 +64,7 @@ func TestAFireDoesNotOvertakeWaitingExecutions(t *testing.T) {
 	}
 	runs := k.runs("m1")
 	k.forget()
-	k.slow, k.held = true, true // what follows happens before the room is used
+	k.slow, k.held = true, true // what follows happens before the freed slot is used
 	def, _ := k.state.InForce("job")
 	item := &orrerypb.FireItem{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), Decision: &orrerypb.Decision{DueNs: 1}}
 	k.give(Happened{Events: []*orrerypb.Event{{Kind: store.EventAttemptEnded, Attempt: runs[0].GetAttempt()}}})

@@ -57,11 +57,11 @@ func TestALeaderAnnouncesItselfToNewMembers(t *testing.T) {
 		update   Member
 		reported int
 	}{
-		"a new one":                    {Member{Name: "m9", Incarnation: 1, Status: MemberAlive}, 1},
-		"a new one that failed":        {Member{Name: "m8", Incarnation: 1, Status: MemberFailed}, 0},
-		"one in its session":           {Member{Name: "m1", Incarnation: 1, Status: MemberAlive}, 0},
-		"the next life of one":         {Member{Name: "m1", Incarnation: 1 << 40, Status: MemberAlive}, 1},
-		"the next life of one is gone": {Member{Name: "m1", Incarnation: 1 << 40, Status: MemberLeft}, 0},
+		"a new one":                       {Member{Name: "m9", Incarnation: 1, Status: MemberAlive}, 1},
+		"a new one that failed":           {Member{Name: "m8", Incarnation: 1, Status: MemberFailed}, 0},
+		"one in its session":              {Member{Name: "m1", Incarnation: 1, Status: MemberAlive}, 0},
+		"a new incarnation":               {Member{Name: "m1", Incarnation: 1 << 40, Status: MemberAlive}, 1},
+		"a new incarnation that has left": {Member{Name: "m1", Incarnation: 1 << 40, Status: MemberLeft}, 0},
 	} {
 		k.forget()
 		k.give(MemberChanged{c.update})
@@ -145,7 +145,7 @@ func TestAnOldOrForeignHeartbeatRenewsNothing(t *testing.T) {
 		"of another session":         func(h *orrerypb.Heartbeat) { h.Session++ },
 		"for a leader to come":       func(h *orrerypb.Heartbeat) { h.Term++ },
 		"new agent in the old lease": func(h *orrerypb.Heartbeat) { h.Incarnation++ },
-		"of nobody":                  func(h *orrerypb.Heartbeat) { h.Member = "" },
+		"without a member":           func(h *orrerypb.Heartbeat) { h.Member = "" },
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := working(t, orrery.Job{}, "m1")

@@ -442,7 +442,7 @@ func TestAnEditChangesWhetherTheLeaseEndsAProcess(t *testing.T) {
 	}
 	b.give(&orrerypb.UpdateAttempt{Term: benchTerm - 1, Attempt: attemptRef(1), Restartable: false})
 	if !b.sup.every[0].leased {
-		t.Error("the word of the leader before counted")
+		t.Error("a message of the previous leader was obeyed")
 	}
 	m = runOf(2)
 	m.Exclusive = false
@@ -524,7 +524,7 @@ func TestALeaderThatHasNotTakenOverIsSoonAskedAgain(t *testing.T) {
 	b.give(&orrerypb.NotLeader{Term: benchTerm})
 	b.pass(500 * time.Millisecond)
 	if beats := ofType[*orrerypb.Heartbeat](b.taken()); len(beats) != 0 {
-		t.Errorf("with a session, late word of its past led to %v", beats)
+		t.Errorf("with a session, a stale NotLeader led to %v", beats)
 	}
 }
 

@@ -33,7 +33,7 @@ type fakeProcess struct {
 	why      orrery.Reason
 	stubborn bool // it ignores TERM
 	ended    bool
-	killed   bool // by a power loss: nobody knows how it ended
+	killed   bool // by a power loss: its result is unknown
 	result   orrery.Result
 }
 
@@ -119,7 +119,7 @@ func (s *fakeSupervisor) running() []*fakeProcess {
 // crash ends the agent: pending answers are lost. The next agent finds ended processes at its boot.
 func (s *fakeSupervisor) crash() { s.answers = nil }
 
-// powerLoss ends every process, and nobody will know how. What had ended is kept.
+// powerLoss ends every process, without a result. Earlier results are kept.
 func (s *fakeSupervisor) powerLoss() {
 	s.answers, s.until = nil, 0
 	for _, p := range s.running() {

@@ -202,7 +202,7 @@ func TestInvalidSettings(t *testing.T) {
 		"the defaults":               {func(*orrery.ClusterConfig) {}, ""},
 		"a negative span":            {func(c *orrery.ClusterConfig) { c.MisfireAfter = -1 }, "misfire_after: -1ns: expected 0"},
 		"a negative bound":           {func(c *orrery.ClusterConfig) { c.RequestsKept = -1 }, "requests_kept -1"},
-		"a word that is none":        {func(c *orrery.ClusterConfig) { c.Notify.After = 3 }, "notify.after 3: expected none, failure or all"},
+		"an unknown value":           {func(c *orrery.ClusterConfig) { c.Notify.After = 3 }, "notify.after 3: expected none, failure or all"},
 		"negative bytes":             {func(c *orrery.ClusterConfig) { c.HistoryMaxBytes = -1 }, "history_max_bytes -1"},
 		"lost before three beats":    {func(c *orrery.ClusterConfig) { c.LostAfter = 2 * time.Second }, "at least 3 times heartbeat_every"},
 		"a zone that does not exist": {func(c *orrery.ClusterConfig) { c.Zone = "Europe/Atlantis" }, "zone: "},
@@ -240,7 +240,7 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 		bases = append(bases, p.Command.GetPutJob().GetBase().GetVersion())
 		env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "it changed"}})
 		if sent := env.taken(); len(sent) != 0 {
-			t.Fatalf("at once: %v", sent)
+			t.Fatalf("sent without a pause: %v", sent)
 		}
 		env.pass(firstRecomputeDelay << version)
 	}
@@ -487,9 +487,9 @@ func TestAnImportedJobKeepsItsCounts(t *testing.T) {
 		t.Errorf("for a job that exists: proposed %v, %v", got, err)
 	}
 	for name, wrong := range map[string]*orrerypb.Tally{
-		"more than anybody counts": {Successes: 1 << 60},
-		"errors likewise":          {Errors: maxTally + 1},
-		"an end before 1970":       {LastErrorNs: -1},
+		"an implausible count": {Successes: 1 << 60},
+		"errors likewise":      {Errors: maxTally + 1},
+		"an end before 1970":   {LastErrorNs: -1},
 	} {
 		if _, err := put(jobEdit{at: fakeEpoch}, wrong); orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: %v", name, err)
@@ -521,7 +521,7 @@ func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
 	env.give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
 	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 2})
 	if sent := env.taken(); len(sent) != 0 {
-		t.Fatalf("at once: %v", sent)
+		t.Fatalf("sent without a pause: %v", sent)
 	}
 	env.pass(retryRefusedAfter)
 	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 3})

@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// newTestGateway is the Gateway of a server that follows nobody yet.
+// newTestGateway is the Gateway of a server that knows no leader yet.
 func newTestGateway() (*fakeEnv, *sinkLog) {
 	env, log := newFakeEnv("m1"), &sinkLog{}
 	env.actor = NewGateway(env, true, log)
@@ -89,7 +89,7 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 		p.Command.GetRequestId() != sent.GetRequest().GetRequestId() || p.Term != 1 {
 		t.Fatalf("proposed %v", p.Command)
 	}
-	t.Run("a client that says when keeps its word", func(t *testing.T) {
+	t.Run("the client's own issue time is kept", func(t *testing.T) {
 		leader.give(ask(1, &orrerypb.Request{RequestId: "mine", IssuedNs: 77, Body: runJob("a").Body}))
 		if p := asked[Propose](t, leader); p.Command.GetIssuedNs() != 77 || p.Command.GetRequestId() != "mine" {
 			t.Fatalf("proposed %v", p.Command)
@@ -369,7 +369,7 @@ func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
 		env.give(other)
 		asked[Propose](t, env)
 	}
-	t.Run("as long as there is room to remember it", func(t *testing.T) {
+	t.Run("while it is remembered", func(t *testing.T) {
 		s := newDedupSet(2)
 		for _, step := range []struct {
 			id  uint64
@@ -467,7 +467,7 @@ func TestAnAgentAsksAServer(t *testing.T) {
 	env := newTestAgentGateway()
 	env.give(ask(1, getJob("a", false)))
 	if sent := env.taken(); len(sent) != 0 {
-		t.Fatalf("knows nobody, and sent %v", sent)
+		t.Fatalf("without a known server it sent %v", sent)
 	}
 	env.give(LeaderHeard{Term: 1, Leader: "s9"})
 	env.pass(resendAfter)

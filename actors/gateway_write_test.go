@@ -73,7 +73,7 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 		second.Response.Answer = refused
 		env.give(second)
 		if sent := env.taken(); len(sent) != 0 {
-			t.Fatalf("at once: %v", sent)
+			t.Fatalf("sent without a pause: %v", sent)
 		}
 		env.give(first)
 		wantPaused(t, env)

@@ -60,7 +60,7 @@ func TestJanitorWaitsAfterAForgetThatDidNothing(t *testing.T) {
 			outcome.Ref = asked[Propose](t, env).Ref
 			env.give(outcome)
 			if sent := env.taken(); len(sent) != 0 {
-				t.Fatalf("at once: %v", sent)
+				t.Fatalf("sent without a pause: %v", sent)
 			}
 			env.pass(janitorEvery)
 			asked[ReadRetention](t, env)
@@ -277,7 +277,7 @@ func (w *janitorWorld) act(draw func(int) int) {
 	}
 }
 
-// outOfLimbo: an entry whose fate nobody knew comes out of the log.
+// outOfLimbo applies an entry whose outcome was unknown.
 func (w *janitorWorld) outOfLimbo() {
 	if w.limbo > 0 {
 		w.limbo--

@@ -109,7 +109,7 @@ var closedOne = Happened{Events: []*orrerypb.Event{{Kind: store.EventExecutionCl
 func (w *notifierWorld) crowdOut() {
 	if oldest := slices.Sorted(maps.Keys(w.outbox)); len(oldest) > 0 {
 		delete(w.outbox, oldest[0])
-		w.had[oldest[0]] = true // nobody is owed it any more
+		w.had[oldest[0]] = true // it need not be delivered
 		w.env.give(Happened{Events: []*orrerypb.Event{{Kind: store.EventNotificationDropped, Notification: oldest[0]}}})
 	}
 }
@@ -303,7 +303,7 @@ func TestNotifierThatDrainsFirstIsNoticed(t *testing.T) {
 		w.answer(FateApplied)
 	}
 	if w.broken == "" {
-		t.Fatal("nobody noticed")
+		t.Fatal("the broken rule was not detected")
 	}
 }
 
@@ -343,7 +343,7 @@ func TestNotifierTimesOut(t *testing.T) {
 	w.env.pass(noticeTimeout)
 	w.work()
 	if len(w.hanging) != 1 || w.hanging[0] != maxNotices+1 {
-		t.Fatalf("after %v %v are on their way, want the one that found no room", noticeTimeout, w.hanging)
+		t.Fatalf("after %v %v are on their way, want the one that was parked", noticeTimeout, w.hanging)
 	}
 	w.env.pass(noticePause)
 	w.work()
@@ -365,7 +365,7 @@ func TestNotifierDeliversTheStartFirst(t *testing.T) {
 	w.lead()
 	w.addRow(store.NotificationBefore, 7, "h")
 	w.addRow(store.NotificationAfter, 7, "h")
-	w.addRow(store.NotificationAfter, 8, "h") // nobody wanted to know of its start
+	w.addRow(store.NotificationAfter, 8, "h") // without a start notification
 	w.addRow(store.NotificationAfter, 7, "")  // nor do the members
 	w.work()
 	if !slices.Equal(w.hanging, []uint64{1, 3, 4}) {
@@ -489,7 +489,7 @@ func TestNotifierThatSendsAnEndEarlyIsNoticed(t *testing.T) {
 	w.addRow(store.NotificationBefore, 7, "h")
 	w.addRow(store.NotificationAfter, 7, "h")
 	if w.work(); w.broken == "" {
-		t.Fatal("nobody noticed")
+		t.Fatal("the broken rule was not detected")
 	}
 }
 

@@ -179,7 +179,7 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 		w.outcomes(t)
 		for n := uint64(1); n <= w.asked; n++ {
 			if _, reported := w.fates[n]; !reported {
-				t.Fatalf("nobody said what became of command %d", n)
+				t.Fatalf("no outcome for command %d", n)
 			}
 		}
 	})

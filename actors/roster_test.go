@@ -41,8 +41,8 @@ func TestRosterStarts(t *testing.T) {
 		reported []string
 		timers   int
 	}{
-		"a server, who hears of leaders from its log": {true, []string{DispatcherName, GatewayName, ExecutorName}, 0},
-		"an agent, which has to ask":                  {false, []string{GatewayName, ExecutorName}, 1},
+		"a server, which learns of leaders from its log": {true, []string{DispatcherName, GatewayName, ExecutorName}, 0},
+		"an agent, which has to ask":                     {false, []string{GatewayName, ExecutorName}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, gossip := newFakeEnv("m1"), &tagSink{}
@@ -165,18 +165,18 @@ func TestRosterKnowsTheLeader(t *testing.T) {
 		news []any
 		want []LeaderHeard
 	}{
-		"from its log":                            {[]any{log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"from another member":                     {[]any{known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"a duplicate is published once":           {[]any{known(3, "m2"), known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"an older term changes nothing":           {[]any{known(3, "m2"), known(2, "m3"), log(1, "m1")}, []LeaderHeard{{3, "m2"}}},
-		"a newer term replaces":                   {[]any{known(3, "m2"), known(4, "m3")}, []LeaderHeard{{3, "m2"}, {4, "m3"}}},
-		"its log knows that there is nobody":      {[]any{log(3, "m2"), log(3, "")}, []LeaderHeard{{3, "m2"}, {3, ""}}},
-		"its log says it twice":                   {[]any{log(3, "m2"), log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
-		"an older leader does not replace nobody": {[]any{log(3, ""), known(2, "m2")}, []LeaderHeard{{3, ""}}},
-		"another member cannot say nobody":        {[]any{known(3, "m2"), known(4, "")}, []LeaderHeard{{3, "m2"}}},
-		"nobody is replaced within the term":      {[]any{log(3, ""), known(3, "m2")}, []LeaderHeard{{3, ""}, {3, "m2"}}},
-		"a leader says itself who leads":          {[]any{log(3, "m2"), known(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}}},
-		"its log corrects itself":                 {[]any{log(3, "m2"), log(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}}},
+		"from its log":                               {[]any{log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"from another member":                        {[]any{known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"a duplicate is published once":              {[]any{known(3, "m2"), known(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"an older term changes nothing":              {[]any{known(3, "m2"), known(2, "m3"), log(1, "m1")}, []LeaderHeard{{3, "m2"}}},
+		"a newer term replaces":                      {[]any{known(3, "m2"), known(4, "m3")}, []LeaderHeard{{3, "m2"}, {4, "m3"}}},
+		"its log reports no leader":                  {[]any{log(3, "m2"), log(3, "")}, []LeaderHeard{{3, "m2"}, {3, ""}}},
+		"its log says it twice":                      {[]any{log(3, "m2"), log(3, "m2")}, []LeaderHeard{{3, "m2"}}},
+		"an older leader does not fill a later term": {[]any{log(3, ""), known(2, "m2")}, []LeaderHeard{{3, ""}}},
+		"another member cannot clear the leader":     {[]any{known(3, "m2"), known(4, "")}, []LeaderHeard{{3, "m2"}}},
+		"a leader is learned within the term":        {[]any{log(3, ""), known(3, "m2")}, []LeaderHeard{{3, ""}, {3, "m2"}}},
+		"a leader's announcement corrects the log":   {[]any{log(3, "m2"), known(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}}},
+		"its log corrects itself":                    {[]any{log(3, "m2"), log(3, "m3")}, []LeaderHeard{{3, "m2"}, {3, "m3"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(true)
@@ -200,7 +200,7 @@ func TestAgentsAskServersInTurn(t *testing.T) {
 	env := newTestRoster(false)
 	env.pass(askEvery)
 	if sent := env.taken(); len(sent) != 0 {
-		t.Fatalf("asked nobody it knows: %v", sent)
+		t.Fatalf("without a known server it sent: %v", sent)
 	}
 	for i := range 3 {
 		env.give(MemberChanged{Member{Name: fmt.Sprint("s", i), Incarnation: 1, Server: true}})
@@ -265,11 +265,11 @@ func TestOnlyTheLeaderAnswersAskLeader(t *testing.T) {
 		to    string
 		want  proto.Message // nil: nothing is said
 	}{
-		"who knows nobody says nothing":  {store.LeaderChanged{Term: 3}, ask(0), "", nil},
-		"the leader says so":             {store.LeaderChanged{Term: 3, Leader: "m1"}, ask(0), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"}},
-		"also when another passed it on": {store.LeaderChanged{Term: 3, Leader: "m1"}, ask(3), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"}},
-		"a follower passes it on":        {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(2), "m2", ask(3)},
-		"but not in a circle":            {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(3), "", nil},
+		"a server without a leader is silent": {store.LeaderChanged{Term: 3}, ask(0), "", nil},
+		"the leader says so":                  {store.LeaderChanged{Term: 3, Leader: "m1"}, ask(0), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"}},
+		"also when another passed it on":      {store.LeaderChanged{Term: 3, Leader: "m1"}, ask(3), "a1", &orrerypb.LeaderKnown{Term: 3, Leader: "m1"}},
+		"a follower passes it on":             {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(2), "m2", ask(3)},
+		"but not in a circle":                 {store.LeaderChanged{Term: 3, Leader: "m2"}, ask(3), "", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(true)
@@ -296,7 +296,7 @@ func TestRosterRemembersThePreviousLeader(t *testing.T) {
 		return ofType[RosterRead](env.taken())[0].Led
 	}
 	if got := led(); got != "" {
-		t.Errorf("before anybody led: %q", got)
+		t.Errorf("before any leader: %q", got)
 	}
 	for _, heard := range []store.LeaderChanged{{Term: 1, Leader: "m2"}, {Term: 2}, {Term: 2, Leader: "m1"}} {
 		env.give(heard)

@@ -334,7 +334,7 @@ func (w *storeWorld) check(t *rapid.T) {
 		}
 	}
 	if sent, emitted := w.env.taken(), w.env.takenEvents(); len(sent)+len(emitted) > 0 {
-		w.breach("nobody expected %v and %v", sent, emitted)
+		w.breach("unexpected %v and %v", sent, emitted)
 	}
 	if w.broken != nil {
 		t.Fatal(w.broken)

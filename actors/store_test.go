@@ -221,7 +221,7 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 	if !slices.Equal(names, leaderActors) || names[0] != ProposerName {
 		t.Fatalf("sent %v", names)
 	}
-	t.Run("a loss of an earlier term is old news", func(t *testing.T) {
+	t.Run("a loss of an earlier term is ignored", func(t *testing.T) {
 		if env.give(store.LeadershipLost{Term: 3}); len(env.taken()) != 0 {
 			t.Fatal("a message was sent")
 		}
@@ -236,7 +236,7 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 			t.Fatalf("gained %v", gained)
 		}
 	})
-	t.Run("who leads goes to the roster", func(t *testing.T) {
+	t.Run("a change of leader goes to the roster", func(t *testing.T) {
 		env.give(store.LeaderChanged{Term: 6, Leader: "m1"})
 		if got := sentTo(env.taken(), "", RosterName); len(got) != 1 || got[0] != (store.LeaderChanged{Term: 6, Leader: "m1"}) {
 			t.Fatalf("sent %v", got)

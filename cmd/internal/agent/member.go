@@ -369,7 +369,7 @@ func (m *member) ports() actors.Ports {
 		Membership: m.gossip,
 		Executor: actors.ExecutorBoot{
 			Processes: m.found, Former: m.former, Slots: m.slots(), Executors: m.offers,
-			Server: m.cfg.Server, Drains: m.drains(), Start: host.Start(),
+			Server: m.cfg.Server, Drains: m.drains(), Start: host.BootID(),
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
 			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: info.Tags,

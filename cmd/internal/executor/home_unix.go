@@ -94,7 +94,7 @@ func (c *Client) find(ctx context.Context) (lines []*line, err error) {
 	if shared {
 		forgetAgents(c.cfg.Dir) // that supervisor may be of a release that notes less
 	} else {
-		c.former = noteAgent(c.cfg.Dir, host.Start(), c.cfg.Incarnation)
+		c.former = noteAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
 	}
 	for _, l := range lines {
 		l.former = l != own

@@ -32,7 +32,7 @@ func (c *Client) find(ctx context.Context) ([]*line, error) {
 	lines, err := c.only(ctx, c.connect)
 	if err == nil {
 		_ = os.MkdirAll(filepath.Join(c.cfg.Dir, ownDir), 0o700) // without it, no earlier agents are known
-		c.former = noteAgent(c.cfg.Dir, host.Start(), c.cfg.Incarnation)
+		c.former = noteAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
 	}
 	return lines, err
 }

@@ -146,7 +146,7 @@ func newProcessSupervisor(ctx context.Context, o SuperviseOptions, groups *cgrou
 // thisMachine identifies this boot of the machine, as process ids are only valid until the
 // next.
 func thisMachine() string {
-	if start := host.Start(); start != "" {
+	if start := host.BootID(); start != "" {
 		return start
 	}
 	return "up since " + time.Now().Add(-host.Boot()).Truncate(10*time.Minute).UTC().Format(time.RFC3339)

@@ -27,19 +27,19 @@ func TestNameOwnership(t *testing.T) {
 		rounds      []round
 		mine, gone  bool
 	}{
-		"more know it here":                          {9, []round{{0, here}}, true, false},
-		"as many do, and it was first":               {4, []round{{0, tie}}, true, false},
-		"as many do, and it was later":               {6, []round{{0, tie}}, false, false},
-		"nobody says anything":                       {4, []round{{0, votes{}}}, false, false},
-		"nobody but the other, who was later":        {4, []round{{0, votes{answers: true}}}, true, false},
-		"more know it there, where somebody answers": {4, []round{{0, there}, {shutdownGrace, there}}, false, false},
-		"the rival keeps answering":                  {4, []round{{0, there}, {shutdownGrace + 1, there}}, false, true},
-		"he fell silent in between":                  {4, []round{{0, there}, {shutdownGrace, silent}, {shutdownGrace, there}}, false, false},
-		"more know it there, where nobody answers":   {4, []round{{0, silent}, {limit, silent}}, false, false},
-		"for longer than he could be missed":         {4, []round{{0, silent}, {limit + 1, silent}}, false, true},
-		"who gave up does not come back":             {4, []round{{0, silent}, {limit + 1, silent}, {0, here}}, false, true},
-		"it had the name, and lost it":               {4, []round{{0, here}, {0, there}}, false, false},
-		"it lost the name, and has it again":         {4, []round{{0, there}, {shutdownGrace, here}}, true, false},
+		"more know it here":                             {9, []round{{0, here}}, true, false},
+		"as many do, and it was first":                  {4, []round{{0, tie}}, true, false},
+		"as many do, and it was later":                  {6, []round{{0, tie}}, false, false},
+		"no votes":                                      {4, []round{{0, votes{}}}, false, false},
+		"only the rival, which is younger":              {4, []round{{0, votes{answers: true}}}, true, false},
+		"more know it there, where the rival answers":   {4, []round{{0, there}, {shutdownGrace, there}}, false, false},
+		"the rival keeps answering":                     {4, []round{{0, there}, {shutdownGrace + 1, there}}, false, true},
+		"the rival was silent in between":               {4, []round{{0, there}, {shutdownGrace, silent}, {shutdownGrace, there}}, false, false},
+		"more know it there, where the rival is silent": {4, []round{{0, silent}, {limit, silent}}, false, false},
+		"for longer than the limit":                     {4, []round{{0, silent}, {limit + 1, silent}}, false, true},
+		"giving up is final":                            {4, []round{{0, silent}, {limit + 1, silent}, {0, here}}, false, true},
+		"it had the name, and lost it":                  {4, []round{{0, here}, {0, there}}, false, false},
+		"it lost the name, and has it again":            {4, []round{{0, there}, {shutdownGrace, here}}, true, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			woken := 0

@@ -507,7 +507,7 @@ func TestTagsChange(t *testing.T) {
 				return fmt.Sprint(m.latest["a"].Tags) == tags
 			}
 		}
-		until(t, "a has a role that nobody gave it", reported(b, "map[dc:dc1 old:1 "+fmt.Sprintf(itself, "orrery")))
+		until(t, "a has the default role", reported(b, "map[dc:dc1 old:1 "+fmt.Sprintf(itself, "orrery")))
 		shown := maps.Clone(a.Self().Tags) // the Roster passes the reported tags back
 		delete(shown, "old")
 		shown["role"], shown["flag"] = "web", ""
@@ -659,7 +659,7 @@ func TestWrongKeyCannotJoin(t *testing.T) {
 		a.sees("b", 1, actors.MemberAlive)
 		b.sees("a", 1, actors.MemberAlive)
 		for _, m := range []*member{other, open} { // they tried, as b did
-			until(t, "the stranger hears why nobody answers", func() bool {
+			until(t, "the member with the wrong key learns why it cannot join", func() bool {
 				return strings.Contains(fmt.Sprint(m.Unanswered()), "a different encrypt secret")
 			})
 		}
@@ -699,7 +699,7 @@ func TestRemembersOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if left, err := filepath.Glob(file + "*"); err != nil || len(left) > 0 {
-			t.Fatalf("after a goodbye %v is left (%v)", left, err)
+			t.Fatalf("after Leave %v remains (%v)", left, err)
 		}
 	})
 }
@@ -809,7 +809,7 @@ func TestIntroduce(t *testing.T) {
 	apart(t, func(t *world) {
 		at := func(c *gossip.Config) { c.Bind = "127.0.0.2:1" }
 		a, b := t.start("a", 1, nil), t.start("b", 1, at)
-		a.Introduce("b") // nobody that it knows
+		a.Introduce("b") // an unknown member
 		c := t.start("c", 1, joining(a, b))
 		a.sees("b", 1, actors.MemberAlive)
 		a.sees("c", 1, actors.MemberAlive)

@@ -19,10 +19,10 @@ import (
 )
 
 // of returns serf's record of an incarnation of a member.
-func of(life uint64, status serf.MemberStatus, tags ...string) serf.Member {
+func of(incarnation uint64, status serf.MemberStatus, tags ...string) serf.Member {
 	m := serf.Member{
-		Name: "m", Addr: net.IPv4(127, 0, 0, 1), Port: uint16(life), Status: status,
-		Tags: map[string]string{tagIncarnation: strconv.FormatUint(life, 36)},
+		Name: "m", Addr: net.IPv4(127, 0, 0, 1), Port: uint16(incarnation), Status: status,
+		Tags: map[string]string{tagIncarnation: strconv.FormatUint(incarnation, 36)},
 	}
 	for _, tag := range tags {
 		m.Tags[tag] = "1"
@@ -48,7 +48,7 @@ func TestStaleUpdatesAreIgnored(t *testing.T) {
 			[]serf.Member{alive, of(1, serf.StatusLeaving), left}, []string{"1 alive", "1 left"},
 			[]string{"member joined", "member left"},
 		},
-		"it lives, heard after it has left": {
+		"alive, reported after it has left": {
 			[]serf.Member{alive, left, alive}, []string{"1 alive", "1 left"},
 			[]string{"member joined", "member left"},
 		},
@@ -60,23 +60,23 @@ func TestStaleUpdatesAreIgnored(t *testing.T) {
 			[]serf.Member{left, next}, []string{"1 left", "2 alive"},
 			[]string{"member left", "member restarted"},
 		},
-		"its former life, heard after the new": {
+		"an old incarnation, reported after the new one": {
 			[]serf.Member{next, alive, failed, left}, []string{"2 alive"},
 			[]string{"member joined"},
 		},
-		"its next life is not confirmed": {
+		"its next incarnation is not confirmed": {
 			[]serf.Member{alive, unconfirmed, next}, []string{"1 alive", "2 alive"},
 			[]string{"member joined", "member restarted"},
 		},
-		"its next life fails before it is": {
+		"its next incarnation fails before it is": {
 			[]serf.Member{alive, of(2, serf.StatusFailed, tagNew), unconfirmed}, []string{"1 alive", "1 failed"},
 			[]string{"member joined", "member failed"},
 		},
-		"its next life leaves before it is": {
+		"its next incarnation leaves before it is": {
 			[]serf.Member{alive, of(2, serf.StatusLeft, tagNew, tagLeft)}, []string{"1 alive", "2 left"},
 			[]string{"member joined", "member left"},
 		},
-		"nobody knows it yet": {
+		"it is not confirmed yet": {
 			[]serf.Member{unconfirmed, next}, []string{"2 alive"},
 			[]string{"member joined"},
 		},
@@ -174,10 +174,10 @@ func TestAsked(t *testing.T) {
 		g    *Gossip
 		want bool
 	}{
-		"nobody was asked":                {&Gossip{members: other, alive: []string{"m:1"}}, false},
-		"who was found is known":          {&Gossip{members: other, alive: []string{"m:1"}, asked: true}, true},
+		"no address was tried":            {&Gossip{members: other, alive: []string{"m:1"}}, false},
+		"the members found are confirmed": {&Gossip{members: other, alive: []string{"m:1"}, asked: true}, true},
 		"one that was found is not known": {&Gossip{members: other, alive: []string{"m:1", "n:1"}, asked: true}, false},
-		"nobody is there":                 {&Gossip{asked: true}, true},
+		"no member was found":             {&Gossip{asked: true}, true},
 	} {
 		test.g.cfg.Name = "self"
 		if got := test.g.Asked(); got != test.want {

@@ -112,7 +112,7 @@ func TestReadErrorsAreReported(t *testing.T) {
 			}
 			return err
 		},
-		"who its servers are": func(disk storage) error {
+		"its configuration": func(disk storage) error {
 			got, err := lastConfiguration(disk)
 			if err == nil && len(got.Servers) != 1 {
 				t.Errorf("the servers are %v", got.Servers)

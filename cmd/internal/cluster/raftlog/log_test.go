@@ -149,7 +149,7 @@ func TestServersComeAndGo(t *testing.T) {
 		}
 		return slices.Equal(c.servers[lead].log.Peers(), want)
 	})
-	c.reaches("that nobody lacks anything", func() bool {
+	c.reaches("that no server lags", func() bool {
 		lags := c.servers[b.leader()].log.Lags()
 		return len(lags) == 2 && !slices.ContainsFunc(slices.Collect(maps.Values(lags)), func(n uint64) bool { return n > 0 })
 	})
@@ -180,7 +180,7 @@ func TestServersComeAndGo(t *testing.T) {
 		}
 	}
 	others := slices.DeleteFunc([]string{"s1", "s2", "s3"}, func(name string) bool { return name == c.servers[was].name })
-	c.reaches("that who left does not vote", func() bool {
+	c.reaches("that the server that left is removed", func() bool {
 		for i, k := range b.all {
 			if i != was && k.term != 0 {
 				return slices.Equal(c.servers[i].log.Servers(), others)
@@ -194,7 +194,7 @@ func TestServersComeAndGo(t *testing.T) {
 	dead := (b.leader() + 1) % 3
 	c.servers[dead].crash()
 	c.announce(1)
-	c.reaches("that who died does not vote", func() bool { return len(b.voters()) == 2 })
+	c.reaches("that the dead server is removed", func() bool { return len(b.voters()) == 2 })
 }
 
 // A leader steps down by starting the next term, in which it may lead again.
@@ -294,7 +294,7 @@ func TestRemovePeer(t *testing.T) {
 		return <-done
 	}
 	if err := remove(lead, "nobody"); orrery.CodeOf(err) != orrery.NotFound {
-		t.Errorf("a stranger: %v", err)
+		t.Errorf("an unknown server: %v", err)
 	}
 	if err := remove(1-lead, c.servers[lead].name); orrery.CodeOf(err) != orrery.Unavailable {
 		t.Errorf("asked of a follower: %v", err)

@@ -29,10 +29,10 @@ const (
 var protocols = []string{frameProtocol, raftProtocol, httpProtocol}
 
 const (
-	// maxShaking is the maximum number of unidentified connections: more than fifty members behind
+	// maxHandshakes is the maximum number of unidentified connections: more than fifty members behind
 	// one address open when their cluster starts. Beyond that, the oldest are closed (see
 	// [lobby.Lobby]), so that other clients can neither exhaust memory nor lock out members.
-	maxShaking = 256
+	maxHandshakes = 256
 
 	// handshakeTimeout is how long identification may take: long enough for a busy machine, and
 	// short for one that was cut off.
@@ -172,7 +172,7 @@ func (t *Transport) serveConn(raw net.Conn, leave func() (stayed bool)) {
 	defer cancel()
 	greeted, peer, protocol, err := t.serverHandshake(ctx, raw)
 	if !leave() {
-		err = fmt.Errorf("evicted by %d newer connections before it identified itself", maxShaking)
+		err = fmt.Errorf("evicted by %d newer connections before it identified itself", maxHandshakes)
 	}
 	if err != nil {
 		raw.Close()
@@ -232,7 +232,7 @@ func (t *Transport) refused(what, remote string, err error) {
 type greeting struct{ protocol, from, to string }
 
 // magic differs from the first byte of TLS (0x16) and of any text, so both sides notice a wrong
-// port or setting at once.
+// port or setting immediately.
 const magic = 0xa7
 
 // sendGreeting sends g and returns the name of the answering member.

@@ -236,7 +236,7 @@ func TestHandshakeTimeout(t *testing.T) {
 		defer silent.Close()
 		b.write("n", "n", 1)
 		for name, begin := range map[string]func() (io.Reader, error){
-			"who connects": func() (io.Reader, error) { return net.Dial(t.Context(), "m") },
+			"the dialing side": func() (io.Reader, error) { return net.Dial(t.Context(), "m") },
 			"the dialed side": func() (io.Reader, error) {
 				sendShort(m)
 				return silent.Accept() // it is greeted, and does not answer

@@ -82,21 +82,21 @@ func TestRulesOfAStream(t *testing.T) {
 		delivered int
 		want      string // of the error; "" for none
 	}{
-		"nothing":                   {from("5"), 0, ""},
-		"good frames":               {from("5", good, good), 2, ""},
-		"nobody known":              {&script{ctx: context.Background()}, 0, "unidentified peer"},
-		"no incarnation":            {&script{ctx: metadata.NewIncomingContext(from("5").ctx, nil)}, 0, "0 incarnations"},
-		"incarnation no number":     {from("-5", good), 0, `incarnation "-5"`},
-		"incarnation 0":             {from("0", good), 0, `incarnation "0"`},
-		"incarnation that is over":  {from("4", frameOf(t, "m", 4, "n")), 0, "is over, 5 is known"},
-		"newer than gossip knows":   {from("6", frameOf(t, "m", 6, "n")), 0, "does another member have the same name?"},
-		"a name that nobody has":    {&script{ctx: nobody}, 0, "member \"x\" is not known"},
-		"frame of another member":   {from("5", good, frameOf(t, "x", 5, "n"), good), 1, `from member "x"`},
-		"frame of an older life":    {from("5", good, frameOf(t, "m", 4, "n"), good), 1, "from incarnation 4"},
-		"frame for another member":  {from("5", good, frameOf(t, "m", 5, "x"), good), 1, `for member "x"`},
-		"a frame of a later kind":   {from("5", good, []byte("\x0a\x01m\x30\x63"), good), 2, ""},
-		"an undecodable frame":      {from("5", good, []byte("junk"), good), 2, ""},
-		"a frame without any bytes": {from("5", good, nil, good), 2, ""},
+		"nothing":                       {from("5"), 0, ""},
+		"good frames":                   {from("5", good, good), 2, ""},
+		"no peer":                       {&script{ctx: context.Background()}, 0, "unidentified peer"},
+		"no incarnation":                {&script{ctx: metadata.NewIncomingContext(from("5").ctx, nil)}, 0, "0 incarnations"},
+		"incarnation no number":         {from("-5", good), 0, `incarnation "-5"`},
+		"incarnation 0":                 {from("0", good), 0, `incarnation "0"`},
+		"incarnation that is over":      {from("4", frameOf(t, "m", 4, "n")), 0, "is over, 5 is known"},
+		"newer than gossip knows":       {from("6", frameOf(t, "m", 6, "n")), 0, "does another member have the same name?"},
+		"an unknown name":               {&script{ctx: nobody}, 0, "member \"x\" is not known"},
+		"frame of another member":       {from("5", good, frameOf(t, "x", 5, "n"), good), 1, `from member "x"`},
+		"frame of an older incarnation": {from("5", good, frameOf(t, "m", 4, "n"), good), 1, "from incarnation 4"},
+		"frame for another member":      {from("5", good, frameOf(t, "m", 5, "x"), good), 1, `for member "x"`},
+		"a frame of a later kind":       {from("5", good, []byte("\x0a\x01m\x30\x63"), good), 2, ""},
+		"an undecodable frame":          {from("5", good, []byte("junk"), good), 2, ""},
+		"a frame without any bytes":     {from("5", good, nil, good), 2, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			delivered := 0
@@ -120,9 +120,9 @@ func TestIncomingStreamEndsBackoff(t *testing.T) {
 		waited time.Duration // at least
 		next   time.Duration
 	}{
-		"its life of now":     {from("5"), 0, minBackoff},
-		"one that is over":    {from("4"), maxBackoff / 4, maxBackoff},
-		"no stream came here": {nil, maxBackoff / 4, maxBackoff},
+		"the current incarnation": {from("5"), 0, minBackoff},
+		"one that is over":        {from("4"), maxBackoff / 4, maxBackoff},
+		"no stream came here":     {nil, maxBackoff / 4, maxBackoff},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -332,9 +332,9 @@ func TestClosedSubListener(t *testing.T) {
 
 // Only a superseded incarnation is refused permanently.
 func TestPermanentRefusal(t *testing.T) {
-	for code, forGood := range map[codes.Code]bool{codeSuperseded: true, codeUnknown: false, codes.PermissionDenied: false} {
-		if err := (refusal{"m", status.Error(code, "why")}); errors.Is(err, ErrOver) != forGood || errors.Is(err, io.EOF) {
-			t.Errorf("%v: it is not for good: %t", code, forGood)
+	for code, permanent := range map[codes.Code]bool{codeSuperseded: true, codeUnknown: false, codes.PermissionDenied: false} {
+		if err := (refusal{"m", status.Error(code, "why")}); errors.Is(err, ErrOver) != permanent || errors.Is(err, io.EOF) {
+			t.Errorf("%v: want permanent = %t", code, permanent)
 		}
 	}
 }

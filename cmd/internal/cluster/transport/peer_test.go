@@ -59,7 +59,7 @@ func TestPeerQueues(t *testing.T) {
 						q = &bulk
 					}
 					if ok != (len(*q) > 0) || ok && (&f.bytes[0] != (*q)[0].frame || f.incarnation != 3) {
-						rt.Fatalf("there is a next frame: %t, of life %d; want the first of %v and %v", ok, f.incarnation, control, bulk)
+						rt.Fatalf("there is a next frame: %t, for incarnation %d; want the first of %v and %v", ok, f.incarnation, control, bulk)
 					}
 					if !ok {
 						if frames, bytes := p.queued(); frames != 0 || bytes != 0 {
@@ -120,7 +120,7 @@ func TestQueueLimits(t *testing.T) {
 		{queue{frames: make([]frame, maxFrames-1)}, 1, false}, {queue{frames: make([]frame, maxFrames)}, 1, true},
 	} {
 		if c.q.full(c.size) != c.full {
-			t.Errorf("with %d frames of %d bytes there is room for %d more: %t", len(c.q.frames), c.q.bytes, c.size, c.full)
+			t.Errorf("with %d frames of %d bytes full(%d) is not %t", len(c.q.frames), c.q.bytes, c.size, c.full)
 		}
 	}
 	q := queue{frames: []frame{{bytes: []byte("x")}}}

@@ -91,7 +91,7 @@ type Transport struct {
 func New(cfg Config) *Transport {
 	t := &Transport{
 		cfg:          cfg,
-		lobby:        lobby.New(maxShaking),
+		lobby:        lobby.New(maxHandshakes),
 		listeners:    map[string]*subListener{},
 		incarnations: incarnations{known: cfg.Address, timeout: gossipWait},
 		logLimit:     rate.NewLimiter(rate.Every(time.Second), 5), // enough to see a pattern, too few to fill a disk

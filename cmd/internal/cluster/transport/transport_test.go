@@ -227,7 +227,7 @@ func TestSupersededStreamEnds(t *testing.T) {
 	eventually(t, func() bool {
 		older.beat("n", 3)
 		return n.Stats().Refused > before
-	}, "the older life is still let in")
+	}, "the older incarnation is still accepted")
 	if n.heard(3) {
 		t.Error("a frame of the older incarnation was delivered after one of the newer")
 	}

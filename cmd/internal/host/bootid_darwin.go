@@ -2,8 +2,8 @@ package host
 
 import "golang.org/x/sys/unix"
 
-// Start uniquely identifies the machine's current boot, or returns "".
-func Start() string {
+// BootID uniquely identifies the machine's current boot, or returns "".
+func BootID() string {
 	id, err := unix.Sysctl("kern.bootsessionuuid")
 	if err != nil {
 		return ""

@@ -2,10 +2,10 @@ package host
 
 import "testing"
 
-func TestStartIdentifiesTheBoot(t *testing.T) {
-	first := Start()
-	if first == "" || Start() != first {
-		t.Errorf("asked twice it is %q and %q", first, Start())
+func TestBootID(t *testing.T) {
+	first := BootID()
+	if first == "" || BootID() != first {
+		t.Errorf("asked twice it is %q and %q", first, BootID())
 	}
 	const rest = " S 0 1 1 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 "
 	for name, test := range map[string]struct{ id, stat, want string }{
@@ -15,7 +15,7 @@ func TestStartIdentifiesTheBoot(t *testing.T) {
 		"no file":                  {"", "1 (sh)" + rest + "17 9 9", ""},
 		"a file cut short":         {"a-b\n", "1 (sh) S 0", ""},
 	} {
-		if got := startOf([]byte(test.id), []byte(test.stat)); got != test.want {
+		if got := bootIDOf([]byte(test.id), []byte(test.stat)); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}

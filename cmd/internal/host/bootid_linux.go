@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// Start uniquely identifies the machine's current boot, or returns "". It combines the kernel's
+// BootID uniquely identifies the machine's current boot, or returns "". It combines the kernel's
 // boot id with the start time of process 1, which distinguishes the starts of a container.
-func Start() string {
+func BootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	stat, _ := os.ReadFile("/proc/1/stat")
-	return startOf(id, stat)
+	return bootIDOf(id, stat)
 }
 
-// startOf parses the two files, either of which may be missing. The name of the first process may
+// bootIDOf parses the two files, either of which may be missing. The name of the first process may
 // contain anything; it ends with the last bracket. The start time is the twentieth field after it.
-func startOf(id, stat []byte) string {
+func bootIDOf(id, stat []byte) string {
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	if len(id) == 0 || len(fields) < 20 {
 		return ""
