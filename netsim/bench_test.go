@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// BenchmarkSend is the whole way of a frame through the network: sent, and judged when it arrives. The goal
-// is 2 million a second on one core, ten times what the simulator wants to carry, without an allocation.
+// BenchmarkSend measures Send plus Arrives for one frame. The goal is 2 million per second on one core, ten times
+// what the simulator needs, without allocations.
 func BenchmarkSend(b *testing.B) {
 	names := []string{"m1", "m2", "m3", "m4", "m5"}
 	benchmarks := map[string]struct {

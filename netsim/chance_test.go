@@ -24,13 +24,13 @@ func counted(seed uint64) (*rand.Rand, *counter) {
 	return rand.New(c), c
 }
 
-// fixed is a source that always says the same.
+// fixed is a source that always returns the same number.
 type fixed uint64
 
 func (f fixed) Uint64() uint64 { return uint64(f) }
 
-// TestStreamIsStable holds the first draws of some streams. They may never change: every repro file that
-// somebody kept would stop to reproduce.
+// TestStreamIsStable pins the first draws of some streams. They must never change, or saved repro files would stop
+// reproducing.
 func TestStreamIsStable(t *testing.T) {
 	tests := map[string]struct {
 		seed uint64
@@ -55,7 +55,7 @@ func TestStreamIsStable(t *testing.T) {
 	}
 }
 
-// TestStreamsDiffer looks for two streams of neighbouring seeds and names that begin alike.
+// TestStreamsDiffer checks that streams of neighbouring seeds and names start differently.
 func TestStreamsDiffer(t *testing.T) {
 	type key struct {
 		seed uint64
@@ -146,8 +146,8 @@ func TestBetweenReachesBothEnds(t *testing.T) {
 	}
 }
 
-// TestOneDraw holds the promise on which everything else is built: whatever the arguments and whatever
-// the source says, each helper draws once and stays in its range.
+// TestOneDraw checks the basis of determinism: for any arguments and any source, each helper draws once and stays in
+// its range.
 func TestOneDraw(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := &counter{source: fixed(rapid.Uint64().Draw(t, "what the source says"))}
@@ -168,7 +168,7 @@ func TestOneDraw(t *testing.T) {
 	})
 }
 
-func TestSenselessChancePanics(t *testing.T) {
+func TestInvalidArgumentsPanic(t *testing.T) {
 	r := Stream(1, "panics")
 	tests := map[string]func(){
 		"below nothing":           func() { Below(r, 0) },

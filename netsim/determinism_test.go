@@ -13,9 +13,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the files in testdata")
 
-// storm sends frames at random between four endpoints while everything goes wrong, and returns a line for
-// each thing that the network said. What is done to the network follows from the seed by a stream of its
-// own; extra is done to it on top of that before the storm.
+// storm sends random frames between four endpoints under all kinds of faults, and returns a line for each verdict.
+// The faults come from a separate stream of the seed; extra adds more before the storm starts.
 func storm(t *testing.T, seed uint64, frames int, extra func(n *Net)) []string {
 	names := []string{"m1", "m2", "m3", "m4"}
 	w := newWorld(t, LAN(), seed, names...)
@@ -59,7 +58,7 @@ func storm(t *testing.T, seed uint64, frames int, extra func(n *Net)) []string {
 	return lines
 }
 
-// TestSameSeedSameStorm runs the same storm twice, and others that have to differ.
+// TestSameSeedSameStorm runs the same storm twice, and others that must differ.
 func TestSameSeedSameStorm(t *testing.T) {
 	calm := func(*Net) {}
 	first := storm(t, 1, 2_000, calm)
@@ -71,8 +70,8 @@ func TestSameSeedSameStorm(t *testing.T) {
 	}
 }
 
-// TestStormIsStable compares a short storm with the one that was recorded: on another machine, with another
-// release of Go, with or without the race detector, it has to be the same, or no repro file is worth keeping.
+// TestStormIsStable compares a short storm with a golden file. It must be the same on any machine, with any Go
+// release, with or without the race detector, or repro files would be useless.
 func TestStormIsStable(t *testing.T) {
 	const path = "testdata/storm.txt"
 	got := strings.Join(storm(t, 1, 120, func(*Net) {}), "\n") + "\n"
@@ -96,8 +95,7 @@ func TestStormIsStable(t *testing.T) {
 	}
 }
 
-// TestFaultMovesNothingElse puts faults on one link, and compares what happens on all the others with a
-// storm that goes without: not a nanosecond may differ.
+// TestFaultMovesNothingElse puts faults on one link, and checks that all other links behave exactly as without them.
 func TestFaultMovesNothingElse(t *testing.T) {
 	others := func(lines []string) []string {
 		return slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "m2→m3") })
@@ -120,7 +118,7 @@ func TestFaultMovesNothingElse(t *testing.T) {
 	}
 }
 
-// TestSendDoesNotAllocate holds what BenchmarkSend measures.
+// TestSendDoesNotAllocate checks what BenchmarkSend measures.
 func TestSendDoesNotAllocate(t *testing.T) {
 	n := New(LAN())
 	n.Up("a")

@@ -29,15 +29,15 @@ func TestUnsealRefuses(t *testing.T) {
 	}
 }
 
-// TestSealIsCRC32C holds the format by the check value of the catalogue of CRC algorithms.
+// TestSealIsCRC32C pins the format with the check value from the catalogue of CRC algorithms.
 func TestSealIsCRC32C(t *testing.T) {
 	if got, want := Seal([]byte("123456789")), []byte("123456789\x83\x92\x06\xe3"); !bytes.Equal(got, want) {
 		t.Errorf("Seal = %x, want %x", got, want)
 	}
 }
 
-// TestBurstsAreFound flips any pattern of bits within 32, the guarantee for which the checksum was chosen.
-func TestBurstsAreFound(t *testing.T) {
+// TestBurstErrorsAreDetected flips any pattern within 32 bits, the guarantee for which the checksum was chosen.
+func TestBurstErrorsAreDetected(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sealed := Seal(rapid.SliceOf(rapid.Byte()).Draw(t, "body"))
 		burst := rapid.Uint32Min(1).Draw(t, "burst")
@@ -71,7 +71,7 @@ func FuzzUnseal(f *testing.F) {
 	f.Add([]byte("body"), uint(17))
 	f.Add(Seal([]byte("body")), uint(63))
 	f.Fuzz(func(t *testing.T, b []byte, bit uint) {
-		// What opens was sealed: sealing it again gives the same bytes.
+		// Anything that unseals gives the same bytes when it is sealed again.
 		if body, err := Unseal(b); err == nil && !bytes.Equal(Seal(bytes.Clone(body)), b) {
 			t.Errorf("%x opens to %x, which is sealed otherwise", b, body)
 		}
@@ -87,7 +87,7 @@ func FuzzUnseal(f *testing.F) {
 	})
 }
 
-// TestSealsBelongToACluster holds that no frame of another cluster is taken, whatever it says.
+// TestSealsBelongToACluster checks that frames of another cluster are always rejected.
 func TestSealsBelongToACluster(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		clusters := rapid.SliceOfNDistinct(rapid.Uint32(), 2, 2, rapid.ID).Draw(t, "clusters")

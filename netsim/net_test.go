@@ -13,7 +13,7 @@ const ms = time.Millisecond
 // slow is a network in which each frame takes 10 ms.
 var slow = Config{Latency: Range{10 * ms, 10 * ms}}
 
-// TestRules has one rule a row: what is done, then which frames arrived and what the network said.
+// TestRules has one rule per row: the actions, then the frames that arrived and the verdicts.
 func TestRules(t *testing.T) {
 	tests := map[string]struct {
 		config   Config
@@ -22,7 +22,7 @@ func TestRules(t *testing.T) {
 		sends    map[Verdict]uint64
 		arrivals map[Verdict]uint64
 	}{
-		"the zero network delivers at once and in order": {
+		"the zero network delivers immediately and in order": {
 			do: func(w *world) {
 				w.send(ab())
 				w.send(ab())
@@ -40,7 +40,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1", sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Delivered: 1},
 		},
-		"a frame to or from a stranger goes nowhere": {
+		"a frame to or from an unknown endpoint goes nowhere": {
 			do: func(w *world) {
 				w.send(Frame{From: "a", To: "x"})
 				w.send(Frame{From: "x", To: "a"})
@@ -73,7 +73,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "2", sends: map[Verdict]uint64{Cut: 1, Sent: 1}, arrivals: map[Verdict]uint64{Delivered: 1},
 		},
-		"a cut loses what would arrive": {
+		"a cut drops arriving frames": {
 			config: slow,
 			do: func(w *world) {
 				w.send(ab())
@@ -116,7 +116,7 @@ func TestRules(t *testing.T) {
 			},
 			sends: map[Verdict]uint64{Cut: 1},
 		},
-		"a partition separates its sides and nobody else": {
+		"a partition separates only its sides": {
 			do: func(w *world) {
 				w.net.Partition("split", []string{"a"}, []string{"b", "c"})
 				w.send(ab())
@@ -128,7 +128,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "3 4 5", sends: map[Verdict]uint64{Cut: 2, Sent: 3}, arrivals: map[Verdict]uint64{Delivered: 3},
 		},
-		"a fault on any link meets endpoints that come later": {
+		"a fault on Any applies to later endpoints": {
 			do: func(w *world) {
 				w.net.Cut("deaf", Link{Any, "late"})
 				w.net.Up("late")
@@ -173,7 +173,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1 2", sends: map[Verdict]uint64{Sent: 2}, arrivals: map[Verdict]uint64{Held: 1, Delivered: 2},
 		},
-		"a clog holds what arrives and lets it out in order": {
+		"a clog holds arriving frames and releases them in order": {
 			config: slow,
 			do: func(w *world) {
 				w.send(ab())
@@ -188,7 +188,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "3 1 2", sends: map[Verdict]uint64{Sent: 3}, arrivals: map[Verdict]uint64{Held: 2, Delivered: 3},
 		},
-		"what comes out of a clog stays in front of what arrives at that instant": {
+		"released frames precede others due at the same instant": {
 			config: slow,
 			do: func(w *world) {
 				w.net.Clog("clog", Link{"a", "b"})
@@ -197,7 +197,7 @@ func TestRules(t *testing.T) {
 				w.send(ab())
 				w.send(ab())
 				w.run(10 * ms)
-				// 2 and 3 are due at this instant too and were filed before 1 comes out.
+				// 2 and 3 are due at this instant too, and were scheduled before 1 is released.
 				w.now = 10*ms + 1
 				w.endFault("clog")
 				w.run(w.now)
@@ -223,7 +223,7 @@ func TestRules(t *testing.T) {
 			// 1 held, 2 sent behind it, 1 held again, 2 held.
 			arrived: "1 2", sends: map[Verdict]uint64{Sent: 2}, arrivals: map[Verdict]uint64{Held: 4, Delivered: 2},
 		},
-		"what is sent while a clog lets go stays behind what that holds up": {
+		"frames sent during a release stay behind it": {
 			do: func(w *world) {
 				w.net.Clog("clog", Everywhere)
 				w.send(ab())
@@ -231,7 +231,7 @@ func TestRules(t *testing.T) {
 				w.net.Disturb("slow", Noise{Delay: Range{10 * ms, 10 * ms}}, Everywhere)
 				w.send(ab())
 				w.endFault("slow")
-				w.now = 10 * ms // 2 is due and was filed first, then 1 comes out, then 3 comes at once
+				w.now = 10 * ms // 2 is due and was scheduled first, then 1 is released, then 3 arrives immediately
 				w.endFault("clog")
 				w.send(ab())
 				w.run(w.now)
@@ -269,7 +269,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1 2", sends: map[Verdict]uint64{Sent: 2}, arrivals: map[Verdict]uint64{Held: 2, Delivered: 2},
 		},
-		"no set of links leads from an endpoint to itself, unless it says so": {
+		"link sets exclude self-links unless they are named": {
 			do: func(w *world) {
 				self := Frame{From: "a", To: "a"}
 				w.net.Cut("among", Among("a", "b")...)
@@ -296,7 +296,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1", sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Held: 1, Delivered: 1},
 		},
-		"a cut that begins within a clog loses what the clog held": {
+		"a cut that starts during a clog drops the held frames": {
 			do: func(w *world) {
 				w.net.Clog("clog", Everywhere)
 				w.send(ab())
@@ -307,7 +307,7 @@ func TestRules(t *testing.T) {
 			},
 			sends: map[Verdict]uint64{Sent: 1}, arrivals: map[Verdict]uint64{Held: 1, Cut: 1},
 		},
-		"what is under way to a crashed endpoint is lost": {
+		"frames in flight to a crashed endpoint are lost": {
 			config: slow,
 			do: func(w *world) {
 				w.send(ab())
@@ -329,7 +329,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "2 3", sends: map[Verdict]uint64{Sent: 3}, arrivals: map[Verdict]uint64{Stale: 1, Delivered: 2},
 		},
-		"a crash does not reach what the sender has sent": {
+		"a sender's crash does not affect frames in flight": {
 			config: slow,
 			do: func(w *world) {
 				w.send(ab())
@@ -365,7 +365,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1 2", sends: map[Verdict]uint64{Sent: 2}, arrivals: map[Verdict]uint64{Delivered: 2},
 		},
-		"a full link refuses, the others do not care, and room comes back": {
+		"a full link rejects frames until it drains, and other links are unaffected": {
 			config: Config{Latency: slow.Latency, MaxQueue: 2},
 			do: func(w *world) {
 				w.send(ab())
@@ -390,7 +390,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "1 2 3 5", sends: map[Verdict]uint64{Sent: 4, Full: 2}, arrivals: map[Verdict]uint64{Delivered: 4},
 		},
-		"what a clog holds fills the queue": {
+		"held frames fill the queue": {
 			config: Config{MaxQueue: 1},
 			do: func(w *world) {
 				w.net.Clog("clog", Everywhere)
@@ -453,7 +453,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "2", sends: map[Verdict]uint64{Dropped: 1, Sent: 1}, arrivals: map[Verdict]uint64{Delivered: 1},
 		},
-		"control goes before bulk and takes its time from it": {
+		"control frames overtake and delay bulk frames": {
 			config: Config{Bandwidth: 1000},
 			do: func(w *world) {
 				w.send(bulky(ab(1, 2, 3, 4))) // on the wire until 4 ms
@@ -514,7 +514,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "3 4 1 2", sends: map[Verdict]uint64{Sent: 4}, arrivals: map[Verdict]uint64{Delivered: 4},
 		},
-		"the next life of a sender overtakes what the former one sent": {
+		"a sender's next life overtakes frames of the previous one": {
 			do: func(w *world) {
 				w.net.Disturb("slow", Noise{Delay: Range{10 * ms, 10 * ms}}, Everywhere)
 				w.send(ab())
@@ -526,7 +526,7 @@ func TestRules(t *testing.T) {
 			},
 			arrived: "2 1", sends: map[Verdict]uint64{Sent: 2}, arrivals: map[Verdict]uint64{Delivered: 2},
 		},
-		"a doubled frame comes twice, the second copy in its own time": {
+		"a duplicated frame arrives twice, each copy with its own latency": {
 			config: slow,
 			do: func(w *world) {
 				w.net.Disturb("echo", Noise{Duplicate: Million}, Everywhere)
@@ -548,17 +548,17 @@ func TestRules(t *testing.T) {
 			stats := w.net.Stats()
 			for v := range verdicts {
 				if got, want := stats.Sends[v], test.sends[v]; got != want {
-					t.Errorf("Send said %v %d times, want %d", v, got, want)
+					t.Errorf("Send returned %v %d times, want %d", v, got, want)
 				}
 				if got, want := stats.Arrivals[v], test.arrivals[v]; got != want {
-					t.Errorf("Arrives said %v %d times, want %d", v, got, want)
+					t.Errorf("Arrives returned %v %d times, want %d", v, got, want)
 				}
 			}
 		})
 	}
 }
 
-// TestNoiseRates checks each chance of Noise over many frames, and that it touches nothing else.
+// TestNoiseRates checks each probability of Noise over many frames, and that it affects nothing else.
 func TestNoiseRates(t *testing.T) {
 	const frames = 100_000
 	tests := map[string]struct {
@@ -708,7 +708,7 @@ func TestConnectedAndFaults(t *testing.T) {
 	}
 }
 
-func TestSenselessUsePanics(t *testing.T) {
+func TestMisusePanics(t *testing.T) {
 	tests := map[string]func(w *world){
 		"an inverted latency":        func(*world) { New(Config{Latency: Range{2, 1}}) },
 		"a negative latency":         func(*world) { New(Config{Latency: Range{-1, 1}}) },

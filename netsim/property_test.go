@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// machine drives a world at random and holds what the network says against a model that knows endpoints and
-// links by name, keeps faults as lists, and asks them all each time.
+// machine drives a world at random and compares the network with a naive model that keeps faults in lists and scans
+// them all each time.
 type machine struct {
 	*world
 	draws  *counter
@@ -19,7 +19,7 @@ type machine struct {
 	up     map[string]bool
 	faults []modelFault
 	sent   map[uint64]sending
-	seen   map[seenKey]bool   // copies that were judged for good
+	seen   map[seenKey]bool   // copies with a final verdict
 	last   map[laneKey]uint64 // the last frame that arrived in a lane
 	serial int                // names faults
 }
@@ -41,7 +41,7 @@ type seenKey struct {
 	double bool
 }
 
-// laneKey is what frames may not overtake each other in.
+// laneKey identifies a lane, in which frames must stay in order.
 type laneKey struct {
 	from, to         string
 	fromLife, toLife int
@@ -69,7 +69,7 @@ func newMachine(t *rapid.T) *machine {
 		last:  make(map[laneKey]uint64),
 	}
 	m.chance, m.draws = counted(rapid.Uint64().Draw(t, "seed"))
-	m.judged = m.judge
+	m.judged = m.checkArrival
 	return m
 }
 
@@ -124,7 +124,7 @@ func (m *machine) Send(t *rapid.T) {
 	m.file(ds)
 }
 
-// waiting counts what is under way on a link, from the outside.
+// waiting counts the frames in flight on a link, from the outside.
 func (m *machine) waiting(l Link) int {
 	count := 0
 	for id, s := range m.sent {
@@ -166,11 +166,11 @@ func (m *machine) checkAdmission(t *rapid.T, f Frame, got Verdict, waiting int) 
 	t.Fatalf("frame %s→%s was %v, want one of %v", f.From, f.To, got, allowed)
 }
 
-// judge checks a verdict on an arrival against the model.
-func (m *machine) judge(d Delivery, v Verdict) {
+// checkArrival checks the verdict on an arrival against the model.
+func (m *machine) checkArrival(d Delivery, v Verdict) {
 	f, s := d.Frame, m.sent[d.Frame.ID]
 	if v == Held {
-		return // TestRules says when; the end of the machine says that all of them come
+		return // TestRules covers the timing, and finish checks that all of them arrive
 	}
 	key := seenKey{f.ID, d.Double}
 	if m.seen[key] {
@@ -203,20 +203,19 @@ func (m *machine) judge(d Delivery, v Verdict) {
 	}
 }
 
-// Run lets time pass, or only what is due now.
+// Run advances the clock, or handles only what is due now.
 func (m *machine) Run(t *rapid.T) {
 	m.run(m.now + rapid.SampledFrom([]time.Duration{0, 1, ms, 7 * ms, 50 * ms}).Draw(t, "for"))
 }
 
-// Jump moves the clock to the next delivery without judging it, so that faults begin and end at the very
-// instant at which frames are due.
+// Jump moves the clock to the next delivery without handling it, so that faults start and end exactly when frames are due.
 func (m *machine) Jump(*rapid.T) {
 	if len(m.queue) > 0 {
 		m.now = m.queue[0].At
 	}
 }
 
-// Step judges one delivery, so that a burst out of a clog can be interrupted.
+// Step handles one delivery, so that a burst from a clog can be interrupted.
 func (m *machine) Step(*rapid.T) {
 	if len(m.queue) > 0 {
 		m.step()
@@ -327,9 +326,9 @@ func (m *machine) finish(t *rapid.T) {
 	}
 }
 
-// TestNetAgainstModel checks, for any order of sends, faults, crashes and time: verdicts as the model says
-// (nothing crosses a cut in its direction), each frame accounted for exactly once, streams in order, a fixed
-// number of draws, and a healed network that is whole.
+// TestNetAgainstModel checks, for any order of sends, faults, crashes and time, that verdicts match the model
+// (nothing crosses a cut in its direction), each frame is accounted for exactly once, streams stay in order, the
+// number of draws is fixed, and a healed network works.
 func TestNetAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachine(t)

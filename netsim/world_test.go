@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// world is the smallest owner of a network: a clock, a queue ordered by (time, order of filing), and a
-// record of what arrived.
+// world is a minimal owner of a network: a clock, a queue ordered by time and then by insertion, and a record of arrivals.
 type world struct {
 	t       failer
 	net     *Net
@@ -18,7 +17,7 @@ type world struct {
 	now     time.Duration
 	queue   []Delivery // in the order in which they are due
 	arrived []Delivery
-	judged  func(Delivery, Verdict) // told of each verdict, if set
+	judged  func(Delivery, Verdict) // called with each verdict, if set
 	lastID  uint64
 }
 
@@ -67,7 +66,7 @@ func (w *world) endFault(name string) {
 	w.file(w.net.EndFault(nil, w.now, name))
 }
 
-// run lets time pass until then.
+// run advances the clock to then.
 func (w *world) run(until time.Duration) {
 	w.t.Helper()
 	for len(w.queue) > 0 && w.queue[0].At <= until {
@@ -76,7 +75,7 @@ func (w *world) run(until time.Duration) {
 	w.now = until
 }
 
-// step judges what is due next.
+// step handles the next delivery.
 func (w *world) step() {
 	w.t.Helper()
 	d := w.queue[0]
@@ -124,7 +123,7 @@ func (w *world) conserved() {
 		}
 	}
 	if got, want := stats.UnderWay(), uint64(len(w.queue)+held); got != want {
-		w.t.Fatalf("%d deliveries are said to be under way; %d are queued and %d held", got, len(w.queue), held)
+		w.t.Fatalf("Stats has %d deliveries in flight; %d are queued and %d held", got, len(w.queue), held)
 	}
 	var sends uint64
 	for _, count := range stats.Sends {
@@ -145,7 +144,7 @@ func mustPanic(t *testing.T, call func()) {
 		if r := recover(); r == nil {
 			t.Error("no panic")
 		} else if text := fmt.Sprint(r); !strings.HasPrefix(text, "netsim: ") {
-			t.Errorf("panic %q does not say whose", text)
+			t.Errorf("panic %q lacks the package's name", text)
 		}
 	}()
 	call()

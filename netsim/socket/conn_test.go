@@ -68,7 +68,7 @@ func TestHalfClose(t *testing.T) {
 	}
 }
 
-func TestBothCloseAtOnce(t *testing.T) {
+func TestSimultaneousClose(t *testing.T) {
 	w, a, b := connected(t)
 	a.Close()
 	b.Close()
@@ -82,14 +82,14 @@ func TestBothCloseAtOnce(t *testing.T) {
 func TestRefused(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	a := w.stacks["a"].Dial(Address{"b", 81})
-	told := 0
-	a.Ready(func() { told++ })
+	notified := 0
+	a.Ready(func() { notified++ })
 	if !a.Connecting() || a.CanWrite() {
-		t.Error("a dial came to something at once")
+		t.Error("a dial completed synchronously")
 	}
 	w.Pass(5 * ms)
-	if a.Err() != ErrRefused || !a.CanWrite() || !a.CanRead() || told != 1 {
-		t.Errorf("err %v, told %d times", a.Err(), told)
+	if a.Err() != ErrRefused || !a.CanWrite() || !a.CanRead() || notified != 1 {
+		t.Errorf("err %v, notified %d times", a.Err(), notified)
 	}
 	if _, err := a.Write([]byte("x")); err != ErrRefused {
 		t.Errorf("write: %v", err)
@@ -111,7 +111,7 @@ func TestDialIntoNothingTimesOut(t *testing.T) {
 	w.settle()
 }
 
-// TestLostSegmentCostsATimeout holds what a loss costs when nothing else is on the way.
+// TestLostSegmentCostsATimeout checks the cost of a loss when nothing else is in flight.
 func TestLostSegmentCostsATimeout(t *testing.T) {
 	w, a, b := connected(t)
 	w.lose(1, func(from string, g segment) bool { return from == "a" && len(g.data) > 0 })
@@ -208,7 +208,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 	w.settle()
 }
 
-// TestBackPressure fills both buffers, loses the news that there is room again, and reads all.
+// TestBackPressure fills both buffers, loses the window update, and reads everything.
 func TestBackPressure(t *testing.T) {
 	w, a, b := connected(t)
 	piece, written := bytes.Repeat([]byte("x"), 10_000), 0
@@ -229,10 +229,10 @@ func TestBackPressure(t *testing.T) {
 	if written != 2*bufferMax {
 		t.Errorf("%d bytes were taken, want two buffers", written)
 	}
-	told := 0
-	a.Ready(func() { told++ })
+	notified := 0
+	a.Ready(func() { notified++ })
 	w.Pass(time.Minute)
-	if a.Err() != nil || a.CanWrite() || told > 0 {
+	if a.Err() != nil || a.CanWrite() || notified > 0 {
 		t.Errorf("err %v, can write %v", a.Err(), a.CanWrite())
 	}
 	w.lose(1, func(from string, _ segment) bool { return from == "b" })
@@ -242,14 +242,14 @@ func TestBackPressure(t *testing.T) {
 		got += n
 		w.Pass(50 * ms)
 	}
-	if got != written || told != 1 {
-		t.Errorf("%d of %d bytes came, told %d times", got, written, told)
+	if got != written || notified != 1 {
+		t.Errorf("%d of %d bytes arrived, notified %d times", got, written, notified)
 	}
 	w.settle()
 }
 
-// TestProbesGoOn holds that a peer whose window is shut for hours is not given up, and asked seldom.
-func TestAskingForAWindowGoesOn(t *testing.T) {
+// TestWindowProbesContinue checks that a peer whose window is closed for hours is probed rarely, and never given up.
+func TestWindowProbesContinue(t *testing.T) {
 	w, a, b := connected(t)
 	for range 2 {
 		for _, err := a.Write(make([]byte, 10_000)); err == nil; _, err = a.Write(make([]byte, 10_000)) {
@@ -291,7 +291,7 @@ func TestDataAfterCloseResets(t *testing.T) {
 	w.settle()
 }
 
-// TestOrphanWaitsAMinute for the FIN of a peer that goes on.
+// TestOrphanWaitsAMinute checks the wait for the FIN of a peer that stays open.
 func TestOrphanWaitsAMinute(t *testing.T) {
 	w, a, _ := connected(t)
 	a.Close()
@@ -320,7 +320,7 @@ func TestPowerLossLeavesPeersHalfOpen(t *testing.T) {
 	w.settle()
 }
 
-func TestResetTellsPeers(t *testing.T) {
+func TestResetNotifiesPeers(t *testing.T) {
 	w, a, b := connected(t)
 	waiting := w.stacks["a"].Dial(Address{"b", 80}) // never accepted
 	packets, _ := w.stacks["b"].ListenPacket(53)
@@ -340,7 +340,7 @@ func TestResetTellsPeers(t *testing.T) {
 	w.settle()
 }
 
-// TestNewLifeWithOldPorts has a machine that lost its power dial with the ports of a connection that its peer still has.
+// TestNewLifeWithOldPorts dials, after a power loss, with the ports of a connection that the peer still has.
 func TestNewLifeWithOldPorts(t *testing.T) {
 	w, a, b := connected(t)
 	w.stacks["a"].PowerLoss()
@@ -354,7 +354,7 @@ func TestNewLifeWithOldPorts(t *testing.T) {
 	w.settle()
 }
 
-// TestLateDuplicates plays all frames of a finished connection again, while another has its ports.
+// TestLateDuplicates replays all frames of a finished connection while another one uses its ports.
 func TestLateDuplicates(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	type sent struct {
@@ -389,7 +389,7 @@ func TestLateDuplicates(t *testing.T) {
 	w.settle()
 }
 
-func TestBothDialEachOther(t *testing.T) {
+func TestSimultaneousOpen(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	a, b := w.stacks["a"], w.stacks["b"]
 	a.nextPort, b.nextPort = 1, 2
@@ -420,7 +420,7 @@ func TestBacklogIsBounded(t *testing.T) {
 	}
 	w.Pass(time.Second)
 	if dialled[backlog].Connecting() {
-		t.Error("the last did not come when there was room")
+		t.Error("the last connection was not accepted when the backlog had space")
 	}
 	l.Close()
 	w.Pass(5 * ms)
@@ -465,14 +465,14 @@ func TestPortsInUse(t *testing.T) {
 		t.Errorf("%v and %v", one.Address(), two.Address())
 	}
 	if p, err := s.ListenPacket(80); err != nil || p.Address() != (Address{"a", 80}) {
-		t.Errorf("packets have ports of their own: %v", err)
+		t.Errorf("packets use a separate port space: %v", err)
 	}
 	if _, err := s.ListenPacket(80); err != ErrInUse {
 		t.Errorf("listen for packets twice: %v", err)
 	}
 }
 
-func TestReadyIsAnEdge(t *testing.T) {
+func TestReadyIsEdgeTriggered(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	l := w.listen("b", 80)
 	accepts, reads := 0, 0
@@ -493,7 +493,7 @@ func TestReadyIsAnEdge(t *testing.T) {
 		w.Pass(5 * ms)
 	}
 	if accepts != 1 || reads != 3 {
-		t.Errorf("told of %d connections and %d arrivals", accepts, reads)
+		t.Errorf("notified of %d connections and %d arrivals", accepts, reads)
 	}
 	wantRead(t, a, "yyy")
 	w.settle()

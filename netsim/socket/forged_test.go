@@ -2,7 +2,7 @@ package socket
 
 import "testing"
 
-// forge has b receive data of a, at some offsets after what has come.
+// forge makes b receive data from a at offsets beyond what has arrived.
 func forge(b *Conn, data string, offsets ...uint64) {
 	for _, offset := range offsets {
 		g := segment{flags: flagACK, from: b.at.remote.Port, to: b.at.port, seq: b.in.next + offset, ack: b.out.max}
@@ -33,19 +33,19 @@ func TestPiecesOutOfOrderAreBounded(t *testing.T) {
 	w.settle()
 }
 
-// TestRoomIsToldAtOnce holds that a writer need not ask a reader that goes on.
-func TestRoomIsToldAtOnce(t *testing.T) {
+// TestWindowUpdateIsImmediate checks that a writer need not probe a reader that resumes.
+func TestWindowUpdateIsImmediate(t *testing.T) {
 	w, a, b := connected(t)
 	for _, err := a.Write(make([]byte, 10_000)); err == nil; _, err = a.Write(make([]byte, 10_000)) {
 		w.Pass(100 * ms)
 	}
 	if a.CanWrite() {
-		t.Fatal("there is room")
+		t.Fatal("the buffer is not full")
 	}
 	_, _ = b.Read(make([]byte, bufferMax))
-	w.Pass(50 * ms) // the first question comes after 200 ms
+	w.Pass(50 * ms) // the first probe comes after 200 ms
 	if !a.CanWrite() || !b.CanRead() {
-		t.Error("the writer was not told")
+		t.Error("the writer was not notified")
 	}
 	b.Close()
 	w.settle()
@@ -66,6 +66,6 @@ func TestPowerLossWhileReceiving(t *testing.T) {
 	_ = from.SendTo(to.Address(), []byte("after"))
 	w.settle()
 	if next == nil || next.CanReceive() {
-		t.Error("what was on the way outlived the loss of power")
+		t.Error("a frame in flight survived the power loss")
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// FuzzReceive has a machine with sockets of all kinds receive anything. Each input is a list of frames, with a length of
-// two bytes before each; a frame whose kind is lower case is made to fit a connection that exists.
+// FuzzReceive sends arbitrary frames to a machine with sockets of all kinds. Each input is a list of frames, each
+// preceded by a two-byte length. A frame whose kind is lower case is adjusted to fit an existing connection.
 func FuzzReceive(f *testing.F) {
 	add := func(frames ...[]byte) {
 		var all []byte

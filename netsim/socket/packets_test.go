@@ -21,7 +21,7 @@ func packetPair(t *testing.T, w *world) (a, b *Packets) {
 func TestPacketsOfAllSizes(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	delay := 100 * ms
-	w.fate = func(string, string, []byte) []time.Duration { // the other way round, and twice
+	w.fate = func(string, string, []byte) []time.Duration { // reversed and duplicated
 		delay -= ms
 		return []time.Duration{delay, delay}
 	}
@@ -39,9 +39,9 @@ func TestPacketsOfAllSizes(t *testing.T) {
 		got := make([]byte, PacketMax)
 		n, from, err := b.ReceiveFrom(got)
 		if err != nil || from != a.Address() || !bytes.Equal(got[:n], data) {
-			t.Errorf("of %d bytes came %d from %v: %v", size, n, from, err)
+			t.Errorf("sent %d bytes, got %d from %v: %v", size, n, from, err)
 		}
-		for b.CanReceive() { // the double
+		for b.CanReceive() { // the duplicate
 			b.ReceiveFrom(got)
 		}
 	}
@@ -69,7 +69,7 @@ func TestPacketWithoutAFragmentIsLost(t *testing.T) {
 	}
 	w.Pass(time.Second)
 	if b.CanReceive() {
-		t.Error("it came")
+		t.Error("the packet arrived")
 	}
 	if n := len(w.stacks["b"].partial); n != partialMax {
 		t.Errorf("%d wait for fragments", n)
@@ -79,8 +79,8 @@ func TestPacketWithoutAFragmentIsLost(t *testing.T) {
 func TestPacketQueueIsBounded(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	a, b := packetPair(t, w)
-	told := 0
-	b.Ready(func() { told++ })
+	notified := 0
+	b.Ready(func() { notified++ })
 	for i := range waitingPackets + 10 {
 		_ = a.SendTo(b.Address(), []byte{byte(i)})
 	}
@@ -92,8 +92,8 @@ func TestPacketQueueIsBounded(t *testing.T) {
 		}
 		got++
 	}
-	if got != waitingPackets || told != 1 {
-		t.Errorf("%d packets, told %d times", got, told)
+	if got != waitingPackets || notified != 1 {
+		t.Errorf("%d packets, notified %d times", got, notified)
 	}
 	for range 10 {
 		_ = a.SendTo(b.Address(), make([]byte, 60_000))

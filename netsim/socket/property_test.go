@@ -42,7 +42,7 @@ func (k *talker) speak(n int) {
 	}
 }
 
-// listen reads up to n bytes, and says what is wrong with them.
+// listen reads up to n bytes and verifies them.
 func (k *talker) listen(t *rapid.T, n int) {
 	for n > 0 {
 		got, err := k.c.Read(k.buffer[:min(n, len(k.buffer))])
@@ -59,8 +59,8 @@ func (k *talker) listen(t *rapid.T, n int) {
 	}
 }
 
-// TestStreamsArriveWhole has two ends talk over a network that loses, doubles, delays and reorders, with readers that
-// pause. What comes is always what was sent, in order; when the network is healed, all of it comes.
+// TestStreamsArriveWhole streams data both ways over a network that loses, duplicates, delays and reorders, with
+// readers that pause. Received data is always a prefix of what was sent, and complete once the network heals.
 func TestStreamsArriveWhole(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := seededWorld(t, rapid.Uint64().Draw(t, "seed"), "a", "b")
@@ -114,7 +114,7 @@ func TestStreamsArriveWhole(t *testing.T) {
 			t.Fatalf("errors %v and %v", a.c.Err(), b.c.Err())
 		}
 		if a.heard != fromB || b.heard != fromA || !a.eof || !b.eof {
-			t.Fatalf("a heard %d of %d, b %d of %d", a.heard, fromB, b.heard, fromA)
+			t.Fatalf("a received %d of %d, b %d of %d", a.heard, fromB, b.heard, fromA)
 		}
 		w.Pass(2 * time.Minute)
 		if n := w.Waiting() + len(w.stacks["a"].conns) + len(w.stacks["b"].conns); n > 0 {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestLookAtFrames(t *testing.T) {
+func TestInspect(t *testing.T) {
 	g := segment{from: 4711, to: 80, flags: flagSYN}
 	stream := append(g.frame(0), "abc"...)
 	packet := make([]byte, fragmentHeader)

@@ -397,16 +397,16 @@ func (o *sendState) collapse() {
 
 // sample updates the timeout from a round trip in microseconds, as in RFC 6298, but with Linux's minimum.
 func (o *sendState) sample(micros uint32) {
-	srtt := time.Duration(micros) * time.Microsecond
-	if srtt > maxRTO { // implausible: we would have given up by then
+	rtt := time.Duration(micros) * time.Microsecond
+	if rtt > maxRTO { // implausible: we would have given up by then
 		return
 	}
 	if o.srtt == 0 {
-		o.srtt, o.rttvar = srtt, srtt/2
+		o.srtt, o.rttvar = rtt, rtt/2
 	} else {
-		off := o.srtt - srtt
+		off := o.srtt - rtt
 		o.rttvar += (max(off, -off) - o.rttvar) / 4
-		o.srtt += (srtt - o.srtt) / 8
+		o.srtt += (rtt - o.srtt) / 8
 	}
 	o.timeout = min(o.srtt+max(minRTO, 4*o.rttvar), maxRTO)
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// world is some machines, a clock, and a network between them that does what the test says.
+// world has some machines, a clock, and a network that the test controls.
 type world struct {
 	worldtest.Clock
 	t      worldtest.T
 	stacks map[string]*Stack
 	hash   uint64 // of all that was sent
 	sent   int
-	// fate says when the copies of a frame arrive; nil: once, after a millisecond.
+	// fate returns when the copies of a frame arrive. If it is nil, each arrives once, after a millisecond.
 	fate func(from, to string, frame []byte) []time.Duration
 }
 

@@ -11,7 +11,7 @@ import (
 
 const ms = time.Millisecond
 
-// steady takes exactly a millisecond a sync.
+// steady takes exactly a millisecond per sync.
 func steady() Config { return Config{Sync: netsim.Range{Lo: ms, Hi: ms}} }
 
 func broken() Config { c := steady(); c.FailPPM = netsim.Million; return c }
@@ -20,45 +20,45 @@ func TestRules(t *testing.T) {
 	tests := map[string]struct {
 		do      func(m *machine)
 		content string
-		told    string
+		results string
 	}{
 		"an empty disk has nothing": {do: func(m *machine) {}},
-		"what was written is found, by key": {
+		"written records are found by key": {
 			do:      func(m *machine) { m.write("w", "b=2", "a=1"); m.settle() },
-			content: "a=1 b=2", told: "w",
+			content: "a=1 b=2", results: "w",
 		},
 		"the later value of a key counts, also within a batch": {
 			do:      func(m *machine) { m.write("w", "a=1", "a=2"); m.write("x", "a=3", "a=4"); m.settle() },
-			content: "a=4", told: "w x",
+			content: "a=4", results: "w x",
 		},
-		"what was deleted is not found, what was written after that is": {
+		"deleted records are gone until they are written again": {
 			do:      func(m *machine) { m.write("w", "a=1", "b=1", "-a", "-b", "b=2"); m.settle() },
-			content: "b=2", told: "w",
+			content: "b=2", results: "w",
 		},
 		"a delete of nothing is a write like any other": {
-			do:   func(m *machine) { m.write("w", "-a"); m.settle() },
-			told: "w",
+			do:      func(m *machine) { m.write("w", "-a"); m.settle() },
+			results: "w",
 		},
 		"an empty batch is answered": {
-			do:   func(m *machine) { m.write("w"); m.settle() },
-			told: "w",
+			do:      func(m *machine) { m.write("w"); m.settle() },
+			results: "w",
 		},
-		"nothing is told before its sync is over": {
+		"done is not called before the sync ends": {
 			do:      func(m *machine) { m.write("w", "a=1"); m.Pass(ms - 1) },
 			content: "a=1",
 		},
-		"a boot finds what is not synced yet, also deletes": {
+		"a boot finds unsynced writes and deletes": {
 			do: func(m *machine) {
 				m.write("w", "a=1", "b=1")
 				m.settle()
 				m.write("x", "-a", "c=1")
 				m.write("y", "c=2", "-b")
 			},
-			content: "c=2", told: "w",
+			content: "c=2", results: "w",
 		},
 		"a batch that is handed over while a sync runs waits for the next one": {
 			do:      func(m *machine) { m.write("w", "a=1"); m.Pass(ms / 2); m.write("x", "b=1"); m.Pass(ms) },
-			content: "a=1 b=1", told: "w",
+			content: "a=1 b=1", results: "w",
 		},
 		"batches that wait go together": {
 			do: func(m *machine) {
@@ -68,21 +68,21 @@ func TestRules(t *testing.T) {
 				m.write("z", "d=1")
 				m.Pass(2 * ms)
 			},
-			content: "a=1 b=1 c=1 d=1", told: "w x y z",
+			content: "a=1 b=1 c=1 d=1", results: "w x y z",
 		},
-		"what is written on being told goes after what waits already": {
+		"a write from done queues behind waiting writes": {
 			do: func(m *machine) {
 				m.disk.Write(batch("a=1"), func(string) { m.write("later", "a=3") })
 				m.write("waiting", "a=2")
 				m.Pass(2 * ms)
-				m.told = append(m.told, m.content(""))
+				m.results = append(m.results, m.content(""))
 				m.Pass(ms)
 			},
-			content: "a=3", told: "waiting a=3 later",
+			content: "a=3", results: "waiting a=3 later",
 		},
-		"a power loss before the sync tells nobody": {
-			do:   func(m *machine) { m.write("w"); m.disk.PowerLoss(); m.settle() },
-			told: "",
+		"a power loss before the sync calls no done": {
+			do:      func(m *machine) { m.write("w"); m.disk.PowerLoss(); m.settle() },
+			results: "",
 		},
 		"a disk works on after a power loss": {
 			do: func(m *machine) {
@@ -91,7 +91,7 @@ func TestRules(t *testing.T) {
 				m.write("w", "a=1")
 				m.settle()
 			},
-			content: "a=1", told: "w",
+			content: "a=1", results: "w",
 		},
 		"a full disk keeps the old records": {
 			do: func(m *machine) {
@@ -106,16 +106,16 @@ func TestRules(t *testing.T) {
 				m.write("y", "c=1")
 				m.settle()
 			},
-			content: "a=1 c=1", told: "w x: no space left on device y",
+			content: "a=1 c=1", results: "w x: no space left on device y",
 		},
-		"a broken disk says so": {
+		"a broken disk reports an error": {
 			do: func(m *machine) {
 				m.disk.Configure(Config{FailPPM: netsim.Million})
 				m.write("w")
 				m.write("x")
 				m.settle()
 			},
-			told: "w: input/output error x: input/output error",
+			results: "w: input/output error x: input/output error",
 		},
 	}
 	for name, test := range tests {
@@ -123,7 +123,7 @@ func TestRules(t *testing.T) {
 			m := newMachine(1, steady())
 			test.do(m)
 			want(t, "content", m.content(""), test.content)
-			want(t, "told", strings.Join(m.told, " "), test.told)
+			want(t, "results", strings.Join(m.results, " "), test.results)
 		})
 	}
 }
@@ -138,7 +138,7 @@ func TestRecordsByPrefix(t *testing.T) {
 	want(t, "none", m.content("votes"), "")
 }
 
-// TestValuesAreCopied changes what was given to the disk and what it gave back.
+// TestValuesAreCopied mutates the values passed to the disk and returned by it.
 func TestValuesAreCopied(t *testing.T) {
 	for name, settle := range map[string]bool{"synced": true, "not yet synced": false} {
 		t.Run(name, func(t *testing.T) {
@@ -156,8 +156,7 @@ func TestValuesAreCopied(t *testing.T) {
 	}
 }
 
-// TestSyncTakes holds the latency that a Config asks for: the slow range as often as it
-// says, the other range else.
+// TestSyncTakes checks that latencies come from the slow range as often as configured, and otherwise from the normal one.
 func TestSyncTakes(t *testing.T) {
 	m := newMachine(1, Config{Sync: worldtest.Quick, SlowPPM: netsim.Million / 4, Slow: worldtest.Slow})
 	worldtest.SyncsTake(t, &m.Clock, func() { m.write("w", "a=1") })
@@ -167,8 +166,8 @@ func outcomes(do func(m *machine) string) map[string]int {
 	return worldtest.Outcomes(func(seed uint64) string { return do(newMachine(seed, steady())) })
 }
 
-// TestPowerLossKeepsPrefix holds that every prefix of what was not synced may be kept, and
-// nothing else: across batches, in the sync that runs and in those that wait.
+// TestPowerLossKeepsPrefix checks that exactly the prefixes of the unsynced records may survive, across running and
+// waiting batches.
 func TestPowerLossKeepsPrefix(t *testing.T) {
 	seen := outcomes(func(m *machine) string {
 		m.write("w", "a=1", "b=1")
@@ -182,9 +181,8 @@ func TestPowerLossKeepsPrefix(t *testing.T) {
 	worldtest.WantOutcomes(t, seen, "a=1 b=1", "a=2 b=1", "a=2", "a=2 b=3", "a=2 b=3 c=3")
 }
 
-// TestFailureLeavesOldOrNew holds what may be found after a failed sync, and what after a
-// power loss on top of it: a value that was seen may be gone again, one that a second
-// boot saw through a power loss stays.
+// TestFailureLeavesOldOrNew checks the states after a failed sync, and after a following power loss: a visible value
+// may disappear, but one that survived a power loss stays.
 func TestFailureLeavesOldOrNew(t *testing.T) {
 	seen := outcomes(func(m *machine) string {
 		m.write("w", "a=1")
@@ -204,7 +202,7 @@ func TestFailureLeavesOldOrNew(t *testing.T) {
 	worldtest.WantOutcomes(t, seen, "a=1 then a=1", "a=2 then a=2", "a=2 then a=1")
 }
 
-// TestFailureKeepsNoOrder holds that any part of a failed sync may be on the disk.
+// TestFailureKeepsNoOrder checks that any subset of a failed sync may be on the disk.
 func TestFailureKeepsNoOrder(t *testing.T) {
 	seen := outcomes(func(m *machine) string {
 		m.disk.Configure(broken())
@@ -216,8 +214,7 @@ func TestFailureKeepsNoOrder(t *testing.T) {
 	worldtest.WantOutcomes(t, seen, "", "a=1", "b=1", "a=1 b=1")
 }
 
-// TestSuccessAfterFailure holds that what a failure left in memory hides nothing that was
-// written well later.
+// TestSuccessAfterFailure checks that values which a failure left in memory do not hide later successful writes.
 func TestSuccessAfterFailure(t *testing.T) {
 	seen := outcomes(func(m *machine) string {
 		m.disk.Configure(broken())
@@ -231,7 +228,7 @@ func TestSuccessAfterFailure(t *testing.T) {
 	worldtest.WantOutcomes(t, seen, "a=2")
 }
 
-func TestSenselessConfigPanics(t *testing.T) {
+func TestInvalidConfigPanics(t *testing.T) {
 	tests := map[string]Config{
 		"an inverted sync range": {Sync: netsim.Range{Lo: 2, Hi: 1}},
 		"an inverted slow range": {Slow: netsim.Range{Lo: 2, Hi: 1}},
@@ -246,7 +243,7 @@ func TestSenselessConfigPanics(t *testing.T) {
 				func() {
 					defer func() {
 						if text, _ := recover().(string); !strings.HasPrefix(text, "disk: ") {
-							t.Errorf("panic %q does not say whose", text)
+							t.Errorf("panic %q lacks the package's name", text)
 						}
 					}()
 					call()
@@ -256,9 +253,8 @@ func TestSenselessConfigPanics(t *testing.T) {
 	}
 }
 
-// TestPowerCanGoInTheMidstOfAWrite holds that what is to strike during the next sync does
-// so before that sync is over, and once.
-func TestPowerCanGoInTheMidstOfAWrite(t *testing.T) {
+// TestPowerLossDuringSync checks that DuringNextSync fires once, before that sync ends.
+func TestPowerLossDuringSync(t *testing.T) {
 	m, struck := newMachine(1, steady()), 0
 	m.disk.DuringNextSync(func() { struck++; m.disk.PowerLoss() })
 	m.write("w", "a=1")
@@ -268,15 +264,15 @@ func TestPowerCanGoInTheMidstOfAWrite(t *testing.T) {
 	if struck != 1 {
 		t.Errorf("it struck %d times", struck)
 	}
-	want(t, "told", strings.Join(m.told, " "), "x")
+	want(t, "results", strings.Join(m.results, " "), "x")
 }
 
-// TestLyingDisk holds that a disk that lies calls durable what a power loss takes.
+// TestLyingDisk checks that a lying disk confirms records that a power loss then drops.
 func TestLyingDisk(t *testing.T) {
 	m := newMachine(1, Config{Lies: true})
 	m.write("w", "a=1")
 	m.settle()
-	want(t, "told", strings.Join(m.told, " "), "w")
+	want(t, "results", strings.Join(m.results, " "), "w")
 	want(t, "seen", m.content(""), "a=1")
 	m.disk.PowerLoss()
 	want(t, "after a power loss", m.content(""), "")

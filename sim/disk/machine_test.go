@@ -12,12 +12,11 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// machine is a clock with timers for one disk, and an account of what its writers were
-// told.
+// machine is a clock with timers for one disk, and records the results of writes.
 type machine struct {
 	worldtest.Clock
-	disk *Disk
-	told []string // "NAME" for a success, "NAME: ERROR" for a failure
+	disk    *Disk
+	results []string // "NAME" for a success, "NAME: ERROR" for a failure
 }
 
 func newMachine(seed uint64, config Config) *machine {
@@ -29,14 +28,13 @@ func newMachine(seed uint64, config Config) *machine {
 // settle lets all syncs end.
 func (m *machine) settle() { m.Pass(time.Minute) }
 
-// write writes one batch, given as "key=value" and "-key", and notes under its name what
-// comes of it.
+// write writes one batch, given as "key=value" and "-key", and records the result under its name.
 func (m *machine) write(name string, records ...string) {
 	m.disk.Write(batch(records...), func(err string) {
 		if err != "" {
 			name += ": " + err
 		}
-		m.told = append(m.told, name)
+		m.results = append(m.results, name)
 	})
 }
 

@@ -13,10 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// TestPromises drives a disk at random, and holds against a model what its users rely on:
-// what was answered for with a success is there for good; a key never holds what nobody
-// wrote under it; answers come in the order of the calls, once; a power loss ends all
-// that was under way.
+// TestPromises drives a disk at random and checks its guarantees against a model: confirmed records are never lost, a
+// key only holds values written to it, each write is answered once and in order, and a power loss cancels all pending
+// writes.
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := DefaultConfig()
@@ -28,19 +27,19 @@ func TestPromises(t *testing.T) {
 			"power loss": func(t *rapid.T) {
 				d.machine.disk.PowerLoss()
 				d.asked = nil
-				d.look()
+				d.checkRecords()
 			},
-			"": func(*rapid.T) { d.look() },
+			"": func(*rapid.T) { d.checkRecords() },
 		})
 	})
 }
 
-// drive is a disk and what may be found on it.
+// drive is a disk with its model.
 type drive struct {
 	t       *rapid.T
 	machine *machine
 	writes  int
-	asked   []int              // batches that are not answered for
+	asked   []int              // unanswered batches
 	may     map[string][]wrote // by key: the durable one and those after it
 }
 
@@ -71,8 +70,7 @@ func (d *drive) write(t *rapid.T) {
 	d.machine.disk.Write(batch(records...), func(err string) { d.answered(n, err) })
 }
 
-// answered narrows down what the keys may hold: what was written before a batch that is
-// durable is no more.
+// answered narrows down the keys' possible values: a durable batch replaces everything written before it.
 func (d *drive) answered(n int, err string) {
 	if len(d.asked) == 0 || d.asked[0] != n {
 		d.t.Fatalf("batch %d was answered for; those under way are %v", n, d.asked)
@@ -91,7 +89,7 @@ func (d *drive) answered(n int, err string) {
 	}
 }
 
-func (d *drive) look() {
+func (d *drive) checkRecords() {
 	found := map[string]string{}
 	for _, r := range d.machine.disk.Records("") {
 		found[r.Key] = string(r.Value)
@@ -103,8 +101,7 @@ func (d *drive) look() {
 	}
 }
 
-// TestCalmDiskIsMap holds that without failures and power losses a disk is a map, whatever
-// has been synced so far.
+// TestCalmDiskIsMap checks that without failures and power losses a disk behaves like a map, synced or not.
 func TestCalmDiskIsMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m, model := newMachine(rapid.Uint64().Draw(t, "seed"), DefaultConfig()), map[string]string{}
@@ -127,7 +124,7 @@ func TestCalmDiskIsMap(t *testing.T) {
 	})
 }
 
-// TestSameSeedSameDisk runs the same deeds twice, and under another seed.
+// TestSameSeedSameDisk runs the same operations twice, and under another seed.
 func TestSameSeedSameDisk(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) string {
 		config := DefaultConfig()
@@ -140,7 +137,7 @@ func TestSameSeedSameDisk(t *testing.T) {
 			if i%50 == 49 {
 				m.disk.PowerLoss()
 			}
-			fmt.Fprintln(&b, m.Now, m.content(""), m.told)
+			fmt.Fprintln(&b, m.Now, m.content(""), m.results)
 		}
 		return b.String()
 	})
@@ -164,7 +161,7 @@ func BenchmarkRecords(b *testing.B) {
 	}
 }
 
-// BenchmarkWrite is a write in the middle of a life: what is on the disk costs it nothing.
+// BenchmarkWrite measures a write to a full disk, whose content must not affect the cost.
 func BenchmarkWrite(b *testing.B) {
 	m := newMachine(1, steady())
 	var all []string

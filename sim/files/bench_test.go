@@ -2,7 +2,7 @@ package files
 
 import "testing"
 
-// BenchmarkAppendSync is a log: 100 bytes and a sync, in a file of 16 MiB that was made so.
+// BenchmarkAppendSync imitates a log: 100 bytes and a sync, in a preallocated file of 16 MiB.
 func BenchmarkAppendSync(b *testing.B) {
 	m := newMachine(1, steady())
 	f := m.open("log", Write|Create)
@@ -48,7 +48,7 @@ func BenchmarkRead4K(b *testing.B) {
 	}
 }
 
-// BenchmarkPowerLoss is one of a disk with 100 files of 16 blocks.
+// BenchmarkPowerLoss uses a disk with 100 files of 16 blocks.
 func BenchmarkPowerLoss(b *testing.B) {
 	m := newMachine(1, steady())
 	for i := range 100 {

@@ -77,7 +77,7 @@ func TestAtEnd(t *testing.T) {
 	want(t, "text", m.text("f"), "text+")
 }
 
-// TestHandles holds what an open file refuses.
+// TestHandles checks the errors of open files.
 func TestHandles(t *testing.T) {
 	m := newMachine(1, steady())
 	m.put("f", "text")
@@ -103,10 +103,10 @@ func TestHandles(t *testing.T) {
 		do  func(*File) error
 		err error
 	}{
-		"read what is for writing":     {writer, read, BadHandle},
-		"write what is for reading":    {reader, write, BadHandle},
-		"resize what is for reading":   {reader, resize(0), BadHandle},
-		"allocate what is for reading": {reader, allocate(0, 1), BadHandle},
+		"read a write-only file":       {writer, read, BadHandle},
+		"write a read-only file":       {reader, write, BadHandle},
+		"resize a read-only file":      {reader, resize(0), BadHandle},
+		"allocate in a read-only file": {reader, allocate(0, 1), BadHandle},
 		"read a directory":             {dir, read, IsDir},
 		"write a directory":            {dir, write, BadHandle},
 		"write too far":                {writer, far, TooBig},
@@ -117,7 +117,7 @@ func TestHandles(t *testing.T) {
 		"allocate before":              {writer, allocate(-1, 5), Invalid},
 		"allocate too far":             {writer, allocate(MaxSize, 1), TooBig},
 		"allocate a whole world":       {writer, allocate(1<<62, 1<<62), TooBig},
-		"allocate more than there is":  {writer, allocate(0, capacity+1), NoSpace},
+		"allocate beyond the capacity": {writer, allocate(0, capacity+1), NoSpace},
 		"read closed":                  {closed, read, BadHandle},
 		"write closed":                 {closed, write, BadHandle},
 		"size of closed":               {closed, size, BadHandle},
@@ -160,7 +160,7 @@ func TestFull(t *testing.T) {
 	wantErr(t, "rename", m.Rename("f", "d/f"), nil)
 	must(f.Truncate(6))
 	m.sync("d/f")
-	want(t, "told", strings.Join(m.told, " "), "f d/f")
+	want(t, "results", strings.Join(m.results, " "), "f d/f")
 	want(t, "tree", m.tree(), "d/ d/f=TExt00")
 	wantErr(t, "remove", m.Remove("d/f"), nil)
 	m.Configure(steady())
@@ -204,7 +204,7 @@ func TestSpaceEnds(t *testing.T) {
 	wantErr(t, "one directory more", m.Mkdir("more"), NoSpace)
 }
 
-// TestZerosCostNothing makes the files that raft-wal makes.
+// TestZerosCostNothing creates files as raft-wal does.
 func TestZerosCostNothing(t *testing.T) {
 	m := newMachine(1, steady())
 	for range 50 {

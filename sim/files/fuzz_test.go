@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// FuzzPaths gives paths to all calls that take them: none panics, nothing comes to be that
-// cannot be found again, and nothing is lost that has nothing to do with it.
+// FuzzPaths passes arbitrary paths to all calls. None may panic, create an unreachable file, or remove an unrelated one.
 func FuzzPaths(f *testing.F) {
 	for _, path := range []string{"", "/", "a", "a/b", "../a", "a/../..", "a//b/", ".", "a/.", "x/y/z", "\x00", "a/\xff", strings.Repeat("n", 256)} {
 		f.Add(path, "a/new")
@@ -27,7 +26,7 @@ func FuzzPaths(f *testing.F) {
 				}
 			}
 			before, _ := m.Stat(from)
-			if m.Rename(from, to) == nil && !strings.Contains(to, "..") { // the way there may lead through what has moved
+			if m.Rename(from, to) == nil && !strings.Contains(to, "..") { // such a path may lead through what was moved
 				if after, err := m.Stat(to); err != nil || after != before {
 					t.Errorf("%q was renamed to %q: %+v, %v", from, to, after, err)
 				}
@@ -50,7 +49,7 @@ func FuzzPaths(f *testing.F) {
 		m.RemoveDir(to)
 		m.PowerLoss()
 		if m.text("safe") != "safe" {
-			t.Errorf("what nobody touched is gone: %s", m.tree())
+			t.Errorf("an unrelated file is gone: %s", m.tree())
 		}
 	})
 }

@@ -109,7 +109,7 @@ func (d *Disk) PowerLoss() {
 		d.stop()
 	}
 	d.syncing, d.waiting, d.inFlight, d.stop = nil, nil, nil, nil
-	d.keepChanges()
+	d.keepJournalPrefix()
 	alive := d.reachable()
 	d.keepBlocks(alive)
 	d.nodes, d.used = len(alive)-1, 0
@@ -120,9 +120,9 @@ func (d *Disk) PowerLoss() {
 	d.life++
 }
 
-// keepChanges randomly decides how much of the journal is on the disk. If the next change is the
+// keepJournalPrefix randomly decides how much of the journal is on the disk. If the next change is the
 // growth of a file, the file may have grown partially, to any block boundary.
-func (d *Disk) keepChanges() {
+func (d *Disk) keepJournalPrefix() {
 	d.commit(d.committed + netsim.Below(d.chance, uint64(len(d.journal)+1)))
 	if len(d.journal) > 0 && d.journal[0].kind == grown {
 		c := d.journal[0]

@@ -15,7 +15,7 @@ import (
 
 const ms = time.Millisecond
 
-// steady takes exactly a millisecond a sync.
+// steady takes exactly a millisecond per sync.
 func steady() disk.Config { return disk.Config{Sync: netsim.Range{Lo: ms, Hi: ms}} }
 
 func full() disk.Config { c := steady(); c.Full = true; return c }
@@ -24,12 +24,11 @@ func broken() disk.Config { c := steady(); c.FailPPM = netsim.Million; return c 
 
 func lying() disk.Config { c := steady(); c.Lies = true; return c }
 
-// machine is a clock with timers for one disk, and an account of what its users were told.
-// Its methods panic where the disk gives an error that no test asked for.
+// machine is a clock with timers for one disk, and records the results of syncs. Its methods panic on unexpected errors.
 type machine struct {
 	*Disk
 	worldtest.Clock
-	told []string // "NAME" for a success, "NAME: ERROR" for a failure
+	results []string // "NAME" for a success, "NAME: ERROR" for a failure
 }
 
 func newMachine(seed uint64, config disk.Config) *machine {
@@ -53,7 +52,7 @@ func (m *machine) open(path string, flags Flags) *File {
 	return f
 }
 
-// put makes a file, or writes over the beginning of the one that is there.
+// put creates a file, or overwrites the start of an existing one.
 func (m *machine) put(path, text string) { m.putAt(path, 0, text) }
 
 func (m *machine) putAt(path string, offset int64, text string) {
@@ -69,19 +68,19 @@ func (m *machine) truncate(path string, size int64) {
 	must(f.Close())
 }
 
-// ask asks for a sync, and notes under the path what comes of it.
+// ask starts a sync, and records the result under the path.
 func (m *machine) ask(path string) {
 	f := m.open(path, Read)
 	f.Sync(func(err error) {
 		if err != nil {
 			path += ": " + err.Error()
 		}
-		m.told = append(m.told, path)
+		m.results = append(m.results, path)
 	})
 	must(f.Close())
 }
 
-// sync asks for syncs and waits for them.
+// sync starts syncs and waits for them.
 func (m *machine) sync(paths ...string) {
 	for _, path := range paths {
 		m.ask(path)
@@ -89,7 +88,7 @@ func (m *machine) sync(paths ...string) {
 	}
 }
 
-// text is what is in a file.
+// text returns a file's content.
 func (m *machine) text(path string) string {
 	f := m.open(path, Read)
 	size, err := f.Size()
@@ -100,8 +99,7 @@ func (m *machine) text(path string) string {
 	return string(b)
 }
 
-// tree renders all that there is: "a=text d/ d/b=text". Long files are shown by runs of
-// equal letters, zeros as 0.
+// tree renders the whole disk: "a=text d/ d/b=text". Long files are shown as runs of equal letters, zeros as 0.
 func (m *machine) tree() string {
 	var all []string
 	var walk func(dir string)
@@ -152,7 +150,7 @@ func wantErr(t *testing.T, what string, got, want error) {
 	}
 }
 
-// after runs do under many seeds, lets the power go, and counts what is there then.
+// after runs do under many seeds, cuts the power, and counts the outcomes.
 func after(do func(m *machine)) map[string]int {
 	return outcomes(steady(), func(m *machine) string { do(m); m.PowerLoss(); return m.tree() })
 }

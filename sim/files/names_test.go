@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestErrors holds what each call says of a disk with the file f, the empty directory e
-// and the directory d with the file d/f.
+// TestErrors checks each call's error on a disk with the file f, the empty directory e and the file d/f.
 func TestErrors(t *testing.T) {
 	open := func(path string, flags Flags) func(*machine) error {
 		return func(m *machine) error { _, err := m.Open(path, flags); return err }
@@ -29,8 +28,8 @@ func TestErrors(t *testing.T) {
 		"open a file":                            {open("f", Read), nil, same},
 		"open from the root":                     {open("//d/./f", Read), nil, same},
 		"open by way of the parent":              {open("d/../e/../f", Read), nil, same},
-		"open what is not there":                 {open("x", Read|Write), NotExist, same},
-		"open in what is not there":              {open("x/f", Read|Create), NotExist, same},
+		"open a missing file":                    {open("x", Read|Write), NotExist, same},
+		"open in a missing directory":            {open("x/f", Read|Create), NotExist, same},
 		"open in a file":                         {open("f/x", Read|Create), NotDir, same},
 		"open the parent of a file":              {open("f/..", Read), NotDir, same},
 		"open a file as a directory":             {open("f", Read|OnlyDir), NotDir, same},
@@ -43,9 +42,9 @@ func TestErrors(t *testing.T) {
 		"open a directory to truncate":           {open("d", Read|Truncate), IsDir, same},
 		"open a directory to create":             {open("d", Read|Create), IsDir, same},
 		"create":                                 {open("d/x", Write|Create), nil, "d/ d/f=2 d/x= e/ f=1"},
-		"create what is there":                   {open("f", Write|Create), nil, same},
-		"create only what is there":              {open("f", Write|Create|Exclusive), Exist, same},
-		"create only what is a directory":        {open("d", Write|Create|Exclusive), Exist, same},
+		"create an existing file":                {open("f", Write|Create), nil, same},
+		"exclusively create an existing file":    {open("f", Write|Create|Exclusive), Exist, same},
+		"exclusively create a directory":         {open("d", Write|Create|Exclusive), Exist, same},
 		"create with a slash":                    {open("x/", Write|Create), IsDir, same},
 		"create a directory by open":             {open("x", Create|OnlyDir), Invalid, same},
 		"truncate":                               {open("f", Write|Truncate), nil, "d/ d/f=2 e/ f="},
@@ -57,7 +56,7 @@ func TestErrors(t *testing.T) {
 		"a longer name":                          {open(strings.Repeat("n", 256), Write|Create), NameTooLong, same},
 		"a longer path":                          {open(strings.Repeat("d/../", 820)+"f", Read), NameTooLong, same},
 		"make a directory":                       {mkdir("d/x/"), nil, "d/ d/f=2 d/x/ e/ f=1"},
-		"make a directory that is there":         {mkdir("d"), Exist, same},
+		"make an existing directory":             {mkdir("d"), Exist, same},
 		"make a directory that is a file":        {mkdir("f"), Exist, same},
 		"make the root":                          {mkdir("/"), Exist, same},
 		"make a directory in nothing":            {mkdir("x/y"), NotExist, same},
@@ -92,7 +91,7 @@ func TestErrors(t *testing.T) {
 		"the parent of a directory that moved":   {func(m *machine) error { must(m.Rename("d", "e/x")); _, err := m.Stat("e/x/../x/f"); return err }, nil, "e/ e/x/ e/x/f=2 f=1"},
 		"a directory deep within one that moves": {func(m *machine) error { must(m.Rename("e", "d/e")); return m.Rename("d", "d/e/d") }, Invalid, "d/ d/e/ d/f=2 f=1"},
 		"times of nothing":                       {func(m *machine) error { return m.SetTimes("x", Times{}) }, NotExist, same},
-		"what is known of nothing":               {func(m *machine) error { _, err := m.Stat("x"); return err }, NotExist, same},
+		"stat a missing file":                    {func(m *machine) error { _, err := m.Stat("x"); return err }, NotExist, same},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -130,7 +129,7 @@ func TestStat(t *testing.T) {
 	}
 }
 
-// TestEntriesKeepTheirOrder removes and makes names while somebody goes through them.
+// TestEntriesKeepTheirOrder removes and creates names during a listing.
 func TestEntriesKeepTheirOrder(t *testing.T) {
 	m := newMachine(1, steady())
 	for _, name := range []string{"d", "b", "a", "c"} {
@@ -153,7 +152,7 @@ func TestEntriesKeepTheirOrder(t *testing.T) {
 	want(t, "the rest", names(2), "c d")
 	want(t, "behind the end", names(4), "")
 	want(t, "far behind the end", names(1<<63), "")
-	want(t, "anew", names(0), "0 c d")
+	want(t, "reread", names(0), "0 c d")
 	f = m.open("/", Read|OnlyDir)
 	want(t, "a rest that nobody began", names(1), "c d")
 	file := m.open("c", Read)

@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// TestPowerLoss holds, for each deed, all that a power loss may leave of it.
+// TestPowerLoss lists all possible outcomes of a power loss after each operation.
 func TestPowerLoss(t *testing.T) {
 	tests := map[string]struct {
 		do   func(m *machine)
@@ -31,11 +31,11 @@ func TestPowerLoss(t *testing.T) {
 			func(m *machine) { m.put("f", "text"); m.put("g", "text"); m.sync("/") },
 			[]string{"f=0000 g=", "f=0000 g=0000", "f=0000 g=text", "f=text g=", "f=text g=0000", "f=text g=text"},
 		},
-		"a sync covers what was journalled before, and not its bytes": {
+		"a sync covers earlier journal entries, but not their data": {
 			func(m *machine) { m.put("f", "text"); m.put("g", "text"); m.sync("g") },
 			[]string{"f=0000 g=text", "f=text g=text"},
 		},
-		"a sync does not cover what was journalled after": {
+		"a sync does not cover later journal entries": {
 			func(m *machine) { m.put("f", "text"); must(m.Mkdir("d")); m.sync("f") },
 			[]string{"f=text", "d/ f=text"},
 		},
@@ -43,7 +43,7 @@ func TestPowerLoss(t *testing.T) {
 			func(m *machine) { m.put("f", "old"); m.sync("f"); m.put("f", "new") },
 			[]string{"f=old", "f=new"},
 		},
-		"a removed file is there again, or not": {
+		"a removed file may return": {
 			func(m *machine) { m.put("f", "text"); m.sync("f"); must(m.Remove("f")) },
 			[]string{"", "f=text"},
 		},
@@ -51,7 +51,7 @@ func TestPowerLoss(t *testing.T) {
 			func(m *machine) { m.put("f", "text"); m.sync("f"); must(m.Remove("f")); m.sync("/") },
 			[]string{""},
 		},
-		"a removed directory is there again, or not": {
+		"a removed directory may return": {
 			func(m *machine) { must(m.Mkdir("d")); m.sync("d"); must(m.RemoveDir("d")) },
 			[]string{"", "d/"},
 		},
@@ -112,7 +112,7 @@ func TestPowerLoss(t *testing.T) {
 			func(m *machine) { m.put("f", "text"); m.sync("f"); m.truncate("f", 2) },
 			[]string{"f=te", "f=te00", "f=text"},
 		},
-		"what was cut off does not come back": {
+		"truncated data does not return": {
 			func(m *machine) {
 				m.put("f", "text")
 				m.sync("f")
@@ -122,7 +122,7 @@ func TestPowerLoss(t *testing.T) {
 			},
 			[]string{"f=0000"},
 		},
-		"what was written after a truncation is not seen without it": {
+		"data written after a truncation is not visible without it": {
 			func(m *machine) { m.put("f", "old"); m.sync("f"); m.truncate("f", 0); m.put("f", "new") },
 			[]string{"f=old", "f=", "f=000", "f=new"},
 		},
@@ -151,7 +151,7 @@ func TestPowerLoss(t *testing.T) {
 			func(m *machine) { m.put("f", "text"); m.sync("f"); m.PowerLoss(); m.PowerLoss() },
 			[]string{"f=text"},
 		},
-		"what was left by one is there after the next": {
+		"data that survived one power loss survives the next": {
 			func(m *machine) {
 				m.put("f", "text")
 				m.PowerLoss()
@@ -169,8 +169,7 @@ func TestPowerLoss(t *testing.T) {
 	}
 }
 
-// TestTear holds that of many unsynced blocks any may be there, and at most one in part,
-// cut between sectors.
+// TestTear checks that any of many unsynced blocks may survive, and that at most one is torn, between sectors.
 func TestTear(t *testing.T) {
 	torn := map[string]bool{}
 	for seed := range uint64(2000) {
@@ -204,7 +203,7 @@ func TestTear(t *testing.T) {
 	}
 }
 
-// TestAnySubset holds that each subset of three blocks is met.
+// TestAnySubset checks that each subset of three blocks occurs.
 func TestAnySubset(t *testing.T) {
 	seen := outcomes(steady(), func(m *machine) string {
 		m.put("f", strings.Repeat("-", 3*blockSize))
@@ -222,7 +221,7 @@ func TestAnySubset(t *testing.T) {
 	worldtest.WantOutcomes(t, seen, "torn", "---", "--x", "-x-", "-xx", "x--", "x-x", "xx-", "xxx")
 }
 
-// TestEarlyWrites holds that also versions in between reach the disk, now and then.
+// TestEarlyWrites checks that intermediate versions occasionally reach the disk.
 func TestEarlyWrites(t *testing.T) {
 	seen := map[byte]int{}
 	for seed := range uint64(3000) {
@@ -245,7 +244,7 @@ func TestEarlyWrites(t *testing.T) {
 	}
 }
 
-// TestEarlyWritesAfterATruncation do not get into the place of what was cut off.
+// TestEarlyWritesAfterATruncation checks that early writes do not appear in place of truncated data.
 func TestEarlyWritesAfterATruncation(t *testing.T) {
 	seen := after(func(m *machine) {
 		m.put("f", "old+")
@@ -258,7 +257,7 @@ func TestEarlyWritesAfterATruncation(t *testing.T) {
 	worldtest.WantOutcomes(t, seen, "f=old+", "f=", "f=000", "f=new")
 }
 
-// TestJournalIsBounded makes changes that nobody syncs.
+// TestJournalIsBounded makes changes that are never synced.
 func TestJournalIsBounded(t *testing.T) {
 	m := newMachine(1, steady())
 	for i := range 10 * maxJournal {
@@ -278,7 +277,7 @@ func TestJournalIsBounded(t *testing.T) {
 	}
 }
 
-// TestAppendsAreOneChange appends bytes of which nobody makes a sync.
+// TestAppendsAreOneChange appends bytes that are never synced.
 func TestAppendsAreOneChange(t *testing.T) {
 	m := newMachine(1, steady())
 	f := m.open("f", Write|Create)

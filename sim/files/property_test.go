@@ -14,10 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// TestPromises drives a disk at random, and holds against a model what its users rely on:
-// reads see what was written; what a sync has covered is there after a power loss; the
-// names and sizes are those of one moment since; each block has a version that it had
-// since, at most one of all is made of two.
+// TestPromises drives a disk at random and checks its guarantees against a model. Reads see earlier writes, and
+// synced data survives a power loss. After one, names and sizes are those of a single moment since the sync, each
+// block has a version that it had since then, and at most one block is torn.
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := steady()
@@ -41,38 +40,38 @@ func TestPromises(t *testing.T) {
 	})
 }
 
-// drive is a disk, and what must be true of it.
+// drive is a disk with its model.
 type drive struct {
 	t       *rapid.T
 	m       *machine
-	moments []moment // since the last of which is sure to be durable; the last is now
+	moments []moment // from the last one known to be durable to the present
 	sure    int      // moments[sure] or a later one must be there
 	handles []handle
 	count   int // of writes
 }
 
-// moment is what there was after one change.
+// moment is the state after one change.
 type moment struct {
-	names map[string]*account // by path; nil: a directory
+	names map[string]*account // by path; nil for a directory
 	sizes map[*account]int
-	grew  *account // the change was a write that made it longer
+	grew  *account // the file that the change extended by a write
 }
 
-// account is what is known of one file.
+// account is the model of one file.
 type account struct {
 	blocks map[int][]version // oldest first; the last is now
 	last   int               // the moment of its last change
 	cuts   []cut
 }
 
-// version is what a block held at a time, and how sure the disk can be of it.
+// version is one content of a block, with its durability.
 type version struct {
 	data  string
 	made  int // the number of the write
 	doubt bool
 }
 
-// cut is a truncation: what was written before it is gone once its moment is durable.
+// cut is a truncation. Earlier data is gone once its moment is durable.
 type cut struct{ moment, made, size int }
 
 type handle struct {
@@ -88,14 +87,14 @@ var (
 
 func (d *drive) now() moment { return d.moments[len(d.moments)-1] }
 
-// happened notes a moment.
+// happened records a moment.
 func (d *drive) happened(change func(m *moment)) {
 	m := moment{names: maps.Clone(d.now().names), sizes: maps.Clone(d.now().sizes)}
 	change(&m)
 	d.moments = append(d.moments, m)
 }
 
-// reboot begins the account anew with what is there: all that is sure.
+// reboot restarts the model from the disk's content, all of which is durable.
 func (d *drive) reboot() {
 	m := moment{names: map[string]*account{}, sizes: map[*account]int{}}
 	for _, path := range d.found() {
@@ -131,7 +130,7 @@ func (d *drive) found() []string {
 	return all
 }
 
-// pad is the block that a text begins.
+// pad returns the block that starts with a text.
 func pad(text string) string {
 	if len(text) >= blockSize {
 		return text[:blockSize]
@@ -146,7 +145,7 @@ func (a *account) block(i int) string {
 	return string(zeros[:])
 }
 
-// change notes a version of a block. Before the first one it was zeros.
+// change records a version of a block. Before the first one, the block was zeros.
 func (d *drive) change(a *account, i int, data string) {
 	if len(a.blocks[i]) == 0 {
 		a.blocks[i] = []version{{data: string(zeros[:])}}
@@ -251,7 +250,7 @@ func (d *drive) rename(t *rapid.T) {
 	d.happened(func(m *moment) { m.names[to] = m.names[from]; delete(m.names, from) })
 }
 
-// sync asks for a sync of a file, and notes what it covers.
+// sync starts a sync of a file, and records what it covers.
 func (d *drive) sync(t *rapid.T) {
 	_, h := d.pick(t)
 	asked, last := d.count, h.of.last
@@ -260,7 +259,7 @@ func (d *drive) sync(t *rapid.T) {
 			for j := range versions {
 				versions[j].doubt = versions[j].doubt || err != nil
 			}
-			// From the newest on that was there when the sync was asked for.
+			// From the newest version at the time of the request.
 			newest := 0
 			for j, v := range versions {
 				if v.made <= asked {
@@ -277,7 +276,7 @@ func (d *drive) sync(t *rapid.T) {
 	})
 }
 
-// syncDir asks for a sync of a directory: all moments so far that changed a name in it.
+// syncDir starts a sync of a directory, which covers all changes of its names so far.
 func (d *drive) syncDir(t *rapid.T) {
 	dir := rapid.SampledFrom([]string{"/", "d", "e"}).Draw(t, "dir")
 	f, err := d.m.Open(dir, Read)
@@ -298,7 +297,7 @@ func (d *drive) syncDir(t *rapid.T) {
 	must(f.Close())
 }
 
-// inside says whether a name in a directory changed.
+// inside reports whether a name in a directory changed.
 func (d *drive) inside(dir string, before, after moment) bool {
 	for _, path := range []string{"a", "b", "d", "e", "d/a", "d/b", "e/a"} {
 		parent := "/"
@@ -314,14 +313,14 @@ func (d *drive) inside(dir string, before, after moment) bool {
 	return false
 }
 
-// compare holds what is seen, named or only open, and the account of space.
+// compare checks the visible files, named or only open, and the space in use.
 func (d *drive) compare(t *rapid.T) {
 	if d.m == nil || len(d.moments) == 0 {
 		return
 	}
 	now := d.now()
 	if found := d.found(); len(found) != len(now.names) {
-		t.Fatalf("there are %q, want %v", found, now.names)
+		t.Fatalf("got %q, want %v", found, now.names)
 	}
 	for path, a := range now.names {
 		if a != nil {
@@ -350,7 +349,7 @@ func (d *drive) compare(t *rapid.T) {
 	}
 }
 
-// named are all nodes below one that have a name.
+// named returns all named nodes below one.
 func (m *machine) named(dir *node) (all []*node) {
 	for _, n := range dir.names {
 		all = append(append(all, n), m.named(n)...)
@@ -381,10 +380,10 @@ func (d *drive) powerLoss(t *rapid.T) {
 		}
 		why = append(why, fmt.Sprintf("moment %d: %s", i, reason))
 	}
-	t.Fatalf("what is left is of no moment: %s\n%s", d.m.tree(), strings.Join(why, "\n"))
+	t.Fatalf("the disk matches no moment: %s\n%s", d.m.tree(), strings.Join(why, "\n"))
 }
 
-// explains says why the disk is not what it may be if the journal was kept up to a moment.
+// explains returns why the disk does not match a journal that was kept up to a moment.
 func (d *drive) explains(i int) string {
 	m, torn := d.moments[i], 0
 	if found := d.found(); len(found) != len(m.names) {
@@ -418,7 +417,7 @@ func (d *drive) explains(i int) string {
 	return ""
 }
 
-// partly says whether a size is one on the way from a moment to the next, by writes only.
+// partly reports whether writes alone pass through a size between a moment and the next.
 func (d *drive) partly(i int, a *account, size int) bool {
 	for ; i+1 < len(d.moments) && d.moments[i+1].grew == a; i++ {
 		if size > d.moments[i].sizes[a] && size <= d.moments[i+1].sizes[a] && (size%blockSize == 0 || size == d.moments[i+1].sizes[a]) {
@@ -428,8 +427,8 @@ func (d *drive) partly(i int, a *account, size int) bool {
 	return false
 }
 
-// may says whether a block may hold this at a moment: a version of it, or sectors of its
-// versions. Of versions from before a truncation that the moment knows there is what that left.
+// may reports whether a block may hold this at a moment: one of its versions, or sectors of several. Versions from
+// before a truncation count only with the part that it left.
 func (a *account) may(moment, i int, got string) (whole, parts bool) {
 	versions := a.blocks[i]
 	if len(versions) == 0 {
@@ -455,7 +454,7 @@ func (a *account) may(moment, i int, got string) (whole, parts bool) {
 	return whole, true
 }
 
-// TestSameSeedSameDisk runs the same deeds twice, and under another seed.
+// TestSameSeedSameDisk runs the same operations twice, and under another seed.
 func TestSameSeedSameDisk(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) string {
 		config := steady()
@@ -470,7 +469,7 @@ func TestSameSeedSameDisk(t *testing.T) {
 			m.Pass(ms / 2)
 			if i%20 == 19 {
 				m.PowerLoss()
-				fmt.Fprintln(&b, m.Now, m.tree(), m.told)
+				fmt.Fprintln(&b, m.Now, m.tree(), m.results)
 			}
 		}
 		return b.String()

@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestADiskIsLikeThatOfLinux does the same at random to the model and to a folder of this machine: all
-// that a program sees of both is the same.
+// TestADiskIsLikeThatOfLinux runs the same random operations on the model and on a real directory, and compares
+// everything that a program can see.
 func TestADiskIsLikeThatOfLinux(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		root, err := os.MkdirTemp(t.TempDir(), "root")
@@ -47,7 +47,7 @@ func TestADiskIsLikeThatOfLinux(t *testing.T) {
 	})
 }
 
-// pair is a disk of the model and a folder.
+// pair is a model disk and a real directory.
 type pair struct {
 	t     *rapid.T
 	model *Disk
@@ -73,7 +73,7 @@ func (p *pair) path() string {
 	return rapid.SampledFrom([]string{"", "", "", "./", "a/../", "b//"}).Draw(p.t, "detour") + p.name()
 }
 
-// same fails unless both errors say the same.
+// same fails unless both errors are equivalent.
 func (p *pair) same(what string, model, real error) {
 	p.t.Helper()
 	if fmt.Sprint(model) != fmt.Sprint(real) {
@@ -140,7 +140,7 @@ func (p *pair) read(*rapid.T) {
 	model, real := make([]byte, size), make([]byte, size)
 	n, err := f.model.ReadAt(model, offset)
 	if errors.Is(err, io.EOF) {
-		err = nil // Linux says it by n
+		err = nil // Linux reports it through n
 	}
 	m, realErr := syscall.Pread(f.fd, real, offset)
 	what := fmt.Sprintf("read %d bytes at %d", size, offset)
@@ -167,13 +167,13 @@ func (p *pair) truncate(*rapid.T) {
 	if f.model.Flags()&Write == 0 {
 		p.t.Skip("for reading only")
 	}
-	for range 2 { // what the first one takes, the second does not give back
+	for range 2 { // the second close must not release anything
 		size := p.offset()
 		p.same(fmt.Sprintf("truncate to %d", size), f.model.Truncate(size), syscall.Ftruncate(f.fd, size))
 	}
 }
 
-// compare holds that a directory has the same names in both, and all below it are the same.
+// compare checks that a directory tree is the same in both.
 func (p *pair) compare(dir string) {
 	model, err := p.model.List("/" + dir)
 	real, realErr := os.ReadDir(p.real(dir))

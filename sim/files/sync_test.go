@@ -9,31 +9,31 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
 
-// TestSyncs holds who is told what, and when.
+// TestSyncs checks the results of syncs and their timing.
 func TestSyncs(t *testing.T) {
 	tests := map[string]struct {
-		do   func(m *machine)
-		told string
+		do      func(m *machine)
+		results string
 	}{
-		"nobody is told before the sync is over": {func(m *machine) { m.ask("f"); m.Pass(ms - 1) }, ""},
-		"then he is":                             {func(m *machine) { m.ask("f"); m.Pass(ms) }, "f"},
-		"nothing to write takes as long":         {func(m *machine) { m.sync("f"); m.ask("f"); m.Pass(ms - 1) }, "f"},
-		"who asks while a sync runs waits for the next one": {
+		"done is not called before the sync ends": {func(m *machine) { m.ask("f"); m.Pass(ms - 1) }, ""},
+		"then he is":                     {func(m *machine) { m.ask("f"); m.Pass(ms) }, "f"},
+		"nothing to write takes as long": {func(m *machine) { m.sync("f"); m.ask("f"); m.Pass(ms - 1) }, "f"},
+		"a request during a sync waits for the next one": {
 			func(m *machine) { m.ask("f"); m.Pass(ms / 2); m.ask("g"); m.Pass(ms) }, "f",
 		},
-		"who waits goes together": {
+		"waiting requests share a sync": {
 			func(m *machine) { m.ask("f"); m.ask("g"); m.ask("/"); m.ask("g"); m.Pass(2 * ms) }, "f g / g",
 		},
-		"who asks on being told waits behind those who wait": {
+		"a request from done queues behind waiting ones": {
 			func(m *machine) {
 				m.open("f", Read).Sync(func(error) { m.ask("later") })
 				m.ask("g")
 				m.Pass(2 * ms)
-				m.told = append(m.told, "|")
+				m.results = append(m.results, "|")
 				m.Pass(ms)
 			}, "g | later",
 		},
-		"nobody is told after a power loss": {
+		"done is not called after a power loss": {
 			func(m *machine) { m.ask("f"); m.ask("g"); m.PowerLoss(); m.settle() }, "",
 		},
 		"a disk works on after a power loss": {
@@ -45,11 +45,11 @@ func TestSyncs(t *testing.T) {
 		"a later DuringNextSync takes the place": {
 			func(m *machine) {
 				m.DuringNextSync(m.PowerLoss)
-				m.DuringNextSync(func() { m.told = append(m.told, "now") })
+				m.DuringNextSync(func() { m.results = append(m.results, "now") })
 				m.sync("f", "g")
 			}, "now f g",
 		},
-		"a broken disk says so": {
+		"a broken disk reports an error": {
 			func(m *machine) { m.Configure(broken()); m.ask("f"); m.ask("g"); m.settle() },
 			"f: input/output error g: input/output error",
 		},
@@ -57,8 +57,8 @@ func TestSyncs(t *testing.T) {
 			func(m *machine) {
 				f := m.open("f", Read)
 				must(f.Close())
-				f.Sync(func(err error) { m.told = append(m.told, err.Error()) })
-				m.told = append(m.told, "later:")
+				f.Sync(func(err error) { m.results = append(m.results, err.Error()) })
+				m.results = append(m.results, "later:")
 				m.settle()
 			}, "later: bad file descriptor",
 		},
@@ -66,7 +66,7 @@ func TestSyncs(t *testing.T) {
 			func(m *machine) {
 				f := m.open("f", Read)
 				must(m.Remove("f"))
-				f.Sync(func(err error) { must(err); m.told = append(m.told, "removed") })
+				f.Sync(func(err error) { must(err); m.results = append(m.results, "removed") })
 				m.settle()
 			}, "removed",
 		},
@@ -78,20 +78,19 @@ func TestSyncs(t *testing.T) {
 				m.put(name, "text")
 			}
 			test.do(m)
-			want(t, "told", strings.Join(m.told, " "), test.told)
+			want(t, "results", strings.Join(m.results, " "), test.results)
 		})
 	}
 }
 
-// TestSyncTakes holds the latency that a Config asks for: the slow range as often as it
-// says, the other range else.
+// TestSyncTakes checks that latencies come from the slow range as often as configured, and otherwise from the normal one.
 func TestSyncTakes(t *testing.T) {
 	m := newMachine(1, disk.Config{Sync: worldtest.Quick, SlowPPM: netsim.Million / 4, Slow: worldtest.Slow})
 	m.put("f", "")
 	worldtest.SyncsTake(t, &m.Clock, func() { m.ask("f") })
 }
 
-// TestWrittenWhileASyncRuns is not covered by it, be it in the same block.
+// TestWrittenWhileASyncRuns checks that a sync does not cover later writes, even to the same block.
 func TestWrittenWhileASyncRuns(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) {
 		m.put("f", "old")
@@ -118,14 +117,14 @@ func TestWrittenWhileASyncRuns(t *testing.T) {
 	}), "f=new")
 }
 
-// TestPowerLossInASync leaves what it would have left before.
+// TestPowerLossInASync checks that an interrupted sync has the same outcomes as none.
 func TestPowerLossInASync(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) { m.put("f", "text"); m.ask("f"); m.Pass(ms / 2) }),
 		"", "f=", "f=0000", "f=text")
 }
 
-// TestFailedSync leaves the bytes on the disk, or in memory only. The next sync succeeds
-// and says nothing of them: a power loss tells.
+// TestFailedSync checks that the data ends up on the disk or only in memory. The next sync succeeds without writing
+// it, which only a power loss reveals.
 func TestFailedSync(t *testing.T) {
 	fail := func(then func(m *machine)) map[string]int {
 		return after(func(m *machine) {
@@ -147,7 +146,7 @@ func TestFailedSync(t *testing.T) {
 	worldtest.WantOutcomes(t, fail(func(m *machine) { m.putAt("f", 3, "+"); m.sync("f") }), "f=new+")
 }
 
-// TestFailedSyncOfANewFile keeps its name for the next one.
+// TestFailedSyncOfANewFile checks that the next sync still covers the file's name.
 func TestFailedSyncOfANewFile(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) {
 		m.put("f", "text")
@@ -158,15 +157,15 @@ func TestFailedSyncOfANewFile(t *testing.T) {
 	}), "f=0000", "f=text")
 }
 
-// TestLies holds that a sync of a lying disk is as none, until it is honest again.
+// TestLies checks that syncs have no effect while a disk lies.
 func TestLies(t *testing.T) {
 	lie := func(then func(m *machine)) map[string]int {
 		return after(func(m *machine) {
 			m.Configure(lying())
 			m.put("f", "text")
 			m.sync("f", "/")
-			if told := strings.Join(m.told, " "); told != "f /" {
-				panic("told " + told)
+			if results := strings.Join(m.results, " "); results != "f /" {
+				panic("sync failed: " + results)
 			}
 			m.Configure(steady())
 			then(m)
@@ -176,8 +175,7 @@ func TestLies(t *testing.T) {
 	worldtest.WantOutcomes(t, lie(func(m *machine) { m.sync("f") }), "f=text")
 }
 
-// TestFailedSyncAfterATruncation: the new bytes are not on the disk in the place of the old
-// ones as long as the truncation is not.
+// TestFailedSyncAfterATruncation checks that new data does not replace the old on disk before the truncation is durable.
 func TestFailedSyncAfterATruncation(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) {
 		m.put("f", "old+")
@@ -189,7 +187,7 @@ func TestFailedSyncAfterATruncation(t *testing.T) {
 	}), "f=old+", "f=", "f=000")
 }
 
-// TestGrowthWhileASyncRuns is not covered by it.
+// TestGrowthWhileASyncRuns checks that a sync does not cover later growth.
 func TestGrowthWhileASyncRuns(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) {
 		m.put("f", "old")
@@ -200,8 +198,8 @@ func TestGrowthWhileASyncRuns(t *testing.T) {
 	}), "f=old", "f=old0", "f=old+")
 }
 
-// TestManyChangesWhileASyncRuns do not make a truncation durable before the blocks that the
-// sync carries: they would come after it, and be there again.
+// TestManyChangesWhileASyncRuns checks that a full journal does not commit a truncation before the blocks of a
+// running sync, which would bring them back.
 func TestManyChangesWhileASyncRuns(t *testing.T) {
 	worldtest.WantOutcomes(t, after(func(m *machine) {
 		m.put("f", strings.Repeat("x", 2*blockSize))

@@ -13,9 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-const seeds = 40 // under which each rule of a small cluster is tried
+const seeds = 40 // per rule of a small cluster
 
-// each runs a rule in a cluster of five that know each other, under many seeds.
+// each runs a rule in a converged cluster of five, under many seeds.
 func each(t *testing.T, rule func(t *testing.T, w *world)) {
 	t.Helper()
 	for seed := range uint64(seeds) {
@@ -56,8 +56,8 @@ func TestCrashIsKnownSoon(t *testing.T) {
 	}
 }
 
-// TestCalmIsCalm holds that without losses nobody is ever suspect for long, and packets
-// are few: a ping and its answer a second and member, and what is exchanged in full.
+// TestCalmIsCalm checks that without losses no member stays suspect, and traffic is low: one ping and pong per second
+// and member, plus the full exchanges.
 func TestCalmIsCalm(t *testing.T) {
 	each(t, func(t *testing.T, w *world) {
 		w.Pass(time.Minute)
@@ -94,13 +94,13 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestHeal cuts the cluster in two until both halves have given up on each other, and
-// mends it: all must be well soon.
+// TestHeal partitions the cluster until both halves consider each other failed, and checks that it converges soon
+// after healing.
 func TestHeal(t *testing.T) {
 	tests := map[string]struct {
 		size  int
 		left  []string
-		crash []string // for good, before
+		crash []string // permanently, before the partition
 	}{
 		"two and three":                      {5, []string{"m1", "m2"}, nil},
 		"one and four":                       {5, []string{"m5"}, nil},
@@ -119,7 +119,7 @@ func TestHeal(t *testing.T) {
 				w.Partition("split", test.left, rest)
 				w.Pass(time.Minute)
 				if w.wrong() == "" {
-					t.Fatalf("seed %d: nobody noticed the partition", seed)
+					t.Fatalf("seed %d: no member noticed the partition", seed)
 				}
 				w.EndFault("split")
 				longest = max(longest, w.mustAgree(15*time.Second))
@@ -139,7 +139,7 @@ func TestHealOfOneWay(t *testing.T) {
 	})
 }
 
-// TestCutFromTheStart begins in two halves that never heard of each other.
+// TestCutFromTheStart starts with two halves that have never met.
 func TestCutFromTheStart(t *testing.T) {
 	for seed := range uint64(seeds) {
 		w := newWorld(t, seed, 5)
@@ -151,7 +151,7 @@ func TestCutFromTheStart(t *testing.T) {
 	}
 }
 
-// TestRestartBehindPartition restarts a member where the other half cannot hear of it.
+// TestRestartBehindPartition restarts a member while the other half cannot reach it.
 func TestRestartBehindPartition(t *testing.T) {
 	each(t, func(t *testing.T, w *world) {
 		w.Partition("split", []string{"m1", "m2"}, []string{"m3", "m4", "m5"})
@@ -180,7 +180,7 @@ func TestPauseAndResume(t *testing.T) {
 }
 
 func TestLeave(t *testing.T) {
-	t.Run("is told, and stays", func(t *testing.T) {
+	t.Run("is announced and permanent", func(t *testing.T) {
 		each(t, func(t *testing.T, w *world) {
 			w.members[2].leave()
 			w.Pass(10 * time.Second)
@@ -188,18 +188,18 @@ func TestLeave(t *testing.T) {
 			w.Pass(2 * time.Minute)
 			for _, m := range w.members {
 				if got := m.node.peers["m3"].Status; got != actors.MemberLeft {
-					t.Fatalf("seed %d: %s takes who left for %d", w.seed, m.name, got)
+					t.Fatalf("seed %d: %s gives the member that left status %d", w.seed, m.name, got)
 				}
 				if m.failed["m3"] > 0 {
-					t.Fatalf("seed %d: %s called who left failed", w.seed, m.name)
+					t.Fatalf("seed %d: %s reported the member that left as failed", w.seed, m.name)
 				}
 			}
 			if after := w.members[2].node.Members(); len(after) != len(before) {
-				t.Fatalf("seed %d: who left goes on listening", w.seed)
+				t.Fatalf("seed %d: the member that left still processes packets", w.seed)
 			}
 		})
 	})
-	t.Run("says nothing after", func(t *testing.T) {
+	t.Run("sends nothing afterwards", func(t *testing.T) {
 		w := startWorld(t, 1, 2)
 		w.members[0].crash()
 		w.members[1].leave()
@@ -240,7 +240,7 @@ func TestTags(t *testing.T) {
 			})
 		})
 	}
-	t.Run("the same are no news", func(t *testing.T) {
+	t.Run("unchanged tags cause no update", func(t *testing.T) {
 		w := startWorld(t, 1, 3)
 		version := w.members[0].node.self().version
 		w.members[0].node.SetTags(maps.Clone(w.members[0].tags))
@@ -250,9 +250,9 @@ func TestTags(t *testing.T) {
 	})
 }
 
-// TestRosterIsTwisted holds that a Roster meets what the port's comment promises: the
-// former news after the new ones, and members without their tags.
-func TestRosterIsTwisted(t *testing.T) {
+// TestRosterSeesGlitches checks that a Roster sees what the port's contract allows: old updates after new ones, and
+// members without their tags.
+func TestRosterSeesGlitches(t *testing.T) {
 	forgot, stale := 0, 0
 	for seed := range uint64(100) {
 		w := startWorld(t, seed, 5)
@@ -262,11 +262,11 @@ func TestRosterIsTwisted(t *testing.T) {
 			w.members[1].start()
 			for range 300 {
 				w.Pass(10 * ms)
-				told, known := m.roster["m2"], m.node.peers["m2"]
+				reported, known := m.roster["m2"], m.node.peers["m2"]
 				switch {
-				case told.Tags == nil:
+				case reported.Tags == nil:
 					forgot++
-				case told.Incarnation < known.Incarnation:
+				case reported.Incarnation < known.Incarnation:
 					stale++
 				}
 			}
@@ -274,18 +274,18 @@ func TestRosterIsTwisted(t *testing.T) {
 		}
 	}
 	if forgot == 0 || stale == 0 {
-		t.Errorf("tags were forgotten for %d moments, old news told for %d", forgot, stale)
+		t.Errorf("tags were missing in %d samples, and stale in %d", forgot, stale)
 	}
 }
 
-// TestNobodyIsFailedForEver breaks a cluster at random for some minutes, heals it, and
-// wants all to be well soon: who is up is alive to all, who is down is failed or left.
-func TestNobodyIsFailedForEver(t *testing.T) {
+// TestConvergesAfterFaults injects random faults for some minutes and heals them. Soon all members must see running
+// members as alive, and the others as failed or left.
+func TestConvergesAfterFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t, rapid.Uint64().Draw(t, "seed"), rapid.IntRange(2, 7).Draw(t, "members"))
 		w.start()
 		for range rapid.IntRange(1, 12).Draw(t, "deeds") {
-			w.deed(t)
+			w.randomFault(t)
 			w.Pass(time.Duration(rapid.Int64Range(0, int64(20*time.Second)).Draw(t, "pass")))
 		}
 		w.File(w.HealAll(nil, w.Now))
@@ -300,42 +300,42 @@ func TestNobodyIsFailedForEver(t *testing.T) {
 	})
 }
 
-// deed does one bad thing, or takes one back.
-func (w *world) deed(t *rapid.T) {
+// randomFault injects or ends one fault.
+func (w *world) randomFault(t *rapid.T) {
 	m := rapid.SampledFrom(w.members).Draw(t, "member")
 	up := m.Life > 0
 	faults := w.Faults()
-	switch deed := rapid.SampledFrom([]string{"crash", "start", "pause", "resume", "leave", "tags", "split", "deaf", "rain", "mend"}).Draw(t, "deed"); {
-	case deed == "crash" && up:
+	switch fault := rapid.SampledFrom([]string{"crash", "start", "pause", "resume", "leave", "tags", "split", "deaf", "rain", "heal"}).Draw(t, "fault"); {
+	case fault == "crash" && up:
 		m.crash()
-	case deed == "start" && !up:
+	case fault == "start" && !up:
 		m.start()
-	case deed == "pause":
+	case fault == "pause":
 		m.Paused = up
-	case deed == "resume":
+	case fault == "resume":
 		m.Resume()
-	case deed == "leave" && up && !m.Paused:
+	case fault == "leave" && up && !m.Paused:
 		m.leave()
-	case deed == "tags" && up && !m.left:
+	case fault == "tags" && up && !m.left:
 		m.tags = map[string]string{"role": rapid.StringMatching(`[a-z]{0,3}`).Draw(t, "role")}
 		m.node.SetTags(m.tags)
-	case deed == "split" && !slices.Contains(faults, deed):
+	case fault == "split" && !slices.Contains(faults, fault):
 		at := rapid.IntRange(1, len(w.members)-1).Draw(t, "at")
-		w.Partition(deed, w.names()[:at], w.names()[at:])
-	case deed == "deaf" && !slices.Contains(faults, deed):
-		w.Cut(deed, netsim.Link{From: netsim.Any, To: m.name})
-	case deed == "rain" && !slices.Contains(faults, deed):
-		w.Disturb(deed, netsim.Noise{
+		w.Partition(fault, w.names()[:at], w.names()[at:])
+	case fault == "deaf" && !slices.Contains(faults, fault):
+		w.Cut(fault, netsim.Link{From: netsim.Any, To: m.name})
+	case fault == "rain" && !slices.Contains(faults, fault):
+		w.Disturb(fault, netsim.Noise{
 			Drop: 300_000, Duplicate: 100_000, Corrupt: 50_000, Delay: netsim.Range{Lo: 0, Hi: 300 * ms},
 		}, netsim.Everywhere)
-	case deed == "mend" && len(faults) > 0:
+	case fault == "heal" && len(faults) > 0:
 		w.EndFault(rapid.SampledFrom(faults).Draw(t, "fault"))
 	}
 }
 
-// TestRainIsLivedWith holds that lost, doubled, late and broken packets make suspects, and
-// that these refute: the longer part of the time all know the truth.
-func TestRainIsLivedWith(t *testing.T) {
+// TestToleratesNoise checks that lost, duplicated, late and corrupt packets cause suspicions, which are refuted, so
+// that all members are right most of the time.
+func TestToleratesNoise(t *testing.T) {
 	suspects, wrong, looks := 0, 0, 0
 	each(t, func(t *testing.T, w *world) {
 		w.Disturb("rain", netsim.Noise{
@@ -350,12 +350,12 @@ func TestRainIsLivedWith(t *testing.T) {
 			}
 		}
 	})
-	t.Logf("%d suspects and %d failed in %d looks", suspects, wrong, looks)
+	t.Logf("%d suspects and %d failed in %d samples", suspects, wrong, looks)
 	if suspects == 0 {
 		t.Error("no suspect in the rain")
 	}
 	if wrong > looks/20 {
-		t.Errorf("%d times a living member was failed, in %d looks", wrong, looks)
+		t.Errorf("a live member was failed %d times in %d samples", wrong, looks)
 	}
 }
 

@@ -7,8 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
-// TestLargeCluster starts 205 members at once, takes some away, cuts the rest in two and
-// mends it.
+// TestLargeCluster starts 205 members together, stops some, partitions the rest and heals the partition.
 func TestLargeCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -33,14 +32,13 @@ func TestLargeCluster(t *testing.T) {
 	frames := w.Frames - before
 	t.Logf("idle: %d packets, %d bytes a second and member; the largest of all had %d bytes",
 		frames/10/205, (w.bytes-bytes)/10/205, w.largest)
-	// A ping, its answer, a thirtieth of an exchange, tries for the three that are gone.
+	// A ping, its pong, a thirtieth of a full exchange, and reconnects to the three stopped members.
 	if most := uint64(205 * 10 * 4); frames > most {
 		t.Errorf("%d packets in ten seconds of idleness, want at most %d", frames, most)
 	}
 }
 
-// BenchmarkIdle is ten virtual minutes of five members that know each other. The goal is
-// 60 ms: 10 000 times faster than life.
+// BenchmarkIdle runs five converged members for ten virtual minutes. The goal is 60 ms, 10 000 times faster than real time.
 func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
 		w := newWorld(b, 1, 5)
@@ -49,8 +47,8 @@ func BenchmarkIdle(b *testing.B) {
 	}
 }
 
-// BenchmarkRain is the same with packets lost: suspects, refutations, helpers.
-func BenchmarkRain(b *testing.B) {
+// BenchmarkLossy is the same with packet loss, which causes suspicions, refutations and indirect pings.
+func BenchmarkLossy(b *testing.B) {
 	for b.Loop() {
 		w := newWorld(b, 1, 5)
 		w.Disturb("rain", netsim.Noise{Drop: 200_000, Duplicate: 100_000}, netsim.Everywhere)

@@ -28,7 +28,7 @@ func samples() map[string]packet {
 	}
 }
 
-func TestPacketsComeThrough(t *testing.T) {
+func TestPacketRoundTrip(t *testing.T) {
 	for name, want := range samples() {
 		t.Run(name, func(t *testing.T) {
 			got, err := decode(want.encode())
@@ -39,7 +39,7 @@ func TestPacketsComeThrough(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotDecode(t *testing.T) {
+func TestInvalidPackets(t *testing.T) {
 	header := packet{kind: ping}.header()
 	member := func(change func(*update)) []byte {
 		n := update{Member: actors.Member{Name: "m1", Incarnation: 1}, version: 1}
@@ -85,8 +85,7 @@ func TestWhatDoesNotDecode(t *testing.T) {
 	}
 }
 
-// FuzzDecode holds that whatever decodes means the same when it is said again, and that a
-// node survives it.
+// FuzzDecode checks that anything that decodes survives a round trip, and does not crash a node.
 func FuzzDecode(f *testing.F) {
 	for _, p := range samples() {
 		f.Add(p.encode())
@@ -116,11 +115,11 @@ func (silent) After(time.Duration, func()) func() { return func() {} }
 func (silent) Send(string, []byte)                {}
 func (silent) Changed(actors.Member)              {}
 
-// TestPacketsAreBounded holds the sizes that maxPacket and maxSync promise.
+// TestPacketsAreBounded checks the limits maxPacket and maxSync.
 func TestPacketsAreBounded(t *testing.T) {
 	tests := map[string]struct {
 		members, tag int // a tag's length
-		syncs        int // packets for all that is known
+		syncs        int // packets for the full member list
 	}{
 		"a handful":           {5, 10, 1},
 		"205 members":         {205, 50, 1},
@@ -146,18 +145,18 @@ func TestPacketsAreBounded(t *testing.T) {
 			}
 			out.packets = nil
 			n.sync("m1", pushPull)
-			told := map[string]bool{}
+			sent := map[string]bool{}
 			for i, b := range out.packets {
 				p, err := decode(b)
 				if err != nil || len(b) > maxSync || (p.kind == pushPull) != (i == 0) {
 					t.Fatalf("packet %d: kind %d, %d bytes, %v", i, p.kind, len(b), err)
 				}
 				for _, s := range p.updates {
-					told[s.Name] = true
+					sent[s.Name] = true
 				}
 			}
-			if len(out.packets) != test.syncs || len(told) != test.members {
-				t.Errorf("%d packets tell of %d members, want %d of %d", len(out.packets), len(told), test.syncs, test.members)
+			if len(out.packets) != test.syncs || len(sent) != test.members {
+				t.Errorf("%d packets cover %d members, want %d of %d", len(out.packets), len(sent), test.syncs, test.members)
 			}
 		})
 	}
@@ -171,13 +170,13 @@ type collector struct {
 
 func (c *collector) Send(_ string, b []byte) { c.packets = append(c.packets, b) }
 
-// TestNewsThatAreTooLargeGoAlone holds that news beyond a packet still travel.
-func TestNewsThatAreTooLargeGoAlone(t *testing.T) {
+// TestOversizedUpdateIsSentAlone checks that an update larger than a packet is still sent.
+func TestOversizedUpdateIsSentAlone(t *testing.T) {
 	out := &collector{}
 	n := New(out, netsim.Stream(1, "size"), Config{Self: "self", Incarnation: 1})
 	n.SetTags(map[string]string{"a": strings.Repeat("x", 2*maxPacket)})
 	n.apply(update{Member: actors.Member{Name: "m1"}, version: 1})
-	told := map[string]int{}
+	sent := map[string]int{}
 	for range 50 {
 		n.send("m2", packet{kind: ping})
 	}
@@ -187,20 +186,20 @@ func TestNewsThatAreTooLargeGoAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(p.updates) > 1 && len(b) > maxPacket {
-			t.Errorf("%d news in %d bytes", len(p.updates), len(b))
+			t.Errorf("%d updates in %d bytes", len(p.updates), len(b))
 		}
 		for _, s := range p.updates {
-			told[s.Name]++
+			sent[s.Name]++
 		}
 	}
-	if told["self"] == 0 || told["m1"] == 0 {
-		t.Errorf("told how often: %v, want both", told)
+	if sent["self"] == 0 || sent["m1"] == 0 {
+		t.Errorf("times sent: %v, want both", sent)
 	}
 }
 
-// TestWhoIsDoubtedIsTold holds that what is thought of a member rides first in every
-// packet to it, long after it is no rumor any more.
-func TestWhoIsDoubtedIsTold(t *testing.T) {
+// TestSuspectIsNotified checks that a suspicion comes first in every packet to the suspect, long after the rumor has
+// expired.
+func TestSuspectIsNotified(t *testing.T) {
 	for status, want := range map[actors.MemberStatus]bool{
 		actors.MemberAlive: false, actors.MemberSuspect: true, actors.MemberFailed: true, actors.MemberLeft: false,
 	} {
@@ -217,8 +216,8 @@ func TestWhoIsDoubtedIsTold(t *testing.T) {
 	}
 }
 
-// TestWhatBeatsWhat holds the order of news.
-func TestWhatBeatsWhat(t *testing.T) {
+// TestSupersedes checks the order of updates.
+func TestSupersedes(t *testing.T) {
 	of := func(incarnation, version uint64, status actors.MemberStatus) update {
 		return update{Member: actors.Member{Name: "m", Incarnation: incarnation, Status: status}, version: version}
 	}
@@ -236,9 +235,9 @@ func TestWhatBeatsWhat(t *testing.T) {
 	}
 }
 
-// TestHear holds the arrows of learn: what is known, what is heard and how, what is known
-// then, as status and version.
-func TestHear(t *testing.T) {
+// TestMerge checks the transitions of apply. Each row has the known state, the received update and the resulting
+// state, as status and version.
+func TestMerge(t *testing.T) {
 	const alive, suspect, failed, left = actors.MemberAlive, actors.MemberSuspect, actors.MemberFailed, actors.MemberLeft
 	type word struct {
 		incarnation, version uint64
@@ -257,7 +256,7 @@ func TestHear(t *testing.T) {
 		"a refutation":                             {"m1", word{5, 1, failed}, word{5, 2, alive}, pong, word{5, 2, alive}},
 		"the same word does not refute":            {"m1", word{5, 1, suspect}, word{5, 1, alive}, pong, word{5, 1, suspect}},
 		"a new incarnation":                        {"m1", word{5, 9, failed}, word{6, 1, alive}, pong, word{6, 1, alive}},
-		"an older incarnation is no news":          {"m1", word{5, 1, alive}, word{4, 9, failed}, ping, word{5, 1, alive}},
+		"an older incarnation is ignored":          {"m1", word{5, 1, alive}, word{4, 9, failed}, ping, word{5, 1, alive}},
 		"left":                                     {"m1", word{5, 1, failed}, word{5, 2, left}, ping, word{5, 2, left}},
 		"back from left":                           {"m1", word{5, 2, left}, word{6, 1, alive}, ping, word{6, 1, alive}},
 		"of itself: a suspicion is refuted":        {"self", word{5, 1, alive}, word{5, 1, suspect}, ping, word{5, 2, alive}},

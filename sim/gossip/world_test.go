@@ -14,7 +14,7 @@ import (
 
 const ms = time.Millisecond
 
-// world is the smallest world for nodes: one clock, one queue, one network.
+// world is a minimal world for nodes: one clock, one queue, one network.
 type world struct {
 	*worldtest.Net
 	t       worldtest.T
@@ -24,7 +24,7 @@ type world struct {
 	largest int // packet
 	bytes   int
 	tune    func(*Config)
-	log     []string // what the Rosters were told, when kept
+	log     []string // the Rosters' notifications, if enabled
 	keep    bool
 }
 
@@ -34,8 +34,8 @@ type member struct {
 	w      *world
 	name   string
 	node   *Node
-	roster map[string]actors.Member // what was told last of each, in this life
-	failed map[string]int           // how often a member was called failed, in this life
+	roster map[string]actors.Member // the latest notification about each member, in this life
+	failed map[string]int           // how often each member was reported failed, in this life
 	tags   map[string]string
 	left   bool
 }
@@ -81,8 +81,8 @@ func (w *world) start() {
 	}
 }
 
-// until lets time pass until cond holds, d at most, and returns how long that took. cond
-// is looked at often where that is cheap.
+// until advances the clock until cond is true, for at most d, and returns how long that took. It checks cond often
+// where that is cheap.
 func (w *world) until(d time.Duration, cond func() bool) (time.Duration, bool) {
 	began, pause := w.Now, time.Duration(len(w.members))*5*ms
 	for !cond() {
@@ -94,7 +94,7 @@ func (w *world) until(d time.Duration, cond func() bool) (time.Duration, bool) {
 	return w.Now - began, true
 }
 
-// mustAgree fails the test unless every member that is up soon knows the truth.
+// mustAgree fails the test unless every running member soon has the correct view.
 func (w *world) mustAgree(within time.Duration) time.Duration {
 	w.t.Helper()
 	took, ok := w.until(within, func() bool { return w.wrong() == "" })
@@ -104,7 +104,7 @@ func (w *world) mustAgree(within time.Duration) time.Duration {
 	return took
 }
 
-// wrong says who knows something wrong, or was told it last; "" is nobody.
+// wrong describes a member whose view or latest notification is wrong, or returns "".
 func (w *world) wrong() string {
 	for _, m := range w.members {
 		if m.Life == 0 || m.left {
@@ -122,12 +122,12 @@ func (w *world) wrong() string {
 func (m *member) wrongOf(other *member) string {
 	got, ok := m.roster[other.name]
 	switch known := m.node.peers[other.name]; {
-	case known == nil && !ok && (other.Life == 0 || other.left): // it went before anybody heard of it
+	case known == nil && !ok && (other.Life == 0 || other.left): // it was gone before any member knew it
 		return ""
 	case !ok || known == nil:
 		return "unheard of"
 	case got.Status != known.Status || got.Incarnation != known.Incarnation || !maps.Equal(got.Tags, known.Tags):
-		return fmt.Sprintf("%v and told %v", known.Member, got)
+		return fmt.Sprintf("%v and reported %v", known.Member, got)
 	case other.left && got.Status != actors.MemberLeft && got.Status != actors.MemberFailed,
 		!other.left && other.Life == 0 && got.Status != actors.MemberFailed && got.Status != actors.MemberLeft,
 		!other.left && other.Life > 0 && got.Status != actors.MemberAlive:
@@ -190,7 +190,7 @@ func (h host) Changed(c actors.Member) {
 	h.m.roster[c.Name] = c
 }
 
-// calls lists who calls whom failed: "m1:m3 m2:m3".
+// calls lists which members consider which others failed: "m1:m3 m2:m3".
 func (w *world) calls() string {
 	var b []string
 	for _, m := range w.members {

@@ -22,14 +22,14 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// suiteMachine is a machine as the suite knows it.
+// suiteMachine adapts a machine to the suite.
 type suiteMachine struct {
 	*machine
 	hear func(msg any)
 }
 
 func (m *suiteMachine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessFound) {
-	m.down, m.told, m.hear = false, nil, hear
+	m.down, m.delivered, m.hear = false, nil, hear
 	return m.sup, m.sup.Found()
 }
 
@@ -62,10 +62,10 @@ func (m *suiteMachine) Until(within time.Duration, cond func() bool) bool {
 			m.machine.Now = limit
 			return cond()
 		}
-		for _, msg := range m.told {
+		for _, msg := range m.delivered {
 			m.hear(msg)
 		}
-		m.told = nil
+		m.delivered = nil
 	}
 	return true
 }

@@ -17,19 +17,18 @@ const (
 	s  = time.Second
 )
 
-// machine is a clock with timers for one supervisor. It records what really happened and
-// what the agent was told.
+// machine is a clock with timers for one supervisor. It records what really happened and what the agent received.
 type machine struct {
 	worldtest.Clock // the machine was switched on at 0
 	sup             *Supervisor
 	plans           map[orrery.Fence]Plan
 	asked           map[orrery.Fence]int // how often a plan was asked for
 
-	began map[orrery.Fence][]time.Duration
-	died  map[orrery.Fence]time.Duration // by the first Ended
-	lost  map[orrery.Fence]bool          // a later Ended said so
-	told  []any                          // what the agent got
-	down  bool                           // the agent
+	began     map[orrery.Fence][]time.Duration
+	died      map[orrery.Fence]time.Duration // by the first Ended
+	lost      map[orrery.Fence]bool          // by a later Ended
+	delivered []any                          // what the agent got
+	down      bool                           // the agent
 }
 
 // epoch is the wall clock when the machine was switched on.
@@ -53,7 +52,7 @@ func (m *machine) Wall() time.Time     { return epoch.Add(m.Now) }
 
 func (m *machine) Deliver(msg any) {
 	if !m.down {
-		m.told = append(m.told, msg)
+		m.delivered = append(m.delivered, msg)
 	}
 }
 
@@ -67,7 +66,7 @@ func (m *machine) Ended(p *Process) {
 	m.died[p.fence] = m.Now
 }
 
-// until lets time pass up to a moment.
+// until advances the clock to an instant.
 func (m *machine) until(moment time.Duration) {
 	m.Pass(max(0, moment-m.Now))
 }
@@ -79,16 +78,16 @@ func (m *machine) order(fence orrery.Fence, plan Plan, o actors.StartProcess) {
 	m.sup.Start(o)
 }
 
-// powerLoss takes the power, and gives it back.
+// powerLoss cuts and restores the power.
 func (m *machine) powerLoss() {
 	m.sup.PowerLoss()
 	m.Clock = worldtest.Clock{}
 }
 
-// heard renders what the agent was told: "started 1, ended 1 exit 3".
+// heard renders the agent's messages: "started 1, ended 1 exit 3".
 func (m *machine) heard() string {
 	var b []string
-	for _, msg := range m.told {
+	for _, msg := range m.delivered {
 		switch msg := msg.(type) {
 		case actors.ProcessStarted:
 			b = append(b, fmt.Sprintf("started %d", msg.Fence))

@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-const seeds = 200 // under which each rule is tried: the paces of the model are drawn
+const seeds = 200 // per rule, because the model's latencies are random
 
 func leased(grace time.Duration) actors.StartProcess {
 	return actors.StartProcess{Leased: true, Grace: grace}
@@ -17,9 +17,8 @@ func leased(grace time.Duration) actors.StartProcess {
 
 func graced(grace time.Duration) actors.StartProcess { return actors.StartProcess{Grace: grace} }
 
-// TestWhatIsTold holds what the agent hears and what its successor finds, whatever the
-// chance.
-func TestWhatIsTold(t *testing.T) {
+// TestReportsToAgent checks what the agent receives and what its successor finds, under any seed.
+func TestReportsToAgent(t *testing.T) {
 	hangs, stubborn := Plan{Hangs: true}, Plan{Hangs: true, IgnoresTERM: true}
 	tests := map[string]struct {
 		do           func(m *machine)
@@ -45,7 +44,7 @@ func TestWhatIsTold(t *testing.T) {
 			do:    func(m *machine) { m.order(1, hangs, graced(0)); m.until(s); m.sup.End(1, "user") },
 			heard: "started 1, ended 1 user 137", found: "1 user 137",
 		},
-		"an end before the begin": {
+		"an end before the start": {
 			do:    func(m *machine) { m.order(1, hangs, graced(s)); m.sup.End(1, "user") },
 			heard: "ended 1 user 0", found: "1 user 0",
 		},
@@ -90,7 +89,7 @@ func TestWhatIsTold(t *testing.T) {
 			do:    func(m *machine) { m.order(1, Plan{}, graced(s)); m.until(s); m.order(1, Plan{}, graced(s)) },
 			heard: "started 1, ended 1 ok, ended 1 ok", found: "1 ok",
 		},
-		"an agent that is down hears nothing, its successor finds all": {
+		"an agent that is down receives nothing, and its successor finds everything": {
 			do: func(m *machine) {
 				m.order(2, hangs, graced(s))
 				m.order(1, Plan{}, graced(s))
@@ -98,7 +97,7 @@ func TestWhatIsTold(t *testing.T) {
 			},
 			found: "1 ok, 2 runs",
 		},
-		"a lease that runs out before it begins": {
+		"a lease that expires before the start": {
 			do: func(m *machine) {
 				m.sup.SetLease(s + 1)
 				m.order(1, hangs, leased(s))
@@ -113,7 +112,7 @@ func TestWhatIsTold(t *testing.T) {
 				test.do(m)
 				m.until(m.Now + time.Minute)
 				if got := m.heard(); got != test.heard {
-					t.Fatalf("seed %d: the agent heard %q, want %q", seed, got, test.heard)
+					t.Fatalf("seed %d: the agent got %q, want %q", seed, got, test.heard)
 				}
 				if got := m.found(); got != test.found {
 					t.Fatalf("seed %d: found %q, want %q", seed, got, test.found)
@@ -123,8 +122,7 @@ func TestWhatIsTold(t *testing.T) {
 	}
 }
 
-// TestWhenItEnds holds the moments at which a process that would run for ever ends. Each
-// begins under a lease until 60 s, with a grace of 10 s.
+// TestWhenItEnds checks when a hanging process ends. Each starts under a lease until 60 s, with a grace of 10 s.
 func TestWhenItEnds(t *testing.T) {
 	const forEver = 1000 * time.Hour
 	heeds, stubborn := Plan{Hangs: true}, Plan{Hangs: true, IgnoresTERM: true}
@@ -135,8 +133,8 @@ func TestWhenItEnds(t *testing.T) {
 		lo, hi time.Duration    // when it ends
 		result string
 	}{
-		"TERM comes its grace before the end": {heeds, nothing, 50 * s, 50*s + 200*ms, "cut_off 143"},
-		"KILL comes at the end":               {stubborn, nothing, 60 * s, 60 * s, "cut_off 137"},
+		"TERM comes one grace period before the end": {heeds, nothing, 50 * s, 50*s + 200*ms, "cut_off 143"},
+		"KILL comes at the end":                      {stubborn, nothing, 60 * s, 60 * s, "cut_off 137"},
 		"a newer lease may be later": {
 			stubborn, func(m *machine) { m.sup.SetLease(100 * s) }, 100 * s, 100 * s, "cut_off 137",
 		},
@@ -169,7 +167,7 @@ func TestWhenItEnds(t *testing.T) {
 		"the end of the lease shortens another grace, and changes no reason": {
 			stubborn, func(m *machine) { m.sup.End(1, "user"); m.sup.SetLease(7 * s) }, 7 * s, 7 * s, "user 137",
 		},
-		"not leased any more, it goes on": {
+		"it continues once it is not leased": {
 			heeds, func(m *machine) { m.sup.SetLeased(1, false) }, forEver, forEver, "",
 		},
 		"leased again, it is watched again": {
@@ -208,7 +206,7 @@ func TestWhenItEnds(t *testing.T) {
 	}
 }
 
-// TestResult holds what a result says besides how it ended.
+// TestResult checks the other fields of a result.
 func TestResult(t *testing.T) {
 	long := bytes.Repeat([]byte("0123456789"), 1000)
 	m := newMachine(1)
@@ -220,7 +218,7 @@ func TestResult(t *testing.T) {
 
 	r := found[0].Ended
 	if !r.Started.Equal(epoch.Add(m.began[1][0])) || r.Finished.Sub(r.Started) != s {
-		t.Errorf("ran from %v to %v, began at %v and takes %v", r.Started, r.Finished, m.began[1][0], s)
+		t.Errorf("ran from %v to %v, started at %v and takes %v", r.Started, r.Finished, m.began[1][0], s)
 	}
 	if !r.Truncated || !bytes.Equal(r.Output, long[len(long)-orrery.MaxChainOutput:]) {
 		t.Errorf("of a long output: %d bytes, truncated %v", len(r.Output), r.Truncated)
@@ -229,16 +227,15 @@ func TestResult(t *testing.T) {
 		t.Errorf("of an output that fits: %d bytes, truncated %v", len(r.Output), r.Truncated)
 	}
 	if r = found[2].Ended; len(r.Output) != 0 || !r.Started.IsZero() || r.Finished.IsZero() {
-		t.Errorf("of one that never began: %+v", r)
+		t.Errorf("result of a process that never started: %+v", r)
 	}
 	if len(m.began[3]) != 0 {
 		t.Error("one that cannot be started did")
 	}
 }
 
-// TestPowerLossBeforeNote loses the power at the very moment a process ends: the history
-// knows that nobody can know.
-func TestPowerLossBeforeNote(t *testing.T) {
+// TestPowerLossBeforeRecording cuts the power just as a process ends. The history must show that its end is lost.
+func TestPowerLossBeforeRecording(t *testing.T) {
 	for seed := range uint64(seeds) {
 		m := newMachine(seed)
 		m.order(1, Plan{Takes: s}, graced(s))
@@ -253,15 +250,15 @@ func TestPowerLossBeforeNote(t *testing.T) {
 	}
 }
 
-// TestBootMayHearAgain holds that a new agent is told once more of what has ended, now
-// and then, and never by the connection of the agent before.
-func TestBootMayHearAgain(t *testing.T) {
+// TestBootMayRepeatReports checks that a new agent is sometimes notified again of an ended process, but never over the
+// previous agent's connection.
+func TestBootMayRepeatReports(t *testing.T) {
 	again, late := 0, 0
 	for seed := range uint64(seeds) {
 		m := newMachine(seed)
 		m.order(1, Plan{}, graced(s))
 		m.until(time.Minute)
-		m.told = nil
+		m.delivered = nil
 		m.sup.Found()
 		m.until(2 * time.Minute)
 		switch m.heard() {
@@ -279,12 +276,12 @@ func TestBootMayHearAgain(t *testing.T) {
 		}
 		m.sup.Found()
 		m.until(time.Minute)
-		late += len(m.told)
+		late += len(m.delivered)
 	}
 	if again < seeds/4 || again > seeds*3/4 {
-		t.Errorf("%d of %d agents were told again, want about half", again, seeds)
+		t.Errorf("%d of %d agents were notified again, want about half", again, seeds)
 	}
 	if late > 0 {
-		t.Errorf("%d agents heard what their predecessor was told", late)
+		t.Errorf("%d agents got messages for their predecessor", late)
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// TestPromises gives orders at random to a supervisor whose agent crashes and whose
-// machine loses power, and holds after each deed what its users rely on.
+// TestPromises makes random requests to a supervisor whose agent crashes and whose machine loses power, and checks
+// its guarantees after each step.
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := &drive{machine: newMachine(rapid.Uint64().Draw(t, "seed")), told: map[orrery.Fence]bool{}}
+		d := &drive{machine: newMachine(rapid.Uint64().Draw(t, "seed")), delivered: map[orrery.Fence]bool{}}
 		fence := func() orrery.Fence {
 			return orrery.Fence(rapid.IntRange(1, max(1, d.fences)).Draw(t, "fence"))
 		}
@@ -41,24 +41,24 @@ func TestPromises(t *testing.T) {
 			"crash":       func(*rapid.T) { d.machine.down = true },
 			"boot":        func(*rapid.T) { d.boot(t) },
 			"power loss":  func(*rapid.T) { d.powerLoss(t) },
-			"":            func(t *rapid.T) { d.look(t) },
+			"":            func(t *rapid.T) { d.checkInvariants(t) },
 		})
 	})
 }
 
-// drive is a machine and what was done with it.
+// drive is a machine with its history.
 type drive struct {
-	machine *machine
-	fences  int                   // so many were given out
-	told    map[orrery.Fence]bool // the agent heard of the end
-	heard   int                   // messages looked at
+	machine   *machine
+	fences    int                   // fences issued so far
+	delivered map[orrery.Fence]bool // the agent was notified of the end
+	heard     int                   // messages checked so far
 }
 
 func (d *drive) start(fence orrery.Fence, plan Plan, o actors.StartProcess) {
 	d.machine.order(fence, plan, o)
 }
 
-// startAgain orders what is known already: the plan of the copy would be noticed.
+// startAgain repeats a known start, with a plan that would be noticed if it were used.
 func (d *drive) startAgain(fence orrery.Fence) {
 	if p := d.machine.sup.processes[fence]; p != nil {
 		d.machine.order(fence, p.plan, actors.StartProcess{Timeout: 1, Grace: 1})
@@ -66,9 +66,9 @@ func (d *drive) startAgain(fence orrery.Fence) {
 }
 
 func (d *drive) forget(fence orrery.Fence) {
-	if d.told[fence] {
+	if d.delivered[fence] {
 		d.machine.sup.Forget(fence)
-		delete(d.told, fence)
+		delete(d.delivered, fence)
 	}
 }
 
@@ -76,7 +76,7 @@ func (d *drive) forget(fence orrery.Fence) {
 func (d *drive) pass(t *rapid.T, span time.Duration) {
 	limit := d.machine.Now + span
 	for d.machine.Step(limit) {
-		d.look(t)
+		d.checkInvariants(t)
 	}
 	d.machine.Now = limit
 }
@@ -90,8 +90,8 @@ func (d *drive) boot(t *rapid.T) {
 			t.Fatalf("found %d after %d", fence, last)
 		}
 		last = fence
-		if _, died := d.machine.died[fence]; f.Ended == nil && died && d.told[fence] {
-			t.Fatalf("%d was told to have ended and is found running", fence)
+		if _, died := d.machine.died[fence]; f.Ended == nil && died && d.delivered[fence] {
+			t.Fatalf("%d was reported as ended and is found running", fence)
 		}
 	}
 }
@@ -104,20 +104,20 @@ func (d *drive) powerLoss(t *rapid.T) {
 	}
 	for fence := range d.machine.began {
 		if _, ended := d.machine.died[fence]; !ended {
-			t.Fatalf("%d ran when the power went, and the history was not told of its end", fence)
+			t.Fatalf("%d ran during a power loss, and the history lacks its end", fence)
 		}
 	}
 }
 
-// look holds the promises now.
-func (d *drive) look(t *rapid.T) {
-	for ; d.heard < len(d.machine.told); d.heard++ {
-		d.hear(t, d.machine.told[d.heard])
+// checkInvariants checks the guarantees.
+func (d *drive) checkInvariants(t *rapid.T) {
+	for ; d.heard < len(d.machine.delivered); d.heard++ {
+		d.hear(t, d.machine.delivered[d.heard])
 	}
 	known := d.machine.sup.processes
-	for fence := range d.told {
+	for fence := range d.delivered {
 		if p := known[fence]; p == nil || p.step != ended {
-			t.Fatalf("%d was told to have ended, and the supervisor does not know", fence)
+			t.Fatalf("%d was reported as ended, and the supervisor does not know it", fence)
 		}
 	}
 	for fence, p := range known {
@@ -136,22 +136,22 @@ func (d *drive) hear(t *rapid.T, msg any) {
 	switch msg := msg.(type) {
 	case actors.ProcessStarted:
 		if len(d.machine.began[msg.Fence]) == 0 {
-			t.Fatalf("%d never began and was told to have", msg.Fence)
+			t.Fatalf("%d was reported as started but never ran", msg.Fence)
 		}
-		if d.told[msg.Fence] {
-			t.Fatalf("%d was told to have started after its end", msg.Fence)
+		if d.delivered[msg.Fence] {
+			t.Fatalf("%d was reported as started after its end", msg.Fence)
 		}
 	case actors.ProcessEnded:
 		if _, ended := d.machine.died[msg.Fence]; !ended && len(d.machine.began[msg.Fence]) > 0 {
-			t.Fatalf("%d runs and was told to have ended", msg.Fence)
+			t.Fatalf("%d was reported as ended but still runs", msg.Fence)
 		}
 		if d.machine.sup.processes[msg.Fence] != nil {
-			d.told[msg.Fence] = true
+			d.delivered[msg.Fence] = true
 		}
 	}
 }
 
-// TestSameSeedSameProcesses runs the same orders twice, and under another seed.
+// TestSameSeedSameProcesses runs the same requests twice, and under another seed.
 func TestSameSeedSameProcesses(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) []string {
 		m := newMachine(seed)
@@ -172,8 +172,8 @@ func TestSameSeedSameProcesses(t *testing.T) {
 	})
 }
 
-// TestPaces holds that what is slow is met, and stays below a second.
-func TestPaces(t *testing.T) {
+// TestLatencies checks that slow latencies occur, and stay below a second.
+func TestLatencies(t *testing.T) {
 	sup := newMachine(1).sup
 	for name, p := range map[string]latency{"start": startLatency, "note": recordLatency, "answer": answerLatency} {
 		slow := 0

@@ -10,14 +10,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// still is a network and a disk that do nothing but their work, so that what a benchmark
-// measures is the model.
+// still has a perfect network and disk, so that benchmarks measure only the model.
 func still() (netsim.Config, disk.Config) {
 	return netsim.Config{Latency: netsim.Range{Lo: time.Millisecond, Hi: time.Millisecond}},
 		disk.Config{Sync: netsim.Range{Lo: time.Millisecond, Hi: time.Millisecond}}
 }
 
-// applyAll makes every Store apply at once what it is given.
+// applyAll makes every Store apply its entries immediately.
 func applyAll(c *cluster) {
 	c.deliver = func(s *server, _ string, msg any) {
 		if e, ok := msg.(store.Committed); ok {
@@ -27,8 +26,8 @@ func applyAll(c *cluster) {
 	}
 }
 
-// BenchmarkIdleCluster is ten minutes of three servers to whom nothing happens: what a
-// simulation pays for heartbeats alone. The goal is well below 0.15 s.
+// BenchmarkIdleCluster runs three idle servers for ten minutes: a simulation's cost for heartbeats alone. The goal is
+// well below 0.15 s.
 func BenchmarkIdleCluster(b *testing.B) {
 	b.ReportAllocs()
 	for range b.N {
@@ -63,8 +62,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// TestHeartbeatAllocations holds what an idle cluster costs: a heartbeat and its answer
-// allocate the two frames and no more.
+// TestHeartbeatAllocations checks that a heartbeat and its answer allocate only their two frames.
 func TestHeartbeatAllocations(t *testing.T) {
 	h := &deaf{}
 	n := boot(h)
@@ -77,8 +75,7 @@ func TestHeartbeatAllocations(t *testing.T) {
 	}
 }
 
-// TestFailover holds how long a cluster is without a leader that may decide. What is
-// measured is the time from the leader's death until another Store is told that it leads.
+// TestFailover checks the time from a leader's death until another Store gains leadership.
 func TestFailover(t *testing.T) {
 	const runs = 200
 	var took []time.Duration
@@ -99,7 +96,7 @@ func TestFailover(t *testing.T) {
 		old.crash()
 		died := c.Now
 		if !c.until(10*time.Second, func() bool { return gained > died }) {
-			t.Fatalf("seed %d: nobody leads 10 s after the leader died", seed)
+			t.Fatalf("seed %d: no leader 10 s after the leader died", seed)
 		}
 		took = append(took, gained-died)
 	}

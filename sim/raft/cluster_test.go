@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
 
-// cluster is the smallest world for servers: one clock, one queue, a network, a disk a
-// server. It hands what nodes deliver and note to its owner.
+// cluster is a minimal world for servers: one clock, one queue, a network, and a disk per server. It passes the
+// nodes' deliveries and events to its owner.
 type cluster struct {
 	*worldtest.Net
 	t       worldtest.T
@@ -64,7 +64,7 @@ func newCluster(t worldtest.T, seed uint64, n int, weather netsim.Config, drive 
 	return c
 }
 
-// until lets time pass until cond holds, d at most, and reports whether it does.
+// until advances the clock until cond is true, for at most d, and reports whether it is.
 func (c *cluster) until(d time.Duration, cond func() bool) bool {
 	for limit := c.Now + d; !cond(); {
 		if !c.Step(limit) {
@@ -81,7 +81,7 @@ func (c *cluster) start() {
 	}
 }
 
-// leader is the server that leads in the highest term, nil while there is none.
+// leader returns the leader with the highest term, or nil.
 func (c *cluster) leader() *server {
 	var best *server
 	var highest uint64
@@ -99,7 +99,7 @@ func (c *cluster) leader() *server {
 func (c *cluster) mustLeader() *server {
 	c.t.Helper()
 	if !c.until(10*time.Second, func() bool { return c.leader() != nil }) {
-		c.t.Fatalf("seed %d: nobody leads after 10 s", c.seed)
+		c.t.Fatalf("seed %d: no leader after 10 s", c.seed)
 	}
 	return c.leader()
 }

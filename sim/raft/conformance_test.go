@@ -23,7 +23,7 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// suiteCluster is a cluster as the suite knows it.
+// suiteCluster adapts a cluster to the suite.
 type suiteCluster struct {
 	*cluster
 	end func(s *server)

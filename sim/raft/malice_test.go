@@ -13,11 +13,11 @@ import (
 	"github.com/orrery-scheduler/orrery/store/logtest"
 )
 
-// watch is a cluster on which one thing goes wrong by chance, and what came of it.
+// watch is a cluster with one adversarial choice enabled, and the observed effects.
 type watch struct {
 	*storm
 	stepped  map[string]time.Duration // when a server stepped down last
-	lateLoss bool                     // a Store heard of it later than that
+	lateLoss bool                     // a Store was notified later than that
 	events   []Event
 }
 
@@ -46,7 +46,7 @@ func (w *watch) saw(kind EventKind, text string) bool {
 	return slices.ContainsFunc(w.events, func(e Event) bool { return e.Kind == kind && strings.Contains(e.Text, text) })
 }
 
-// trouble proposes, and cuts leaders off with proposals on their way.
+// trouble proposes, and partitions leaders while proposals are in flight.
 func (w *watch) trouble() (proposals []*logtest.Proposal) {
 	for round := range 12 {
 		w.pass(2 * time.Second)
@@ -56,16 +56,16 @@ func (w *watch) trouble() (proposals []*logtest.Proposal) {
 			}
 		}
 		if l := w.leader(); round%2 == 0 && l != nil {
-			w.do(deed{kind: isolate, a: l.index, lasts: 1500 * time.Millisecond})
+			w.do(action{kind: isolate, a: l.index, lasts: 1500 * time.Millisecond})
 		}
 	}
 	w.calm()
 	return proposals
 }
 
-// TestMalice turns on one malice at a time and looks whether it is done: a model that is
-// kinder than its port tests nobody.
-func TestMalice(t *testing.T) {
+// TestAdversarialChoices enables one adversarial choice at a time and checks that it happens. A model that is kinder than its
+// port's contract tests nothing.
+func TestAdversarialChoices(t *testing.T) {
 	unanswered := func(w *watch, proposals []*logtest.Proposal) bool {
 		return slices.ContainsFunc(proposals, func(p *logtest.Proposal) bool {
 			_, committed := w.Committed(p)
@@ -96,13 +96,13 @@ func TestMalice(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWatch(t, name)
 			if !done(w, w.trouble()) {
-				t.Errorf("%s: nothing was seen of it", name)
+				t.Errorf("%s: never observed", name)
 			}
 		})
 	}
 }
 
-// calmCluster is three servers on a good day, with Stores that apply at once.
+// calmCluster is three healthy servers whose Stores apply immediately.
 func calmCluster(t *testing.T) *cluster {
 	c := newCluster(t, 1, 3, netsim.LAN(), disk.DefaultConfig(), func(*Config) {})
 	applyAll(c)
@@ -112,7 +112,7 @@ func calmCluster(t *testing.T) *cluster {
 	return c
 }
 
-func TestNothingMayComeOfATransfer(t *testing.T) {
+func TestTransferMayBeIgnored(t *testing.T) {
 	c := calmCluster(t)
 	l := c.leader()
 	c.buggify = func(what string) bool { return what == "raft/no-transfer" }
@@ -123,8 +123,8 @@ func TestNothingMayComeOfATransfer(t *testing.T) {
 	}
 }
 
-// TestTheOldLeaderIsNamedForTheNewTerm by all who vote for the heir, and by the heir, until
-// it leads.
+// TestTheOldLeaderIsNamedForTheNewTerm checks that the transferee and its voters report the old leader until the new
+// one leads.
 func TestTheOldLeaderIsNamedForTheNewTerm(t *testing.T) {
 	c := calmCluster(t)
 	old := c.mustLeader()
@@ -139,14 +139,14 @@ func TestTheOldLeaderIsNamedForTheNewTerm(t *testing.T) {
 	}
 	old.node.TransferLeadership()
 	if !c.until(5*time.Second, func() bool { l := c.leader(); return l != nil && l != old }) {
-		t.Fatal("nobody else leads")
+		t.Fatal("no other server became leader")
 	}
 	c.Pass(time.Second)
 	transferee := c.mustLeader().name
 	for _, s := range c.servers {
 		want := []string{old.name, transferee}
 		if s == old {
-			want = want[1:] // nobody sent it heartbeats
+			want = want[1:] // it got no heartbeats
 		}
 		if !slices.Equal(named[s.name], want) {
 			t.Errorf("%s named %q, want %q", s.name, named[s.name], want)
@@ -157,9 +157,8 @@ func TestTheOldLeaderIsNamedForTheNewTerm(t *testing.T) {
 	}
 }
 
-// TestTransferToADeadHeir: while leadership is handed over proposals are refused, and
-// when nothing comes of it they no longer are.
-func TestTransferToADeadHeir(t *testing.T) {
+// TestTransferToDeadServer checks that proposals are refused during a transfer, and accepted again after it times out.
+func TestTransferToDeadServer(t *testing.T) {
 	c := calmCluster(t)
 	l := c.leader()
 	term, _ := l.node.Leading()
@@ -187,7 +186,7 @@ func TestTransferToADeadHeir(t *testing.T) {
 	}
 }
 
-// TestSmallBatches holds that entries go out one by one when chance wants it.
+// TestSmallBatches checks that Chance can force entries to be sent one by one.
 func TestSmallBatches(t *testing.T) {
 	for name, small := range map[string]bool{"small": true, "as large as they are": false} {
 		t.Run(name, func(t *testing.T) {
@@ -207,7 +206,7 @@ func TestSmallBatches(t *testing.T) {
 	}
 }
 
-// TestVerifyBatches holds that checks which come while a round is under way share the next.
+// TestVerifyBatches checks that quorum checks which arrive during a round share the next one.
 func TestVerifyBatches(t *testing.T) {
 	c := calmCluster(t)
 	l := c.leader()
@@ -254,7 +253,7 @@ func TestConfigIsChecked(t *testing.T) {
 	}
 }
 
-// TestBreakKnowsEachKnob: a knob that breaks nothing would be caught by nobody.
+// TestBreakKnowsEachKnob matters because no test would notice a knob without effect.
 func TestBreakKnowsEachKnob(t *testing.T) {
 	seen := map[knobs]string{{}: "no knob"}
 	for _, knob := range Knobs {
@@ -274,7 +273,7 @@ func TestBreakKnowsEachKnob(t *testing.T) {
 	}
 }
 
-// TestALeaderThatIsStuckLetsOthersLead: its heartbeats pass, and its entries do not.
+// TestALeaderThatIsStuckLetsOthersLead uses a network that passes heartbeats but not entries.
 func TestALeaderThatIsStuckLetsOthersLead(t *testing.T) {
 	c := calmCluster(t)
 	l := c.leader()

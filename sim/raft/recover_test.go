@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
 
-// deaf is a host on which nothing happens. It keeps what it is given.
+// deaf is an inert host that records what it is given.
 type deaf struct {
 	found     []disk.Record // at boot
 	written   []disk.Record
@@ -45,7 +45,7 @@ func boot(h *deaf, records ...disk.Record) *Node {
 	return New(h, netsim.Stream(1, "boot"), cfg, records)
 }
 
-// onDisk is the record of an entry; before is the term of the one before it.
+// onDisk returns the record of an entry; before is the previous entry's term.
 func onDisk(index, term, before uint64) disk.Record {
 	value := binary.AppendUvarint(binary.AppendUvarint(nil, term), before)
 	return disk.Record{Key: logKey(index), Value: fmt.Appendf(value, "%d/%d", index, term)}
@@ -55,7 +55,7 @@ func votedFor(term uint64, name string) disk.Record {
 	return disk.Record{Key: voteKey, Value: append(binary.AppendUvarint(nil, term), name...)}
 }
 
-// snapshotOnDisk is the records of a snapshot in two pieces.
+// snapshotOnDisk returns the records of a snapshot in two pieces.
 func snapshotOnDisk(id, index, term uint64) []disk.Record {
 	h := &deaf{}
 	n := boot(h)
@@ -77,7 +77,7 @@ func TestRecover(t *testing.T) {
 		want    string // first to last (last term), term and vote, snapshot
 	}{
 		"an empty disk": {nil, "1..0 (0) term 0 for , no snapshot"},
-		"what was written": {
+		"a complete disk": {
 			[]disk.Record{votedFor(3, "s2"), onDisk(1, 1, 0), onDisk(2, 1, 1), onDisk(3, 3, 1)},
 			"1..3 (3) term 3 for s2, no snapshot",
 		},
@@ -85,15 +85,15 @@ func TestRecover(t *testing.T) {
 			[]disk.Record{votedFor(1, "s1"), onDisk(1, 1, 0), onDisk(3, 1, 1)},
 			"1..1 (1) term 1 for s1, no snapshot",
 		},
-		"a log does not begin in its middle": {
+		"a log without its start is dropped": {
 			[]disk.Record{votedFor(1, "s1"), onDisk(2, 1, 1), onDisk(3, 1, 1)},
 			"1..0 (0) term 1 for s1, no snapshot",
 		},
-		"an entry that follows another one than is there ends the log": {
+		"an entry with the wrong previous term ends the log": {
 			[]disk.Record{votedFor(2, ""), onDisk(1, 1, 0), onDisk(2, 1, 1), onDisk(3, 2, 2)},
 			"1..2 (1) term 2 for , no snapshot",
 		},
-		"a record that is no entry ends the log": {
+		"an invalid record ends the log": {
 			[]disk.Record{votedFor(1, "s1"), onDisk(1, 1, 0), {Key: logKey(2), Value: []byte{0x80}}, onDisk(3, 1, 1)},
 			"1..1 (1) term 1 for s1, no snapshot",
 		},
@@ -102,15 +102,15 @@ func TestRecover(t *testing.T) {
 			"1..2 (4) term 4 for , no snapshot",
 		},
 		"a snapshot alone": {whole, "11..10 (2) term 2 for , snapshot 3 at 10: the state at 10"},
-		"a snapshot, what trails it and a tail": {
+		"a snapshot with trailing and later entries": {
 			append(slices.Clone(whole), votedFor(5, "s3"), onDisk(9, 1, 1), onDisk(10, 2, 1), onDisk(11, 2, 2), onDisk(12, 5, 2)),
 			"9..12 (5) term 5 for s3, snapshot 3 at 10: the state at 10",
 		},
-		"a trail with a gap is kept above it": {
+		"trailing entries are kept above a gap": {
 			append(slices.Clone(whole), onDisk(7, 1, 1), onDisk(9, 1, 1), onDisk(10, 2, 1), onDisk(11, 2, 2)),
 			"9..11 (2) term 2 for , snapshot 3 at 10: the state at 10",
 		},
-		"a log that contradicts the snapshot goes": {
+		"a log that contradicts the snapshot is dropped": {
 			append(slices.Clone(whole), onDisk(9, 1, 1), onDisk(10, 1, 1), onDisk(11, 1, 1)),
 			"11..10 (2) term 2 for , snapshot 3 at 10: the state at 10",
 		},
@@ -146,7 +146,7 @@ func TestRecover(t *testing.T) {
 			if got := describe(n); got != test.want {
 				t.Fatalf("got  %s\nwant %s", got, test.want)
 			}
-			// What is on the disk when all is written is the same, and nothing else.
+			// Once everything is written, the disk holds exactly the recovered state.
 			n.Start()
 			for h.done != nil {
 				done := h.done
@@ -178,7 +178,7 @@ func describe(n *Node) string {
 	return text + fmt.Sprintf("snapshot %d at %d: %s", n.snap.id, n.snap.index, n.snap.data)
 }
 
-// apply returns what is on a disk with records after writes.
+// apply returns a disk's records after writes.
 func apply(records, writes []disk.Record) []disk.Record {
 	for _, w := range writes {
 		records = without(records, w.Key)
@@ -201,8 +201,8 @@ func wanted(n *Node) int {
 	return count
 }
 
-// TestNothingIsAnsweredBeforeTheBootIsDurable: a former life may have handed over what
-// the disk then lost, so what is found at boot counts only when it is written again.
+// TestNothingIsAnsweredBeforeTheBootIsDurable matters because the disk may have lost writes of the previous run, so
+// records found at boot count only once they are rewritten.
 func TestNothingIsAnsweredBeforeTheBootIsDurable(t *testing.T) {
 	h := &deaf{}
 	n := boot(h, votedFor(3, "s2"), onDisk(1, 1, 0), onDisk(2, 3, 1))

@@ -12,10 +12,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file holds single rules against a server that is alone with a script: it is told
-// what others say and what its disk does, and it is read what it says.
+// This file checks single rules against one scripted server: the test supplies its messages and disk results, and
+// checks its output.
 
-// script is a server and a host on which only what the test says happens.
+// script is a server on a host that the test controls.
 type script struct {
 	*Node
 	t    *testing.T
@@ -31,7 +31,7 @@ type stage struct {
 	delivered []string
 	events    []EventKind
 	writes    []func(err string) // not answered yet
-	records   []disk.Record      // all that was handed over
+	records   []disk.Record      // all records written
 }
 
 func (h *stage) Now() time.Duration                        { return h.now }
@@ -100,7 +100,7 @@ func stageServer(t *testing.T, records ...disk.Record) *script {
 	return s
 }
 
-// written answers all writes, and those that follow from that.
+// written completes all writes, including those that this triggers.
 func (s *script) written() {
 	for len(s.host.writes) > 0 {
 		s.writtenOnce()
@@ -115,16 +115,16 @@ func (s *script) writtenOnce() {
 
 func (s *script) hears(from string, m message) { s.Receive(from, encode(&m)) }
 
-// says fails unless the server has sent exactly this since it was asked last.
+// says fails unless the server has sent exactly this since the last check.
 func (s *script) says(want ...string) {
 	s.t.Helper()
 	if !slices.Equal(s.host.sent, want) {
-		s.t.Fatalf("says\n\t%s\nwant\n\t%s", strings.Join(s.host.sent, "\n\t"), strings.Join(want, "\n\t"))
+		s.t.Fatalf("sent\n\t%s\nwant\n\t%s", strings.Join(s.host.sent, "\n\t"), strings.Join(want, "\n\t"))
 	}
 	s.host.sent = nil
 }
 
-// delivers is says for the port.
+// delivers is like says, for deliveries to the Store.
 func (s *script) delivers(want ...string) {
 	s.t.Helper()
 	got := slices.DeleteFunc(s.host.delivered, func(text string) bool { return strings.HasPrefix(text, "store.Leader") })
@@ -134,7 +134,7 @@ func (s *script) delivers(want ...string) {
 	s.host.delivered = nil
 }
 
-// leads makes the server leader in the next term, by the vote of s2.
+// leads makes the server leader in the next term, with the vote of s2.
 func (s *script) leads() {
 	s.t.Helper()
 	s.host.now += time.Second
@@ -198,7 +198,7 @@ func TestVotes(t *testing.T) {
 	}
 }
 
-func TestALeaderShelters(t *testing.T) {
+func TestVotesAreRefusedUnderALeader(t *testing.T) {
 	s := stageServer(t, votedFor(3, "s2"))
 	s.hears("s2", message{kind: appendEntries, term: 3})
 	s.host.sent = nil
@@ -206,9 +206,9 @@ func TestALeaderShelters(t *testing.T) {
 	s.written()
 	s.says()
 	if s.Term() != 3 {
-		t.Fatalf("term %d: a candidate that nobody needs has raised it", s.Term())
+		t.Fatalf("term %d: a disruptive candidate has raised it", s.Term())
 	}
-	s.host.now += time.Second // it has not looked yet whether the leader is silent
+	s.host.now += time.Second // its election timer has not fired yet
 	s.hears("s3", message{kind: preVote, term: 9})
 	s.written()
 	s.says()
@@ -217,7 +217,7 @@ func TestALeaderShelters(t *testing.T) {
 	s.says("s3 vote answer 9 true")
 }
 
-func TestALeaderThatComesBackIsNotShelteredFromItself(t *testing.T) {
+func TestReturningLeaderGetsVotes(t *testing.T) {
 	s := stageServer(t, votedFor(3, "s2"))
 	s.hears("s2", message{kind: appendEntries, term: 3})
 	s.written()
@@ -226,8 +226,8 @@ func TestALeaderThatComesBackIsNotShelteredFromItself(t *testing.T) {
 	s.says("s2 pre-vote answer 4 true")
 }
 
-// A follower looks now and then whether its leader is silent, and only then asks for votes.
-func TestSilenceIsNoticedWhenAFollowerLooks(t *testing.T) {
+// A follower notices a silent leader only when its timer fires, and only then asks for votes.
+func TestSilenceIsNoticedAtTimeout(t *testing.T) {
 	for name, c := range map[string]struct {
 		silent time.Duration
 		says   []string
@@ -247,7 +247,7 @@ func TestSilenceIsNoticedWhenAFollowerLooks(t *testing.T) {
 			s.timeout()
 			s.says(c.says...)
 			if s.electionAt < s.host.now+400*time.Millisecond {
-				t.Errorf("it looks again after %v", s.electionAt-s.host.now)
+				t.Errorf("its timer fires again after %v", s.electionAt-s.host.now)
 			}
 		})
 	}
@@ -264,7 +264,7 @@ func TestACandidateVotesForItselfDurablyFirst(t *testing.T) {
 	s.says("s2 vote", "s3 vote")
 }
 
-func TestAServerWhoseDiskFailsIsNoCandidate(t *testing.T) {
+func TestFailingDiskPreventsCandidacy(t *testing.T) {
 	s := stageServer(t)
 	s.hears("s2", message{kind: appendEntries, term: 1})
 	s.host.writes[0]("no space")
@@ -276,7 +276,7 @@ func TestAServerWhoseDiskFailsIsNoCandidate(t *testing.T) {
 	}
 }
 
-// appends is what leader s2 sends: entries of its term after (index, logTerm).
+// appends returns a message of leader s2 with entries of its term after (index, logTerm).
 func appends(term, index, logTerm uint64, entries int) message {
 	m := message{kind: appendEntries, term: term, index: index, logTerm: logTerm}
 	for range entries {
@@ -290,13 +290,13 @@ func TestFollowerAnswers(t *testing.T) {
 		asks []message
 		want string
 	}{
-		"it has what comes before":           {[]message{appends(3, 4, 2, 2)}, "s2 append answer true 6/0"},
-		"it has them already":                {[]message{appends(2, 2, 1, 1)}, "s2 append answer true 3/0"},
-		"it lacks what comes before":         {[]message{appends(3, 9, 3, 1)}, "s2 append answer false 4/2"},
-		"it goes back over a term at once":   {[]message{appends(3, 4, 1, 1)}, "s2 append answer false 2/1"},
-		"it replaces what contradicts":       {[]message{appends(3, 2, 1, 1)}, "s2 append answer true 3/0"},
-		"a heartbeat confirms what is there": {[]message{appends(3, 4, 2, 0)}, "s2 append answer true 4/0"},
-		"a heartbeat confirms no more":       {[]message{appends(3, 3, 2, 0)}, "s2 append answer true 3/0"},
+		"it has what comes before":              {[]message{appends(3, 4, 2, 2)}, "s2 append answer true 6/0"},
+		"it has them already":                   {[]message{appends(2, 2, 1, 1)}, "s2 append answer true 3/0"},
+		"it lacks the previous entry":           {[]message{appends(3, 9, 3, 1)}, "s2 append answer false 4/2"},
+		"it backtracks over a whole term":       {[]message{appends(3, 4, 1, 1)}, "s2 append answer false 2/1"},
+		"it replaces conflicting entries":       {[]message{appends(3, 2, 1, 1)}, "s2 append answer true 3/0"},
+		"a heartbeat confirms existing entries": {[]message{appends(3, 4, 2, 0)}, "s2 append answer true 4/0"},
+		"a heartbeat confirms no more":          {[]message{appends(3, 3, 2, 0)}, "s2 append answer true 3/0"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -310,14 +310,14 @@ func TestFollowerAnswers(t *testing.T) {
 	}
 }
 
-// TestOnlyWhatIsDurableIsConfirmed truncates a log while a write is under way: neither
-// what was on the disk before nor what is being written counts for what replaces it.
+// TestOnlyWhatIsDurableIsConfirmed truncates a log during a write. Neither the old entries on disk nor those being
+// written count for their replacements.
 func TestOnlyWhatIsDurableIsConfirmed(t *testing.T) {
 	s := stageServer(t, votedFor(2, "s2"), onDisk(1, 1, 0), onDisk(2, 1, 1))
 	s.hears("s2", appends(2, 2, 1, 2)) // 3 and 4, on their way to the disk
-	s.hears("s3", appends(3, 1, 1, 2)) // 2 and 3 are replaced, 4 goes
+	s.hears("s3", appends(3, 1, 1, 2)) // 2 and 3 are replaced, 4 is removed
 	s.writtenOnce()                    // entries 3 and 4 of term 2
-	s.says()                           // nobody asks about term 2 any longer
+	s.says()                           // term 2 is over
 	s.hears("s3", appends(3, 3, 3, 0))
 	s.says()
 	if s.disk.stable != 1 {
@@ -344,14 +344,14 @@ func TestALateAnswerOfAnOldTermIsNotGiven(t *testing.T) {
 	s.says("s3 vote answer 3 true")
 }
 
-func TestALeaderFindsWhereLogsMeet(t *testing.T) {
+func TestLeaderBacktracks(t *testing.T) {
 	s := stageServer(t, votedFor(3, ""), onDisk(1, 1, 0), onDisk(2, 1, 1), onDisk(3, 2, 1), onDisk(4, 2, 2))
 	s.leads() // and sends entry 5, of term 4
 	s.written()
 	refusal := message{kind: appendAnswer, term: 4, asked: 4, index: 3, logTerm: 1}
 	s.hears("s3", refusal)
 	s.says("s3 append after 2/1:")
-	s.hears("s3", refusal) // doubled
+	s.hears("s3", refusal) // duplicated
 	s.says()
 	s.hears("s3", message{kind: appendAnswer, term: 4, yes: true, index: 2})
 	s.says("s3 append after 2/1: 2 2 4")
@@ -360,11 +360,11 @@ func TestALeaderFindsWhereLogsMeet(t *testing.T) {
 	s.hears("s3", message{kind: appendAnswer, term: 4, yes: true, index: 2})
 	s.says()
 	if p := s.peer("s3"); p.match != 5 || p.mode != replicate {
-		t.Errorf("after answers that came late s3 has %d entries, want 5", p.match)
+		t.Errorf("after late answers s3 has %d entries, want 5", p.match)
 	}
 }
 
-// snapshotted is a leader of term 4 whose log begins after entry 8, with a snapshot at 10.
+// snapshotted returns a leader of term 4 whose log starts after entry 8, with a snapshot at 10.
 func snapshotted(t *testing.T) *script {
 	records := append(snapshotOnDisk(1, 10, 2), votedFor(3, ""), onDisk(9, 2, 2), onDisk(10, 2, 2), onDisk(11, 3, 2))
 	s := stageServer(t, records...)
@@ -377,15 +377,15 @@ func snapshotted(t *testing.T) *script {
 
 func TestAFollowerBelowTheLogIsSentTheSnapshot(t *testing.T) {
 	s := snapshotted(t)
-	// Its log meets ours nowhere: what we know as entry 8 of term 2 it has in term 1.
+	// Its log matches ours nowhere: our entry 8 has term 2, its has term 1.
 	s.hears("s3", message{kind: appendAnswer, term: 4, asked: 11, index: 8, logTerm: 1})
 	s.says("s3 piece of 10 from 0")
 	s.hears("s3", message{kind: pieceAnswer, term: 4, index: 10, offset: 5})
 	s.says("s3 piece of 10 from 5")
-	s.hears("s3", message{kind: pieceAnswer, term: 4, index: 10, offset: 5}) // doubled
+	s.hears("s3", message{kind: pieceAnswer, term: 4, index: 10, offset: 5}) // duplicated
 	s.says()
 	s.host.now += time.Second
-	s.beat(s.host.now - 700*time.Millisecond) // nothing moves: once more
+	s.beat(s.host.now - 700*time.Millisecond) // no progress, so it is resent
 	s.host.sent = slices.DeleteFunc(s.host.sent, func(text string) bool { return strings.Contains(text, "append") })
 	s.says("s3 piece of 10 from 5")
 	s.hears("s3", message{kind: pieceAnswer, term: 4, index: 10, yes: true})
@@ -405,7 +405,7 @@ func TestASnapshotIsInstalled(t *testing.T) {
 	s.says("s2 piece answer false of 10 has 5")
 	s.hears("s2", part(10, 15)) // one is missing
 	s.says("s2 piece answer false of 10 has 5")
-	s.hears("s2", part(0, 5)) // doubled
+	s.hears("s2", part(0, 5)) // duplicated
 	s.says("s2 piece answer false of 10 has 5")
 	s.hears("s2", part(5, 10))
 	s.says("s2 piece answer false of 10 has 10")
@@ -450,7 +450,7 @@ func TestASnapshotEndsALogThatContradictsIt(t *testing.T) {
 	}
 }
 
-func TestASnapshotOfTwoHalvesIsNone(t *testing.T) {
+func TestMixedSnapshotIsRejected(t *testing.T) {
 	s := stageServer(t, votedFor(3, "s2"))
 	m := whole(10, 2)
 	m.sum++
@@ -466,7 +466,7 @@ func TestASnapshotOfTwoHalvesIsNone(t *testing.T) {
 	s.delivers("restore 10")
 }
 
-func TestInstallingEndsTaking(t *testing.T) {
+func TestInstallAbandonsOwnSnapshot(t *testing.T) {
 	s := stageServer(t, votedFor(3, "s2"), onDisk(1, 1, 0), onDisk(2, 1, 1))
 	s.cfg.SnapshotEvery = 1
 	s.hears("s2", message{kind: appendEntries, term: 3, index: 1, logTerm: 1, commit: 1})
@@ -484,8 +484,8 @@ func TestInstallingEndsTaking(t *testing.T) {
 	}
 }
 
-// TestASnapshotThatWasOvertakenIsNotRestored: the entries came before the snapshot was
-// on the disk, so the Store has them.
+// TestASnapshotThatWasOvertakenIsNotRestored delivers the entries before the snapshot is on disk, so the Store
+// already has them.
 func TestASnapshotThatWasOvertakenIsNotRestored(t *testing.T) {
 	s := stageServer(t, votedFor(3, "s2"), onDisk(1, 1, 0), onDisk(2, 1, 1))
 	s.hears("s2", whole(2, 1))
@@ -500,7 +500,7 @@ func TestASnapshotThatWasOvertakenIsNotRestored(t *testing.T) {
 
 func TestACheckWaitsForARoundThatBeganAfterIt(t *testing.T) {
 	s := stageServer(t, votedFor(3, ""))
-	s.leads() // and begins its first round
+	s.leads() // and starts its first round
 	running := s.lead.round
 	s.Verify(store.VerifySeq(store.VerifierGateway, 1), 4)
 	s.hears("s2", message{kind: appendAnswer, term: 4, round: running})
@@ -512,7 +512,7 @@ func TestACheckWaitsForARoundThatBeganAfterIt(t *testing.T) {
 	s.delivers("verified false")
 }
 
-func TestLogMeets(t *testing.T) {
+func TestFindConflict(t *testing.T) {
 	l := log{base: 5, baseTerm: 3, entries: []entry{{3, nil}, {4, nil}, {4, nil}, {6, nil}}} // 6 to 9
 	tests := map[string]struct{ index, term, want uint64 }{
 		"at its end":                      {9, 6, 9},

@@ -17,9 +17,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// deed is one thing done to a cluster in a storm, how long it lasts and how long it takes
-// to the next one.
-type deed struct {
+// action is one step of a storm, with its duration and the delay until the next one.
+type action struct {
 	kind  deedKind
 	a, b  int
 	lasts time.Duration
@@ -51,21 +50,20 @@ var deedTexts = [deedKinds]string{
 	"isolate", "one-way", "clog", "rain", "transfer", "busy", "ambush", "blackout",
 }
 
-func (d deed) String() string {
+func (d action) String() string {
 	return fmt.Sprintf("%s %d %d for %v, then %v", deedTexts[d.kind], d.a, d.b, d.lasts, d.wait)
 }
 
-// stormDeeds draws deeds by chance, and twice as many proposals as trouble: there has to
-// be something to lose.
-func stormDeeds(seed uint64, count int) []deed {
+// stormActions draws random actions, with twice as many proposals as faults, so that there is something to lose.
+func stormActions(seed uint64, count int) []action {
 	r := netsim.Stream(seed, "deeds")
-	list := make([]deed, count)
+	list := make([]action, count)
 	for i := range list {
 		kind := deedKind(netsim.Below(r, 3*uint64(deedKinds)))
 		if kind >= deedKinds {
 			kind %= crash // proposals, checks and floods
 		}
-		list[i] = deed{
+		list[i] = action{
 			kind: kind, a: int(netsim.Below(r, 5)), b: int(netsim.Below(r, 5)),
 			lasts: netsim.Between(r, 0, 3*time.Second), wait: netsim.Between(r, 0, time.Second),
 		}
@@ -73,9 +71,9 @@ func stormDeeds(seed uint64, count int) []deed {
 	return list
 }
 
-func drawDeeds(t *rapid.T) []deed {
-	one := rapid.Custom(func(t *rapid.T) deed {
-		return deed{
+func drawDeeds(t *rapid.T) []action {
+	one := rapid.Custom(func(t *rapid.T) action {
+		return action{
 			kind:  deedKind(rapid.IntRange(0, int(deedKinds)-1).Draw(t, "kind")),
 			a:     rapid.IntRange(0, 4).Draw(t, "a"),
 			b:     rapid.IntRange(0, 4).Draw(t, "b"),
@@ -86,18 +84,17 @@ func drawDeeds(t *rapid.T) []deed {
 	return rapid.SliceOfN(one, 30, 100).Draw(t, "deeds")
 }
 
-// storm is a cluster to which deeds are done while everything that Raft promises is held
-// against what its servers do and say.
+// storm is a cluster under random actions, whose servers are checked against Raft's guarantees.
 type storm struct {
 	*cluster
 	*logtest.Recorder
 	faults  int
-	traps   []deed            // not gone off yet
-	leaders map[uint64]string // who became leader in a term
+	traps   []action          // not triggered yet
+	leaders map[uint64]string // by term
 	kinds   map[EventKind]int // how often it happened
 }
 
-// rough is a disk that is slow now and then and fails now and then.
+// rough is a disk that is sometimes slow and sometimes fails.
 func rough() disk.Config {
 	drive := disk.DefaultConfig()
 	drive.Sync.Hi = 5 * time.Millisecond
@@ -121,7 +118,7 @@ func newStorm(t worldtest.T, seed uint64, servers int, tune func(*Config)) *stor
 		}
 		s.Deliver(on.index, msg)
 	}
-	s.noted = s.judge
+	s.noted = s.checkElection
 	for i := range s.servers {
 		s.bring(i)
 	}
@@ -140,8 +137,8 @@ func addressee(msg any) string {
 	return actors.StoreName
 }
 
-// judge holds an event against the promises of elections.
-func (s *storm) judge(on *server, e Event) {
+// checkElection checks an event against the guarantees of elections.
+func (s *storm) checkElection(on *server, e Event) {
 	s.kinds[e.Kind]++
 	s.spring(on, e)
 	switch e.Kind {
@@ -161,8 +158,7 @@ func (s *storm) judge(on *server, e Event) {
 	}
 }
 
-// matching compares the logs of all pairs of servers: what is below an entry that both
-// have is equal.
+// matching checks the Log Matching property for all pairs of servers.
 func (s *storm) matching() {
 	for i, a := range s.servers {
 		for _, b := range s.servers[:i] {
@@ -199,9 +195,8 @@ func (s *storm) pass(d time.Duration) {
 	s.matching()
 }
 
-// do does one deed, and sees to its end. What cannot be done, such as to crash who is
-// down, is not.
-func (s *storm) do(d deed) {
+// do runs one action and schedules its end. It skips impossible ones, such as crashing a server that is down.
+func (s *storm) do(d action) {
 	on := s.servers[d.a%len(s.servers)]
 	other := s.servers[d.b%len(s.servers)]
 	s.faults++
@@ -249,7 +244,7 @@ func (s *storm) end(how func(), on *server) {
 	s.End(on.index)
 }
 
-// wake lets a paused server go on: what its actors do comes before what it missed.
+// wake resumes a paused server. Its actors run before the inputs that it missed.
 func (s *storm) wake(on *server) {
 	if server := s.Server(on.index); server != nil && on.Paused && server.Leading > 0 {
 		s.Verify(on.index, server.Leading)
@@ -257,11 +252,11 @@ func (s *storm) wake(on *server) {
 	on.Resume()
 }
 
-// spring lets the traps go off that wait for an event like e: right after it the server
-// crashes or loses its power, or all of them do.
+// spring triggers the traps that wait for an event like e: right after it, the server crashes or loses power, or all
+// servers do.
 func (s *storm) spring(on *server, e Event) {
 	baits := [...]EventKind{CommitMoved, BecameLeader, Voted, SnapshotBegun, SnapshotTaken, SnapshotInstalled, DiskFailed}
-	s.traps = slices.DeleteFunc(s.traps, func(d deed) bool {
+	s.traps = slices.DeleteFunc(s.traps, func(d action) bool {
 		if baits[(5*d.a+d.b)%len(baits)] != e.Kind && (d.kind == ambush || e.Kind != CommitMoved) {
 			return false
 		}
@@ -282,8 +277,8 @@ func (s *storm) spring(on *server, e Event) {
 	})
 }
 
-// ask proposes and verifies at every server that believes to lead.
-func (s *storm) ask(d deed) {
+// ask proposes and verifies at every server that believes it leads.
+func (s *storm) ask(d action) {
 	for i, on := range s.servers {
 		server := s.Server(i)
 		if server == nil || server.Leading == 0 || on.Paused {
@@ -304,7 +299,7 @@ func (s *storm) ask(d deed) {
 	}
 }
 
-// calm ends all faults and waits until all servers have one state, and can go on.
+// calm ends all faults and waits until all servers agree and make progress.
 func (s *storm) calm() {
 	s.traps = nil
 	s.File(s.HealAll(nil, s.Now))
@@ -323,7 +318,7 @@ func (s *storm) calm() {
 		return true
 	}
 	for try := range 60 {
-		s.ask(deed{kind: propose})
+		s.ask(action{kind: propose})
 		before := len(s.Agreed())
 		s.pass(500 * time.Millisecond)
 		if try > 2 && len(s.Agreed()) > before && s.until(5*time.Second, done) {
@@ -336,11 +331,9 @@ func (s *storm) calm() {
 		s.seed, len(s.Agreed()), len(s.Server(0).Applied), len(s.Server(1).Applied))
 }
 
-// quiet holds how much was said against what there was to say: servers that ask each
-// other the same again and again are not found by what comes of it.
+// quiet checks the number of frames, because servers that keep repeating requests would otherwise go unnoticed.
 //
-// And it looks at what is left on the disks: each record belongs to the log, its snapshot
-// or one that is being taken.
+// It also checks the disks: each record belongs to the log, its snapshot, or one that is being taken.
 func (s *storm) quiet() {
 	for _, on := range s.servers {
 		n := on.node
@@ -354,13 +347,13 @@ func (s *storm) quiet() {
 		}
 	}
 
-	const most = 300 // a second, where 40 are heartbeats and a storm has 80 on average
+	const most = 300 // per second; heartbeats are 40, and a storm averages 80
 	if seconds := uint64(s.Now / time.Second); s.Frames > most*(seconds+1) {
 		s.t.Fatalf("seed %d: %d frames in %d s", s.seed, s.Frames, seconds)
 	}
 }
 
-func (s *storm) rage(deeds []deed) {
+func (s *storm) rage(deeds []action) {
 	s.pass(time.Second)
 	for _, d := range deeds {
 		s.do(d)
@@ -368,8 +361,8 @@ func (s *storm) rage(deeds []deed) {
 	s.calm()
 }
 
-// TestStorm is the property of the package: whatever is done to the servers, they keep
-// the promises of Raft and of the port, and come together again afterwards.
+// TestStorm is the package's main property: under any faults, the servers keep the guarantees of Raft and of the
+// port, and converge afterwards.
 func TestStorm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		servers := rapid.SampledFrom([]int{3, 5, 3, 2, 1}).Draw(t, "servers")
@@ -377,23 +370,23 @@ func TestStorm(t *testing.T) {
 	})
 }
 
-// tooRare are probes that 20 storms need not reach, and the tests that go there.
+// tooRare lists probes that 20 storms need not reach, with the tests that cover them.
 var tooRare = map[string]func(*testing.T){
-	probeCandidateDiskFails: TestAServerWhoseDiskFailsIsNoCandidate,
-	probeTransferTimedOut:   TestTransferToADeadHeir,
+	probeCandidateDiskFails: TestFailingDiskPreventsCandidacy,
+	probeTransferTimedOut:   TestTransferToDeadServer,
 	probeSnapshotOvertaken:  TestASnapshotThatWasOvertakenIsNotRestored,
-	probeSnapshotEndsTaking: TestInstallingEndsTaking,
+	probeSnapshotEndsTaking: TestInstallAbandonsOwnSnapshot,
 	probeVoteOlder:          TestRecover,
 	probeStuck:              TestALeaderThatIsStuckLetsOthersLead,
 }
 
-// TestStormReachesAll runs long storms and looks whether they came by all that may happen.
+// TestStormReachesAll runs long storms and checks that they reach all probes.
 func TestStormReachesAll(t *testing.T) {
 	kinds, probes := map[EventKind]int{}, map[string]int{}
 	restores := 0
 	for seed := range uint64(20) {
 		s := newStorm(t, seed, 3, func(*Config) {})
-		s.rage(stormDeeds(seed, 120))
+		s.rage(stormActions(seed, 120))
 		for kind, count := range s.kinds {
 			kinds[kind] += count
 		}
@@ -423,7 +416,7 @@ func TestStormReachesAll(t *testing.T) {
 	}
 }
 
-// TestSameSeedSameStorm runs a storm twice: every message and event has to be the same.
+// TestSameSeedSameStorm runs a storm twice. Every message and event must be the same.
 func TestSameSeedSameStorm(t *testing.T) {
 	worldtest.SameSeed(t, func(seed uint64) (lines []string) {
 		s := newStorm(t, seed, 3, func(*Config) {})
@@ -436,22 +429,22 @@ func TestSameSeedSameStorm(t *testing.T) {
 			lines = append(lines, fmt.Sprintf("%v %s %v", s.Now, on.name, e))
 			noted(on, e)
 		}
-		s.rage(stormDeeds(seed, 60))
+		s.rage(stormActions(seed, 60))
 		return lines
 	})
 }
 
-// caught is what a storm that must fail says.
+// caught is the failure of a storm that must fail.
 type caught struct{ text string }
 
-// catcher is a worldtest.T that tells who runs the storm.
+// catcher is a worldtest.T that reports failures to the storm's caller.
 type catcher struct{}
 
 func (catcher) Helper() {}
 
 func (catcher) Fatalf(format string, args ...any) { panic(caught{fmt.Sprintf(format, args...)}) }
 
-// TestKnobs breaks each rule and expects the storms to notice, by the right promise.
+// TestKnobs breaks each rule and expects the storms to report the right violation.
 func TestKnobs(t *testing.T) {
 	promises := map[string]string{
 		voteTwice:           "election safety",
@@ -472,7 +465,7 @@ func TestKnobs(t *testing.T) {
 				}
 				seen[text] = true
 			}
-			t.Errorf("no storm of %d broke %q; they said %v", most, promises[knob.Name], seen)
+			t.Errorf("no storm of %d broke %q; they reported %v", most, promises[knob.Name], seen)
 		})
 	}
 }
@@ -483,6 +476,6 @@ func mustFail(seed uint64, knob string) (text string) {
 			text = failure.text
 		}
 	}()
-	newStorm(catcher{}, seed, 3, func(cfg *Config) { cfg.Break(knob) }).rage(stormDeeds(seed, 80))
+	newStorm(catcher{}, seed, 3, func(cfg *Config) { cfg.Break(knob) }).rage(stormActions(seed, 80))
 	return ""
 }

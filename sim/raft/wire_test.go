@@ -42,7 +42,7 @@ func equal(a, b *message) bool {
 }
 
 func TestWireRoundTrip(t *testing.T) {
-	var used message // as a Node does, the same one for all frames
+	var used message // reused for all frames, as in a Node
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawMessage(t)
 		if err := decode(&used, encode(m)); err != nil || !equal(m, &used) {
@@ -51,8 +51,8 @@ func TestWireRoundTrip(t *testing.T) {
 	})
 }
 
-// TestWireTruncated cuts frames short: whatever is left is no message, unless what is cut
-// is of a piece, whose end is the frame's.
+// TestWireTruncated checks that truncated frames are invalid, except in a piece's data, which extends to the end of
+// the frame.
 func TestWireTruncated(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawMessage(t)
@@ -95,8 +95,7 @@ func TestWireRefuses(t *testing.T) {
 	}
 }
 
-// FuzzDecode looks for frames that do harm: whatever is taken for a message has to be
-// one that can be written and read again.
+// FuzzDecode checks that any frame that decodes survives a round trip.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte{})
 	for k := preVote; k < kinds; k++ {

@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// BenchmarkRecord runs the same simulated server with and without a recorder, by turns, and
-// tells what the recorder takes: processor time and bytes for an execution, at two loads.
+// BenchmarkRecord runs the same simulated server with and without a recorder, alternating, and reports the recorder's
+// CPU time and bytes per execution at two loads.
 func BenchmarkRecord(b *testing.B) {
 	for name, jobs := range map[string]string{
 		"100 a second": "job a every 1s takes 10ms times 100\n",
@@ -40,7 +40,7 @@ func BenchmarkRecord(b *testing.B) {
 	}
 }
 
-// spent is the processor time of a run, and how many processes it had.
+// spent returns the CPU time of a run and its number of processes.
 func spent(b *testing.B, s *scenario.Scenario, e sim.Engine) (took time.Duration, processes int) {
 	before := processorTime(b)
 	r, err := sim.Run(s, 1, sim.Options{Engine: e})

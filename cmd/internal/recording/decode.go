@@ -312,10 +312,10 @@ func (r *reader) pairs(s *shape, v reflect.Value) {
 	}
 	for range n {
 		key, value := r.layout.Types[s.Key].make(), r.layout.Types[s.Elem].make()
-		masker, outer := r.masker, r.key
+		saved, outer := r.masker, r.key
 		r.masker = nil
 		r.value(s.Key, key)
-		r.masker = masker
+		r.masker = saved
 		if key.IsValid() && key.Kind() == reflect.String {
 			r.key = key.String()
 		}

@@ -23,9 +23,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestWhatIsWrittenIsRead back, of every message and actor: with nothing in it, and with all that it can hold.
-// Where it breaks off, that is said.
-func TestWhatIsWrittenIsRead(t *testing.T) {
+// TestRoundTrip round-trips every message and actor, both empty and fully populated. Truncated data must be
+// reported.
+func TestRoundTrip(t *testing.T) {
 	for _, kind := range kinds().types {
 		comesBack(t, kind, func(w *writer, v reflect.Value) { w.message(v.Interface()) }, func(r *reader) reflect.Value {
 			msg, _ := r.message()
@@ -67,7 +67,7 @@ func comesBack(t *testing.T, kind reflect.Type, write func(*writer, reflect.Valu
 		all := written(v)
 		r := reader{in: all}
 		again := read(&r)
-		if kind.Kind() != reflect.Pointer { // as actors are, which have timers and ports
+		if kind.Kind() != reflect.Pointer { // actors are pointers, and have timers and ports
 			if diff := cmp.Diff(v.Interface(), again.Interface(), sameMessage); diff != "" {
 				t.Errorf("%v (-written +read):\n%s", kind, diff)
 			}
@@ -83,7 +83,7 @@ func comesBack(t *testing.T, kind reflect.Type, write func(*writer, reflect.Valu
 	}
 }
 
-func TestWhatCannotBeWritten(t *testing.T) {
+func TestEncodeErrors(t *testing.T) {
 	for name, write := range map[string]func(*writer){
 		"an unknown message":         func(w *writer) { w.message(struct{ A int }{1}) },
 		"an unknown value in a list": func(w *writer) { w.value(reflect.ValueOf([]any{struct{ A int }{1}})) },
@@ -97,7 +97,7 @@ func TestWhatCannotBeWritten(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeRead(t *testing.T) {
+func TestDecodeErrors(t *testing.T) {
 	last := uint64(len(kinds().types))
 	for name, read := range map[string]func(*reader) any{
 		"a message of no kind":      func(r *reader) any { r.in = []byte{0, 0, 0}; return r.kind() },
@@ -128,7 +128,7 @@ func TestWhatCannotBeRead(t *testing.T) {
 	}
 }
 
-// positionOf is where the layout of this build has the type of a value.
+// positionOf returns the index of a value's type in this build's layout.
 func positionOf(v reflect.Value) int { return kinds().shapes[address(v.Type())] }
 
 func reads[T any](r *reader) (to T) {
@@ -137,7 +137,7 @@ func reads[T any](r *reader) (to T) {
 	return to
 }
 
-// emptyOf is a value with nothing in it, which a message or an actor that is a pointer points to.
+// emptyOf returns an empty value. For a pointer type, it points to one.
 func emptyOf(kind reflect.Type) reflect.Value {
 	if kind.Kind() == reflect.Pointer {
 		return reflect.New(kind.Elem())
@@ -211,7 +211,7 @@ func (f filler) fill(v reflect.Value) {
 	}
 }
 
-// TestAllMessagesAreKnown: an actor that is given a message which actors.Kinds lacks does not replay.
+// TestAllMessagesAreKnown checks that actors.Kinds is complete, because a step with an unlisted message cannot be replayed.
 func TestAllMessagesAreKnown(t *testing.T) {
 	known := map[string]bool{}
 	for _, kind := range kinds().types {
@@ -256,7 +256,7 @@ func TestAllMessagesAreKnown(t *testing.T) {
 	}
 }
 
-// typeIn returns a type as Go prints it, which a package refers to by an expression.
+// typeIn returns the type, as Go prints it, that an expression in a package refers to.
 func typeIn(in string, expr ast.Expr) string {
 	switch e := expr.(type) {
 	case *ast.StarExpr:

@@ -1,6 +1,6 @@
 package recording
 
-// Plain returns all that a part says, unpacked.
+// Plain returns the decompressed content of a part.
 func (p *Part) Plain() (all []byte, err error) {
 	for _, f := range p.frames {
 		body, err := f.body()

@@ -262,16 +262,16 @@ func (l *layout) link() error {
 			}
 			f.at = -1
 			if s.goType != nil && s.goType.Kind() == reflect.Struct {
-				if goType, ok := s.goType.FieldByName(f.Name); ok && len(goType.Index) == 1 {
-					f.at = goType.Index[0]
+				if field, ok := s.goType.FieldByName(f.Name); ok && len(field.Index) == 1 {
+					f.at = field.Index[0]
 				}
 			}
 		}
 	}
 	l.acts = make([]act, len(l.Acts))
 	for i, format := range l.Acts {
-		for a, goType := range acts {
-			if goType == format && format != "" {
+		for a, current := range acts {
+			if current == format && format != "" {
 				l.acts[i] = act(a)
 			}
 		}

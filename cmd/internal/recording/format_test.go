@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// other is a build that wrote a StateHash with other fields, in another order, and has a message that
-// this one lacks.
+// other is the layout of a build whose StateHash has other fields in another order, and that has a message which this
+// build lacks.
 const other = `{"acts": ["", "a new thing: %s", "told: %k"], "actors": ["keeper", "store"], "kinds": [0, 5], "states": [], "types": [
 	{"name": "actors.StateHash", "kind": 25, "fields": [
 		{"name": "Gone", "type": 1}, {"name": "Restored", "type": 2}, {"name": "Hash", "type": 6}, {"name": "Index", "type": 4}]},
@@ -34,7 +34,7 @@ func TestAnotherLayoutIsReadByItsNames(t *testing.T) {
 	w.number(1)
 	w.value(reflect.ValueOf(map[string]struct{ Why string }{"a": {"b"}}))
 	w.value(reflect.ValueOf(true))
-	w.value(reflect.ValueOf([]uint64{1, 2})) // a number now
+	w.value(reflect.ValueOf([]uint64{1, 2})) // a number in this build
 	w.value(reflect.ValueOf(uint32(7)))
 	w.number(2)
 	w.value(reflect.ValueOf("why"))
@@ -52,7 +52,7 @@ func TestAnotherLayoutIsReadByItsNames(t *testing.T) {
 	}
 }
 
-func TestALayoutThatCannotBe(t *testing.T) {
+func TestInvalidLayouts(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                         "does not include its layout (lost)",
 		"{":                        "invalid layout: unexpected end of JSON input",
@@ -71,8 +71,8 @@ func TestALayoutThatCannotBe(t *testing.T) {
 	}
 }
 
-// TestLayoutsSayTheSame: what a recording says of this build is what this build reads.
-func TestLayoutsSayTheSame(t *testing.T) {
+// TestLayoutRoundTrip checks that this build's encoded layout decodes to itself.
+func TestLayoutRoundTrip(t *testing.T) {
 	l, err := layoutOf("as of another build", kinds().encoded)
 	if err != nil {
 		t.Fatal(err)
@@ -87,12 +87,12 @@ func TestLayoutsSayTheSame(t *testing.T) {
 		}
 	}
 	if got, err := json.Marshal(l); err != nil || string(got) != string(kinds().encoded) {
-		t.Errorf("it says something else when it is written again: %v", err)
+		t.Errorf("the layout differs after a round trip: %v", err)
 	}
 }
 
-// Damage that fits its checksum is an error, and says what is wrong.
-func TestDamageIsNamed(t *testing.T) {
+// Corruption with a valid checksum gives a descriptive error.
+func TestCorruptionErrors(t *testing.T) {
 	for want, actor := range map[string][]byte{
 		"unknown actor 200": {1, 200}, "truncated string": {1}, "truncated number": {},
 		"checkpoint has no actors": nil,
@@ -114,7 +114,7 @@ func TestDamageIsNamed(t *testing.T) {
 	}
 }
 
-// A build with other fields, however deep, has another layout.
+// A layout covers fields at any depth.
 func TestALayoutHasAllFields(t *testing.T) {
 	type inner struct{ Deep [2]int }
 	type outer struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// below is the Env and all ports of an actor, and what was asked of them.
+// below is an actor's Env and ports, and records the calls to them.
 type below struct {
 	actors.Env
 	asked []string
@@ -45,8 +45,8 @@ func (p *below) SetTags(tags map[string]string)               { p.ask("SetTags",
 func (p *below) Leave()                                       { p.ask("Leave") }
 func (p *below) Notify(n *orrerypb.Notification)              { p.ask("Notify", n.GetId()) }
 
-// All that an actor does is done, and told with what a different decision would have different.
-func TestAllActsAreTold(t *testing.T) {
+// Each effect is passed on, and recorded with the details in which another decision would differ.
+func TestAllActsAreRecorded(t *testing.T) {
 	world := &below{}
 	w := &interceptor{env: world}
 	w.begin(1)
@@ -54,8 +54,8 @@ func TestAllActsAreTold(t *testing.T) {
 	run := &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Fence: 7}}
 	done := 0
 	for _, c := range []struct {
-		do                  func()
-		describeActs, asked string
+		do              func()
+		recorded, asked string
 	}{
 		{func() { w.Send(actors.Address{Actor: actors.StoreName}, run) }, "RunAttempt to store", "Sendstore"},
 		{func() { w.Send(actors.Address{Member: "m1", Actor: actors.StoreName}, run) }, "RunAttempt to store", "Sendm1store"},
@@ -89,8 +89,8 @@ func TestAllActsAreTold(t *testing.T) {
 		c.do()
 		done++
 		all := describeActs(&kinds().layout, w.effects.bytes)
-		if len(all) != done || all[done-1] != c.describeActs || len(world.asked) != done || strings.ReplaceAll(world.asked[done-1], " ", "") != strings.ReplaceAll(c.asked, " ", "") {
-			t.Fatalf("%q is told and %q done, want %q and %q", all[min(done, len(all))-1:], world.asked, c.describeActs, c.asked)
+		if len(all) != done || all[done-1] != c.recorded || len(world.asked) != done || strings.ReplaceAll(world.asked[done-1], " ", "") != strings.ReplaceAll(c.asked, " ", "") {
+			t.Fatalf("recorded %q and called %q, want %q and %q", all[min(done, len(all))-1:], world.asked, c.recorded, c.asked)
 		}
 	}
 	if got := p.Log.Servers(); len(got) != 2 || len(w.servers) != 1 || !slices.Equal(w.servers[0], got) {

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { lab.NoLeaks(m) }
 
-// alone is the world of a member to which nothing comes and from which nothing goes.
+// alone is the world of a member without any input or output.
 type alone struct{ nopPort }
 
 func (alone) Self() string                           { return "m1" }
@@ -28,13 +28,13 @@ func (alone) Emit(any)                               {}
 func (alone) Chance(string) bool                     { return false }
 func (alone) Knob(string) bool                       { return false }
 
-// reading is an actor of which the log reads a snapshot.
+// reading is an actor whose snapshot the log is reading.
 type reading struct {
 	actors.Actor
 	of *store.Snapshot
 }
 
-// busy fails a checkpoint, after which all must go on as before.
+// busy makes a checkpoint fail, after which recording must continue as before.
 func (a *recorded) busy(t *testing.T) {
 	is := a.actor
 	a.actor = &reading{of: &store.Snapshot{}}
@@ -44,7 +44,7 @@ func (a *recorded) busy(t *testing.T) {
 	a.actor = is
 }
 
-// What a ring keeps of a life begins late, ends with the life, and replays.
+// A ring keeps the last part of a life, and that part replays.
 func TestTheEndOfALifeIsKept(t *testing.T) {
 	const limit, lasts = 60_000, 100
 	dir, ends, steps := t.TempDir(), time.Time{}, uint64(0)
@@ -68,7 +68,7 @@ func TestTheEndOfALifeIsKept(t *testing.T) {
 				roster.Receive(actors.MemberChanged{Member: actors.Member{Name: fmt.Sprintf("m%d", i), Incarnation: uint64(j), Tags: map[string]string{"a": string(random(20 + i))}}})
 			}
 			if i == lasts/10 {
-				recorder.tape.setDropping(true) // as when the disk was too slow
+				recorder.tape.setDropping(true) // as if the disk were too slow
 			}
 			if i == lasts/4 {
 				roster.busy(t)

@@ -167,7 +167,7 @@ func maskProto(b []byte, desc protoreflect.MessageDescriptor) {
 }
 
 // maskPair masks the value of a map entry.
-func maskPair(b []byte, masker masker) {
+func maskPair(b []byte, maskValue masker) {
 	var key []byte
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
@@ -182,7 +182,7 @@ func maskPair(b []byte, masker masker) {
 		if number == 1 {
 			key = text
 		} else {
-			masker(string(key), text)
+			maskValue(string(key), text)
 		}
 	}
 }

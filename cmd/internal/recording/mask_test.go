@@ -32,7 +32,7 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 	}
 }
 
-func TestMaskFindsWhatJobsDo(t *testing.T) {
+func TestMaskCoversJobs(t *testing.T) {
 	command := func(config map[string]string, url, output, sealed string) *orrerypb.Entry {
 		job := &orrerypb.Job{
 			Name: "backup", ExecutorConfig: config, Metadata: map[string]string{"team": "a", "password": output}, Labels: map[string]string{"token": output}, Processors: map[string]*orrerypb.Processor{"syslog": {Config: map[string]string{"to": url}}},
@@ -59,8 +59,8 @@ func TestMaskFindsWhatJobsDo(t *testing.T) {
 	}
 }
 
-// TestMaskFindsWhatActorsHold, in the place where it was written.
-func TestMaskFindsWhatActorsHold(t *testing.T) {
+// TestMaskCoversActorState checks that actor state is masked in place.
+func TestMaskCoversActorState(t *testing.T) {
 	job := func(command, to string) orrery.Job {
 		return orrery.Job{
 			Name: "backup", ExecutorConfig: map[string]string{"command": command, "timeout": "30s"}, Metadata: map[string]string{"a": "b", "password": command}, Labels: map[string]string{"timeout": "b", "token": command},
@@ -83,8 +83,8 @@ func TestMaskFindsWhatActorsHold(t *testing.T) {
 	}
 }
 
-// TestAMaskedJobIsAsValid: members refuse in a replay what they accepted if it is not.
-func TestAMaskedJobIsAsValid(t *testing.T) {
+// TestMaskedJobStaysValid matters because a replay would otherwise reject a job that the member accepted.
+func TestMaskedJobStaysValid(t *testing.T) {
 	for executor, config := range map[string]map[string]string{
 		orrery.ExecutorShell:    {"command": "echo 'it is'", "env": "A=1,B=2", "payload": "aGVsbG8=", "mem_limit": "64MB"},
 		orrery.ExecutorHTTP:     {"url": "http://127.0.0.1:65000/a", "headers": `["A: b"]`, "expectCode": "2xx", "expectBody": `^(?i)ok\d+$`},

@@ -49,9 +49,9 @@ type Recorder struct {
 	ports actors.Ports
 	steps atomic.Uint64 // numbers the messages of all actors
 
-	begun  chan struct{} // closed once all actors exist
-	actors []*recorded
-	cuts   [16]atomic.Uint64 // by actor: the last step that the current checkpoint includes
+	started chan struct{} // closed once all actors exist
+	actors  []*recorded
+	cuts    [16]atomic.Uint64 // by actor: the last step that the current checkpoint includes
 
 	tape         tape
 	checkpointMu sync.Mutex // allows one checkpoint at a time
@@ -80,7 +80,7 @@ type tape struct {
 const maxTape = 16 << 20
 
 // New returns a recorder for one life. Recording starts with [Recorder.Actors].
-func New(cfg Config) *Recorder { return &Recorder{cfg: cfg, begun: make(chan struct{})} }
+func New(cfg Config) *Recorder { return &Recorder{cfg: cfg, started: make(chan struct{})} }
 
 // Actors is like [actors.Ports.Actors], but the actors it returns are recorded.
 func (r *Recorder) Actors(p actors.Ports) []actors.Named {
@@ -342,7 +342,7 @@ func (r *Recorder) begin() {
 		r.failed = err
 		r.writeMu.Unlock()
 	}
-	close(r.begun)
+	close(r.started)
 }
 
 // ErrBusy means that no checkpoint is possible now, because the log is reading a snapshot of

@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// record runs a scenario and returns what was recorded of it, with many checkpoints.
+// record runs a scenario and returns its recording, with many checkpoints.
 func record(t testing.TB, s *scenario.Scenario) ([]*recording.Life, *sim.Result) {
 	t.Helper()
 	saved, r := (&recordingtest.Cluster{T: t, Release: "test", Every: 1_000}).Run(s)
@@ -47,8 +47,8 @@ func load(t testing.TB, name string) *scenario.Scenario {
 	return s
 }
 
-// replayed replays a life from its start, and from each later checkpoint beyond the next one.
-// It says how many steps the life had.
+// replayed replays a life from its start, and from each later checkpoint past the next one. It returns the life's
+// number of steps.
 func replayed(t testing.TB, l *recording.Life, o recording.Options) (steps int) {
 	t.Helper()
 	for i, p := range l.Parts {
@@ -79,8 +79,8 @@ func playBack(d *recording.Difference) string {
 		d.N, d.Actor, d.Message, d.Message, strings.Join(d.Was, "\n\t"), strings.Join(d.Acts, "\n\t"))
 }
 
-// TestEveryLifeReplays: what the actors of a simulated cluster did they do again, from the
-// start of each life and from each of its checkpoints; and to be recorded changes nothing.
+// TestEveryLifeReplays replays the actors of a simulated cluster from the start of each life and from each
+// checkpoint. Recording must not change the run.
 func TestEveryLifeReplays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
@@ -119,7 +119,7 @@ func TestEveryLifeReplays(t *testing.T) {
 	}
 }
 
-// behind is a server that was away for so long that it is given a snapshot.
+// behind has a server that is down long enough to need a snapshot.
 const behind = `
 members  3 servers
 lasts    2m
@@ -127,7 +127,7 @@ job a    every 1s  takes 50ms  times 5
 at 5s    crash m3  for 100s
 `
 
-// TestAMaskedRecordingDecidesTheSame, and says neither what jobs run nor what they print.
+// TestAMaskedRecordingDecidesTheSame also checks that the recording contains neither commands nor output.
 func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
@@ -137,7 +137,7 @@ func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
 		t.Fatal(err)
 	}
 	lives, _ := record(t, s)
-	told, restored := map[bool]int{}, 0
+	commands, restored := map[bool]int{}, 0
 	count := func(s recording.Step) bool {
 		if s.Name == "Restore" {
 			restored++
@@ -147,7 +147,7 @@ func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
 	for _, l := range lives {
 		masked := &recording.Life{Member: l.Member, Incarnation: l.Incarnation}
 		for _, p := range l.Parts {
-			told[false] += tells(t, p)
+			commands[false] += countCommands(t, p)
 			var copied bytes.Buffer
 			if err := p.Copy(&copied, true); err != nil {
 				t.Fatal(err)
@@ -156,7 +156,7 @@ func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
 			if err != nil || len(again) != 1 || !again[0].Header.Masked {
 				t.Fatalf("%d parts after masking: %v", len(again), err)
 			}
-			told[true] += tells(t, again[0])
+			commands[true] += countCommands(t, again[0])
 			masked.Parts = append(masked.Parts, again[0])
 		}
 		if plain, now := replayed(t, l, recording.Options{}), replayed(t, masked, recording.Options{Each: count}); now != plain {
@@ -166,13 +166,13 @@ func TestAMaskedRecordingDecidesTheSame(t *testing.T) {
 	if restored == 0 {
 		t.Error("no server was given a snapshot: this sees nothing")
 	}
-	if told[false] == 0 || told[true] > 0 {
-		t.Errorf("commands were found %d times before masking, %d times after", told[false], told[true])
+	if commands[false] == 0 || commands[true] > 0 {
+		t.Errorf("commands were found %d times before masking, %d times after", commands[false], commands[true])
 	}
 }
 
-// tells counts the commands of jobs that a part has in plain text.
-func tells(t testing.TB, p *recording.Part) (n int) {
+// countCommands counts the job commands that a part contains in plain text.
+func countCommands(t testing.TB, p *recording.Part) (n int) {
 	t.Helper()
 	const before = "\x0a\x07command\x12" // the key of a map, and the tag of its value
 	plain, err := p.Plain()
@@ -187,9 +187,9 @@ func tells(t testing.TB, p *recording.Part) (n int) {
 	return n
 }
 
-// TestABrokenRuleIsNamed: where a rule had been broken that was kept when the recording was
-// made, the replay stops at the first step of which something else would have come.
-func TestABrokenRuleIsNamed(t *testing.T) {
+// TestReplayFindsFirstDifference replays with a knob that the recording did not have. The replay must stop at the first step
+// that differs.
+func TestReplayFindsFirstDifference(t *testing.T) {
 	lives, _ := record(t, load(t, "taken-name.scenario"))
 	for knob, actor := range map[string]string{
 		actors.KnobForgetDue:            actors.SchedulerName,
@@ -218,8 +218,8 @@ func TestABrokenRuleIsNamed(t *testing.T) {
 	}
 }
 
-// TestAPanicIsMetAgain: a recording that ends with a bug leads there again.
-func TestAPanicIsMetAgain(t *testing.T) {
+// TestReplayReproducesPanic replays a recording that ends with a panic.
+func TestReplayReproducesPanic(t *testing.T) {
 	s, err := scenario.Parse("panic", []byte("members 1 server\nlasts 20s\njob a every 1s takes 1s\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -246,7 +246,7 @@ func TestAPanicIsMetAgain(t *testing.T) {
 	}
 }
 
-// skipping is a Store whose log leaves out an entry.
+// skipping is a Store whose log skips an entry.
 type skipping struct{ actors.Actor }
 
 func (s skipping) Receive(msg any) {

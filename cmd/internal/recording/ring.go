@@ -155,7 +155,7 @@ func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 		}
 	}()
 	select {
-	case <-recorder.begun:
+	case <-recorder.started:
 	case <-ctx.Done():
 		return nil
 	}

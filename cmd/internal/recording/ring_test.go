@@ -14,12 +14,12 @@ import (
 	lab "github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-// part is one as a recorder would write it, of about size bytes.
+// part returns a valid part of about size bytes.
 func part(n uint64, size int) []byte {
 	return append(Header{Member: "a", Part: n}.encode(), appendFrame(nil, frameComplete, random(size), nil)...)
 }
 
-// random are bytes that do not pack.
+// random returns incompressible bytes.
 func random(n int) []byte {
 	b := make([]byte, n)
 	for i, x := 0, uint64(1); i < n; i++ {
@@ -31,7 +31,7 @@ func random(n int) []byte {
 
 func TestTheRingKeepsTheLast(t *testing.T) {
 	dir := t.TempDir()
-	for life := range uint64(2) { // the second finds what the first has left
+	for life := range uint64(2) { // the second life finds the files of the first
 		r, err := OpenRing(dir, 10_000)
 		if err != nil {
 			t.Fatal(err)
@@ -61,7 +61,7 @@ func TestTheRingKeepsTheLast(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotFitEndsTheRecording(t *testing.T) {
+func TestTooSmallRingStopsRecording(t *testing.T) {
 	r, err := OpenRing(t.TempDir(), 2000)
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func TestWhatDoesNotFitEndsTheRecording(t *testing.T) {
 	}
 }
 
-// A crash may end a file anywhere: what is before stays good, and so do files behind it.
+// A crash may truncate a file anywhere. Its earlier frames and later files stay readable.
 func TestATornEndIsLeftOut(t *testing.T) {
 	whole := append(part(1, 100), appendFrame(nil, frameSteps, random(100), nil)...)
 	first := len(part(1, 100))
@@ -97,7 +97,7 @@ func TestATornEndIsLeftOut(t *testing.T) {
 	}
 }
 
-// A disk may change a byte anywhere. The rest of its part is left out, and no other.
+// A disk may corrupt any byte. Only the rest of that part is lost.
 func TestDamageIsLeftOut(t *testing.T) {
 	first := part(1, 40)
 	begins := len(Header{Member: "a", Part: 1}.encode())
@@ -111,8 +111,8 @@ func TestDamageIsLeftOut(t *testing.T) {
 	}
 }
 
-// An agent that ended before it wrote anything leaves an empty file beside the others.
-func TestAnEmptyFileIsNoDamage(t *testing.T) {
+// An agent that died before it wrote anything leaves an empty file.
+func TestEmptyFileIsSkipped(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string][]byte{"1": nil, "2": part(1, 40), "3": []byte("\n")} {
 		if err := os.WriteFile(filepath.Join(dir, name+extension), content, 0o600); err != nil {
@@ -127,7 +127,7 @@ func TestAnEmptyFileIsNoDamage(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoRecordingIsRefused(t *testing.T) {
+func TestInvalidRecordings(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "f")
 	for text, want := range map[string]string{
 		"":                         "nothing was recorded",
@@ -156,26 +156,26 @@ func TestWhatIsNoRecordingIsRefused(t *testing.T) {
 	}
 }
 
-// A recorder whose disk takes nothing any more holds no memory.
-func TestARecorderThatFailsLetsGo(t *testing.T) {
+// A recorder whose disk fails holds no memory.
+func TestFailedRecorderFreesMemory(t *testing.T) {
 	r, err := OpenRing(t.TempDir(), 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
 	recorder := New(Config{Sink: r})
-	close(recorder.begun)
+	close(recorder.started)
 	recorder.part, recorder.tape.out = 1, make([]byte, 1000) // and no file is open
 	if err := r.Keep(t.Context(), recorder); err == nil || recorder.Pending() != 0 || !recorder.tape.dropping() {
 		t.Errorf("error %v, %d bytes wait", err, recorder.Pending())
 	}
 }
 
-// begun is a part that begins at a time and has one byte of steps.
-func begun(n uint64, at time.Time, layout string) []byte {
+// partAt returns a part that starts at a time and has one byte of steps.
+func partAt(n uint64, at time.Time, layout string) []byte {
 	return append(Header{Member: "a", Part: n, At: at, Layout: layout}.encode(), appendFrame(nil, frameSteps, nil, nil)...)
 }
 
-// What is saved is all that is there, and of what is masked all that this release can mask.
+// Save writes all parts. With masking, it omits those that this release cannot mask.
 func TestARingIsSaved(t *testing.T) {
 	dir := t.TempDir()
 	lab.ClosesFiles(t, dir)
@@ -188,7 +188,7 @@ func TestARingIsSaved(t *testing.T) {
 		t.Errorf("an empty ring has %+v", got)
 	}
 	at := time.Date(2027, time.March, 9, 0, 0, 0, 0, time.UTC)
-	parts := [][]byte{begun(1, at, "former"), nil, begun(3, at.Add(time.Hour), Layout()), begun(4, at, "gone")}
+	parts := [][]byte{partAt(1, at, "former"), nil, partAt(3, at.Add(time.Hour), Layout()), partAt(4, at, "gone")}
 	size := 0
 	for _, part := range parts {
 		if err := r.Part(); err != nil {
@@ -218,20 +218,20 @@ func TestARingIsSaved(t *testing.T) {
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.Save(over, &plain, false); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v for somebody who went away", err)
+		t.Errorf("error %v after the context was cancelled", err)
 	}
-	for _, file := range r.files[:2] { // the first is gone, and then one that says nothing
+	for _, file := range r.files[:2] { // the first is deleted, the second is empty
 		if err := os.RemoveAll(r.path(file)); err != nil {
 			t.Fatal(err)
 		}
 		if got := r.About(); !got.Since.IsZero() {
-			t.Errorf("it begins at %v", got.Since)
+			t.Errorf("it starts at %v", got.Since)
 		}
 		r.files = r.files[1:]
 	}
 }
 
-// A new part begins when the last has grown by a quarter of the ring, or by as much as its checkpoint takes.
+// A new part starts when the last has grown by a quarter of the ring, or by the size of its checkpoint.
 func TestWhenAPartIsFull(t *testing.T) {
 	for checkpoint, more := range map[int]int{100: 2500, 3000: 3000} {
 		r, err := OpenRing(t.TempDir(), 10_000)
@@ -253,13 +253,13 @@ func TestWhenAPartIsFull(t *testing.T) {
 			t.Errorf("a part with a checkpoint of %d bytes is full after %d more", checkpoint, more)
 		}
 		if write(1); !r.full() {
-			t.Errorf("a part with a checkpoint of %d bytes has room after %d more", checkpoint, more+1)
+			t.Errorf("a part with a checkpoint of %d bytes is not full after %d more", checkpoint, more+1)
 		}
 	}
 }
 
-// A ring whose folder cannot be used says so.
-func TestAFolderThatHoldsNoRing(t *testing.T) {
+// An unusable directory is an error.
+func TestUnusableDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ring")
 	r, err := OpenRing(dir, 1000)
 	if err != nil {

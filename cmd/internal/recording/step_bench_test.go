@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// BenchmarkStep is what the recorder adds to a message within a member, to one from outside, and to
-// each answer, with a second's data packed at a time.
+// BenchmarkStep measures the recorder's overhead for a local message, an external one, and each answer, compressing a
+// second's data at a time.
 func BenchmarkStep(b *testing.B) {
 	begun := &orrerypb.AttemptStarted{Attempt: &orrerypb.AttemptRef{Execution: 1 << 20, N: 1, Fence: 1 << 20}}
 	for name, msg := range map[string]any{"inside": actors.Letter{Message: actors.BackoffElapsed{Execution: 1 << 20}, Step: 1, Nth: 1}, "outside": begun} {
@@ -31,7 +31,7 @@ func BenchmarkStep(b *testing.B) {
 	}
 }
 
-// memory is a sink that keeps all.
+// memory is a sink that keeps everything.
 type memory struct{ bytes.Buffer }
 
 func (*memory) Part() error { return nil }

@@ -9,10 +9,10 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// TestNewerZonesOfTheHostAreUsed goes through a folder as distributions lay it out. It comes before
-// all else that asks for a zone, as in the program.
+// TestNewerZonesOfTheHostAreUsed uses a directory laid out as distributions do. As in the program, it must run before
+// anything else loads a zone.
 func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
-	berlin, err := os.ReadFile(filepath.Join("testdata", "Berlin")) // Etc/GMT-7, to be told apart
+	berlin, err := os.ReadFile(filepath.Join("testdata", "Berlin")) // really Etc/GMT-7, to be distinguishable
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestNewerZonesOfTheHostAreUsed(t *testing.T) {
 	if taken, err := UseNewer(newer); !taken || err != nil || orrery.ZoneRelease() != "2999b" {
 		t.Fatalf("taken %v, error %v, release %s", taken, err, orrery.ZoneRelease())
 	}
-	for name, want := range map[string]int{"Europe/Berlin": 7, "Asia/Tokyo": 9} { // what the host lacks is the program's own
+	for name, want := range map[string]int{"Europe/Berlin": 7, "Asia/Tokyo": 9} { // zones that the host lacks come from the embedded data
 		zone, err := orrery.LoadZone(name)
 		if err != nil {
 			t.Fatal(err)

@@ -15,7 +15,7 @@ var (
 	from     = flag.Int("from", 100, "its first seed")
 )
 
-// check compares all that can be read with the model.
+// check compares everything readable with the model.
 func (r *run) check() error {
 	var jobs []struct {
 		Name, Status                        string
@@ -38,7 +38,7 @@ func (r *run) check() error {
 			name, j.version, j.def.Disabled, j.success, j.failed, j.skips, j.status, r.model.dependents(name)))
 	}
 	if !slices.Equal(got, want) {
-		return fmt.Errorf("there are the jobs\n\t%s\nwant\n\t%s", strings.Join(got, "\n\t"), strings.Join(want, "\n\t"))
+		return fmt.Errorf("got the jobs\n\t%s\nwant\n\t%s", strings.Join(got, "\n\t"), strings.Join(want, "\n\t"))
 	}
 	for _, name := range r.model.names() {
 		var executions []struct {
@@ -72,7 +72,7 @@ func (r *run) check() error {
 	return nil
 }
 
-// read reads JSON, whose names have underscores.
+// read decodes JSON with snake_case keys.
 func (r *run) read(path string, into any) error {
 	answer := r.ask("GET", path, "", "")
 	if answer.Code != 200 {
@@ -83,10 +83,10 @@ func (r *run) read(path string, into any) error {
 
 var plain = strings.NewReplacer(`"success_count"`, `"SuccessCount"`, `"error_count"`, `"ErrorCount"`, `"skip_count"`, `"SkipCount"`, `"dependent_jobs"`, `"DependentJobs"`)
 
-// calls is how many were made in all.
+// calls counts all calls made.
 var calls int
 
-// compare makes the steps one after the other. A panic of the product is a finding like any other.
+// compare runs the steps in order. A panic in the product counts as a failure.
 func compare(all []step, knobs ...string) (r *run, err error) {
 	r = newRun(knobs...)
 	defer func() {
@@ -110,7 +110,7 @@ func compare(all []step, knobs ...string) (r *run, err error) {
 	return r, r.world.state.CheckInvariants()
 }
 
-// shrink leaves out the steps that a failure does not need.
+// shrink removes the steps that a failure does not need.
 func shrink(all []step) []step {
 	for size := len(all) / 2; size > 0; {
 		smaller := false
@@ -129,7 +129,7 @@ func shrink(all []step) []step {
 	return all
 }
 
-// try compares the world of a seed, and fails with the fewest calls that it takes.
+// try compares the world of a seed with the model, and fails with a minimal list of calls.
 func try(t *testing.T, seed int) {
 	t.Helper()
 	all := steps.Example(seed)
@@ -139,15 +139,15 @@ func try(t *testing.T, seed int) {
 	}
 }
 
-// The API does what its documentation promises, whatever is called in which order.
-func TestTheAPIIsAsDocumented(t *testing.T) {
+// The API behaves as documented for any sequence of calls.
+func TestAPIMatchesModel(t *testing.T) {
 	for seed := range 100 {
 		try(t, seed)
 	}
 }
 
 // The model notices rules that are broken on purpose.
-func TestBrokenRulesAreNoticed(t *testing.T) {
+func TestModelDetectsBrokenRules(t *testing.T) {
 	for _, knob := range []string{"no-overlap-check", "forget-requests", "ephemeral-goes-on", "successes-push-failure", "ignore-writes-paused", "forget-outbox"} {
 		t.Run(knob, func(t *testing.T) {
 			for seed := range 200 {
@@ -160,10 +160,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 	}
 }
 
-// TestCampaign tries one seed after another for as long as -for says. `sim campaign` reads its last line.
+// TestCampaign tries one seed after another for the duration of -for. `sim campaign` reads its last line.
 func TestCampaign(t *testing.T) {
 	if *campaign == 0 {
-		t.Skip("it runs as long as -for says, such as -for 1h")
+		t.Skip("needs -for, such as -for 1h")
 	}
 	seed := *from
 	defer func() { t.Logf("%d calls, seeds %d to %d", calls, *from, seed) }()

@@ -16,17 +16,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// step is one thing that a client, an operator or a process does.
+// step is one action of a client, an operator or a process.
 type step struct {
 	Do   string
 	Name string
 	Def  definition
 	List map[string]definition // of apply and restore
 	Yes  bool                  // prune; force; the process succeeds
-	Nth  int                   // an execution, counted from the latest that is open
+	Nth  int                   // an execution, counted from the latest open one
 }
 
-// names are few, so that jobs meet.
+// names are few, so that steps often hit the same job.
 var names = []string{"a", "b", "c", "d"}
 
 var definitions = rapid.Custom(func(t *rapid.T) definition {
@@ -72,11 +72,11 @@ var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 	return s
 }), 30, 60)
 
-// run is a world beside a model, with the calls made so far.
+// run pairs a world with a model, and lists the calls made so far.
 type run struct {
 	world *world
 	model *model
-	calls []string // as one can type them again
+	calls []string // in a form that can be typed again
 	ids   map[*execution]uint64
 	made  []written
 	count int
@@ -177,14 +177,14 @@ func text(v any) string {
 	return string(text)
 }
 
-// do makes a step in the world and in the model, and compares the answers.
+// do runs a step in the world and in the model, and compares the answers.
 func (r *run) do(s step) error {
 	m, path := r.model, "/v1/jobs/"+s.Name
 	m.begun = map[*job]bool{}
 	j := m.jobs[s.Name]
 	switch s.Do {
 	case "":
-		return nil // what a step becomes that a failure does not need
+		return nil // a step that shrinking removed
 	case "put":
 		defs, want := m.defs(), 0
 		switch {
@@ -246,7 +246,7 @@ func (r *run) do(s step) error {
 		return err
 	case "wait":
 		r.calls = append(r.calls, "wait for 7 minutes")
-		r.pass(7*time.Minute + 137*time.Millisecond) // so that no step meets a due time
+		r.pass(7*time.Minute + 137*time.Millisecond) // so that no step coincides with a due time
 		return nil
 	case "restore":
 		return r.restore(s)
@@ -294,11 +294,11 @@ func (r *run) restore(s step) error {
 	if j := m.jobs[s.Name]; j != nil && text(j.def) == text(s.Def) {
 		return nil
 	}
-	want, told := 200, "success create "+s.Name
+	want, wantText := 200, "success create "+s.Name
 	if m.paused {
 		want = 503
 	} else if !m.put(s.Name, s.Def) {
-		told = "fail create "
+		wantText = "fail create "
 	}
 	var form bytes.Buffer
 	file := multipart.NewWriter(&form)
@@ -307,8 +307,8 @@ func (r *run) restore(s step) error {
 	_, _ = io.WriteString(part, text([]any{s.Def.body(s.Name)}))
 	_ = file.Close()
 	answer, err := r.write("POST", "/v1/restore", form.String(), want)
-	if err == nil && want == 200 && !strings.Contains(answer.Body.String(), told) {
-		err = fmt.Errorf("it tells %s, want %s", answer.Body, told)
+	if err == nil && want == 200 && !strings.Contains(answer.Body.String(), wantText) {
+		err = fmt.Errorf("got %s, want %s", answer.Body, wantText)
 	}
 	return err
 }
@@ -394,7 +394,7 @@ func (r *run) apply(s step) error {
 	}
 	for _, a := range []*httptest.ResponseRecorder{plan, answer} {
 		if got := changesOf(a); !slices.Equal(got, slices.Sorted(slices.Values(changes))) {
-			return fmt.Errorf("it tells of the changes %q, want %q", got, changes)
+			return fmt.Errorf("got the changes %q, want %q", got, changes)
 		}
 	}
 	return nil
@@ -416,7 +416,7 @@ func changesOf(answer *httptest.ResponseRecorder) (all []string) {
 	return all
 }
 
-// again repeats a write under its key: it has the first answer, and changes nothing.
+// again repeats a write with its idempotency key: it gets the first answer and changes nothing.
 func (r *run) again(nth int) error {
 	if nth >= len(r.made) {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// model is what a user expects of the API, from its documentation.
+// model is the behavior that the API's documentation promises.
 type model struct {
 	jobs    map[string]*job
 	secrets map[string]bool
@@ -16,12 +16,12 @@ type model struct {
 	stopped bool          // no due time is fired
 	latest  time.Duration // due time that was missed
 	begun   map[*job]bool // chained jobs that were to run in this step
-	unsure  bool          // one was to run twice at once: what its overlap policy does depends on who is faster
+	unsure  bool          // one was to run twice at the same time, so its overlap policy's effect depends on a race
 	last    int           // execution
 	now     time.Duration
 }
 
-// definition is what a test says about a job.
+// definition is a test's description of a job.
 type definition struct {
 	Command   string // true, false or hang
 	Needs     []need
@@ -31,7 +31,7 @@ type definition struct {
 	Ephemeral bool
 	Disabled  bool
 	Secret    string
-	Every     time.Duration // between due times; 0: there are none
+	Every     time.Duration // between due times; 0 if there are none
 }
 
 type need struct{ Job, On string }
@@ -82,8 +82,8 @@ func (m *model) dependents(name string) (all []string) {
 	return all
 }
 
-// fits reports whether the definitions are possible together: parents exist, nothing runs after itself, and
-// what runs after several jobs has a job from which they all start.
+// fits reports whether the definitions are valid together: parents exist, there is no cycle, and the parents of a
+// join have a common root.
 func fits(defs map[string]definition) bool {
 	for name, def := range defs {
 		var common map[string]bool
@@ -159,7 +159,7 @@ func (m *model) write(name string, def definition) {
 	m.release(j)
 }
 
-// pass lets time pass until then, in which jobs are due.
+// pass advances the clock to then, and fires the jobs that are due.
 func (m *model) pass(until time.Duration) {
 	for {
 		var due []string
@@ -190,7 +190,7 @@ func (m *model) pass(until time.Duration) {
 	}
 }
 
-// resume resumes the schedule: of the due times that a job missed, the latest is made up for.
+// resume resumes the schedule. Each job catches up on its latest missed due time.
 func (m *model) resume() {
 	m.stopped = false
 	for _, name := range m.names() {
@@ -205,7 +205,7 @@ func (m *model) resume() {
 	}
 }
 
-// skip records that missed due times are not made up for.
+// skip records that missed due times are skipped.
 func (m *model) skip(j *job) {
 	m.last++
 	j.runs = append(j.runs, &execution{id: m.last, job: j, def: j.def, cause: "scheduled", state: "skipped", tree: &tree{}})
@@ -220,7 +220,7 @@ func (j *job) next(now time.Duration) time.Duration {
 	return now + j.def.Every - (now-j.created)%j.def.Every
 }
 
-// sweep deletes ephemeral jobs that are done and that nobody needs any more.
+// sweep deletes ephemeral jobs that are done and that no other job needs.
 func (m *model) sweep() {
 	for again := true; again; {
 		again = false
@@ -233,7 +233,7 @@ func (m *model) sweep() {
 	}
 }
 
-// remove deletes a job. What waits is cancelled, what runs continues.
+// remove deletes a job. Waiting executions are cancelled, running ones continue.
 func (m *model) remove(name string) {
 	j := m.jobs[name]
 	j.deleted = true
@@ -303,7 +303,7 @@ func (m *model) begin(x *execution) {
 	}
 }
 
-// end ends an execution, and does what follows from it.
+// end ends an execution and applies the consequences.
 func (m *model) end(x *execution, outcome string) {
 	j := x.job
 	x.state = outcome
@@ -336,7 +336,7 @@ func (m *model) retire(j *job) {
 	}
 }
 
-// release lets the oldest waiting execution begin if nothing runs.
+// release starts the oldest waiting execution if none is running.
 func (m *model) release(j *job) {
 	for !j.deleted {
 		waiting := j.open("waiting")
@@ -396,8 +396,8 @@ func matches(n need, x *execution) bool {
 	return n.On == "always" || n.On == "success" && x.state == "succeeded" || n.On == "failure" && x.state == "failed"
 }
 
-// kept has the executions that the history of a job shows, latest first: all that are open, the latest that
-// ended and the latest failure, and apart from these as many skips, but at most twenty.
+// kept returns the executions in a job's history, latest first: all open ones, the latest finished ones and the
+// latest failure, plus as many skips, but at most twenty.
 func (j *job) kept() (all []*execution) {
 	ended, skipped := 0, 0
 	for _, x := range slices.Backward(j.runs) {

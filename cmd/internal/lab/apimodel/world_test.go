@@ -19,8 +19,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// world is a server with its API and all its actors, in one goroutine. Its log commits at once, and its clock
-// jumps from timer to timer. Jobs run as their commands say: true, false, or hang until they are ended.
+// world is a server with its API and all its actors, in one goroutine. Its log commits immediately, and its clock
+// jumps from timer to timer. Jobs behave as their commands say: true, false, or hang until they are ended.
 type world struct {
 	httpapi.Backend
 	api *httpapi.API
@@ -83,7 +83,7 @@ func newWorld(knobs ...string) *world {
 	return w
 }
 
-// boot starts an agent, with the processes of the one before.
+// boot starts an agent, which inherits the previous one's processes.
 func (w *world) boot() {
 	w.incarnation++
 	w.term++
@@ -296,7 +296,7 @@ func (w *world) finish(execution uint64, succeeded bool) {
 	}
 }
 
-// What the API needs.
+// The API's dependencies.
 
 func (w *world) Self() httpapi.Self { return httpapi.Self{Name: "a", Version: "1", Server: true} }
 func (w *world) Leader() string     { return "a" }

@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// patient is longer than anything here takes on a machine that is busy with other things.
+// patient is longer than any step takes on a busy machine.
 const patient = 2 * time.Minute
 
 func TestARealClusterIsMeasured(t *testing.T) {
@@ -25,7 +25,7 @@ func TestARealClusterIsMeasured(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts agents")
 	}
-	programs, err := live.Build{}.Make(t.Context()) // which takes what the compiler takes
+	programs, err := live.Build{}.Make(t.Context()) // as slow as the compiler
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestARealClusterIsMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(r.Rows) != 1 {
-		t.Fatalf("there are %d rows: %v", len(r.Rows), r)
+		t.Fatalf("got %d rows: %v", len(r.Rows), r)
 	}
 	figures := map[string]float64{}
 	for _, f := range r.Rows[0].Figures {
@@ -74,7 +74,7 @@ func measurement(t *testing.T, name string) Measurement {
 	return Measurements[i]
 }
 
-func TestWhatASinkIsToldDecides(t *testing.T) {
+func TestSinkTalliesCalls(t *testing.T) {
 	s := &sink{calls: map[dueTime]arrival{}}
 	anchor := time.Now().Add(-time.Minute).Truncate(time.Second)
 	load := periodicLoad{jobs: 4, period: time.Second, spread: true, anchor: anchor, sink: s}
@@ -89,9 +89,9 @@ func TestWhatASinkIsToldDecides(t *testing.T) {
 		call(job, from.Add(load.offset(job)))
 	}
 	call(3, from.Add(load.offset(3)))                      // again
-	call(0, from.Add(time.Second))                         // and of four due times in the next second, one
+	call(0, from.Add(time.Second))                         // one of the four due times in the next second
 	call(1, from.Add(-time.Second+load.offset(1)))         // before the span
-	s.ServeHTTP(nil, httptest.NewRequest("GET", "/", nil)) // a stranger
+	s.ServeHTTP(nil, httptest.NewRequest("GET", "/", nil)) // not from a job
 	v := load.evaluate(from, from.Add(2*time.Second))
 	if v.due != 8 || v.missed != 3 || len(v.lateness) != 5 || s.doubled() != 1 {
 		t.Errorf("judged %d due, %d missed, %d late, %d doubled; want 8, 3, 5, 1", v.due, v.missed, len(v.lateness), s.doubled())

@@ -21,8 +21,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestChaosHealsWhenItIsInterrupted: real servers, one of them stopped by a command when the operator has
-// seen enough. All are there afterwards, and none of the jobs.
+// TestChaosHealsWhenItIsInterrupted interrupts a run while a command has stopped one of the real servers. Afterwards
+// all servers are back and the jobs are gone.
 func TestChaosHealsWhenItIsInterrupted(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -63,7 +63,7 @@ func TestChaosHealsWhenItIsInterrupted(t *testing.T) {
 	b := New(Options{Addr: c.Member("m1").URL(), Clients: 4, Say: t.Logf})
 	plan := ""
 	var r Result
-	err = poll(ctx, func(context.Context) error { // until it begins: a busy machine elects at any time
+	err = poll(ctx, func(context.Context) error { // retry, because a busy machine may hold an election at any time
 		r, err = b.Chaos(interrupted, Chaos{
 			Breaker: breaker, Members: []string{"m2", "m3"}, For: 2 * time.Hour, Every: time.Second, Down: time.Hour, Rate: 5,
 			Agree: func(text string) error { plan = text; return nil },
@@ -91,8 +91,8 @@ func TestChaosHealsWhenItIsInterrupted(t *testing.T) {
 	}
 }
 
-// dkron answers as much of Dkron's API as is asked, calls as it does, and makes up for nothing. It is its
-// own breaker.
+// dkron fakes the part of Dkron's API that the bench uses. It calls the sink as Dkron does, never catches up, and is
+// its own Breaker.
 type dkron struct {
 	mu     sync.Mutex
 	jobs   map[string]string // addresses, by second and name
@@ -117,7 +117,7 @@ func (d *dkron) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			Tags           map[string]string
 			Config         map[string]string `json:"executor_config"`
 		}
-		if json.NewDecoder(r.Body).Decode(&job) != nil || job.Tags["role"] != "dkron:1" { // else it would run on all
+		if json.NewDecoder(r.Body).Decode(&job) != nil || job.Tags["role"] != "dkron:1" { // otherwise it would run on all members
 			w.WriteHeader(http.StatusBadRequest)
 		}
 		second, _, _ := strings.Cut(job.Schedule, "/")
@@ -167,9 +167,9 @@ func (d *dkron) Heal(context.Context, string, string) error {
 	return nil
 }
 
-// TestChaosOfADkron: it is asked in a way that it knows. A fault that fails half way is healed all the same,
-// and nothing more is broken.
-func TestChaosOfADkron(t *testing.T) {
+// TestChaosAgainstDkron checks that only Dkron's API is used. A fault that fails halfway is still healed, and no further
+// fault is injected.
+func TestChaosAgainstDkron(t *testing.T) {
 	t.Parallel()
 	d := &dkron{jobs: map[string]string{}}
 	ctx, cancel := context.WithTimeout(t.Context(), patient)
@@ -197,7 +197,7 @@ func TestChaosOfADkron(t *testing.T) {
 	}
 }
 
-func TestWhoMayBeBroken(t *testing.T) {
+func TestVictims(t *testing.T) {
 	with := func(servers int, alive ...string) clusterStatus {
 		s := clusterStatus{leader: "s1", servers: servers, alive: map[string]bool{}}
 		for _, name := range alive {
@@ -230,7 +230,7 @@ func TestWhoMayBeBroken(t *testing.T) {
 	}
 }
 
-func TestCommandsThatBreak(t *testing.T) {
+func TestFaultCommands(t *testing.T) {
 	for name, c := range map[string]struct{ kill, heal, want string }{
 		"no heal":    {"kill {{.Member}}", "", "heal: missing"},
 		"no member":  {"reboot", "start {{.Member}}", "expected {{.Member}}"},
@@ -244,8 +244,8 @@ func TestCommandsThatBreak(t *testing.T) {
 	}
 }
 
-// TestACallIsOfTheLastDueTime where it does not say of which, as with Dkron.
-func TestACallIsOfTheLastDueTime(t *testing.T) {
+// TestGuessDueTime checks that a call without a due time, as from Dkron, counts for the latest one.
+func TestGuessDueTime(t *testing.T) {
 	s := &sink{calls: map[dueTime]arrival{}}
 	w := newPortableLoad(2, s)
 	from := time.Now().Truncate(period * time.Second)
@@ -276,7 +276,7 @@ func TestACallIsOfTheLastDueTime(t *testing.T) {
 	}
 }
 
-func TestAResultBesideAFormerOne(t *testing.T) {
+func TestResultComparedWithEarlierOne(t *testing.T) {
 	former := Result{Measurement: "chaos", Cluster: "Dkron", Took: Seconds(time.Minute)}
 	former.add("kill", count("lost", 17))
 	former.add("cut", count("lost", 4))

@@ -15,24 +15,23 @@ import (
 
 const patience = 2 * time.Minute
 
-// street is two members without agents: b echoes what comes by stream and by packet, and
-// a is this test.
-type street struct {
+// twoMembers is a network of two members without agents: b echoes streams and packets, and a is the test.
+type twoMembers struct {
 	links   *Links
 	a, b    *relay
 	packets net.PacketConn // of a
-	decided atomic.Int64   // packets of a of which the relay knows whether they come to b
-	echoed  atomic.Int64   // packets that came to b
+	decided atomic.Int64   // packets of a whose fate the relay has decided
+	echoed  atomic.Int64   // packets that reached b
 }
 
-func newStreet(t *testing.T) *street {
+func newStreet(t *testing.T) *twoMembers {
 	t.Helper()
 	subnet := &Cluster{}
 	if err := subnet.claimSubnet(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { subnet.claim.Close() })
-	s := &street{links: newLinks(1)}
+	s := &twoMembers{links: newLinks(1)}
 	member := func(ip netip.Addr) (string, bool) {
 		name, ok := map[string]string{subnet.address(1): "a", subnet.address(2): "b"}[ip.String()]
 		return name, ok
@@ -43,7 +42,7 @@ func newStreet(t *testing.T) *street {
 			to: name, front: subnet.address(100 + i), back: subnet.address(i), links: s.links, ctx: ctx, cancel: cancel, conns: map[net.Conn]bool{},
 			dialer: func(net.Addr, net.Addr) (string, bool) { return "a", true },
 			source: member,
-			sender: func(name string) net.PacketConn { // asked when a packet's fate is known
+			sender: func(name string) net.PacketConn { // called once a packet's fate is known
 				if name == "a" {
 					s.decided.Add(1)
 				}
@@ -101,7 +100,7 @@ func newStreet(t *testing.T) *street {
 	return s
 }
 
-func (s *street) dial(t *testing.T) net.Conn {
+func (s *twoMembers) dial(t *testing.T) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", net.JoinHostPort(s.b.front, rpcPort))
 	if err != nil {
@@ -111,8 +110,8 @@ func (s *street) dial(t *testing.T) net.Conn {
 	return c
 }
 
-// says writes to c and waits for the echo; false: it does not come in time.
-func says(t *testing.T, c net.Conn, text string, in time.Duration) bool {
+// echoes writes to c and reports whether the echo arrives in time.
+func echoes(t *testing.T, c net.Conn, text string, in time.Duration) bool {
 	t.Helper()
 	if _, err := io.WriteString(c, text); err != nil {
 		t.Fatal(err)
@@ -130,26 +129,26 @@ func hears(c net.Conn, text string, in time.Duration) bool {
 func TestAStreamSurvivesACut(t *testing.T) {
 	s := newStreet(t)
 	c := s.dial(t)
-	if !says(t, c, "one", patience) {
-		t.Fatal("nothing comes over a link without faults")
+	if !echoes(t, c, "one", patience) {
+		t.Fatal("nothing arrived over a healthy link")
 	}
 	for name, cut := range map[string]Pair{"there": {"a", "b"}, "back": {"b", "a"}} {
 		s.links.Cut(name, cut)
-		if says(t, c, "two", 200*time.Millisecond) {
+		if echoes(t, c, "two", 200*time.Millisecond) {
 			t.Errorf("%s: an echo came across a cut", name)
 		}
 		s.links.EndFault(name)
 		if !hears(c, "two", patience) {
-			t.Errorf("%s: what was sent during a cut never came", name)
+			t.Errorf("%s: data sent during a cut never arrived", name)
 		}
 	}
 }
 
-func TestNobodyConnectsAcrossACut(t *testing.T) {
+func TestNoConnectionAcrossACut(t *testing.T) {
 	s := newStreet(t)
 	s.links.Cut("back", Pair{"b", "a"})
 	c := s.dial(t)
-	if says(t, c, "one", 200*time.Millisecond) {
+	if echoes(t, c, "one", 200*time.Millisecond) {
 		t.Error("a connection was made across a cut of one direction")
 	}
 	s.links.HealAll()
@@ -167,7 +166,7 @@ func TestAStreamLosesNothingToNoise(t *testing.T) {
 	got := make([]byte, len(sent))
 	c.SetReadDeadline(time.Now().Add(patience))
 	if _, err := io.ReadFull(c, got); err != nil || !bytes.Equal(got, sent) {
-		t.Errorf("what came is not what was sent (%v)", err)
+		t.Errorf("received data differs from sent data (%v)", err)
 	}
 }
 
@@ -182,7 +181,7 @@ func TestPacketsAreLostDoubledAndHeld(t *testing.T) {
 			if _, err := s.packets.WriteTo([]byte("hello"), front); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Millisecond) // not more at once than a socket holds
+			time.Sleep(time.Millisecond) // do not overflow the socket's buffer
 		}
 	}
 	reaches := func(count *atomic.Int64, n int64) bool {
@@ -219,7 +218,7 @@ func TestPacketsAreLostDoubledAndHeld(t *testing.T) {
 	if !reaches(&s.decided, 30) {
 		t.Errorf("the relay has decided over %d packets, want 30", s.decided.Load())
 	}
-	time.Sleep(50 * time.Millisecond) // for those that would come
+	time.Sleep(50 * time.Millisecond) // wait for stragglers
 	s.links.EndFault("z")
 	send(1)
 	if !settled(26) {

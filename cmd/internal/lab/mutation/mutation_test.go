@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Each kind of mistake is made in a small package, and what its tests do not look at passes.
-func TestMistakes(t *testing.T) {
+// Each kind of mutant is injected into a small package, and those that its tests miss survive.
+func TestMutants(t *testing.T) {
 	var out bytes.Buffer
 	if err := run(context.Background(), &out, options{parallel: 2, verbose: true, patterns: []string{"./testdata/queue"}}); err != nil {
 		t.Fatal(err, &out)

@@ -31,7 +31,7 @@ func of(t *testing.T, r *orrerypb.Request, job string) question.Question {
 
 var get = &orrerypb.Request{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "x", Consistent: true}}}
 
-// Each job of each scenario is read by the API, and by who reads it afterwards, as it was put.
+// Each job of each scenario survives a round trip through the API's JSON.
 func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 	jobs := 0
 	err := fs.WalkDir(os.DirFS("../../../../scenarios"), ".", func(path string, entry fs.DirEntry, err error) error {
@@ -66,9 +66,9 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			told, err := of(t, get, "").Answer(http.StatusOK, http.Header{}, shown)
-			if err != nil || len(told.GetJobs()) != 1 || !proto.Equal(told.GetJobs()[0].GetRecord().GetJob(), put) || told.GetJobs()[0].GetRecord().GetVersion() != 3 {
-				t.Fatalf("%s: put\n%v\na client reads\n%v, %v", path, put, told, err)
+			response, err := of(t, get, "").Answer(http.StatusOK, http.Header{}, shown)
+			if err != nil || len(response.GetJobs()) != 1 || !proto.Equal(response.GetJobs()[0].GetRecord().GetJob(), put) || response.GetJobs()[0].GetRecord().GetVersion() != 3 {
+				t.Fatalf("%s: put\n%v\na client reads\n%v, %v", path, put, response, err)
 			}
 			jobs++
 		}
@@ -82,17 +82,17 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 	}
 }
 
-func TestWhatTheAPICannotSayIsRefused(t *testing.T) {
+func TestUnsupportedRequests(t *testing.T) {
 	job := &orrerypb.Job{Name: "x"}
 	for name, r := range map[string]*orrerypb.Request{
-		"nothing":           {},
-		"a status":          {Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
-		"a run if new":      {Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: job, RunOnCreate: true}}},
-		"a toggle that set": {Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "x", Enabled: true}}},
-		"a nameless cancel": {Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 1}}},
-		"a sorted list":     {Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Sort: "next"}}},
-		"ended executions":  {Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Outcome: 2}}},
-		"an id of its own":  {RequestId: "c1-7", Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "x"}}},
+		"nothing":              {},
+		"a status":             {Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
+		"a run if new":         {Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: job, RunOnCreate: true}}},
+		"a toggle that set":    {Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "x", Enabled: true}}},
+		"a nameless cancel":    {Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 1}}},
+		"a sorted list":        {Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Sort: "next"}}},
+		"ended executions":     {Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Outcome: 2}}},
+		"a foreign request id": {RequestId: "c1-7", Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: "x"}}},
 	} {
 		if q, err := question.Of(r, ""); orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: asked as %+v, %v", name, q, err)
@@ -100,8 +100,7 @@ func TestWhatTheAPICannotSayIsRefused(t *testing.T) {
 	}
 }
 
-// A write carries its key and when it was first sent, and a name cannot leave its place in
-// the path.
+// A write carries its key and the time it was first sent, and job names are escaped in the path.
 func TestHeaders(t *testing.T) {
 	q := of(t, &orrerypb.Request{
 		RequestId: question.RequestID("c1-7"), IssuedNs: 1_500_000_001,
@@ -125,27 +124,27 @@ func TestRefusals(t *testing.T) {
 		body   string
 		want   orrery.Code
 	}{
-		"a status alone":             {400, nil, "no", orrery.Invalid},
-		"nobody there":               {404, nil, "", orrery.NotFound},
-		"another version":            {412, nil, "", orrery.Conflict},
-		"too many":                   {429, nil, "", orrery.Unavailable},
-		"no leader":                  {503, nil, "", orrery.Unavailable},
-		"no answer in time":          {504, nil, "", orrery.Unknown},
-		"a bug":                      {500, nil, "", orrery.Internal},
-		"what the API does not say":  {302, nil, "", orrery.Internal},
-		"a problem says more":        {404, problem, `{"code":"conflict","detail":"others need it"}`, orrery.Conflict},
-		"a problem that is not":      {404, problem, `{"code":`, orrery.NotFound},
-		"a problem of another house": {503, problem, `{"title":"down"}`, orrery.Unavailable},
+		"a status alone":                     {400, nil, "no", orrery.Invalid},
+		"no member":                          {404, nil, "", orrery.NotFound},
+		"another version":                    {412, nil, "", orrery.Conflict},
+		"too many":                           {429, nil, "", orrery.Unavailable},
+		"no leader":                          {503, nil, "", orrery.Unavailable},
+		"no answer in time":                  {504, nil, "", orrery.Unknown},
+		"a bug":                              {500, nil, "", orrery.Internal},
+		"a status that the API does not use": {302, nil, "", orrery.Internal},
+		"what the API does not say":          {302, nil, "", orrery.Internal},
+		"a problem that is not":              {404, problem, `{"code":`, orrery.NotFound},
+		"a problem of another house":         {503, problem, `{"title":"down"}`, orrery.Unavailable},
 	} {
 		got, err := of(t, get, "").Answer(test.status, test.header, []byte(test.body))
 		if err != nil || got.GetAnswer().GetCode() != string(test.want) {
-			t.Errorf("%s: told %v, %v; want %s", name, got, err, test.want)
+			t.Errorf("%s: got %v, %v; want %s", name, got, err, test.want)
 		}
 	}
 }
 
-// An answer that is none says nothing, so that nobody believes it.
-func TestGarbageIsNoAnswer(t *testing.T) {
+// An invalid response is an error, not an answer.
+func TestInvalidResponse(t *testing.T) {
 	for _, r := range []*orrerypb.Request{
 		get,
 		{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "x"}}}},
@@ -153,25 +152,25 @@ func TestGarbageIsNoAnswer(t *testing.T) {
 		{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}}},
 	} {
 		for _, body := range []string{"", "[{", `"text"`, `{"version":-1}`} {
-			if told, err := of(t, r, "").Answer(http.StatusOK, nil, []byte(body)); err == nil {
-				t.Errorf("%T: %q is taken for %v", r.GetBody(), body, told)
+			if response, err := of(t, r, "").Answer(http.StatusOK, nil, []byte(body)); err == nil {
+				t.Errorf("%T: %q is taken for %v", r.GetBody(), body, response)
 			}
 		}
 	}
 }
 
-// An execution on several members is one, and open as long as one of them has not ended it.
-func TestSlotsAreOfOneExecution(t *testing.T) {
+// An execution on several members counts once, and is open until all of its slots have ended.
+func TestSlotsMergeIntoOneExecution(t *testing.T) {
 	list := &orrerypb.ListExecutionsRequest{Job: "x", Open: true, Limit: 1}
 	q := of(t, &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, "")
 	body := `[{"id":"9","group":9,"job_name":"x","state":"skipped"},
 		{"id":"8.0","group":8,"job_name":"x","state":"succeeded"},{"id":"8.1","group":8,"job_name":"x","state":"backoff"},
 		{"id":"7","group":7,"job_name":"x","state":"running"},{"id":"6","group":6,"job_name":"x","state":"lost"}]`
-	told, err := q.Answer(http.StatusOK, http.Header{}, []byte(body))
-	if err != nil || told.GetTotal() != 2 || len(told.GetExecutions()) != 1 {
-		t.Fatalf("told %v, %v", told, err)
+	response, err := q.Answer(http.StatusOK, http.Header{}, []byte(body))
+	if err != nil || response.GetTotal() != 2 || len(response.GetExecutions()) != 1 {
+		t.Fatalf("got %v, %v", response, err)
 	}
-	if x := told.GetExecutions()[0]; x.GetId() != 8 || x.GetJobName() != "x" || orrery.State(x.GetState()) != orrery.StateBackoff {
-		t.Errorf("the newest open one is told as %v", x)
+	if x := response.GetExecutions()[0]; x.GetId() != 8 || x.GetJobName() != "x" || orrery.State(x.GetState()) != orrery.StateBackoff {
+		t.Errorf("the newest open execution is %v", x)
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// BenchmarkRun is a cluster that lives 20 s and the calm after it. x is virtual over real time
-// after the first 10 virtual seconds, x-whole with them, in which the agents start;
-// MiB/member is the memory of the largest member, of which the system gives what is touched.
+// BenchmarkRun runs a cluster for 20 s, plus the calm period. x is virtual over real time after the first 10 virtual
+// seconds, in which the agents start; x-whole includes them. MiB/member is the linear memory of the largest member,
+// of which only touched pages are resident.
 func BenchmarkRun(b *testing.B) {
 	const load = `
 job beat    every 1s   takes 200ms
@@ -59,7 +59,7 @@ clients 4  put, get, run, list  rate 60/m
 	}
 }
 
-// BenchmarkOpen makes an engine ready whose guest was built and compiled before.
+// BenchmarkOpen opens an engine whose guest is already built and compiled.
 func BenchmarkOpen(b *testing.B) {
 	engine(b)
 	for b.Loop() {
@@ -73,7 +73,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// BenchmarkBoot is an agent, from nothing to where it says that it has started.
+// BenchmarkBoot boots an agent until it reports that it has started.
 func BenchmarkBoot(b *testing.B) {
 	e := engine(b)
 	s := parse(b, "members 1 servers\nlasts 1s\n")

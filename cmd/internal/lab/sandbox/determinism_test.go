@@ -41,8 +41,7 @@ func soon() func() bool {
 	return func() bool { asked++; return asked == enough }
 }
 
-// TestSameSeedSameRun holds that a run follows from its seed, and from nothing of the
-// machine on which it runs.
+// TestSameSeedSameRun checks that a run depends only on its seed, not on the host machine.
 func TestSameSeedSameRun(t *testing.T) {
 	e := engine(t)
 	first := run(t, e, eventful, 1, sim.Options{Stop: soon()})
@@ -63,7 +62,7 @@ func TestSameSeedSameRun(t *testing.T) {
 		}
 		spoken := r.sent()
 		if len(spoken) != 4 || spoken["raft segment"] < spoken["rpc segment"] || spoken["rpc segment"] == 0 || spoken["gossip segment"] == 0 || spoken["http segment"] == 0 {
-			t.Errorf("over the network went %v", spoken)
+			t.Errorf("network traffic: %v", spoken)
 		}
 		return r
 	})
@@ -99,8 +98,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	})
 }
 
-// TestSameRunByNewMachineCode holds that a run does not depend on what lies in the cache of
-// compiled guests: it compiles the guest once more.
+// TestSameRunByNewMachineCode recompiles the guest, to check that a run does not depend on the cache.
 func TestSameRunByNewMachineCode(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
@@ -112,18 +110,18 @@ func TestSameRunByNewMachineCode(t *testing.T) {
 	}
 	home := t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", home)
-	var told atomic.Int64
+	var messages atomic.Int64
 	began := time.Now()
-	p, err := load(context.Background(), path, func(string) { told.Add(1) })
+	p, err := load(context.Background(), path, func(string) { messages.Add(1) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer p.Close()
 	if code, err := filepath.Glob(filepath.Join(home, "orrery-sandbox", "compiled", "*", "*", "*")); err != nil || len(code) != 1 {
-		t.Errorf("kept %q of it, %v", code, err)
+		t.Errorf("cached machine code: %q, %v", code, err)
 	}
-	if took := time.Since(began); told.Load() == 0 && took > 10*time.Second {
-		t.Errorf("it took %v, and nobody was told", took)
+	if took := time.Since(began); messages.Load() == 0 && took > 10*time.Second {
+		t.Errorf("it took %v without a progress message", took)
 	}
 	want, got := run(t, engine(t), eventful, 3, sim.Options{Stop: soon()}), run(t, &Engine{guest: p}, eventful, 3, sim.Options{Stop: soon()})
 	if got.Hash != want.Hash {
@@ -131,8 +129,7 @@ func TestSameRunByNewMachineCode(t *testing.T) {
 	}
 }
 
-// TestAStoppedRunLeavesNothing stops runs in their midst, and looks for their goroutines
-// and for the memory of their agents.
+// TestAStoppedRunLeavesNothing stops runs midway, and checks for leaked goroutines and guest memory.
 func TestAStoppedRunLeavesNothing(t *testing.T) {
 	stopped := func() {
 		asked := 0
@@ -147,7 +144,7 @@ func TestAStoppedRunLeavesNothing(t *testing.T) {
 		stopped()
 	}
 	for try := 0; runtime.NumGoroutine() > goroutines && try < 1000; try++ {
-		time.Sleep(10 * time.Millisecond) // those of the tests before may still be on their way out
+		time.Sleep(10 * time.Millisecond) // those of earlier tests may still be exiting
 	}
 	if now := runtime.NumGoroutine(); now > goroutines {
 		t.Errorf("%d goroutines, %d before", now, goroutines)
@@ -161,7 +158,7 @@ func TestAStoppedRunLeavesNothing(t *testing.T) {
 func guestMemories(t *testing.T) int {
 	maps, err := os.ReadFile("/proc/self/maps")
 	if os.IsNotExist(err) {
-		t.Log("the system does not tell what memory is mapped")
+		t.Log("cannot read the memory map on this system")
 		return 0
 	}
 	if err != nil {

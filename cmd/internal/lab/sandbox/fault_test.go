@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// calmBut is a small cluster to which one thing happens.
+// calmBut returns a small cluster with one fault.
 const calmBut = `
 members 3 servers, 1 agent
 lasts 13s
@@ -24,83 +24,82 @@ clients 1 put  rate 3/s
 %s
 `
 
-// struck is when the faults of the tests below strike, and mended when they end.
+// The faults of the tests below last from faultStart to faultEnd.
 const (
-	struck = 6 * time.Second
-	mended = 9 * time.Second
+	faultStart = 6 * time.Second
+	faultEnd   = 9 * time.Second
 
-	toEnd = 2 * time.Second // that an agent may take to end in good order
+	toEnd = 2 * time.Second // for an agent to stop gracefully
 )
 
-// TestFaults holds that each fault does to production agents what its word says. That
-// all promises are kept meanwhile is held for each.
+// TestFaults checks the effect of each fault on production agents, and that all promises hold meanwhile.
 func TestFaults(t *testing.T) {
 	e := engine(t)
 	for line, holds := range map[string]func(t *testing.T, r finished){
 		"at 6s crash m4 for 3s": func(t *testing.T, r finished) {
-			silent(t, r, "m4", struck, mended)
-			again(t, r, "m4", mended)
-			if p := spanning(r, "m4", struck); p == nil || p.PowerLost || p.Ended < 0 || !p.Result.Succeeded {
+			silent(t, r, "m4", faultStart, faultEnd)
+			again(t, r, "m4", faultEnd)
+			if p := spanning(r, "m4", faultStart); p == nil || p.PowerLost || p.Ended < 0 || !p.Result.Succeeded {
 				t.Errorf("the process that ran does not run on: %+v", p)
 			}
 		},
 		"at 6s crash leader for 3s": func(t *testing.T, r finished) {
-			silent(t, r, r.hit(), struck, mended)
-			if by := r.led(struck, mended); len(by) != 1 {
+			silent(t, r, r.hit(), faultStart, faultEnd)
+			if by := r.led(faultStart, faultEnd); len(by) != 1 {
 				t.Errorf("in the place of the leader leads %v", by)
 			}
 		},
 		"at 6s pause leader for 3s": func(t *testing.T, r finished) {
-			silent(t, r, r.hit(), struck, mended)
-			if by := r.led(struck, mended); len(by) != 1 {
+			silent(t, r, r.hit(), faultStart, faultEnd)
+			if by := r.led(faultStart, faultEnd); len(by) != 1 {
 				t.Errorf("in the place of the leader leads %v", by)
 			}
-			if starts := r.moments(r.hit(), sim.Noted, "started", 0, r.Virtual); len(starts) < 1 || len(r.moments(r.hit(), sim.Said, "agent started", struck, r.Virtual)) > 0 {
-				t.Errorf("what was paused started again")
+			if starts := r.moments(r.hit(), sim.Noted, "started", 0, r.Virtual); len(starts) < 1 || len(r.moments(r.hit(), sim.Said, "agent started", faultStart, r.Virtual)) > 0 {
+				t.Errorf("the paused agent restarted")
 			}
-			if len(r.moments(r.hit(), sim.Noted, "stepped down", mended, mended+time.Second)) != 1 {
+			if len(r.moments(r.hit(), sim.Noted, "stepped down", faultEnd, faultEnd+time.Second)) != 1 {
 				t.Error("it does not learn that it leads no more")
 			}
 		},
 		"at 6s power-loss m4 for 3s": func(t *testing.T, r finished) {
-			silent(t, r, "m4", struck, mended)
-			again(t, r, "m4", mended)
-			if p := spanning(r, "m4", struck-1); p == nil || !p.PowerLost || p.Ended != struck {
+			silent(t, r, "m4", faultStart, faultEnd)
+			again(t, r, "m4", faultEnd)
+			if p := spanning(r, "m4", faultStart-1); p == nil || !p.PowerLost || p.Ended != faultStart {
 				t.Errorf("the process did not end with its machine: %+v", p)
 			}
 		},
 		"at 6s power-loss majority for 3s": func(t *testing.T, r finished) {
-			if by := r.led(struck, mended); len(by) != 0 {
+			if by := r.led(faultStart, faultEnd); len(by) != 0 {
 				t.Errorf("without a majority leads %v", by)
 			}
-			if by := r.led(mended, mended+3*time.Second); len(by) == 0 {
-				t.Error("nobody leads with what the disks kept")
+			if by := r.led(faultEnd, faultEnd+3*time.Second); len(by) == 0 {
+				t.Error("no leader after the power loss")
 			}
 		},
 		"at 6s tear m2 for 3s": func(t *testing.T, r finished) {
-			off := r.moments("m2", sim.Noted, "lost power", struck, mended)
+			off := r.moments("m2", sim.Noted, "lost power", faultStart, faultEnd)
 			if len(off) != 1 || r.Probes["power-lost-in-a-write"] != 1 {
-				t.Fatalf("the power went at %v", off)
+				t.Fatalf("the power failed at %v", off)
 			}
 			again(t, r, "m2", off[0]+3*time.Second)
 		},
 		"at 0s disk-full m4 for 3s": func(t *testing.T, r finished) {
 			if len(r.moments("m4", sim.Said, "No space left on device", 0, 3*time.Second)) == 0 || len(r.moments("m4", sim.Noted, "ended: exit code 1", 0, 3*time.Second)) < 2 {
-				t.Error("a disk without room is none of its concern")
+				t.Error("a full disk had no effect")
 			}
 			again(t, r, "m4", 3*time.Second)
 		},
 		"at 6s disk-slow leader 1s for 3s": func(t *testing.T, r finished) {
-			if by := r.led(struck, r.Virtual); len(by) != 0 || len(r.moments(r.hit(), sim.Noted, "stepped down", struck, r.Virtual)) != 0 {
+			if by := r.led(faultStart, r.Virtual); len(by) != 0 || len(r.moments(r.hit(), sim.Noted, "stepped down", faultStart, r.Virtual)) != 0 {
 				t.Errorf("a leader that waits for its disk loses the leadership, to %v", by)
 			}
-			before, meanwhile := r.commits(3*time.Second, struck), r.commits(struck, mended)
+			before, meanwhile := r.commits(3*time.Second, faultStart), r.commits(faultStart, faultEnd)
 			if before < 8 || meanwhile < 1 || meanwhile > 4 {
 				t.Errorf("entries were committed at %d moments in three seconds, and at %d of a slow disk", before, meanwhile)
 			}
 		},
 		"at 6s skew m2 ahead 5s for 3s": func(t *testing.T, r finished) {
-			ahead, right := offsets(t, r, "m2", struck, mended), offsets(t, r, "m2", mended, r.Virtual)
+			ahead, right := offsets(t, r, "m2", faultStart, faultEnd), offsets(t, r, "m2", faultEnd, r.Virtual)
 			if slices.ContainsFunc(ahead, func(d time.Duration) bool { return d < 4*time.Second || d > 6*time.Second }) || len(ahead) == 0 {
 				t.Errorf("its lines are ahead by %v", ahead)
 			}
@@ -109,40 +108,40 @@ func TestFaults(t *testing.T) {
 			}
 		},
 		"at 6s leave m4 for 3s": func(t *testing.T, r finished) {
-			if len(r.moments("m1", sim.Said, "member left\" part=gossip member=m4", struck, mended)) != 1 {
-				t.Error("it did not say goodbye")
+			if len(r.moments("m1", sim.Said, "member left\" part=gossip member=m4", faultStart, faultEnd)) != 1 {
+				t.Error("it did not leave gracefully")
 			}
-			gone := r.moments("m4", sim.Noted, " left", struck, mended) // what it runs ends first
+			gone := r.moments("m4", sim.Noted, " left", faultStart, faultEnd) // its jobs end first
 			if len(gone) != 1 {
 				t.Fatalf("it was gone at %v", gone)
 			}
 			again(t, r, "m4", gone[0])
-			if len(r.moments("m1", sim.Said, "member=m4", mended, r.Virtual)) == 0 {
+			if len(r.moments("m1", sim.Said, "member=m4", faultEnd, r.Virtual)) == 0 {
 				t.Error("it is not taken back")
 			}
 		},
 		"at 6s partition leader | rest for 3s": func(t *testing.T, r finished) {
 			alone := r.hit()
-			if by := r.led(struck, mended); len(by) != 1 || strings.HasPrefix(by[0], alone) {
+			if by := r.led(faultStart, faultEnd); len(by) != 1 || strings.HasPrefix(by[0], alone) {
 				t.Errorf("of the others leads %v", by)
 			}
-			if len(r.moments(alone, sim.Noted, "stepped down", struck, mended)) != 1 {
+			if len(r.moments(alone, sim.Noted, "stepped down", faultStart, faultEnd)) != 1 {
 				t.Error("a leader without others leads on")
 			}
 			onTheWay := 100 * time.Millisecond
 			for _, other := range r.Schedule[0].Others {
-				if n := len(r.moments(alone, sim.Arrived, " "+string(other)+" ", struck+onTheWay, mended)); n > 0 {
+				if n := len(r.moments(alone, sim.Arrived, " "+string(other)+" ", faultStart+onTheWay, faultEnd)); n > 0 {
 					t.Errorf("%d segments came from %s", n, other)
 				}
 			}
 		},
 		"at 6s transfer-leader": func(t *testing.T, r finished) {
-			if by := r.led(struck, struck+500*time.Millisecond); len(by) != 1 {
+			if by := r.led(faultStart, faultStart+500*time.Millisecond); len(by) != 1 {
 				t.Errorf("it handed over to %v", by)
 			}
 		},
 		"at 6s rolling-restart follower for 1s": func(t *testing.T, r finished) {
-			gone := r.moments(r.hit(), sim.Noted, "stopped", struck, struck+toEnd)
+			gone := r.moments(r.hit(), sim.Noted, "stopped", faultStart, faultStart+toEnd)
 			if len(gone) != 1 {
 				t.Fatalf("it stopped at %v", gone)
 			}
@@ -166,7 +165,7 @@ func TestFaults(t *testing.T) {
 			r := run(t, e, fmt.Sprintf(calmBut, line), 3, sim.Options{
 				Keep:  true,
 				Watch: func(r sim.Record) { now = r.At },
-				Stop:  func() bool { return now > 15*time.Second }, // the calm is judged elsewhere
+				Stop:  func() bool { return now > 15*time.Second }, // the calm period is checked elsewhere
 			})
 			kept(t, r)
 			holds(t, r)
@@ -174,21 +173,21 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// silent holds that the agent of a member does nothing in [from, to).
+// silent checks that a member's agent does nothing in [from, to).
 func silent(t *testing.T, r finished, member string, from, to time.Duration) {
 	t.Helper()
 	for _, rec := range r.Records {
 		if rec.Member == member && rec.At > from && rec.At < to && (rec.Kind == sim.Said || rec.Kind == sim.Emitted) {
-			t.Errorf("%s is there: %v", member, rec)
+			t.Errorf("%s is active: %v", member, rec)
 			return
 		}
 	}
 	if len(r.moments(member, sim.Emitted, "", to, r.Virtual)) == 0 {
-		t.Errorf("%s is never there again", member)
+		t.Errorf("%s never returns", member)
 	}
 }
 
-// again holds that a member starts once more at a moment, or soon after.
+// again checks that a member restarts at an instant, or soon after.
 func again(t *testing.T, r finished, member string, at time.Duration) {
 	t.Helper()
 	if len(r.moments(member, sim.Said, "agent started", at, at+3*time.Second)) != 1 {
@@ -196,7 +195,7 @@ func again(t *testing.T, r finished, member string, at time.Duration) {
 	}
 }
 
-// spanning is the process of the job long that runs on a member at a moment; nil: there is none.
+// spanning returns the process of the job long that runs on a member at an instant, or nil.
 func spanning(r finished, member string, at time.Duration) *promise.Process {
 	for i := range r.History.Processes {
 		if p := &r.History.Processes[i]; p.Job == "long" && p.Member == member && p.Started < at && (p.Ended < 0 || p.Ended > at) {
@@ -206,7 +205,7 @@ func spanning(r finished, member string, at time.Duration) *promise.Process {
 	return nil
 }
 
-// commits is at how many moments in [from, to), a tenth of a second apart, entries were committed.
+// commits counts the tenths of a second in [from, to) in which entries were committed.
 func (r finished) commits(from, to time.Duration) (moments int) {
 	last := -time.Second
 	for _, c := range r.History.Commits {
@@ -220,7 +219,7 @@ func (r finished) commits(from, to time.Duration) (moments int) {
 
 var stamp = regexp.MustCompile(`time=(\S+)`)
 
-// offsets is by how much the lines that a member printed in [from, to) are ahead.
+// offsets returns how far ahead the timestamps are that a member printed in [from, to).
 func offsets(t *testing.T, r finished, member string, from, to time.Duration) (all []time.Duration) {
 	t.Helper()
 	for _, rec := range r.Records {

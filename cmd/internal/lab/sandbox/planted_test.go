@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// planted is the program of testdata/planted, which is no agent.
+// planted is the program of testdata/planted, a stand-in for the agent.
 func planted(t *testing.T) *kernel.Program {
 	t.Helper()
 	p, err := plant()
@@ -41,7 +41,7 @@ var plant = sync.OnceValues(func() (*kernel.Program, error) {
 	return load(context.Background(), path, nil)
 })
 
-// evidence is all that was found against no-panic.
+// evidence returns all violations of no-panic.
 func (r finished) evidence() string {
 	var b strings.Builder
 	for _, v := range r.Verdicts {
@@ -54,8 +54,8 @@ func (r finished) evidence() string {
 	return b.String()
 }
 
-// TestBugsOfTheAgentAreTold plants a program with bugs in the place of the agent.
-func TestBugsOfTheAgentAreTold(t *testing.T) {
+// TestAgentBugsAreReported replaces the agent with a buggy program.
+func TestAgentBugsAreReported(t *testing.T) {
 	e := &Engine{guest: planted(t)}
 	for do, want := range map[string][]string{
 		"panic":          {"the agent of m1 panicked", ": panic: a bug that was planted"},
@@ -79,7 +79,7 @@ func TestBugsOfTheAgentAreTold(t *testing.T) {
 			}
 			switch do {
 			case "give-up":
-				if n := len(r.moments("m1", sim.Noted, "ended: exit code 1: cannot go on", 0, 5*time.Second)); n != 5 || r.Probes["agent-ended-itself"] < 5 {
+				if n := len(r.moments("m1", sim.Noted, "ended: exit code 1: cannot continue", 0, 5*time.Second)); n != 5 || r.Probes["agent-ended-itself"] < 5 {
 					t.Errorf("it gave up and was started again %d times in five seconds, want five", n)
 				}
 			case "no-such-device":
@@ -89,20 +89,20 @@ func TestBugsOfTheAgentAreTold(t *testing.T) {
 			case "panic":
 				reason := r.History.Panics[0].Reason
 				if !strings.Contains(reason, "\nplanted\npanic: ") || !strings.Contains(reason, "main.main.func1") {
-					t.Errorf("the reason does not hold what the agent said:\n%s", reason)
+					t.Errorf("the reason lacks the agent's output:\n%s", reason)
 				}
 			}
 		})
 	}
 }
 
-// TestAnAgentThatDoesNotStop is one that hears of nothing.
+// TestAnAgentThatDoesNotStop uses an agent that ignores commands.
 func TestAnAgentThatDoesNotStop(t *testing.T) {
 	for do, stops := range map[string]bool{"obey": true, "ignore": false} {
 		t.Run(do, func(t *testing.T) {
 			r := run(t, &Engine{guest: planted(t)}, "members 1 server\ntag m1 do="+do+"\nlasts 70s\nat 2s leave m1\n", 1, sim.Options{Keep: true})
-			if told := len(r.moments("m1", sim.Said, "told to leave", 0, 3*time.Second)); (told == 1) != stops {
-				t.Errorf("it was told so %d times", told)
+			if n := len(r.moments("m1", sim.Said, "asked to leave", 0, 3*time.Second)); (n == 1) != stops {
+				t.Errorf("it got the command %d times", n)
 			}
 			if gone := len(r.moments("m1", sim.Noted, "left", 0, 3*time.Second)); (gone == 1) != stops {
 				t.Errorf("it left %d times", gone)
@@ -114,13 +114,13 @@ func TestAnAgentThatDoesNotStop(t *testing.T) {
 	}
 }
 
-// TestUpgradeFromAnotherGuest begins with the program that was given as the former release.
+// TestUpgradeFromAnotherGuest starts with the guest that was given as the previous release.
 func TestUpgradeFromAnotherGuest(t *testing.T) {
 	r := run(t, &Engine{guest: engine(t).guest, old: planted(t)}, "members 1 server\ntag m1 do=obey\nlasts 10s\nat 3s upgrade m1 for 1s\n", 1, sim.Options{Keep: true})
 	if len(r.moments("m1", sim.Said, "planted", 0, time.Second)) != 1 || len(r.moments("m1", sim.Said, "agent started", 0, 3*time.Second)) != 0 {
-		t.Error("the cluster does not begin with the former release")
+		t.Error("the cluster does not start with the previous release")
 	}
-	if len(r.moments("m1", sim.Said, "told to stop", 3*time.Second, 4*time.Second)) != 1 {
+	if len(r.moments("m1", sim.Said, "asked to stop", 3*time.Second, 4*time.Second)) != 1 {
 		t.Error("the former release was not asked to stop")
 	}
 	again(t, r, "m1", 4*time.Second)
@@ -129,8 +129,8 @@ func TestUpgradeFromAnotherGuest(t *testing.T) {
 	}
 }
 
-// TestAFileThatIsNoGuest is refused with its name.
-func TestAFileThatIsNoGuest(t *testing.T) {
+// TestInvalidGuestFile checks that the error names the file.
+func TestInvalidGuestFile(t *testing.T) {
 	longtest.Only(t)
 	junk := filepath.Join(t.TempDir(), "old.wasm")
 	if err := os.WriteFile(junk, []byte("\x00asm\x01\x00\x00\x00 and more"), 0o644); err != nil {

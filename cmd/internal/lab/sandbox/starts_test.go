@@ -11,8 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// TestStartsWithLateGossip: three of five servers start a cluster, and come in any order. At first, gossip tells two groups that
-// share a server of each other only. There is one cluster in the end, and one state from the first entry on.
+// TestStartsWithLateGossip bootstraps a cluster with three of five servers, which start in any order. At first,
+// gossip splits them into two groups that share one server. In the end there is one cluster, with one state from the
+// first entry on.
 func TestStartsWithLateGossip(t *testing.T) {
 	guest := engine(t).guest
 	for seed := range uint64(4) {

@@ -7,9 +7,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// TestSegmentsAreNamedInCipherToo holds that the trace tells raft's segments from the
-// members' own, whatever it is that goes over the wire.
-func TestSegmentsAreNamedInCipherToo(t *testing.T) {
+// TestEncryptedSegmentsAreNamed checks that the trace distinguishes raft's segments from other member traffic, even
+// with encryption.
+func TestEncryptedSegmentsAreNamed(t *testing.T) {
 	for _, ciphered := range []bool{false, true} {
 		seed := uint64(1)
 		for (firstSecret(netsim.Stream(seed, "secret")) != "") != ciphered {
@@ -18,7 +18,7 @@ func TestSegmentsAreNamedInCipherToo(t *testing.T) {
 		r := run(t, engine(t), "members 2 servers\nlasts 5s\njob beat every 1s", seed, sim.Options{Keep: true})
 		sent := r.sent()
 		if n := sent["rpc segment"]; n < 100 || sent["raft segment"] < n {
-			t.Errorf("seed %d, in cipher: %v: over the network went %v", seed, ciphered, sent)
+			t.Errorf("seed %d, encrypted: %v: network traffic: %v", seed, ciphered, sent)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// engine is the one of this module's sources, ready once for all tests.
+// engine is built from this module's sources, once for all tests.
 func engine(t testing.TB) *Engine {
 	t.Helper()
 	longtest.Only(t)
@@ -45,7 +45,7 @@ func run(t *testing.T, e *Engine, text string, seed uint64, o sim.Options) finis
 	return finished{r}
 }
 
-// kept fails the test for each breach of a promise.
+// kept fails the test for each violated promise.
 func kept(t *testing.T, r finished) {
 	t.Helper()
 	for _, v := range r.Verdicts {
@@ -55,11 +55,10 @@ func kept(t *testing.T, r finished) {
 	}
 }
 
-// finished is a run, and what is asked of its records.
+// finished is a finished run, with queries on its records.
 type finished struct{ *sim.Result }
 
-// moments are when something was told of a member in [from, to): records of the kind whose
-// text has part in it.
+// moments returns the times of a member's records in [from, to) that have the kind and contain part.
 func (r finished) moments(member string, kind sim.Kind, part string, from, to time.Duration) (all []time.Duration) {
 	for _, rec := range r.Records {
 		if rec.Member == member && rec.Kind == kind && rec.At >= from && rec.At < to && strings.Contains(rec.String(), part) {
@@ -69,7 +68,7 @@ func (r finished) moments(member string, kind sim.Kind, part string, from, to ti
 	return all
 }
 
-// sent tells how many frames of each sort went over the network.
+// sent counts the frames of each kind.
 func (r finished) sent() map[string]int {
 	n := map[string]int{}
 	for _, rec := range r.Records {
@@ -80,10 +79,10 @@ func (r finished) sent() map[string]int {
 	return n
 }
 
-// hit is whom the first fault hit.
+// hit returns the target of the first fault.
 func (r finished) hit() string { return string(r.Schedule[0].Targets[0]) }
 
-// led tells who began to lead in [from, to), and in which term.
+// led returns the members that became leader in [from, to), with their terms.
 func (r finished) led(from, to time.Duration) (all []string) {
 	for _, l := range r.History.Leaders {
 		if l.From >= from && l.From < to {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestFind covers a checkout and a program built of one; .ci/install has that of a release.
+// TestFind covers a checkout and a program built from one; .ci/install covers a release.
 func TestFind(t *testing.T) {
 	tree, err := Find(t.Context())
 	if err != nil || tree.Release != "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// told reads recordings as a later release does, and returns the trace.
-func told(t *testing.T, parts []*recording.Part) (r *Run, trace []sim.Record) {
+// playBack reads recordings as a later release does, and returns the trace.
+func playBack(t *testing.T, parts []*recording.Part) (r *Run, trace []sim.Record) {
 	t.Helper()
 	r = Read(recording.Lives(parts), recording.Options{Release: "a later one", AllowPlayback: true}, func(r sim.Record) { trace = append(trace, r) }, func() bool { return true })
 	for _, l := range r.Lives {
@@ -26,15 +26,14 @@ func told(t *testing.T, parts []*recording.Part) (r *Run, trace []sim.Record) {
 	return r, trace
 }
 
-// TestRecordingsOfFormerReleasesAreRead: a recording is data of its user. These were saved by the
-// programs of the release that names the file: the leader of three servers was killed, and its agent
-// started again.
+// TestRecordingsOfFormerReleasesAreRead opens recordings saved by the release that each file is named for. In them,
+// the leader of three servers is killed and restarted.
 func TestRecordingsOfFormerReleasesAreRead(t *testing.T) {
 	parts, err := recording.Load([]string{"../testdata/48d6b2b.recording"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, trace := told(t, parts)
+	r, trace := playBack(t, parts)
 	judged := r.Judge()
 	for _, v := range judged.Verdicts {
 		if !v.Kept() {
@@ -67,14 +66,14 @@ func TestRecordingsOfFormerReleasesAreRead(t *testing.T) {
 	}
 }
 
-// TestARecordingIsToldInNamesThatAScenarioHas: jobs are pinned to an address, or named like a verb or in
-// other letters than the language knows.
-func TestARecordingIsToldInNamesThatAScenarioHas(t *testing.T) {
+// TestScenarioUsesValidNames uses jobs that are pinned to an address, named like a keyword, or named
+// with letters that scenarios do not allow.
+func TestScenarioUsesValidNames(t *testing.T) {
 	parts, err := recording.Load([]string{"../testdata/48d6b2b.recording"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, _ := told(t, parts)
+	r, _ := playBack(t, parts)
 	text := string(scenario.Print(r.Scenario()))
 	s, err := scenario.Parse("recorded", []byte(text))
 	if err != nil {
@@ -102,34 +101,34 @@ const wantOfFormer = "map[attempt_assigned:40 attempt_ended:40 backoff_set:5 bac
 	"decided:27 execution_closed:35 execution_created:36 execution_ready:12 import begun:6 import ended:6 import: exit 0:6 job_put:6 outbox_added:8 outbox_settled:8 " +
 	"publish begun:9 publish ended:9 publish: exit 0:9 report begun:9 report ended:9 report: exit 3:9 version_raised:1 übung begun:2 übung ended:2 übung: exit 0:2]"
 
-// What the leader of a single server had proposed was not recorded, so that is said, and the rest is shown.
-func TestWhatAFormerReleaseDidNotRecord(t *testing.T) {
+// A single server of an earlier release did not record its own proposals. That is reported, and the rest is shown.
+func TestMissingEntriesAreReported(t *testing.T) {
 	parts, err := recording.Load([]string{"../testdata/48d6b2b-single.recording"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, trace := told(t, parts)
+	r, trace := playBack(t, parts)
 	if got := r.Lives[0].Outcome.Missing; !strings.Contains(got, "use the sim of that release") || r.Steps < 700 || len(trace) < r.Steps {
 		t.Errorf("%d steps, %d records; missing: %q", r.Steps, len(trace), got)
 	}
 	if judged := r.Judge(); !judged.Kept {
-		t.Errorf("what nobody knows was judged: %+v", judged.Verdicts)
+		t.Errorf("a promise was checked without data: %+v", judged.Verdicts)
 	}
 }
 
-// TestWhatIsRecordedCanBeTold: of what this release records the next one, with other messages and
-// decisions, tells all events, processes and messages between members.
-func TestWhatIsRecordedCanBeTold(t *testing.T) {
+// TestPlaybackMatchesReplay checks that a later release, with other messages and decisions, can play back all
+// events, processes and messages between members that this one records.
+func TestPlaybackMatchesReplay(t *testing.T) {
 	parts, _ := relive(t)
 	count := func(trace []sim.Record) map[string]int {
 		n := map[string]int{}
 		for _, r := range trace {
 			text := ""
 			if r.Kind == sim.Arrived {
-				r.Actor = "" // from whom follows from the size of a message
+				r.Actor = "" // the sender is inferred from the message's size
 			}
 			if r.Kind == sim.Sent && r.What == "ClientReply" {
-				continue // to a client, of which only that is known
+				continue // to a client, of which nothing more is known
 			}
 			switch e := r.Data.(type) {
 			case *orrerypb.Event, actors.AttemptBegun, actors.AttemptEnded, actors.Probe:
@@ -141,7 +140,7 @@ func TestWhatIsRecordedCanBeTold(t *testing.T) {
 	}
 	var repeated []sim.Record
 	Read(recording.Lives(parts), recording.Options{}, func(r sim.Record) { repeated = append(repeated, r) }, func() bool { return true })
-	_, trace := told(t, parts)
+	_, trace := playBack(t, parts)
 	got, want := count(trace), count(repeated)
 	for _, what := range slices.Sorted(maps.Keys(want)) {
 		if got[what] != want[what] {

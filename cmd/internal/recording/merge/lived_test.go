@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// lived has all that a recording can tell of again.
+// lived uses every feature that a recording can reconstruct.
 const lived = `
 members 3 servers, 1 agent
 seeds 1..50
@@ -45,7 +45,7 @@ at 2m10s transfer-leader
 at 2m30s crash leader for 10s
 `
 
-// relive runs it, and returns what its members recorded.
+// relive runs lived, and returns its recording.
 func relive(t *testing.T) ([]*recording.Part, *sim.Result) {
 	t.Helper()
 	s, err := scenario.Parse("lived", []byte(lived))
@@ -69,7 +69,7 @@ var (
 	columns = regexp.MustCompile(` +`)
 )
 
-// rounded is the text of a scenario in whole seconds, without what is about it.
+// rounded returns a scenario's text in whole seconds, without its description.
 func rounded(s *scenario.Scenario) string {
 	_, text, _ := strings.Cut(string(scenario.Print(s)), "\n")
 	text = columns.ReplaceAllString(text, " ")
@@ -101,13 +101,13 @@ at 14s partition m4 | rest for 16s
 at 44s transfer-leader
 `
 
-// What was recorded of a scenario is that scenario, and from later on what was left of it. A fault is
-// seen from the last step before it to the next one.
+// A scenario's recording yields that scenario, and a later start yields its remainder. A fault spans from the last
+// step before it to the next one.
 func TestTheScenarioOfARecording(t *testing.T) {
 	parts, run := relive(t)
 	want := strings.NewReplacer(
 		"900ms", "1s", "600ms", "1s", // rounded
-		"takes 1s..3s", "takes 2s..3s", " takes 1h", "", // as far as it was seen
+		"takes 1s..3s", "takes 2s..3s", " takes 1h", "", // as far as observed
 		"lasts 3m\n", "lasts 4m36s\nstarts 2026-01-04T23:59:59.963Z\n",
 		"at 1m40s partition m4 | rest for 15s", "at 1m39s partition m4 | rest for 16s",
 	).Replace(lived)
@@ -119,7 +119,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	if got := rounded(r.Scenario()); got != later {
 		t.Errorf("later: %s", got)
 	}
-	for _, v := range r.Judge().Verdicts { // by what there is
+	for _, v := range r.Judge().Verdicts { // on the available data
 		want := "the whole of it: " + uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
 			want = "the log before 00:01:40.738"
@@ -130,10 +130,10 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	}
 }
 
-// What happened in the run is in the history of its recording, to the difference of the clocks.
+// A recording's history matches the run's, up to clock skew.
 func TestTheHistoryOfARecording(t *testing.T) {
 	parts, run := relive(t)
-	tell := func(h *promise.History) (text string) {
+	render := func(h *promise.History) (text string) {
 		about := func(at time.Duration) string { return h.Start.Add(at).Round(time.Second).Format(time.TimeOnly) }
 		for _, m := range h.Members {
 			text += fmt.Sprintln(m)
@@ -150,7 +150,7 @@ func TestTheHistoryOfARecording(t *testing.T) {
 	servers := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool { return !p.Header.Server })
 	for name, r := range map[string]*Run{"all members": all, "the servers": read(t, servers)} {
 		h, missing := r.History()
-		if got, want := tell(h), tell(run.History); got != want || missing != "" {
+		if got, want := render(h), render(run.History); got != want || missing != "" {
 			t.Errorf("%s: %s\n%s\nwant\n%s", name, missing, got, want)
 		}
 	}
@@ -168,7 +168,7 @@ func TestTheHistoryOfARecording(t *testing.T) {
 		}
 	}
 	if elections < 2 {
-		t.Errorf("only %d terms begin after an entry", elections)
+		t.Errorf("only %d terms start after an entry", elections)
 	}
 	if slices.ContainsFunc(h.Hashes, func(s promise.StateHash) bool { return s.At < all.Begin() || s.At > h.End }) {
 		t.Error("a state has a hash before or after the run")
@@ -192,7 +192,7 @@ func TestTheHistoryOfARecording(t *testing.T) {
 	}
 }
 
-// The trace of a recording has what the members did in the run, and who caused it.
+// A recording's trace has the run's steps and their causes.
 func TestTheTraceOfARecording(t *testing.T) {
 	parts, run := relive(t)
 	count := func(all []sim.Record) map[string]int {
@@ -219,7 +219,7 @@ func TestTheTraceOfARecording(t *testing.T) {
 		t.Errorf("%d different records, want %d", len(got), len(want))
 	}
 	if r := Read(recording.Lives(parts), recording.Options{}, nil, func() bool { return false }); r.Steps != 0 {
-		t.Errorf("%d steps are read of a recording that nobody wants", r.Steps)
+		t.Errorf("%d steps were read after more returned false", r.Steps)
 	}
 	connected, loose := 0, 0
 	for i, r := range trace {

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// record runs a scenario, and returns what its members recorded.
+// record runs a scenario and returns its recording.
 func record(t testing.TB, s *scenario.Scenario) ([]*recording.Part, *sim.Result) {
 	t.Helper()
 	saved, r := recordingtest.Record(t, s, "")
@@ -56,8 +56,8 @@ func verdict(r *sim.Result, name string) promise.Verdict {
 	return r.Verdicts[i]
 }
 
-// TestRecordingsAreJudgedLikeTheRun: what a run kept, its recordings keep, also when their
-// beginning was removed, or the end of what the servers wrote.
+// TestRecordingsAreJudgedLikeTheRun checks that promises which held in a run hold in its recordings, even without
+// their start or the end of the servers' parts.
 func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
@@ -67,7 +67,7 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 			parts, run := record(t, load(t, name))
 			whole := read(t, parts).Judge()
 			if whole.History == nil {
-				t.Fatal("nobody can look at what was judged")
+				t.Fatal("the result has no history")
 			}
 			late := slices.DeleteFunc(slices.Clone(parts), func(p *recording.Part) bool { return p.Header.At.Sub(run.History.Start) < run.Virtual/3 })
 			cut := read(t, late).Judge()
@@ -93,9 +93,8 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 	}
 }
 
-// TestAFailureIsFoundAgain: what broke in a recorded run breaks in the scenario written from it,
-// and without the broken rule nothing does.
-func TestAFailureIsFoundAgain(t *testing.T) {
+// TestScenarioReproducesFailure checks that a recorded failure recurs in the derived scenario, and disappears without the knob.
+func TestScenarioReproducesFailure(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 )
 
-func TestLinesOfManyWritersStayWhole(t *testing.T) {
+func TestConcurrentAppends(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger")
 	line := func(i int) ledger.Line {
 		l := ledger.Line{Kind: ledger.Begin, At: time.Unix(100, int64(i)), PID: i + 1, Member: "m1", Job: "job-1", Execution: 7, Slot: 2, Attempt: 3, Fence: 1 << 50}
@@ -45,7 +45,7 @@ func TestLinesOfManyWritersStayWhole(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoLineIsNoLine(t *testing.T) {
+func TestParseRejectsInvalidLines(t *testing.T) {
 	for _, text := range []string{"", "begin", "middle 1 2 m1 j 1 0 1 1 0 0", "begin x 2 m1 j 1 0 1 1 0 0"} {
 		if l, err := ledger.Parse(text); err == nil {
 			t.Errorf("%q was read as %+v", text, l)

@@ -17,16 +17,15 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// lostAfter is as short as the product allows with a kill grace of a second, and longAfter
-// longer than a member is away that is to keep what it runs.
+// lostAfter is the shortest that the product allows with a kill grace of a second. longAfter is longer than the
+// downtime of a member that must keep its attempts.
 const (
 	lostAfter = 12 * time.Second
 	longAfter = time.Minute
 )
 
-// newWorkshop is a cluster in whose midst attempts are hit. Each member has a tag of its
-// own, so that a job can be told where to run; of the agents two and two share one, so
-// that the other can take over.
+// newWorkshop returns a cluster for faults during attempts. Each member has a unique tag, so that a job can be pinned
+// to it. The agents also share a tag in pairs, so that one can take over from the other.
 func newWorkshop(t *testing.T, agents int, lostAfter time.Duration) *cluster {
 	o := live.Options{Servers: 3, Agents: agents, Tags: map[string]map[string]string{}}
 	for i := range 3 + agents {
@@ -42,7 +41,7 @@ func newWorkshop(t *testing.T, agents int, lostAfter time.Duration) *cluster {
 	return c
 }
 
-// long is a job that is run by hand and takes a while.
+// long is a manual job that takes a while.
 func (c *cluster) long(name, tag, value string, retries int, takes string) {
 	c.put(api.Job{
 		Name: name, Schedule: "@manually", Tags: map[string]string{tag: value}, Executor: "shell", ExecutorConfig: c.command("takes=" + takes),
@@ -50,7 +49,7 @@ func (c *cluster) long(name, tag, value string, retries int, takes string) {
 	})
 }
 
-// once holds that one process of a job ran, to its end, as its first attempt.
+// once checks that exactly one process of a job ran, to completion, as its first attempt.
 func (c *cluster) once(job string, x api.Execution) {
 	c.t.Helper()
 	if x.State != "succeeded" || x.Attempt != 1 {
@@ -58,7 +57,7 @@ func (c *cluster) once(job string, x api.Execution) {
 	}
 	lines := c.lines()
 	if begun, ended := of(lines, job, ledger.Begin), of(lines, job, ledger.End); len(begun) != 1 || len(ended) != 1 {
-		c.t.Errorf("%d processes of %s began and %d came to their end, want one", len(begun), job, len(ended))
+		c.t.Errorf("%d processes of %s started and %d finished, want one", len(begun), job, len(ended))
 	}
 }
 
@@ -68,7 +67,7 @@ func TestAttemptOutlivesTheLeaderItRunsOn(t *testing.T) {
 	c.long("survivor", "who", leader.Name, 2, "6s")
 	c.run("survivor")
 	if at := c.began("survivor", 1); at.Member != leader.Name {
-		t.Fatalf("it began on %s, and not on the leader, %s", at.Member, leader.Name)
+		t.Fatalf("it started on %s, want the leader, %s", at.Member, leader.Name)
 	}
 	leader.Kill()
 	c.ready()
@@ -109,7 +108,7 @@ func TestAttemptOutlivesAnUpgrade(t *testing.T) {
 	})
 }
 
-// TestAttempts hits attempts in the ways in which a member can go that has them lost.
+// TestAttempts covers the member failures that make attempts lost.
 func TestAttempts(t *testing.T) {
 	longtest.Only(t)
 	c := newWorkshop(t, 7, lostAfter)
@@ -125,7 +124,7 @@ func TestAttempts(t *testing.T) {
 		m.Resume()
 		c.eventually("the stopped agent is a member again", func() error { return led(t, m) })
 		if begun := of(c.lines(), "stopped", ledger.Begin); len(begun) != 2 {
-			t.Errorf("%d processes began, want two", len(begun))
+			t.Errorf("%d processes started, want two", len(begun))
 		}
 	})
 	t.Run("lost machine", func(t *testing.T) {
@@ -167,8 +166,7 @@ func TestAttempts(t *testing.T) {
 	})
 }
 
-// hit runs a job and returns the member on which its first process has begun, and what
-// tells whether that is gone.
+// hit runs a job. It returns the member that started its first process, and a way to check whether that process is gone.
 func (c *cluster) hit(job string) (m *live.Member, over func() bool) {
 	c.t.Helper()
 	c.run(job)
@@ -184,7 +182,7 @@ func (c *cluster) hit(job string) (m *live.Member, over func() bool) {
 	}
 }
 
-// led is why a member is not led.
+// led returns an error if a member has no leader.
 func led(t *testing.T, m *live.Member) error {
 	name, err := m.LeaderSeen(t.Context())
 	if err == nil && name == "" {
@@ -193,13 +191,12 @@ func led(t *testing.T, m *live.Member) error {
 	return err
 }
 
-// twice holds that a second process of a job ran elsewhere, and only when the first was
-// gone.
+// twice checks that a second process of a job ran elsewhere, and only after the first was gone.
 func (c *cluster) twice(job string, over func() bool) {
 	c.t.Helper()
 	second := c.began(job, 2)
 	if !over() {
-		c.t.Errorf("the second process of %s began at %v on %s, while the first still ran", job, second.At, second.Member)
+		c.t.Errorf("the second process of %s started at %v on %s, while the first still ran", job, second.At, second.Member)
 	}
 	x := c.ended(job)
 	if x.State != "succeeded" || x.Attempt != 2 || len(x.Attempts) != 2 || x.Attempts[0].State != "lost" {

@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live/ledger"
 )
 
-// patience is longer than anything here takes on a machine that is busy with other things.
-// An attempt is lost after half a minute, and each election begins that anew.
+// patience is longer than any step takes on a busy machine. An attempt is lost after half a minute, and each election
+// restarts that time.
 const patience = 3 * time.Minute
 
 var programs = sync.OnceValues(func() (live.Programs, error) {
@@ -39,17 +39,17 @@ func build(t *testing.T) live.Programs {
 	return p
 }
 
-// tailLines is how much of each member's log a test shows that failed.
+// tailLines is how much of each member's log a failed test shows.
 const tailLines = 25
 
-// cluster is one under test.
+// cluster is the cluster under test.
 type cluster struct {
 	*live.Cluster
 	t   *testing.T
 	job string // the program that writes the ledger
 }
 
-// newCluster makes a cluster that does not run yet.
+// newCluster returns a cluster that is not started yet.
 func newCluster(t *testing.T, o live.Options) *cluster {
 	t.Helper()
 	o.Programs = build(t)
@@ -71,7 +71,7 @@ func newCluster(t *testing.T, o live.Options) *cluster {
 	return &cluster{c, t, o.Programs.Job}
 }
 
-// up starts what does not run and waits for a leader.
+// up starts the members that are down and waits for a leader.
 func (c *cluster) up() (leader *live.Member) {
 	c.t.Helper()
 	if err := c.Start(); err != nil {
@@ -91,7 +91,7 @@ func (c *cluster) ready() (leader *live.Member) {
 	return leader
 }
 
-// eventually asks until there is no error.
+// eventually retries until there is no error.
 func (c *cluster) eventually(what string, ask func() error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
@@ -101,7 +101,7 @@ func (c *cluster) eventually(what string, ask func() error) {
 	}
 }
 
-// call asks a member, any but those that do not run, until it is done.
+// call sends a request to any running member, and retries until it succeeds.
 func (c *cluster) call(method, path string, body, answer any) {
 	c.t.Helper()
 	key := http.Header{"Idempotency-Key": {fmt.Sprint(time.Now().UnixNano())}}
@@ -123,7 +123,7 @@ func (c *cluster) call(method, path string, body, answer any) {
 	})
 }
 
-// command has a shell job write the ledger and then do as the words say.
+// command returns a shell command that writes the ledger and then behaves as the arguments say.
 func (c *cluster) command(does ...string) map[string]string {
 	return map[string]string{"command": strings.Join(append([]string{c.job, c.Ledger, "1"}, does...), " ")}
 }
@@ -134,7 +134,7 @@ func (c *cluster) put(j api.Job) {
 	c.call("POST", "/v1/jobs", j, nil)
 }
 
-// run runs a job by hand and returns the execution.
+// run runs a job manually and returns the execution.
 func (c *cluster) run(name string) (execution uint64) {
 	c.t.Helper()
 	c.call("POST", "/v1/jobs/"+name+"/run", nil, nil)
@@ -149,7 +149,7 @@ func (c *cluster) run(name string) (execution uint64) {
 	return uint64(list[0].Group)
 }
 
-// execution is the newest execution of a job.
+// execution returns the newest execution of a job.
 func (c *cluster) execution(job string) (x api.Execution, err error) {
 	var list []api.Execution
 	for _, m := range c.Members() {
@@ -181,7 +181,7 @@ func (c *cluster) ended(job string) (x api.Execution) {
 	return x
 }
 
-// lines is what the jobs have written so far.
+// lines returns the ledger so far.
 func (c *cluster) lines() []ledger.Line {
 	c.t.Helper()
 	text, err := os.ReadFile(c.Ledger)
@@ -195,7 +195,7 @@ func (c *cluster) lines() []ledger.Line {
 	return lines
 }
 
-// of are the lines of a job and kind.
+// of returns the ledger lines of a job and kind.
 func of(lines []ledger.Line, job string, kind ledger.Kind) (some []ledger.Line) {
 	for _, l := range lines {
 		if l.Job == job && l.Kind == kind {
@@ -205,13 +205,13 @@ func of(lines []ledger.Line, job string, kind ledger.Kind) (some []ledger.Line) 
 	return some
 }
 
-// began waits until the n-th process of a job has begun, and returns its line.
+// began waits until the n-th process of a job has started, and returns its line.
 func (c *cluster) began(job string, n int) (l ledger.Line) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("start %d of %s", n, job), func() error {
 		begun := of(c.lines(), job, ledger.Begin)
 		if len(begun) < n {
-			return fmt.Errorf("%d have begun", len(begun))
+			return fmt.Errorf("%d have started", len(begun))
 		}
 		l = begun[n-1]
 		return nil

@@ -30,7 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// refuses starts an agent that must refuse to begin, and returns what it said.
+// refuses starts an agent that must refuse to run, and returns its output.
 func refuses(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -52,13 +52,13 @@ func wants(t *testing.T, text string, words ...string) {
 	t.Helper()
 	for _, w := range words {
 		if !strings.Contains(text, w) {
-			t.Errorf("it says %q, want %q in it", text, w)
+			t.Errorf("got %q, want it to contain %q", text, w)
 		}
 	}
 }
 
-// TestAgentsThatRefuseToBegin says why, and what would have been accepted.
-func TestAgentsThatRefuseToBegin(t *testing.T) {
+// TestAgentsRefuseToStart checks that the errors give the reason and the expected input.
+func TestAgentsRefuseToStart(t *testing.T) {
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	m := c.up()
 	program := build(t).Agent
@@ -111,11 +111,11 @@ func TestAgentsThatRefuseToBegin(t *testing.T) {
 		if err := os.WriteFile(meta[0], whole, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c.up() // nothing was made worse
+		c.up() // the cluster is unharmed
 	})
 }
 
-// TestGarbageChangesNothing feeds a member with what no member and no client sends.
+// TestGarbageChangesNothing sends a member data that no member or client would.
 func TestGarbageChangesNothing(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 1, Direct: true, Settings: map[string]any{
@@ -193,7 +193,7 @@ func TestGarbageChangesNothing(t *testing.T) {
 		}
 		r.Header = token("right")
 		response, err := http.DefaultClient.Do(r)
-		if err == nil { // else it was cut off in the midst
+		if err == nil { // otherwise the connection was closed midway
 			defer response.Body.Close()
 			if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestEntityTooLarge {
 				t.Errorf("a gigabyte was answered %d %.200s, want 413", response.StatusCode, text)
@@ -243,7 +243,7 @@ func TestStrangersStayOut(t *testing.T) {
 	c.eventually("the stranger tries", func() error {
 		text, err := os.ReadFile(m.LogFile())
 		if err == nil && !strings.Contains(string(text), c.Members()[1].Address()) && !strings.Contains(strings.ToLower(string(text)), "decrypt") {
-			err = errors.New("nothing of it in the log")
+			err = errors.New("not in the log")
 		}
 		return err
 	})
@@ -272,7 +272,7 @@ func read(t *testing.T, m *live.Member, header http.Header) []byte {
 	return text
 }
 
-// post restores one; the error is what the member says.
+// post restores a snapshot, and returns the member's error.
 func post(t *testing.T, m *live.Member, header http.Header, snapshot []byte) error {
 	t.Helper()
 	status, _, text, err := m.Exchange(t.Context(), "POST", "/v1/snapshot", header, snapshot)
@@ -282,7 +282,7 @@ func post(t *testing.T, m *live.Member, header http.Header, snapshot []byte) err
 	return err
 }
 
-// newer is a snapshot in a format that nobody knows yet.
+// newer returns a snapshot in a future format.
 func newer(snapshot []byte) []byte {
 	length, n := binary.Uvarint(snapshot)
 	end := n + 1 + int(length)

@@ -15,14 +15,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// floor is how late the first call under a new leader may come in a test: the machine has
-// other things to do. What is promised is measured by orrery bench.
+// floor is how late the first call under a new leader may be on a busy test machine. orrery bench measures the real figure.
 const floor = 10 * time.Second
 
-// TestLeaderGoesUnderLoad kills the leader five times and then ends it in good order,
-// while 200 jobs are due every second. Every due time is called for, none as two
-// executions and no attempt twice.
-func TestLeaderGoesUnderLoad(t *testing.T) {
+// TestLeaderFailsUnderLoad kills the leader five times and then stops it gracefully, while 200 jobs are due every
+// second. Every due time is called, none by two executions, and no attempt twice.
+func TestLeaderFailsUnderLoad(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 2, Direct: true, Settings: map[string]any{"log-level": "info", "http-rate": 0, "slots": 1000}})
 	s := newSink(t)
@@ -30,7 +28,7 @@ func TestLeaderGoesUnderLoad(t *testing.T) {
 	c.call("PUT", "/v1/cluster/config", api.ClusterConfig{LostAfter: api.Duration(12 * time.Second)}, nil)
 	jobs := make([]string, 200)
 	if race {
-		jobs = jobs[:50] // it makes a slow machine of this one
+		jobs = jobs[:50] // the race detector slows the machine down
 	}
 	var all sync.WaitGroup
 	for i := range jobs {
@@ -73,7 +71,7 @@ func TestLeaderGoesUnderLoad(t *testing.T) {
 		leader = c.ready()
 	}
 	slices.Sort(gaps)
-	t.Logf("killed: the first call under the next leader came after %v; wanted are 2s in the middle and 4s at worst", gaps)
+	t.Logf("killed: the first call under the next leader came after %v; the goal is a median of 2s and 4s at worst", gaps)
 	if worst := gaps[len(gaps)-1]; worst > floor {
 		t.Errorf("the first call under the next leader came after %v", worst)
 	}
@@ -84,7 +82,7 @@ func TestLeaderGoesUnderLoad(t *testing.T) {
 		t.Errorf("the leader ended with %v after SIGTERM", err)
 	}
 	stopped := gap(since)
-	t.Logf("stopped: the first call under the next leader came after %v; wanted are 500ms", stopped)
+	t.Logf("stopped: the first call under the next leader came after %v; the goal is 500ms", stopped)
 	if stopped > floor {
 		t.Errorf("the first call under the next leader came after %v", stopped)
 	}
@@ -97,11 +95,11 @@ func TestLeaderGoesUnderLoad(t *testing.T) {
 	t.Logf("%d calls in %v", len(s.all()), end.Sub(begin).Round(time.Second))
 }
 
-// eventuallyTrue waits for a condition, and not for ever.
+// eventuallyTrue waits for a condition, with a timeout.
 func (c *cluster) eventuallyTrue(is func() bool) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
-	_ = live.Poll(ctx, 200*time.Millisecond, func() error { // who asked looks again
+	_ = live.Poll(ctx, 200*time.Millisecond, func() error { // the caller checks again
 		if !is() {
 			return fmt.Errorf("not yet")
 		}
@@ -109,8 +107,8 @@ func (c *cluster) eventuallyTrue(is func() bool) {
 	})
 }
 
-// TestServersStartedAtOnceAlwaysHaveALeader is what Dkron fails at four times out of six.
-func TestServersStartedAtOnceAlwaysHaveALeader(t *testing.T) {
+// TestSimultaneousStartElectsLeader covers a case that Dkron fails four times out of six.
+func TestSimultaneousStartElectsLeader(t *testing.T) {
 	longtest.Only(t)
 	var took []time.Duration
 	for range 10 {
@@ -126,8 +124,8 @@ func TestServersStartedAtOnceAlwaysHaveALeader(t *testing.T) {
 	t.Logf("a leader after %v; wanted are 2s at worst", took)
 }
 
-// TestDevIsReadyAtOnce measures what a newcomer sees: leader, API and a first job fired.
-func TestDevIsReadyAtOnce(t *testing.T) {
+// TestDevStartsQuickly times what a new user sees: a leader, the API and a first job fired.
+func TestDevStartsQuickly(t *testing.T) {
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	m := c.Members()[0]
 	began := time.Now()

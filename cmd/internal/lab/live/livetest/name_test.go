@@ -14,10 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestATakenName starts a second agent of the leader's name, first as an agent without any
-// data and then as a copy of its machine. It does no harm to anybody, its health says why it
-// does not serve, and it ends.
-func TestATakenName(t *testing.T) {
+// TestDuplicateMemberName starts a second agent with the leader's name, first without data and then as a clone of its machine.
+// The agent does no harm, its health check says why it does not serve, and it exits.
+func TestDuplicateMemberName(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Direct: true, Settings: map[string]any{"log-level": "info"}})
 	s := newSink(t)
@@ -53,9 +52,9 @@ func TestATakenName(t *testing.T) {
 			t.Errorf("the second of the name ended with %v, want an error that names the first", err)
 		}
 		if !said {
-			t.Error("its health never said that another has the name")
+			t.Error("its health check never reported the duplicate name")
 		}
-		for _, m := range c.Members() { // each by itself: a write is passed on to the leader
+		for _, m := range c.Members() { // ask each one, because a write is forwarded to the leader
 			name := fmt.Sprintf("of-%s-%s", m.Name, kind)
 			c.eventually("a write by "+m.Name, func() error {
 				return m.Call(t.Context(), "PUT", "/v1/jobs/"+name, api.Job{Name: name, Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command()}, nil)

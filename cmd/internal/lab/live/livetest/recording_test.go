@@ -20,9 +20,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// TestWhatRealMembersDecidedIsDecidedAgain: three servers and an agent run jobs, their leader is
-// killed and comes back, and every life of every agent replays without a difference.
-func TestWhatRealMembersDecidedIsDecidedAgain(t *testing.T) {
+// TestRealRecordingsReplay runs jobs on three servers and an agent, and kills and restarts the
+// leader. Every life of every agent must replay without a difference.
+func TestRealRecordingsReplay(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Direct: true, Settings: map[string]any{"http-rate": 0, "recording": "2MB"}})
 	s := newSink(t)
@@ -68,8 +68,8 @@ func TestWhatRealMembersDecidedIsDecidedAgain(t *testing.T) {
 	}
 }
 
-// TestRecordingsAreJudgedLikeTheirCluster: the promises say of the recordings what they say of what
-// was seen from outside, while leaders die, networks part and attempts fail.
+// TestRecordingsAreJudgedLikeTheirCluster checks that the recordings get the same verdicts as the history observed
+// from outside, under leader crashes, partitions and failing attempts.
 func TestRecordingsAreJudgedLikeTheirCluster(t *testing.T) {
 	longtest.Only(t)
 	programs := build(t)

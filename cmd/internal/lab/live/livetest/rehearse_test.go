@@ -17,9 +17,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
 )
 
-// TestAClusterDoesWhatWasRehearsed foretells a crowded minute and then has real agents live it: the
-// same due times run, and the same do not, because a member is full or an older run is in the way.
-func TestAClusterDoesWhatWasRehearsed(t *testing.T) {
+// TestClusterMatchesRehearsal rehearses a busy minute and then runs it on real agents. The same due times run,
+// and the same are skipped because a member is full or an earlier execution still runs.
+func TestClusterMatchesRehearsal(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{
 		Servers: 1, Agents: 1, Tags: map[string]map[string]string{"m1": {"who": "m1"}, "m2": {"who": "m2"}},
@@ -68,7 +68,7 @@ func TestAClusterDoesWhatWasRehearsed(t *testing.T) {
 		look()
 		for run := range foretold {
 			if !ran[run] {
-				return fmt.Errorf("%s has not begun", run)
+				return fmt.Errorf("%s has not started", run)
 			}
 		}
 		return nil

@@ -18,9 +18,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestServersGoAndReturn takes the majority, then everything, and then gives a server
-// another address. Every-second jobs run all the while; no due time is lost or doubled.
-func TestServersGoAndReturn(t *testing.T) {
+// TestServersFailAndReturn kills the majority, then all servers, and then moves a server to another address. Jobs are
+// due every second throughout, and no due time is lost or duplicated.
+func TestServersFailAndReturn(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 1, Tags: map[string]map[string]string{"m4": {"role": "work"}}})
 	s := newSink(t)
@@ -30,7 +30,7 @@ func TestServersGoAndReturn(t *testing.T) {
 		c.put(api.Job{
 			Name: name, Schedule: "@every 1s", Executor: "http", ExecutorConfig: map[string]string{"method": "POST", "url": s.URL},
 			Tags: map[string]string{"role": "work"}, Metadata: map[string]string{"kept": name}, Misfire: "all",
-			Retries: 2, Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(200 * time.Millisecond)}}, // of what its agent had not begun when it was killed
+			Retries: 2, Retry: &api.Retry{Backoff: &api.Backoff{Initial: api.DurationOrDefault(200 * time.Millisecond)}}, // for attempts that a killed agent had not started
 		})
 	}
 	begin := time.Now().Add(time.Second)
@@ -66,7 +66,7 @@ func TestServersGoAndReturn(t *testing.T) {
 		}
 	}
 
-	// An address. Who is away for long is asked for where it was; it comes from elsewhere.
+	// A new address. The others look for the server at its old address, and it returns from another.
 	moved := c.ready()
 	moved.Kill()
 	if err := moved.Move(); err != nil {
@@ -92,18 +92,18 @@ func TestServersGoAndReturn(t *testing.T) {
 	c.complete(s, jobs, begin, end)
 }
 
-// fires waits until a due time after a moment was called for.
+// fires waits for the call of a due time after an instant.
 func (c *cluster) fires(s *sink, since time.Time) {
 	c.t.Helper()
 	c.eventually("a call", func() error {
 		if _, ok := s.after(since); !ok {
-			return fmt.Errorf("there were %d, of due times before", len(s.all()))
+			return fmt.Errorf("%d calls, all for earlier due times", len(s.all()))
 		}
 		return nil
 	})
 }
 
-// other is a server that is none of some.
+// other returns a server that is not among the given ones.
 func (c *cluster) other(some ...*live.Member) *live.Member {
 	for _, m := range c.Servers() {
 		if !slices.Contains(some, m) {
@@ -114,12 +114,11 @@ func (c *cluster) other(some ...*live.Member) *live.Member {
 	return nil
 }
 
-// TestFullDiskOfAFollower leaves the cluster working, and the follower mends when there is
-// room again.
+// TestFullDiskOfAFollower checks that the cluster keeps working, and that the follower recovers once it has space again.
 func TestFullDiskOfAFollower(t *testing.T) {
 	longtest.Only(t)
 	if os.Geteuid() != 0 {
-		t.Skip("a disk of its own for each member is for root to make")
+		t.Skip("separate disks need root")
 	}
 	c := newCluster(t, live.Options{Servers: 3, Disk: 128 << 20})
 	leader := c.up()
@@ -128,7 +127,7 @@ func TestFullDiskOfAFollower(t *testing.T) {
 	if err := follower.FillDisk(); err != nil {
 		t.Fatal(err)
 	}
-	for i := range 700 { // more than the log has set aside
+	for i := range 700 { // more than the log has preallocated
 		c.callOn(leader, "POST", "/v1/jobs", api.Job{
 			Name: fmt.Sprintf("job-%d", i%20), Schedule: "@manually", Executor: "shell", ExecutorConfig: c.command(),
 			Description: strings.Repeat("x", 60_000) + fmt.Sprint(i),
@@ -140,7 +139,7 @@ func TestFullDiskOfAFollower(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.eventually("the follower has all", func() error {
-		if err := follower.Died(); err != nil { // now, or when it has come to its end
+		if err := follower.Died(); err != nil { // now, or once it has exited
 			t.Logf("the follower did not live through it: %v", err)
 			if err := follower.Start(); err != nil {
 				return live.Final{Err: err}
@@ -157,15 +156,15 @@ func TestFullDiskOfAFollower(t *testing.T) {
 	})
 }
 
-// callOn asks one member until it is done.
+// callOn sends a request to one member, and retries until it succeeds.
 func (c *cluster) callOn(m *live.Member, method, path string, body any) {
 	c.t.Helper()
 	c.eventually(method+" "+path, func() error { return m.Call(c.t.Context(), method, path, body, nil) })
 }
 
-// TestRollingRestartIsNoticedByNobody stops and starts each member in good order, under
-// jobs that have one attempt and no other: none may be given to a member that is going.
-func TestRollingRestartIsNoticedByNobody(t *testing.T) {
+// TestRollingRestartLosesNothing restarts each member gracefully, under jobs without retries. No attempt may be
+// assigned to a member that is shutting down.
+func TestRollingRestartLosesNothing(t *testing.T) {
 	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 3, Agents: 2, Direct: true})
 	s := newSink(t)
@@ -186,18 +185,17 @@ func TestRollingRestartIsNoticedByNobody(t *testing.T) {
 		if err := m.Stop(ctx); err != nil {
 			t.Errorf("%s ended with %v after SIGTERM", m.Name, err)
 		}
-		c.fires(s, time.Now().Add(time.Second)) // it is away for so long
+		c.fires(s, time.Now().Add(time.Second)) // its downtime
 		c.up()
 	}
 	c.complete(s, jobs, begin, time.Now())
 }
 
-// complete waits until each due time in a window was called for, of jobs that are due every
-// second, and holds that each was once.
+// complete checks that each due time in a window was called exactly once, for jobs that are due every second.
 func (c *cluster) complete(s *sink, jobs []string, begin, end time.Time) {
 	c.t.Helper()
 	var breaches []string
-	c.eventuallyTrue(func() bool { // what was lost with a member is retried after lost_after
+	c.eventuallyTrue(func() bool { // attempts lost with a member are retried after lost_after
 		breaches = s.breaches(jobs, time.Second, begin, end)
 		return len(breaches) == 0
 	})

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// sink is where the calls of http jobs arrive.
+// sink receives the calls of http jobs.
 type sink struct {
 	*httptest.Server
 	mu    sync.Mutex
@@ -51,7 +51,7 @@ func (s *sink) all() []arrival {
 	return slices.Clone(s.calls)
 }
 
-// after is the first call for a due time after a moment.
+// after returns the first call for a due time after an instant.
 func (s *sink) after(moment time.Time) (arrival, bool) {
 	for _, a := range s.all() {
 		if a.due.After(moment) {
@@ -61,8 +61,7 @@ func (s *sink) after(moment time.Time) (arrival, bool) {
 	return arrival{}, false
 }
 
-// lost and doubled are the breaches of "each due time once" among the calls for due times
-// in a window, of jobs that are due every so often.
+// lost and doubled are the violations of "each due time once" among the due times of periodic jobs in a window.
 func (s *sink) breaches(jobs []string, every time.Duration, from, to time.Time) (found []string) {
 	byJob := map[string][]arrival{}
 	for _, a := range s.all() {

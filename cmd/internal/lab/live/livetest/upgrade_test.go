@@ -19,9 +19,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 )
 
-// TestUpgradeOfAFormerRelease upgrades, server by server, a cluster that a former release has
-// started, while jobs run and others are written. Half-way it goes back once. LIVE_FORMER is the program of that release, as
-// `make upgrade-test` builds it.
+// TestUpgradeOfAFormerRelease upgrades a cluster of an earlier release server by server, while jobs run and others
+// are written. Halfway it rolls back once. LIVE_FORMER is that release's executable, as `make upgrade-test` builds
+// it.
 func TestUpgradeOfAFormerRelease(t *testing.T) {
 	former := os.Getenv("LIVE_FORMER")
 	if former == "" {
@@ -35,7 +35,7 @@ func TestUpgradeOfAFormerRelease(t *testing.T) {
 	s := newSink(t)
 	c.up()
 
-	// What the former release writes: jobs of each kind, history, and processes that run on.
+	// The earlier release writes jobs of each kind and history, and starts long-running processes.
 	beats := make([]string, 20)
 	for i := range beats {
 		beats[i] = fmt.Sprintf("beat-%d", i)
@@ -105,7 +105,7 @@ func TestUpgradeOfAFormerRelease(t *testing.T) {
 	if now := c.executions("past"); now != past {
 		t.Errorf("the history was\n%s\nand is\n%s", past, now)
 	}
-	c.eventually("what only this release knows", func() error { // once all servers have said that they know it
+	c.eventually("what only this release knows", func() error { // once all servers have announced support
 		return c.ready().Call(t.Context(), "PUT", "/v1/secrets/new", map[string]string{"value": "a value"}, nil)
 	})
 
@@ -120,7 +120,7 @@ func TestUpgradeOfAFormerRelease(t *testing.T) {
 		t.Errorf("after the restore the job is %+v", job)
 	}
 	c.fires(s, time.Now())
-	c.complete(s, beats, begin, end) // none of them again
+	c.complete(s, beats, begin, end) // none of them runs again
 	for _, job := range held[:2] {   // they ran when the backup was taken
 		if x := c.ended(job); x.State != "cancelled" || c.starts(job) != 1 {
 			t.Errorf("after the restore %s is %s, and has started %d times", job, x.State, c.starts(job))
@@ -151,7 +151,7 @@ func (c *cluster) starts(job string) int {
 	return len(lines)
 }
 
-// warnsOfAnOlderRestore asks this release's command line what a former leader would do with a snapshot.
+// warnsOfAnOlderRestore asks this release's CLI what an older leader would do with a snapshot.
 func (c *cluster) warnsOfAnOlderRestore(program string, snapshot []byte) {
 	c.t.Helper()
 	cmd := exec.Command(program, "snapshot", "restore", "-", "--addr", c.ready().URL())
@@ -161,7 +161,7 @@ func (c *cluster) warnsOfAnOlderRestore(program string, snapshot []byte) {
 	}
 }
 
-// refusesAnOlderServer replaces a server of an upgraded cluster by a new one of a former release, and then upgrades that.
+// refusesAnOlderServer replaces a server of an upgraded cluster with a new one of an earlier release, and then upgrades that.
 func (c *cluster) refusesAnOlderServer(m *live.Member, former, present string) {
 	c.t.Helper()
 	voters := func() (n int) {
@@ -208,8 +208,7 @@ func (c *cluster) refusesAnOlderServer(m *live.Member, former, present string) {
 	})
 }
 
-// servesPages holds that the web interface of a member works while a former release leads: all that
-// its pages ask for is answered.
+// servesPages checks that a member's web interface works while an earlier release leads: all requests of its pages succeed.
 func (c *cluster) servesPages(m *live.Member) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
@@ -225,8 +224,7 @@ func (c *cluster) servesPages(m *live.Member) {
 	}
 }
 
-// exchange stops a member in good order and starts it again as another program; jobs are fired all
-// the while.
+// exchange stops a member gracefully and restarts it with another executable, while jobs keep firing.
 func (c *cluster) exchange(m *live.Member, program string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
@@ -251,7 +249,7 @@ func (c *cluster) exchange(m *live.Member, program string) {
 	})
 }
 
-// writes has jobs written one after the other until it is asked which were acknowledged.
+// writes keeps writing jobs until it is asked which ones were acknowledged.
 func (c *cluster) writes() (acknowledged func() []string) {
 	var names []string
 	ctx, stop := context.WithCancel(c.t.Context())
@@ -276,7 +274,7 @@ func (c *cluster) writes() (acknowledged func() []string) {
 	}
 }
 
-// executions says what is known of the runs of a job.
+// executions describes the executions of a job.
 func (c *cluster) executions(job string) string {
 	c.t.Helper()
 	var list []api.Execution

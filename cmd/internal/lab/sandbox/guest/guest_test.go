@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// write makes files below a folder.
+// write creates files below a directory.
 func write(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
@@ -42,7 +42,7 @@ func small(t *testing.T) (root string) {
 	return root
 }
 
-func TestTheNameFollowsWhatTheGuestIsMadeOf(t *testing.T) {
+func TestHashCoversSources(t *testing.T) {
 	const version = "go1.26.0"
 	for name, c := range map[string]struct {
 		file    string
@@ -130,7 +130,7 @@ func TestAddTag(t *testing.T) {
 	}
 }
 
-func TestACopyOfAModule(t *testing.T) {
+func TestCopyModule(t *testing.T) {
 	from, to := t.TempDir(), filepath.Join(t.TempDir(), "copy")
 	write(t, from, map[string]string{"a.go": "package a\n", "a_test.go": "package a\n", "sub/b.go": "package b\n", "testdata/c": "c"})
 	if err := os.Chmod(filepath.Join(from, "a.go"), 0o444); err != nil {
@@ -156,7 +156,7 @@ func TestACopyOfAModule(t *testing.T) {
 	}
 }
 
-func TestTheGuestsOfLongAgoGo(t *testing.T) {
+func TestOldGuestsArePruned(t *testing.T) {
 	b := builder{cache: t.TempDir()}
 	newest := filepath.Join(b.cache, "guest-0.wasm")
 	for i := range maxCached + 3 {
@@ -169,7 +169,7 @@ func TestTheGuestsOfLongAgoGo(t *testing.T) {
 	}
 	write(t, b.cache, map[string]string{"lock": ""})
 	if !touch(filepath.Join(b.cache, "guest-7.wasm")) || touch(filepath.Join(b.cache, "guest-8.wasm")) {
-		t.Error("what is there is not found, or what is not is")
+		t.Error("touch misreports whether a guest exists")
 	}
 	if err := b.prune(newest); err != nil {
 		t.Fatal(err)

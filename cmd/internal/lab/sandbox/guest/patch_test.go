@@ -22,10 +22,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/source"
 )
 
-// A guest's bbolt loses nothing that it called durable when the power goes, at whatever
-// moment, and whatever the disk did until then of what was not synced. bbolt as it is
-// everywhere reads what is left.
-func TestBboltOfAGuestOutlivesAPowerLoss(t *testing.T) {
+// A guest's bbolt loses nothing that it reported as durable, whenever the power fails and whatever happened to
+// unsynced data. Unpatched bbolt can read the resulting file.
+func TestPatchedBboltSurvivesPowerLoss(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
 		t.Skip("compiles a guest")
@@ -42,7 +41,7 @@ func TestBboltOfAGuestOutlivesAPowerLoss(t *testing.T) {
 			durable = digest
 		}
 		if durable == "" {
-			continue // a new file is not yet one
+			continue // a new file is not a valid database yet
 		}
 		losses++
 		if err := os.WriteFile(path, afterPowerLoss(chance, done[:i+1]), 0o600); err != nil {
@@ -53,16 +52,16 @@ func TestBboltOfAGuestOutlivesAPowerLoss(t *testing.T) {
 		}
 	}
 	if losses < 500 {
-		t.Errorf("the power was lost at %d moments only: the guest did not do what it was to do", losses)
+		t.Errorf("only %d power losses were tried: the guest did too little", losses)
 	}
 }
 
-// event is what a guest did: it said something, or it changed its file, or synced it.
+// event is a guest's output line, file change or sync.
 type event struct {
 	said string // a word and a digest
 
 	at       int64
-	data     []byte // nil: neither this
+	data     []byte // nil for other events
 	truncate bool   // to at
 	sync     bool
 }
@@ -109,7 +108,7 @@ func compileRecords(t *testing.T) (path string) {
 	return path
 }
 
-// speech takes lines, each written at once.
+// speech collects lines, each written in one call.
 type speech func(event)
 
 func (s speech) Write(line []byte) (int, error) {
@@ -157,8 +156,8 @@ func (f file) Datasync() sys.Errno {
 	return f.File.Datasync()
 }
 
-// afterPowerLoss is a content that the file may have when the power is lost after events:
-// all that was synced, and of the rest any sectors.
+// afterPowerLoss returns a possible content of the file after events and a power loss: all synced data, and any
+// sectors of the rest.
 func afterPowerLoss(chance *rand.Rand, done []event) (content []byte) {
 	const sector = 512
 	synced := len(done)
@@ -190,7 +189,7 @@ func resize(content []byte, size int64) []byte {
 
 // readRecords checks a file and returns the digest of its records.
 func readRecords(path string) (digest string, err error) {
-	defer func() { // bbolt panics on some damage
+	defer func() { // bbolt panics on some corruption
 		if damage := recover(); damage != nil {
 			err = fmt.Errorf("%v", damage)
 		}

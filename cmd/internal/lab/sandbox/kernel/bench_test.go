@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// BenchmarkWake is a guest that sleeps a millisecond, for ever: the smallest step.
+// BenchmarkWake measures the smallest step: a guest that keeps sleeping for a millisecond.
 func BenchmarkWake(b *testing.B) {
 	m := newWorld(1).machine()
 	m.start(b, "tick")
@@ -18,7 +18,7 @@ func BenchmarkWake(b *testing.B) {
 	b.ReportMetric(float64(m.wakes)/float64(b.N), "wakes/op")
 }
 
-// BenchmarkEcho is a byte that goes to another guest and comes back.
+// BenchmarkEcho measures one byte's round trip between two guests.
 func BenchmarkEcho(b *testing.B) {
 	w := newWorld(1)
 	server, client := w.machine(), w.machine()
@@ -33,7 +33,7 @@ func BenchmarkEcho(b *testing.B) {
 	}
 }
 
-// BenchmarkStart is a guest from nothing to its first wait, and its end.
+// BenchmarkStart starts a guest, runs it to its first wait, and kills it.
 func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
 		m := newWorld(1).machine()
@@ -42,7 +42,7 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// BenchmarkKill is the end of a guest that waits.
+// BenchmarkKill kills a waiting guest.
 func BenchmarkKill(b *testing.B) {
 	m := newWorld(1).machine()
 	for b.Loop() {

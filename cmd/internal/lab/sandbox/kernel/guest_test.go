@@ -18,7 +18,7 @@ func TestFilesOutliveTheGuest(t *testing.T) {
 	m.files.PowerLoss()
 	m.start(t, "read")
 	if said := strings.Join(m.said, "\n"); !strings.Contains(said, "/data/log 790 790") {
-		t.Errorf("what was synced did not outlive a power loss:\n%s", said)
+		t.Errorf("synced data did not survive a power loss:\n%s", said)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestManyBytesArriveThroughASlowReader(t *testing.T) {
 	}
 }
 
-func TestErrorsOfDials(t *testing.T) {
+func TestDialErrors(t *testing.T) {
 	w := newWorld(1)
 	w.machine()
 	m := w.machine()
@@ -99,7 +99,7 @@ func TestWebServerAndClient(t *testing.T) {
 	b.want(t, "200 OK HELLO 0", "200 OK HELLO 1", "200 OK HELLO 2")
 }
 
-func TestGuestsThrowPackets(t *testing.T) {
+func TestGuestsExchangePackets(t *testing.T) {
 	w := newWorld(1)
 	a, b := w.machine(), w.machine()
 	a.start(t, "bounce", ":53")

@@ -31,7 +31,7 @@ func TestSleepTakesVirtualTime(t *testing.T) {
 	}
 }
 
-func TestClocksAreTheMachines(t *testing.T) {
+func TestClocks(t *testing.T) {
 	m := newWorld(1).machine()
 	m.start(t, "clock")
 	m.Pass(2 * time.Hour)
@@ -90,7 +90,7 @@ func TestManyWorldsAtOnce(t *testing.T) {
 	}
 }
 
-func TestEndOfAGuestIsTold(t *testing.T) {
+func TestExitIsReported(t *testing.T) {
 	for name, c := range map[string]struct {
 		args []string
 		code uint32
@@ -146,7 +146,7 @@ func TestStartWaitsForTheLane(t *testing.T) {
 	}
 }
 
-// TestKillLeavesNothing kills guests in each state, often enough that what was left would be seen.
+// TestKillLeavesNothing kills guests in each state, often enough to reveal a leak.
 func TestKillLeavesNothing(t *testing.T) {
 	states := map[string]func(t *testing.T, m *machine){
 		"not started": func(t *testing.T, m *machine) { m.paused = true; m.start(t, "forever") },
@@ -196,14 +196,14 @@ func TestKillLeavesNothing(t *testing.T) {
 					before = runtime.NumGoroutine()
 				}
 			}
-			if now := runtime.NumGoroutine(); now >= before+10 { // the runtime has one more now and then
+			if now := runtime.NumGoroutine(); now >= before+10 { // the runtime occasionally adds one
 				t.Errorf("%d goroutines, %d before", now, before)
 			}
 		})
 	}
 }
 
-func TestMemoryIsTheGuests(t *testing.T) {
+func TestGuestMemory(t *testing.T) {
 	m := newWorld(1).machine()
 	m.start(t, "forever")
 	small := m.process.Memory()

@@ -45,7 +45,7 @@ func TestMachineCodeOfFewGuestsIsKept(t *testing.T) {
 	}
 }
 
-// magic is how a module begins.
+// magic starts every module.
 var magic = []byte("\x00asm\x01\x00\x00\x00")
 
 func TestSplitData(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
 
-// slow gives the machine a disk whose syncs take so long.
+// slow gives the machine a disk with the given sync latency.
 func (m *machine) slow(d time.Duration) {
 	m.files.Configure(disk.Config{Sync: netsim.Range{Lo: d, Hi: d}})
 }
 
-// syncs says whether the guest has a sync under way that it does not wait for as a whole.
+// syncs reports whether the guest has an asynchronous sync in progress.
 func (p *Process) syncs() bool {
 	return slices.ContainsFunc(p.table.open, func(d descriptor) bool {
 		s, is := d.(*syncing)
@@ -22,7 +22,7 @@ func (p *Process) syncs() bool {
 	})
 }
 
-func TestSyncHoldsUpOnlyWhoWaits(t *testing.T) {
+func TestSyncBlocksOnlyItsCaller(t *testing.T) {
 	for way, lines := range map[string][]string{
 		"patient": {"synced /a 2s <nil>", "synced /b 4s <nil>", "ticks: 390", "up"}, // the second waits for the first
 		"plain":   {"synced /a 2s <nil>", "synced /b 4s <nil>", "ticks: 0", "up"},
@@ -44,7 +44,7 @@ func TestSyncHoldsUpOnlyWhoWaits(t *testing.T) {
 	}
 }
 
-// A guest that is paused hears of its sync when it goes on.
+// A paused guest sees the result of its sync when it resumes.
 func TestPauseDoesNotHoldTheDiskBack(t *testing.T) {
 	m := newWorld(1).machine()
 	m.slow(2 * time.Second)
@@ -58,7 +58,7 @@ func TestPauseDoesNotHoldTheDiskBack(t *testing.T) {
 	m.want(t, "synced /b 1m1s <nil>", "synced /a 1m1s <nil>", "ticks: 100", "up")
 }
 
-func TestErrorsOfSyncs(t *testing.T) {
+func TestSyncErrors(t *testing.T) {
 	m := newWorld(1).machine()
 	config := disk.DefaultConfig()
 	config.Sync.Lo, config.FailPPM = 2*time.Millisecond, netsim.Million
@@ -68,7 +68,7 @@ func TestErrorsOfSyncs(t *testing.T) {
 	m.want(t, "sync /f: I/O error true", "sync /f: I/O error", "sync /f: file already closed true", "invalid argument")
 }
 
-func TestAnswerOfASync(t *testing.T) {
+func TestSyncResult(t *testing.T) {
 	m := newWorld(1).machine()
 	m.start(t, "hasty")
 	m.Pass(time.Minute)

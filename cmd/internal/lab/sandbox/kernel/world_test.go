@@ -52,7 +52,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// world is a clock, and what is due.
+// world is a virtual clock with its timers.
 type world struct {
 	worldtest.Clock
 	chance   *rand.Rand
@@ -88,7 +88,7 @@ func (w *world) machine() *machine {
 	return m
 }
 
-// wires is what a machine's disk and stack have of the world.
+// wires connects a machine's disk and network stack to the world.
 type wires struct{ m *machine }
 
 func (w wires) Now() time.Duration                            { return w.m.Now }
@@ -206,7 +206,7 @@ func (w *wire) Receive(b []byte) {
 func (w *wire) Attach(send func([]byte)) { w.send = send }
 func (w *wire) Close()                   { w.machine.unclosed-- }
 
-// want fails the test unless the machine said exactly this.
+// want fails the test unless the machine printed exactly this.
 func (m *machine) want(t *testing.T, lines ...string) {
 	t.Helper()
 	if got, want := strings.Join(m.said, "\n"), strings.Join(lines, "\n"); got != want {
@@ -215,7 +215,7 @@ func (m *machine) want(t *testing.T, lines ...string) {
 	m.said = nil
 }
 
-// hash is the hash of all that all machines said.
+// hash returns the hash of all machines' output.
 func (w *world) hash() uint64 {
 	h := fnv.New64a()
 	for _, m := range w.machines {

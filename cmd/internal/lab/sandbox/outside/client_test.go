@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// told is what a client was told.
-type told struct {
+// outcome is the result of a request.
+type outcome struct {
 	times  int
 	status int
 	header http.Header
@@ -26,10 +26,10 @@ type told struct {
 	err    error
 }
 
-// do asks, and fails the test if done is called at once.
-func (w *world) do(q question.Question) (*told, func()) {
+// do sends a request, and fails the test if done is called synchronously.
+func (w *world) do(q question.Question) (*outcome, func()) {
 	w.t.Helper()
-	got := &told{}
+	got := &outcome{}
 	stop := w.client.Do(server, q, func(status int, header http.Header, body []byte, err error) {
 		got.times, got.status, got.header, got.body, got.err = got.times+1, status, header, string(body), err
 	})
@@ -45,7 +45,7 @@ func TestAnswers(t *testing.T) {
 	long := strings.Repeat("0123456789abcdef", 1<<16)
 	for name, test := range map[string]struct {
 		answer string
-		ends   bool // the server ends the connection behind it
+		ends   bool // the server closes the connection after it
 		status int
 		body   string
 		err    error
@@ -81,7 +81,7 @@ func TestAnswers(t *testing.T) {
 			w.Pass(time.Second)
 			want := "GET /v1/jobs?_end=10 HTTP/1.1\r\nHost: server:80\r\nConnection: close\r\nX-A: 1  X-C: 3\r\nX-B: 2\r\n\r\n"
 			p.want(t, want, false)
-			for i := range min(len(test.answer), 200) { // byte by byte, each for itself
+			for i := range min(len(test.answer), 200) { // one byte per segment
 				p.send(test.answer[i : i+1])
 				w.Pass(10 * time.Millisecond)
 			}
@@ -91,7 +91,7 @@ func TestAnswers(t *testing.T) {
 			}
 			w.Pass(time.Minute)
 			if got.times != 1 || got.status != test.status || got.body != test.body || !errors.Is(got.err, test.err) || (got.err == nil) != (test.err == nil) {
-				t.Errorf("told %d times: %d, %.40q, %v; want %d, %.40q, %v", got.times, got.status, got.body, got.err, test.status, test.body, test.err)
+				t.Errorf("done called %d times: %d, %.40q, %v; want %d, %.40q, %v", got.times, got.status, got.body, got.err, test.status, test.body, test.err)
 			}
 			if p.ended == nil && p.Err() == nil {
 				t.Error("the client holds on to the connection")
@@ -99,13 +99,13 @@ func TestAnswers(t *testing.T) {
 			stop()
 			w.Pass(time.Minute)
 			if got.times != 1 {
-				t.Errorf("told %d times", got.times)
+				t.Errorf("done called %d times", got.times)
 			}
 		})
 	}
 }
 
-// A question may be as long as it likes, and is told as a whole.
+// A request of any length is sent completely.
 func TestALongQuestion(t *testing.T) {
 	w := newWorld(t)
 	var p *peer
@@ -120,27 +120,27 @@ func TestALongQuestion(t *testing.T) {
 	p.send("HTTP/1.1 413 No\r\nContent-Length: 0\r\n\r\n")
 	w.Pass(time.Second)
 	if got.times != 1 || got.status != 413 || got.err != nil {
-		t.Errorf("told %+v", got)
+		t.Errorf("got %+v", got)
 	}
 }
 
 func TestFailures(t *testing.T) {
-	t.Run("nobody listens", func(t *testing.T) {
+	t.Run("connection refused", func(t *testing.T) {
 		w := newWorld(t)
 		got, _ := w.do(ask)
 		w.Pass(time.Minute)
 		if got.times != 1 || !errors.Is(got.err, socket.ErrRefused) {
-			t.Errorf("told %+v", got)
+			t.Errorf("got %+v", got)
 		}
 	})
-	t.Run("nobody answers", func(t *testing.T) {
+	t.Run("no response", func(t *testing.T) {
 		w := newWorld(t)
 		w.serve(func(*peer) { t.Error("a segment arrives") })
 		w.cut = true
 		got, _ := w.do(ask)
 		w.Pass(time.Hour)
 		if got.times != 1 || !errors.Is(got.err, socket.ErrTimedOut) {
-			t.Errorf("told %+v", got)
+			t.Errorf("got %+v", got)
 		}
 	})
 	t.Run("the server dies", func(t *testing.T) {
@@ -154,7 +154,7 @@ func TestFailures(t *testing.T) {
 		w.stacks["server"].Reset()
 		w.Pass(time.Second)
 		if got.times != 1 || !errors.Is(got.err, socket.ErrReset) {
-			t.Errorf("told %+v", got)
+			t.Errorf("got %+v", got)
 		}
 	})
 	t.Run("no port is free", func(t *testing.T) {
@@ -166,10 +166,10 @@ func TestFailures(t *testing.T) {
 		stop()
 		w.Pass(0)
 		if got.times != 1 || !errors.Is(got.err, socket.ErrInUse) || stopped.times != 0 {
-			t.Errorf("told %+v, %+v", got, stopped)
+			t.Errorf("got %+v, %+v", got, stopped)
 		}
 	})
-	t.Run("who stops is not told", func(t *testing.T) {
+	t.Run("stop cancels the callback", func(t *testing.T) {
 		w := newWorld(t)
 		var p *peer
 		w.serve(func(fresh *peer) { p = fresh })
@@ -179,12 +179,12 @@ func TestFailures(t *testing.T) {
 		p.send("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 		w.Pass(time.Minute)
 		if got.times != 0 || p.ended == nil {
-			t.Errorf("told %+v; the server sees %v", got, p.ended)
+			t.Errorf("got %+v; the server sees %v", got, p.ended)
 		}
 	})
 }
 
-// A client is told in the words of the cluster, and cancels what it saw in a list.
+// Ask returns the cluster's response types, and can cancel executions that it saw in a list.
 func TestAsk(t *testing.T) {
 	w := newWorld(t)
 	answers := map[string]string{}
@@ -196,7 +196,7 @@ func TestAsk(t *testing.T) {
 			p.send(answers[line])
 		})
 	})
-	tell := func(r *orrerypb.Request) (got *orrerypb.Response) {
+	send := func(r *orrerypb.Request) (got *orrerypb.Response) {
 		w.client.Ask(server, r, func(response *orrerypb.Response) { got = response })
 		if got != nil {
 			t.Error("done is called from within Ask")
@@ -214,21 +214,21 @@ func TestAsk(t *testing.T) {
 	answers["POST /v1/jobs/a/executions/7/cancel"] = "HTTP/1.1 200 OK\r\nX-Orrery-Index: 12\r\nContent-Length: 2\r\n\r\n{}"
 	answers["POST /v1/schedule/pause"] = "HTTP/1.1 nonsense\r\n\r\n"
 
-	if got := tell(cancel); got.GetAnswer().GetCode() != string(orrery.Invalid) || len(asked) != 0 {
-		t.Errorf("a cancel of what nobody saw is told as %v", got)
+	if got := send(cancel); got.GetAnswer().GetCode() != string(orrery.Invalid) || len(asked) != 0 {
+		t.Errorf("cancel of an unknown execution: got %v", got)
 	}
-	if got := tell(list); len(got.GetExecutions()) != 1 || got.GetExecutions()[0].GetId() != 7 {
-		t.Errorf("told %v, asked %q", got, asked)
+	if got := send(list); len(got.GetExecutions()) != 1 || got.GetExecutions()[0].GetId() != 7 {
+		t.Errorf("got %v, asked %q", got, asked)
 	}
-	if got := tell(cancel); got.GetAnswer().GetCode() != "" || got.GetAnswer().GetIndex() != 12 {
-		t.Errorf("told %v, asked %q", got, asked)
+	if got := send(cancel); got.GetAnswer().GetCode() != "" || got.GetAnswer().GetIndex() != 12 {
+		t.Errorf("got %v, asked %q", got, asked)
 	}
 	pause := &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true}}}
-	if got := tell(pause); got.GetAnswer().GetCode() != string(orrery.Unknown) {
-		t.Errorf("nonsense is told as %v", got)
+	if got := send(pause); got.GetAnswer().GetCode() != string(orrery.Unknown) {
+		t.Errorf("invalid response: got %v", got)
 	}
 	w.stacks["server"].Reset()
-	if got := tell(pause); got.GetAnswer().GetCode() != string(orrery.Unavailable) {
-		t.Errorf("that nobody listens is told as %v", got)
+	if got := send(pause); got.GetAnswer().GetCode() != string(orrery.Unavailable) {
+		t.Errorf("connection refused: got %v", got)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// hear feeds a message to a fresh reader, in pieces that follow from sizes, and then the end. It returns
-// the body, and why there is none.
+// hear feeds a message to a new parser in pieces of the given sizes, followed by EOF. It returns the body or the error.
 func hear(data, sizes []byte) (body string, err error) {
 	m := parseMessages(maxAnswer, func(from *bufio.Reader) (io.Reader, int64, error) {
 		r, err := http.ReadResponse(from, nil)
@@ -34,7 +33,7 @@ func hear(data, sizes []byte) (body string, err error) {
 	return body, err
 }
 
-// What comes in pieces is understood as at once.
+// A message parses the same in pieces as in one piece.
 func FuzzResponse(f *testing.F) {
 	for _, text := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello", "HTTP/1.0 200 OK\n\nhello", "HTTP/1.1 204 No\r\n\r\n",
@@ -47,12 +46,12 @@ func FuzzResponse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data, sizes []byte) {
 		got, err := hear(data, sizes)
 		if atOnce, errAtOnce := hear(data, nil); got != atOnce || (err == nil) != (errAtOnce == nil) {
-			t.Fatalf("in pieces %q, %v, at once %q, %v", got, err, atOnce, errAtOnce)
+			t.Fatalf("in pieces %q, %v; in one piece %q, %v", got, err, atOnce, errAtOnce)
 		}
 	})
 }
 
-// A receiver bears requests, whatever they are.
+// A receiver survives arbitrary requests.
 func FuzzRequest(f *testing.F) {
 	for _, text := range []string{
 		post("/a", "42-after", 7, "x") + post("/b", "42-before", 8, ""), "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "POST /\r\n\r\n",
@@ -61,7 +60,7 @@ func FuzzRequest(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		d := newDesk(t, 200)
+		d := newInbox(t, 200)
 		p := d.dial()
 		p.send(string(data))
 		d.Pass(time.Second)

@@ -21,8 +21,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// desk is a receiver and what it heard.
-type desk struct {
+// inbox is a receiver with the notifications that it got.
+type inbox struct {
 	*world
 	*Receiver
 	got     []Notification
@@ -30,9 +30,9 @@ type desk struct {
 	refused []error
 }
 
-// newDesk has a receiver answer at once with a status; 0: not by itself.
-func newDesk(t *testing.T, status int) *desk {
-	d := &desk{world: newWorld(t)}
+// newInbox returns a receiver that answers immediately with a status, or only on request if that is 0.
+func newInbox(t *testing.T, status int) *inbox {
+	d := &inbox{world: newWorld(t)}
 	var err error
 	d.Receiver, err = Receive(d.stacks["server"], 80, func(n Notification, answer func(status int)) {
 		d.got, d.answer = append(d.got, n), append(d.answer, answer)
@@ -56,16 +56,16 @@ const (
 	no400 = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 )
 
-// One connection carries one notification after the other, and what is said ahead waits.
+// One connection carries a sequence of notifications, and pipelined ones wait.
 func TestNotificationsOfOneConnection(t *testing.T) {
-	d := newDesk(t, 0)
+	d := newInbox(t, 0)
 	p := d.dial()
 	p.send(post("/a", "42-after", 7, "first") + post(MembersAfter, "42-after", 8, "second"))
 	d.Pass(time.Second)
 	p.send(post(MembersBefore, "43-before", 9, ""))
 	d.Pass(time.Minute)
 	if len(d.got) != 1 || len(p.came) > 0 {
-		t.Fatalf("before an answer %d are heard, and %q came", len(d.got), p.came)
+		t.Fatalf("before an answer, %d were received and %q was sent back", len(d.got), p.came)
 	}
 	d.answer[0](200)
 	d.answer[0](500)
@@ -82,7 +82,7 @@ func TestNotificationsOfOneConnection(t *testing.T) {
 		{ID: 9, Execution: 43, Kind: "before", Path: MembersBefore},
 	}
 	if got, want := fmt.Sprint(d.got), fmt.Sprint(want); got != want {
-		t.Errorf("heard\n%s\nwant\n%s", got, want)
+		t.Errorf("received\n%s\nwant\n%s", got, want)
 	}
 	p.send("POST /a HTTP/1.1\r\nHost: x\r\nIdempotency-Key: 44-after\r\nX-Orrery-Notification: 10\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n")
 	d.Pass(time.Second)
@@ -95,8 +95,8 @@ func TestNotificationsOfOneConnection(t *testing.T) {
 	}
 }
 
-// What is no notification is refused, and nobody is told of it as of one.
-func TestWhatIsNoNotification(t *testing.T) {
+// Invalid requests are rejected, and not passed on as notifications.
+func TestInvalidNotifications(t *testing.T) {
 	for name, text := range map[string]string{
 		"a question":         "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
 		"no key":             "POST / HTTP/1.1\r\nHost: x\r\nX-Orrery-Notification: 1\r\nContent-Length: 0\r\n\r\n",
@@ -108,22 +108,21 @@ func TestWhatIsNoNotification(t *testing.T) {
 		"no end":             "POST / HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("x", maxHead),
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(t, 200)
+			d := newInbox(t, 200)
 			p := d.dial()
 			p.send(text)
 			d.Pass(time.Minute)
 			p.want(t, no400, true)
 			if len(d.got) > 0 || len(d.refused) != 1 || len(d.open) > 0 {
-				t.Errorf("heard %v, refused %v, %d connections are left", d.got, d.refused, len(d.open))
+				t.Errorf("received %v, refused %v, %d connections are left", d.got, d.refused, len(d.open))
 			}
 		})
 	}
 }
 
-// A receiver that does not answer lets go of who has gone, and of the oldest when there are
-// too many, first of those that wait for nothing.
+// A receiver that does not answer drops closed connections. If there are too many, it drops the oldest, idle ones first.
 func TestConnectionsEnd(t *testing.T) {
-	d := newDesk(t, 0)
+	d := newInbox(t, 0)
 	gone, flood := d.dial(), d.dial()
 	gone.send(post("/a", "1-after", 1, ""))
 	flood.send(post("/a", "2-after", 2, "") + strings.Repeat("x", maxHead+1))
@@ -131,7 +130,7 @@ func TestConnectionsEnd(t *testing.T) {
 	gone.Close()
 	d.Pass(time.Second)
 	if len(d.got) != 2 || len(d.open) != 0 || flood.ended == nil {
-		t.Fatalf("heard %v, %d connections are left, the flood ended with %v", d.got, len(d.open), flood.ended)
+		t.Fatalf("received %v, %d connections are left, the flood ended with %v", d.got, len(d.open), flood.ended)
 	}
 	d.answer[0](200)
 
@@ -163,12 +162,12 @@ func TestConnectionsEnd(t *testing.T) {
 
 // The client and the receiver understand each other.
 func TestAClientAndAReceiver(t *testing.T) {
-	d := newDesk(t, 202)
+	d := newInbox(t, 202)
 	header := http.Header{"Idempotency-Key": {"C1-x-5-before"}, "X-Orrery-Notification": {"6"}}
 	got, _ := d.do(question.Question{Method: "POST", Path: "/job", Header: header, Body: []byte("x")})
 	d.Pass(time.Second)
 	if got.times != 1 || got.status != 202 || got.err != nil || len(d.got) != 1 || d.got[0].ID != 6 || d.got[0].Kind != "before" || !d.got[0].Own {
-		t.Errorf("told %+v, heard %v", got, d.got)
+		t.Errorf("got %+v, received %v", got, d.got)
 	}
 }
 
@@ -185,7 +184,7 @@ func (*pipe) ListenPacket(context.Context, string) (net.PacketConn, error) {
 	return nil, io.EOF
 }
 
-// answer takes one request and says yes.
+// answer reads one request and accepts it.
 func (p *pipe) answer() {
 	if r, err := http.ReadRequest(bufio.NewReader(p.far)); err == nil {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -214,8 +213,8 @@ func (p *tap) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return tapped{c, &p.said}, err
 }
 
-// What the agents' own sender says is heard as what it was told to say.
-func TestWhatAgentsSayIsHeard(t *testing.T) {
+// Notifications from the agents' real sender arrive unchanged.
+func TestReceivesFromRealSender(t *testing.T) {
 	for name, test := range map[string]struct {
 		kind string
 		hook *orrerypb.Webhook
@@ -243,17 +242,17 @@ func TestWhatAgentsSayIsHeard(t *testing.T) {
 			if done := <-delivered; done.Err != "" {
 				t.Fatal(done.Err)
 			}
-			d := newDesk(t, 200)
+			d := newInbox(t, 200)
 			p := d.dial()
 			p.send(network.said.String())
 			d.Pass(time.Second)
 			p.want(t, ok200, false)
 			if len(d.got) != 1 || len(d.got[0].Body) == 0 {
-				t.Fatalf("heard %v of %q", d.got, network.said.String())
+				t.Fatalf("received %v of %q", d.got, network.said.String())
 			}
 			d.got[0].Body = nil
 			if got, want := fmt.Sprint(d.got[0]), fmt.Sprint(test.want); got != want {
-				t.Errorf("heard %s, want %s", got, want)
+				t.Errorf("received %s, want %s", got, want)
 			}
 		})
 	}

@@ -9,13 +9,12 @@ import (
 	"github.com/orrery-scheduler/orrery/netsim/worldtest"
 )
 
-// world is two machines, "client" and "server", a wire that loses nothing, and a clock that
-// jumps to what is due.
+// world has two machines, "client" and "server", a lossless wire and a virtual clock.
 type world struct {
 	worldtest.Clock
 	t      *testing.T
 	stacks map[string]*socket.Stack
-	cut    bool // the wire loses all
+	cut    bool // the wire drops everything
 	client *Client
 }
 
@@ -40,8 +39,7 @@ func (h host) Send(to string, segment []byte) {
 	}
 }
 
-// peer is one end of a connection, driven by hand: it keeps what comes and sends what it is
-// told to.
+// peer is one end of a connection that the test drives: it collects input and sends on request.
 type peer struct {
 	*socket.Conn
 	came   []byte
@@ -78,7 +76,7 @@ func (p *peer) send(text string) {
 	p.work()
 }
 
-// serve has the server do something with each connection that comes to port 80.
+// serve passes each connection to the server's port 80 to a function.
 func (w *world) serve(each func(p *peer)) {
 	l, err := w.stacks["server"].Listen(80)
 	if err != nil {
@@ -95,7 +93,7 @@ func (w *world) serve(each func(p *peer)) {
 	})
 }
 
-// dial connects to the server by hand.
+// dial opens a raw connection to the server.
 func (w *world) dial() *peer {
 	p := newPeer(w.stacks["client"].Dial(server))
 	w.Pass(time.Second)
@@ -107,6 +105,6 @@ var server = socket.Address{Host: "server", Port: 80}
 func (p *peer) want(t *testing.T, came string, ended bool) {
 	t.Helper()
 	if string(p.came) != came || (p.ended != nil) != ended {
-		t.Errorf("came %q, %v; want %q, ended %v", p.came, p.ended, came, ended)
+		t.Errorf("got %q, %v; want %q, ended %v", p.came, p.ended, came, ended)
 	}
 }

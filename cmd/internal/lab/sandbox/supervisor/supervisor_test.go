@@ -18,8 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/process"
 )
 
-// The whole protocol is tried against the real client in package executor. What follows is
-// what that client never says.
+// Package executor tests the whole protocol against the real client. These tests cover what that client never sends.
 
 // still is a machine on which no time passes.
 type still struct{}
@@ -55,7 +54,7 @@ func start(fence orrery.Fence, output int) *supervisorpb.Order {
 	}}}
 }
 
-func TestWhatIsNoOrderEndsTheConnection(t *testing.T) {
+func TestInvalidOrderEndsTheConnection(t *testing.T) {
 	negative := start(1, 0)
 	negative.GetStart().GraceNs = -1
 	for name, c := range map[string]struct {
@@ -83,16 +82,16 @@ func TestWhatIsNoOrderEndsTheConnection(t *testing.T) {
 				t.Fatalf("got %v, want %q", err, c.says)
 			}
 			if err := p.Receive(encode(t, hello(1), start(7, 0))); err != nil || model.Run(7) != nil {
-				t.Errorf("the connection goes on: %v", err)
+				t.Errorf("the connection is still open: %v", err)
 			}
 			if ends != 1 {
-				t.Errorf("the agent is told of the end %d times", ends)
+				t.Errorf("the agent saw %d ends of the stream", ends)
 			}
 		})
 	}
 }
 
-// TestByeEndsTheConnection: an agent that ends waits until it sees that.
+// TestByeEndsTheConnection matters because an exiting agent waits for the connection to close.
 func TestByeEndsTheConnection(t *testing.T) {
 	var last []byte
 	p := supervisor.New(newModel(), func(b []byte) { last = b })
@@ -117,7 +116,7 @@ func TestLongAnswersComeInPieces(t *testing.T) {
 	}
 	p.Deliver(actors.ProcessStarted{Fence: 7})
 	p.Deliver(actors.ProcessEnded{Fence: 7, Result: orrery.Result{ExitCode: 3}})
-	p.Deliver(actors.ProcessEnded{Fence: 8}) // which nobody knows
+	p.Deliver(actors.ProcessEnded{Fence: 8}) // an unknown fence
 	var said []string
 	for r := bytes.NewReader(got.Bytes()); r.Len() > 0; {
 		var a supervisorpb.Answer
@@ -139,14 +138,14 @@ func TestLongAnswersComeInPieces(t *testing.T) {
 		}
 	}
 	if want := "welcome r1, ready, started, ended"; strings.Join(said, ", ") != want {
-		t.Errorf("said %q, want %q", said, want)
+		t.Errorf("got %q, want %q", said, want)
 	}
 	if longest > 32<<10 {
 		t.Errorf("a piece has %d bytes", longest)
 	}
 }
 
-// FuzzReceive: whatever an agent says, nothing panics, however it is cut.
+// FuzzReceive checks that no input panics, however it is split.
 func FuzzReceive(f *testing.F) {
 	f.Add(encode(f, hello(1), start(1, 3)), 3)
 	f.Add([]byte{0xff}, 1)

@@ -22,7 +22,7 @@ var examples = []tap.Record{
 	&tap.Raft{Kind: "leader", Term: 4, Text: "of three"},
 }
 
-func TestRecordsComeBackAsTheyWere(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	for _, want := range examples {
 		message := tap.Append([]byte("before"), want)[len("before"):]
 		got, err := tap.Decode(message)
@@ -42,7 +42,7 @@ func TestRecordsComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoRecord(t *testing.T) {
+func TestInvalidRecords(t *testing.T) {
 	for name, message := range map[string][]byte{
 		"nothing":             {},
 		"an unknown kind":     {99},

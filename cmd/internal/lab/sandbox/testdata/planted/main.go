@@ -27,7 +27,7 @@ func main() {
 			_ = time.Now()
 		}
 	case "give-up":
-		fmt.Println("cannot go on")
+		fmt.Println("cannot continue")
 		os.Exit(1)
 	case "no-such-device":
 		_, err := network.Device("toaster")
@@ -38,7 +38,7 @@ func main() {
 	case "obey":
 		order := make([]byte, 64)
 		n, err := open("control").Read(order)
-		fmt.Printf("told to %s, %v\n", order[:n], err)
+		fmt.Printf("asked to %s, %v\n", order[:n], err)
 		return
 	}
 	time.Sleep(time.Hour)
