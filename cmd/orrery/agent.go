@@ -18,12 +18,12 @@ import (
 func agentCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent",
-		Short: "Run a member of the cluster",
-		Long: "Run a member of the cluster. Every member runs jobs; with --server it also votes and stores the\n" +
-			"cluster's state.\n\n" +
-			"SIGTERM and Ctrl-C stop the agent gracefully; SIGHUP or orrery reload reloads its\n" +
-			"configuration. Every flag is also a key in the configuration file and an environment variable:\n" +
-			"--log-level is log-level and ORRERY_LOG_LEVEL. Flags that only Dkron uses are accepted and ignored.",
+		Short: "Run a cluster member",
+		Long: "Run a cluster member. Every member runs jobs; with --server it also votes and stores the cluster's\n" +
+			"state.\n\n" +
+			"SIGTERM and Ctrl-C stop the agent gracefully. SIGHUP and `orrery reload` reload its configuration.\n" +
+			"Every flag is also a configuration key and an environment variable: --log-level is log-level and\n" +
+			"ORRERY_LOG_LEVEL. Flags that only Dkron uses are accepted and ignored.",
 		Example: "  orrery agent --dev\n  orrery agent --config /etc/orrery/orrery.yml",
 		Args:    noArgs("did you mean --config %s?"),
 	}
@@ -45,10 +45,10 @@ func agentCommand() *cobra.Command {
 func runAgent(ctx context.Context, load func() (config.Config, []string, error), out io.Writer) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	hangups := hangups(ctx) // one that comes while the agent starts is a reload after it
+	hangups := hangups(ctx) // a SIGHUP during startup causes a reload afterwards
 	cfg, notices, err := load()
 	if err != nil {
-		return exits{exitUsage, err}
+		return exitError{exitUsage, err}
 	}
 	level := new(slog.LevelVar)
 	_ = level.UnmarshalText([]byte(cfg.LogLevel)) // checked with the configuration
@@ -58,10 +58,10 @@ func runAgent(ctx context.Context, load func() (config.Config, []string, error),
 	}
 	log.Info("time zones", "release", orrery.ZoneRelease())
 	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) // the transport already logs what matters
-	r := reloader{load: load, log: log, requests: make(chan func(reloaded)), configs: make(chan config.Config), outcomes: make(chan reloaded, 1)}
+	r := reloader{load: load, log: log, requests: make(chan func(reloadResult)), configs: make(chan config.Config), outcomes: make(chan reloadResult, 1)}
 	go r.run(ctx, hangups)
 	o := agent.Options{Config: cfg, Version: release(), Log: log, Level: level, Reload: r.configs, Reloaded: r.done}
-	if note := noteAPI(cfg.DataDir); note != nil {
+	if note := apiFileWriter(cfg.DataDir); note != nil {
 		listen := sync.OnceFunc(func() {
 			if err := listenForReloads(ctx, cfg.DataDir, r.requests); err != nil {
 				log.Info("orrery reload is not available: use SIGHUP", "error", err)
@@ -76,25 +76,25 @@ func runAgent(ctx context.Context, load func() (config.Config, []string, error),
 	return config.ExplainDenied(agent.Run(life, o))
 }
 
-// reloaded is the outcome of a reload.
-type reloaded struct {
+// reloadResult is the outcome of a reload.
+type reloadResult struct {
 	Changed     []string `json:"changed"`
 	NeedRestart []string `json:"need_restart"`
-	Refused     string   `json:"refused"` // why nothing has changed; "": it succeeded
+	Refused     string   `json:"refused"` // why the configuration was rejected; "" on success
 }
 
 // reloader passes new configurations to the agent, one at a time.
 type reloader struct {
 	load     func() (config.Config, []string, error)
 	log      *slog.Logger
-	requests chan func(reloaded) // each waits for its outcome
+	requests chan func(reloadResult) // each is called with the result
 	configs  chan config.Config
-	outcomes chan reloaded
+	outcomes chan reloadResult
 }
 
 func (r reloader) run(ctx context.Context, hangups <-chan os.Signal) {
 	for {
-		answer := func(reloaded) {}
+		answer := func(reloadResult) {}
 		select {
 		case <-hangups:
 		case answer = <-r.requests:
@@ -105,23 +105,23 @@ func (r reloader) run(ctx context.Context, hangups <-chan os.Signal) {
 	}
 }
 
-func (r reloader) reload(ctx context.Context) reloaded {
+func (r reloader) reload(ctx context.Context) reloadResult {
 	next, _, err := r.load()
 	if err != nil {
 		r.log.Error("configuration not reloaded: nothing has changed", "error", err)
-		return reloaded{Refused: err.Error()}
+		return reloadResult{Refused: err.Error()}
 	}
 	select {
 	case r.configs <- next:
 		return <-r.outcomes
 	case <-ctx.Done():
-		return reloaded{Refused: "the agent is stopping"}
+		return reloadResult{Refused: "the agent is stopping"}
 	}
 }
 
 // done is [agent.Options.Reloaded].
 func (r reloader) done(changed, needRestart []string, err error) {
-	outcome := reloaded{Changed: changed, NeedRestart: needRestart}
+	outcome := reloadResult{Changed: changed, NeedRestart: needRestart}
 	if err != nil {
 		outcome.Refused = err.Error()
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
-// untilAsked returns a context that ends with SIGINT or SIGTERM. A second signal kills the process.
-func untilAsked() context.Context {
+// signalContext returns a context that ends with SIGINT or SIGTERM. A second signal kills the process.
+func signalContext() context.Context {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
 	return ctx
@@ -40,8 +40,8 @@ func hangups(ctx context.Context) <-chan os.Signal {
 // sandboxed does nothing outside the sandbox.
 func sandboxed(ctx context.Context, _ *agent.Options) (context.Context, error) { return ctx, nil }
 
-// A signal has no answer, so a service manager cannot tell whether SIGHUP worked. The agent therefore also
-// listens on a socket in its data directory. Each connection is a reload, and gets its outcome as JSON.
+// A signal has no reply, so a service manager cannot know whether SIGHUP worked. The agent therefore also listens
+// on a socket in its data directory. Each connection triggers a reload and receives the result as JSON.
 
 const reloadSocket = "reload.sock"
 
@@ -51,10 +51,10 @@ func reloadCommand() *cobra.Command {
 	var patience time.Duration
 	cmd := &cobra.Command{
 		Use:   "reload",
-		Short: "Make this machine's agent reload its configuration",
-		Long: "Make the agent on this machine reload its configuration, as SIGHUP does, and wait for the outcome. If the\n" +
-			"agent refuses the configuration, print why and exit with 2. Run it as the agent's user or as root.",
-		Args: args(cobra.NoArgs),
+		Short: "Reload the local agent's configuration",
+		Long: "Reload the configuration of the agent on this machine, as SIGHUP does, and wait for the result. If the\n" +
+			"agent rejects the configuration, print why and exit with 2. Run it as the agent's user or as root.",
+		Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir == "" {
 				cfg, _, _ := config.Load(config.Source{Environ: os.Environ()}) // the agent reports its errors
@@ -63,38 +63,38 @@ func reloadCommand() *cobra.Command {
 			conn, err := dialAgent(cmd.Context(), filepath.Join(dir, reloadSocket), patience)
 			switch {
 			case err != nil && pid > 0: // an older release, or another data-dir
-				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; sending SIGHUP instead: the agent's log has the outcome\n", err)
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; sending SIGHUP instead: see the agent's log for the result\n", err)
 				return syscall.Kill(pid, syscall.SIGHUP)
 			case err != nil:
-				return exits{exitUnavailable, fmt.Errorf("no agent answers: %w: expected its data directory in --data-dir, and its user or root", err)}
+				return exitError{exitUnavailable, fmt.Errorf("cannot reach the agent: %w: check --data-dir, and run this as the agent's user or as root", err)}
 			}
 			defer conn.Close()
 			defer context.AfterFunc(cmd.Context(), func() { conn.Close() })()
-			_ = conn.SetDeadline(time.Now().Add(longestReload))
-			var outcome reloaded
+			_ = conn.SetDeadline(time.Now().Add(reloadTimeout))
+			var outcome reloadResult
 			if err := json.NewDecoder(conn).Decode(&outcome); err != nil {
-				return exits{exitUnknown, fmt.Errorf("the agent did not answer: %w: see its log", err)}
+				return exitError{exitUnknown, fmt.Errorf("the agent did not respond: %w: see its log", err)}
 			}
 			if outcome.Refused != "" {
-				return exits{exitUsage, errors.New("configuration not reloaded, nothing has changed: " + outcome.Refused)}
+				return exitError{exitUsage, errors.New("configuration not reloaded, nothing has changed: " + outcome.Refused)}
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), "reloaded; changed:", or(strings.Join(outcome.Changed, ", ")))
+			fmt.Fprintln(cmd.OutOrStdout(), "reloaded; changed:", orDash(strings.Join(outcome.Changed, ", ")))
 			if len(outcome.NeedRestart) > 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning: these keys need a restart:", strings.Join(outcome.NeedRestart, ", "))
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "data-dir", "", "data directory of the agent (default: that of its configuration or ORRERY_DATA_DIR)")
-	cmd.Flags().IntVar(&pid, "pid", 0, "process to send SIGHUP to if no agent answers in the data directory")
+	cmd.Flags().StringVar(&dir, "data-dir", "", "the agent's data directory (default: from its configuration or ORRERY_DATA_DIR)")
+	cmd.Flags().IntVar(&pid, "pid", 0, "process to send SIGHUP to if the agent cannot be reached through its data directory")
 	cmd.Flags().DurationVar(&patience, "patience", 15*time.Second, "how long to wait for an agent that is starting")
 	return cmd
 }
 
-// longestReload is far above the time to read some files, and below systemd's timeout of 90 s.
-const longestReload = time.Minute
+// reloadTimeout is far above the time to read some files, and below systemd's timeout of 90 s.
+const reloadTimeout = time.Minute
 
-// dialAgent connects to the socket, and retries while nobody listens there.
+// dialAgent connects to the socket, and retries until the agent listens on it.
 func dialAgent(ctx context.Context, path string, patience time.Duration) (net.Conn, error) {
 	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
@@ -106,7 +106,7 @@ func dialAgent(ctx context.Context, path string, patience time.Duration) (net.Co
 
 // listenForReloads passes each request on the socket to requests, until ctx ends. The caller must hold the
 // lock of the data directory.
-func listenForReloads(ctx context.Context, dir string, requests chan<- func(reloaded)) error {
+func listenForReloads(ctx context.Context, dir string, requests chan<- func(reloadResult)) error {
 	path := filepath.Join(dir, reloadSocket)
 	_ = os.Remove(path) // left by the previous agent; if it stays, listening fails
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
@@ -122,7 +122,7 @@ func listenForReloads(ctx context.Context, dir string, requests chan<- func(relo
 				time.Sleep(100 * time.Millisecond)
 				continue
 			}
-			answer := func(outcome reloaded) {
+			answer := func(outcome reloadResult) {
 				defer conn.Close()
 				_ = conn.SetDeadline(time.Now().Add(time.Second))
 				_ = json.NewEncoder(conn).Encode(outcome) // the client may be gone

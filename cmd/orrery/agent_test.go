@@ -14,9 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
-// TestAnAgentKeepsItsSecretsToItself: what it starts does not find them in the environment, and
-// it has read them all the same.
-func TestAnAgentKeepsItsSecretsToItself(t *testing.T) {
+// The agent reads secrets from the environment, but its child processes do not inherit them.
+func TestAgentUnsetsSecretVariables(t *testing.T) {
 	for _, name := range []string{"ORRERY_ENCRYPT", "ORRERY_API_TOKEN", "ORRERY_TOKEN"} {
 		t.Setenv(name, "x")
 	}
@@ -31,8 +30,8 @@ func TestAnAgentKeepsItsSecretsToItself(t *testing.T) {
 	}
 }
 
-// TestTheLogHasItsFormatAndLevel, which may change while it is written.
-func TestTheLogHasItsFormatAndLevel(t *testing.T) {
+// The level can change at run time.
+func TestLogFormatAndLevel(t *testing.T) {
 	for format, want := range map[string]string{"json": `"level":"DEBUG","msg":"third"}`, "text": "level=DEBUG msg=third"} {
 		var out strings.Builder
 		level := new(slog.LevelVar)
@@ -47,9 +46,9 @@ func TestTheLogHasItsFormatAndLevel(t *testing.T) {
 	}
 }
 
-// TestReloadReportsTheOutcome of an agent that has left its cluster, and so needs no supervisor.
+// The agent has left its cluster, so it needs no supervisor.
 func TestReloadReportsTheOutcome(t *testing.T) {
-	dir, err := os.MkdirTemp("", "reload") // the path of a socket is short
+	dir, err := os.MkdirTemp("", "reload") // socket paths must be short
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,9 +102,9 @@ func TestATokenIsAddedToAFile(t *testing.T) {
 	}
 }
 
-// TestAHangupDuringTheStart neither ends the agent nor is forgotten. The agent has left its cluster, so it runs no jobs.
-func TestAHangupDuringTheStart(t *testing.T) {
-	hangups(t.Context()) // without the agent's own, the signal would end this process
+// An early SIGHUP neither kills the agent nor gets lost. The agent has left its cluster, so it runs no jobs.
+func TestSIGHUPDuringStartup(t *testing.T) {
+	hangups(t.Context()) // otherwise a bug in the agent would let the signal kill the test
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	dir, loaded := t.TempDir(), 0

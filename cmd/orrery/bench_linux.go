@@ -22,14 +22,14 @@ import (
 
 func benchCommand() *cobra.Command {
 	var o bench.Options
-	var s shape
+	var s outputFlags
 	var settings []string
 	cmd := &cobra.Command{
 		Use:   "bench [measurement …]",
 		Short: "Measure the performance of a cluster",
-		Long: "Start clusters of this program on loopback, put load on them through the API, and report how they\n" +
-			"did. With --addr it measures a running cluster instead: it creates jobs named bench-… there and\n" +
-			"deletes them afterwards. Ctrl-C stops it and shows the results so far.\n\n" +
+		Long: "Start clusters on loopback, put load on them through the API, and report the results. With --addr,\n" +
+			"measure a running cluster instead: bench creates jobs named bench-… there and deletes them afterwards.\n" +
+			"Ctrl-C stops it and shows the results so far.\n\n" +
 			benchHelp(),
 		Example: "  orrery bench lateness\n  orrery bench executions --rate 500 --duration 30s\n" +
 			"  orrery bench writes --addr http://10.0.0.5:8080",
@@ -55,11 +55,11 @@ func benchCommand() *cobra.Command {
 	f.StringVar(&o.Sink, "sink", "127.0.0.1:0", "host:port to listen on for the jobs' calls; members must reach it")
 	f.IntVar(&o.Clients, "clients", 32, "number of concurrent clients")
 	f.DurationVar(&o.Duration, "duration", time.Minute, "duration of each load")
-	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after the other (default 100,1000,2000; shell 100,200,400,800)")
+	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800)")
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
 	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "job counts for scale")
-	s.flags(cmd, false)
+	s.addFlags(cmd, false)
 	cmd.AddCommand(chaosCommand())
 	return cmd
 }
@@ -104,7 +104,7 @@ func chooseMeasurements(names []string, remote bool) (chosen []bench.Measurement
 	for _, m := range bench.Measurements {
 		switch named := slices.Contains(names, m.Name); {
 		case named && remote && !m.Remote:
-			return nil, usagef("measurement %s starts and stops members: expected no --addr", m.Name)
+			return nil, usagef("measurement %s starts and stops members: it cannot be combined with --addr", m.Name)
 		case named, all && m.Name != "lateness" && (m.Remote || !remote): // lateness is the first part of executions
 			chosen = append(chosen, m)
 		}
@@ -125,7 +125,7 @@ func settingsOf(lines []string) (map[string]any, error) {
 }
 
 // runBench runs the measurements and prints each result as soon as it is known.
-func runBench(cmd *cobra.Command, o bench.Options, s shape, chosen []bench.Measurement) (err error) {
+func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench.Measurement) (err error) {
 	if s.format != "table" && s.format != "json" {
 		return usagef("--output %q: expected table or json", s.format)
 	}
@@ -143,16 +143,18 @@ func runBench(cmd *cobra.Command, o bench.Options, s shape, chosen []bench.Measu
 	b := bench.New(o)
 	for _, m := range chosen {
 		result, failed := b.Run(cmd.Context(), m)
-		if s.format == "json" {
-			err = writeJSON(cmd.OutOrStdout(), result)
-		} else {
-			err = result.WriteText(cmd.OutOrStdout())
-		}
-		if err = errors.Join(failed, err); err != nil || cmd.Context().Err() != nil {
+		if err = errors.Join(failed, writeResult(cmd, s.format, result)); err != nil || cmd.Context().Err() != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func writeResult(cmd *cobra.Command, format string, result bench.Result) error {
+	if format == "json" {
+		return writeJSON(cmd.OutOrStdout(), result)
+	}
+	return result.WriteText(cmd.OutOrStdout())
 }
 
 // chaosFlags has the flags of chaos that are not in bench.Options.
@@ -166,7 +168,7 @@ type chaosFlags struct {
 	compare    string
 	yes        bool
 	dryRun     bool
-	shape      shape
+	output     outputFlags
 }
 
 func chaosCommand() *cobra.Command {
@@ -174,47 +176,46 @@ func chaosCommand() *cobra.Command {
 	c := chaosFlags{broken: map[string]*string{}}
 	cmd := &cobra.Command{
 		Use:   "chaos",
-		Short: "Break members of a cluster and see which runs are lost, doubled or late",
-		Long: "Break one member of a cluster at a time while jobs run, and report which due times were lost or\n" +
-			"doubled and how late the others were. It works on a running cluster, of Orrery or of Dkron, with\n" +
-			"commands that you give or on containers; otherwise it starts a cluster on loopback.\n\n" +
-			"It shows what it is going to do first, and asks for confirmation on a terminal. It refuses a cluster\n" +
-			"without a majority and never breaks a member that the majority needs. When it ends, also by Ctrl-C,\n" +
-			"it heals what it broke and deletes its jobs. If it is killed, its jobs expire by themselves, and its\n" +
-			"last line says how to heal the member.",
+		Short: "Inject faults into a cluster, and count lost, duplicated and late runs",
+		Long: "Break one member at a time while jobs run, and report which due times were lost or duplicated and how\n" +
+			"late the others were. It can break a running Orrery or Dkron cluster, using your commands or Docker;\n" +
+			"without --addr it starts a cluster on loopback.\n\n" +
+			"It prints its plan first, and asks for confirmation on a terminal. It refuses a cluster without a\n" +
+			"quorum and never breaks a member that the quorum needs. On exit, including Ctrl-C, it heals the member\n" +
+			"and deletes its jobs. If it is killed, its jobs expire, and its last line says how to heal the member.",
 		Example: "  orrery bench chaos\n" +
 			"  orrery bench chaos --addr http://s1:8080 --kill 'ssh {{.Member}} sudo systemctl kill -s KILL orrery' \\\n" +
 			"      --heal 'ssh {{.Member}} sudo systemctl start orrery'\n" +
 			"  orrery bench chaos --addr http://127.0.0.1:8080 --sink 172.17.0.1:0 --containers 'orrery-{{.Member}}-1' -o json > before.json\n" +
-			"  orrery bench chaos --addr http://dkron:8080 --kill … --heal … --compare before.json",
-		Args: args(cobra.NoArgs),
+			"  orrery bench chaos --addr http://dkron:8080 --sink 172.17.0.1:0 --containers 'dkron-{{.Member}}-1' --compare before.json",
+		Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return runChaos(cmd, o, c) },
 	}
-	c.to.flags(cmd)
+	c.to.addFlags(cmd)
 	f := cmd.Flags()
 	_ = f.MarkHidden("patience")
 	f.Lookup("addr").Usage = "API URL of the running cluster to break (default: start one)"
-	for fault, about := range map[string]string{
-		bench.Kill: "kills a member's agent", bench.Pause: "freezes it", bench.Cut: "cuts it off from the others", bench.Slow: "makes it or its links slow",
+	for fault, effect := range map[string]string{
+		bench.Kill: "kills a member's agent", bench.Pause: "freezes a member", bench.Cut: "isolates a member from the others", bench.Slow: "slows down a member or its links",
 	} {
-		c.broken[fault] = f.String(fault, "", "command that "+about+"; {{.Member}} is the member's name")
+		c.broken[fault] = f.String(fault, "", "command that "+effect+"; {{.Member}} is the member's name")
 	}
 	f.StringVar(&c.heal, "heal", "", "command that undoes the fault {{.Fault}}")
-	f.StringVar(&c.containers, "containers", "", "break containers by docker instead of commands: name of a member's container, with {{.Member}}")
-	f.StringSliceVar(&c.Members, "members", nil, "break only these (default: every member that the majority can spare)")
+	f.StringVar(&c.containers, "containers", "", "use docker instead of commands: the name of a member's container, with {{.Member}}")
+	f.StringSliceVar(&c.Members, "members", nil, "break only these members (default: every member that the quorum can spare)")
 	f.DurationVar(&c.For, "duration", 5*time.Minute, "total duration")
 	f.DurationVar(&c.Down, "for", 10*time.Second, "how long each member stays broken")
 	f.DurationVar(&c.Every, "every", 15*time.Second, "pause between a recovery and the next fault")
 	f.IntVar(&c.Rate, "rate", 10, "executions due per second")
-	f.Uint64Var(&c.Seed, "seed", 1, "seed of the choice of members and faults")
-	f.StringVar(&o.Sink, "sink", "", "host:port to listen on for the jobs' calls; members must reach it (default: the address that faces --addr)")
+	f.Uint64Var(&c.Seed, "seed", 1, "seed for choosing members and faults")
+	f.StringVar(&o.Sink, "sink", "", "host:port to listen on for the jobs' calls; members must reach it (default: the local address that routes to --addr)")
 	f.StringVar(&c.compare, "compare", "", "show the results next to those of an earlier run, a file written with -o json")
 	f.BoolVar(&c.dryRun, "dry-run", false, "only show what would be done")
 	f.BoolVarP(&c.yes, "yes", "y", false, "do not ask for confirmation")
 	f.IntVar(&o.Servers, "servers", 3, "number of servers to start")
 	f.StringVar(&o.Dir, "dir", "", "folder for the cluster's data (default: the system's temporary folder)")
 	f.StringArrayVar(&c.settings, "set", nil, "key=value for the members' configuration; repeatable")
-	c.shape.flags(cmd, false)
+	c.output.addFlags(cmd, false)
 	return cmd
 }
 
@@ -229,29 +230,29 @@ func (c chaosFlags) breaker(remote bool) (bench.Breaker, error) {
 	own := len(commands) > 0 || c.heal != ""
 	switch {
 	case !remote && (own || c.containers != ""):
-		return nil, usagef("--kill, --pause, --cut, --slow, --heal, --containers: expected --addr with the API of the cluster to break")
+		return nil, usagef("--kill, --pause, --cut, --slow, --heal and --containers need --addr, the API of the cluster to break")
 	case !remote:
 		return nil, nil
 	case own && c.containers != "":
-		return nil, usagef("--containers: expected no commands with it")
+		return nil, usagef("--containers cannot be combined with commands")
 	case c.containers != "":
 		return bench.Containers(c.containers)
 	case len(commands) == 0:
-		return nil, usagef("--addr: expected a way to break its members, too: --kill 'COMMAND {{.Member}}' and --heal, or --containers")
+		return nil, usagef("--addr needs a way to break members: --kill 'COMMAND {{.Member}}' and --heal, or --containers")
 	}
 	return bench.Commands(commands, c.heal)
 }
 
 func runChaos(cmd *cobra.Command, o bench.Options, c chaosFlags) (err error) {
 	switch {
-	case c.shape.format != "table" && c.shape.format != "json":
-		return usagef("--output %q: expected table or json", c.shape.format)
+	case c.output.format != "table" && c.output.format != "json":
+		return usagef("--output %q: expected table or json", c.output.format)
 	case c.Rate < 1 || c.Rate > 1000:
 		return usagef("--rate %d: expected 1 to 1000", c.Rate)
 	case c.Down < time.Second || c.Every < time.Second || c.For < c.Down+c.Every:
 		return usagef("--for and --every: expected at least 1s each, and together no more than --duration")
 	}
-	former, err := readFormer(c.compare)
+	earlier, err := readEarlierResult(c.compare)
 	if err != nil {
 		return err
 	}
@@ -279,7 +280,7 @@ func runChaos(cmd *cobra.Command, o bench.Options, c chaosFlags) (err error) {
 	}
 	ctx, done := untilHealed(cmd.Context(), o.Say)
 	defer done()
-	c.Agree = func(plan string) error { return c.agree(cmd, plan) }
+	c.Agree = func(plan string) error { return c.confirm(cmd, plan) }
 	result, failed := bench.New(o).Chaos(ctx, c.Chaos)
 	if errors.Is(failed, errDryRun) {
 		return nil
@@ -287,24 +288,19 @@ func runChaos(cmd *cobra.Command, o bench.Options, c chaosFlags) (err error) {
 	if len(result.Rows) == 0 {
 		return failed
 	}
-	result.Former = former
-	if c.shape.format == "json" {
-		err = writeJSON(cmd.OutOrStdout(), result)
-	} else {
-		err = result.WriteText(cmd.OutOrStdout())
-	}
-	return errors.Join(failed, err)
+	result.Former = earlier
+	return errors.Join(failed, writeResult(cmd, c.output.format, result))
 }
 
 var errDryRun = errors.New("nothing was done")
 
-// agree shows the plan and asks for confirmation.
-func (c chaosFlags) agree(cmd *cobra.Command, plan string) error {
+// confirm shows the plan and asks for confirmation.
+func (c chaosFlags) confirm(cmd *cobra.Command, plan string) error {
 	fmt.Fprintln(cmd.ErrOrStderr(), plan)
 	if c.dryRun {
 		return errDryRun
 	}
-	return agree(cmd, c.yes || c.to.cfg.Address == "", "Break it?")
+	return confirm(cmd, c.yes || c.to.cfg.Address == "", "Break it?")
 }
 
 // untilHealed returns a context that ends with the first signal that would end the process. Until done is
@@ -328,7 +324,7 @@ func untilHealed(ctx context.Context, say func(format string, args ...any)) (_ c
 	}
 }
 
-func readFormer(path string) (*bench.Result, error) {
+func readEarlierResult(path string) (*bench.Result, error) {
 	if path == "" {
 		return nil, nil
 	}
@@ -336,10 +332,10 @@ func readFormer(path string) (*bench.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	var former bench.Result
-	if err := json.Unmarshal(saved, &former); err != nil || former.Measurement != "chaos" {
+	var earlier bench.Result
+	if err := json.Unmarshal(saved, &earlier); err != nil || earlier.Measurement != "chaos" {
 		return nil, usagef("--compare %s: expected the output of an earlier run with -o json", path)
 	}
-	former.Former = nil
-	return &former, nil
+	earlier.Former = nil
+	return &earlier, nil
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/bench"
 )
 
-// TestBenchSaysWhatItNeeds, before it asks anybody anything.
-func TestBenchSaysWhatItNeeds(t *testing.T) {
+// Flags are checked before any request is sent.
+func TestBenchFlagErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "former")
 	if err := os.WriteFile(file, []byte(`{"measurement": "writes"}`), 0o600); err != nil {
 		t.Fatal(err)
@@ -50,9 +50,9 @@ func TestBenchSaysWhatItNeeds(t *testing.T) {
 	}
 }
 
-// TestBenchMeasuresWhatItCan: all that a running cluster allows, unless some are named.
-func TestBenchMeasuresWhatItCan(t *testing.T) {
-	for names, want := range map[string][2]string{ // on a cluster of its own, and on a running one
+// The default is every measurement that the cluster allows.
+func TestBenchChoosesMeasurements(t *testing.T) {
+	for names, want := range map[string][2]string{ // on a new cluster, and on a running one
 		"":                {"writes executions burst recording failover graceful scale shell", "writes executions"},
 		"all":             {"writes executions burst recording failover graceful scale shell", "writes executions"},
 		"all lateness":    {"writes executions lateness burst recording failover graceful scale shell", "writes executions lateness"},
@@ -71,7 +71,7 @@ func TestBenchMeasuresWhatItCan(t *testing.T) {
 	}
 }
 
-// TestBenchOfARunningCluster: who only looks changes nothing, and who stops it sees what there is.
+// A dry run changes nothing, and an interrupted run shows its partial results.
 func TestBenchOfARunningCluster(t *testing.T) {
 	members := []api.Member{}
 	for _, name := range []string{"one", "two", "three"} {

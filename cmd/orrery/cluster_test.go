@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// The agent of this machine is found by its own configuration: address, TLS and certificate.
-func TestTheAgentOfThisMachineIsFound(t *testing.T) {
+// The local agent's address, scheme and certificate come from its configuration.
+func TestLocalAgentIsFound(t *testing.T) {
 	agent := newFakeAgent(t)
 	secure := httptest.NewTLSServer(agent.server.Config.Handler)
 	t.Cleanup(secure.Close)
@@ -39,21 +39,21 @@ func TestTheAgentOfThisMachineIsFound(t *testing.T) {
 	}
 	t.Setenv("ORRERY_HTTP_ADDR", "")
 	t.Setenv("ORRERY_TLS_HTTP_CERT_FILE", "")
-	noteAPI(os.Getenv("ORRERY_DATA_DIR"))(secure.URL) // the agent was told by flags
+	apiFileWriter(os.Getenv("ORRERY_DATA_DIR"))(secure.URL) // as if the address came from flags
 	if _, stderr, code := run(t, "", "health"); code != 0 {
 		t.Errorf("told by flags: exit code %d, %s", code, stderr)
 	}
 	for listens, want := range map[string]string{
 		":80": "127.0.0.1:80", "0.0.0.0:80": "127.0.0.1:80", "[::]:80": "127.0.0.1:80", "10.0.0.1:80": "10.0.0.1:80", "web:80": "web:80", "": "127.0.0.1:8080",
 	} {
-		if got := reached(listens); got != want {
+		if got := dialAddress(listens); got != want {
 			t.Errorf("who listens at %q is asked at %s, want %s", listens, got, want)
 		}
 	}
 }
 
-// health asks again for as long as it is told to, and says why it is not so.
-func TestHealthHasPatience(t *testing.T) {
+// health retries for --patience, and prints why the check fails.
+func TestHealthRetries(t *testing.T) {
 	asked := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if asked++; r.URL.Path == "/health/ready" && asked%3 != 0 {

@@ -22,7 +22,7 @@ func commands() []*cobra.Command {
 
 // group returns a command that only has subcommands.
 func group(use, short string, verbs ...*cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, RunE: needsCommand}
+	cmd := &cobra.Command{Use: use, Short: short, RunE: requireSubcommand}
 	cmd.AddCommand(verbs...)
 	return cmd
 }
@@ -32,16 +32,16 @@ func superviseCommand() *cobra.Command {
 	var o executor.SuperviseOptions
 	cmd := &cobra.Command{
 		Use:    "supervise",
-		Short:  "Own the processes of a member; started by its agent",
+		Short:  "Supervise a member's job processes; started by the agent",
 		Hidden: true,
-		Args:   args(cobra.NoArgs),
+		Args:   checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Release = release()
 			return executor.Supervise(cmd.Context(), o)
 		},
 	}
-	cmd.Flags().StringVar(&o.Dir, "dir", "", "data directory of the member")
-	cmd.Flags().IntVar(&o.Number, "number", 1, "number of this supervisor among those of the member")
+	cmd.Flags().StringVar(&o.Dir, "dir", "", "the member's data directory")
+	cmd.Flags().IntVar(&o.Number, "number", 1, "sequence number of this supervisor")
 	_ = cmd.MarkFlagRequired("dir")
 	return cmd
 }
@@ -52,7 +52,7 @@ func pluginCommand() *cobra.Command {
 		Use:    "plugin executor|processor PATH",
 		Short:  "Call a plugin once with the request on stdin; started by a supervisor",
 		Hidden: true,
-		Args:   args(cobra.ExactArgs(2)),
+		Args:   checkArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return plugin.Run(plugin.Kind(args[0]), args[1], cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -65,7 +65,7 @@ func rehearsalCommand() *cobra.Command {
 		Use:    apart.Command,
 		Short:  "Run the rehearsal requested on stdin; started by an agent",
 		Hidden: true,
-		Args:   args(cobra.NoArgs),
+		Args:   checkArgs(cobra.NoArgs),
 		RunE:   func(cmd *cobra.Command, _ []string) error { return apart.Serve(cmd.InOrStdin(), cmd.OutOrStdout()) },
 	}
 }

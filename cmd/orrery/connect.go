@@ -24,17 +24,17 @@ import (
 
 // connection has the flags that select an agent.
 type connection struct {
-	cfg  client.Config
-	open bool // for public information: needs neither a token nor a valid certificate
+	cfg    client.Config
+	public bool // the endpoint needs neither a token nor a valid certificate
 }
 
-// asks adds the connection flags to a command, and calls run with a client of the chosen agent.
-func asks(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error) *cobra.Command {
-	return new(connection).asks(cmd, run)
+// withClient adds the connection flags to cmd and makes it call run with a client.
+func withClient(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error) *cobra.Command {
+	return new(connection).withClient(cmd, run)
 }
 
-func (t *connection) asks(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error) *cobra.Command {
-	t.flags(cmd)
+func (t *connection) withClient(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client, args []string) error) *cobra.Command {
+	t.addFlags(cmd)
 	t.cfg.Latest = true
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t.cfg.Notice = func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) }
@@ -42,13 +42,13 @@ func (t *connection) asks(cmd *cobra.Command, run func(cmd *cobra.Command, c *cl
 		if err != nil {
 			return err
 		}
-		return advise(run(cmd, c, args))
+		return withHint(run(cmd, c, args))
 	}
 	return cmd
 }
 
-// advise adds to an error what the user can do about it.
-func advise(err error) error {
+// withHint adds a suggested fix to a connection error.
+func withHint(err error) error {
 	switch {
 	case errors.Is(err, client.ErrNoAgent):
 		return fmt.Errorf("%w: start one, or set --addr", err)
@@ -58,23 +58,23 @@ func advise(err error) error {
 	return err
 }
 
-func (t *connection) flags(cmd *cobra.Command) {
+func (t *connection) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&t.cfg.Address, "addr", "", "URL of an agent's API (default: ORRERY_ADDR, or the agent of this machine)")
-	f.StringVar(&t.cfg.Token, "token", "", "API token (default: ORRERY_TOKEN, which other users of this machine cannot see)")
+	f.StringVar(&t.cfg.Address, "addr", "", "URL of an agent's API (default: ORRERY_ADDR, or the local agent)")
+	f.StringVar(&t.cfg.Token, "token", "", "API token (default: ORRERY_TOKEN, which is safer: other users can see flags)")
 	f.StringVar(&t.cfg.CAFile, "ca-file", "", "CA certificates to trust (default: ORRERY_CA_FILE, or the system's)")
 	f.BoolVar(&t.cfg.SkipVerify, "insecure-skip-verify", false, "skip TLS verification (insecure)")
-	f.DurationVar(&t.cfg.Patience, "patience", 10*time.Second, "how long to retry while no member can answer")
+	f.DurationVar(&t.cfg.Patience, "patience", 10*time.Second, "how long to retry while the cluster is unavailable")
 }
 
-// preset changes the default of --patience.
-func (t *connection) preset(cmd *cobra.Command, patience time.Duration) {
+// setDefaultPatience changes the default of --patience.
+func (t *connection) setDefaultPatience(cmd *cobra.Command, patience time.Duration) {
 	t.cfg.Patience = patience
 	cmd.Flags().Lookup("patience").DefValue = patience.String()
 }
 
-// completionPatience is how long a shell may wait for completions.
-const completionPatience = 2 * time.Second
+// completionTimeout is how long a shell may wait for completions.
+const completionTimeout = 2 * time.Second
 
 // dialFlags returns a client for the connection flags of a command.
 func dialFlags(cmd *cobra.Command) (*client.Client, error) {
@@ -95,7 +95,7 @@ func (t *connection) dial() (*client.Client, error) {
 	if t.cfg.Address == "" {
 		local := localAgent(os.Environ())
 		t.cfg.Address = local.Address
-		if t.open { // an expired certificate does not make the agent unhealthy
+		if t.public { // an expired certificate does not make the agent unhealthy
 			t.cfg.SkipVerify, t.cfg.Token = true, ""
 		} else if t.cfg.CAFile == "" {
 			t.cfg.CAFile, t.cfg.ServerName = local.CAFile, local.ServerName
@@ -108,8 +108,8 @@ func (t *connection) dial() (*client.Client, error) {
 // come from flags, which only the agent knows.
 const apiFile = "api"
 
-// noteAPI returns a function that stores the URL, or nil without a data directory.
-func noteAPI(dir string) func(url string) {
+// apiFileWriter returns a function that stores the URL, or nil without a data directory.
+func apiFileWriter(dir string) func(url string) {
 	if dir == "" { // for example with --dev
 		return nil
 	}
@@ -118,26 +118,26 @@ func noteAPI(dir string) func(url string) {
 	}
 }
 
-// localAgent returns how to reach the agent of this machine. It uses the URL that the agent stored,
-// and the agent's configuration. Parts of that which cannot be read, such as secrets, are not needed.
+// localAgent returns the client configuration for the agent on this machine, from the URL that the agent stored and
+// from its configuration. Unreadable parts of that configuration, such as secrets, are not needed.
 func localAgent(environ []string) client.Config {
 	cfg, _, _ := config.Load(config.Source{Environ: environ})
-	found := client.Config{Address: "http://" + reached(cfg.HTTPAddr)}
+	found := client.Config{Address: "http://" + dialAddress(cfg.HTTPAddr)}
 	if cfg.TLSHTTPCertFile != "" {
-		found.Address = "https://" + reached(cfg.HTTPAddr)
-		if found.ServerName = nameIn(cfg.TLSHTTPCertFile); found.ServerName != "" {
-			found.CAFile = cfg.TLSHTTPCertFile // trusted itself, whoever signed it
+		found.Address = "https://" + dialAddress(cfg.HTTPAddr)
+		if found.ServerName = certificateName(cfg.TLSHTTPCertFile); found.ServerName != "" {
+			found.CAFile = cfg.TLSHTTPCertFile // pin the certificate, regardless of its issuer
 		}
 	}
 	noted, _ := os.ReadFile(filepath.Join(cfg.DataDir, apiFile))
 	if scheme, address, ok := strings.Cut(strings.TrimSpace(string(noted)), "://"); ok {
-		found.Address = scheme + "://" + reached(address)
+		found.Address = scheme + "://" + dialAddress(address)
 	}
 	return found
 }
 
-// reached returns the address at which this machine reaches a listener.
-func reached(address string) string {
+// dialAddress returns the address at which this machine can reach a listener.
+func dialAddress(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return "127.0.0.1:8080"
@@ -148,8 +148,8 @@ func reached(address string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// nameIn returns a host name for which a certificate is valid, or "".
-func nameIn(path string) string {
+// certificateName returns a host name for which a certificate is valid, or "".
+func certificateName(path string) string {
 	data, err := text.ReadPEM(path)
 	if err != nil {
 		return ""

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestVariablesAsFilesOfVariablesHoldThem: with quotes, and the line end of Windows.
-func TestVariablesAsFilesOfVariablesHoldThem(t *testing.T) {
+// Env files may leave quotes and Windows line endings in a value.
+func TestVariablesAreUnquoted(t *testing.T) {
 	var asked string
 	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked = r.Header.Get("Authorization")
@@ -21,7 +21,7 @@ func TestVariablesAsFilesOfVariablesHoldThem(t *testing.T) {
 	}
 }
 
-// Who finds no agent is told at once, and at the end what to do.
+// The first failure is reported immediately, and the final error has a hint.
 func TestWithoutAnAgent(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()

@@ -5,6 +5,8 @@ package main
 import (
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,24 +17,24 @@ func docCommand() *cobra.Command {
 	var man string
 	cmd := &cobra.Command{
 		Use:   "doc",
-		Short: "Print the documentation of all commands as Markdown",
-		Args:  args(cobra.NoArgs),
+		Short: "Print the command reference as Markdown",
+		Args:  checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if man != "" {
 				return manual(cmd.Root(), man)
 			}
 			out := cmd.OutOrStdout()
 			fmt.Fprint(out, "# The command line\n\n<!-- written by make golden -->\n\n", cmd.Root().Long, "\n\n",
-				"Commands that talk to a member take these flags too:\n\n")
+				"Commands that connect to a member also take these flags:\n\n")
 			common := &cobra.Command{}
-			new(connection).flags(common)
+			new(connection).addFlags(common)
 			fmt.Fprint(out, flagTable(common.Flags(), nil))
-			describe(out, cmd.Root(), common.Flags())
+			writeReference(out, cmd.Root(), common.Flags())
 			return nil
 		},
 	}
 	if manual != nil {
-		cmd.Flags().StringVar(&man, "man", "", "write manual pages into this folder instead, one a command")
+		cmd.Flags().StringVar(&man, "man", "", "write a manual page for each command into this folder instead")
 	}
 	return cmd
 }
@@ -41,20 +43,20 @@ func docCommand() *cobra.Command {
 // with the tag manual, as for packages, because it adds half a megabyte.
 var manual func(root *cobra.Command, folder string) error
 
-// describe writes a section for each command that does something. It omits the flags in common.
-func describe(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
+// writeReference writes a section for each command that is not just a group. It omits the flags in common.
+func writeReference(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
 	for _, c := range cmd.Commands() {
 		if c.Hidden || c.Name() == "help" || c.Name() == "completion" {
 			continue
 		}
-		if !c.HasSubCommands() || c.HasExample() { // some groups do something themselves
-			section(w, c, common)
+		if !c.HasSubCommands() || c.HasExample() { // some groups are also commands
+			writeSection(w, c, common)
 		}
-		describe(w, c, common)
+		writeReference(w, c, common)
 	}
 }
 
-func section(w io.Writer, c *cobra.Command, common *pflag.FlagSet) {
+func writeSection(w io.Writer, c *cobra.Command, common *pflag.FlagSet) {
 	fmt.Fprintf(w, "\n## %s\n\n```\n%s\n```\n\n", c.CommandPath(), c.UseLine())
 	text := c.Long
 	if text == "" {
@@ -81,15 +83,18 @@ func flagTable(flags, common *pflag.FlagSet) string {
 				return
 			}
 		}
-		rows.WriteString(row(f) + "\n")
+		rows.WriteString(flagRow(f) + "\n")
 	})
 	if rows.Len() == 0 {
 		return ""
 	}
-	return "| flag | |\n|---|---|\n" + rows.String()
+	return "| flag | default | description |\n|---|---|---|\n" + rows.String()
 }
 
-func row(f *pflag.Flag) string {
+// describedDefault matches a default that a flag's description gives in words.
+var describedDefault = regexp.MustCompile(` \(default: (.*)\)$`)
+
+func flagRow(f *pflag.Flag) string {
 	kind, usage := pflag.UnquoteUsage(f)
 	name := "--" + f.Name
 	if f.Shorthand != "" {
@@ -98,5 +103,12 @@ func row(f *pflag.Flag) string {
 	if kind != "" {
 		name += " " + kind
 	}
-	return fmt.Sprintf("| `%s` | %s |", name, strings.NewReplacer("|", `\|`, "\n", " ").Replace(usage))
+	value := ""
+	if m := describedDefault.FindStringSubmatch(usage); m != nil {
+		value, usage = m[1], strings.TrimSuffix(usage, m[0])
+	} else if !slices.Contains([]string{"", "[]", "false", "0", "0s"}, f.DefValue) {
+		value = "`" + strings.Trim(f.DefValue, "[]") + "`"
+	}
+	escape := strings.NewReplacer("|", `\|`, "\n", " ").Replace
+	return fmt.Sprintf("| `%s` | %s | %s |", name, escape(value), escape(usage))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// The pages have the date of SOURCE_DATE_EPOCH, or else today's.
+// The pages are dated SOURCE_DATE_EPOCH, or else today.
 func init() {
 	manual = func(root *cobra.Command, folder string) error {
 		root.DisableAutoGenTag = true

@@ -6,25 +6,28 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
+	"github.com/orrery-scheduler/orrery/cmd/internal/usage/usagetest"
 )
 
-// TestCommandsOfTheDocsExist: whatever a page has somebody type is a command, with flags that it has.
-func TestCommandsOfTheDocsExist(t *testing.T) {
+// Every orrery command in the docs must exist, with its flags.
+func TestDocumentedCommandsExist(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	dev, _ := filepath.Glob("../../docs/dev/*.md")
 	typed := regexp.MustCompile("(?m)(?:^|`|\\| )orrery ([a-z][^`#\n|]*)")
 	found := 0
-	for _, page := range append(pages, "../../README.md") {
+	for _, page := range slices.Concat(pages, dev, []string{"../../README.md"}) {
 		if filepath.Base(page) == "cli.md" {
-			continue // made of the commands themselves
+			continue // generated from the commands
 		}
 		text, err := os.ReadFile(page)
 		if err != nil {
@@ -51,9 +54,20 @@ func TestCommandsOfTheDocsExist(t *testing.T) {
 	}
 }
 
-// takes reports whether a command takes arguments, and not only further commands.
+// takes reports whether a command takes arguments, not just subcommands.
 func takes(cmd *cobra.Command) bool {
 	return !cmd.HasSubCommands() || strings.Contains(cmd.Use, " [")
 }
 
-func TestCommandsOfTheFirstReleaseAreThere(t *testing.T) { released.Commands(t, rootCommand()) }
+func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) }
+
+func TestReferenceHasDefaults(t *testing.T) {
+	doc, _, _ := run(t, "", "doc")
+	for _, want := range []string{"| `--patience duration` | `10s` |", "| `--scope strings` | `read` |", "| `--after string` | now |", "| `--wait` |  |"} {
+		if !strings.Contains(doc, want) {
+			t.Errorf("no row starts with %s", want)
+		}
+	}
+}
+
+func TestReleasedCommandsExist(t *testing.T) { released.Commands(t, rootCommand()) }

@@ -17,19 +17,20 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 func executionCommand() *cobra.Command {
-	return group("execution", "What ran, is running or is waiting",
+	return group("execution", "Inspect and cancel executions",
 		executionListCommand(), executionGetCommand(), executionWhyCommand(), executionLogsCommand(), executionCancelCommand(), executionWaitCommand())
 }
 
 func executionListCommand() *cobra.Command {
 	var l executionList
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:               "list [JOB]",
-		Short:             "List executions of one job or of all, latest first",
-		Args:              args(cobra.MaximumNArgs(1)),
+		Short:             "List executions, latest first",
+		Args:              checkArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if len(names) == 1 {
@@ -37,11 +38,11 @@ func executionListCommand() *cobra.Command {
 		}
 		return l.show(cmd, c)
 	})
-	l.flags(cmd, 50)
+	l.addFlags(cmd, 50)
 	f := cmd.Flags()
 	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: queued, running, backoff, cancelling, succeeded, failed, lost, cancelled, skipped")
 	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
-	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason of the end or the skip, comma-separated, such as exit,deadline")
+	f.StringVar(&l.query.Reason, "reason", "", "filter by the reason they ended or were skipped, comma-separated, such as exit,deadline")
 	f.StringVar(&l.query.Cause, "cause", "", "filter by cause, comma-separated: scheduled, catch_up, manual, chain, backfill, boot")
 	sinceFlag(f, &l.since, "show only executions created")
 	return cmd
@@ -50,20 +51,20 @@ func executionListCommand() *cobra.Command {
 // executionList lists executions. It omits skipped ones unless they are requested, because a job
 // that takes longer than its period has more skips than runs.
 type executionList struct {
-	shape   shape
+	output  outputFlags
 	query   client.ExecutionQuery
 	since   time.Duration // 0: no limit
 	skipped bool
 }
 
-func (l *executionList) flags(cmd *cobra.Command, limit int) {
-	l.shape.flags(cmd, true)
+func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
+	l.output.addFlags(cmd, true)
 	cmd.Flags().IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all")
 	cmd.Flags().BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
 }
 
-// now returns the query with its start relative to the current time.
-func (l *executionList) now() client.ExecutionQuery {
+// currentQuery returns the query with its start relative to the current time.
+func (l *executionList) currentQuery() client.ExecutionQuery {
 	q := l.query
 	if l.since > 0 {
 		q.From = time.Now().Add(-l.since)
@@ -73,43 +74,38 @@ func (l *executionList) now() client.ExecutionQuery {
 
 func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 	l.query.NoSkips = !l.skipped && l.query.State == "" && l.query.Reason == ""
-	err := show(cmd, l.shape, func(ctx context.Context) ([]api.Execution, error) { return c.Executions(ctx, l.now()) }, executionTable)
-	if err != nil || !l.query.NoSkips || l.shape.format != "table" || l.shape.watch {
+	err := show(cmd, l.output, func(ctx context.Context) ([]api.Execution, error) { return c.Executions(ctx, l.currentQuery()) }, executionTable)
+	if err != nil || !l.query.NoSkips || l.output.format != "table" || l.output.watch {
 		return err
 	}
-	records := ""
-	switch n := l.leftOut(cmd.Context(), c); n {
+	switch n := l.hiddenSkips(cmd.Context(), c); n {
 	case 0:
-		return nil
-	case 1:
-		records = "1 record"
-	case mostCounted:
-		records = fmt.Sprintf("%d records or more", n)
+	case maxSkipsCounted:
+		fmt.Fprintf(cmd.ErrOrStderr(), "not shown: %d or more skip records (see --skipped)\n", n)
 	default:
-		records = fmt.Sprintf("%d records", n)
+		fmt.Fprintf(cmd.ErrOrStderr(), "not shown: %s (see --skipped)\n", printer.Plural(n, "skip record"))
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "not shown: %s of skips (see --skipped)\n", records)
 	return nil
 }
 
-// mostCounted is the maximum for leftOut.
-const mostCounted = 1000
+// maxSkipsCounted limits how many hidden skip records are counted.
+const maxSkipsCounted = 1000
 
-// leftOut returns how many records of skips the list omits, up to mostCounted.
-func (l *executionList) leftOut(ctx context.Context, c *client.Client) int {
+// hiddenSkips returns how many skip records the list omits.
+func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 	if l.query.Member != "" {
 		return 0 // skipped executions have no member
 	}
-	skips := l.now()
-	skips.NoSkips, skips.State, skips.Limit = false, "skipped", mostCounted
+	skips := l.currentQuery()
+	skips.NoSkips, skips.State, skips.Limit = false, "skipped", maxSkipsCounted
 	records, _ := c.Executions(ctx, skips) // the count is only a hint, so errors do not matter
 	return len(records)
 }
 
-func executionTable(all []api.Execution) table {
-	t := table{
-		columns: []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT"},
-		spare:   []string{"ATTEMPT", "CAUSE", "DUE"},
+func executionTable(all []api.Execution) printer.Table {
+	t := printer.Table{
+		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT"},
+		Optional: []string{"ATTEMPT", "CAUSE", "DUE"},
 	}
 	for _, x := range all {
 		took, exit := "-", "-"
@@ -119,40 +115,40 @@ func executionTable(all []api.Execution) table {
 		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
 			exit = strconv.Itoa(x.ExitCode)
 		}
-		t.add(x.ID, x.JobName, x.State, or(x.Reason), x.Cause, instant(x.Due), instant(x.StartedAt), took, or(x.NodeName), strconv.Itoa(x.Attempt), exit)
+		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit)
 	}
 	return t
 }
 
 func executionGetCommand() *cobra.Command {
-	var s shape
-	cmd := asksOfExecution(&cobra.Command{
+	var s outputFlags
+	cmd := withExecution(&cobra.Command{
 		Use:   "get JOB | [JOB] ID",
 		Short: "Show an execution",
-		Long:  "Show an execution. JOB alone is its latest one.",
+		Long:  "Show an execution. JOB alone selects the job's latest execution.",
 	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		return show(cmd, s, func(ctx context.Context) (api.Execution, error) { return c.Execution(ctx, job, id) },
-			func(x api.Execution) table { return executionTable([]api.Execution{x}) })
+			func(x api.Execution) printer.Table { return executionTable([]api.Execution{x}) })
 	})
-	s.flags(cmd, true)
-	s.preset(cmd, "yaml")
+	s.addFlags(cmd, true)
+	s.setDefault(cmd, "yaml")
 	return cmd
 }
 
 func executionWhyCommand() *cobra.Command {
-	var s shape
+	var s outputFlags
 	var due string
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "why ID | JOB [ID | --due TIME]",
 		Short: "Explain why a job did not run, is waiting, ran late or failed",
-		Long: "Explain why an execution is waiting, was skipped, ran late or failed, or what became of a due time,\n" +
-			"even if nothing ran. JOB alone asks about its latest due time, or about its latest execution if it was\n" +
-			"never due. A number alone is an execution.",
+		Long: "Explain why an execution is waiting, was skipped, ran late or failed, or what happened to a due time,\n" +
+			"even if nothing ran. JOB alone selects the job's latest due time, or its latest execution if it was\n" +
+			"never due. A number alone is an execution ID.",
 		Example: "  orrery execution why 17\n" +
 			"  orrery execution why backup\n" +
 			"  orrery execution why backup --due 02:30\n" +
 			"  orrery execution why backup --due '2027-01-31 02:30'",
-		Args:              args(cobra.RangeArgs(1, 2)),
+		Args:              checkArgs(cobra.RangeArgs(1, 2)),
 		ValidArgsFunction: completeFirst(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if len(names) == 2 && cmd.Flags().Changed("due") {
@@ -163,31 +159,31 @@ func executionWhyCommand() *cobra.Command {
 			if len(names) == 1 && (due != "" || notID != nil) {
 				return c.WhyDue(ctx, names[0], due)
 			}
-			return whyOf(ctx, c, names)
+			return explainExecution(ctx, c, names)
 		}, whyTable)
 	})
-	s.flags(cmd, false)
+	s.addFlags(cmd, false)
 	cmd.Flags().StringVar(&due, "due", "", "explain this due time: 02:30 is the latest one in the job's time zone, 02:30Z in UTC")
 	return cmd
 }
 
-func whyTable(why api.Why) table {
-	t := table{columns: []string{"WHY"}, whole: true}
+func whyTable(why api.Why) printer.Table {
+	t := printer.Table{Columns: []string{"WHY"}, NoTruncate: true}
 	for _, line := range explain.Lines(why) {
-		t.add(line)
+		t.Add(line)
 	}
 	return t
 }
 
 func executionLogsCommand() *cobra.Command {
 	var follow bool
-	cmd := asksOfExecution(&cobra.Command{
+	cmd := withExecution(&cobra.Command{
 		Use:   "logs JOB | [JOB] ID",
 		Short: "Show the output of an execution",
-		Long: "Show what an execution has written; JOB alone is its latest one. A file or a pipe receives every byte\n" +
-			"as it was written. A terminal shows colours; other control characters are escaped, such as \\u001b.",
+		Long: "Show the output of an execution. JOB alone selects the job's latest execution. Files and pipes get the\n" +
+			"exact bytes. On a terminal, colours are shown and other control characters are escaped, as in \\u001b.",
 	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		showColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
+		printer.AllowColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
 		if !follow {
 			return c.Output(cmd.Context(), job, id, cmd.OutOrStdout())
 		}
@@ -198,36 +194,36 @@ func executionLogsCommand() *cobra.Command {
 }
 
 func executionCancelCommand() *cobra.Command {
-	return asksOfExecution(&cobra.Command{
+	return withExecution(&cobra.Command{
 		Use:   "cancel [JOB] ID",
 		Short: "Cancel an execution",
 	}, byID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		return told(cmd, c.Cancel(cmd.Context(), job, id), "execution "+id+" is being cancelled")
+		return printOnSuccess(cmd, c.Cancel(cmd.Context(), job, id), "execution "+id+" is being cancelled")
 	})
 }
 
 func executionWaitCommand() *cobra.Command {
-	return asksOfExecution(&cobra.Command{
+	return withExecution(&cobra.Command{
 		Use:   "wait JOB | [JOB] ID",
 		Short: "Wait until an execution ends",
-		Long:  "Wait until an execution ends, and exit with 1 if it failed. JOB alone is its latest one.",
+		Long:  "Wait until an execution ends, and exit with 1 if it failed. JOB alone selects the job's latest execution.",
 	}, byJob, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		x, err := await(cmd, c, job, id, (*api.Execution).Closed)
 		if err != nil {
-			return forgotten(cmd, c, job, id, err)
+			return reportWithoutHistory(cmd, c, job, id, err)
 		}
-		return outcome(cmd, x)
+		return reportOutcome(cmd, x)
 	})
 }
 
 func jobRunCommand() *cobra.Command {
 	var wait bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "run NAME",
 		Short: "Run a job now",
-		Long: "Start an execution of a job and print its id. With --wait, show its output, and exit with 1\n" +
+		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
 			"if it fails.",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		id, err := c.Run(cmd.Context(), names[0])
@@ -239,20 +235,20 @@ func jobRunCommand() *cobra.Command {
 			return nil
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "execution %s of %s\n", id, names[0])
-		showColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
-		return attend(cmd, c, names[0], id)
+		printer.AllowColours(cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return followExecution(cmd, c, names[0], id)
 	})
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends")
 	return cmd
 }
 
-// finding returns the execution that arguments name.
-type finding func(ctx context.Context, c *client.Client, names []string) (job, id string, err error)
+// executionFinder resolves a command's arguments to an execution.
+type executionFinder func(ctx context.Context, c *client.Client, names []string) (job, id string, err error)
 
-// asksOfExecution returns a command about one execution.
-func asksOfExecution(cmd *cobra.Command, find finding, run func(cmd *cobra.Command, c *client.Client, job, id string) error) *cobra.Command {
-	cmd.Args, cmd.ValidArgsFunction = args(cobra.RangeArgs(1, 2)), completeFirst(jobNames)
-	return asks(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
+// withExecution is withClient for a command that takes one execution.
+func withExecution(cmd *cobra.Command, find executionFinder, run func(cmd *cobra.Command, c *client.Client, job, id string) error) *cobra.Command {
+	cmd.Args, cmd.ValidArgsFunction = checkArgs(cobra.RangeArgs(1, 2)), completeFirst(jobNames)
+	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		job, id, err := find(cmd.Context(), c, names)
 		if err != nil {
 			return err
@@ -266,7 +262,7 @@ func byID(ctx context.Context, c *client.Client, names []string) (job, id string
 	if len(names) == 2 {
 		return names[0], names[1], nil
 	}
-	why, err := whyOf(ctx, c, names)
+	why, err := explainExecution(ctx, c, names)
 	return why.JobName, names[0], err
 }
 
@@ -277,7 +273,7 @@ func byJob(ctx context.Context, c *client.Client, names []string) (job, id strin
 	}
 	latest, err := c.Executions(ctx, client.ExecutionQuery{Job: names[0], NoSkips: true, Limit: 1})
 	if err == nil && len(latest) == 0 {
-		err = orrery.Errorf(orrery.NotFound, "no execution of job %q is known", names[0])
+		err = orrery.Errorf(orrery.NotFound, "job %q has no executions", names[0])
 	}
 	if err != nil {
 		return "", "", err
@@ -285,8 +281,8 @@ func byJob(ctx context.Context, c *client.Client, names []string) (job, id strin
 	return names[0], strconv.FormatInt(latest[0].Group, 10), nil
 }
 
-// whyOf explains the execution named by ID, or by JOB and ID.
-func whyOf(ctx context.Context, c *client.Client, names []string) (api.Why, error) {
+// explainExecution explains the execution named by ID, or by JOB and ID.
+func explainExecution(ctx context.Context, c *client.Client, names []string) (api.Why, error) {
 	id := names[len(names)-1]
 	if _, _, err := api.ParseExecutionID(id); err != nil {
 		return api.Why{}, err
@@ -298,54 +294,53 @@ func whyOf(ctx context.Context, c *client.Client, names []string) (api.Why, erro
 	return why, err
 }
 
-// pollEvery is the interval for checking an execution.
-const pollEvery = 250 * time.Millisecond
+// pollInterval is the interval for checking an execution.
+const pollInterval = 250 * time.Millisecond
 
-// silentFor is how long an execution may wait before the user is told why.
-const silentFor = 2 * time.Second
+// waitHintDelay is how long an execution may wait before the reason is printed.
+const waitHintDelay = 2 * time.Second
 
-// await polls an execution until it is as wanted, and prints to stderr what it is waiting for. It
-// retries for as long as the client's patience allows.
+// await polls an execution until wanted returns true, and prints to stderr what the execution is waiting for.
 func await(cmd *cobra.Command, c *client.Client, job, id string, wanted func(*api.Execution) bool) (api.Execution, error) {
-	ctx, hint := cmd.Context(), waitHint{out: cmd.ErrOrStderr(), after: time.Now().Add(silentFor)}
+	ctx, hint := cmd.Context(), waitHint{out: cmd.ErrOrStderr(), after: time.Now().Add(waitHintDelay)}
 	for {
 		x, err := c.Execution(ctx, job, id)
 		if err != nil || wanted(&x) {
 			return x, err
 		}
-		hint.tell(&x, time.Now())
+		hint.print(&x, time.Now())
 		select {
-		case <-time.After(pollEvery):
+		case <-time.After(pollInterval):
 		case <-ctx.Done():
-			return x, exits{exitFailed, fmt.Errorf("stopped waiting: execution %s is %s", id, x.State)}
+			return x, exitError{exitFailed, fmt.Errorf("stopped waiting: execution %s is %s", id, x.State)}
 		}
 	}
 }
 
 // waitHint prints why an execution has not started, each reason once.
 type waitHint struct {
-	out   io.Writer
-	after time.Time // print nothing earlier
-	said  map[string]bool
+	out     io.Writer
+	after   time.Time // print nothing earlier
+	printed map[string]bool
 }
 
-func (h *waitHint) tell(x *api.Execution, now time.Time) {
+func (h *waitHint) print(x *api.Execution, now time.Time) {
 	if now.Before(h.after) {
 		return
 	}
 	why := x.WaitsFor
-	if why == "" || h.said[why] {
+	if why == "" || h.printed[why] {
 		return
 	}
-	if h.said == nil {
-		h.said = map[string]bool{}
+	if h.printed == nil {
+		h.printed = map[string]bool{}
 	}
-	h.said[why] = true
-	fmt.Fprintf(h.out, "execution %s waits: %s\n", x.ID, why)
+	h.printed[why] = true
+	fmt.Fprintf(h.out, "execution %s is waiting: %s\n", x.ID, why)
 }
 
-// outcome prints how an execution ended, or returns that as an error if it failed.
-func outcome(cmd *cobra.Command, x api.Execution) error {
+// reportOutcome prints how an execution ended, or returns that as an error if it failed.
+func reportOutcome(cmd *cobra.Command, x api.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
 	if x.Reason != "" {
 		text += ", " + x.Ending()
@@ -354,15 +349,15 @@ func outcome(cmd *cobra.Command, x api.Execution) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
 		return nil
 	}
-	return exits{exitFailed, errors.New(text)}
+	return exitError{exitFailed, errors.New(text)}
 }
 
-// attend shows the output of all parts of an execution, one after the other. It returns an error if
+// followExecution shows the output of all parts of an execution, one after the other. It returns an error if
 // one failed. Since output is kept, nothing is lost while another part is shown.
-func attend(cmd *cobra.Command, c *client.Client, job, id string) error {
-	x, err := await(cmd, c, job, id, begun)
+func followExecution(cmd *cobra.Command, c *client.Client, job, id string) error {
+	x, err := await(cmd, c, job, id, hasStarted)
 	if err != nil {
-		return forgotten(cmd, c, job, id, err)
+		return reportWithoutHistory(cmd, c, job, id, err)
 	}
 	var failed error
 	for slot := range max(1, len(x.Members)) {
@@ -376,8 +371,8 @@ func attend(cmd *cobra.Command, c *client.Client, job, id string) error {
 	return failed
 }
 
-// begun reports whether an execution has an attempt or has ended without one.
-func begun(x *api.Execution) bool { return x.Attempt > 0 || x.Closed() }
+// hasStarted reports whether an execution has an attempt or has ended without one.
+func hasStarted(x *api.Execution) bool { return x.Attempt > 0 || x.Closed() }
 
 // followOutput shows the output of each attempt of a part until the part ends. It returns an error
 // if the part failed.
@@ -386,9 +381,9 @@ func followOutput(cmd *cobra.Command, c *client.Client, job, id string) error {
 		x, err := await(cmd, c, job, id, func(x *api.Execution) bool { return x.Attempt > shown || x.Closed() })
 		switch {
 		case err != nil:
-			return forgotten(cmd, c, job, id, err)
+			return reportWithoutHistory(cmd, c, job, id, err)
 		case x.Attempt <= shown:
-			return outcome(cmd, x)
+			return reportOutcome(cmd, x)
 		}
 		if shown = max(shown+1, x.FirstAttempt()); shown > 1 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "attempt %d:\n", shown)
@@ -402,17 +397,17 @@ func followOutput(cmd *cobra.Command, c *client.Client, job, id string) error {
 			return err
 		})
 		if err != nil && cmd.Context().Err() != nil {
-			return exits{exitFailed, errors.New("stopped following: the execution continues")}
+			return exitError{exitFailed, errors.New("stopped following: the execution continues")}
 		}
 		if err != nil {
-			return forgotten(cmd, c, job, id, err)
+			return reportWithoutHistory(cmd, c, job, id, err)
 		}
 	}
 }
 
-// forgotten tells how an execution ended that a job without history has forgotten since. As it keeps its latest
-// failure, that is how its latest run ended. Other errors are returned as they are.
-func forgotten(cmd *cobra.Command, c *client.Client, job, id string, err error) error {
+// reportWithoutHistory handles NotFound for a job that keeps no history: it reports the status of the job's latest run
+// instead. Other errors are returned unchanged.
+func reportWithoutHistory(cmd *cobra.Command, c *client.Client, job, id string, err error) error {
 	if orrery.CodeOf(err) != orrery.NotFound {
 		return err
 	}
@@ -422,7 +417,7 @@ func forgotten(cmd *cobra.Command, c *client.Client, job, id string, err error) 
 	}
 	text := fmt.Sprintf("execution %s has ended; the job keeps no history, and its latest run ended with status %s", id, j.Status)
 	if j.Status != "success" {
-		return exits{exitFailed, errors.New(text)}
+		return exitError{exitFailed, errors.New(text)}
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), text)
 	return nil
@@ -438,7 +433,7 @@ func followAttempt(cmd *cobra.Command, c *client.Client, job, id string, attempt
 	case end.Missing != "":
 		fmt.Fprintf(cmd.ErrOrStderr(), "the output of execution %s is incomplete: %s\n", id, end.Missing)
 	case end.Truncated:
-		fmt.Fprintf(cmd.ErrOrStderr(), "execution %s wrote more than was kept\n", id)
+		fmt.Fprintf(cmd.ErrOrStderr(), "execution %s wrote more output than the limit; it is truncated\n", id)
 	}
 	return nil
 }

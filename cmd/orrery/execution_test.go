@@ -15,12 +15,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// TestWhoWaitsIsToldForWhat once for each reason, and not at all where it begins at once.
-func TestWhoWaitsIsToldForWhat(t *testing.T) {
+// Each reason is printed once, and none if the execution starts promptly.
+func TestWaitReasonsArePrinted(t *testing.T) {
 	var said strings.Builder
-	hint := waitHint{out: &said, after: noon.Add(silentFor)}
+	hint := waitHint{out: &said, after: noon.Add(waitHintDelay)}
 	for i, why := range []string{
-		"no member is alive", // too early to say
+		"no member is alive", // too early to print
 		"no member has gpu=yes; a has no gpu",
 		"an earlier execution of the job has not ended",
 		"no member has gpu=yes; a has no gpu",
@@ -29,7 +29,7 @@ func TestWhoWaitsIsToldForWhat(t *testing.T) {
 	} {
 		x := api.Execution{WaitsFor: why}
 		x.ID = "7"
-		hint.tell(&x, noon.Add(time.Duration(i)*silentFor))
+		hint.print(&x, noon.Add(time.Duration(i)*waitHintDelay))
 	}
 	const want = "execution 7 waits: no member has gpu=yes; a has no gpu\n" +
 		"execution 7 waits: an earlier execution of the job has not ended\n" +
@@ -39,9 +39,8 @@ func TestWhoWaitsIsToldForWhat(t *testing.T) {
 	}
 }
 
-// TestWaitingForWhatIsForgotten: a job without history keeps its latest failure, so its status tells how an
-// execution ended that is gone.
-func TestWaitingForWhatIsForgotten(t *testing.T) {
+// A job without history keeps its latest failure, so its status shows how a deleted execution ended.
+func TestWaitForJobWithoutHistory(t *testing.T) {
 	job := `{"name":"a","history":0,"status":"success"}`
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/jobs/a/run", func(w http.ResponseWriter, _ *http.Request) {

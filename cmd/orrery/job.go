@@ -20,30 +20,31 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 func jobCommand() *cobra.Command {
-	return group("job", "What the cluster runs, and when",
+	return group("job", "Manage jobs",
 		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRunCommand(),
 		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
 		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand())
 }
 
 func jobListCommand() *cobra.Command {
-	var s shape
+	var s outputFlags
 	var q client.JobQuery
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "list",
 		Short: "List jobs",
 		Args:  noArgs("did you mean -q %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return show(cmd, s, func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) }, jobTable)
 	})
-	s.flags(cmd, true)
+	s.addFlags(cmd, true)
 	f := cmd.Flags()
 	f.StringVarP(&q.Text, "query", "q", "", "filter by text in the name or display name")
 	f.StringVar(&q.Search, "search", "", "filter by text in the name, display name, owner or command; ignores case")
-	f.StringVar(&q.Status, "status", "", "filter by the last execution: success, failed, cancelled, untriggered, or unplaced when no member could run it")
+	f.StringVar(&q.Status, "status", "", "filter by the last execution: success, failed, cancelled, untriggered, or unplaced (no member could run it)")
 	f.StringVar(&q.Disabled, "disabled", "", "filter by whether the job is disabled: true or false")
 	f.StringToStringVar(&q.Metadata, "metadata", nil, "filter by metadata key=value; repeatable")
 	f.StringVar(&q.Scope, "scope", "", "filter by the scope set by apply --scope")
@@ -52,16 +53,16 @@ func jobListCommand() *cobra.Command {
 	return cmd
 }
 
-func jobTable(jobs []api.Job) table {
-	t := table{columns: []string{"NAME", "SCHEDULE", "EXECUTOR", "STATUS", "NEXT", "SUCCEEDED", "FAILED"}}
+func jobTable(jobs []api.Job) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "SCHEDULE", "EXECUTOR", "STATUS", "NEXT", "SUCCEEDED", "FAILED"}}
 	for _, j := range jobs {
-		t.add(j.Name, schedule(j), j.Executor, status(j), instant(j.Next), strconv.FormatUint(j.SuccessCount, 10), strconv.FormatUint(j.ErrorCount, 10))
+		t.Add(j.Name, scheduleCell(j), j.Executor, statusCell(j), j.Next, j.SuccessCount, j.ErrorCount)
 	}
 	return t
 }
 
-// schedule returns the schedule of a job, or which jobs it runs after.
-func schedule(j api.Job) string {
+// scheduleCell returns the schedule of a job, or which jobs it runs after.
+func scheduleCell(j api.Job) string {
 	switch {
 	case j.ParentJob != "":
 		return "after " + j.ParentJob
@@ -73,47 +74,47 @@ func schedule(j api.Job) string {
 	return j.Schedule
 }
 
-func status(j api.Job) string {
+func statusCell(j api.Job) string {
 	if j.Disabled {
 		return "disabled"
 	}
-	return or(j.Status)
+	return orDash(j.Status)
 }
 
 func jobGetCommand() *cobra.Command {
-	s := shape{}
-	cmd := asks(&cobra.Command{
+	s := outputFlags{}
+	cmd := withClient(&cobra.Command{
 		Use:               "get NAME",
 		Short:             "Show a job",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return show(cmd, s, func(ctx context.Context) (api.Job, error) { return c.Job(ctx, names[0]) }, func(j api.Job) table { return jobTable([]api.Job{j}) })
+		return show(cmd, s, func(ctx context.Context) (api.Job, error) { return c.Job(ctx, names[0]) }, func(j api.Job) printer.Table { return jobTable([]api.Job{j}) })
 	})
-	s.flags(cmd, true)
-	s.preset(cmd, "yaml")
+	s.addFlags(cmd, true)
+	s.setDefault(cmd, "yaml")
 	return cmd
 }
 
 func jobDeleteCommand() *cobra.Command {
 	var yes bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "delete NAME…",
 		Short: "Delete jobs and their versions",
-		Long: "Delete jobs. Running executions finish; queued ones are cancelled. A job's versions are deleted with\n" +
-			"it, so `job restore` cannot bring it back: use `job export` first to keep the definition, or `job\n" +
-			"disable` to keep the job.",
-		Args:              args(cobra.MinimumNArgs(1)),
+		Long: "Delete jobs. Running executions finish; queued ones are cancelled. The versions are deleted too, so\n" +
+			"`job restore` cannot bring a job back. Use `job export` first to keep the definition, or `job disable`\n" +
+			"to keep the job.",
+		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if err := agree(cmd, yes, "Delete "+strings.Join(names, ", ")+" with all versions?"); err != nil {
+		if err := confirm(cmd, yes, "Delete "+strings.Join(names, ", ")+" with all versions?"); err != nil {
 			return err
 		}
 		for _, name := range names {
 			if _, err := c.DeleteJob(cmd.Context(), name); err != nil {
 				return fmt.Errorf("delete %s: %w", name, err)
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), name, "is deleted")
+			fmt.Fprintln(cmd.ErrOrStderr(), "deleted", name)
 		}
 		return nil
 	})
@@ -122,10 +123,10 @@ func jobDeleteCommand() *cobra.Command {
 }
 
 func jobToggleCommand() *cobra.Command {
-	return asks(&cobra.Command{
+	return withClient(&cobra.Command{
 		Use:               "toggle NAME",
 		Short:             "Enable a disabled job, or disable an enabled one",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		job, err := c.Toggle(cmd.Context(), names[0])
@@ -142,29 +143,29 @@ func jobToggleCommand() *cobra.Command {
 }
 
 func jobEnableCommand() *cobra.Command {
-	return enabling(true, &cobra.Command{
+	return setEnabledCommand(true, &cobra.Command{
 		Use:   "enable NAME…",
 		Short: "Enable jobs",
-		Long: "Enable jobs, so that they are scheduled again. Jobs that are enabled already stay as they are. A\n" +
-			"name can be a pattern in quotes, such as 'web-*'.",
+		Long: "Enable jobs, so that they are scheduled again. Enabled jobs are left unchanged. NAME can be a quoted\n" +
+			"pattern, such as 'web-*'.",
 	})
 }
 
 func jobDisableCommand() *cobra.Command {
-	return enabling(false, &cobra.Command{
+	return setEnabledCommand(false, &cobra.Command{
 		Use:   "disable NAME…",
 		Short: "Disable jobs",
 		Long: "Disable jobs, so that they are no longer scheduled. Running executions finish, and the jobs can\n" +
-			"still be run by hand. Jobs that are disabled already stay as they are. A name can be a pattern in\n" +
-			"quotes, such as 'web-*'.\n\n" +
+			"still be run manually. Disabled jobs are left unchanged. NAME can be a quoted pattern, such as\n" +
+			"'web-*'.\n\n" +
 			"`job apply` enables a job again unless its definition says `disabled: true`.",
 	})
 }
 
-func enabling(enabled bool, cmd *cobra.Command) *cobra.Command {
+func setEnabledCommand(enabled bool, cmd *cobra.Command) *cobra.Command {
 	word := map[bool]string{true: "enabled", false: "disabled"}[enabled]
-	cmd.Args, cmd.ValidArgsFunction = args(cobra.MinimumNArgs(1)), completeNames(jobNames)
-	return asks(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
+	cmd.Args, cmd.ValidArgsFunction = checkArgs(cobra.MinimumNArgs(1)), completeNames(jobNames)
+	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
 		return eachJob(cmd.Context(), c, patterns, func(name string) error {
 			if _, err := c.SetEnabled(cmd.Context(), name, enabled); err != nil {
 				return err
@@ -177,7 +178,7 @@ func enabling(enabled bool, cmd *cobra.Command) *cobra.Command {
 
 // eachJob calls do for each job that the patterns match. It continues after errors and returns all of them.
 func eachJob(ctx context.Context, c *client.Client, patterns []string, do func(name string) error) error {
-	names, err := matching(ctx, c, patterns)
+	names, err := matchJobs(ctx, c, patterns)
 	if err != nil {
 		return err
 	}
@@ -190,9 +191,9 @@ func eachJob(ctx context.Context, c *client.Client, patterns []string, do func(n
 	return errors.Join(failed...)
 }
 
-// matching returns the names of the jobs that the patterns match. Texts without wildcards are
+// matchJobs returns the names of the jobs that the patterns match. Names without wildcards are
 // returned as they are, even if there is no such job.
-func matching(ctx context.Context, c *client.Client, patterns []string) (names []string, err error) {
+func matchJobs(ctx context.Context, c *client.Client, patterns []string) (names []string, err error) {
 	for _, pattern := range patterns {
 		if !isPattern(pattern) {
 			names = append(names, pattern)
@@ -201,7 +202,7 @@ func matching(ctx context.Context, c *client.Client, patterns []string) (names [
 		if _, err := path.Match(pattern, ""); err != nil {
 			return nil, usagef("%q: expected a pattern such as 'web-*'", pattern)
 		}
-		found, err := c.Jobs(ctx, client.JobQuery{Text: plainPart(pattern)})
+		found, err := c.Jobs(ctx, client.JobQuery{Text: longestLiteral(pattern)})
 		if err != nil {
 			return nil, err
 		}
@@ -212,7 +213,7 @@ func matching(ctx context.Context, c *client.Client, patterns []string) (names [
 			}
 		}
 		if len(names) == before {
-			return nil, orrery.Errorf(orrery.NotFound, "no job is called %s", pattern)
+			return nil, orrery.Errorf(orrery.NotFound, "no job matches %s", pattern)
 		}
 	}
 	slices.Sort(names)
@@ -221,8 +222,8 @@ func matching(ctx context.Context, c *client.Client, patterns []string) (names [
 
 func isPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
 
-// plainPart returns the longest text that every name matching the pattern contains.
-func plainPart(pattern string) (longest string) {
+// longestLiteral returns the longest text that every name matching the pattern contains.
+func longestLiteral(pattern string) (longest string) {
 	if strings.ContainsAny(pattern, `[\`) {
 		return ""
 	}
@@ -236,16 +237,16 @@ func plainPart(pattern string) (longest string) {
 
 func jobHistoryCommand() *cobra.Command {
 	var l executionList
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:               "history NAME",
 		Short:             "List the executions of a job, latest first",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		l.query.Job = names[0]
 		return l.show(cmd, c)
 	})
-	l.flags(cmd, 20)
+	l.addFlags(cmd, 20)
 	return cmd
 }
 
@@ -273,7 +274,7 @@ func completeNames(list func(context.Context, *client.Client) ([]string, error))
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionPatience)
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
 		names, err := list(ctx, c)
 		if err != nil {
@@ -295,32 +296,32 @@ func completeFirst(list func(context.Context, *client.Client) ([]string, error))
 }
 
 func jobVersionsCommand() *cobra.Command {
-	var s shape
-	cmd := asks(&cobra.Command{
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
 		Use:               "versions NAME",
-		Short:             "List the latest twenty versions of a job, and who wrote them",
-		Args:              args(cobra.ExactArgs(1)),
+		Short:             "List the last 20 versions of a job and their authors",
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return show(cmd, s, func(ctx context.Context) ([]api.Version, error) { return c.Versions(ctx, names[0]) }, func(all []api.Version) table {
-			t := table{columns: []string{"VERSION", "WRITTEN", "BY", "CHANGED"}}
+		return show(cmd, s, func(ctx context.Context) ([]api.Version, error) { return c.Versions(ctx, names[0]) }, func(all []api.Version) printer.Table {
+			t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "CHANGED"}}
 			for _, v := range all {
-				t.add(strconv.FormatUint(v.Version, 10), instant(v.Written), or(v.By), or(strings.Join(v.Changed, ",")))
+				t.Add(v.Version, v.Written, orDash(v.By), orDash(strings.Join(v.Changed, ",")))
 			}
 			return t
 		})
 	})
-	s.flags(cmd, true)
+	s.addFlags(cmd, true)
 	return cmd
 }
 
 func jobDiffCommand() *cobra.Command {
-	return asks(&cobra.Command{
+	return withClient(&cobra.Command{
 		Use:   "diff NAME [FROM [TO]]",
 		Short: "Show what changed between two versions of a job",
 		Long: "Show what changed between two versions of a job: the latest two, or FROM and TO. `job versions`\n" +
 			"lists them.",
-		Args:              args(cobra.RangeArgs(1, 3)),
+		Args:              checkArgs(cobra.RangeArgs(1, 3)),
 		ValidArgsFunction: completeFirst(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
 		all, err := c.Versions(cmd.Context(), given[0])
@@ -337,7 +338,7 @@ func jobDiffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		changes, err := diffJobs(label(from), from.Job, label(to), to.Job)
+		changes, err := diffJobs(versionLabel(from), from.Job, versionLabel(to), to.Job)
 		if err != nil {
 			return err
 		}
@@ -352,12 +353,12 @@ func diffJobs(from string, before api.Job, to string, after api.Job) ([]byte, er
 	if err := cmp.Or(writeYAML(&old, before.Definition()), writeYAML(&new, after.Definition())); err != nil {
 		return nil, err
 	}
-	_, changes, _ := bytes.Cut(diff.Diff(from, old.Bytes(), to, new.Bytes()), []byte("\n")) // without the headline
+	_, changes, _ := bytes.Cut(diff.Diff(from, old.Bytes(), to, new.Bytes()), []byte("\n")) // drop the "diff" line
 	return changes, nil
 }
 
-func label(v api.Version) string {
-	text := fmt.Sprintf("version %d of %s", v.Version, instant(v.Written))
+func versionLabel(v api.Version) string {
+	text := fmt.Sprintf("version %d, %s", v.Version, printer.Time(v.Written))
 	if v.By != "" {
 		text += ", by " + v.By
 	}
@@ -365,13 +366,13 @@ func label(v api.Version) string {
 }
 
 func jobRestoreCommand() *cobra.Command {
-	var s shape
-	cmd := asks(&cobra.Command{
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
 		Use:   "restore NAME VERSION",
 		Short: "Restore an earlier version of a job",
 		Long: "Restore an earlier version of a job. `job versions` lists them. This creates a new version, so it\n" +
 			"can be undone in the same way.",
-		Args:              args(cobra.ExactArgs(2)),
+		Args:              checkArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: completeFirst(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
 		all, err := c.Versions(cmd.Context(), given[0])
@@ -384,7 +385,7 @@ func jobRestoreCommand() *cobra.Command {
 		}
 		return applyJobs(cmd, c, s, api.Declaration{Jobs: []api.Job{v.Job}})
 	})
-	s.flags(cmd, false)
+	s.addFlags(cmd, false)
 	return cmd
 }
 
@@ -392,7 +393,7 @@ func jobRestoreCommand() *cobra.Command {
 func versionOf(all []api.Version, number string) (api.Version, error) {
 	i := slices.IndexFunc(all, func(v api.Version) bool { return strconv.FormatUint(v.Version, 10) == number })
 	if i < 0 {
-		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q: there is no version %q: expected %d to %d", all[0].Job.Name, number, all[len(all)-1].Version, all[0].Version)
+		return api.Version{}, orrery.Errorf(orrery.NotFound, "job %q has no version %q: expected %d to %d", all[0].Job.Name, number, all[len(all)-1].Version, all[0].Version)
 	}
 	return all[i], nil
 }

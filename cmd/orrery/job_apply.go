@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 func fileFlag(cmd *cobra.Command, files *[]string) {
@@ -24,8 +25,8 @@ func fileFlag(cmd *cobra.Command, files *[]string) {
 	_ = cmd.MarkFlagFilename("file", "yml", "yaml", "json")
 }
 
-// declaring has the flags that apply and plan share.
-type declaring struct {
+// applyFlags has the flags that apply and plan share.
+type applyFlags struct {
 	files      []string
 	scope      string
 	prune      bool
@@ -34,45 +35,46 @@ type declaring struct {
 	all definitions // read from files
 }
 
-func (d *declaring) flags(cmd *cobra.Command, prune string) {
+func (d *applyFlags) addFlags(cmd *cobra.Command, prune string) {
 	fileFlag(cmd, &d.files)
 	cmd.Flags().StringVar(&d.scope, "scope", "", "scope of these jobs, such as a team; --prune deletes only jobs of this scope")
 	cmd.Flags().BoolVar(&d.prune, "prune", false, prune)
 	cmd.Flags().BoolVar(&d.allowEmpty, "allow-empty", false, "allow --prune when the files define no job")
 }
 
-func (d *declaring) read(cmd *cobra.Command) (_ api.Declaration, err error) {
+func (d *applyFlags) read(cmd *cobra.Command) (_ api.Declaration, err error) {
 	if d.all, err = readDefinitions(cmd.InOrStdin(), d.files); err != nil {
 		return api.Declaration{}, err
 	}
 	d.all.tellPassed(cmd.ErrOrStderr())
-	for i := range d.all.jobs { // the agent gets the jobs, not their text
+	for i := range d.all.jobs { // the agent never sees the files, so it cannot warn about their text
 		for _, doubt := range d.all.jobs[i].Warnings() {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", plain(d.all.jobs[i].Job.Name), plain(doubt))
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", printer.Plain(d.all.jobs[i].Job.Name), printer.Plain(doubt))
 		}
 	}
 	return d.all.declaration(d.scope, d.prune, d.allowEmpty)
 }
 
 func jobApplyCommand() *cobra.Command {
-	var s shape
-	var d declaring
+	var s outputFlags
+	var d applyFlags
 	var yes bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "apply -f FILE",
 		Short: "Create and update jobs from files",
 		Long: "Create and update jobs so that they match the definitions. A file is YAML or JSON and holds one job,\n" +
 			"several separated by ---, a list of jobs, or a map with the list under `jobs`. Top-level keys that\n" +
-			"begin with x- are ignored, so that YAML anchors can refer to them.\n\n" +
-			"With --prune, jobs that the files do not define are deleted. With --scope, jobs are marked as\n" +
-			"belonging to a team or repository, and only jobs of that scope are pruned; without it, only jobs\n" +
-			"that have no scope. apply lists what it will delete, and asks for confirmation on a terminal.",
-		Example: "  x-defaults: &defaults {executor: shell, retries: 3}\n" +
-			"  jobs:\n" +
-			"  - <<: *defaults\n" +
-			"    name: backup\n" +
-			"    schedule: \"@daily\"",
-		Args: noArgs("did you mean -f %s?"),
+			"start with x- are ignored, so that they can hold YAML anchors:\n\n" +
+			"    x-defaults: &defaults {executor: shell, retries: 3}\n" +
+			"    jobs:\n" +
+			"    - <<: *defaults\n" +
+			"      name: backup\n" +
+			"      schedule: \"@daily\"\n\n" +
+			"--scope marks the jobs as belonging to a team or repository. --prune deletes the jobs of that scope\n" +
+			"that the files do not define; without --scope, it deletes only jobs that have no scope. apply lists\n" +
+			"what it will delete, and asks for confirmation on a terminal.",
+		Example: "  orrery job apply -f backup.yml\n  orrery job apply -f jobs/ --scope shop --prune",
+		Args:    noArgs("did you mean -f %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		wanted, err := d.read(cmd)
 		if err != nil {
@@ -83,82 +85,82 @@ func jobApplyCommand() *cobra.Command {
 		}
 		return d.all.located(applyJobs(cmd, c, s, wanted))
 	})
-	s.flags(cmd, false)
-	d.flags(cmd, "delete jobs of the scope that the files do not define")
+	s.addFlags(cmd, false)
+	d.addFlags(cmd, "delete jobs of the scope that the files do not define")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "delete without asking for confirmation")
 	return cmd
 }
 
 // applyJobs creates and updates jobs, and shows what changed.
-func applyJobs(cmd *cobra.Command, c *client.Client, s shape, wanted api.Declaration) error {
+func applyJobs(cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.Declaration) error {
 	var plan api.Plan
 	err := show(cmd, s, func(ctx context.Context) (_ api.Plan, err error) {
 		plan, err = c.Apply(ctx, wanted)
 		return plan, err
 	}, planTable)
-	warn(cmd.ErrOrStderr(), plan)
+	printWarnings(cmd.ErrOrStderr(), plan)
 	if err == nil && !plan.Applied {
-		err = exits{exitFailed, errors.New("some changes failed")}
+		err = exitError{exitFailed, errors.New("some changes failed")}
 	}
 	return err
 }
 
 // confirmPrune lists the jobs that would be deleted and asks for confirmation.
 func confirmPrune(cmd *cobra.Command, c *client.Client, wanted api.Declaration, yes bool) error {
-	names, err := pruned(cmd.Context(), c, wanted)
+	names, err := jobsToPrune(cmd.Context(), c, wanted)
 	if err != nil || len(names) == 0 {
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "jobs to delete (%d): %s\n", len(names), strings.Join(names, ", "))
-	return agree(cmd, yes, "Delete them?")
+	return confirm(cmd, yes, "Delete them?")
 }
 
-// pruned returns the jobs that a declaration would delete.
-func pruned(ctx context.Context, c *client.Client, wanted api.Declaration) (names []string, err error) {
+// jobsToPrune returns the jobs that a declaration would delete.
+func jobsToPrune(ctx context.Context, c *client.Client, wanted api.Declaration) (names []string, err error) {
 	if !wanted.Prune && !wanted.PruneScope {
 		return nil, nil
 	}
 	plan, err := c.Plan(ctx, wanted)
 	for _, change := range plan.Changes {
 		if change.Action == api.ActionDelete {
-			names = append(names, plain(change.Name))
+			names = append(names, printer.Plain(change.Name))
 		}
 	}
 	return names, err
 }
 
-// warn prints the warnings about the jobs of a plan.
-func warn(w io.Writer, p api.Plan) {
+// printWarnings prints the warnings about the jobs of a plan.
+func printWarnings(w io.Writer, p api.Plan) {
 	for _, change := range p.Changes {
 		for _, warning := range change.Warnings {
-			fmt.Fprintf(w, "warning: job %s: %s\n", plain(change.Name), plain(warning))
+			fmt.Fprintf(w, "warning: job %s: %s\n", printer.Plain(change.Name), printer.Plain(warning))
 		}
 	}
 }
 
-func planTable(p api.Plan) table {
-	t := table{columns: []string{"ACTION", "JOB", "FIELDS", "ERROR"}}
+func planTable(p api.Plan) printer.Table {
+	t := printer.Table{Columns: []string{"ACTION", "JOB", "FIELDS", "ERROR"}}
 	for _, c := range p.Changes {
-		t.add(c.Action, c.Name, or(strings.Join(c.Fields, ",")), or(c.Error))
+		t.Add(c.Action, c.Name, orDash(strings.Join(c.Fields, ",")), orDash(c.Error))
 	}
 	return t
 }
 
 func jobExportCommand() *cobra.Command {
 	var format, scope string
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:               "export [NAME…]",
-		Short:             "Print job definitions in the format of apply",
+		Short:             "Print job definitions that apply accepts",
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if scope != "" && len(names) > 0 {
-			return usagef("--scope: expected no job names with it")
+			return usagef("--scope cannot be combined with job names")
 		}
 		jobs, err := jobsOf(cmd.Context(), c, scope, names)
 		if err != nil {
 			return err
 		}
-		warnOfHidden(cmd.ErrOrStderr(), jobs)
+		warnIfRedacted(cmd.ErrOrStderr(), jobs)
 		return export(cmd.OutOrStdout(), format, jobs)
 	})
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
@@ -166,8 +168,8 @@ func jobExportCommand() *cobra.Command {
 	return cmd
 }
 
-// warnOfHidden warns that an export lacks the secrets that the token may not see.
-func warnOfHidden(w io.Writer, jobs []api.Job) {
+// warnIfRedacted warns that an export lacks the secrets that the token may not see.
+func warnIfRedacted(w io.Writer, jobs []api.Job) {
 	hidden := 0
 	for _, j := range jobs {
 		if words, _ := j.ToDomain(orrery.ClusterConfig{}); words.CheckShown() != nil {
@@ -175,7 +177,7 @@ func warnOfHidden(w io.Writer, jobs []api.Job) {
 		}
 	}
 	if hidden > 0 {
-		fmt.Fprintf(w, "warning: %d of %d jobs have %s in place of secrets, so apply will refuse them: export with a token of scope write\n", hidden, len(jobs), orrery.Redacted)
+		fmt.Fprintf(w, "warning: %d of %d jobs have %s in place of secrets, so apply will reject them: export with a token that has the scope write\n", hidden, len(jobs), orrery.Redacted)
 	}
 }
 
@@ -195,6 +197,7 @@ func jobsOf(ctx context.Context, c *client.Client, scope string, names []string)
 	return jobs, nil
 }
 
+// export prints the definitions of jobs in a form that apply accepts.
 func export(w io.Writer, format string, jobs []api.Job) error {
 	all := make([]api.Fields, len(jobs))
 	for i, job := range jobs {
@@ -218,10 +221,10 @@ func export(w io.Writer, format string, jobs []api.Job) error {
 }
 
 func jobPlanCommand() *cobra.Command {
-	var s shape
-	var d declaring
+	var s outputFlags
+	var d applyFlags
 	var diffs bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "plan -f FILE",
 		Short: "Show what apply would change",
 		Long: "Show what apply would change, without changing anything.\n\n" +
@@ -229,24 +232,24 @@ func jobPlanCommand() *cobra.Command {
 		Args: noArgs("did you mean -f %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if diffs && s.format != "table" {
-			return usagef("--diff: only with --output table; %s has the values anyway", s.format)
+			return usagef("--diff needs --output table; %s already includes the values", s.format)
 		}
-		changes, err := plan(cmd, c, s, d, diffs)
+		changes, err := showPlan(cmd, c, s, d, diffs)
 		switch {
 		case err != nil:
-			return exits{exitUsage, err}
+			return exitError{exitUsage, err}
 		case changes:
-			return exits{code: exitFailed}
+			return exitError{code: exitFailed}
 		}
 		return nil
 	})
-	s.flags(cmd, false)
-	d.flags(cmd, "include the jobs that apply --prune would delete")
+	s.addFlags(cmd, false)
+	d.addFlags(cmd, "include the jobs that apply --prune would delete")
 	cmd.Flags().BoolVar(&diffs, "diff", false, "show how the definitions change")
 	return cmd
 }
 
-func plan(cmd *cobra.Command, c *client.Client, s shape, d declaring, diffs bool) (changes bool, err error) {
+func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags, diffs bool) (changes bool, err error) {
 	wanted, err := d.read(cmd)
 	if err != nil {
 		return false, err
@@ -256,11 +259,11 @@ func plan(cmd *cobra.Command, c *client.Client, s shape, d declaring, diffs bool
 		plan, err = c.Plan(ctx, wanted)
 		return plan, err
 	}, planTable)
-	warn(cmd.ErrOrStderr(), plan)
+	printWarnings(cmd.ErrOrStderr(), plan)
 	for _, change := range plan.Changes {
 		changes = changes || change.Action != api.ActionNone
 		if change.Error != "" && err == nil {
-			err = errors.New("some changes are not possible")
+			err = errors.New("some changes cannot be applied")
 		}
 	}
 	if diffs {
@@ -291,7 +294,7 @@ func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 		if err != nil {
 			return err
 		}
-		name := plain(change.Name)
+		name := printer.Plain(change.Name)
 		text, err := diffJobs(name+" now", before, name+" as planned", after)
 		if err != nil {
 			return err

@@ -23,32 +23,32 @@ import (
 )
 
 func jobImportCommand() *cobra.Command {
-	return group("import", "Convert the jobs of another scheduler", importCrontabCommand(), importDkronCommand())
+	return group("import", "Import jobs from cron or Dkron", importCrontabCommand(), importDkronCommand())
 }
 
-// imported is the result of a conversion, with what its owner has to decide.
+// imported is the result of a conversion, with notes on what the user has to decide.
 type imported struct {
-	jobs      []api.Job
-	decisions []string
-	lost      int // jobs that could not be converted
+	jobs    []api.Job
+	notes   []string
+	skipped int // jobs that could not be converted
 
 	apply func(cmd *cobra.Command, c *client.Client, jobs []api.Job) error // creates the jobs
 }
 
-func (i *imported) decide(format string, args ...any) {
-	i.decisions = append(i.decisions, fmt.Sprintf(format, args...))
+func (i *imported) note(format string, args ...any) {
+	i.notes = append(i.notes, fmt.Sprintf(format, args...))
 }
 
 // importer returns a command that converts files with read, and then prints or applies the jobs.
 func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) (*imported, error)) *cobra.Command {
 	var apply bool
 	var format string
-	cmd = asks(cmd, func(cmd *cobra.Command, c *client.Client, paths []string) error {
+	cmd = withClient(cmd, func(cmd *cobra.Command, c *client.Client, paths []string) error {
 		found, err := read(cmd, paths)
 		if err != nil {
 			return err
 		}
-		for _, text := range found.decisions {
+		for _, text := range found.notes {
 			fmt.Fprintln(cmd.ErrOrStderr(), text)
 		}
 		if len(found.jobs) == 0 {
@@ -58,8 +58,8 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 			return export(cmd.OutOrStdout(), format, found.jobs)
 		}
 		err = found.apply(cmd, c, found.jobs)
-		if err == nil && found.lost > 0 {
-			err = exits{exitFailed, fmt.Errorf("%d left out (see above), all others applied", found.lost)}
+		if err == nil && found.skipped > 0 {
+			err = exitError{exitFailed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped)}
 		}
 		return err
 	})
@@ -68,9 +68,9 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 	return cmd
 }
 
-// applyAll creates all jobs or, if one is refused, none.
+// applyAll creates all jobs or, if one is rejected, none.
 func applyAll(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
-	return applyJobs(cmd, c, shape{format: "table"}, api.Declaration{Jobs: jobs})
+	return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: jobs})
 }
 
 // crontabOptions has the flags of import crontab.
@@ -89,7 +89,7 @@ func importCrontabCommand() *cobra.Command {
 			"decision goes to stderr. FILE can be a folder such as /etc/cron.d, or - for stdin.",
 		Example: "  crontab -l | orrery job import crontab - > jobs.yml\n" +
 			"  orrery job import crontab /etc/crontab /etc/cron.d --tag role=db --apply",
-		Args: args(cobra.MinimumNArgs(1)),
+		Args: checkArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
 		return readCrontabs(cmd.InOrStdin(), paths, o)
 	})
@@ -107,7 +107,7 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 	found, taken := &imported{apply: applyAll}, map[string]bool{}
 	if o.zone == "" {
 		if o.zone = machineZone(); o.zone != "" {
-			found.decide("times are read in %s, this machine's time zone: --timezone changes that", o.zone)
+			found.note("assuming %s, this machine's time zone; override with --timezone", o.zone)
 		}
 	}
 	for _, path := range paths {
@@ -121,19 +121,19 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 				return nil, err
 			}
 			if err != nil { // other files of the folder can still be imported
-				found.decide("%v: the file is left out", err)
-				found.lost++
+				found.note("%v: file skipped", err)
+				found.skipped++
 				continue
 			}
 			found.addCrontab(file, string(text), o, taken)
 		}
 	}
-	found.decideAboutAll(o)
+	found.noteRequirements(o)
 	return found, nil
 }
 
-// decideAboutAll adds what the cluster needs for the jobs to work as they did under cron.
-func (i *imported) decideAboutAll(o crontabOptions) {
+// noteRequirements adds what the cluster needs for the jobs to work as they did under cron.
+func (i *imported) noteRequirements(o crontabOptions) {
 	var users, mailed, tested []string
 	for _, job := range i.jobs {
 		if crontab.BeginsWithTest(job.ExecutorConfig["command"]) {
@@ -144,16 +144,16 @@ func (i *imported) decideAboutAll(o crontabOptions) {
 		mailed = append(mailed, addresses...)
 	}
 	if users = distinct(users); len(users) > 0 {
-		i.decide("jobs still run as %s: this needs agents that run as root or have the capabilities listed in orrery.service", some(users))
+		i.note("jobs still run as %s: this needs agents that run as root or have the capabilities listed in orrery.service", joinFirst(users))
 	}
 	if mailed = distinct(mailed); len(mailed) > 0 {
-		i.decide("cron mailed the output to %s: set mail-host on the servers to keep that", some(mailed))
+		i.note("cron mailed the output to %s: set mail-host on the servers to do the same", joinFirst(mailed))
 	}
 	if len(tested) > 0 {
-		i.decide("a test that is not met fails the job, whereas cron ignored it: write `if test …; then …; fi` instead of `test … && …` in %s", some(tested))
+		i.note("a false test fails the job, whereas cron ignored it: write `if test …; then …; fi` instead of `test … && …` in %s", joinFirst(tested))
 	}
 	if len(i.jobs) > 0 && o.tags == nil {
-		i.decide("each job runs on any one member: --tag keeps them where their files are")
+		i.note("each job may run on any member: use --tag to keep jobs on the machines that have their files")
 	}
 }
 
@@ -181,9 +181,9 @@ func (i *imported) addCrontab(file, text string, o crontabOptions, taken map[str
 	problems = append(problems, more...)
 	slices.SortStableFunc(problems, func(a, b crontab.Problem) int { return cmp.Compare(a.Line, b.Line) })
 	for _, p := range problems {
-		i.decide("%s:%d: %s", called(file), p.Line, p.Text)
+		i.note("%s:%d: %s", called(file), p.Line, p.Text)
 		if p.Lost {
-			i.lost++
+			i.skipped++
 		}
 	}
 }
@@ -206,7 +206,7 @@ func crontabsOf(path string, found *imported) (files []string, err error) {
 		case err != nil:
 			return nil, err
 		case strings.ContainsAny(entry.Name(), ".~#"):
-			found.decide("%s: left out, like cron does for names with a dot or a tilde", file)
+			found.note("%s: skipped, because cron ignores names with a dot or a tilde", file)
 		default:
 			files = append(files, file)
 		}
@@ -214,8 +214,8 @@ func crontabsOf(path string, found *imported) (files []string, err error) {
 	return files, nil
 }
 
-// hasUsers reports whether a crontab has a user column, by its path or else by its lines, and notes
-// a guess. Standard input is usually that of crontab -l, which has none.
+// hasUsers reports whether a crontab has a user column, judging by its path or else by its lines, and adds a note
+// if it had to guess. Standard input usually comes from crontab -l, which has no such column.
 func (i *imported) hasUsers(file, text string) bool {
 	if file == "/etc/crontab" || filepath.Base(filepath.Dir(file)) == "cron.d" {
 		return true
@@ -225,10 +225,10 @@ func (i *imported) hasUsers(file, text string) bool {
 	case column == crontab.ColumnPresent, column == crontab.ColumnAbsent:
 		return column == crontab.ColumnPresent
 	case column == crontab.ColumnLikely && file != "-":
-		i.decide("%s: the word after each schedule is read as a user: --user-column no makes it part of the command", called(file))
+		i.note("%s: the word after each schedule is read as a user: --user-column no makes it part of the command", called(file))
 		return true
 	}
-	i.decide("%s: the word after each schedule is read as part of the command: --user-column yes makes it the user", called(file))
+	i.note("%s: the word after each schedule is read as part of the command: --user-column yes makes it the user", called(file))
 	return false
 }
 
@@ -242,7 +242,7 @@ func isProgram(word string) bool {
 	return err == nil || slices.Contains(shellBuiltins, word)
 }
 
-// shellBuiltins begin commands, and are not files.
+// shellBuiltins can start a command but are not programs.
 var shellBuiltins = strings.Fields("[ . : cd command eval exec export if for set source test ulimit umask while")
 
 // ownerOf returns the user of a crontab without a user column: the file's name in cron's own
@@ -284,8 +284,8 @@ func machineZone() string {
 	return strings.TrimSpace(string(text))
 }
 
-// some joins names, and counts those beyond the tenth.
-func some(names []string) string {
+// joinFirst joins names, and counts those beyond the tenth.
+func joinFirst(names []string) string {
 	const most = 10
 	if len(names) <= most {
 		return strings.Join(names, ", ")

@@ -17,18 +17,18 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 func importDkronCommand() *cobra.Command {
 	var zone string
 	cmd := importer(&cobra.Command{
 		Use:   "dkron FILE",
-		Short: "Convert an export of Dkron to jobs",
-		Long: "Convert an export of Dkron's jobs to definitions that do here what they did there. The export is the\n" +
-			"answer of Dkron's /v1/jobs. Definitions go to stdout; what differs for which job goes to stderr.\n" +
-			"FILE can be - for stdin.",
+		Short: "Convert a Dkron export to jobs",
+		Long: "Convert Dkron's jobs to definitions with the same behaviour. FILE is the response of Dkron's /v1/jobs,\n" +
+			"or - for stdin. Definitions go to stdout; notes on differences go to stderr.",
 		Example: "  curl http://dkron:8080/v1/jobs | orrery job import dkron - > jobs.yml",
-		Args:    args(cobra.ExactArgs(1)),
+		Args:    checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
 		text, err := readAll(cmd.InOrStdin(), paths[0], maxDefinitions)
 		if err != nil {
@@ -40,7 +40,7 @@ func importDkronCommand() *cobra.Command {
 	return cmd
 }
 
-// readDkron converts jobs of Dkron. Jobs that would do something else here get compat: dkron.
+// readDkron converts Dkron's jobs. Jobs that would behave differently here get compat: dkron.
 func readDkron(text []byte, zone string) (*imported, error) {
 	var jobs []api.Job
 	unknown, err := definition.Decode(text, &jobs)
@@ -49,53 +49,53 @@ func readDkron(text []byte, zone string) (*imported, error) {
 	}
 	found := &imported{apply: restoreEach}
 	if len(unknown) > 0 {
-		found.decide("fields without a meaning here are left out: %s", strings.Join(unknown, ", "))
+		found.note("unknown fields are ignored: %s", strings.Join(unknown, ", "))
 	}
-	about := notes{}
+	notes := remarks{}
 	for _, job := range jobs {
-		about.convert(&job, zone)
+		notes.convert(&job, zone)
 		words, err := job.ToDomain(orrery.ClusterConfig{Compat: orrery.CompatDkron})
 		if err != nil {
-			found.decide("job %q is left out: %v", job.Name, err)
-			found.lost++
-			about.drop(job.Name)
+			found.note("job %q is skipped: %v", job.Name, err)
+			found.skipped++
+			notes.drop(job.Name)
 			continue
 		}
-		if about.compare(words) {
+		if notes.compare(words) {
 			job.Compat = orrery.CompatDkron.String()
 		}
-		about.look(words)
+		notes.checkPlugins(words)
 		found.jobs = append(found.jobs, job)
 	}
-	about.findRings(found.jobs)
-	about.tell(found)
+	notes.findCycles(found.jobs)
+	notes.addTo(found)
 	return found, nil
 }
 
-// restoreEach creates jobs with their counters. One that is refused does not keep the others from being
-// created, and an executor that no member offers yet is no reason to refuse it.
+// restoreEach creates jobs one by one, with their counters. A rejected job does not affect the others, and a job is
+// accepted even if no member offers its executor yet.
 func restoreEach(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
 	lines, err := c.Restore(cmd.Context(), jobs)
 	failed := 0
 	for _, line := range lines {
-		fmt.Fprintln(cmd.OutOrStdout(), plain(line))
+		fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(line))
 		if strings.HasPrefix(line, "fail ") {
 			failed++
 		}
 	}
 	if failed > 0 {
-		err = exits{exitFailed, fmt.Errorf("%d refused (see above), all others created", failed)}
+		err = exitError{exitFailed, fmt.Errorf("%d rejected (see above), all others created", failed)}
 	}
 	return err
 }
 
-// notes are remarks about jobs, with the names of those that they concern.
-type notes map[string][]string
+// remarks maps each remark to the jobs that it applies to.
+type remarks map[string][]string
 
-func (n notes) add(remark, job string) { n[remark] = append(n[remark], job) }
+func (n remarks) add(remark, job string) { n[remark] = append(n[remark], job) }
 
 // drop removes a job from all remarks.
-func (n notes) drop(job string) {
+func (n remarks) drop(job string) {
 	for remark, jobs := range n {
 		if n[remark] = slices.DeleteFunc(jobs, func(name string) bool { return name == job }); len(n[remark]) == 0 {
 			delete(n, remark)
@@ -103,53 +103,53 @@ func (n notes) drop(job string) {
 	}
 }
 
-// The remarks, in the order in which they are printed. The first are about what compat: dkron keeps.
+// The remarks, in the order in which they are printed. The first group is behaviour that compat: dkron preserves.
 const (
-	everywhere = "run on every member that matches their tags, as no tag has a number"
-	drawn      = "keep the values that Dkron derives from their names for ~"
-	split      = "run a command without a shell, split by Dkron's rules: \\t is a tab, and everything from the first ; & | < > on is dropped"
-	leftover   = "leave processes behind, which keep running"
-	anyAnswer  = "succeed whatever an HTTP server answers"
-	redirected = "follow a 301 or 302 answer to their POST with a GET"
-	retried    = "retry on the same member; a success after a retry is partially_failed, and starts no jobs that depend on it"
-	forgiven   = "have options that Dkron ignores"
-	quotes     = "have variables whose quotes are part of their values"
-	unmailed   = "have an owner_email that is not a list of addresses, and send no mail"
+	everywhere     = "run on every member that matches their tags, because no tag has a count"
+	hashed         = "keep the values that Dkron derives from their names for ~"
+	split          = "run a command without a shell, split by Dkron's rules: \\t is a tab, and everything from the first ; & | < > on is dropped"
+	leftover       = "leave processes behind, which keep running"
+	anyStatus      = "succeed with any HTTP status"
+	redirected     = "follow a 301 or 302 response to their POST with a GET"
+	retried        = "retry on the same member; a success after a retry is partially_failed, and starts no jobs that depend on it"
+	ignoredOptions = "have options that Dkron ignores"
+	quotes         = "have variables whose quotes are part of their values"
+	unmailed       = "have an owner_email that is not a list of addresses, and send no mail"
 
-	alreadyRan  = "have run, and would run again within their grace: @after became @at"
-	neverDue    = "were never due: their schedule became @manually"
-	shortened   = "ran in whole seconds: their @every was rounded as in Dkron"
-	wordZone    = "have a timezone that Dkron ignores with @daily and the like: they run by that of its servers"
-	zoneless    = "name no time zone, and Dkron used that of its servers: set it with --timezone"
-	ofPlugin    = "need a plugin for their executor on a member, such as the one that Dkron had"
-	processedBy = "have a processor that needs a plugin"
-	inRing      = "form a cycle, which is refused: remove one parent_job"
+	alreadyRan      = "have already run, and would run again within their grace period: @after became @at"
+	neverDue        = "were never due: their schedule became @manually"
+	shortened       = "ran in whole seconds: their @every was rounded as in Dkron"
+	ignoredZone     = "have a timezone that Dkron ignores with @daily and the like: they use the time zone of Dkron's servers"
+	zoneless        = "have no time zone, so Dkron used its servers': set it with --timezone"
+	executorPlugin  = "need an executor plugin on a member, such as the one Dkron used"
+	processorPlugin = "have a processor that needs a plugin"
+	inCycle         = "form a cycle, which is not allowed: remove one parent_job"
 )
 
 var (
-	kept  = []string{everywhere, drawn, split, leftover, anyAnswer, redirected, retried, forgiven, quotes, unmailed}
-	other = []string{alreadyRan, neverDue, shortened, wordZone, zoneless, ofPlugin, processedBy, inRing}
+	compatRemarks = []string{everywhere, hashed, split, leftover, anyStatus, redirected, retried, ignoredOptions, quotes, unmailed}
+	otherRemarks  = []string{alreadyRan, neverDue, shortened, ignoredZone, zoneless, executorPlugin, processorPlugin, inCycle}
 )
 
-// tell adds the remarks to the output.
-func (n notes) tell(found *imported) {
+// addTo adds the remarks to the output.
+func (n remarks) addTo(found *imported) {
 	list := func(remarks []string, format string) {
 		for _, remark := range remarks {
 			if jobs := n[remark]; jobs != nil {
-				found.decide(format, remark, strings.Join(jobs, ", "))
+				found.note(format, remark, strings.Join(jobs, ", "))
 			}
 		}
 	}
-	if slices.ContainsFunc(kept, func(remark string) bool { return n[remark] != nil }) {
-		found.decide("compat: dkron keeps what these do there, and what docs/dkron.md lists; remove it from a job to use Orrery's rules. With it, they")
-		list(kept, "  %s: %s")
+	if slices.ContainsFunc(compatRemarks, func(remark string) bool { return n[remark] != nil }) {
+		found.note("compat: dkron preserves Dkron's behaviour (see docs/dkron.md); remove it from a job to use Orrery's rules. With it, these jobs")
+		list(compatRemarks, "  %s: %s")
 	}
-	list(other, "these %s: %s")
+	list(otherRemarks, "these jobs %s: %s")
 }
 
-// compare notes where a job would do something else without compat: dkron, and reports whether it would.
-// Only rare cases do not count: times in the hours in which clocks change.
-func (n notes) compare(job orrery.Job) (differs bool) {
+// compare notes how a job would behave differently without compat: dkron, and reports whether it would. It ignores
+// due times during DST changes, which are rare.
+func (n remarks) compare(job orrery.Job) (differs bool) {
 	job.Compat = orrery.CompatNone
 	ours := job.WithDefaults(orrery.ClusterConfig{})
 	job.Compat = orrery.CompatDkron
@@ -163,25 +163,25 @@ func (n notes) compare(job orrery.Job) (differs bool) {
 	command := job.ExecutorConfig["command"]
 	shell := job.Executor == orrery.ExecutorShell && theirs.ExecutorConfig["shell"] != "false"
 	note(theirs.Placement(orrery.ClusterConfig{}).Targets != ours.Placement(orrery.ClusterConfig{}).Targets, everywhere)
-	note(strings.Contains(job.Schedule, "~") && !strings.HasPrefix(job.Schedule, "@"), drawn)
-	note(job.Executor == orrery.ExecutorShell && !shell && !sameWords(command, theirs.ExecutorConfig["command"]), split)
+	note(strings.Contains(job.Schedule, "~") && !strings.HasPrefix(job.Schedule, "@"), hashed)
+	note(job.Executor == orrery.ExecutorShell && !shell && !sameArguments(command, theirs.ExecutorConfig["command"]), split)
 	note(shell && inBackground.MatchString(command), leftover)
-	note(job.Executor == orrery.ExecutorHTTP && job.ExecutorConfig["expectCode"] == "", anyAnswer)
+	note(job.Executor == orrery.ExecutorHTTP && job.ExecutorConfig["expectCode"] == "", anyStatus)
 	note(job.Executor == orrery.ExecutorHTTP && strings.EqualFold(job.ExecutorConfig["method"], http.MethodPost), redirected)
 	note(job.Retry.Max > 0, retried)
 	note(job.Executor == orrery.ExecutorShell && theirs.ExecutorConfig["env"] != job.ExecutorConfig["env"], quotes)
 	_, invalid := orrery.MailAddresses(job.OwnerEmail)
 	note(invalid != nil, unmailed)
 	job.Compat = orrery.CompatNone
-	note(job.CheckOptions() != nil, forgiven)
+	note(job.CheckOptions() != nil, ignoredOptions)
 	return differs
 }
 
 // inBackground matches the operator that starts a process in the background.
 var inBackground = regexp.MustCompile(`[^&>|<]&([^&>\d]|$)`)
 
-// sameWords reports whether a command, which names no shell, has the same arguments here as another has.
-func sameWords(command, theirs string) bool {
+// sameArguments reports whether a command without a shell splits into the same arguments as theirs.
+func sameArguments(command, theirs string) bool {
 	if _, inShell := orrery.NeedsShell(command); inShell {
 		return false
 	}
@@ -190,21 +190,21 @@ func sameWords(command, theirs string) bool {
 	return err == nil && slices.Equal(ours, words)
 }
 
-// look notes what a job needs here that the import cannot give it.
-func (n notes) look(job orrery.Job) {
+// checkPlugins notes the plugins that a job needs.
+func (n remarks) checkPlugins(job orrery.Job) {
 	if set, ok := orrery.ExecutorOptions(job.Executor); !ok || set.Later || set.Plugin {
-		n.add(ofPlugin, job.Name)
+		n.add(executorPlugin, job.Name)
 	}
 	for name := range job.Processors {
 		if set, ok := orrery.ProcessorOptions(name); !ok || set.Later {
-			n.add(processedBy, job.Name)
+			n.add(processorPlugin, job.Name)
 			break
 		}
 	}
 }
 
-// convert rewrites a schedule that means something else here, or is refused.
-func (n notes) convert(job *api.Job, zone string) {
+// convert rewrites a schedule that is invalid or has another meaning here.
+func (n remarks) convert(job *api.Job, zone string) {
 	if job.ParentJob != "" {
 		return // its schedule is ignored, as in Dkron
 	}
@@ -220,26 +220,26 @@ func (n notes) convert(job *api.Job, zone string) {
 			n.add(shortened, job.Name)
 		}
 	case strings.HasPrefix(word, "@"):
-		n.place(job, zone)
+		n.setZone(job, zone)
 	default:
-		n.fields(job)
-		n.place(job, zone)
+		n.convertFields(job)
+		n.setZone(job, zone)
 	}
 }
 
-// ranSince reports whether a job has run since the time that begins an @after.
+// ranSince reports whether a job has run since the start time of its @after schedule.
 func ranSince(job *api.Job, argument string) bool {
 	text, _, _ := strings.Cut(argument, " ")
 	at, err := time.Parse(time.RFC3339, text)
 	return err == nil && (!job.LastSuccess.Before(at) || !job.LastError.Before(at))
 }
 
-// fields rewrites what Dkron accepts in fields and this scheduler refuses.
-func (n notes) fields(job *api.Job) {
+// convertFields rewrites cron fields that Dkron accepts and Orrery rejects.
+func (n remarks) convertFields(job *api.Job) {
 	fields := strings.Fields(job.Schedule)
 	const day, weekday = 3, 5
 	if len(fields) != weekday+1 {
-		return // it is not of Dkron, or names its zone
+		return // not Dkron's format, or it has a zone prefix
 	}
 	for i := range fields {
 		if i != day && i != weekday && strings.HasPrefix(fields[i], "?") {
@@ -253,14 +253,14 @@ func (n notes) fields(job *api.Job) {
 	}
 }
 
-// place sets the time zone by which Dkron read a schedule.
-func (n notes) place(job *api.Job, zone string) {
+// setZone sets the time zone in which Dkron evaluated a schedule.
+func (n remarks) setZone(job *api.Job, zone string) {
 	word := strings.HasPrefix(job.Schedule, "@")
 	switch {
-	case !readsClock(job.Schedule):
+	case !needsZone(job.Schedule):
 		return
 	case word && job.Timezone != "":
-		n.add(wordZone, job.Name)
+		n.add(ignoredZone, job.Name)
 	case job.Timezone != "":
 		return
 	}
@@ -275,14 +275,14 @@ func (n notes) place(job *api.Job, zone string) {
 	}
 }
 
-// readsClock reports whether a schedule depends on a time zone that it does not name.
-func readsClock(schedule string) bool {
+// needsZone reports whether a schedule depends on a time zone that it does not name.
+func needsZone(schedule string) bool {
 	word, _, _ := strings.Cut(schedule, " ")
 	return !slices.Contains([]string{"@every", "@at", "@after", "@manually", "@reboot"}, word) && !strings.Contains(schedule, "TZ=")
 }
 
-// findRings notes the jobs that are their own ancestors.
-func (n notes) findRings(jobs []api.Job) {
+// findCycles notes the jobs that are their own ancestors.
+func (n remarks) findCycles(jobs []api.Job) {
 	parents := map[string][]string{}
 	for _, job := range jobs {
 		if parent := job.ParentJob; parent != "" {
@@ -291,7 +291,7 @@ func (n notes) findRings(jobs []api.Job) {
 	}
 	for _, job := range jobs {
 		if orrery.FindCycle(job.Name, func(name string) []string { return parents[name] }) != nil {
-			n.add(inRing, job.Name)
+			n.add(inCycle, job.Name)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// Jobs of Dkron do here what they did there, and the import says what differs for which.
+// Imported jobs behave as they did in Dkron, and the import lists the differences.
 func TestImportDkron(t *testing.T) {
 	shell := func(command string) string {
 		text, _ := json.Marshal(command)
@@ -22,20 +22,20 @@ func TestImportDkron(t *testing.T) {
 	for name, c := range map[string]struct {
 		job    string
 		want   api.Job // its schedule, timezone and compat
-		remark string  // about it; "": none
+		remark string  // "" for none
 	}{
 		"as here":                     {`"schedule":"@every 1h",` + one + shell("date"), api.Job{Schedule: "@every 1h"}, ""},
 		"everywhere":                  {`"schedule":"@every 1h",` + shell("date"), api.Job{Schedule: "@every 1h", Compat: "dkron"}, everywhere},
-		"drawn":                       {`"schedule":"0 0 6 ~ * *","timezone":"Asia/Tokyo",` + one + shell("date"), api.Job{Schedule: "0 0 6 ~ * *", Timezone: "Asia/Tokyo", Compat: "dkron"}, drawn},
+		"drawn":                       {`"schedule":"0 0 6 ~ * *","timezone":"Asia/Tokyo",` + one + shell("date"), api.Job{Schedule: "0 0 6 ~ * *", Timezone: "Asia/Tokyo", Compat: "dkron"}, hashed},
 		"operators":                   {`"schedule":"@manually",` + one + shell("echo a; echo b"), api.Job{Schedule: "@manually", Compat: "dkron"}, split},
 		"a tab":                       {`"schedule":"@manually",` + one + shell(`printf "a\tb"`), api.Job{Schedule: "@manually", Compat: "dkron"}, split},
 		"in the background":           {`"schedule":"@manually",` + one + `"executor":"shell","executor_config":{"shell":"true","command":"serve & date 2>&1"}`, api.Job{Schedule: "@manually", Compat: "dkron"}, leftover},
 		"for a shell":                 {`"schedule":"@manually",` + one + `"executor":"shell","executor_config":{"shell":"true","command":"a && b 2>&1"}`, api.Job{Schedule: "@manually"}, ""},
-		"any answer":                  {`"schedule":"@manually",` + one + `"executor":"http","executor_config":{"url":"http://a","method":"GET"}`, api.Job{Schedule: "@manually", Compat: "dkron"}, anyAnswer},
+		"any answer":                  {`"schedule":"@manually",` + one + `"executor":"http","executor_config":{"url":"http://a","method":"GET"}`, api.Job{Schedule: "@manually", Compat: "dkron"}, anyStatus},
 		"a code":                      {`"schedule":"@manually",` + one + `"executor":"http","executor_config":{"url":"http://a","method":"GET","expectCode":"200"}`, api.Job{Schedule: "@manually"}, ""},
 		"a POST":                      {`"schedule":"@manually",` + one + `"executor":"http","executor_config":{"url":"http://a","method":"POST","expectCode":"200"}`, api.Job{Schedule: "@manually", Compat: "dkron"}, redirected},
 		"retries":                     {`"schedule":"@manually","retries":2,` + one + shell("date"), api.Job{Schedule: "@manually", Compat: "dkron"}, retried},
-		"unknown options":             {`"schedule":"@manually",` + one + `"executor":"shell","executor_config":{"command":"a","colour":"red"}`, api.Job{Schedule: "@manually", Compat: "dkron"}, forgiven},
+		"unknown options":             {`"schedule":"@manually",` + one + `"executor":"shell","executor_config":{"command":"a","colour":"red"}`, api.Job{Schedule: "@manually", Compat: "dkron"}, ignoredOptions},
 		"quoted variables":            {`"schedule":"@manually",` + one + `"executor":"shell","executor_config":{"command":"a","env":"A=\"b\""}`, api.Job{Schedule: "@manually", Compat: "dkron"}, quotes},
 		"an owner without an address": {`"schedule":"@manually","owner_email":"the ops team",` + one + shell("date"), api.Job{Schedule: "@manually", Compat: "dkron"}, unmailed},
 		"after, and has run":          {`"schedule":"@after 2026-01-01T00:00:00Z <P10Y","last_success":"2026-01-01T00:00:01Z",` + one + shell("date"), api.Job{Schedule: "@at 2026-01-01T00:00:00Z"}, alreadyRan},
@@ -43,10 +43,10 @@ func TestImportDkron(t *testing.T) {
 		"never":                       {`"schedule":"0 0 0 30 2 *","timezone":"UTC",` + one + shell("date"), api.Job{Schedule: "@manually", Timezone: "UTC"}, neverDue},
 		"half seconds":                {`"schedule":"@every 1500ms",` + one + shell("date"), api.Job{Schedule: "@every 1s"}, shortened},
 		"a ? for the hour":            {`"schedule":"0 0 ? ? * ?","timezone":"UTC",` + one + shell("date"), api.Job{Schedule: "0 0 * ? * ?", Timezone: "UTC"}, ""},
-		"a word with a zone":          {`"schedule":"@daily","timezone":"Asia/Tokyo",` + one + shell("date"), api.Job{Schedule: "CRON_TZ=Europe/Paris @daily"}, wordZone},
+		"a word with a zone":          {`"schedule":"@daily","timezone":"Asia/Tokyo",` + one + shell("date"), api.Job{Schedule: "CRON_TZ=Europe/Paris @daily"}, ignoredZone},
 		"no zone":                     {`"schedule":"0 0 3 * * *",` + one + shell("date"), api.Job{Schedule: "0 0 3 * * *", Timezone: "Europe/Paris"}, ""},
-		"a plugin":                    {`"schedule":"@manually",` + one + `"executor":"ecs","executor_config":{"a":"b"}`, api.Job{Schedule: "@manually"}, ofPlugin},
-		"a processor":                 {`"schedule":"@manually",` + one + `"processors":{"elasticsearch":{"a":"b"}},` + shell("date"), api.Job{Schedule: "@manually"}, processedBy},
+		"a plugin":                    {`"schedule":"@manually",` + one + `"executor":"ecs","executor_config":{"a":"b"}`, api.Job{Schedule: "@manually"}, executorPlugin},
+		"a processor":                 {`"schedule":"@manually",` + one + `"processors":{"elasticsearch":{"a":"b"}},` + shell("date"), api.Job{Schedule: "@manually"}, processorPlugin},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, talk, code := run(t, `[{"name":"it",`+c.job+`}]`, "job", "import", "dkron", "-", "--timezone", "Europe/Paris", "-o", "json")
@@ -67,20 +67,20 @@ func TestImportDkron(t *testing.T) {
 	}
 }
 
-func TestImportDkronSaysWhatIsMissing(t *testing.T) {
+func TestImportDkronReportsSkippedJobs(t *testing.T) {
 	_, talk, _ := run(t, `[
 		{"name":"odd","schedule":"0 0 30 2 *","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"zoneless","schedule":"@daily","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"a","parent_job":"b","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"b","parent_job":"a","executor":"shell","executor_config":{"command":"date"}}]`, "job", "import", "dkron", "-")
-	for _, want := range []string{`job "odd" is left out: `, zoneless + ": zoneless", inRing + ": a, b"} {
+	for _, want := range []string{`job "odd" is left out: `, zoneless + ": zoneless", inCycle + ": a, b"} {
 		if !strings.Contains(talk, want) {
 			t.Errorf("%q is not in\n%s", want, talk)
 		}
 	}
 }
 
-// One that is refused keeps no other from being created.
+// A rejected job does not affect the others.
 func TestImportDkronCreatesEach(t *testing.T) {
 	var sent []api.Job
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

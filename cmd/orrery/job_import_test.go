@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// What import prints is what validate, plan and apply read.
+// validate, plan and apply accept the output of import.
 func TestImportCrontab(t *testing.T) {
 	t.Setenv("TZ", "Europe/Berlin")
 	me, err := user.Current()
@@ -38,8 +38,8 @@ func TestImportCrontab(t *testing.T) {
 	}
 }
 
-// Who has jobs applied is told by the exit code that some are missing; comments are not.
-func TestImportSaysWhatIsMissing(t *testing.T) {
+// With --apply, skipped jobs cause a non-zero exit code; comments do not.
+func TestImportReportsSkippedJobs(t *testing.T) {
 	agent := newFakeAgent(t)
 	for crontab, want := range map[string]int{
 		"* * * * * date\n61 * * * * never\n":    exitFailed,
@@ -53,8 +53,8 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-// What is wrong is told in the order of the lines, whoever finds it.
-func TestImportSaysLineByLine(t *testing.T) {
+// Problems are sorted by line, whichever stage found them.
+func TestImportSortsProblemsByLine(t *testing.T) {
 	_, talk, _ := run(t, "61 * * * * never\nnonsense\n62 * * * * never\n", "job", "import", "crontab", "-")
 	if first, second, third := strings.Index(talk, "stdin:1: "), strings.Index(talk, "stdin:2: "), strings.Index(talk, "stdin:3: "); first < 0 || second < first || third < second {
 		t.Errorf("it says\n%s", talk)
@@ -62,7 +62,7 @@ func TestImportSaysLineByLine(t *testing.T) {
 }
 
 // A folder is read as cron reads it: with users, and without backups.
-func TestImportCrontabsOfASystem(t *testing.T) {
+func TestImportSystemCrontabs(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "cron.d")
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestImportCrontabsOfASystem(t *testing.T) {
 	}
 }
 
-// A user column that is only guessed is noted. The output of crontab -l has none.
+// A guessed user column gets a note. The output of crontab -l has no such column.
 func TestHasUsers(t *testing.T) {
 	for _, c := range []struct {
 		file, text string
@@ -108,7 +108,7 @@ func TestHasUsers(t *testing.T) {
 	} {
 		var found imported
 		got := found.hasUsers(c.file, c.text)
-		if notes := strings.Join(found.decisions, "\n"); got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+		if notes := strings.Join(found.notes, "\n"); got != c.want || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
 			t.Errorf("%s, %q: %t with the note %q; want %t, %q", c.file, c.text, got, notes, c.want, c.note)
 		}
 	}
@@ -125,8 +125,8 @@ func TestOwnerOf(t *testing.T) {
 	}
 }
 
-func TestSomeNames(t *testing.T) {
-	if got := some(slices.Repeat([]string{"a"}, 12)); got != "a, a, a, a, a, a, a, a, a, a and 2 more" {
+func TestJoinFirst(t *testing.T) {
+	if got := joinFirst(slices.Repeat([]string{"a"}, 12)); got != "a, a, a, a, a, a, a, a, a, a and 2 more" {
 		t.Error(got)
 	}
 }

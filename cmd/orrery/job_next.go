@@ -15,13 +15,14 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 // maxOccurrences limits a preview. It covers almost three hours of a job that is due every second.
 const maxOccurrences = 10_000
 
 func jobNextCommand() *cobra.Command {
-	var s shape
+	var s outputFlags
 	var to connection
 	var count int
 	var spec orrery.ScheduleSpec
@@ -31,7 +32,7 @@ func jobNextCommand() *cobra.Command {
 		Short: "Show the next due times of a job or a schedule",
 		Example: "  orrery job next backup\n" +
 			"  orrery job next --schedule '0 30 2 * * *' --timezone Europe/Berlin --count 3",
-		Args:              args(cobra.MaximumNArgs(1)),
+		Args:              checkArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -47,7 +48,7 @@ func jobNextCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			sayWhen(cmd, job.ScheduleText, stored(job))
+			printSchedule(cmd, job.ScheduleText, storedSchedule(job))
 			return show(cmd, s, func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) }, dueTable(time.UTC))
 		case spec.Text == "":
 			return usagef("expected the NAME of a job, or --schedule")
@@ -57,18 +58,18 @@ func jobNextCommand() *cobra.Command {
 		}
 		return preview(cmd, s, spec, after, count)
 	}
-	s.flags(cmd, false)
-	to.flags(cmd)
+	s.addFlags(cmd, false)
+	to.addFlags(cmd)
 	f := cmd.Flags()
 	f.IntVarP(&count, "count", "n", 10, "number of due times")
-	f.StringVar(&spec.Text, "schedule", "", "show the due times of this schedule; NAME, if given, decides what ~ stands for")
+	f.StringVar(&spec.Text, "schedule", "", "show the due times of this schedule; NAME, if given, determines the values of ~")
 	f.StringVar(&spec.Zone, "timezone", "", "time zone of --schedule (default: the one it names, or UTC)")
-	f.StringVar(&after, "after", "", "with --schedule: show due times after this instant (default: now)")
+	f.StringVar(&after, "after", "", "with --schedule: show due times after this time (default: now)")
 	return cmd
 }
 
-// stored returns the schedule of an existing job, or nil if this release cannot parse it.
-func stored(job api.Job) *orrery.Schedule {
+// storedSchedule returns the schedule of an existing job, or nil if this release cannot parse it.
+func storedSchedule(job api.Job) *orrery.Schedule {
 	spec := orrery.ScheduleSpec{Text: job.Schedule, Zone: job.Timezone, Name: job.Name, Stored: true}
 	if !job.StartsAt.IsZero() {
 		spec.StartsAt = job.StartsAt.UnixNano()
@@ -77,8 +78,8 @@ func stored(job api.Job) *orrery.Schedule {
 	return parsed
 }
 
-// sayWhen prints a schedule in words, if the server has sent them, and its warnings.
-func sayWhen(cmd *cobra.Command, words string, s *orrery.Schedule) {
+// printSchedule prints the description of a schedule, if there is one, and its warnings.
+func printSchedule(cmd *cobra.Command, words string, s *orrery.Schedule) {
 	if words != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), words)
 	}
@@ -91,14 +92,14 @@ func sayWhen(cmd *cobra.Command, words string, s *orrery.Schedule) {
 }
 
 // preview shows the due times of a schedule without an agent.
-func preview(cmd *cobra.Command, s shape, spec orrery.ScheduleSpec, after string, count int) error {
+func preview(cmd *cobra.Command, s outputFlags, spec orrery.ScheduleSpec, after string, count int) error {
 	from := time.Now()
 	if after != "" {
 		var t api.Time
 		if err := t.UnmarshalText([]byte(after)); err != nil {
 			return usagef("--after %w", err)
 		}
-		zone, _ := orrery.Job{Schedule: spec.Text, Timezone: spec.Zone}.Location(orrery.ClusterConfig{}) // parsing the schedule reports a wrong one
+		zone, _ := orrery.Job{Schedule: spec.Text, Timezone: spec.Zone}.Location(orrery.ClusterConfig{}) // ParseSchedule reports an invalid zone
 		from = t.In(cmp.Or(zone, time.UTC))
 	}
 	spec.Anchor = from.Truncate(time.Second).UnixNano()
@@ -106,39 +107,38 @@ func preview(cmd *cobra.Command, s shape, spec orrery.ScheduleSpec, after string
 	if err != nil {
 		return err
 	}
-	sayWhen(cmd, parsed.Words(), parsed)
+	printSchedule(cmd, parsed.Words(), parsed)
 	return show(cmd, s, func(context.Context) ([]api.Occurrence, error) {
 		return httpapi.Occurrences(parsed, from, count), nil
 	}, dueTable(parsed.Zone()))
 }
 
-func dueTable(zone *time.Location) func([]api.Occurrence) table {
-	return func(due []api.Occurrence) table {
-		t := table{columns: []string{"DUE", "IN ITS ZONE", "CLOCK TURNED"}}
+func dueTable(zone *time.Location) func([]api.Occurrence) printer.Table {
+	return func(due []api.Occurrence) printer.Table {
+		t := printer.Table{Columns: []string{"DUE", "LOCAL TIME", "DST"}}
 		if zone == time.UTC {
-			t.columns = []string{"DUE", "CLOCK TURNED"}
+			t.Columns = []string{"DUE", "DST"}
 		}
 		for _, o := range due {
-			row := []string{instant(o.Due), or(o.Touched)}
-			if zone != time.UTC {
-				row = []string{row[0], o.Due.In(zone).Format("Mon 2006-01-02 15:04:05 MST"), row[1]}
+			if zone == time.UTC {
+				t.Add(o.Due, orDash(o.Touched))
+			} else {
+				t.Add(o.Due, o.Due.In(zone).Format("Mon 2006-01-02 15:04:05 MST"), orDash(o.Touched))
 			}
-			t.add(row...)
 		}
 		return t
 	}
 }
 
 func jobValidateCommand() *cobra.Command {
-	var s shape
+	var s outputFlags
 	var files []string
 	var cfg orrery.ClusterConfig
 	cmd := &cobra.Command{
 		Use:   "validate -f FILE",
 		Short: "Check definitions without a cluster, and show when the jobs would run",
-		Long: "Check definitions without a cluster and show when the jobs would run. Whether jobs that they refer\n" +
-			"to exist, and whether a member offers their executor, only a cluster can tell: use `job plan` for\n" +
-			"that.",
+		Long: "Check definitions without a cluster, and show when the jobs would run. To also check that the jobs\n" +
+			"they refer to exist and that a member offers their executor, use `job plan`.",
 		Args: noArgs("did you mean -f %s?"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := readDefinitions(cmd.InOrStdin(), files)
@@ -154,31 +154,31 @@ func jobValidateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if cfg.Zone == "" && slices.ContainsFunc(jobs, readsZoneOfCluster) {
-				fmt.Fprintln(cmd.ErrOrStderr(), "jobs without a timezone are shown for a cluster in UTC: --timezone changes that")
+			if cfg.Zone == "" && slices.ContainsFunc(jobs, usesClusterZone) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "assuming UTC for jobs without a timezone; override with --timezone")
 			}
 			for _, v := range checked {
 				for _, warning := range v.Warnings {
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", v.Name, warning)
 				}
 			}
-			return show(cmd, s, func(context.Context) ([]validated, error) { return checked, nil }, validatedTable)
+			return show(cmd, s, func(context.Context) ([]validJob, error) { return checked, nil }, validatedTable)
 		},
 	}
-	s.flags(cmd, false)
+	s.addFlags(cmd, false)
 	fileFlag(cmd, &files)
-	cmd.Flags().StringVar(&cfg.Zone, "timezone", "", "time zone of the cluster (default UTC)")
+	cmd.Flags().StringVar(&cfg.Zone, "timezone", "", "the cluster's time zone (default: UTC)")
 	return cmd
 }
 
-// readsZoneOfCluster reports whether a valid job depends on the cluster's time zone.
-func readsZoneOfCluster(job orrery.Job) bool {
+// usesClusterZone reports whether a valid job depends on the cluster's time zone.
+func usesClusterZone(job orrery.Job) bool {
 	zoneless := job.Timezone == "" && !strings.Contains(job.Schedule, "TZ=")
 	return zoneless && strings.HasSuffix(api.DescribeSchedule(job, orrery.ClusterConfig{Zone: "UTC"}, time.Now()), ", UTC")
 }
 
-// validated is a valid job with its first due times and warnings.
-type validated struct {
+// validJob is a valid job with its first due times and warnings.
+type validJob struct {
 	Name         string      `json:"name"`
 	ScheduleText string      `json:"schedule_text"`
 	Next         []time.Time `json:"next"`
@@ -188,16 +188,16 @@ type validated struct {
 // firstDueCount is enough to show the rhythm of a schedule.
 const firstDueCount = 3
 
-// firstDue returns the jobs that [validate] made of the definitions, with what is to be said about them.
-func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, now time.Time) ([]validated, error) {
-	all := []validated{}
+// firstDue returns the first due times and the warnings of valid jobs.
+func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, now time.Time) ([]validJob, error) {
+	all := []validJob{}
 	for i, job := range jobs {
 		d := &defined.jobs[i]
 		parsed, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, now))
 		if err != nil {
 			return nil, err
 		}
-		v := validated{
+		v := validJob{
 			Name: job.Name, ScheduleText: api.DescribeSchedule(job, cfg, now), Next: []time.Time{},
 			Warnings: append(d.Warnings(), d.Job.Warnings(job, cfg, now)...),
 		}
@@ -225,18 +225,12 @@ func nearestExecutor(name string) string {
 	return orrery.Nearest(name, known)
 }
 
-func validatedTable(all []validated) table {
-	t := table{columns: []string{"JOB", "DUE", "NEXT", "THEN", "THEN"}}
+func validatedTable(all []validJob) printer.Table {
+	t := printer.Table{Columns: []string{"JOB", "SCHEDULE", "NEXT", "THEN", "THEN"}}
 	for _, v := range all {
-		row := []string{v.Name, v.ScheduleText}
-		for i := range firstDueCount {
-			if i < len(v.Next) {
-				row = append(row, instant(v.Next[i]))
-			} else {
-				row = append(row, "-")
-			}
-		}
-		t.add(row...)
+		next := make([]time.Time, firstDueCount)
+		copy(next, v.Next)
+		t.Add(v.Name, v.ScheduleText, next[0], next[1], next[2])
 	}
 	return t
 }

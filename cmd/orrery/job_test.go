@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// A search finds the same whether the member that is asked knows how to search or gives all jobs.
+// A search has the same result whether or not the member supports searching.
 func TestJobListSearches(t *testing.T) {
 	asked := ""
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -29,8 +29,8 @@ func TestJobListSearches(t *testing.T) {
 	}
 }
 
-// What a server says of a job's schedule stands above its due times, with what was probably not meant.
-func TestJobNextSaysTheSchedule(t *testing.T) {
+// The server's description of the schedule and its warnings precede the due times.
+func TestJobNextDescribesTheSchedule(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/jobs/odd", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.Job{Name: "odd", Schedule: "*/45 * * * *", Timezone: "Europe/Berlin", ScheduleText: "as the server says"})

@@ -24,10 +24,12 @@ const keyBytes = 32
 func keygenCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "keygen",
-		Short: "Create the secret that the members of a cluster share",
-		Long: "Print a new random value for the configuration key `encrypt`. All members of a cluster use the same\n" +
-			"one.",
-		Args: args(cobra.NoArgs),
+		Short: "Generate a cluster secret",
+		Long: "Print a random value for the configuration key `encrypt`. All members of a cluster need the same one.\n" +
+			"If you save it for `encrypt-file`, the agent's user must be able to read the file.",
+		Example: "  (umask 077; orrery keygen > encrypt)\n" +
+			"  orrery keygen | sudo install -o orrery -g orrery -m 600 /dev/stdin /etc/orrery/encrypt",
+		Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			key := make([]byte, keyBytes)
 			rand.Read(key)
@@ -38,7 +40,7 @@ func keygenCommand() *cobra.Command {
 }
 
 func tokenCommand() *cobra.Command {
-	return group("token", "Who may use the API", tokenCreateCommand())
+	return group("token", "Create API tokens", tokenCreateCommand())
 }
 
 var tokenName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
@@ -49,9 +51,9 @@ func tokenCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create an API token",
-		Long: "Create an API token. The token goes to stdout and is stored nowhere; the line that the members'\n" +
-			"configuration needs to accept it goes to stderr, or is added to the file that --file names.",
-		Args: args(cobra.ExactArgs(1)),
+		Long: "Create an API token. The token is printed to stdout and stored nowhere. The members need a line with\n" +
+			"its hash in their configuration; that line goes to stderr, or is appended to --file.",
+		Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if !tokenName.MatchString(names[0]) {
 				return usagef("name %q: expected 1 to 64 letters, digits, '_', '-' and '.'; it appears in the audit log", names[0])
@@ -71,13 +73,13 @@ func tokenCreateCommand() *cobra.Command {
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), token)
 			fmt.Fprintf(cmd.ErrOrStderr(), "the token above is shown only once; give it to clients as ORRERY_TOKEN\n"+
-				"for the members, in orrery.yml (then SIGHUP) or as a line of api-token-file:\n\napi-token:\n  - %s\n",
+				"on each member, add this to orrery.yml, or the line to api-token-file, and reload:\n\napi-token:\n  - %s\n",
 				line)
 			return nil
 		},
 	}
-	cmd.Flags().StringSliceVar(&asked, "scope", []string{"read"}, "what the token may do: read, run (includes read), write (includes run) or admin (everything)")
-	cmd.Flags().StringVar(&file, "file", "", "add the token's hash to this file, for the key api-token-file")
+	cmd.Flags().StringSliceVar(&asked, "scope", []string{"read"}, "permissions: read, run (includes read), write (includes run) or admin (everything)")
+	cmd.Flags().StringVar(&file, "file", "", "append the token's hash to this file, for api-token-file")
 	return cmd
 }
 
@@ -96,16 +98,16 @@ func appendLine(path, line string) error {
 }
 
 func tlsCommand() *cobra.Command {
-	return group("tls", "Certificates from your own CA instead of those derived from the secret", tlsCACommand(), tlsCertCommand())
+	return group("tls", "Create your own CA and member certificates", tlsCACommand(), tlsCertCommand())
 }
 
 func tlsCACommand() *cobra.Command {
-	return certifying(&cobra.Command{
+	return certCommand(&cobra.Command{
 		Use:   "ca",
 		Short: "Create a certificate authority",
 		Long: "Create a certificate authority: ca.pem and ca-key.pem. Give ca.pem to every member, and keep\n" +
 			"ca-key.pem away from all of them.",
-		Args: args(cobra.NoArgs),
+		Args: checkArgs(cobra.NoArgs),
 	}, 3650, func(dir string, valid time.Duration, _ []string) (cert, key string, err error) {
 		return trust.WriteCA(dir, valid)
 	})
@@ -114,22 +116,22 @@ func tlsCACommand() *cobra.Command {
 func tlsCertCommand() *cobra.Command {
 	var ca string
 	var hosts []string
-	cmd := certifying(&cobra.Command{
+	cmd := certCommand(&cobra.Command{
 		Use:   "cert MEMBER",
-		Short: "Issue the certificate of a member",
-		Long: "Issue the certificate of a member: MEMBER.pem and MEMBER-key.pem, for its keys tls-cert-file and\n" +
-			"tls-key-file.",
-		Args: args(cobra.ExactArgs(1)),
+		Short: "Issue a member's certificate",
+		Long: "Issue a member's certificate: MEMBER.pem for tls-cert-file and MEMBER-key.pem for tls-key-file. Only\n" +
+			"its owner can read the key, so chown it to the agent's user.",
+		Args: checkArgs(cobra.ExactArgs(1)),
 	}, 365, func(dir string, valid time.Duration, names []string) (cert, key string, err error) {
 		return trust.WriteCert(ca, dir, trust.Certificate{Member: names[0], Hosts: hosts, Valid: valid})
 	})
 	cmd.Flags().StringVar(&ca, "ca", ".", "folder that contains ca.pem and ca-key.pem")
-	cmd.Flags().StringSliceVar(&hosts, "host", nil, "host name or address under which the API is reached; repeatable")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil, "host name or IP address of the member's API; repeatable")
 	return cmd
 }
 
-// certifying has a command write a certificate and its key, and print their paths.
-func certifying(cmd *cobra.Command, days int, write func(dir string, valid time.Duration, names []string) (cert, key string, err error)) *cobra.Command {
+// certCommand makes a command write a certificate and its key, and print their paths.
+func certCommand(cmd *cobra.Command, days int, write func(dir string, valid time.Duration, names []string) (cert, key string, err error)) *cobra.Command {
 	var dir string
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		if days < 1 {

@@ -23,17 +23,18 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 const (
-	latestShown = 10   // default number of executions
-	mostSince   = 1000 // maximum number of executions with --since
-	mostAsked   = 50   // up to this many jobs, ask for the executions of each; beyond, for those of all jobs
-	followsTail = 10   // default number of existing lines with --follow
+	defaultExecutions = 10   // default number of executions
+	maxExecutions     = 1000 // maximum number of executions with --since
+	maxJobQueries     = 50   // up to this many jobs are queried one by one; more share one query
+	defaultTail       = 10   // default number of existing lines with --follow
 )
 
-// logs has the flags of the command.
-type logs struct {
+// logsFlags has the flags of the command.
+type logsFlags struct {
 	jobs   []string // names and patterns; empty: all
 	follow bool
 	failed bool
@@ -43,45 +44,43 @@ type logs struct {
 }
 
 func logsCommand() *cobra.Command {
-	var l logs
-	cmd := asks(&cobra.Command{
+	var l logsFlags
+	cmd := withClient(&cobra.Command{
 		Use:   "logs [JOB]...",
-		Short: "Show the output of jobs, each line with the name of its job",
-		Long: "Show the output of all jobs, or of those that are named: by default that of the latest 10\n" +
-			"executions. With -f, keep showing new output until interrupted. JOB can be a pattern in quotes, such\n" +
-			"as 'backup-*'. To see a single execution exactly as it was written, use `orrery execution logs`.",
+		Short: "Show the output of many jobs, each line prefixed with its job",
+		Long: "Show the output of the named jobs, or of all jobs. By default it shows the latest 10 executions; with\n" +
+			"-f it follows new output until interrupted. JOB can be a quoted pattern, such as 'backup-*'. For the\n" +
+			"exact output of one execution, use `orrery execution logs`.",
 		ValidArgsFunction: completeNames(jobNames),
-		Example: "  orrery logs -f                     # all jobs, as it comes\n" +
-			"  orrery logs -f 'backup-*'          # of some\n" +
-			"  orrery logs --failed --since 12h   # of what failed tonight",
+		Example:           "  orrery logs -f\n  orrery logs -f 'backup-*'\n  orrery logs --failed --since 12h",
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		l.jobs = append(l.jobs, names...)
 		if !cmd.Flags().Changed("tail") && l.follow {
-			l.tail = followsTail
+			l.tail = defaultTail
 		}
 		return l.run(cmd, c)
 	})
 	f := cmd.Flags()
-	f.BoolVarP(&l.follow, "follow", "f", false, "keep showing new output until interrupted")
+	f.BoolVarP(&l.follow, "follow", "f", false, "follow new output until interrupted")
 	f.StringArrayVar(&l.jobs, "job", nil, "show only this job, or jobs that match this pattern; repeatable")
 	sinceFlag(f, &l.since, "show only executions created")
 	f.BoolVar(&l.failed, "failed", false, "show only executions that failed or were lost; with -f, as soon as they do")
-	f.IntVarP(&l.tail, "tail", "n", -1, "number of existing lines to show, from the end; -1 shows all (default with -f: 10)")
+	f.IntVarP(&l.tail, "tail", "n", -1, "number of existing lines to show, from the end; -1 shows all, and -f changes the default to 10")
 	f.BoolVarP(&l.times, "timestamps", "t", false, "show when each line was written")
 	_ = cmd.RegisterFlagCompletionFunc("job", completeNames(jobNames))
 	return cmd
 }
 
-func (l *logs) run(cmd *cobra.Command, c *client.Client) error {
+func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {
 	for _, pattern := range l.jobs {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
 			return usagef("job %q: expected a name, or a pattern such as 'backup-*'", pattern)
 		}
 	}
-	showColours(cmd.OutOrStdout())
-	out := newLines(cmd.OutOrStdout())
+	printer.AllowColours(cmd.OutOrStdout())
+	out := newLineMerger(cmd.OutOrStdout())
 	out.timed = l.times
-	cmd.SetErr(&oneByOne{w: cmd.ErrOrStderr()})
+	cmd.SetErr(&syncWriter{w: cmd.ErrOrStderr()})
 	f := newFollower(cmd, c, l, out)
 	latest, err := l.latest(cmd, c)
 	if err != nil {
@@ -103,15 +102,15 @@ func (l *logs) run(cmd *cobra.Command, c *client.Client) error {
 }
 
 // wants reports whether a job is selected.
-func (l *logs) wants(job string) bool {
+func (l *logsFlags) wants(job string) bool {
 	return len(l.jobs) == 0 || slices.ContainsFunc(l.jobs, func(pattern string) bool {
 		matches, _ := path.Match(pattern, job)
 		return matches
 	})
 }
 
-// only returns the selected job if it is a single one, and "" otherwise.
-func (l *logs) only() string {
+// singleJob returns the selected job if it is a single one, and "" otherwise.
+func (l *logsFlags) singleJob() string {
 	if len(l.jobs) == 1 && !isPattern(l.jobs[0]) {
 		return l.jobs[0]
 	}
@@ -119,7 +118,7 @@ func (l *logs) only() string {
 }
 
 // states returns the states to show, among those that can have output.
-func (l *logs) states() string {
+func (l *logsFlags) states() string {
 	if l.failed {
 		return "failed,lost"
 	}
@@ -127,20 +126,20 @@ func (l *logs) states() string {
 }
 
 // latest returns the executions to show at first, oldest first, with an entry for each part.
-func (l *logs) latest(cmd *cobra.Command, c *client.Client) (all []api.Execution, err error) {
+func (l *logsFlags) latest(cmd *cobra.Command, c *client.Client) (all []api.Execution, err error) {
 	jobs := []string{""} // all jobs
 	if len(l.jobs) > 0 {
-		if jobs, err = matching(cmd.Context(), c, l.jobs); err != nil {
+		if jobs, err = matchJobs(cmd.Context(), c, l.jobs); err != nil {
 			return nil, err
 		}
 	}
-	most := latestShown
-	q := client.ExecutionQuery{State: l.states(), Limit: latestShown}
+	most := defaultExecutions
+	q := client.ExecutionQuery{State: l.states(), Limit: defaultExecutions}
 	if l.since > 0 {
-		most, q.Limit, q.From = mostSince, mostSince, time.Now().Add(-l.since)
+		most, q.Limit, q.From = maxExecutions, maxExecutions, time.Now().Add(-l.since)
 	}
-	if len(jobs) > mostAsked {
-		jobs, q.Limit = []string{""}, mostSince
+	if len(jobs) > maxJobQueries {
+		jobs, q.Limit = []string{""}, maxExecutions
 	}
 	for _, q.Job = range jobs {
 		some, err := c.Executions(cmd.Context(), q)
@@ -167,80 +166,80 @@ func (l *logs) latest(cmd *cobra.Command, c *client.Client) (all []api.Execution
 }
 
 // running returns the running executions, which are followed however old they are.
-func (l *logs) running(ctx context.Context, c *client.Client) ([]api.Execution, error) {
+func (l *logsFlags) running(ctx context.Context, c *client.Client) ([]api.Execution, error) {
 	if l.failed {
 		return nil, nil
 	}
-	all, err := c.Executions(ctx, client.ExecutionQuery{Job: l.only(), State: "running,cancelling", Limit: mostSince})
+	all, err := c.Executions(ctx, client.ExecutionQuery{Job: l.singleJob(), State: "running,cancelling", Limit: maxExecutions})
 	return slices.DeleteFunc(all, func(x api.Execution) bool { return !l.wants(x.JobName) }), err
 }
 
 const (
-	mostFollowed = 100    // concurrent outputs; each needs a connection
-	mostWaiting  = 10_000 // outputs waiting for one of those to end
-	mostLooks    = 8      // concurrent requests about executions
-	mostKnown    = 20_000 // remembered executions
+	maxFollowed = 100    // concurrent outputs; each needs a connection
+	maxWaiting  = 10_000 // outputs waiting for one of those to end
+	maxFetches  = 8      // concurrent requests about executions
+	maxKnown    = 20_000 // remembered executions
 )
 
 // follower shows the output of running and new executions.
 type follower struct {
 	cmd    *cobra.Command
 	client *client.Client
-	*logs
-	lines *lines
+	*logsFlags
+	lines *lineMerger
 
-	shows  sync.WaitGroup
-	room   chan struct{} // limits outputs to mostFollowed
-	looks  chan struct{}
-	heard  time.Time // time of the last change, by the cluster's clock
-	newest int64     // the latest execution before the first change; 0 once changes were missed and looked up
+	wg         sync.WaitGroup
+	streams    chan struct{} // limits outputs to mostFollowed
+	fetches    chan struct{}
+	lastChange time.Time // time of the last change, by the cluster's clock
+	newest     int64     // the latest execution before the first change; 0 after the first catch-up
 
 	mu      sync.Mutex
 	known   map[int64]*followed
 	waiting int
-	full    bool // the user was told that others wait
+	full    bool // the limit has been reported
 }
 
 // followed is an execution whose output is shown.
 type followed struct {
-	looking bool // a request about it is in progress
-	again   bool // it has changed since that request
-	closed  bool
-	shown   map[string]int // the latest shown attempt of each part
+	fetching bool // a request about it is in progress
+	stale    bool // it has changed since that request
+	closed   bool
+	shown    map[string]int // the latest shown attempt of each part
 }
 
-func newFollower(cmd *cobra.Command, c *client.Client, l *logs, out *lines) *follower {
-	return &follower{cmd: cmd, client: c, logs: l, lines: out, room: make(chan struct{}, mostFollowed), looks: make(chan struct{}, mostLooks), known: map[int64]*followed{}}
+func newFollower(cmd *cobra.Command, c *client.Client, l *logsFlags, out *lineMerger) *follower {
+	return &follower{cmd: cmd, client: c, logsFlags: l, lines: out, streams: make(chan struct{}, maxFollowed), fetches: make(chan struct{}, maxFetches), known: map[int64]*followed{}}
 }
 
 // follow shows the end of the existing output, and then new output until interrupted.
 func (f *follower) follow(latest, running []api.Execution) error {
 	ctx, cancel := context.WithCancel(f.cmd.Context())
 	f.cmd.SetContext(ctx)
-	defer f.shows.Wait()
+	defer f.wg.Wait()
 	defer cancel()
-	f.heard = time.Now()
+	f.lastChange = time.Now()
 	for _, x := range slices.Concat(latest, running) {
 		f.newest = max(f.newest, x.Group)
 		switch {
-		case !f.note(x):
+		case !f.markShown(x):
 		case !x.Closed():
-			f.shows.Go(func() { f.attend(x, x.Attempt, true) })
+			f.wg.Go(func() { f.followPart(x, x.Attempt, true) })
 		default:
 			if err := f.showLatest(x); err != nil {
 				return err
 			}
 		}
 	}
-	err := f.client.Digests(ctx, f.only(), f.changed)
+	err := f.client.Digests(ctx, f.singleJob(), f.changed)
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-// note records that an execution is shown in its current state. It returns false if it was known already.
-func (f *follower) note(x api.Execution) bool {
+// markShown records that an execution is shown in its current state. It returns false if it was known already.
+func (f *follower) markShown(x api.Execution) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	k := f.knownOf(x.Group)
@@ -251,7 +250,7 @@ func (f *follower) note(x api.Execution) bool {
 }
 
 func (f *follower) knownOf(group int64) *followed {
-	if len(f.known) >= mostKnown { // lists do not go back that far
+	if len(f.known) >= maxKnown { // lists do not go back that far
 		for id, k := range f.known {
 			if k.closed {
 				delete(f.known, id)
@@ -267,31 +266,31 @@ func (f *follower) knownOf(group int64) *followed {
 // changed checks the executions that have changed.
 func (f *follower) changed(d api.Digest) error {
 	if d.More {
-		if err := f.missed(); err != nil {
+		if err := f.catchUp(); err != nil {
 			return err
 		}
 	}
 	if !d.At.IsZero() {
-		f.heard = d.At
+		f.lastChange = d.At
 	}
 	for _, x := range d.Executions {
 		if slices.Contains(strings.Split(f.states(), ","), x.State) && f.wants(x.JobName) {
 			if id, _, err := api.ParseExecutionID(x.Execution); err == nil {
-				f.shows.Go(func() { f.look(int64(id)) })
+				f.wg.Go(func() { f.refresh(int64(id)) })
 			}
 		}
 	}
 	return nil
 }
 
-// overlap allows for differences between clocks when listing changes since a time.
-const overlap = 10 * time.Second
+// clockMargin allows for differences between clocks when listing changes since a time.
+const clockMargin = 10 * time.Second
 
-// missed checks executions whose changes may not have been reported.
-func (f *follower) missed() error {
+// catchUp checks executions whose changes may not have been reported.
+func (f *follower) catchUp() error {
 	for _, q := range []client.ExecutionQuery{
-		{Job: f.only(), State: f.states(), From: f.heard.Add(-overlap), Limit: mostSince},
-		{Job: f.only(), State: "running", Limit: mostSince},
+		{Job: f.singleJob(), State: f.states(), From: f.lastChange.Add(-clockMargin), Limit: maxExecutions},
+		{Job: f.singleJob(), State: "running", Limit: maxExecutions},
 	} {
 		if f.failed && q.From.IsZero() {
 			continue
@@ -302,7 +301,7 @@ func (f *follower) missed() error {
 		}
 		for _, x := range slices.Backward(all) {
 			if f.wants(x.JobName) && !(x.Closed() && x.Group <= f.newest) {
-				f.shows.Go(func() { f.look(x.Group) })
+				f.wg.Go(func() { f.refresh(x.Group) })
 			}
 		}
 	}
@@ -310,69 +309,69 @@ func (f *follower) missed() error {
 	return nil
 }
 
-// look gets the state of an execution and shows new attempts.
-func (f *follower) look(group int64) {
+// refresh fetches an execution and shows its new attempts.
+func (f *follower) refresh(group int64) {
 	f.mu.Lock()
 	k := f.knownOf(group)
-	if k.looking || k.closed {
-		k.again = true
+	if k.fetching || k.closed {
+		k.stale = true
 		f.mu.Unlock()
 		return
 	}
-	k.looking = true
+	k.fetching = true
 	f.mu.Unlock()
 	for again := true; again; {
-		f.looks <- struct{}{}
+		f.fetches <- struct{}{}
 		parts, err := f.client.Parts(f.cmd.Context(), fmt.Sprint(group))
-		<-f.looks
+		<-f.fetches
 		gone := orrery.CodeOf(err) == orrery.NotFound // no longer kept
 		if err != nil && !gone {
-			f.tell(err)
+			f.printError(err)
 		}
 		f.mu.Lock()
 		for _, x := range parts {
 			if before := k.shown[x.ID]; x.Attempt > before {
 				k.shown[x.ID] = x.Attempt
-				f.shows.Go(func() { f.attend(x, before+1, false) })
+				f.wg.Go(func() { f.followPart(x, before+1, false) })
 			}
 		}
 		k.closed = gone || len(parts) > 0 && !slices.ContainsFunc(parts, func(x api.Execution) bool { return !x.Closed() })
-		again, k.again = k.again && !k.closed, false
-		k.looking = again
+		again, k.stale = k.stale && !k.closed, false
+		k.fetching = again
 		f.mu.Unlock()
 	}
 }
 
-// attend shows the output of a part, starting with an attempt, once the limit allows it.
-func (f *follower) attend(x api.Execution, from int, tail bool) {
-	if !f.enter() {
+// followPart shows the output of a part, starting with an attempt, once the limit allows it.
+func (f *follower) followPart(x api.Execution, from int, tail bool) {
+	if !f.acquire() {
 		return
 	}
-	defer f.leave()
+	defer f.release()
 	for n := max(from, x.FirstAttempt()); n <= x.Attempt; n++ {
 		if err := f.show(x, n, tail); err != nil {
-			f.tell(fmt.Errorf("execution %s of %s: %w", x.ID, x.JobName, err))
+			f.printError(fmt.Errorf("execution %s of %s: %w", x.ID, x.JobName, err))
 		}
 	}
 }
 
-// enter waits until another output may be followed. It returns false if that will not happen.
-func (f *follower) enter() bool {
+// acquire waits until another output may be followed. It returns false if that will not happen.
+func (f *follower) acquire() bool {
 	select {
-	case f.room <- struct{}{}:
+	case f.streams <- struct{}{}:
 		return true
 	default:
 	}
 	f.mu.Lock()
 	full := f.full
 	f.full = true
-	tooMany := f.waiting >= mostWaiting
+	tooMany := f.waiting >= maxWaiting
 	if !tooMany {
 		f.waiting++
 	}
 	f.mu.Unlock()
 	if !full {
-		f.tell(fmt.Errorf("%d outputs are followed, which is the maximum: others are shown when one of these ends; name jobs to see theirs sooner", mostFollowed))
+		f.printError(fmt.Errorf("following %d executions, the maximum: the others are shown as these end; name jobs to see their output sooner", maxFollowed))
 	}
 	if tooMany {
 		return false
@@ -383,22 +382,22 @@ func (f *follower) enter() bool {
 		f.mu.Unlock()
 	}()
 	select {
-	case f.room <- struct{}{}:
+	case f.streams <- struct{}{}:
 		return true
 	case <-f.cmd.Context().Done():
 		return false
 	}
 }
 
-func (f *follower) leave() {
-	<-f.room
+func (f *follower) release() {
+	<-f.streams
 	f.mu.Lock()
 	f.full = f.full && f.waiting > 0
 	f.mu.Unlock()
 }
 
-// tell prints an error, unless the command was interrupted.
-func (f *follower) tell(err error) {
+// printError prints an error, unless the command was interrupted.
+func (f *follower) printError(err error) {
 	if f.cmd.Context().Err() == nil {
 		fmt.Fprintln(f.cmd.ErrOrStderr(), "orrery:", err)
 	}
@@ -408,8 +407,8 @@ func (f *follower) tell(err error) {
 func (f *follower) showLatest(x api.Execution) error {
 	err := f.show(x, x.Attempt, true)
 	switch orrery.CodeOf(err) {
-	case orrery.NotFound, orrery.Unavailable: // output lost by one member does not affect that of others
-		f.tell(fmt.Errorf("execution %s of %s: %w", x.ID, x.JobName, err))
+	case orrery.NotFound, orrery.Unavailable: // one member losing output must not hide the others'
+		f.printError(fmt.Errorf("execution %s of %s: %w", x.ID, x.JobName, err))
 		return nil
 	}
 	return err
@@ -432,7 +431,7 @@ func (f *follower) show(x api.Execution, attempt int, tail bool) (err error) {
 		name += "@" + x.NodeName
 	}
 	w := f.lines.of(name)
-	if !f.logs.follow {
+	if !f.logsFlags.follow {
 		err = f.client.Records(ctx, x.JobName, x.ID, attempt, from, w.write)
 	} else if after, failed := f.client.Position(ctx, x.JobName, x.ID, attempt, from); failed != nil {
 		err = failed
@@ -444,18 +443,18 @@ func (f *follower) show(x api.Execution, attempt int, tail bool) (err error) {
 }
 
 const (
-	// longestLine is the maximum length of a line; longer ones are split.
-	longestLine = 64 << 10
+	// maxLine is the maximum length of a line; longer ones are split.
+	maxLine = 64 << 10
 
-	// widestName is the maximum width that names are padded to.
-	widestName = 24
+	// maxNameWidth is the maximum width that names are padded to.
+	maxNameWidth = 24
 )
 
 // nameColours are legible on black and on white. Red is left for errors.
 var nameColours = []int{36, 33, 32, 35, 34, 96, 92, 95, 94}
 
-// lines merges several outputs line by line, each line with the name of its output.
-type lines struct {
+// lineMerger merges several outputs line by line, each line with the name of its output.
+type lineMerger struct {
 	to       io.Writer
 	terminal bool // align the names
 	coloured bool
@@ -465,39 +464,39 @@ type lines struct {
 	width int // of the longest name so far
 }
 
-func newLines(to io.Writer) *lines {
-	terminal := widthOf(to) > 0
-	return &lines{to: to, terminal: terminal, coloured: terminal && os.Getenv("NO_COLOR") == ""}
+func newLineMerger(to io.Writer) *lineMerger {
+	terminal := printer.Width(to) > 0
+	return &lineMerger{to: to, terminal: terminal, coloured: terminal && os.Getenv("NO_COLOR") == ""}
 }
 
 // lineWriter splits one output into lines.
 type lineWriter struct {
-	*lines
-	name string
-	held map[string][]byte // the incomplete line of each stream
-	at   map[string]time.Time
+	*lineMerger
+	name    string
+	partial map[string][]byte // the incomplete line of each stream
+	at      map[string]time.Time
 }
 
-func (l *lines) of(name string) *lineWriter {
-	return &lineWriter{lines: l, name: name, held: map[string][]byte{}, at: map[string]time.Time{}}
+func (l *lineMerger) of(name string) *lineWriter {
+	return &lineWriter{lineMerger: l, name: name, partial: map[string][]byte{}, at: map[string]time.Time{}}
 }
 
 // write prints the lines that an event completes.
 func (w *lineWriter) write(o httpapi.OutputEvent) error {
 	text := o.Bytes()
 	for len(text) > 0 {
-		if len(w.held[o.Stream]) == 0 {
+		if len(w.partial[o.Stream]) == 0 {
 			w.at[o.Stream] = o.At
 		}
 		end := bytes.IndexByte(text, '\n')
 		if end < 0 {
-			w.held[o.Stream] = append(w.held[o.Stream], text...)
-			if len(w.held[o.Stream]) < longestLine {
+			w.partial[o.Stream] = append(w.partial[o.Stream], text...)
+			if len(w.partial[o.Stream]) < maxLine {
 				return nil
 			}
 			text = nil
 		} else {
-			w.held[o.Stream] = append(w.held[o.Stream], text[:end]...)
+			w.partial[o.Stream] = append(w.partial[o.Stream], text[:end]...)
 			text = text[end+1:]
 		}
 		w.flush(o.Stream)
@@ -507,7 +506,7 @@ func (w *lineWriter) write(o httpapi.OutputEvent) error {
 
 // close prints incomplete lines.
 func (w *lineWriter) close() {
-	for stream, text := range w.held {
+	for stream, text := range w.partial {
 		if len(text) > 0 {
 			w.flush(stream)
 		}
@@ -515,13 +514,13 @@ func (w *lineWriter) close() {
 }
 
 func (w *lineWriter) flush(stream string) {
-	text := w.held[stream]
-	w.held[stream] = nil
+	text := w.partial[stream]
+	w.partial[stream] = nil
 	w.line(w.name, w.at[stream], text)
 }
 
 // line prints a complete line. It can be called concurrently.
-func (l *lines) line(name string, at time.Time, text []byte) {
+func (l *lineMerger) line(name string, at time.Time, text []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var line bytes.Buffer
@@ -532,7 +531,7 @@ func (l *lines) line(name string, at time.Time, text []byte) {
 	}
 	line.WriteString(name)
 	if l.terminal {
-		l.width = min(widestName, max(l.width, utf8.RuneCountInString(name)))
+		l.width = min(maxNameWidth, max(l.width, utf8.RuneCountInString(name)))
 		line.WriteString(strings.Repeat(" ", max(0, l.width-utf8.RuneCountInString(name))))
 		text = bytes.TrimRight(text, "\r")
 		text = text[bytes.LastIndexByte(text, '\r')+1:] // the final state of a progress bar
@@ -553,13 +552,13 @@ func (l *lines) line(name string, at time.Time, text []byte) {
 	_, _ = l.to.Write(line.Bytes()) // the command ends when its output cannot be written
 }
 
-// oneByOne makes a writer safe for concurrent use.
-type oneByOne struct {
+// syncWriter makes a writer safe for concurrent use.
+type syncWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (o *oneByOne) Write(b []byte) (int, error) {
+func (o *syncWriter) Write(b []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.w.Write(b)

@@ -23,18 +23,18 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// running is a cluster that runs what a test says. Each attempt writes a line with its number.
+// running is a fake cluster. Each attempt writes a line with its number.
 type running struct {
 	t       *testing.T
 	digests chan api.Digest
-	goOn    chan struct{} // attempts end once it is closed
+	finish  chan struct{} // attempts end once it is closed
 
 	mu         sync.Mutex
 	executions map[string]api.Execution
 }
 
 func newRunning(t *testing.T) *running {
-	r := &running{t: t, digests: make(chan api.Digest), goOn: make(chan struct{}), executions: map[string]api.Execution{}}
+	r := &running{t: t, digests: make(chan api.Digest), finish: make(chan struct{}), executions: map[string]api.Execution{}}
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, v any) { _ = json.NewEncoder(w).Encode(v) }
 	mux.HandleFunc("GET /v1/executions", func(w http.ResponseWriter, q *http.Request) {
@@ -63,7 +63,7 @@ func newRunning(t *testing.T) *running {
 		fmt.Fprintf(w, "event: output\ndata: %s\n\n", text)
 		_ = http.NewResponseController(w).Flush()
 		select {
-		case <-r.goOn:
+		case <-r.finish:
 		case <-q.Context().Done():
 		}
 		fmt.Fprint(w, "event: end\ndata: {}\n\n")
@@ -88,7 +88,7 @@ func newRunning(t *testing.T) *running {
 	return r
 }
 
-// stand has an execution stand somewhere, of which the cluster tells.
+// stand sets the state of an execution and reports the change.
 func (r *running) stand(group, attempt int, job, state string) api.ExecutionDigest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,7 +97,7 @@ func (r *running) stand(group, attempt int, job, state string) api.ExecutionDige
 	return api.ExecutionDigest{Execution: id, JobName: job, State: state, Attempt: attempt}
 }
 
-// logs runs the command until stop, and gives the lines that it writes. stop returns what it says beside them.
+// logs runs the command until stop is called, and returns its output lines. stop returns its stderr.
 func (r *running) logs(args ...string) (lines <-chan string, stop func() (stderr string, code int)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r.t.Cleanup(cancel)
@@ -123,7 +123,7 @@ func (r *running) logs(args ...string) (lines <-chan string, stop func() (stderr
 	}
 }
 
-// tell has the cluster tell of changes.
+// tell makes the cluster report changes.
 func (r *running) tell(d api.Digest) {
 	r.t.Helper()
 	select {
@@ -133,7 +133,7 @@ func (r *running) tell(d api.Digest) {
 	}
 }
 
-// next are so many lines.
+// next returns the next n lines.
 func (r *running) next(lines <-chan string, n int) (got []string) {
 	r.t.Helper()
 	for range n {
@@ -147,7 +147,7 @@ func (r *running) next(lines <-chan string, n int) (got []string) {
 	return got
 }
 
-// want are the next lines, in any order.
+// want checks the next lines, in any order.
 func (r *running) want(lines <-chan string, want ...string) {
 	r.t.Helper()
 	got := r.next(lines, len(want))
@@ -158,10 +158,10 @@ func (r *running) want(lines <-chan string, want ...string) {
 	}
 }
 
-// Whatever runs is shown, each attempt once, however often the cluster tells of it.
+// Each attempt is shown once, however often the cluster reports it.
 func TestLogsFollowAllJobs(t *testing.T) {
 	r := newRunning(t)
-	close(r.goOn)
+	close(r.finish)
 	r.stand(1, 1, "before", "succeeded")
 	r.stand(2, 1, "begun", "running")
 	lines, stop := r.logs("-f")
@@ -187,7 +187,7 @@ func TestLogsFollowAllJobs(t *testing.T) {
 
 func TestLogsOfSomeJobs(t *testing.T) {
 	r := newRunning(t)
-	close(r.goOn)
+	close(r.finish)
 	lines, stop := r.logs("-f", "--job", "a-*", "--failed")
 	r.tell(api.Digest{Executions: []api.ExecutionDigest{r.stand(1, 1, "a-1", "running"), r.stand(2, 1, "b", "failed"), r.stand(3, 1, "a-2", "succeeded"), r.stand(4, 1, "a-3", "failed")}})
 	r.want(lines, "a-3 | 4.1")
@@ -200,25 +200,25 @@ func TestLogsOfSomeJobs(t *testing.T) {
 	}
 }
 
-// Many outputs at once are shown in turn, and it is said.
-func TestLogsFollowSoManyAtOnce(t *testing.T) {
+// Beyond the limit, outputs are shown in turn, with a notice.
+func TestLogsLimitConcurrentOutputs(t *testing.T) {
 	r := newRunning(t)
 	lines, stop := r.logs("-f")
 	var digest api.Digest
-	for i := range mostFollowed + 20 {
+	for i := range maxFollowed + 20 {
 		digest.Executions = append(digest.Executions, r.stand(1+i, 1, "a", "running"))
 	}
 	r.tell(digest)
-	got := r.next(lines, mostFollowed)
+	got := r.next(lines, maxFollowed)
 	select {
 	case line := <-lines:
-		t.Errorf("%s comes beside %d others", line, mostFollowed)
+		t.Errorf("%s comes beside %d others", line, maxFollowed)
 	default:
 	}
-	close(r.goOn)
+	close(r.finish)
 	got = append(got, r.next(lines, 20)...)
 	slices.Sort(got)
-	if n := len(slices.Compact(got)); n != mostFollowed+20 {
+	if n := len(slices.Compact(got)); n != maxFollowed+20 {
 		t.Errorf("%d outputs are shown", n)
 	}
 	if stderr, _ := stop(); !strings.Contains(stderr, "100 outputs are followed, which is the maximum") {
@@ -226,25 +226,25 @@ func TestLogsFollowSoManyAtOnce(t *testing.T) {
 	}
 }
 
-// TestOutputsWaitForTheirTurn, but no more of them than there is memory for.
-func TestOutputsWaitForTheirTurn(t *testing.T) {
+// The number of waiting outputs is limited too.
+func TestLogsLimitWaitingOutputs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
 		cmd.SetErr(io.Discard)
-		f := newFollower(cmd, nil, &logs{}, nil)
-		for range mostFollowed {
-			f.enter()
+		f := newFollower(cmd, nil, &logsFlags{}, nil)
+		for range maxFollowed {
+			f.acquire()
 		}
-		f.waiting = mostWaiting - 1
+		f.waiting = maxWaiting - 1
 		last := make(chan bool, 1)
-		go func() { last <- f.enter() }()
+		go func() { last <- f.acquire() }()
 		synctest.Wait()
-		if f.enter() {
+		if f.acquire() {
 			t.Error("more wait than there is memory for")
 		}
-		f.leave()
-		if !<-last || f.waiting != mostWaiting-1 {
+		f.release()
+		if !<-last || f.waiting != maxWaiting-1 {
 			t.Errorf("%d wait after the last one had its turn", f.waiting)
 		}
 	})
@@ -252,23 +252,23 @@ func TestOutputsWaitForTheirTurn(t *testing.T) {
 
 func TestLinesStayWhole(t *testing.T) {
 	var got strings.Builder
-	l := &lines{to: &got}
+	l := &lineMerger{to: &got}
 	a, b := l.of("a"), l.of("longer")
 	say := func(w *lineWriter, stream, text string) { _ = w.write(httpapi.OutputEvent{Stream: stream, Data: text}) }
 	say(a, "stdout", "one\ntw")
 	say(a, "stderr", "oops")
 	say(b, "stdout", "other\r\n\n")
 	say(a, "stdout", "o\n")
-	say(b, "stdout", strings.Repeat("x", longestLine))
+	say(b, "stdout", strings.Repeat("x", maxLine))
 	say(b, "stdout", "y")
 	a.close()
 	b.close()
-	want := "a | one\nlonger | other\r\nlonger | \na | two\nlonger | " + strings.Repeat("x", longestLine) + "\na | oops\nlonger | y\n"
+	want := "a | one\nlonger | other\r\nlonger | \na | two\nlonger | " + strings.Repeat("x", maxLine) + "\na | oops\nlonger | y\n"
 	if got.String() != want {
 		t.Errorf("%q\nwant %q", got.String(), want)
 	}
 	got.Reset()
-	onTerminal := &lines{to: &got, terminal: true, coloured: true}
+	onTerminal := &lineMerger{to: &got, terminal: true, coloured: true}
 	w := onTerminal.of("a")
 	say(w, "stdout", "10%\r100%\r\n\x1b[31mred\n")
 	if want := "\x1b[95ma |\x1b[m 100%\n\x1b[95ma |\x1b[m \x1b[31mred\x1b[m\n"; got.String() != want {

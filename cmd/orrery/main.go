@@ -1,4 +1,4 @@
-// Command orrery runs a member of a cluster, and is also the client for managing one.
+// Command orrery runs a cluster member, and is the command-line client for a cluster.
 package main
 
 import (
@@ -16,6 +16,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/cmd/internal/zones"
 )
@@ -29,39 +30,41 @@ const (
 	exitDenied      = 4
 	exitConflict    = 5
 	exitUnavailable = 6
-	exitUnknown     = 7 // it may or may not have happened
+	exitUnknown     = 7 // the change may or may not have been made
 )
 
-// exits is an error with an exit code. err is nil if the output already explains it.
-type exits struct {
+// exitError is an error with an exit code. err is nil if the output already explains it.
+type exitError struct {
 	code int
 	err  error
 }
 
-func (e exits) Error() string {
+func (e exitError) Error() string {
 	if e.err == nil {
 		return ""
 	}
 	return e.err.Error()
 }
 
-func (e exits) Unwrap() error { return e.err }
+func (e exitError) Unwrap() error { return e.err }
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == "agent" {
-		hangups(context.Background()) // one that comes before the configuration is read must not end the agent
+		hangups(context.Background()) // an early SIGHUP must not kill the agent
 	}
 	if _, err := zones.UseNewer(zones.Host); err != nil {
 		fmt.Fprintf(os.Stderr, "orrery: %v; using the built-in ones, release %s\n", err, orrery.ZoneRelease())
 	}
-	os.Exit(execute(untilAsked(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(execute(signalContext(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// execute runs the command line args and returns the exit code. It returns soon after ctx ends, or
-// after stdout can no longer be written.
+// execute runs a command line and returns the exit code. It returns soon after ctx is cancelled or a write to
+// stdout fails.
 func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	stdout, stderr = onTerminal(stdout), onTerminal(stderr)
-	defer closeScreens(stdout, stderr)
+	stdout, flushOut := printer.Filter(stdout)
+	stderr, flushErr := printer.Filter(stderr)
+	defer flushErr()
+	defer flushOut()
 	return exitCode(usage.Execute(ctx, rootCommand(), args, stdin, stdout, stderr), stderr)
 }
 
@@ -69,22 +72,22 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "orrery",
 		Short: "Distributed job scheduler",
-		Long: "orrery schedules jobs on a cluster. `orrery agent` runs a member of it; the other commands\n" +
-			"talk to a member, the one at --addr.\n\n" +
-			"Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 denied, 5 conflict, 6 unavailable,\n7 unknown: the change may or may not have been made.",
+		Long: "orrery schedules jobs on a cluster. `orrery agent` runs a cluster member. Most other commands are\n" +
+			"clients of the member at --addr.\n\n" +
+			"Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 denied, 5 conflict, 6 unavailable,\n7 unknown (the change may or may not have been made).",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cobra.ArbitraryArgs, // cobra's own error has no exit code
-		RunE:          needsCommand,
+		RunE:          requireSubcommand,
 	}
 	root.Version = release()
 	root.SetVersionTemplate(versionLine())
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 120 "))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if given := cmd.Flags().Args(); cmd.HasSubCommands() && len(given) > 0 { // a flag of a misspelled command
-			return needsCommand(cmd, given)
+			return requireSubcommand(cmd, given)
 		}
-		return exits{exitUsage, usage.FlagError(cmd, err)}
+		return exitError{exitUsage, usage.FlagError(cmd, err)}
 	})
 	root.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "format" { // the name that other tools use
@@ -96,21 +99,21 @@ func rootCommand() *cobra.Command {
 	return root
 }
 
-// needsCommand handles a group without a valid subcommand. It prints the help or suggests a command.
-func needsCommand(cmd *cobra.Command, args []string) error {
+// requireSubcommand handles a group without a valid subcommand. It prints the help or suggests a command.
+func requireSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		if near := meant(cmd, args[0]); len(near) > 0 {
+		if near := suggestCommands(cmd, args[0]); len(near) > 0 {
 			return usagef("unknown command %q: did you mean %s?", args[0], strings.Join(near, " or "))
 		}
 		return usagef("unknown command %q; see %s --help", args[0], cmd.CommandPath())
 	}
 	cmd.SetOut(cmd.ErrOrStderr())
-	return exits{exitUsage, cmd.Help()}
+	return exitError{exitUsage, cmd.Help()}
 }
 
-// meant returns the paths of commands that an unknown subcommand may stand for: those that begin
-// with the word, have that name one level below, or have a similar name.
-func meant(cmd *cobra.Command, word string) (paths []string) {
+// suggestCommands returns the commands that an unknown subcommand may stand for: those that start with the word,
+// have that name one level down, or have a similar name.
+func suggestCommands(cmd *cobra.Command, word string) (paths []string) {
 	var names []string
 	for _, c := range cmd.Commands() {
 		if !c.IsAvailableCommand() {
@@ -133,10 +136,12 @@ func meant(cmd *cobra.Command, word string) (paths []string) {
 }
 
 // usagef returns an error with the exit code for wrong usage.
-func usagef(format string, args ...any) error { return exits{exitUsage, fmt.Errorf(format, args...)} }
+func usagef(format string, args ...any) error {
+	return exitError{exitUsage, fmt.Errorf(format, args...)}
+}
 
-// args turns a wrong number of arguments into a usage error.
-func args(check cobra.PositionalArgs) cobra.PositionalArgs {
+// checkArgs turns a wrong number of arguments into a usage error.
+func checkArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
 			return usagef("expected %q; see %s --help", strings.TrimSuffix(cmd.UseLine(), " [flags]"), cmd.CommandPath())
@@ -145,7 +150,7 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// noArgs refuses arguments and shows a hint, in which %s is the first argument.
+// noArgs rejects arguments with a hint, in which %s stands for the first argument.
 func noArgs(format string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -162,7 +167,7 @@ func exitCode(err error, stderr io.Writer) int {
 	if text := err.Error(); text != "" {
 		fmt.Fprintln(stderr, "orrery:", text)
 	}
-	var own exits
+	var own exitError
 	if errors.As(err, &own) {
 		return own.code
 	}
@@ -174,7 +179,7 @@ var exitCodes = map[orrery.Code]int{
 	orrery.Unavailable: exitUnavailable, orrery.Unknown: exitUnknown,
 }
 
-// version is set by the linker if a build has another version than its sources.
+// version is set by the linker in packages and the image.
 var version string
 
 func release() string { return usage.Release(version) }
@@ -188,7 +193,7 @@ func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version",
-		Args:  args(cobra.NoArgs),
+		Args:  checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			fmt.Fprint(cmd.OutOrStdout(), versionLine())
 			return nil

@@ -40,10 +40,9 @@ func run(t *testing.T, stdin string, args ...string) (stdout, stderr string, cod
 	return out.String(), talk.String(), code
 }
 
-// TestCommands runs the command lines of testdata/*.txt, each after "$ ", against an agent
-// that knows three jobs. What follows is their stdout, then stderr with "! " before each
-// line, then the exit code where it is not 0, and what the agent was asked, each with "> ", or with
-// "? " where nothing is said if it refuses.
+// TestCommands runs the command lines in testdata/*.txt ("$ ") against a fake agent with three jobs. Each is
+// followed by its stdout, its stderr ("! "), its exit code unless 0, and its requests: "> ", or "? " if the command
+// ignores a failure of that request.
 func TestCommands(t *testing.T) {
 	agent := newFakeAgent(t)
 	t.Setenv("ORRERY_ADDR", agent.server.URL)
@@ -98,14 +97,14 @@ func transcript(t *testing.T, command string) string {
 	return stdout
 }
 
-// fakeAgent answers as an agent does, with answers that never change.
+// fakeAgent serves fixed responses.
 type fakeAgent struct {
 	server *httptest.Server
 
 	mu      sync.Mutex
 	polls   int      // of execution 12, which ends after some
 	asked   []string // each request once
-	refuses string   // a request; "": none
+	refuses string   // the request to fail; "" for none
 
 	secret   api.SecretValue // set last
 	snapshot []byte
@@ -117,7 +116,7 @@ func (f *fakeAgent) reset() {
 	f.polls, f.asked = 0, nil
 }
 
-// answer is the transcript of a command with what it asked.
+// answer returns the transcript of a command, with its requests.
 func (f *fakeAgent) answer(t *testing.T, command string) string {
 	said := f.hide(transcript(t, command))
 	all, asked := said, f.asked
@@ -135,7 +134,7 @@ func (f *fakeAgent) answer(t *testing.T, command string) string {
 
 var sinceNow = regexp.MustCompile(`from=20[^&]*`)
 
-// note reports whether the agent refuses a request.
+// note records a request and reports whether to fail it.
 func (f *fakeAgent) note(r *http.Request) (refuses bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -146,7 +145,7 @@ func (f *fakeAgent) note(r *http.Request) (refuses bool) {
 	return request == f.refuses
 }
 
-// hide takes what differs from run to run out of an output.
+// hide masks the output that varies between runs.
 func (f *fakeAgent) hide(text string) string { return strings.ReplaceAll(text, f.server.URL, "ADDR") }
 
 var noon = time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
@@ -303,8 +302,7 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	return f
 }
 
-// execution tells of 12, which succeeds at its second attempt, 13, which fails, and 14, of
-// which one part of two does.
+// execution serves 12, which succeeds on its second attempt; 13, which fails; and 14, in which one of two parts fails.
 func (f *fakeAgent) execution(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -327,7 +325,7 @@ func (f *fakeAgent) execution(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(x)
 }
 
-// writeStatus says that all is well, or what the token is called.
+// writeStatus serves a healthy status, unless the token names a problem.
 func writeStatus(w http.ResponseWriter, r *http.Request) {
 	now := time.Now()
 	s := api.Status{
@@ -346,7 +344,7 @@ func writeStatus(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(s)
 }
 
-// writeExecutions lists four, of which one was skipped.
+// writeExecutions serves four executions, one of them skipped.
 func writeExecutions(w http.ResponseWriter, r *http.Request) {
 	all := []api.Execution{sampleExecution("13", 0, "skipped"), sampleExecution("12", 1, "succeeded"), sampleExecution("11", 2, "failed"), sampleExecution("10", 0, "queued")}
 	switch {
@@ -369,8 +367,7 @@ func writeOutput(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "event: output\nid: 2\ndata: {\"stream\":\"stderr\",\"data\":\"err of attempt %s\\n\"}\n\nevent: end\ndata: {}\n\n", n)
 }
 
-// plans changes each job, unless it is called same, which is so already, or wrong. It refuses one
-// that is all-wrong as an agent does.
+// plans reports a change for each job except "same" and "wrong". It rejects "all-wrong" as an agent would.
 func plans(applied bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var d api.Declaration
@@ -428,7 +425,7 @@ func TestAnInterruptedWatchEnds(t *testing.T) {
 	}
 }
 
-func TestACommandWhoseReaderHasGoneEnds(t *testing.T) {
+func TestClosedPipeStopsACommand(t *testing.T) {
 	agent := newFakeAgent(t)
 	gone := writerFunc(func([]byte) (int, error) { return 0, errors.New("broken pipe") })
 	var talk bytes.Buffer
@@ -475,7 +472,7 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 	}
 }
 
-// Only the program that packages are made with writes them.
+// Only a build with the tag manual, as for packages, writes manual pages.
 func TestManualPages(t *testing.T) {
 	longtest.Only(t) // that program has to be built
 	dir := t.TempDir()
@@ -495,7 +492,7 @@ func TestManualPages(t *testing.T) {
 	}
 }
 
-func TestSecretsAreNewEachTime(t *testing.T) {
+func TestGeneratedSecretsAreUnique(t *testing.T) {
 	first, _, _ := run(t, "", "keygen")
 	second, _, code := run(t, "", "keygen")
 	if code != 0 || first == second || len(first) != 45 {
@@ -524,7 +521,7 @@ func TestTLSFiles(t *testing.T) {
 	}
 }
 
-func TestTheFlagForTheVersionSaysWhatTheCommandSays(t *testing.T) {
+func TestVersionFlagMatchesCommand(t *testing.T) {
 	asked, _, _ := run(t, "", "version")
 	flagged, stderr, code := run(t, "", "--version")
 	if code != 0 || stderr != "" || flagged != asked || !strings.HasPrefix(flagged, "orrery ") {

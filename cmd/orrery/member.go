@@ -14,37 +14,30 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 func memberCommand() *cobra.Command {
-	return group("member", "The members of the cluster", memberListCommand(), memberDrainCommand(), memberLeaveCommand(), memberJoinCommand(), memberRemoveCommand())
+	return group("member", "List, drain and remove members", memberListCommand(), memberDrainCommand(), memberLeaveCommand(), memberJoinCommand(), memberRemoveCommand())
 }
 
 func memberListCommand() *cobra.Command {
-	return listing("list", "List the members of the cluster", true, (*client.Client).Members, memberTable)
+	return listCommand("list", "List the members of the cluster", true, (*client.Client).Members, memberTable)
 }
 
-func memberTable(members []api.Member) table {
-	t := table{columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "TAGS"}}
+func memberTable(members []api.Member) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "TAGS"}}
 	for _, m := range members {
 		status := m.StatusText
 		if m.Draining {
 			status += ", draining"
 		}
-		t.add(m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), status, yes(m.Server), or(count(m.Slots)), or(strings.Join(m.Executors, ",")), or(m.Version), or(pairs(m.Tags)))
+		t.Add(m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(int(m.Port))), status, map[bool]string{true: "yes", false: "no"}[m.Server], orDash(m.Slots), orDash(strings.Join(m.Executors, ",")), orDash(m.Version), orDash(joinTags(m.Tags)))
 	}
 	return t
 }
 
-// count formats a number for a table; 0 is "".
-func count(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return strconv.Itoa(n)
-}
-
-func pairs(m map[string]string) string {
+func joinTags(m map[string]string) string {
 	var all []string
 	for _, key := range slices.Sorted(maps.Keys(m)) {
 		all = append(all, key+"="+m[key])
@@ -53,46 +46,45 @@ func pairs(m map[string]string) string {
 }
 
 func memberLeaveCommand() *cobra.Command {
-	return leaves("Let a member leave the cluster and stop")
+	return newLeaveCommand("Make a member leave the cluster and stop")
 }
 
 // leaveCommand is Dkron's name for member leave.
 func leaveCommand() *cobra.Command {
-	return leaves("Let a member leave the cluster (same as member leave)")
+	return newLeaveCommand("Make a member leave the cluster (same as member leave)")
 }
 
-func leaves(short string) *cobra.Command {
+func newLeaveCommand(short string) *cobra.Command {
 	var now, yes bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "leave",
 		Short: short,
-		Long: "Let a member leave the cluster and stop, the one at --addr. It takes no new work and leaves once its\n" +
-			"running executions have ended. With `stop: wait` in its configuration it waits for them no longer\n" +
-			"than stop-timeout, and with `stop: end` it ends them at once.\n\n" +
-			"A member that has left stays out, also after a restart, until `orrery member join`. While it is\n" +
-			"still waiting, `member join` cancels the leave.",
-		Args: noArgs("the member at --addr leaves: set that to the address of %s"),
+		Long: "Make the member at --addr leave the cluster and stop. It takes no new work, and leaves once its\n" +
+			"running executions have finished. With `stop: wait` in its configuration it waits at most\n" +
+			"stop-timeout; with `stop: end` it stops them immediately.\n\n" +
+			"A member that has left stays out, even after a restart, until `orrery member join`. While the member\n" +
+			"is still waiting, `member join` cancels the leave.",
+		Args: noArgs("select the member with --addr: set it to the address of %s"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		if !yes && atTerminal(cmd) {
-			question, err := whetherToLeave(cmd.Context(), c)
+		if !yes && printer.Terminal(cmd.InOrStdin()) != nil {
+			question, err := leavePrompt(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
-			if err := agree(cmd, yes, question); err != nil {
+			if err := confirm(cmd, yes, question); err != nil {
 				return err
 			}
 		}
 		name, err := c.Leave(cmd.Context(), now)
-		return told(cmd, err, name+" leaves")
+		return printOnSuccess(cmd, err, name+" is leaving")
 	})
 	cmd.Flags().BoolVar(&now, "now", false, "stop its running executions instead of waiting for them")
 	yesFlag(cmd, &yes)
 	return cmd
 }
 
-// whetherToLeave returns a question that names the member, because a user who gave no address may
-// mean another one.
-func whetherToLeave(ctx context.Context, c *client.Client) (question string, err error) {
+// leavePrompt returns a prompt that names the member, in case the default address is not the one the user meant.
+func leavePrompt(ctx context.Context, c *client.Client) (question string, err error) {
 	self, err := c.Agent(ctx)
 	if err != nil {
 		return "", err
@@ -101,49 +93,49 @@ func whetherToLeave(ctx context.Context, c *client.Client) (question string, err
 	if health, err := c.Live(ctx); err == nil && health.Leader {
 		name += ", the leader,"
 	}
-	return "Have " + name + " leave the cluster and stop?", nil
+	return "Make " + name + " leave the cluster and stop?", nil
 }
 
 func memberJoinCommand() *cobra.Command {
-	return asks(&cobra.Command{
+	return withClient(&cobra.Command{
 		Use:   "join",
-		Short: "Let a member that has left rejoin the cluster",
-		Args:  noArgs("the member at --addr joins: set that to the address of %s"),
+		Short: "Make a member rejoin the cluster after it left",
+		Args:  noArgs("select the member with --addr: set it to the address of %s"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		name, err := c.Join(cmd.Context())
-		return told(cmd, err, name+" joins")
+		return printOnSuccess(cmd, err, name+" is joining")
 	})
 }
 
 func memberDrainCommand() *cobra.Command {
 	var undo bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "drain NAME",
-		Short: "Give a member no new work",
-		Long: "Give a member no new work. What it is running continues. The member stays drained, also across\n" +
-			"restarts, until you undo it; `member list` shows it.",
+		Short: "Stop placing new work on a member",
+		Long: "Stop placing new work on a member. Its running executions continue. The member stays drained across\n" +
+			"restarts until you use --undo; `member list` shows the state.",
 		Example:           "  orrery member drain web1\n  orrery member drain web1 --undo",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(memberNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		text := " gets no new work"
+		text := " is drained: it gets no new work"
 		if undo {
-			text = " gets work again"
+			text = " is no longer drained"
 		}
-		return told(cmd, c.Drain(cmd.Context(), names[0], !undo), names[0]+text)
+		return printOnSuccess(cmd, c.Drain(cmd.Context(), names[0], !undo), names[0]+text)
 	})
-	cmd.Flags().BoolVar(&undo, "undo", false, "give the member work again")
+	cmd.Flags().BoolVar(&undo, "undo", false, "place work on the member again")
 	return cmd
 }
 
 func memberRemoveCommand() *cobra.Command {
-	return asks(&cobra.Command{
+	return withClient(&cobra.Command{
 		Use:               "remove NAME",
 		Short:             "Remove a failed member that will not come back",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(memberNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return told(cmd, c.RemoveMember(cmd.Context(), names[0]), names[0]+" is removed")
+		return printOnSuccess(cmd, c.RemoveMember(cmd.Context(), names[0]), "removed "+names[0])
 	})
 }
 
@@ -153,48 +145,48 @@ func memberNames(ctx context.Context, c *client.Client) ([]string, error) {
 }
 
 func raftCommand() *cobra.Command {
-	return group("raft", "The servers that keep the log", raftListCommand(), raftRemoveCommand(), raftTransferCommand())
+	return group("raft", "Manage the raft servers", raftListCommand(), raftRemoveCommand(), raftTransferCommand())
 }
 
 func raftListCommand() *cobra.Command {
-	return listing("list-peers", "List the servers that vote", true, (*client.Client).Peers, peerTable)
+	return listCommand("list-peers", "List the raft servers", true, (*client.Client).Peers, peerTable)
 }
 
 // peerTable has the same columns as Dkron's.
-func peerTable(peers []api.Peer) table {
-	t := table{columns: []string{"Node", "ID", "Address", "State", "Voter"}}
+func peerTable(peers []api.Peer) printer.Table {
+	t := printer.Table{Columns: []string{"Node", "ID", "Address", "State", "Voter"}}
 	for _, p := range peers {
 		state := "follower"
 		if p.Leader {
 			state = "leader"
 		}
-		t.add(p.Node, p.ID, p.Address, state, strconv.FormatBool(p.Voter))
+		t.Add(p.Node, p.ID, p.Address, state, strconv.FormatBool(p.Voter))
 	}
 	return t
 }
 
 func raftRemoveCommand() *cobra.Command {
 	var id string
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "remove-peer",
-		Short: "Remove a server that is gone for good from the voters",
+		Short: "Remove a permanently lost server from the raft configuration",
 		Args:  noArgs("did you mean --peer-id %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if id == "" {
-			return usagef("--peer-id: missing: expected an ID that raft list-peers shows")
+			return usagef("--peer-id is required: expected an ID from raft list-peers")
 		}
-		return told(cmd, c.RemovePeer(cmd.Context(), id), id+" is removed")
+		return printOnSuccess(cmd, c.RemovePeer(cmd.Context(), id), "removed "+id)
 	})
-	cmd.Flags().StringVar(&id, "peer-id", "", "ID of the server, as raft list-peers shows it")
+	cmd.Flags().StringVar(&id, "peer-id", "", "the server's ID, from raft list-peers")
 	return cmd
 }
 
 func raftTransferCommand() *cobra.Command {
-	return asks(&cobra.Command{
+	return withClient(&cobra.Command{
 		Use:   "transfer-leader",
-		Short: "Hand leadership over to another server",
+		Short: "Transfer leadership to another server",
 		Args:  noArgs("the leader chooses its successor"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return told(cmd, c.TransferLeader(cmd.Context()), "the leader hands over")
+		return printOnSuccess(cmd, c.TransferLeader(cmd.Context()), "leadership is being transferred")
 	})
 }

@@ -17,7 +17,7 @@ import (
 )
 
 func notifyCommand() *cobra.Command {
-	return group("notify", "Test the notifications", notifyTestCommand())
+	return group("notify", "Test notifications", notifyTestCommand())
 }
 
 func notifyTestCommand() *cobra.Command {
@@ -26,11 +26,10 @@ func notifyTestCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test",
 		Short: "Send test messages to every configured receiver",
-		Long: "Send test messages to every webhook, mail server and service in the configuration of this machine's\n" +
-			"agent, and report how each went. They are told about a failure, a missed run, a slow run and a\n" +
-			"recovery that did not happen; the recovery closes the incident that the others open at PagerDuty.\n" +
-			"Services that monitor jobs are told about a start and a success. Flags given to the agent are not\n" +
-			"taken into account.",
+		Long: "Send test messages to every webhook, mail server and service in the local agent's configuration, and\n" +
+			"report the results. Receivers get a made-up failure, missed run, slow run and recovery; the recovery\n" +
+			"resolves the PagerDuty incident that the others open. Job monitoring services get a start and a\n" +
+			"success. The agent's command-line flags are not taken into account.",
 		Example: "  sudo -u orrery orrery notify test --to me@example.org\n" +
 			"  sudo -u orrery orrery notify test --when slow",
 		Args: noArgs("did you mean --to %s?"),
@@ -41,29 +40,29 @@ func notifyTestCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		news, err := orrery.ParseNews(when)
 		if err != nil {
-			return exits{exitUsage, fmt.Errorf("--when %w", err)}
+			return exitError{exitUsage, fmt.Errorf("--when %w", err)}
 		}
 		cfg, _, err := config.Load(config.Source{Flags: cmd.Flags(), Environ: os.Environ()})
-		if err := ofReceivers(err); err != nil {
-			return exits{exitUsage, err}
+		if err := receiverErrors(err); err != nil {
+			return exitError{exitUsage, err}
 		}
 		hooks, err := cfg.Hooks()
 		if err != nil {
-			return exits{exitUsage, err}
+			return exitError{exitUsage, err}
 		}
 		host, _ := os.Hostname() // only used in the text
 		tried := notify.Try(cmd.Context(), network.System(), hooks, host, to, news)
 		if len(tried) == 0 {
-			return exits{exitUsage, errors.New("no receiver is configured: expected notify, mail-host or webhook-endpoint in the configuration, and permission to read it")}
+			return exitError{exitUsage, errors.New("no receiver is configured: set notify, mail-host or webhook-endpoint, and check that you can read the configuration")}
 		}
-		return showTried(cmd, tried)
+		return printTestResults(cmd, tried)
 	}
 	return cmd
 }
 
-// ofReceivers drops configuration errors that do not concern notifications. Other settings, such as
+// receiverErrors drops configuration errors that do not concern notifications. Other settings, such as
 // the cluster's secret, may be readable only by the agent.
-func ofReceivers(err error) error {
+func receiverErrors(err error) error {
 	var problems, ours config.Problems
 	if !errors.As(err, &problems) {
 		return err
@@ -80,18 +79,18 @@ func ofReceivers(err error) error {
 	return ours
 }
 
-func showTried(cmd *cobra.Command, tried []notify.Tried) error {
+func printTestResults(cmd *cobra.Command, tried []notify.Tried) error {
 	failed := 0
 	for _, t := range tried {
-		how := "told of " + t.Of
+		how := "sent " + t.Of
 		if t.Err != nil {
-			how = "not told: " + t.Err.Error()
+			how = "failed: " + t.Err.Error()
 			failed++
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", t.Receiver, how)
 	}
 	if failed > 0 {
-		return exits{exitFailed, fmt.Errorf("%d of %d were not told", failed, len(tried))}
+		return exitError{exitFailed, fmt.Errorf("%d of %d notifications failed", failed, len(tried))}
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestNotifyTest says of each receiver how it went, and shows no secret.
+// notify test prints a result for each receiver, and no secrets.
 func TestNotifyTest(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/gone") {

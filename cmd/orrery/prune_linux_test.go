@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// Who prunes is told which jobs go, and at a terminal is asked before they do.
-func TestPruningIsAskedFor(t *testing.T) {
+// Pruning lists the jobs to delete, and asks first on a terminal.
+func TestPruneAsksForConfirmation(t *testing.T) {
 	var applied []api.Declaration
 	answer := func(done bool) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -42,11 +42,11 @@ func TestPruningIsAskedFor(t *testing.T) {
 	}
 
 	for _, test := range []struct {
-		flags, typed string // "": nobody sits there
+		flags, typed string // "": stdin is not a terminal
 		asks         bool
 		code         int
 	}{
-		{"--prune", "", false, exitOK}, // a script goes on as it always did
+		{"--prune", "", false, exitOK}, // a script is not asked
 		{"--prune --scope team-a", "", false, exitOK},
 		{"--prune", "y\n", true, exitOK},
 		{"--prune", "\n", true, exitFailed},

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,21 +16,22 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
 func recordingCommand() *cobra.Command {
-	var s shape
-	cmd := asks(&cobra.Command{
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
 		Use:   "recording",
 		Short: "Show or save recordings of the members' decisions",
-		Long: "Show since when each member has a recording of its decisions, and how large it is. `sim replay`\n" +
-			"replays a recording that was saved.",
+		Long: "Show the start time and size of each member's recording of its decisions. `sim replay` replays a saved\n" +
+			"recording.",
 		Example: "  orrery recording\n  orrery recording save incident.recording",
-		Args:    args(cobra.NoArgs),
+		Args:    checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return show(cmd, s, func(ctx context.Context) ([]api.Recording, error) { return recordings(ctx, c) }, recordingTable)
 	})
-	s.flags(cmd, false)
+	s.addFlags(cmd, false)
 	cmd.AddCommand(recordingSaveCommand())
 	return cmd
 }
@@ -40,11 +40,11 @@ func recordingCommand() *cobra.Command {
 func recordings(ctx context.Context, c *client.Client) (all []api.Recording, err error) {
 	members, err := aliveMembers(ctx, c)
 	for _, name := range members {
-		about, askErr := c.Recording(ctx, name)
+		info, askErr := c.Recording(ctx, name)
 		if askErr != nil {
 			return nil, askErr
 		}
-		all = append(all, about)
+		all = append(all, info)
 	}
 	return all, err
 }
@@ -59,14 +59,14 @@ func aliveMembers(ctx context.Context, c *client.Client) (names []string, err er
 	return names, err
 }
 
-func recordingTable(all []api.Recording) table {
-	t := table{columns: []string{"MEMBER", "SINCE", "BYTES", "LIMIT"}}
+func recordingTable(all []api.Recording) printer.Table {
+	t := printer.Table{Columns: []string{"MEMBER", "SINCE", "BYTES", "LIMIT"}}
 	for _, r := range all {
 		if r.Limit == 0 {
-			t.add(r.Member, "-", "-", "off")
+			t.Add(r.Member, "-", "-", "off")
 			continue
 		}
-		t.add(r.Member, instant(r.Since), strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Limit, 10))
+		t.Add(r.Member, r.Since, r.Bytes, r.Limit)
 	}
 	return t
 }
@@ -74,13 +74,13 @@ func recordingTable(all []api.Recording) table {
 func recordingSaveCommand() *cobra.Command {
 	var members []string
 	var plain bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "save [FILE]",
-		Short: "Save the recordings of the members to a file, or to stdout with -",
-		Long: "Save what the members decided last, and why, to one file for `sim replay`. Commands, URLs, headers,\n" +
-			"output and secrets are masked: each letter becomes an x, each digit a 1. Names of jobs and members\n" +
-			"are not. Without FILE, the name is orrery- and the time.",
-		Args: args(cobra.MaximumNArgs(1)),
+		Short: "Save the members' recordings to a file, or to stdout with -",
+		Long: "Save the members' recent inputs and decisions to one file for `sim replay`. Commands, URLs, headers,\n" +
+			"output and secrets are masked: each letter becomes an x, each digit a 1. Job and member names are not.\n" +
+			"FILE defaults to orrery-TIME.recording.",
+		Args: checkArgs(cobra.MaximumNArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
 		path := "orrery-" + time.Now().UTC().Format("20060102-150405") + ".recording"
 		if len(files) > 0 {
@@ -95,20 +95,20 @@ func recordingSaveCommand() *cobra.Command {
 		}
 		for _, name := range members {
 			if !slices.Contains(alive, name) {
-				return usagef("--member %s: expected one that is alive: %s", name, strings.Join(alive, ", "))
+				return usagef("--member %s: expected a live member: %s", name, strings.Join(alive, ", "))
 			}
 		}
 		save := func(to io.Writer) error { return saveRecordings(cmd, c, members, plain, to) }
 		if path == "-" {
 			return save(cmd.OutOrStdout())
 		}
-		if err := writeWhole(path, func(f *os.File) error { return save(f) }); err != nil {
+		if err := writeAtomically(path, func(f *os.File) error { return save(f) }); err != nil {
 			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s: replay it with `sim replay %s`\n", path, path)
 		return nil
 	})
-	cmd.Flags().StringSliceVar(&members, "member", nil, "only the recording of this member; repeatable")
+	cmd.Flags().StringSliceVar(&members, "member", nil, "save only this member's recording; repeatable")
 	cmd.Flags().BoolVar(&plain, "plain", false, "do not mask anything")
 	return cmd
 }
@@ -118,7 +118,7 @@ func recordingSaveCommand() *cobra.Command {
 func saveRecordings(cmd *cobra.Command, c *client.Client, members []string, plain bool, to io.Writer) error {
 	var errs []error
 	for _, name := range members {
-		counted := &written{to: to}
+		counted := &countingWriter{to: to}
 		err := c.SaveRecording(cmd.Context(), name, plain, counted)
 		switch {
 		case err != nil && counted.n > 0:
@@ -136,13 +136,13 @@ func saveRecordings(cmd *cobra.Command, c *client.Client, members []string, plai
 	return nil
 }
 
-// written counts bytes on their way.
-type written struct {
+// countingWriter counts the bytes written through it.
+type countingWriter struct {
 	to io.Writer
 	n  int64
 }
 
-func (w *written) Write(b []byte) (int, error) {
+func (w *countingWriter) Write(b []byte) (int, error) {
 	n, err := w.to.Write(b)
 	w.n += int64(n)
 	return n, err

@@ -16,35 +16,36 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
 )
 
-// rehearsing has the flags of rehearse.
-type rehearsing struct {
-	from  rehearsed
-	then  change
-	day   string
-	begin string
-	last  time.Duration
-	late  time.Duration
-	seeds int
-	agree float64 // percent
+// rehearseFlags has the flags of rehearse.
+type rehearseFlags struct {
+	source  sourceFlags
+	changes changeFlags
+	day     string
+	start   string
+	length  time.Duration
+	late    time.Duration
+	seeds   int
+	agree   float64 // percent
 
-	suggests bool
-	moves    []string
+	suggesting bool
+	moves      []string
 }
 
 func rehearseCommand() *cobra.Command {
 	var format string
-	r := rehearsing{last: 24 * time.Hour}
+	r := rehearseFlags{length: 24 * time.Hour}
 	cmd := &cobra.Command{
 		Use:   "rehearse",
-		Short: "Run a day in advance, and show which runs will be late, missed or skipped",
-		Long: "Run a day in advance, with the code that will decide it: when members will be full, and which runs\n" +
-			"will be late, missed or skipped. Jobs come from the cluster, from a snapshot, or from files; nothing\n" +
-			"is run or changed. How long jobs take is known from their own runs, or assumed (--takes).\n\n" +
-			"With --with or --without the day is compared with the one that is planned now, and the exit code is 1\n" +
-			"if more runs are late, missed or skipped. Ctrl-C ends a rehearsal and shows what was rehearsed.",
+		Short: "Simulate a day, and show which runs will be late, missed or skipped",
+		Long: "Simulate a day with the production scheduler, and show when members will be full and which runs will be\n" +
+			"late, missed or skipped. Jobs come from the cluster, a snapshot or files; nothing is run or changed.\n" +
+			"Durations come from each job's past runs, or from --takes.\n\n" +
+			"--with and --without compare a changed day with the current plan; the exit code is 1 if more runs are\n" +
+			"late, missed or skipped. Ctrl-C stops the rehearsal and shows the partial result.",
 		Example: "  orrery rehearse --day tomorrow --from 22:00 --for 8h\n" +
 			"  orrery rehearse --crontab /etc/crontab --takes 10s --takes 'backup*=40m'\n" +
 			"  orrery rehearse --with changed.yml --without app4 --fault '02:10 power-loss leader for 30m'\n" +
@@ -57,63 +58,62 @@ func rehearseCommand() *cobra.Command {
 		}
 		return r.run(cmd, format)
 	}
-	r.from.flags(cmd)
-	r.then.flags(cmd)
+	r.source.addFlags(cmd)
+	r.changes.addFlags(cmd)
 	f := cmd.Flags()
 	f.StringVarP(&format, "output", "o", "table", "output format: table, json, yaml, svg or html")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(rehearseFormats, cobra.ShellCompDirectiveNoFileComp))
-	f.BoolVar(&r.suggests, "suggest", false, "print definitions with better start times for jobs that may be moved")
-	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: which jobs may begin how much later, as NAME*=1h; repeatable (default: what orrery/move in their metadata says)")
-	f.BoolVar(&r.from.check, "check", false, "rehearse a day that has passed, and list the runs in the cluster's history that went otherwise")
-	f.BoolVar(&r.from.score, "score", false, "rehearse a day that has passed, and say how good the forecast was")
-	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the runs went as foretold, give or take --late")
-	f.StringVar(&r.day, "day", "tomorrow", "day to rehearse: yesterday, today, tomorrow or a date such as 2027-03-28 (default with --check and --score: yesterday)")
-	f.StringVar(&r.begin, "from", "00:00", "time of that day to begin at")
-	f.Var((*days)(&r.last), "for", "length of the rehearsal, such as 8h or 7d")
-	f.DurationVar(&r.late, "late", time.Minute, "a run that begins later than this after its due time is late")
-	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with other durations; the one in the middle is shown")
+	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
+	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their metadata)")
+	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the runs that differed from the forecast")
+	f.BoolVar(&r.source.score, "score", false, "rehearse a past day, and report the forecast's accuracy")
+	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the runs matched the forecast to within --late")
+	f.StringVar(&r.day, "day", "tomorrow", "day to rehearse: yesterday, today, tomorrow or a date such as 2027-03-28; --check and --score default to yesterday")
+	f.StringVar(&r.start, "from", "00:00", "start time on that day")
+	f.Var((*daysFlag)(&r.length), "for", "length of the rehearsal, such as 8h or 7d")
+	f.DurationVar(&r.late, "late", time.Minute, "delay after which a run counts as late")
+	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with different random durations; the median one is shown")
 	return cmd
 }
 
 var rehearseFormats = []string{"table", "json", "yaml", "svg", "html"}
 
-// run does what the flags request.
-func (r *rehearsing) run(cmd *cobra.Command, format string) error {
-	if r.from.past() && !cmd.Flags().Changed("day") {
+func (r *rehearseFlags) run(cmd *cobra.Command, format string) error {
+	if r.source.past() && !cmd.Flags().Changed("day") {
 		r.day = "yesterday"
 	}
 	switch {
-	case r.from.check && r.from.score:
-		return usagef("--check and --score: expected one of them")
-	case r.from.past() && (r.then.any() || r.suggests):
-		return usagef("%s: expected no changes with it, because the day has passed", r.from.pastFlag())
-	case r.from.recording != "" && !r.from.past():
-		return usagef("--recording: expected --check or --score too")
-	case cmd.Flags().Changed("agree") && !r.from.past():
-		return usagef("--agree: expected --check or --score too")
+	case r.source.check && r.source.score:
+		return usagef("--check and --score cannot be combined")
+	case r.source.past() && (r.changes.any() || r.suggesting):
+		return usagef("%s cannot be combined with changes, because the day has passed", r.source.pastFlag())
+	case r.source.recording != "" && !r.source.past():
+		return usagef("--recording needs --check or --score")
+	case cmd.Flags().Changed("agree") && !r.source.past():
+		return usagef("--agree needs --check or --score")
 	case r.agree < 0 || r.agree > 100:
 		return usagef("--agree %g: expected 0 to 100 percent", r.agree)
-	case len(r.moves) > 0 && !r.suggests:
-		return usagef("--move: expected --suggest too")
-	case r.suggests && r.then.any():
-		return usagef("--suggest: expected no other changes")
+	case len(r.moves) > 0 && !r.suggesting:
+		return usagef("--move needs --suggest")
+	case r.suggesting && r.changes.any():
+		return usagef("--suggest cannot be combined with other changes")
 	}
 	day, err := r.read(cmd)
 	if err != nil {
-		return advise(err)
+		return withHint(err)
 	}
 	out := cmd.OutOrStdout()
 	switch {
-	case r.from.past():
+	case r.source.past():
 		return r.compareWithPast(cmd, format, day)
-	case r.suggests:
+	case r.suggesting:
 		return r.suggest(cmd, day)
-	case r.then.any():
+	case r.changes.any():
 		return r.showCompared(cmd, format, day)
 	}
 	answer, err := rehearseDay(cmd.Context(), cmd.ErrOrStderr(), day, r.seeds)
 	if err == nil && cmd.Context().Err() != nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "stopped early: this is the time until %s\n", answer.Clock(answer.To))
+		fmt.Fprintf(cmd.ErrOrStderr(), "stopped early: showing the day until %s\n", answer.Clock(answer.To))
 	}
 	switch {
 	case err != nil:
@@ -121,12 +121,12 @@ func (r *rehearsing) run(cmd *cobra.Command, format string) error {
 	case format == "table":
 		return writeAnswer(out, answer)
 	case format == "svg" || format == "html":
-		return picture(out, format, answer)
+		return writePicture(out, format, answer)
 	}
-	return write(out, format, answer, nil)
+	return writeAs(out, format, answer, nil)
 }
 
-func picture(w io.Writer, format string, a *rehearse.Answer) error {
+func writePicture(w io.Writer, format string, a *rehearse.Answer) error {
 	text := a.HTML()
 	if format == "svg" {
 		text = a.SVG()
@@ -137,18 +137,18 @@ func picture(w io.Writer, format string, a *rehearse.Answer) error {
 
 // showCompared shows the day with the changes, compared to the day without. If changes are planned,
 // faults apply to both, so that the comparison shows only the effect of the changes.
-func (r *rehearsing) showCompared(cmd *cobra.Command, format string, day rehearse.Rehearsal) error {
-	changed, err := r.then.make(day, cmd)
+func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehearse.Rehearsal) error {
+	changed, err := r.changes.apply(day, cmd)
 	if err != nil {
 		return err
 	}
-	if err := assume(changed.Jobs, r.from.takes); err != nil {
+	if err := assumeDurations(changed.Jobs, r.source.takes); err != nil {
 		return err
 	}
-	if changed.Faults, err = changed.ReadFaults(r.then.faults); err != nil {
+	if changed.Faults, err = changed.ReadFaults(r.changes.faults); err != nil {
 		return usagef("--fault %w", err)
 	}
-	if r.then.planned() {
+	if r.changes.planned() {
 		day.Faults = changed.Faults
 	}
 	both, err := r.compare(cmd, day, changed)
@@ -159,12 +159,12 @@ func (r *rehearsing) showCompared(cmd *cobra.Command, format string, day rehears
 	case "table":
 		err = writeCompared(out, both)
 	case "svg", "html":
-		err = picture(out, format, both.After)
+		err = writePicture(out, format, both.After)
 	default:
-		err = write(out, format, both, nil)
+		err = writeAs(out, format, both, nil)
 	}
-	if err == nil && r.then.planned() && both.worse() {
-		err = exits{exitFailed, fmt.Errorf("%d runs are late, missed or skipped with the change, %d without", both.After.Trouble(), both.Before.Trouble())}
+	if err == nil && r.changes.planned() && both.worse() {
+		err = exitError{exitFailed, fmt.Errorf("%d runs are late, missed or skipped with the change, %d without", both.After.Trouble(), both.Before.Trouble())}
 	}
 	return err
 }
@@ -173,46 +173,46 @@ func (r *rehearsing) showCompared(cmd *cobra.Command, format string, day rehears
 const mostSeeds = 1000
 
 // read validates the flags and reads what to rehearse.
-func (r *rehearsing) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error) {
+func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error) {
 	switch {
 	case r.seeds < 1 || r.seeds > mostSeeds:
 		return day, usagef("--seeds %d: expected 1 to %d", r.seeds, mostSeeds)
-	case r.last < time.Minute || r.last > mostAhead:
-		return day, usagef("--for %s: expected 1m to 35d", spoken(r.last))
+	case r.length < time.Minute || r.length > mostAhead:
+		return day, usagef("--for %s: expected 1m to 35d", shortDuration(r.length))
 	case r.late < time.Second:
 		return day, usagef("--late %s: expected at least 1s", r.late)
 	}
-	if day, err = r.from.read(cmd); err != nil {
+	if day, err = r.source.read(cmd); err != nil {
 		return day, err
 	}
-	if err := assume(day.Jobs, r.from.takes); err != nil && !r.then.any() && !r.from.past() { // the pattern may be for new jobs
+	if err := assumeDurations(day.Jobs, r.source.takes); err != nil && !r.changes.any() && !r.source.past() { // the pattern may be for new jobs
 		return day, err
 	}
-	if r.suggests {
-		if err := moves(day.Jobs, r.moves); err != nil {
+	if r.suggesting {
+		if err := setMoves(day.Jobs, r.moves); err != nil {
 			return day, err
 		}
 	}
-	zone, err := orrery.LoadZone(r.from.zone(day))
+	zone, err := orrery.LoadZone(r.source.zone(day))
 	if err != nil {
 		return day, usagef("--timezone: %w", err)
 	}
 	day.Late = r.late
-	if day.From, err = beginOf(r.day, r.begin, time.Now().In(zone)); err != nil {
+	if day.From, err = startOf(r.day, r.start, time.Now().In(zone)); err != nil {
 		return day, err
 	}
-	day.To = day.From.Add(r.last)
-	if now := time.Now().In(zone).Truncate(time.Minute); r.from.past() && day.To.After(now) {
+	day.To = day.From.Add(r.length)
+	if now := time.Now().In(zone).Truncate(time.Minute); r.source.past() && day.To.After(now) {
 		day.To = now
 	}
 	if !day.To.After(day.From) {
-		return day, usagef("%s: %s has not passed yet", r.from.pastFlag(), day.From.Format("2006-01-02 15:04"))
+		return day, usagef("%s: %s has not passed yet", r.source.pastFlag(), day.From.Format("2006-01-02 15:04"))
 	}
 	return day, nil
 }
 
-// beginOf returns the start of the rehearsal, in the time zone of now.
-func beginOf(day, clock string, now time.Time) (time.Time, error) {
+// startOf returns the start of the rehearsal, in the time zone of now.
+func startOf(day, clock string, now time.Time) (time.Time, error) {
 	date := now
 	switch strings.ToLower(day) {
 	case "yesterday":
@@ -228,7 +228,7 @@ func beginOf(day, clock string, now time.Time) (time.Time, error) {
 	}
 	at, err := time.Parse("15:04", clock)
 	if err != nil {
-		return date, usagef("--from %q: expected a time of the day such as 22:00", clock)
+		return date, usagef("--from %q: expected a time of day such as 22:00", clock)
 	}
 	return time.Date(date.Year(), date.Month(), date.Day(), at.Hour(), at.Minute(), 0, 0, now.Location()), nil
 }
@@ -248,36 +248,29 @@ func withProgress(ctx context.Context, stderr io.Writer, run func(progress func(
 	// third of the time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(400 << 20))
-	looked := widthOf(stderr) > 0
-	told := time.Now()
-	err := run(func(part float64) bool {
-		if looked && time.Since(told) > time.Second/4 {
-			told = time.Now()
-			fmt.Fprintf(stderr, "\rrehearsing: %3.0f %%", 100*part)
-		}
+	progress := printer.NewProgress(stderr, 0)
+	defer progress.Hide()
+	return run(func(part float64) bool {
+		progress.Printf("rehearsing: %3.0f %%", 100*part)
 		return ctx.Err() == nil
 	})
-	if looked {
-		fmt.Fprint(stderr, "\r                  \r")
-	}
-	return err
 }
 
 // rehearseWholeDay is like rehearseDay, but fails if interrupted.
 func rehearseWholeDay(ctx context.Context, stderr io.Writer, day rehearse.Rehearsal, seeds int) (*rehearse.Answer, error) {
 	answer, err := rehearseDay(ctx, stderr, day, seeds)
-	return answer, whole(ctx, err)
+	return answer, failIfInterrupted(ctx, err)
 }
 
-// whole adds an error if a rehearsal was interrupted, because a partial day would look better than it is.
-func whole(ctx context.Context, err error) error {
+// failIfInterrupted adds an error if a rehearsal was interrupted, because a partial day would look better than it is.
+func failIfInterrupted(ctx context.Context, err error) error {
 	if err == nil && ctx.Err() != nil {
-		return errors.New("stopped: there is nothing to compare before the whole day is rehearsed")
+		return errors.New("stopped: a partial day cannot be compared")
 	}
 	return err
 }
 
-// Limits for the tables. JSON has everything.
+// Row limits for the tables. JSON output is complete.
 const (
 	shownJobs    = 10
 	shownGroups  = 4
@@ -286,19 +279,19 @@ const (
 
 // writeAnswer writes the result for people, most important first.
 func writeAnswer(w io.Writer, a *rehearse.Answer) error {
-	fmt.Fprintln(w, plain(a.Sentence))
+	fmt.Fprintln(w, printer.Plain(a.Sentence))
 	if a.Days > 1 {
-		fmt.Fprintf(w, "In %d rehearsals there are %s to %s such runs.\n", a.Days, rehearse.Count(a.Least), rehearse.Count(a.Most))
+		fmt.Fprintf(w, "Across %d rehearsals, there are %s to %s such runs.\n", a.Days, rehearse.Count(a.Least), rehearse.Count(a.Most))
 	}
 	if a.Assumed > 0 {
-		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, len(a.Jobs), spoken(rehearse.UsualTake))
+		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, len(a.Jobs), shortDuration(rehearse.UsualTake))
 	}
-	for _, t := range []table{troubledTable(a), densityTable(a), busiestTable(a)} {
-		if len(t.rows) == 0 {
+	for _, t := range []printer.Table{troubledTable(a), densityTable(a), busiestTable(a)} {
+		if len(t.Rows) == 0 {
 			continue
 		}
 		fmt.Fprintln(w)
-		if err := writeTable(w, t); err != nil {
+		if err := t.Print(w); err != nil {
 			return err
 		}
 	}
@@ -306,10 +299,10 @@ func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 }
 
 // troubledTable lists the jobs with late, missed, skipped, lost or waiting runs.
-func troubledTable(a *rehearse.Answer) table {
-	t := table{columns: []string{"JOB", "RUNS", "LATE", "MISSED", "SKIPPED", "LOST", "LONGEST DELAY", "DUE", "NO START FOR", "USUALLY", "WHY"}, spare: []string{"USUALLY", "LOST", "DUE"}}
+func troubledTable(a *rehearse.Answer) printer.Table {
+	t := printer.Table{Columns: []string{"JOB", "RUNS", "LATE", "MISSED", "SKIPPED", "LOST", "LONGEST DELAY", "DUE", "LONGEST GAP", "USUAL GAP", "WHY"}, Optional: []string{"USUAL GAP", "LOST", "DUE"}}
 	for _, j := range a.Jobs {
-		if len(t.rows) == shownJobs || j.Late+j.Missed+j.Skipped+j.Lost+j.Waiting == 0 {
+		if len(t.Rows) == shownJobs || j.Late+j.Missed+j.Skipped+j.Lost+j.Waiting == 0 {
 			break
 		}
 		name, due := j.Name, "-"
@@ -326,27 +319,27 @@ func troubledTable(a *rehearse.Answer) table {
 		if j.Waiting > 0 {
 			why = append(why, fmt.Sprintf("waiting %d", j.Waiting))
 		}
-		t.add(name, fmt.Sprint(j.Runs), or(count(j.Late)), or(count(j.Missed)), or(count(j.Skipped)), or(count(j.Lost)),
-			span(j.Delay), due, span(j.Gap), span(j.Usual), or(strings.Join(why, ", ")))
+		t.Add(name, j.Runs, orDash(j.Late), orDash(j.Missed), orDash(j.Skipped), orDash(j.Lost),
+			durationCell(j.Delay), due, durationCell(j.Gap), durationCell(j.Usual), orDash(strings.Join(why, ", ")))
 	}
 	return t
 }
 
-// span formats a duration in whole seconds; "-" if it is less than one.
-func span(d time.Duration) string {
+// durationCell formats a duration in whole seconds; "-" if it is less than one.
+func durationCell(d time.Duration) string {
 	if d < time.Second {
 		return "-"
 	}
-	return spoken(d.Round(time.Second))
+	return shortDuration(d.Round(time.Second))
 }
 
 // densityTable has a row for each part of the day, and a column for each group of members with the
 // used and available slots and the number of waiting runs.
-func densityTable(a *rehearse.Answer) table {
-	t := table{columns: []string{"FROM", "DUE"}}
+func densityTable(a *rehearse.Answer) printer.Table {
+	t := printer.Table{Columns: []string{"FROM", "DUE"}}
 	groups := a.Groups[:min(len(a.Groups), shownGroups)]
 	for _, g := range groups {
-		t.columns = append(t.columns, strings.ToUpper(strings.TrimPrefix(g.Name, "members with ")))
+		t.Columns = append(t.Columns, strings.ToUpper(strings.TrimPrefix(g.Name, "members with ")))
 	}
 	step := int(stepOf(a.To.Sub(a.From)) / time.Minute)
 	for i := 0; len(groups) > 0 && i < len(groups[0].Minutes); i += step {
@@ -356,16 +349,16 @@ func densityTable(a *rehearse.Answer) table {
 				due += m.Due
 			}
 		}
-		row := []string{a.Clock(a.From.Add(time.Duration(i) * time.Minute)), or(count(int(due)))}
+		row := []any{a.Clock(a.From.Add(time.Duration(i) * time.Minute)), orDash(due)}
 		for _, g := range groups {
-			row = append(row, fullness(g, g.Minutes[i:min(i+step, len(g.Minutes))]))
+			row = append(row, loadCell(g, g.Minutes[i:min(i+step, len(g.Minutes))]))
 		}
-		t.add(row...)
+		t.Add(row...)
 	}
 	return t
 }
 
-func fullness(g rehearse.GroupReport, minutes []rehearse.Minute) string {
+func loadCell(g rehearse.GroupReport, minutes []rehearse.Minute) string {
 	busy, waiting := int32(0), int32(0)
 	for _, m := range minutes {
 		busy, waiting = max(busy, m.Busy), max(waiting, m.Waiting)
@@ -375,15 +368,15 @@ func fullness(g rehearse.GroupReport, minutes []rehearse.Minute) string {
 		text += fmt.Sprintf("/%d", g.Slots)
 	}
 	if waiting > 0 {
-		text += fmt.Sprintf(", %d wait", waiting)
+		text += fmt.Sprintf(", %d waiting", waiting)
 	}
 	return text
 }
 
-func busiestTable(a *rehearse.Answer) table {
-	t := table{columns: []string{"MEMBER", "RUNS", "SLOTS", "AT ONCE", "ON AVERAGE"}}
+func busiestTable(a *rehearse.Answer) printer.Table {
+	t := printer.Table{Columns: []string{"MEMBER", "RUNS", "SLOTS", "PEAK", "AVERAGE"}}
 	for _, m := range a.Members[:min(len(a.Members), shownMembers)] {
-		t.add(m.Name, fmt.Sprint(m.Runs), or(count(m.Slots)), fmt.Sprint(m.Peak), fmt.Sprintf("%.1f", m.Used))
+		t.Add(m.Name, m.Runs, orDash(m.Slots), m.Peak, fmt.Sprintf("%.1f", m.Used))
 	}
 	return t
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
@@ -29,8 +30,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// rehearsed has the flags that select jobs and members, by default those of the cluster.
-type rehearsed struct {
+// sourceFlags has the flags that select jobs and members, by default those of the cluster.
+type sourceFlags struct {
 	to        connection
 	snapshot  string
 	recording string
@@ -44,11 +45,11 @@ type rehearsed struct {
 	state        *store.State // the cluster's, for a day that has passed
 }
 
-// past reports whether the day has passed, and is compared with what it was.
-func (r *rehearsed) past() bool { return r.check || r.score }
+// past reports whether a past day is to be compared with what really happened.
+func (r *sourceFlags) past() bool { return r.check || r.score }
 
-func (r *rehearsed) flags(cmd *cobra.Command) {
-	r.to.flags(cmd)
+func (r *sourceFlags) addFlags(cmd *cobra.Command) {
+	r.to.addFlags(cmd)
 	fileFlag(cmd, &r.files)
 	f := cmd.Flags()
 	f.StringVar(&r.snapshot, "snapshot", "", "rehearse the jobs of this snapshot instead of the cluster's")
@@ -56,11 +57,11 @@ func (r *rehearsed) flags(cmd *cobra.Command) {
 	f.StringSliceVar(&r.crontabs, "crontab", nil, "rehearse the jobs of this crontab, or of a folder such as /etc/cron.d; repeatable")
 	f.StringVar(&r.members, "members", "", "file of members, as printed by orrery member list -o yaml (default: the cluster's)")
 	f.StringVar(&r.timezone, "timezone", "", "time zone of the day, and of jobs from files that name none (default: the cluster's)")
-	f.StringArrayVar(&r.takes, "takes", nil, "how long jobs take that have not run yet, as 5m, 5m..8m or NAME*=5m; repeatable (default 1m)")
+	f.StringArrayVar(&r.takes, "takes", nil, "duration of jobs that have never run, such as 5m, 5m..8m or 'backup-*=5m'; repeatable (default: 1m)")
 }
 
 // read returns the selected jobs and members.
-func (r *rehearsed) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error) {
+func (r *sourceFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error) {
 	named := 0
 	for _, given := range []bool{r.snapshot != "", len(r.files) > 0, len(r.crontabs) > 0} {
 		if given {
@@ -69,7 +70,7 @@ func (r *rehearsed) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error)
 	}
 	switch {
 	case named > 1:
-		return day, usagef("--snapshot, --file and --crontab: expected one of them")
+		return day, usagef("--snapshot, --file and --crontab cannot be combined")
 	case r.past():
 		err = r.readPast(&day, cmd)
 	case r.snapshot != "":
@@ -91,14 +92,14 @@ func (r *rehearsed) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error)
 }
 
 // zone returns the time zone of the day.
-func (r *rehearsed) zone(day rehearse.Rehearsal) string {
+func (r *sourceFlags) zone(day rehearse.Rehearsal) string {
 	if len(r.crontabs) > 0 {
 		return cmp.Or(r.timezone, machineZone(), "UTC")
 	}
 	return cmp.Or(r.timezone, day.Config.Zone, "UTC")
 }
 
-func (r *rehearsed) readFiles(day *rehearse.Rehearsal, cmd *cobra.Command) error {
+func (r *sourceFlags) readFiles(day *rehearse.Rehearsal, cmd *cobra.Command) error {
 	all, err := readDefinitions(cmd.InOrStdin(), r.files)
 	if err != nil {
 		return err
@@ -110,13 +111,13 @@ func (r *rehearsed) readFiles(day *rehearse.Rehearsal, cmd *cobra.Command) error
 	return err
 }
 
-func (r *rehearsed) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) error {
+func (r *sourceFlags) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) error {
 	found, err := readCrontabs(cmd.InOrStdin(), r.crontabs, crontabOptions{zone: r.timezone})
 	if err != nil {
 		return err
 	}
-	if found.lost > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines left out: %d; orrery job import crontab shows why\n", found.lost)
+	if found.skipped > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines skipped: %d; orrery job import crontab shows why\n", found.skipped)
 	}
 	for _, j := range found.jobs {
 		words, err := j.ToDomain(day.Config)
@@ -128,9 +129,9 @@ func (r *rehearsed) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) er
 	return nil
 }
 
-func (r *rehearsed) readSnapshot(day *rehearse.Rehearsal) error {
+func (r *sourceFlags) readSnapshot(day *rehearse.Rehearsal) error {
 	if r.members == "" && !r.past() {
-		return usagef("--snapshot: a snapshot does not say which members there are: expected --members, a file as printed by orrery member list -o yaml")
+		return usagef("--snapshot needs --members, because a snapshot lists no members: save them with orrery member list -o yaml")
 	}
 	f, err := os.Open(r.snapshot)
 	if err != nil {
@@ -146,7 +147,7 @@ func (r *rehearsed) readSnapshot(day *rehearse.Rehearsal) error {
 	return nil
 }
 
-func (r *rehearsed) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) error {
+func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) error {
 	r.to.cfg.Notice = func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) }
 	c, err := r.to.dial()
 	if err != nil {
@@ -172,8 +173,8 @@ func (r *rehearsed) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) err
 	return nil
 }
 
-// readPast reads the cluster's state, and its jobs if they are to be those of a snapshot.
-func (r *rehearsed) readPast(day *rehearse.Rehearsal, cmd *cobra.Command) error {
+// readPast reads the cluster's state, and the jobs of --snapshot if given.
+func (r *sourceFlags) readPast(day *rehearse.Rehearsal, cmd *cobra.Command) error {
 	if len(r.files)+len(r.crontabs) > 0 {
 		return usagef("%s: expected the jobs of a cluster, or a --snapshot of them", r.pastFlag())
 	}
@@ -183,16 +184,15 @@ func (r *rehearsed) readPast(day *rehearse.Rehearsal, cmd *cobra.Command) error 
 	return r.readSnapshot(day)
 }
 
-func (r *rehearsed) pastFlag() string {
+func (r *sourceFlags) pastFlag() string {
 	if r.score {
 		return "--score"
 	}
 	return "--check"
 }
 
-// asItWas returns what became of the runs of a day that has passed, and sets the jobs of that day, unless they are
-// those of a snapshot.
-func (r *rehearsed) asItWas(day *rehearse.Rehearsal) (past []rehearse.Past, err error) {
+// actualRuns returns the actual runs of a past day. It also sets that day's jobs, unless they come from a snapshot.
+func (r *sourceFlags) actualRuns(day *rehearse.Rehearsal) (past []rehearse.Past, err error) {
 	defer r.state.Close()
 	history, err := r.history(day)
 	if err != nil {
@@ -208,18 +208,19 @@ func (r *rehearsed) asItWas(day *rehearse.Rehearsal) (past []rehearse.Past, err 
 	return history.Past, err
 }
 
-// history returns what the cluster's history or a recording has of the day, which begins later if the recording does.
-func (r *rehearsed) history(day *rehearse.Rehearsal) (rehearse.History, error) {
+// history returns the day's runs from the cluster's history or a recording. If the recording starts later than the
+// day, it moves the day's start.
+func (r *sourceFlags) history(day *rehearse.Rehearsal) (rehearse.History, error) {
 	if r.recording == "" {
 		all := r.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{}}})
 		return rehearse.HistoryOf(all.GetExecutions()), nil
 	}
-	history, begins, err := readRecording(r.recording)
-	if err == nil && begins.After(day.From) {
-		day.From = begins.In(day.From.Location()).Truncate(time.Minute).Add(time.Minute)
+	history, start, err := readRecording(r.recording)
+	if err == nil && start.After(day.From) {
+		day.From = start.In(day.From.Location()).Truncate(time.Minute).Add(time.Minute)
 	}
 	if err == nil && !day.To.After(day.From) {
-		err = orrery.Errorf(orrery.NotFound, "%s begins later, at %s", r.recording, instant(begins))
+		err = orrery.Errorf(orrery.NotFound, "%s starts later, at %s", r.recording, printer.Time(start))
 	}
 	return history, err
 }
@@ -290,12 +291,12 @@ func readMembers(stdin io.Reader, file string) ([]rehearse.Member, error) {
 // assumeMembers returns a single member, for users with files but no cluster.
 func assumeMembers(stderr io.Writer) []rehearse.Member {
 	slots := 4 * runtime.NumCPU()
-	fmt.Fprintf(stderr, "assuming one member with %d slots, like this machine: --members changes that\n", slots)
+	fmt.Fprintf(stderr, "assuming one member with %d slots, like this machine; override with --members\n", slots)
 	return []rehearse.Member{{Name: "this-machine", Slots: slots, Server: true}}
 }
 
-// assume sets the run times of jobs that never ran. The last matching pattern applies.
-func assume(jobs []rehearse.Job, takes []string) error {
+// assumeDurations sets the run times of jobs that never ran. The last matching pattern applies.
+func assumeDurations(jobs []rehearse.Job, takes []string) error {
 	for i := range jobs {
 		jobs[i].Takes, jobs[i].TakesMost = rehearse.UsualTake, rehearse.UsualTake
 	}
@@ -312,7 +313,7 @@ func eachMatch(jobs []rehearse.Job, flag, example string, given []string, do fun
 		}
 		least, most, ranged := strings.Cut(value, "..")
 		from, err := orrery.ParseDuration(least)
-		to := from // if from is none, it is 0, which is refused below
+		to := from // an invalid from is 0, which is rejected below
 		if ranged {
 			to, err = orrery.ParseDuration(most)
 		}
@@ -337,21 +338,21 @@ func eachMatch(jobs []rehearse.Job, flag, example string, given []string, do fun
 	return nil
 }
 
-// readRecording returns what became of all due times since the recording of a server begins, and when that is. Of
-// several servers it reads the one that was recorded first: all apply the same entries.
-func readRecording(file string) (h rehearse.History, begins time.Time, err error) {
+// readRecording returns the runs in a server's recording, and when the recording starts. All servers apply the same
+// entries, so it reads the one whose recording starts first.
+func readRecording(file string) (h rehearse.History, start time.Time, err error) {
 	parts, err := recording.Load([]string{file})
 	if err != nil {
-		return h, begins, err
+		return h, start, err
 	}
 	server := ""
 	for _, p := range parts {
-		if p.Header.Server && p.Complete && (server == "" || p.Header.At.Before(begins)) {
-			server, begins = p.Header.Member, p.Header.At
+		if p.Header.Server && p.Complete && (server == "" || p.Header.At.Before(start)) {
+			server, start = p.Header.Member, p.Header.At
 		}
 	}
 	if server == "" {
-		return h, begins, orrery.Invalidf("%s: expected the recording of a server", file)
+		return h, start, orrery.Invalidf("%s: expected the recording of a server", file)
 	}
 	r := recordedRuns{open: map[uint64]*recordedRun{}, seen: map[uint64]bool{}}
 	for _, life := range recording.Lives(parts) {
@@ -359,21 +360,21 @@ func readRecording(file string) (h rehearse.History, begins time.Time, err error
 			continue
 		}
 		_, err := life.Replay(recording.Options{Each: func(s recording.Step) bool {
-			for _, told := range s.Events {
-				if e, is := told.(*orrerypb.Event); is && s.Actor == actors.StoreName {
+			for _, emitted := range s.Events {
+				if e, is := emitted.(*orrerypb.Event); is && s.Actor == actors.StoreName {
 					r.add(e)
 				}
 			}
 			return true
 		}})
 		if err != nil && err != recording.ErrNoCheckpoint {
-			return h, begins, fmt.Errorf("%s: %w", file, err)
+			return h, start, fmt.Errorf("%s: %w", file, err)
 		}
 	}
-	return r.history(), begins, nil
+	return r.history(), start, nil
 }
 
-// recordedRuns collects executions from the events of a server. After a restart it may tell of some again.
+// recordedRuns collects executions from the events of a server. Events may repeat after a restart.
 type recordedRuns struct {
 	rehearse.History
 	open map[uint64]*recordedRun

@@ -20,9 +20,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
-// TestTheRehearsalOfTheDocs runs the example of docs/rehearsal.md: what the page shows is what the
-// command prints.
-func TestTheRehearsalOfTheDocs(t *testing.T) {
+// The example in docs/rehearsal.md must match the command's output.
+func TestDocumentedRehearsal(t *testing.T) {
 	t.Chdir("../..")
 	const page = "docs/rehearsal.md"
 	text, err := os.ReadFile(page)
@@ -51,7 +50,7 @@ func TestTheRehearsalOfTheDocs(t *testing.T) {
 	}
 }
 
-func TestRehearseRefusesWhatItCannotRead(t *testing.T) {
+func TestRehearseErrors(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", "http://127.0.0.1:1")
 	const crontab, members = "testdata/rehearsal/shop.crontab", "testdata/rehearsal/members.yml"
 	for want, args := range map[string]string{
@@ -76,9 +75,8 @@ func TestRehearseRefusesWhatItCannotRead(t *testing.T) {
 	}
 }
 
-// A change that makes runs late fails a pipeline; one that takes them apart does not, and is what
-// --suggest prints.
-func TestChangesAreJudged(t *testing.T) {
+// A change that makes runs late fails the command. One that spreads them out passes, and is what --suggest prints.
+func TestRehearseComparesChanges(t *testing.T) {
 	day := []string{"rehearse", "--crontab", "testdata/rehearsal/shop.crontab", "--members", "testdata/rehearsal/members.yml",
 		"--takes", "10s", "--takes", "pg-dump-*=20m", "--timezone", "Europe/Berlin", "--day", "2027-03-09", "--from", "01:00", "--for", "6h"}
 	with := func(args ...string) []string { return append(slices.Clone(day), args...) }
@@ -132,8 +130,7 @@ func TestChangesAreJudged(t *testing.T) {
 	}
 }
 
-// TestAPastDayIsComparedWithItsHistory, as far as that goes: of three jobs a minute, one has its due times where the
-// schedule has them.
+// The history is partial: of three jobs that run every minute, only one has the scheduled due times.
 func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 	midnight := time.Now().UTC().Truncate(24 * time.Hour)
 	state, err := storetest.Busy(3, 60, midnight)
@@ -181,22 +178,22 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 	}
 }
 
-// TestWhatDidNotGoAsForetold is listed, and fails a pipeline that asked for more.
-func TestWhatDidNotGoAsForetold(t *testing.T) {
+// Runs that differ from the forecast are listed, and fail the command if --agree demands more.
+func TestForecastMismatchesAreListed(t *testing.T) {
 	score := &rehearse.Score{Runs: 4, Agree: 3, Late: time.Minute, Differ: []rehearse.Difference{{Job: "ran after all", Due: noon, Began: noon}}}
 	var shown strings.Builder
 	if err := writeChecked(&shown, score); err != nil || !strings.Contains(shown.String(), "ran after all  2027-01-31 12:00:00Z  -         2027-01-31 12:00:00Z\n") {
 		t.Errorf("%v\n%s", err, &shown)
 	}
 	for percent, fails := range map[float64]bool{0: false, 75: false, 75.1: true} {
-		if err := agrees(score, percent); (err != nil) != fails {
+		if err := checkAgreement(score, percent); (err != nil) != fails {
 			t.Errorf("at least %g %%: %v", percent, err)
 		}
 	}
 }
 
-// TestWhatIsRehearsed: the jobs and members of the cluster, unless they are named.
-func TestWhatIsRehearsed(t *testing.T) {
+// By default, the cluster's jobs and members are rehearsed.
+func TestRehearseSources(t *testing.T) {
 	agent := newFakeAgent(t)
 	agent.snapshot = snapshotOf(t, 3)
 	t.Setenv("ORRERY_ADDR", agent.server.URL)
@@ -236,7 +233,7 @@ func TestWhatIsRehearsed(t *testing.T) {
 	}
 }
 
-// TestARecordingHasEachDueTime, also those that a job no longer keeps, and after a restart of the server each once.
+// A recording has every due time exactly once, even those that left the history, and across a server restart.
 func TestARecordingHasEachDueTime(t *testing.T) {
 	const text = "members 1 server\nlasts 4m\njob a cron \"0 * * * * *\" takes 90s overlap skip history 1\njob b cron \"30 * * * * *\" fails always history 1\njob c manually\nat 65s run c\nat 100s crash m1 for 2s\n"
 	s, err := scenario.Parse("day", []byte(text))
@@ -248,9 +245,9 @@ func TestARecordingHasEachDueTime(t *testing.T) {
 	if err := os.WriteFile(file, saved, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	h, begins, err := readRecording(file)
-	if err != nil || begins.Sub(result.History.Start).Abs() > time.Minute {
-		t.Fatalf("it begins at %s: %v", begins, err)
+	h, start, err := readRecording(file)
+	if err != nil || start.Sub(result.History.Start).Abs() > time.Minute {
+		t.Fatalf("it begins at %s: %v", start, err)
 	}
 	var got []string
 	for _, p := range h.Past {

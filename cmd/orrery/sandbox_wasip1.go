@@ -34,12 +34,12 @@ const (
 // the agent to stop.
 func sandboxed(ctx context.Context, o *agent.Options) (context.Context, error) {
 	s := &simulation{knobs: knobs(os.Getenv(knobsVariable))}
-	version, err := number(applyVariable, 32)
+	version, err := parseVariable(applyVariable, 32)
 	if err != nil {
 		return nil, err
 	}
 	s.version = uint32(version)
-	if s.every, err = number(snapshotsVariable, 64); err != nil {
+	if s.every, err = parseVariable(snapshotsVariable, 64); err != nil {
 		return nil, err
 	}
 	if s.tap, err = network.Device(tap.Device); err != nil {
@@ -53,7 +53,7 @@ func sandboxed(ctx context.Context, o *agent.Options) (context.Context, error) {
 	ctx, stop := context.WithCancel(ctx)
 	orders := make(chan agent.Order)
 	o.Orders, o.Rejoin = orders, true
-	go obey(ctx, control, orders, stop)
+	go readOrders(ctx, control, orders, stop)
 	return ctx, nil
 }
 
@@ -64,8 +64,8 @@ func knobs(text string) []string {
 	return strings.Split(text, ",")
 }
 
-// number parses a variable; 0 if it is empty.
-func number(variable string, bits int) (uint64, error) {
+// parseVariable parses a variable; 0 if it is empty.
+func parseVariable(variable string, bits int) (uint64, error) {
 	text := os.Getenv(variable)
 	if text == "" {
 		return 0, nil
@@ -77,9 +77,9 @@ func number(variable string, bits int) (uint64, error) {
 	return n, nil
 }
 
-// obey reads orders from the sandbox, one word each, until the agent is to stop. It panics for an
+// readOrders reads orders from the sandbox, one word each, until the agent is to stop. It panics for an
 // unknown order, which is a bug in the sandbox.
-func obey(ctx context.Context, control net.Conn, orders chan<- agent.Order, stop func()) {
+func readOrders(ctx context.Context, control net.Conn, orders chan<- agent.Order, stop func()) {
 	word := make([]byte, 64)
 	for ctx.Err() == nil {
 		n, err := control.Read(word)
@@ -91,17 +91,17 @@ func obey(ctx context.Context, control net.Conn, orders chan<- agent.Order, stop
 			stop()
 			return
 		case "leave":
-			give(ctx, orders, agent.Leave)
+			sendOrder(ctx, orders, agent.Leave)
 		case "hand over":
-			give(ctx, orders, agent.HandOver)
+			sendOrder(ctx, orders, agent.HandOver)
 		default:
-			panic(fmt.Sprintf("device control: %q is no order: want stop, leave or hand over", order))
+			panic(fmt.Sprintf("device control: unknown order %q: want stop, leave or hand over", order))
 		}
 	}
 }
 
-// give passes an order to the agent once that is running.
-func give(ctx context.Context, orders chan<- agent.Order, order agent.Order) {
+// sendOrder passes an order to the agent once it is running.
+func sendOrder(ctx context.Context, orders chan<- agent.Order, order agent.Order) {
 	select {
 	case orders <- order:
 	case <-ctx.Done():
@@ -111,19 +111,19 @@ func give(ctx context.Context, orders chan<- agent.Order, order agent.Order) {
 // commands returns only the agent, because nothing else runs in the sandbox.
 func commands() []*cobra.Command { return []*cobra.Command{agentCommand()} }
 
-// noteAPI does nothing, because nobody can read the file in the sandbox.
-func noteAPI(string) func(url string) { return nil }
+// apiFileWriter does nothing, because the sandbox has no clients that read the file.
+func apiFileWriter(string) func(url string) { return nil }
 
-// listenForReloads does nothing, because nobody can reach the socket in the sandbox.
-func listenForReloads(context.Context, string, chan<- func(reloaded)) error { return nil }
+// listenForReloads does nothing, because the sandbox has no clients for the socket.
+func listenForReloads(context.Context, string, chan<- func(reloadResult)) error { return nil }
 
-// There are no signals here, and Go's way to wait for them would keep the processor busy.
+// The sandbox has no signals, and Go would busy-wait for them.
 
-func untilAsked() context.Context { return context.Background() }
+func signalContext() context.Context { return context.Background() }
 
 func hangups(context.Context) <-chan os.Signal { return nil }
 
-// simulation is the agent's connection to the sandbox. Records go to the tap at once.
+// simulation is the agent's connection to the sandbox. Records are written to the tap unbuffered.
 type simulation struct {
 	version uint32
 	every   uint64 // entries between snapshots
@@ -152,8 +152,8 @@ func (s *simulation) Knobs() []string       { return s.knobs }
 func (s *simulation) ApplyVersion() uint32  { return s.version }
 func (s *simulation) SnapshotEvery() uint64 { return s.every }
 
-// tell writes a record. The device accepts it as a whole.
-func (s *simulation) tell(r tap.Record) {
+// record writes a record, which the device accepts atomically.
+func (s *simulation) record(r tap.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.buf = tap.Append(s.buf[:0], r)
@@ -166,11 +166,11 @@ func (s *simulation) Emitted(actor string, event any) {
 	switch e := event.(type) {
 	case *orrerypb.Event: // can be derived from the log
 	case actors.Probe:
-		s.tell(&tap.Probe{Name: string(e)})
+		s.record(&tap.Probe{Name: string(e)})
 	case actors.StateHash:
-		s.tell(&tap.StateHash{Index: e.Index, Hash: e.Hash, Restored: e.Restored})
+		s.record(&tap.StateHash{Index: e.Index, Hash: e.Hash, Restored: e.Restored})
 	default:
-		s.tell(&tap.Emitted{Actor: actor, Kind: reflect.TypeOf(event).Name(), Text: textOf(event)})
+		s.record(&tap.Emitted{Actor: actor, Kind: reflect.TypeOf(event).Name(), Text: textOf(event)})
 	}
 }
 
@@ -200,13 +200,13 @@ func textOf(event any) string {
 }
 
 func (s *simulation) Committed(c store.Committed) {
-	s.tell(&tap.Committed{Index: c.Index, Term: c.Term, Entry: c.Entry})
+	s.record(&tap.Committed{Index: c.Index, Term: c.Term, Entry: c.Entry})
 }
 
 func (s *simulation) Logged(index, term, prevTerm uint64, data []byte) {
-	s.tell(&tap.Logged{Index: index, Term: term, PrevTerm: prevTerm, Data: data})
+	s.record(&tap.Logged{Index: index, Term: term, PrevTerm: prevTerm, Data: data})
 }
 
 func (s *simulation) Raft(kind raftlog.RaftEvent, term uint64, text string) {
-	s.tell(&tap.Raft{Kind: string(kind), Term: term, Text: text})
+	s.record(&tap.Raft{Kind: string(kind), Term: term, Text: text})
 }

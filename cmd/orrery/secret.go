@@ -20,23 +20,24 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 func secretCommand() *cobra.Command {
-	return group("secret", "Passwords and keys that jobs refer to", secretSetCommand(), secretListCommand(), secretRemoveCommand())
+	return group("secret", "Manage the secrets that jobs use", secretSetCommand(), secretListCommand(), secretRemoveCommand())
 }
 
 func secretSetCommand() *cobra.Command {
 	var file string
 	var value api.SecretValue
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "set NAME",
 		Short: "Set or replace a secret",
-		Long: "Store a secret in the cluster, encrypted. The value is read from stdin, without the line end after a\n" +
-			"single line; on a terminal you are asked for it. Nobody can read it back: a job receives it where\n" +
-			"its definition says {{secret \"NAME\"}}, or secret://NAME as a whole value.",
-		Args:              args(cobra.ExactArgs(1)),
+		Long: "Store a secret in the cluster, encrypted. The value is read from stdin, or prompted for on a terminal;\n" +
+			"a single line loses its trailing newline. The value cannot be read back. A job receives it wherever\n" +
+			"its definition has {{secret \"NAME\"}}, or secret://NAME as a whole value.",
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFirst(secretNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) (err error) {
 		if err := orrery.CheckSecretName(names[0]); err != nil {
@@ -48,7 +49,7 @@ func secretSetCommand() *cobra.Command {
 		if len(value.Value) < executor.MinMasked {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n", names[0], executor.MinMasked)
 		}
-		return told(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
+		return printOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
 	})
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the value, or - for stdin")
 	cmd.Flags().BoolVar(&value.Admin, "admin", false, "allow only jobs written with an admin token to use it")
@@ -58,7 +59,7 @@ func secretSetCommand() *cobra.Command {
 // secretValue reads the value from a file, from stdin, or from a terminal without echo.
 func secretValue(cmd *cobra.Command, name, file string) (string, error) {
 	from := cmd.InOrStdin()
-	terminal, _ := from.(*os.File)
+	terminal := printer.Terminal(from)
 	switch {
 	case file != "-":
 		f, err := os.Open(file)
@@ -67,7 +68,7 @@ func secretValue(cmd *cobra.Command, name, file string) (string, error) {
 		}
 		defer f.Close()
 		from = f
-	case terminal != nil && term.IsTerminal(int(terminal.Fd())):
+	case terminal != nil:
 		fmt.Fprintf(cmd.ErrOrStderr(), "value of %s: ", name)
 		typed, err := term.ReadPassword(int(terminal.Fd()))
 		fmt.Fprintln(cmd.ErrOrStderr())
@@ -80,12 +81,12 @@ func secretValue(cmd *cobra.Command, name, file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	value, err := unmarked(data)
+	value, err := stripBOM(data)
 	if err != nil {
 		return "", usagef("the value of %s: %w", name, err)
 	}
 	if line := strings.TrimSuffix(value, "\n"); !strings.Contains(line, "\n") {
-		value = strings.TrimSuffix(line, "\r") // also alone, as $(cat FILE) leaves it of a Windows line end
+		value = strings.TrimSuffix(line, "\r") // $(cat FILE) leaves the \r of a Windows line ending
 	}
 	switch {
 	case value == "":
@@ -98,9 +99,9 @@ func secretValue(cmd *cobra.Command, name, file string) (string, error) {
 	return value, nil
 }
 
-// unmarked returns a text without the byte-order mark that editors and shells on Windows put before it. All
-// else stays as it is, except that UTF-16 is converted.
-func unmarked(data []byte) (string, error) {
+// stripBOM strips the byte-order mark that Windows editors and shells add, and converts UTF-16. It changes
+// nothing else.
+func stripBOM(data []byte) (string, error) {
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
 		data, err := text.Decode(data)
 		return string(data), err
@@ -109,33 +110,33 @@ func unmarked(data []byte) (string, error) {
 }
 
 func secretListCommand() *cobra.Command {
-	return listing("list", "List secrets, who set them, and the jobs that use them; values are never shown", false, (*client.Client).Secrets, secretTable)
+	return listCommand("list", "List secrets and the jobs that use them, without their values", false, (*client.Client).Secrets, secretTable)
 }
 
 // jobsInCell limits how many jobs a table cell lists.
 const jobsInCell = 5
 
-func secretTable(secrets []api.Secret) table {
-	t := table{columns: []string{"NAME", "SET", "BY", "FOR JOBS OF", "USED BY"}}
+func secretTable(secrets []api.Secret) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "SET", "BY", "SCOPE", "USED BY"}}
 	for _, s := range secrets {
 		jobs := strings.Join(s.Jobs[:min(len(s.Jobs), jobsInCell)], ",")
 		if s.JobCount > jobsInCell {
 			jobs += " and " + strconv.FormatUint(s.JobCount-jobsInCell, 10) + " more"
 		}
-		t.add(s.Name, instant(s.SetAt.Time), s.SetBy, map[bool]string{true: "admin", false: "write"}[s.Admin], or(jobs))
+		t.Add(s.Name, s.SetAt.Time, s.SetBy, map[bool]string{true: "admin", false: "write"}[s.Admin], orDash(jobs))
 	}
 	return t
 }
 
 func secretRemoveCommand() *cobra.Command {
 	var force bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:               "remove NAME",
 		Short:             "Remove a secret",
-		Args:              args(cobra.ExactArgs(1)),
+		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFirst(secretNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		return told(cmd, c.RemoveSecret(cmd.Context(), names[0], force), "secret "+names[0]+" is removed")
+		return printOnSuccess(cmd, c.RemoveSecret(cmd.Context(), names[0], force), "removed secret "+names[0])
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if jobs use it; their next runs will fail")
 	return cmd

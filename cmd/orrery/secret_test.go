@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestTheValueOfASecretIsWhatWasMeant: the end of a line that echo writes is no part of it.
-func TestTheValueOfASecretIsWhatWasMeant(t *testing.T) {
+// The newline that echo writes is not part of the value.
+func TestSecretValue(t *testing.T) {
 	agent := newFakeAgent(t)
 	file := filepath.Join(t.TempDir(), "value")
 	if err := os.WriteFile(file, []byte("of a file\r\n"), 0o600); err != nil {

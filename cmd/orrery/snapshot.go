@@ -21,51 +21,51 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 func snapshotCommand() *cobra.Command {
-	return group("snapshot", "The cluster's whole state in a file", snapshotSaveCommand(), snapshotRestoreCommand(), snapshotInspectCommand())
+	return group("snapshot", "Back up and restore the cluster's state", snapshotSaveCommand(), snapshotRestoreCommand(), snapshotInspectCommand())
 }
 
 func snapshotSaveCommand() *cobra.Command {
-	return asks(&cobra.Command{
+	return withClient(&cobra.Command{
 		Use:   "save FILE",
 		Short: "Save a snapshot of the cluster to a file, or to stdout with -",
 		Long: "Save the current state of the cluster to a file. The file appears under its name only once it is\n" +
 			"complete and has been verified.",
-		Args: args(cobra.ExactArgs(1)),
+		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
 		if files[0] == "-" {
 			return c.Snapshot(cmd.Context(), cmd.OutOrStdout())
 		}
-		about, err := save(cmd.Context(), c, files[0])
+		info, err := saveSnapshot(cmd.Context(), c, files[0])
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d jobs, %d executions, %d bytes, index %d\n", files[0], about.Jobs, about.Executions, about.Bytes, about.Index)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s: %d jobs, %d executions, %d bytes, index %d\n", files[0], info.Jobs, info.Executions, info.Bytes, info.Index)
 		return nil
 	})
 }
 
-// save writes a snapshot, and verifies it before the file gets its name.
-func save(ctx context.Context, c *client.Client, path string) (about snapshotAbout, err error) {
-	err = writeWhole(path, func(f *os.File) (err error) {
+// saveSnapshot writes a snapshot, and verifies it before the file gets its name.
+func saveSnapshot(ctx context.Context, c *client.Client, path string) (info snapshotInfo, err error) {
+	err = writeAtomically(path, func(f *os.File) (err error) {
 		if err := c.Snapshot(ctx, f); err != nil {
 			return err
 		}
-		if about, err = inspect(f.Name()); err != nil {
+		if info, err = inspectSnapshot(f.Name()); err != nil {
 			return fmt.Errorf("received an invalid snapshot: %w", err)
 		}
 		return nil
 	})
-	return about, err
+	return info, err
 }
 
-// writeWhole writes to a temporary file in the same folder and renames it at the end, so that path
+// writeAtomically writes to a temporary file in the same folder and renames it at the end, so that path
 // never names an incomplete file.
-func writeWhole(path string, write func(*os.File) error) error {
+func writeAtomically(path string, write func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if failed := new(os.PathError); errors.As(err, &failed) { // without the name of the temporary file
 		return fmt.Errorf("write %s: %w", path, failed.Err)
@@ -78,12 +78,12 @@ func writeWhole(path string, write func(*os.File) error) error {
 	return os.Rename(f.Name(), path)
 }
 
-// snapshotAbout describes a snapshot.
-type snapshotAbout struct {
+// snapshotInfo describes a snapshot.
+type snapshotInfo struct {
 	Index      uint64    `json:"index"`
 	Term       uint64    `json:"term"`
 	Version    uint32    `json:"version"` // of Apply
-	At         time.Time `json:"at"`      // last time stamp of the leader
+	At         time.Time `json:"at"`      // the leader's last timestamp
 	Jobs       uint64    `json:"jobs"`
 	Executions uint64    `json:"executions"`
 	Records    int       `json:"records"`
@@ -92,64 +92,61 @@ type snapshotAbout struct {
 }
 
 func snapshotInspectCommand() *cobra.Command {
-	var s shape
+	var s outputFlags
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
 		Short: "Check a snapshot and show what it contains",
-		Args:  args(cobra.ExactArgs(1)),
+		Args:  checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			return show(cmd, s, func(context.Context) (snapshotAbout, error) { return inspect(files[0]) }, aboutTable)
+			return show(cmd, s, func(context.Context) (snapshotInfo, error) { return inspectSnapshot(files[0]) }, snapshotTable)
 		},
 	}
-	s.flags(cmd, false)
+	s.addFlags(cmd, false)
 	return cmd
 }
 
-func aboutTable(a snapshotAbout) table {
-	t := table{columns: []string{"INDEX", strconv.FormatUint(a.Index, 10)}}
-	t.add("TERM", strconv.FormatUint(a.Term, 10))
-	t.add("VERSION", strconv.FormatUint(uint64(a.Version), 10))
-	t.add("AT", instant(a.At))
-	t.add("JOBS", strconv.FormatUint(a.Jobs, 10))
-	t.add("EXECUTIONS", strconv.FormatUint(a.Executions, 10))
-	t.add("RECORDS", strconv.Itoa(a.Records))
-	t.add("BYTES", strconv.FormatInt(a.Bytes, 10))
-	t.add("HASH", a.Hash)
+func snapshotTable(a snapshotInfo) printer.Table {
+	t := printer.Table{Columns: []string{"INDEX", strconv.FormatUint(a.Index, 10)}}
+	t.Add("TERM", a.Term)
+	t.Add("VERSION", a.Version)
+	t.Add("AT", a.At)
+	t.Add("JOBS", a.Jobs)
+	t.Add("EXECUTIONS", a.Executions)
+	t.Add("RECORDS", a.Records)
+	t.Add("BYTES", a.Bytes)
+	t.Add("HASH", a.Hash)
 	return t
 }
 
-// inspect reads and checks a complete snapshot, as a server does to restore it.
-func inspect(path string) (about snapshotAbout, err error) {
+// inspectSnapshot reads and checks a complete snapshot, as a server does to restore it.
+func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return about, err
+		return info, err
 	}
 	defer f.Close()
-	state, err := store.Open()
-	if err != nil {
-		return about, err
-	}
-	defer state.Close()
-	counted := &written{to: io.Discard}
+	counted := &countingWriter{to: io.Discard}
 	from := bufio.NewReader(io.TeeReader(f, counted))
 	if begin, _ := from.Peek(64); isText(begin) {
-		return about, orrery.Invalidf("%s: this is text, not a snapshot: `orrery job apply` takes job definitions, `orrery job import dkron` an export of Dkron", path)
+		return info, orrery.Invalidf("%s is a text file, not a snapshot: use `orrery job apply` for job definitions, or `orrery job import dkron` for a Dkron export", path)
 	}
-	if err := state.Restore(from); err != nil {
-		return about, fmt.Errorf("%s: %w", path, err)
+	state, err := readState(from)
+	if err != nil {
+		return info, fmt.Errorf("%s: %w", path, err)
 	}
+	defer state.Close()
 	total := func(r *orrerypb.Request) uint64 { return state.Answer(r).GetTotal() }
 	records, _ := state.Rows()
-	about = snapshotAbout{
+	info = snapshotInfo{
 		Index: state.Index(), Term: state.Term(), Version: state.Meta().GetVersion(),
 		Jobs:       total(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 1}}}),
 		Executions: total(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Limit: 1}}}),
 		Records:    records, Bytes: counted.n, Hash: fmt.Sprintf("%016x", state.Hash()),
 	}
 	if at := state.Meta().GetLastAtNs(); at != 0 {
-		about.At = time.Unix(0, at).UTC()
+		info.At = time.Unix(0, at).UTC()
 	}
-	return about, nil
+	return info, nil
 }
 
 // isText reports whether a file begins like text rather than like a snapshot. The last character of
@@ -165,27 +162,27 @@ func isText(begin []byte) bool {
 
 func snapshotRestoreCommand() *cobra.Command {
 	var force, runMissed bool
-	cmd := asks(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "restore FILE",
 		Short: "Replace the cluster's state with a snapshot",
 		Long: "Replace all jobs, executions and settings of the cluster with those of a snapshot. Anything written\n" +
-			"since the snapshot was taken is lost, and the results of executions that started since are\n" +
-			"discarded. A pause, of the cluster or in the snapshot, stays. FILE can be - for stdin.\n\n" +
-			"What was due since the snapshot, or was running or waiting in it, may have run already. It is\n" +
-			"listed and left out; --run-missed runs it as each job's misfire and on_lost say. Without --force\n" +
-			"the command only shows that list.",
-		Args: args(cobra.ExactArgs(1)),
+			"since the snapshot is lost, and the results of executions that started since are discarded. If the\n" +
+			"cluster or the snapshot is paused, the cluster stays paused. FILE can be - for stdin.\n\n" +
+			"Due times since the snapshot, and executions that were running or waiting in it, may already have run.\n" +
+			"They are listed and skipped; --run-missed handles them by each job's misfire and on_lost policies\n" +
+			"instead. Without --force the command only prints that list.",
+		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error {
 		path := files[0]
 		if path == "-" { // it is read several times
-			copied, err := copyOf(cmd.InOrStdin())
+			copied, err := copyToTemp(cmd.InOrStdin())
 			if err != nil {
 				return err
 			}
 			defer os.Remove(copied)
 			path = copied
 		}
-		about, err := inspect(path)
+		info, err := inspectSnapshot(path)
 		if err != nil {
 			return err
 		}
@@ -195,14 +192,14 @@ func snapshotRestoreCommand() *cobra.Command {
 				return err
 			}
 		case orrery.CodeOf(err) == orrery.NotFound:
-			fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster runs an older release: a restore runs what was missed since the snapshot, and ends a pause")
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning: the cluster runs an older release: restoring runs the work missed since the snapshot, and lifts any pause")
 		case force:
 			return err
 		default:
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot tell what was missed since the snapshot: %v\n", err)
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot list the work missed since the snapshot: %v\n", err)
 		}
 		if !force {
-			return usagef("%s contains %d jobs as of index %d: add --force to replace the cluster's state with it", called(files[0]), about.Jobs, about.Index)
+			return usagef("%s contains %d jobs as of index %d: add --force to replace the cluster's state with it", called(files[0]), info.Jobs, info.Index)
 		}
 		f, err := os.Open(path)
 		if err != nil {
@@ -212,11 +209,11 @@ func snapshotRestoreCommand() *cobra.Command {
 		if err := c.RestoreSnapshot(cmd.Context(), f, runMissed); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "restored %d jobs and %d executions\n", about.Jobs, about.Executions)
+		fmt.Fprintf(cmd.ErrOrStderr(), "restored %d jobs and %d executions\n", info.Jobs, info.Executions)
 		return nil
 	})
-	cmd.Flags().BoolVar(&force, "force", false, "confirm that the cluster's state is to be replaced")
-	cmd.Flags().BoolVar(&runMissed, "run-missed", false, "run what was due or open since the snapshot")
+	cmd.Flags().BoolVar(&force, "force", false, "really replace the cluster's state")
+	cmd.Flags().BoolVar(&runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
 	return cmd
 }
 
@@ -229,14 +226,14 @@ func planRestore(ctx context.Context, c *client.Client, path string) (api.Restor
 	return c.PlanRestore(ctx, f)
 }
 
-// showRestorePlan lists what was missed since a snapshot, and says what happens to it.
+// showRestorePlan lists the work missed since a snapshot, and what will happen to it.
 func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
 	if plan.Jobs > 0 {
-		t := table{columns: []string{"JOB", "FIRST MISSED", "LAST MISSED", "OPEN", "TO RUN"}}
+		t := printer.Table{Columns: []string{"JOB", "FIRST MISSED", "LAST MISSED", "OPEN", "TO RUN"}}
 		for _, m := range plan.Missed {
-			t.add(m.Job, instant(m.From), instant(m.To), strconv.Itoa(m.Open), strconv.Itoa(m.Runs))
+			t.Add(m.Job, m.From, m.To, m.Open, m.Runs)
 		}
-		if err := writeTable(w, t); err != nil {
+		if err := t.Print(w); err != nil {
 			return err
 		}
 		if more := plan.Jobs - len(plan.Missed); more > 0 {
@@ -245,7 +242,7 @@ func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
 		if runMissed {
 			fmt.Fprintf(w, "executions that run because of --run-missed: %d\n", plan.Runs)
 		} else {
-			fmt.Fprintf(w, "all of this is left out; executions that --run-missed would run: %d\n", plan.Runs)
+			fmt.Fprintf(w, "all of this is skipped; executions that --run-missed would run: %d\n", plan.Runs)
 		}
 	}
 	if plan.SchedulePaused {
@@ -257,8 +254,8 @@ func showRestorePlan(w io.Writer, plan api.RestorePlan, runMissed bool) error {
 	return nil
 }
 
-// copyOf copies a stream to a temporary file and returns its path.
-func copyOf(from io.Reader) (path string, err error) {
+// copyToTemp copies a stream to a temporary file and returns its path.
+func copyToTemp(from io.Reader) (path string, err error) {
 	f, err := os.CreateTemp("", "orrery-*.snapshot")
 	if err != nil {
 		return "", err

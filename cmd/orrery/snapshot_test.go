@@ -19,7 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// snapshotOf is a snapshot of a state with that many jobs.
+// snapshotOf returns a snapshot with the given number of jobs.
 func snapshotOf(t *testing.T, jobs int) []byte {
 	t.Helper()
 	state, err := store.Open()
@@ -90,7 +90,7 @@ func TestSnapshots(t *testing.T) {
 		t.Errorf("an export of Dkron: exit code %d, %s", code, talk)
 	}
 
-	snapshot = snapshot[:len(snapshot)-5] // one that broke off
+	snapshot = snapshot[:len(snapshot)-5] // truncated
 	if _, talk, code = run(t, "", "snapshot", "save", path); code == 0 || !strings.Contains(talk, "received an invalid snapshot") {
 		t.Errorf("a snapshot that broke off was saved: exit code %d, %s", code, talk)
 	}
@@ -108,7 +108,7 @@ func TestSnapshots(t *testing.T) {
 	}
 }
 
-func TestRestoreSaysWhatWasMissed(t *testing.T) {
+func TestRestoreListsMissedWork(t *testing.T) {
 	var restores []string
 	plan := api.RestorePlan{SchedulePaused: true, Jobs: 3, Runs: 7, Missed: []api.MissedJob{{Job: "bill", From: noon, To: noon, Open: 1, Runs: 2}}}
 	mux := http.NewServeMux()

@@ -11,14 +11,14 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
-	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 )
 
@@ -27,7 +27,7 @@ const (
 	bold   = "\x1b[1mM\xfcnchen\x1b[0m " // in Latin-1
 )
 
-// hostile answers with texts that would command a terminal.
+// hostile starts an agent whose responses contain control sequences.
 func hostile(t *testing.T) string {
 	answer := func(w http.ResponseWriter, v any) {
 		w.Header().Set("Content-Type", "application/json")
@@ -64,7 +64,7 @@ func hostile(t *testing.T) string {
 	return server.URL
 }
 
-// newTerminal is one, and what sits before it.
+// newTerminal returns both ends of a pseudo-terminal.
 func newTerminal(t *testing.T) (user, terminal *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -87,14 +87,14 @@ func newTerminal(t *testing.T) (user, terminal *os.File) {
 	return master, terminal
 }
 
-// onScreen executes a command whose stdout and stderr are a terminal, and returns what that got.
+// onScreen runs a command with a terminal as stdout and stderr, and returns what the terminal received.
 func onScreen(t *testing.T, args ...string) string {
 	t.Helper()
 	master, terminal := newTerminal(t)
 	shown := make(chan string)
 	go func() {
 		var all bytes.Buffer
-		_, _ = all.ReadFrom(master) // it ends in an error, when nobody has the terminal open any more
+		_, _ = all.ReadFrom(master) // fails once the terminal is closed
 		shown <- all.String()
 	}()
 	execute(context.Background(), args, strings.NewReader(""), terminal, terminal)
@@ -102,33 +102,31 @@ func onScreen(t *testing.T, args ...string) string {
 	return <-shown
 }
 
-// A table fits into its terminal, and into a file as it is.
 func TestTablesFitTheTerminal(t *testing.T) {
-	long := strings.Repeat("long ", 40)
-	rows := [][]string{{"NAME", "REASON", "TAGS"}, {"a", long, long}, {"b", "-", "x"}}
-	rows = fit(rows, 60, nil)
-	for _, row := range rows {
-		if n := utf8.RuneCountInString(strings.Join(row, "  ")); n > 60 {
-			t.Errorf("%d characters: %q", n, row)
-		}
-	}
-	if !strings.HasSuffix(rows[1][1], "…") || rows[1][0] != "a" || rows[2][2] != "x" {
-		t.Errorf("%q", rows)
-	}
 	user, terminal := newTerminal(t)
 	defer terminal.Close()
 	if err := unix.IoctlSetWinsize(int(user.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: 40, Row: 20}); err != nil {
 		t.Fatal(err)
 	}
-	if got := widthOf(&usage.Output{Writer: onTerminal(terminal)}); got != 40 {
-		t.Errorf("a terminal of 40 characters has %d", got)
-	}
-	if got := widthOf(&usage.Output{Writer: new(bytes.Buffer)}); got != 0 {
-		t.Errorf("what is no terminal has %d characters", got)
+	filtered, _ := printer.Filter(terminal)
+	for out, want := range map[io.Writer]int{filtered: 40, new(bytes.Buffer): 0} {
+		got := -1
+		cmd := &cobra.Command{Run: func(cmd *cobra.Command, _ []string) { got = printer.Width(cmd.OutOrStdout()) }}
+		if err := usage.Execute(t.Context(), cmd, nil, nil, out, io.Discard); err != nil || got != want {
+			t.Errorf("width of %T: %d, %v; want %d", out, got, err, want)
+		}
 	}
 }
 
-func TestNoTextCommandsTheTerminal(t *testing.T) {
+// The progress line must be redrawn in place, although the terminal filter escapes cursor movements.
+func TestRehearsalProgressStaysOnOneLine(t *testing.T) {
+	got := onScreen(t, "rehearse", "-f", "testdata/jobs", "--members", "testdata/rehearsal/members.yml")
+	if !strings.Contains(got, "rehearsing:") || strings.Contains(got, "\nrehearsing:") || strings.Contains(got, `\u001b`) {
+		t.Errorf("the terminal got %q", got)
+	}
+}
+
+func TestControlCharactersAreEscaped(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", hostile(t))
 	t.Setenv("ORRERY_TOKEN", "")
 	for command, want := range map[string]string{
@@ -151,13 +149,13 @@ func TestNoTextCommandsTheTerminal(t *testing.T) {
 		}
 		rest := strings.NewReplacer("\x1b[1m", "", "\x1b[0m", "", "\x1b[m", "").Replace(got)
 		if strings.ContainsAny(rest, "\x1b\a\u009b\u202e") {
-			t.Errorf("%q commands the terminal: %q", command, got)
+			t.Errorf("%q controls the terminal: %q", command, got)
 		}
 	}
 }
 
-// A file or a pipe gets what a job wrote, to the byte.
-func TestOutputGoesIntoFilesAsItIs(t *testing.T) {
+// Files and pipes get a job's output byte for byte.
+func TestFilesGetExactOutput(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", hostile(t))
 	t.Setenv("ORRERY_TOKEN", "")
 	for _, args := range [][]string{{"execution", "logs", "a", "1"}, {"execution", "logs", "a", "1", "-f"}} {
@@ -167,37 +165,7 @@ func TestOutputGoesIntoFilesAsItIs(t *testing.T) {
 	}
 }
 
-// However a text is cut into pieces, the terminal gets the same, and nothing that commands it.
-func TestScreen(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		text := strings.Join(rapid.SliceOf(rapid.SampledFrom([]string{"\x1b", "[", "1;3", "m", "ä", "\xc3", "\xff", "\r", "\n", "x", "\u009b", "\t"})).Draw(t, "text"), "")
-		show := func(pieces func(write func(string))) string {
-			var got bytes.Buffer
-			s := &screen{w: &got, colours: true}
-			pieces(func(piece string) {
-				if n, err := s.Write([]byte(piece)); n != len(piece) || err != nil {
-					t.Fatalf("wrote %d of %d, %v", n, len(piece), err)
-				}
-			})
-			_ = s.Close()
-			return got.String()
-		}
-		whole := show(func(write func(string)) { write(text) })
-		cut := show(func(write func(string)) {
-			for i := range len(text) {
-				write(text[i : i+1])
-			}
-		})
-		if whole != cut {
-			t.Fatalf("%q is shown as %q, and in pieces as %q", text, whole, cut)
-		}
-		if rest := strings.ReplaceAll(strings.ReplaceAll(whole, "\x1b[1;3m", ""), "\x1b[m", ""); strings.ContainsAny(strings.ReplaceAll(rest, "\x1b[1;31;3m", ""), "\r\u009b") {
-			t.Fatalf("%q is shown as %q", text, whole)
-		}
-	})
-}
-
-// What is no plain name is not completed: the shells' scripts expand what they are given.
+// Completion scripts expand what they receive, so names with special characters are not offered.
 func TestOnlyPlainNamesAreCompleted(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -210,7 +178,7 @@ func TestOnlyPlainNamesAreCompleted(t *testing.T) {
 	}
 }
 
-// An export that lacks secrets says so when it is made, not when it is needed.
+// The user must learn of missing secrets when exporting, not when restoring.
 func TestAnExportWithoutSecretsWarns(t *testing.T) {
 	env := "A=[redacted]"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -228,34 +196,34 @@ func TestAnExportWithoutSecretsWarns(t *testing.T) {
 	}
 }
 
-// What cannot be undone is asked for at a terminal, with the name of what goes. A script goes on.
-func TestWhoSitsAtATerminalIsAskedFirst(t *testing.T) {
+// Irreversible commands ask on a terminal, naming their target. Scripts are not asked.
+func TestConfirmationOnATerminal(t *testing.T) {
 	agent := newFakeAgent(t)
-	const leave, del = "Have one, the leader, leave the cluster and stop? [y/N] ", "Delete tidy, report with all versions? [y/N] "
+	const leave, del = "Make one, the leader, leave the cluster and stop? [y/N] ", "Delete tidy, report with all versions? [y/N] "
 	for _, test := range []struct {
-		command, typed string // "": nobody sits there
+		command, typed string // "": stdin is not a terminal
 		code           int
 		want           string
 	}{
-		{"leave", "", exitOK, "one leaves\n"},
-		{"leave", "y\n", exitOK, leave + "one leaves\n"},
-		{"leave", "\n", exitFailed, leave + "orrery: nothing was done\n"},
-		{"member leave --yes", "\n", exitOK, "one leaves\n"},
-		{"job delete tidy report", "", exitOK, "tidy is deleted\nreport is deleted\n"},
-		{"job delete tidy report", "yes\n", exitOK, del + "tidy is deleted\nreport is deleted\n"},
-		{"job delete tidy report", "no\n", exitFailed, del + "orrery: nothing was done\n"},
-		{"job delete tidy -y", "\n", exitOK, "tidy is deleted\n"},
+		{"leave", "", exitOK, "one is leaving\n"},
+		{"leave", "y\n", exitOK, leave + "one is leaving\n"},
+		{"leave", "\n", exitFailed, leave + "orrery: aborted: nothing was changed\n"},
+		{"member leave --yes", "\n", exitOK, "one is leaving\n"},
+		{"job delete tidy report", "", exitOK, "deleted tidy\ndeleted report\n"},
+		{"job delete tidy report", "yes\n", exitOK, del + "deleted tidy\ndeleted report\n"},
+		{"job delete tidy report", "no\n", exitFailed, del + "orrery: aborted: nothing was changed\n"},
+		{"job delete tidy -y", "\n", exitOK, "deleted tidy\n"},
 	} {
-		var talk bytes.Buffer
+		var stderr bytes.Buffer
 		args := append(strings.Fields(test.command), "--addr", agent.server.URL)
-		code := execute(context.Background(), args, typing(t, test.typed), io.Discard, &talk)
-		if code != test.code || talk.String() != test.want {
-			t.Errorf("%s, %q: exit code %d, want %d; got %q, want %q", test.command, test.typed, code, test.code, talk.String(), test.want)
+		code := execute(context.Background(), args, typing(t, test.typed), io.Discard, &stderr)
+		if code != test.code || stderr.String() != test.want {
+			t.Errorf("%s, %q: exit code %d, want %d; got %q, want %q", test.command, test.typed, code, test.code, stderr.String(), test.want)
 		}
 	}
 }
 
-// typing is a terminal at which somebody has typed something; for "" it is none.
+// typing returns a terminal with text typed into it, or a non-terminal for "".
 func typing(t *testing.T, text string) io.Reader {
 	if text == "" {
 		return strings.NewReader("")

@@ -17,66 +17,50 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
 
-// mostRunning is the maximum number of running executions to load, more than fit on a screen.
-const mostRunning = 200
+// maxRunning is the maximum number of running executions to load, more than fit on a screen.
+const maxRunning = 200
 
 func topCommand() *cobra.Command {
 	var once bool
 	var every time.Duration
 	to := connection{}
-	cmd := to.asks(&cobra.Command{
+	cmd := to.withClient(&cobra.Command{
 		Use:   "top",
-		Short: "Watch what needs attention, runs, waits, fails and is due next",
-		Long: "Watch the cluster: what needs attention, what is running, what is waiting and why, which jobs fail,\n" +
-			"and what is due next.\n\n" +
-			"Press p to freeze the screen, q to quit. When the output is not a terminal, a single screen is\n" +
-			"printed.",
-		Args: args(cobra.NoArgs),
+		Short: "Watch the cluster live",
+		Long: "Watch the cluster live: problems, running and waiting executions, failing jobs, and the next due times.\n\n" +
+			"Press p to freeze the screen, q to quit. If the output is not a terminal, one screen is printed.",
+		Args: checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if every < 500*time.Millisecond {
 			return usagef("--every %s: expected at least 500ms", every)
 		}
-		if terminal := terminalOf(cmd.OutOrStdout()); terminal != nil && !once {
+		if terminal := printer.Terminal(cmd.OutOrStdout()); terminal != nil && !once {
 			return watchTop(cmd, c, terminal, every)
 		}
-		v, err := viewNow(cmd.Context(), c)
+		v, err := loadTopView(cmd.Context(), c)
 		if err != nil {
 			return err
 		}
-		for _, line := range v.lines(time.Now(), widthOf(cmd.OutOrStdout()), 0) {
+		for _, line := range v.lines(time.Now(), printer.Width(cmd.OutOrStdout()), 0) {
 			fmt.Fprintln(cmd.OutOrStdout(), line.text)
 		}
 		return nil
 	})
 	cmd.Flags().BoolVar(&once, "once", false, "print one screen and exit")
 	cmd.Flags().DurationVar(&every, "every", 2*time.Second, "refresh interval")
-	to.preset(cmd, 0)
+	to.setDefaultPatience(cmd, 0)
 	return cmd
 }
 
-// terminalOf returns the terminal behind a writer, or nil if there is none.
-func terminalOf(w io.Writer) *os.File {
-	if out, is := w.(*usage.Output); is {
-		w = out.Writer
-	}
-	if s, is := w.(*screen); is {
-		w = s.w
-	}
-	if f, is := w.(*os.File); is && term.IsTerminal(int(f.Fd())) {
-		return f
-	}
-	return nil
-}
-
-// viewNow loads everything that top shows.
-func viewNow(ctx context.Context, c *client.Client) (v topView, err error) {
+// loadTopView loads everything that top shows.
+func loadTopView(ctx context.Context, c *client.Client) (v topView, err error) {
 	if v.Overview, err = c.Overview(ctx); err != nil || v.JobsUnknown {
 		return v, err
 	}
-	v.running, err = c.Running(ctx, mostRunning)
+	v.running, err = c.Running(ctx, maxRunning)
 	return v, err
 }
 
@@ -102,7 +86,7 @@ func watchTop(cmd *cobra.Command, c *client.Client, terminal *os.File, every tim
 	}
 	answers := make(chan answer, 1)
 	ask := func() {
-		v, err := viewNow(ctx, c)
+		v, err := loadTopView(ctx, c)
 		answers <- answer{v, err}
 	}
 	go ask()
@@ -114,7 +98,7 @@ func watchTop(cmd *cobra.Command, c *client.Client, terminal *os.File, every tim
 		select {
 		case a := <-answers:
 			if !paused {
-				if shown.failed = a.err; a.err == nil {
+				if shown.err = a.err; a.err == nil {
 					shown = a.view
 				}
 				shown.draw(terminal)
@@ -144,8 +128,8 @@ func watchTop(cmd *cobra.Command, c *client.Client, terminal *os.File, every tim
 
 // readKeys returns single key presses without waiting for a line. restore resets the terminal.
 func readKeys(ctx context.Context, from io.Reader) (keys <-chan byte, restore func()) {
-	f, is := from.(*os.File)
-	if !is || !term.IsTerminal(int(f.Fd())) {
+	f := printer.Terminal(from)
+	if f == nil {
 		return nil, func() {}
 	}
 	before, err := term.MakeRaw(int(f.Fd()))
@@ -177,12 +161,12 @@ func (v *topView) draw(terminal *os.File) {
 	}
 	var text strings.Builder
 	text.WriteString("\x1b[H")
-	plainly := os.Getenv("NO_COLOR") != ""
+	noColour := os.Getenv("NO_COLOR") != ""
 	for i, line := range v.lines(time.Now(), width, height) {
 		if i > 0 {
 			text.WriteString("\r\n")
 		}
-		if line.style != "" && !plainly {
+		if line.style != "" && !noColour {
 			text.WriteString("\x1b[" + line.style + "m" + line.text + "\x1b[m")
 		} else {
 			text.WriteString(line.text)
@@ -197,7 +181,7 @@ func (v *topView) draw(terminal *os.File) {
 type topView struct {
 	api.Overview
 	running []api.Execution
-	failed  error // the last update failed
+	err     error // the last update failed
 	paused  bool
 }
 
@@ -214,20 +198,20 @@ const (
 // lines returns the view for a terminal of the given size. It shortens lists to make the view fit;
 // a height of 0 is unlimited.
 func (v *topView) lines(now time.Time, width, height int) []styledLine {
-	all := v.head(now)
+	all := v.summary(now)
 	sections := v.sections(now)
 	rows := make([]int, len(sections))
 	for i, s := range sections {
-		rows[i] = len(s.rows)
+		rows[i] = len(s.Rows)
 	}
 	if height > 0 {
-		rows = share(height-len(all)-2*len(sections)-2, rows)
+		rows = shareLines(height-len(all)-2*len(sections)-2, rows)
 	}
 	for i, s := range sections {
 		all = append(all, styledLine{})
 		more := s.total - rows[i]
-		s.rows = s.rows[:rows[i]]
-		for n, line := range strings.Split(strings.TrimSuffix(s.text(width), "\n"), "\n") {
+		s.Rows = s.Rows[:rows[i]]
+		for n, line := range strings.Split(strings.TrimSuffix(s.Text(width), "\n"), "\n") {
 			style := ""
 			if n == 0 {
 				style = heading
@@ -242,11 +226,7 @@ func (v *topView) lines(now time.Time, width, height int) []styledLine {
 		all = append(all, styledLine{}, styledLine{"q quits, p freezes the screen", faint})
 	}
 	for i := range all {
-		if runes := []rune(plain(all[i].text)); width > 0 && len(runes) > width {
-			all[i].text = string(runes[:width-1]) + "…"
-		} else {
-			all[i].text = string(runes)
-		}
+		all[i].text = printer.Truncate(printer.Plain(all[i].text), width)
 	}
 	if height > 0 && len(all) > height {
 		all = all[:height]
@@ -254,8 +234,8 @@ func (v *topView) lines(now time.Time, width, height int) []styledLine {
 	return all
 }
 
-// share distributes lines among lists, one at a time in turn.
-func share(lines int, wanted []int) []int {
+// shareLines distributes lines among lists, one at a time in turn.
+func shareLines(lines int, wanted []int) []int {
 	got := make([]int, len(wanted))
 	for given := true; given && lines > 0; {
 		given = false
@@ -270,11 +250,11 @@ func share(lines int, wanted []int) []int {
 	return got
 }
 
-// head returns the summary at the top.
-func (v *topView) head(now time.Time) []styledLine {
+// summary returns the summary at the top.
+func (v *topView) summary(now time.Time) []styledLine {
 	if v.Member == "" {
-		if v.failed != nil {
-			return []styledLine{{v.failed.Error(), bad}}
+		if v.err != nil {
+			return []styledLine{{v.err.Error(), bad}}
 		}
 		return []styledLine{{"loading", faint}}
 	}
@@ -286,8 +266,8 @@ func (v *topView) head(now time.Time) []styledLine {
 		verdict.text += "   (frozen, p continues)"
 	}
 	all := []styledLine{verdict}
-	if v.failed != nil {
-		all = append(all, styledLine{"the rest is old: " + v.failed.Error(), bad})
+	if v.err != nil {
+		all = append(all, styledLine{"update failed, showing old data: " + v.err.Error(), bad})
 	}
 	for _, problem := range v.Problems {
 		if !isListedBelow(problem) {
@@ -296,15 +276,15 @@ func (v *topView) head(now time.Time) []styledLine {
 	}
 	leader := "no leader is known"
 	if v.Leader != "" {
-		leader = v.Leader + " has led for " + api.Ago(v.Since, now)
+		leader = v.Leader + " has been leader for " + api.Ago(v.Since, now)
 	}
-	all = append(all, styledLine{fmt.Sprintf("%s; %d of %d members answer", leader, v.Members-len(v.Failed), v.Members), faint})
+	all = append(all, styledLine{fmt.Sprintf("%s; %d of %d members reachable", leader, v.Members-len(v.Failed), v.Members), faint})
 	switch {
 	case v.JobsUnknown:
 	case v.At.IsZero(): // from a member of an older release
 		all = append(all, styledLine{fmt.Sprintf("jobs: %d; running or waiting executions: %d", v.Jobs, v.Open), faint})
 	default:
-		all = append(all, styledLine{fmt.Sprintf("jobs: %d; running: %d, waiting: %d, to be retried: %d; in the last hour: %d succeeded, %d failed",
+		all = append(all, styledLine{fmt.Sprintf("jobs: %d; running: %d, waiting: %d, retrying: %d; in the last hour: %d succeeded, %d failed",
 			v.Jobs, v.Running, v.Waiting, v.Retrying, v.LastHour.Succeeded, v.LastHour.Failed+v.LastHour.Lost), faint})
 	}
 	return all
@@ -317,46 +297,46 @@ func isListedBelow(problem string) bool {
 
 // topSection is a list that may be incomplete.
 type topSection struct {
-	table
+	printer.Table
 	total int
 }
 
 // sections returns the lists that are not empty.
 func (v *topView) sections(now time.Time) (all []topSection) {
-	add := func(t table, total int) {
-		if len(t.rows) > 0 {
-			all = append(all, topSection{t, max(total, len(t.rows))})
+	add := func(t printer.Table, total int) {
+		if len(t.Rows) > 0 {
+			all = append(all, topSection{t, max(total, len(t.Rows))})
 		}
 	}
-	failing := table{columns: []string{"FAILING", "SINCE", "WHY", "LAST LINE"}, spare: []string{"LAST LINE"}}
+	failing := printer.Table{Columns: []string{"FAILING", "SINCE", "WHY", "LAST LINE"}, Optional: []string{"LAST LINE"}}
 	for _, j := range v.FailedJobs {
-		failing.add(j.Job, api.Ago(j.At, now), or(j.Why), or(j.LastLine))
+		failing.Add(j.Job, api.Ago(j.At, now), orDash(j.Why), orDash(j.LastLine))
 	}
 	add(failing, v.AllFailed)
-	unplaced := table{columns: []string{"FOUND NO MEMBER", "WHY"}}
+	unplaced := printer.Table{Columns: []string{"UNPLACED", "WHY"}}
 	for _, j := range v.Unplaced {
-		unplaced.add(j.Job, j.Why)
+		unplaced.Add(j.Job, j.Why)
 	}
 	add(unplaced, 0)
-	waits := table{columns: []string{"WAITING", "WHY"}}
+	waits := printer.Table{Columns: []string{"WAITING", "WHY"}}
 	for _, w := range v.Waits {
-		waits.add(fmt.Sprint(w.Count), w.Why)
+		waits.Add(w.Count, w.Why)
 	}
 	if len(v.Waits) == 0 {
 		for _, x := range v.Stuck {
-			waits.add(x.Job, x.Why)
+			waits.Add(x.Job, x.Why)
 		}
 	}
 	add(waits, 0)
-	running := table{columns: []string{"RUNNING", "FOR", "MEMBER", "ATTEMPT", "EXECUTION"}, spare: []string{"ATTEMPT", "MEMBER"}}
+	running := printer.Table{Columns: []string{"RUNNING", "FOR", "MEMBER", "ATTEMPT", "EXECUTION"}, Optional: []string{"ATTEMPT", "MEMBER"}}
 	slices.SortStableFunc(v.running, func(x, y api.Execution) int { return cmp.Or(x.StartedAt.Compare(y.StartedAt), cmp.Compare(x.ID, y.ID)) })
 	for _, x := range v.running {
-		running.add(x.JobName, api.Ago(x.StartedAt, now), or(x.NodeName), fmt.Sprint(x.Attempt), x.ID)
+		running.Add(x.JobName, api.Ago(x.StartedAt, now), orDash(x.NodeName), x.Attempt, x.ID)
 	}
 	add(running, v.Running)
-	next := table{columns: []string{"NEXT", "IN"}}
+	next := printer.Table{Columns: []string{"NEXT", "IN"}}
 	for _, n := range v.Next {
-		next.add(n.Job, api.Ago(now, n.At))
+		next.Add(n.Job, api.Ago(now, n.At))
 	}
 	add(next, 0)
 	return all

@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// Whoever watches has his terminal back as it was, however he ends it.
-func TestTopGivesTheTerminalBack(t *testing.T) {
+// top restores the terminal, however it ends.
+func TestTopRestoresTheTerminal(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", newFakeAgent(t).server.URL)
 	t.Setenv("ORRERY_TOKEN", "")
 	for name, end := range map[string]string{"q": "q", "Ctrl-C": "\x03", "a signal": ""} {
@@ -73,7 +73,7 @@ func TestTopWithoutATerminal(t *testing.T) {
 	}
 }
 
-// However small a terminal is, each list has room, and no line is longer than it is wide.
+// On any terminal, every list is shown and no line is too long.
 func TestTopFitsTheTerminal(t *testing.T) {
 	v := topView{Overview: api.Overview{Status: api.Status{Member: "a", Leader: "a", Members: 3, AllFailed: 40, Problems: []string{"member b does not answer", "job x failed 5m ago: exit code 3"}}, At: noon, Running: 70}}
 	for range 20 {

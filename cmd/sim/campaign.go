@@ -19,20 +19,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 	"github.com/orrery-scheduler/orrery/sim/report"
 )
 
-// kindOfRun is what a campaign runs. Its command of this program takes a range of --seeds and a folder for
-// failures, --out, and prints what `sim explore --format json` does.
-type kindOfRun struct {
+// workload is one workload of a campaign. Its command takes a range of --seeds and a folder for failures, --out,
+// and prints the same as `sim explore --format json`.
+type workload struct {
 	name    string
 	share   float64 // of the time
 	command []string
 	test    bool // a Go test in a checkout, which takes -from SEED and -for TIME and logs a testSummary
 }
 
-var kindsOfRuns = []kindOfRun{
+var workloads = []workload{
 	{"swarms of faults", 5, []string{"explore", "scenarios/swarm"}, false},
 	{"random scenarios", 5, []string{"random", "--for", "1h"}, false},
 	{"scenarios with faults", 2, []string{"explore", "--set", "faults"}, false},
@@ -41,19 +42,19 @@ var kindsOfRuns = []kindOfRun{
 }
 
 type campaignFlags struct {
-	lasts time.Duration
-	jobs  int
+	duration time.Duration
+	jobs     int
 }
 
 func campaignCommand() *cobra.Command {
 	var f campaignFlags
 	cmd := &cobra.Command{
 		Use:   "campaign FILE",
-		Short: "Run new seeds for a long time, and keep what all of them have shown",
-		Long: "campaign runs many kinds of scenarios under new seeds until the time is up or ^C. It adds what they\n" +
-			"have shown to FILE: for each release the seeds, virtual hours, promises judged, faults that struck, and\n" +
-			"each failure with the smallest scenario that reproduces it. The next call goes on from there. A page of\n" +
-			"all that is written next to the file.",
+		Short: "Run new seeds for hours and accumulate the results",
+		Long: "Run many kinds of scenarios with new seeds until the time is up or Ctrl-C, and add the results to FILE:\n" +
+			"for each build the seeds, virtual hours, checked promises and injected faults, and each failure with\n" +
+			"the smallest scenario that reproduces it. The next call resumes from there. An HTML report is written\n" +
+			"next to the file.",
 		Example: "  sim campaign out/campaign.json --for 8h",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -63,15 +64,15 @@ func campaignCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
 	}
-	cmd.Flags().DurationVar(&f.lasts, "for", time.Hour, "how long to run")
+	cmd.Flags().DurationVar(&f.duration, "for", time.Hour, "how long to run")
 	cmd.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of concurrent runs")
 	return cmd
 }
 
 func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	switch {
-	case f.lasts <= 0:
-		return fmt.Errorf("--for %v: want a time such as 8h", f.lasts)
+	case f.duration <= 0:
+		return fmt.Errorf("--for %v: want a time such as 8h", f.duration)
 	case f.jobs < 1:
 		return fmt.Errorf("--jobs %d: want at least 1", f.jobs)
 	}
@@ -93,7 +94,7 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 		err = one.Run()
 		return stdout.Bytes(), stderr.Bytes(), err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), f.lasts)
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.duration)
 	defer cancel()
 	for ctx.Err() == nil {
 		text, err := c.next(ctx)
@@ -105,21 +106,21 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 			fmt.Fprintln(cmd.OutOrStdout(), text)
 		}
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s, %s\n", file, pageOf(file))
+	fmt.Fprintf(cmd.OutOrStdout(), "%s, %s\n", file, reportPath(file))
 	if len(c.current.Failures) > 0 {
 		return errBroken
 	}
 	return nil
 }
 
-// campaign is a file of campaigns, of which the current release's goes on.
+// campaign is a campaign file, open to continue the current build's entry.
 type campaign struct {
 	file    string
 	all     []*report.Campaign
 	current *report.Campaign
 	jobs    int
 	execute func(ctx context.Context, args ...string) (out, errs []byte, err error)
-	failed  map[string]bool // kinds of runs that this machine cannot do
+	failed  map[string]bool // workloads that cannot run on this machine
 }
 
 func openCampaign(file, release string) (*campaign, error) {
@@ -140,26 +141,26 @@ func openCampaign(file, release string) (*campaign, error) {
 	return c, nil
 }
 
-// aPart is about how long the seeds take that are run at a time. If it is interrupted, they are run again.
-const aPart = 30 * time.Second
+// batchLength is the approximate length of a batch of seeds. An interrupted batch is run again.
+const batchLength = 30 * time.Second
 
-// next runs some seeds of the kind that had the least of its share of the time, and saves the result.
+// next runs a batch of the workload that is furthest below its share of the time, and saves the result.
 func (c *campaign) next(ctx context.Context) (text string, err error) {
-	var kind *kindOfRun
+	var kind *workload
 	var at *report.Source
-	for i := range kindsOfRuns {
-		k := &kindsOfRuns[i]
+	for i := range workloads {
+		k := &workloads[i]
 		s := c.source(k)
 		if !c.failed[k.name] && (kind == nil || s.RealSeconds/k.share < at.RealSeconds/kind.share) {
 			kind, at = k, s
 		}
 	}
 	if kind == nil {
-		return "", errors.New("none of the kinds of runs is possible here")
+		return "", errors.New("no workload can run on this machine")
 	}
 	seeds := uint64(1)
 	if at.Runs > 0 {
-		seeds = max(1, uint64(aPart.Seconds()*float64(at.Next-1)/max(at.RealSeconds, 1)))
+		seeds = max(1, uint64(batchLength.Seconds()*float64(at.Next-1)/max(at.RealSeconds, 1)))
 	}
 	folder := filepath.Join(filepath.Dir(c.file), "failures")
 	if kind.test {
@@ -173,7 +174,7 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 	done, found, ok := readExploration(out)
 	if !ok {
 		c.failed[kind.name] = true
-		return fmt.Sprintf("%s: left out: %v: %s", kind.name, err, firstLine(string(errs))), nil
+		return fmt.Sprintf("%s: skipped: %v: %s", kind.name, err, firstLine(string(errs))), nil
 	}
 	at.Next += seeds
 	at.Runs += done.Runs
@@ -184,45 +185,45 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 	for _, name := range done.Probes {
 		at.Probes[name]++
 	}
-	count(at.Judged, done.Judged)
-	count(at.Faults, done.Faults)
+	addCounts(at.Judged, done.Judged)
+	addCounts(at.Faults, done.Faults)
 	for _, f := range found {
 		c.fail(ctx, kind.name, f)
 	}
-	return fmt.Sprintf("%s: %s, %.0f virtual hours, %d broken", kind.name, plural(at.Runs, "run"), at.VirtualSeconds/3600, at.Broken), c.save()
+	return fmt.Sprintf("%s: %s, %.0f virtual hours, %d broken", kind.name, printer.Plural(at.Runs, "run"), at.VirtualSeconds/3600, at.Broken), c.save()
 }
 
-// testSummary matches the line with which a test ends. If it failed, then at the last seed.
+// testSummary matches a test's last line. If the test failed, it failed with the last seed.
 var testSummary = regexp.MustCompile(`(\d+) calls, seeds \d+ to (\d+)`)
 
 // nextTests is next for a Go test.
-func (c *campaign) nextTests(ctx context.Context, kind *kindOfRun, at *report.Source) (text string, err error) {
-	out, errs, err := c.execute(ctx, append(slices.Clone(kind.command), "-from", fmt.Sprint(at.Next), "-for", aPart.String())...)
+func (c *campaign) nextTests(ctx context.Context, kind *workload, at *report.Source) (text string, err error) {
+	out, errs, err := c.execute(ctx, append(slices.Clone(kind.command), "-from", fmt.Sprint(at.Next), "-for", batchLength.String())...)
 	if ctx.Err() != nil {
 		return "", nil
 	}
 	summary := testSummary.FindSubmatch(out)
 	if summary == nil {
 		c.failed[kind.name] = true
-		return fmt.Sprintf("%s: left out: %v: %s", kind.name, err, firstLine(string(errs))), nil
+		return fmt.Sprintf("%s: skipped: %v: %s", kind.name, err, firstLine(string(errs))), nil
 	}
 	calls, _ := strconv.Atoi(string(summary[1]))
 	last, _ := strconv.ParseUint(string(summary[2]), 10, 64)
 	at.Judged["api-as-documented"] += calls
-	at.RealSeconds += aPart.Seconds()
+	at.RealSeconds += batchLength.Seconds()
 	at.Runs += int(last + 1 - at.Next)
 	at.Next = last + 1
 	if err != nil {
 		at.Broken++
 		c.fail(ctx, kind.name, jsonFinding{Promise: kind.name, Kind: "they differ", Runs: 1, Seed: last, Evidence: strings.Split(string(out[max(0, len(out)-maxOutput):]), "\n")})
 	}
-	return fmt.Sprintf("%s: %s, %d broken", kind.name, plural(at.Runs, "run"), at.Broken), c.save()
+	return fmt.Sprintf("%s: %s, %d broken", kind.name, printer.Plural(at.Runs, "run"), at.Broken), c.save()
 }
 
 // maxOutput is how much of a failed test's output is kept, from its end, which has the smallest case.
 const maxOutput = 4000
 
-func (c *campaign) source(k *kindOfRun) *report.Source {
+func (c *campaign) source(k *workload) *report.Source {
 	for _, s := range c.current.Sources {
 		if s.Name == k.name {
 			return s
@@ -237,7 +238,7 @@ func (c *campaign) source(k *kindOfRun) *report.Source {
 	return s
 }
 
-// readExploration reads what explore prints for machines. ok is false if it did not get to its summary.
+// readExploration parses explore's JSON output. ok is false if the summary is missing.
 func readExploration(out []byte) (done jsonExploration, found []jsonFinding, ok bool) {
 	for line := range bytes.Lines(out) {
 		var is struct {
@@ -258,7 +259,7 @@ func readExploration(out []byte) (done jsonExploration, found []jsonFinding, ok 
 	return done, nil, false
 }
 
-// fail adds a failure. A new one is made smaller.
+// fail records a failure, and shrinks it if it is new.
 func (c *campaign) fail(ctx context.Context, source string, f jsonFinding) {
 	for _, known := range c.current.Failures {
 		if known.Promise == f.Promise && known.Job == f.Job && known.Kind == f.Kind {
@@ -282,9 +283,9 @@ func (c *campaign) fail(ctx context.Context, source string, f jsonFinding) {
 	new.Scenario = string(small)
 }
 
-func pageOf(file string) string { return strings.TrimSuffix(file, filepath.Ext(file)) + ".html" }
+func reportPath(file string) string { return strings.TrimSuffix(file, filepath.Ext(file)) + ".html" }
 
-// save replaces the file as a whole, and its page.
+// save atomically replaces the campaign file, and rewrites the report.
 func (c *campaign) save() error {
 	text, err := json.MarshalIndent(c.all, "", "\t")
 	if err != nil {
@@ -300,5 +301,5 @@ func (c *campaign) save() error {
 	if err := os.WriteFile(c.file+".new", append(text, '\n'), 0o644); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(c.file+".new", c.file), os.WriteFile(pageOf(c.file), page, 0o644))
+	return errors.Join(os.Rename(c.file+".new", c.file), os.WriteFile(reportPath(c.file), page, 0o644))
 }

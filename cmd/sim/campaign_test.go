@@ -12,9 +12,9 @@ import (
 	"testing"
 )
 
-// TestACampaignGoesOn where it stopped, keeps each failure once with its smallest scenario, and leaves out what
-// this machine cannot run.
-func TestACampaignGoesOn(t *testing.T) {
+// A campaign resumes where it stopped, records each failure once with its smallest scenario, and skips the
+// workloads that this machine cannot run.
+func TestCampaignResumes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "new", "campaign.json")
 	var asked []string
 	execute := func(_ context.Context, args ...string) (out, errs []byte, err error) {
@@ -70,7 +70,7 @@ func TestACampaignGoesOn(t *testing.T) {
 	if len(seeds) < 2 || small != 1 {
 		t.Errorf("seeds %q, and %d failures were made smaller", seeds, small)
 	}
-	page, err := os.ReadFile(pageOf(file))
+	page, err := os.ReadFile(reportPath(file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,8 +87,8 @@ func TestACampaignGoesOn(t *testing.T) {
 	}
 }
 
-// TestACampaignReadsTheModelOfTheAPI runs the real test for one seed, so that neither side can change the summary alone.
-func TestACampaignReadsTheModelOfTheAPI(t *testing.T) {
+// This runs the real API model test for one seed, so that neither side can change the summary line alone.
+func TestCampaignReadsAPIModelSummary(t *testing.T) {
 	t.Parallel()
 	c, err := openCampaign(filepath.Join(t.TempDir(), "campaign.json"), "v1")
 	if err != nil {
@@ -100,7 +100,7 @@ func TestACampaignReadsTheModelOfTheAPI(t *testing.T) {
 		out, err = test.CombinedOutput()
 		return out, out, err
 	}
-	kind := &kindsOfRuns[slices.IndexFunc(kindsOfRuns, func(k kindOfRun) bool { return k.test })]
+	kind := &workloads[slices.IndexFunc(workloads, func(k workload) bool { return k.test })]
 	source := c.source(kind)
 	text, err := c.nextTests(t.Context(), kind, source)
 	if err != nil || source.Runs != 1 || source.Next != 2 || source.Broken != 0 || source.Judged["api-as-documented"] == 0 {
@@ -108,7 +108,7 @@ func TestACampaignReadsTheModelOfTheAPI(t *testing.T) {
 	}
 }
 
-func TestACampaignSaysWhatItCannotDo(t *testing.T) {
+func TestCampaignErrors(t *testing.T) {
 	refuses(t, "campaign", map[string]expected{
 		"no file":        {args: nil, err: "name one file"},
 		"no time":        {args: []string{"x", "--for", "0s"}, err: "--for 0s: want a time such as 8h"},

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
@@ -28,24 +29,24 @@ func causeCommand() *cobra.Command {
 	var f causeFlags
 	cmd := &cobra.Command{
 		Use:   "cause SCENARIO",
-		Short: "Find out why a scenario fails: the lines, messages and events without which it would not",
-		Long: "cause runs a scenario that breaks a promise, and then what differs from it in one thing.\n\n" +
-			"First it takes away one fault, job, setting or broken rule at a time. It prints those that the failure\n" +
-			"needs, and under how many seeds the promise is still broken without each of them.\n\n" +
-			"Then it loses one message between members at a time, of those that led to the failure.\n\n" +
-			"Last it tries other futures of the run: each repeats it up to some step and continues with different\n" +
+		Short: "Find the lines, messages and step that cause a failure",
+		Long: "Run a failing scenario, then vary it in three ways to find the cause.\n\n" +
+			"First, remove one fault, job, setting or knob at a time. The output lists the lines that the failure\n" +
+			"needs, and how many seeds still fail without each.\n\n" +
+			"Second, drop one message at a time, among the messages between members that led to the failure.\n\n" +
+			"Third, try other futures of the run: each repeats it up to some step and continues with different\n" +
 			"random choices. The failure became inevitable at the first step from which all futures break the\n" +
-			"promise. cause prints that step, its causes, and how the share of failing futures changed.\n\n" +
-			"The share can rise and fall. The step found is one after which the failure was inevitable and before\n" +
-			"which it was not. With --share 90, nine failing futures out of ten are enough.",
+			"promise. The output shows that step, its causes, and how the share of failing futures changed.\n\n" +
+			"The share can rise and fall, so there may be several such steps; one is reported. With --share 90,\n" +
+			"nine failing futures out of ten are enough.",
 		Example: "  sim cause scenarios/must-fail/ack-before-commit --seed 3\n" +
 			"  sim cause scenarios/leader-failover --seed 7 --promise result-kept --futures 50\n" +
 			"  sim cause scenarios/must-fail/drop-result --format json",
 		Args: cobra.MatchAll(needScenario, oneScenario),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().Var(&f.seed, "seed", "the seed under which it fails (default: the scenario's first failing seed)")
-	cmd.Flags().StringVar(&f.promise, "promise", "", "the broken promise to explain (default: the one that must break, or else the first broken one)")
+	cmd.Flags().Var(&f.seed, "seed", "failing seed (default: the scenario's first failing seed)")
+	cmd.Flags().StringVar(&f.promise, "promise", "", "broken promise to explain (default: the one that must break, or else the first broken one)")
 	cmd.Flags().IntVar(&f.futures, "futures", 20, "number of seeds, and of futures from each step, to try")
 	cmd.Flags().IntVar(&f.share, "share", 100, "percentage of futures that must fail to call the failure inevitable")
 	cmd.Flags().IntVar(&f.points, "points", 12, "number of points in time at which the share is shown")
@@ -64,29 +65,29 @@ func (f *causeFlags) check() error {
 	case f.points < 2:
 		return fmt.Errorf("--points %d: want at least 2", f.points)
 	}
-	return errors.Join(knownPromise(f.promise), f.workFlags.check())
+	return errors.Join(checkPromiseName(f.promise), f.workFlags.check())
 }
 
 func (f *causeFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	w, s, err := f.engine.readyOne(cmd, args)
+	w, s, err := f.engine.prepareOne(cmd, args)
 	if err != nil {
 		return err
 	}
-	found, err := seek(cmd.Context(), job{scenario: s, way: w}, f.seed.of(s), f.promise, f.jobs)
+	found, err := findFailure(cmd.Context(), job{scenario: s, runner: w}, f.seed.of(s), f.promise, f.jobs)
 	if err != nil {
 		return err
 	}
-	far := newProgress(cmd.ErrOrStderr(), 10*time.Second)
-	a := &answer{failed: found}
-	err = a.find(cmd.Context(), f, far, func(part func(io.Writer)) {
-		if far.hide(); f.format == "text" {
+	progress := printer.NewProgress(cmd.ErrOrStderr(), 10*time.Second)
+	a := &explanation{failedRun: found}
+	err = a.find(cmd.Context(), f, progress, func(part func(io.Writer)) {
+		if progress.Hide(); f.format == "text" {
 			part(cmd.OutOrStdout())
 		}
 	})
-	far.hide()
+	progress.Hide()
 	switch {
 	case errors.Is(err, errStopped):
 		return stopped{done: a.runs}
@@ -98,50 +99,49 @@ func (f *causeFlags) run(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// answer is all that is known of why a run broke a promise.
-type answer struct {
-	*failed
-	runs  int // that it took
-	needs *needs
-	lost  *lost // nil: not with this engine
-	turn  *turn
+// explanation explains why a run broke a promise.
+type explanation struct {
+	*failedRun
+	runs    int // needed to find the answer
+	needs   *needs
+	dropped *dropResult // nil if the engine cannot drop messages
+	turn    *turningPoint
 }
 
-// find looks for one part of the answer after the other, and tells each as soon as it is known.
-func (a *answer) find(ctx context.Context, f *causeFlags, far *progress, tell func(func(io.Writer))) (err error) {
-	tell(a.title)
-	t := newTaker(ctx, a.failed, f.jobs, far)
-	a.needs, err = t.find(a.failed, f.futures)
+// find computes the parts of the answer in turn, and prints each as soon as it is known.
+func (a *explanation) find(ctx context.Context, f *causeFlags, progress *printer.Progress, print func(func(io.Writer))) (err error) {
+	print(a.title)
+	t := newReducer(ctx, a.failedRun, f.jobs, progress)
+	a.needs, err = t.find(a.failedRun, f.futures)
 	if a.runs = t.runs; err != nil {
 		return err
 	}
-	tell(a.needs.text)
-	if a.way.engine == nil {
-		a.lost, err = t.messages(a.failed, f.futures)
+	print(a.needs.text)
+	if a.runner.engine == nil {
+		a.dropped, err = t.messages(a.failedRun, f.futures)
 		if a.runs = t.runs; err != nil {
 			return err
 		}
-		tell(a.lost.text)
+		print(a.dropped.text)
 	}
-	c := newCauser(ctx, a.failed, f)
-	c.progress = far
+	c := newBisector(ctx, a.failedRun, f)
+	c.progress = progress
 	a.turn, err = c.find()
 	if a.runs += c.runs; err == nil {
-		tell(a.turn.text)
+		print(a.turn.text)
 	}
 	return err
 }
 
-func (a *answer) title(w io.Writer) {
+func (a *explanation) title(w io.Writer) {
 	fmt.Fprintf(w, "%s  seed %d: %s is broken\n", title(a.scenario), a.seed, a.promise)
 	for _, line := range a.evidence[:min(len(a.evidence), evidenceShown)] {
 		fmt.Fprintf(w, "  %s\n", firstLine(line))
 	}
 }
 
-// jsonAnswer is the answer as one object. Fields may be added, but never removed or
-// changed in meaning.
-type jsonAnswer struct {
+// jsonExplanation is the answer as one object.
+type jsonExplanation struct {
 	Scenario   string       `json:"scenario"`
 	Seed       uint64       `json:"seed"`
 	Promise    string       `json:"promise"`
@@ -152,7 +152,7 @@ type jsonAnswer struct {
 	Before     *jsonShare   `json:"before,omitempty"` // the step before that
 	Causes     []jsonRecord `json:"causes"`           // the step and its causes, nearest first
 	Needs      jsonNeeds    `json:"needs"`
-	Messages   []jsonLost   `json:"messages"` // without which it would not have been broken
+	Messages   []jsonLost   `json:"messages"` // that the failure needs
 }
 
 // jsonNeeds has the lines of the scenario that the failure needs.
@@ -190,11 +190,11 @@ type jsonShare struct {
 
 func (s share) json() jsonShare { return jsonShare{s.Step, s.At.Nanoseconds(), s.Broken, s.Of} }
 
-func (a *answer) json(w io.Writer) error {
-	out := jsonAnswer{
+func (a *explanation) json(w io.Writer) error {
+	out := jsonExplanation{
 		Scenario: title(a.scenario), Seed: a.seed, Promise: a.promise, Evidence: a.evidence, Futures: a.turn.futures,
 		Inevitable: a.turn.after.json(), Causes: toJSONRecords(a.turn.chain),
-		Needs: jsonNeeds{AsItIs: jsonRatio(a.needs.as), Alone: jsonRatio(a.needs.alone), Exact: a.needs.exact, Spare: a.needs.spare},
+		Needs: jsonNeeds{AsItIs: jsonRatio(a.needs.unchanged), Alone: jsonRatio(a.needs.alone), Exact: a.needs.exact, Spare: a.needs.unneeded},
 	}
 	for _, s := range a.turn.line {
 		out.Line = append(out.Line, s.json())
@@ -206,16 +206,16 @@ func (a *answer) json(w io.Writer) error {
 	for _, n := range a.needs.lines {
 		out.Needs.Lines = append(out.Needs.Lines, jsonNeed{n.line, jsonRatio(n.without)})
 	}
-	if a.lost != nil {
-		for _, d := range a.lost.decided {
+	if a.dropped != nil {
+		for _, d := range a.dropped.decided {
 			out.Messages = append(out.Messages, jsonLost{toJSONRecords([]sim.Record{d.Record})[0], d.from, jsonRatio(d.with), jsonRatio(d.without)})
 		}
 	}
 	return newEncoder(w).Encode(out)
 }
 
-// lost is what came of losing messages.
-type lost struct {
+// dropResult is the result of dropping messages.
+type dropResult struct {
 	decided []decisive
 	tried   int
 }
@@ -224,41 +224,41 @@ type lost struct {
 type decisive struct {
 	sim.Record // of its delivery
 	from       string
-	with       ratio // futures from there that break it
-	without    ratio // the same if it is lost
+	with       ratio // failing futures from that step
+	without    ratio // the same with the message dropped
 }
 
-// maxMessages is how many messages that led to a failure are lost, one at a time, the latest first. Members
-// repeat what was lost, so that those long before matter less.
+// maxMessages limits how many messages are tried, latest first. Members resend lost messages, so earlier ones
+// matter less.
 const maxMessages = 16
 
-// lose runs the failing run without one message, which gets lost where it is delivered.
-func (t *taker) lose(ctx context.Context, found *failed, step uint64, b *sim.Branch) trial {
+// drop repeats the failing run, dropping the message delivered at step.
+func (t *reducer) drop(ctx context.Context, found *failedRun, step uint64, b *sim.Branch) trial {
 	lost := false
 	engine := sim.Watched(func(_ string, _ uint64, ports actors.Ports) []actors.Named {
 		all := ports.Actors()
 		for i, a := range all {
-			all[i].New = func(env actors.Env) actors.Actor { return losing{a.New(env), &lost} }
+			all[i].New = func(env actors.Env) actors.Actor { return droppingActor{a.New(env), &lost} }
 		}
 		return all
 	})
-	r, err := sim.Run(only(found.scenario, found.promise), found.seed, sim.Options{
+	r, err := sim.Run(checkingOnly(found.scenario, found.promise), found.seed, sim.Options{
 		Engine: engine, Branch: b, Stop: func() bool { return ctx.Err() != nil },
-		Watch: func(r sim.Record) { lost = lost || r.Step == step }, // it is recorded just before
+		Watch: func(r sim.Record) { lost = lost || r.Step == step }, // a delivery is recorded just before it happens
 	})
 	if err != nil {
 		return trial{err: err}
 	}
-	return trial{broken: isBroken(r, found.promise), whole: !r.Stopped}
+	return trial{broken: isBroken(r, found.promise), complete: !r.Stopped}
 }
 
-// losing is an actor that does not get a message when lost is set.
-type losing struct {
+// droppingActor wraps an actor and drops the next message when lost is set.
+type droppingActor struct {
 	actors.Actor
 	lost *bool
 }
 
-func (l losing) Receive(msg any) {
+func (l droppingActor) Receive(msg any) {
 	if *l.lost {
 		*l.lost = false
 		return
@@ -266,21 +266,21 @@ func (l losing) Receive(msg any) {
 	l.Actor.Receive(msg)
 }
 
-// messages loses the messages that led to a failure, one at a time, and returns those that decided it.
-func (t *taker) messages(found *failed, futures int) (l *lost, err error) {
+// messages drops the messages that led to a failure, one at a time, and returns the decisive ones.
+func (t *reducer) messages(found *failedRun, futures int) (l *dropResult, err error) {
 	candidates, err := t.ledTo(found)
 	if err != nil {
 		return nil, err
 	}
-	l = &lost{tried: len(candidates)}
+	l = &dropResult{tried: len(candidates)}
 	for _, d := range candidates {
-		single := func(ctx context.Context, step uint64) trial { return t.lose(ctx, found, step, nil) }
+		single := func(ctx context.Context, step uint64) trial { return t.drop(ctx, found, step, nil) }
 		c, err := t.futures([]uint64{d.Step}, single)
 		if err != nil {
 			return nil, err
 		}
 		if c.Broken > 0 {
-			continue // it breaks all the same
+			continue // the run still fails
 		}
 		salts := make([]uint64, futures)
 		for i := range salts {
@@ -288,7 +288,7 @@ func (t *taker) messages(found *failed, futures int) (l *lost, err error) {
 		}
 		branch := func(lost uint64) func(context.Context, uint64) trial {
 			return func(ctx context.Context, salt uint64) trial {
-				return t.lose(ctx, found, lost, &sim.Branch{Step: d.Step, Salt: salt})
+				return t.drop(ctx, found, lost, &sim.Branch{Step: d.Step, Salt: salt})
 			}
 		}
 		if d.with, err = t.futures(salts, branch(0)); err == nil {
@@ -305,29 +305,13 @@ func (t *taker) messages(found *failed, futures int) (l *lost, err error) {
 }
 
 // futures counts the trials that break the promise.
-func (t *taker) futures(of []uint64, do func(context.Context, uint64) trial) (c ratio, err error) {
-	for one := range perform(t.ctx, t.atOnce, slices.Values(of), do) {
-		switch {
-		case one.err != nil:
-			return c, one.err
-		case !one.whole:
-			return c, errStopped
-		}
-		t.runs++
-		t.progress.show(func() []string { return []string{plural(t.runs, "run") + ", losing messages"} })
-		if c.Of++; one.broken {
-			c.Broken++
-		}
-	}
-	if c.Of < len(of) {
-		return c, errStopped
-	}
-	return c, nil
+func (t *reducer) futures(of []uint64, do func(context.Context, uint64) trial) (ratio, error) {
+	c, _, err := t.trials("dropping messages", of, do, nil)
+	return c, err
 }
 
-// ledTo returns the messages between members that led to what happened when the promise was broken, the latest
-// first.
-func (t *taker) ledTo(found *failed) (all []decisive, err error) {
+// ledTo returns the messages between members that led to the failure, latest first.
+func (t *reducer) ledTo(found *failedRun) (all []decisive, err error) {
 	var line lineage
 	var last []uint64
 	if _, err := found.watchUntil(t.ctx, func(r sim.Record) (enough bool) {
@@ -362,19 +346,19 @@ func (t *taker) ledTo(found *failed) (all []decisive, err error) {
 	return all[:min(len(all), maxMessages)], err
 }
 
-func (l *lost) text(w io.Writer) {
+func (l *dropResult) text(w io.Writer) {
 	switch {
 	case l.tried == 0:
 		return
 	case len(l.decided) == 0 && l.tried == 1:
-		fmt.Fprintln(w, "\nNo message decided it: without the only one that led there it breaks, too.")
+		fmt.Fprintln(w, "\nNo message was decisive: the run still fails without the only one that led to the failure.")
 		return
 	case len(l.decided) == 0:
-		fmt.Fprintf(w, "\nNo single message decided it: without any one of the last %d that led there it breaks, too.\n", l.tried)
+		fmt.Fprintf(w, "\nNo single message was decisive: the run still fails without any one of the last %d that led to the failure.\n", l.tried)
 		return
 	}
 	for _, d := range l.decided {
-		fmt.Fprintf(w, "\nWithout the %s from %s to %s at %s, step %d, %d of %d futures break it; with it %d do.\n",
+		fmt.Fprintf(w, "\nWithout the %s from %s to %s at %s, step %d, %d of %d futures fail; with it, %d do.\n",
 			d.What, d.from, d.Member, sim.Clock(d.At), d.Step, d.without.Broken, d.without.Of, d.with.Broken)
 	}
 }

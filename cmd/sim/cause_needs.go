@@ -8,21 +8,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/shrink"
 )
 
-// needs is what a failure needs, found by taking one line of the scenario away at a time.
+// needs lists the scenario's lines that a failure needs, found by removing one at a time.
 type needs struct {
-	as    ratio  // how often the scenario as it is breaks the promise
-	alone ratio  // with nothing but the needed lines
-	lines []need // in the order of the scenario
-	spare []string
-	exact bool // the faults are those of one run, at their exact times
+	unchanged ratio  // how often the unchanged scenario breaks the promise
+	alone     ratio  // with only the needed lines
+	lines     []need // in the order of the scenario
+	unneeded  []string
+	exact     bool // the faults are those of one run, at their exact times
 
-	scenario *scenario.Scenario // with nothing but the needed lines
-	seed     uint64             // under which it fails
+	scenario *scenario.Scenario // with only the needed lines
+	seed     uint64             // that makes it fail
 }
 
 // need is a line without which the promise breaks less often.
@@ -31,60 +32,60 @@ type need struct {
 	without ratio
 }
 
-// ratio is under how many seeds the promise was broken.
+// ratio counts the runs that broke the promise.
 type ratio struct{ Broken, Of int }
 
-// rare reports whether a few dozen seeds say little.
+// rare reports whether failures are too rare for a few dozen seeds to be conclusive.
 func (c ratio) rare() bool { return 4*c.Broken < c.Of }
 
-// taker takes lines away.
-type taker struct {
+// reducer removes lines and messages from a failing run, to see which ones the failure needs.
+type reducer struct {
 	ctx      context.Context
 	promise  string
-	atOnce   int
-	progress *progress
+	workers  int
+	progress *printer.Progress
 	runs     int
-	look     func(ctx context.Context, s *scenario.Scenario, seed uint64) trial
+	try      func(ctx context.Context, s *scenario.Scenario, seed uint64) trial
 
-	seeds []uint64 // under which each question is asked; those that break the promise come first
-	half  int      // how many of them must still break it without a line that is not needed
+	seeds []uint64 // to try each candidate with, failing ones first
+	half  int      // a line is unneeded if this many seeds still fail without it
 }
 
-// fewBroken is how many seeds should break a promise to tell a cause from chance.
-const fewBroken = 4
+// minFailures is how many failing seeds it takes to distinguish a cause from chance.
+const minFailures = 4
 
 // trial is one run.
 type trial struct {
 	broken   bool
-	whole    bool
+	complete bool
 	schedule []scenario.Fault // until the promise was broken
 	err      error
 }
 
-func newTaker(ctx context.Context, found *failed, atOnce int, far *progress) *taker {
+func newReducer(ctx context.Context, found *failedRun, workers int, progress *printer.Progress) *reducer {
 	run := func(ctx context.Context, s *scenario.Scenario, seed uint64) (*sim.Result, error) {
-		return found.way.run(only(s, found.promise), seed, sim.Options{Stop: func() bool { return ctx.Err() != nil }})
+		return found.runner.run(checkingOnly(s, found.promise), seed, sim.Options{Stop: func() bool { return ctx.Err() != nil }})
 	}
-	blame := false // a promise of the scenario's own is kept while nothing is wrong, and has to be
+	blame := false // one of the scenario's own promises counts as broken only if the run without faults keeps it
 	if found.promise == string(scenario.OwnPromises) {
-		if s, differs := harmless(found.scenario, found.promise); differs {
+		if s, differs := withoutCauses(found.scenario, found.promise); differs {
 			r, err := run(ctx, s, found.seed)
 			blame = err == nil && !isBroken(r, found.promise)
 		}
 	}
-	return &taker{ctx: ctx, promise: found.promise, atOnce: atOnce, progress: far, look: func(ctx context.Context, s *scenario.Scenario, seed uint64) (t trial) {
+	return &reducer{ctx: ctx, promise: found.promise, workers: workers, progress: progress, try: func(ctx context.Context, s *scenario.Scenario, seed uint64) (t trial) {
 		r, err := run(ctx, s, seed)
 		if err != nil {
 			return trial{err: err}
 		}
-		t.broken, t.whole = isBroken(r, found.promise), !r.Stopped
+		t.broken, t.complete = isBroken(r, found.promise), !r.Stopped
 		if t.broken && blame {
-			s, _ := harmless(s, found.promise)
+			s, _ := withoutCauses(s, found.promise)
 			healthy, err := run(ctx, s, seed)
 			if err != nil {
 				return trial{err: err}
 			}
-			t.broken, t.whole = !isBroken(healthy, found.promise), t.whole && !healthy.Stopped
+			t.broken, t.complete = !isBroken(healthy, found.promise), t.complete && !healthy.Stopped
 		}
 		if b, ok := breachOf(s, r, found.promise); ok {
 			t.schedule = slices.DeleteFunc(slices.Clone(r.Schedule), func(f scenario.Fault) bool { return f.When.Span.Lo > b.at })
@@ -93,33 +94,46 @@ func newTaker(ctx context.Context, found *failed, atOnce int, far *progress) *ta
 	}}
 }
 
-// sample runs a scenario under seeds, in order, until enough says that the answer is clear.
-func (t *taker) sample(s *scenario.Scenario, seeds []uint64, enough func(ratio) bool) (c ratio, each []trial, err error) {
-	for one := range perform(t.ctx, t.atOnce, slices.Values(seeds), func(ctx context.Context, seed uint64) trial { return t.look(ctx, s, seed) }) {
+// sample runs a scenario with each seed in turn, until enough returns true.
+func (t *reducer) sample(s *scenario.Scenario, seeds []uint64, enough func(ratio) bool) (ratio, []trial, error) {
+	return t.trials("removing lines", seeds, func(ctx context.Context, seed uint64) trial { return t.try(ctx, s, seed) }, enough)
+}
+
+// trials is [runTrials] with a progress line.
+func (t *reducer) trials(activity string, of []uint64, do func(context.Context, uint64) trial, enough func(ratio) bool) (ratio, []trial, error) {
+	return runTrials(t.ctx, t.workers, of, do, func(c ratio) bool {
+		t.runs++
+		t.progress.Printf("%s, %s", printer.Plural(t.runs, "run"), activity)
+		return enough != nil && enough(c)
+	})
+}
+
+// runTrials calls do for each seed or salt, and counts the failures. It calls enough after each trial, and stops if
+// that returns true. The error is errStopped if ctx was cancelled.
+func runTrials(ctx context.Context, workers int, of []uint64, do func(context.Context, uint64) trial, enough func(ratio) bool) (c ratio, each []trial, err error) {
+	for one := range runParallel(ctx, workers, slices.Values(of), do) {
 		switch {
 		case one.err != nil:
 			return c, nil, one.err
-		case !one.whole:
+		case !one.complete:
 			return c, nil, errStopped
 		}
-		t.runs++
-		t.progress.show(func() []string { return []string{plural(t.runs, "run") + ", taking lines away"} })
 		each = append(each, one)
 		if c.Of++; one.broken {
 			c.Broken++
 		}
-		if enough != nil && enough(c) {
+		if enough(c) {
 			return c, each, nil
 		}
 	}
-	if c.Of < len(seeds) {
+	if c.Of < len(of) {
 		return c, nil, errStopped
 	}
 	return c, each, nil
 }
 
-// begin asks how often a scenario breaks the promise, and prepares for what comes next.
-func (t *taker) begin(s *scenario.Scenario, seeds []uint64) (c ratio, first trial, err error) {
+// baseline measures how often a scenario breaks the promise, and makes that the baseline for later candidates.
+func (t *reducer) baseline(s *scenario.Scenario, seeds []uint64) (c ratio, first trial, err error) {
 	c, each, err := t.sample(s, seeds, nil)
 	if err != nil || c.Broken == 0 {
 		return c, first, err
@@ -142,8 +156,8 @@ func (t *taker) begin(s *scenario.Scenario, seeds []uint64) (c ratio, first tria
 	return c, each[slices.Index(seeds, t.seeds[0])], nil
 }
 
-// holds reports whether a scenario without some lines still breaks the promise at least half as often.
-func (t *taker) holds(s *scenario.Scenario, ok bool) (bool, error) {
+// stillFails reports whether a scenario without some lines still breaks the promise at least half as often.
+func (t *reducer) stillFails(s *scenario.Scenario, ok bool) (bool, error) {
 	if !ok {
 		return false, nil
 	}
@@ -154,13 +168,13 @@ func (t *taker) holds(s *scenario.Scenario, ok bool) (bool, error) {
 	return c.Broken >= t.half, err
 }
 
-// reduce takes away all lines that are not needed, the last first, as they depend on those before them. A line may be needed only
-// together with one that turns out not to be, so it goes on until nothing more can go.
-func (t *taker) reduce(p shrink.Parts) (gone []bool, err error) {
+// reduce removes all unneeded lines, last first, because lines depend on earlier ones. A line may become unneeded
+// once another is gone, so it repeats until nothing more can be removed.
+func (t *reducer) reduce(p shrink.Parts) (gone []bool, err error) {
 	gone = make([]bool, p.Len())
 	for size := max(1, p.Len()/8); ; size = 1 {
-		kept := false    // a line that was tried in this round
-		another := false // and may go now, without one that went after it
+		kept := false    // a line was kept in this round
+		another := false // and another was removed after it, so it is worth a retry
 		for end := p.Len(); end > 0; end -= size {
 			more := slices.Clone(gone)
 			for i := max(0, end-size); i < end; i++ {
@@ -169,7 +183,7 @@ func (t *taker) reduce(p shrink.Parts) (gone []bool, err error) {
 			if slices.Equal(more, gone) {
 				continue
 			}
-			holds, err := t.holds(p.Without(func(i int) bool { return more[i] }))
+			holds, err := t.stillFails(p.Without(func(i int) bool { return more[i] }))
 			if err != nil {
 				return nil, err
 			}
@@ -185,36 +199,36 @@ func (t *taker) reduce(p shrink.Parts) (gone []bool, err error) {
 	}
 }
 
-// find answers for the first n seeds from that of the failure.
-func (t *taker) find(found *failed, n int) (a *needs, err error) {
+// find returns the needed lines, using n seeds starting at the failing one.
+func (t *reducer) find(found *failedRun, n int) (a *needs, err error) {
 	seeds := make([]uint64, n)
 	for i := range seeds {
 		seeds[i] = found.seed + uint64(i)
 	}
 	a = &needs{}
 	s := found.scenario
-	c, first, err := t.begin(s, seeds)
+	c, first, err := t.baseline(s, seeds)
 	if err != nil {
 		return nil, err
 	}
-	a.as = c
+	a.unchanged = c
 	if c.rare() { // the exact times may be what matters
-		if pinned, ok := asStruck(s, first.schedule); ok {
+		if pinned, ok := pinFaults(s, first.schedule); ok {
 			if c, _, err := t.sample(pinned, seeds, nil); err != nil {
 				return nil, err
-			} else if c.Broken > a.as.Broken {
+			} else if c.Broken > a.unchanged.Broken {
 				s, a.exact = pinned, true
-				if _, _, err := t.begin(s, seeds); err != nil {
+				if _, _, err := t.baseline(s, seeds); err != nil {
 					return nil, err
 				}
 			}
 		}
 	}
-	if c.rare() && !a.exact { // more seeds, so that a few of them break it
-		for range min(maxSought, n*fewBroken/c.Broken) - n {
+	if c.rare() && !a.exact { // add seeds until a few of them should fail
+		for range min(maxSeedsTried, n*minFailures/c.Broken) - n {
 			seeds = append(seeds, seeds[len(seeds)-1]+1)
 		}
-		if a.as, _, err = t.begin(s, seeds); err != nil {
+		if a.unchanged, _, err = t.baseline(s, seeds); err != nil {
 			return nil, err
 		}
 	}
@@ -224,13 +238,13 @@ func (t *taker) find(found *failed, n int) (a *needs, err error) {
 	if a.exact {
 		return a, t.count(a, s, seeds)
 	}
-	// A line that struck several times may have needed only one of them.
-	_, first, err = t.begin(s, seeds)
+	// A line may inject several faults, of which the failure needs only one.
+	_, first, err = t.baseline(s, seeds)
 	if err != nil {
 		return nil, err
 	}
-	if pinned, ok := asStruck(s, first.schedule); ok {
-		if holds, err := t.holds(pinned, true); err != nil {
+	if pinned, ok := pinFaults(s, first.schedule); ok {
+		if holds, err := t.stillFails(pinned, true); err != nil {
 			return nil, err
 		} else if holds {
 			only := &needs{}
@@ -246,8 +260,8 @@ func (t *taker) find(found *failed, n int) (a *needs, err error) {
 	return a, t.count(a, s, seeds)
 }
 
-// strip returns the scenario without the lines that are not needed, and notes these.
-func (t *taker) strip(s *scenario.Scenario, a *needs) (*scenario.Scenario, error) {
+// strip returns the scenario without its unneeded lines, and records those in a.
+func (t *reducer) strip(s *scenario.Scenario, a *needs) (*scenario.Scenario, error) {
 	p := shrink.PartsOf(s)
 	gone, err := t.reduce(p)
 	if err != nil {
@@ -255,17 +269,17 @@ func (t *taker) strip(s *scenario.Scenario, a *needs) (*scenario.Scenario, error
 	}
 	for i := range gone {
 		if gone[i] {
-			a.spare = append(a.spare, p.Line(i))
+			a.unneeded = append(a.unneeded, p.Line(i))
 		}
 	}
 	fewer, _ := p.Without(func(i int) bool { return gone[i] })
 	return fewer, nil
 }
 
-// count asks under all seeds how often the promise breaks without each of the remaining lines.
-func (t *taker) count(a *needs, s *scenario.Scenario, seeds []uint64) (err error) {
+// count measures, over all seeds, how often the promise breaks without each remaining line.
+func (t *reducer) count(a *needs, s *scenario.Scenario, seeds []uint64) (err error) {
 	a.scenario = s
-	if a.alone, _, err = t.begin(s, seeds); err != nil {
+	if a.alone, _, err = t.baseline(s, seeds); err != nil {
 		return err
 	}
 	a.seed = t.seeds[0]
@@ -286,9 +300,9 @@ func (t *taker) count(a *needs, s *scenario.Scenario, seeds []uint64) (err error
 	return nil
 }
 
-// asStruck returns the scenario with its faults as they struck in one run. ok is false if that says no
-// more than its lines.
-func asStruck(s *scenario.Scenario, schedule []scenario.Fault) (pinned *scenario.Scenario, ok bool) {
+// pinFaults returns the scenario with its faults pinned as one run injected them. ok is false if that is no more
+// specific than the scenario.
+func pinFaults(s *scenario.Scenario, schedule []scenario.Fault) (pinned *scenario.Scenario, ok bool) {
 	if len(schedule) == 0 || len(schedule) == len(s.Faults) && !slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Swarm || f.When.Kind == scenario.About }) {
 		return nil, false
 	}
@@ -299,7 +313,7 @@ func asStruck(s *scenario.Scenario, schedule []scenario.Fault) (pinned *scenario
 
 // text prints the answer.
 func (a *needs) text(w io.Writer) {
-	fmt.Fprintf(w, "\nWithout one of these lines, this many of %d seeds break it (as it is %d, with these lines alone %d):\n\n", a.as.Of, a.as.Broken, a.alone.Broken)
+	fmt.Fprintf(w, "\nFailing seeds out of %d without each needed line (unchanged: %d; with only these lines: %d):\n\n", a.unchanged.Of, a.unchanged.Broken, a.alone.Broken)
 	for _, n := range a.lines {
 		fmt.Fprintf(w, "  %3d  %s\n", n.without.Broken, n.line)
 		if name, ok := strings.CutPrefix(n.line, "knob "); ok {
@@ -311,12 +325,12 @@ func (a *needs) text(w io.Writer) {
 		}
 	}
 	if a.exact {
-		fmt.Fprintln(w, "\nThe faults are shown as they struck in one run.")
+		fmt.Fprintln(w, "\nThe faults are shown as one run injected them.")
 	}
-	if len(a.spare) > 0 {
-		fmt.Fprintf(w, "\nIt needs none of these:\n\n       %s\n", strings.Join(a.spare, "\n       "))
+	if len(a.unneeded) > 0 {
+		fmt.Fprintf(w, "\nThe failure needs none of these:\n\n       %s\n", strings.Join(a.unneeded, "\n       "))
 	}
-	if a.as.rare() && a.alone.rare() {
-		fmt.Fprintln(w, "\nIt is rare, so other seeds may say something else: sim shrink finds a scenario that fails more often.")
+	if a.unchanged.rare() && a.alone.rare() {
+		fmt.Fprintln(w, "\nThe failure is rare, so other seeds may give another result. sim shrink finds a scenario that fails more often.")
 	}
 }

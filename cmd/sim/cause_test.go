@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// chancy fails when the one process that it runs does, which is a matter of chance.
+// chancy fails if its only process fails, which is random.
 const chancy = `members 1 server
 seeds 1..20
 lasts 15s
@@ -21,7 +22,7 @@ knob no-backoff
 must-break retries-bounded
 `
 
-func TestCauseNamesTheStepThatDecided(t *testing.T) {
+func TestCauseFindsDecisiveStep(t *testing.T) {
 	got := call(t, chancy, "cause", "-", "--futures", "8", "--points", "5")
 	if got.code != exitKept {
 		t.Fatalf("exit code %d: %s", got.code, got.err)
@@ -31,7 +32,7 @@ func TestCauseNamesTheStepThatDecided(t *testing.T) {
 			t.Errorf("no %q in\n%s", part, got.out)
 		}
 	}
-	var answer jsonAnswer
+	var answer jsonExplanation
 	said := call(t, chancy, "cause", "-", "--futures", "8", "--points", "5", "--format", "json")
 	if err := json.Unmarshal([]byte(said.out), &answer); err != nil {
 		t.Fatal(err)
@@ -47,10 +48,10 @@ func TestCauseNamesTheStepThatDecided(t *testing.T) {
 	}
 }
 
-// causerOf is a causer of a run of 1000 steps, ten a second, in which so many of ten futures
-// fail from each step on.
-func causerOf(t *testing.T, failing func(step uint64) uint64) *causer {
-	c := &causer{ctx: t.Context(), found: &failed{breach: breach{at: 60 * time.Second}}, futures: 10, need: 10, points: 11, atOnce: 2, progress: newProgress(io.Discard, 0)}
+// bisectorOf returns a causer for a run of 1000 steps, ten per second, with the given number of failing futures
+// (out of ten) from each step.
+func bisectorOf(t *testing.T, failing func(step uint64) uint64) *bisector {
+	c := &bisector{ctx: t.Context(), found: &failedRun{breach: breach{at: 60 * time.Second}}, futures: 10, need: 10, points: 11, workers: 2, progress: printer.NewProgress(io.Discard, 0)}
 	for i := range 1000 {
 		c.moments = append(c.moments, time.Duration(i+1)*time.Second/10)
 		c.lineage = append(c.lineage, uint64(i))
@@ -59,7 +60,7 @@ func causerOf(t *testing.T, failing func(step uint64) uint64) *causer {
 	return c
 }
 
-func TestCauseHalvesBetweenWhatEscapedAndWhatDidNot(t *testing.T) {
+func TestCauseBisects(t *testing.T) {
 	from := func(first uint64) func(uint64) uint64 {
 		return func(step uint64) uint64 {
 			if step >= first {
@@ -85,12 +86,12 @@ func TestCauseHalvesBetweenWhatEscapedAndWhatDidNot(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			x := causerOf(t, c.failing)
+			x := bisectorOf(t, c.failing)
 			line, err := x.line()
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := x.halve(x.bracket(line))
+			got, err := x.bisect(x.bracket(line))
 			if err != nil || got != c.want {
 				t.Errorf("step %d (%v), want %d", got, err, c.want)
 			}
@@ -105,16 +106,15 @@ func TestCauseHalvesBetweenWhatEscapedAndWhatDidNot(t *testing.T) {
 	}
 }
 
-// TestCauseTellsWhatLedToIt holds the form of the answer, from a chain that is made up.
-func TestCauseTellsWhatLedToIt(t *testing.T) {
-	a := &answer{failed: &failed{breach: breach{promise: "calm", evidence: []string{"one", "two"}}, replay: replay{scenario: plain, seed: 7}}}
+func TestCauseOutput(t *testing.T) {
+	a := &explanation{failedRun: &failedRun{breach: breach{promise: "calm", evidence: []string{"one", "two"}}, replay: replay{scenario: plain, seed: 7}}}
 	a.needs = &needs{
-		as: ratio{3, 4}, alone: ratio{4, 4}, lines: []need{{"at 1m crash m1", ratio{0, 4}}, {"knob drop-result", ratio{1, 4}}}, spare: []string{"job a every 1s"},
+		unchanged: ratio{3, 4}, alone: ratio{4, 4}, lines: []need{{"at 1m crash m1", ratio{0, 4}}, {"knob drop-result", ratio{1, 4}}}, unneeded: []string{"job a every 1s"},
 	}
-	a.lost = &lost{tried: 3, decided: []decisive{{
+	a.dropped = &dropResult{tried: 3, decided: []decisive{{
 		Record: sim.Record{Step: 9, At: time.Minute, Member: "m2", What: "RunAttempt"}, from: "m1", with: ratio{4, 4}, without: ratio{1, 4},
 	}}}
-	a.turn = &turn{
+	a.turn = &turningPoint{
 		futures: 4,
 		line:    []share{{Of: 4}, {Step: 9, At: time.Minute, Broken: 2, Of: 4}, {Step: 12, At: 2 * time.Minute, Broken: 4, Of: 4}},
 		before:  share{Step: 9, Broken: 3, Of: 4}, after: share{Step: 10, At: 90 * time.Second, Broken: 4, Of: 4},
@@ -123,7 +123,7 @@ func TestCauseTellsWhatLedToIt(t *testing.T) {
 	var out strings.Builder
 	a.title(&out)
 	a.needs.text(&out)
-	a.lost.text(&out)
+	a.dropped.text(&out)
 	a.turn.text(&out)
 	want := `plain  seed 7: calm is broken
   one
@@ -161,9 +161,9 @@ Its causes, nearest first:
 	}
 }
 
-// TestCauseAsksNoMoreThanItMust holds that one future that escapes is enough.
-func TestCauseAsksNoMoreThanItMust(t *testing.T) {
-	x := causerOf(t, func(uint64) uint64 { return 0 })
+// One passing future proves that the failure was not yet inevitable.
+func TestCauseStopsEarly(t *testing.T) {
+	x := bisectorOf(t, func(uint64) uint64 { return 0 })
 	if s, err := x.after(5, false); err != nil || s.Of != 1 || x.inevitable(s) {
 		t.Errorf("%+v, %v", s, err)
 	}
@@ -173,7 +173,7 @@ func TestCauseAsksNoMoreThanItMust(t *testing.T) {
 	}
 }
 
-func TestCauseSaysWhatItCannotDo(t *testing.T) {
+func TestCauseErrors(t *testing.T) {
 	refuses(t, "cause", map[string]expected{
 		"nothing is broken": {args: []string{tiny}, err: "testdata/tiny keeps every promise under seed 1"},
 		"no future":         {args: []string{tiny, "--futures", "0"}, err: "--futures 0: want at least 1"},
@@ -185,8 +185,7 @@ func TestCauseSaysWhatItCannotDo(t *testing.T) {
 	})
 }
 
-// TestCauseNamesWhatABugNeeds: whoever broke the rule would say the same.
-func TestCauseNamesWhatABugNeeds(t *testing.T) {
+func TestCauseFindsNeededLines(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs some hundred scenarios")
 	}
@@ -204,11 +203,11 @@ func TestCauseNamesWhatABugNeeds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			found, err := seek(t.Context(), job{scenario: s}, s.Seeds, "", 2)
+			found, err := findFailure(t.Context(), job{scenario: s}, s.Seeds, "", 2)
 			if err != nil {
 				t.Fatal(err)
 			}
-			a, err := newTaker(t.Context(), found, 2, newProgress(io.Discard, 0)).find(found, 4)
+			a, err := newReducer(t.Context(), found, 2, printer.NewProgress(io.Discard, 0)).find(found, 4)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -226,17 +225,17 @@ func TestCauseNamesWhatABugNeeds(t *testing.T) {
 	}
 }
 
-// TestCauseLosesOnlyWhatANetworkCanLose: without an entry of its log a server ends, which explains nothing.
-func TestCauseLosesOnlyWhatANetworkCanLose(t *testing.T) {
+// A server that misses a log entry crashes, so dropping one would explain nothing.
+func TestCauseDropsOnlyNetworkMessages(t *testing.T) {
 	s, err := loadOne([]string{"scenarios/must-fail/expiry-deletes"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := seek(t.Context(), job{scenario: s}, s.Seeds, "", 2)
+	found, err := findFailure(t.Context(), job{scenario: s}, s.Seeds, "", 2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := newTaker(t.Context(), found, 2, newProgress(io.Discard, 0)).messages(found, 2)
+	l, err := newReducer(t.Context(), found, 2, printer.NewProgress(io.Discard, 0)).messages(found, 2)
 	if err != nil || len(l.decided) > 0 {
 		t.Errorf("%v, %+v", err, l)
 	}

@@ -9,19 +9,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 )
 
-// causer finds the step after which a run was bound to fail.
-type causer struct {
+// bisector finds the step after which a run was bound to fail.
+type bisector struct {
 	ctx      context.Context
-	found    *failed
+	found    *failedRun
 	futures  int // tried from each step
 	need     int // how many must fail
 	points   int
-	atOnce   int
+	workers  int
 	branch   future
-	progress *progress
+	progress *printer.Progress
 	runs     int
 	lineage  lineage
 	moments  []time.Duration // of the steps, from 1
@@ -31,11 +32,11 @@ type causer struct {
 // whether it broke the promise. whole is false if it was stopped.
 type future func(ctx context.Context, b sim.Branch) (broken, whole bool, err error)
 
-func newCauser(ctx context.Context, found *failed, f *causeFlags) *causer {
-	c := &causer{ctx: ctx, found: found, futures: f.futures, need: (f.futures*f.share + 99) / 100, points: f.points, atOnce: f.jobs}
-	judged := only(found.scenario, found.promise)
+func newBisector(ctx context.Context, found *failedRun, f *causeFlags) *bisector {
+	c := &bisector{ctx: ctx, found: found, futures: f.futures, need: (f.futures*f.share + 99) / 100, points: f.points, workers: f.jobs}
+	judged := checkingOnly(found.scenario, found.promise)
 	c.branch = func(ctx context.Context, b sim.Branch) (broken, whole bool, err error) {
-		r, err := found.way.run(judged, found.seed, sim.Options{Branch: &b, Stop: func() bool { return ctx.Err() != nil }})
+		r, err := found.runner.run(judged, found.seed, sim.Options{Branch: &b, Stop: func() bool { return ctx.Err() != nil }})
 		if err != nil {
 			return false, false, err
 		}
@@ -54,55 +55,26 @@ type share struct {
 
 // after runs the futures from a step: all of them, or only until it is clear that the
 // failure was not yet inevitable.
-func (c *causer) after(step uint64, all bool) (share, error) {
-	s := share{Step: step, At: c.moment(step)}
-	branches := func(yield func(sim.Branch) bool) {
-		for i := range c.futures {
-			if !yield(sim.Branch{Step: step, Salt: uint64(i) + 1}) {
-				return
-			}
-		}
+func (c *bisector) after(step uint64, all bool) (share, error) {
+	salts := make([]uint64, c.futures)
+	for i := range salts {
+		salts[i] = uint64(i) + 1
 	}
-	type tried struct {
-		broken, whole bool
-		err           error
-	}
-	for l := range perform(c.ctx, c.atOnce, branches, func(ctx context.Context, b sim.Branch) (l tried) {
-		l.broken, l.whole, l.err = c.branch(ctx, b)
-		return l
-	}) {
-		switch {
-		case l.err != nil:
-			return s, l.err
-		case !l.whole:
-			return s, errStopped
-		}
-		c.count(step)
-		s.Of++
-		if l.broken {
-			s.Broken++
-		}
-		if !all && s.Of-s.Broken > c.futures-c.need {
-			return s, nil
-		}
-	}
-	if s.Of < c.futures {
-		return s, errStopped
-	}
-	return s, nil
-}
-
-func (c *causer) count(step uint64) {
-	c.runs++
-	c.progress.show(func() []string {
-		return []string{fmt.Sprintf("%s, futures from step %d", plural(c.runs, "run"), step)}
+	counted, _, err := runTrials(c.ctx, c.workers, salts, func(ctx context.Context, salt uint64) (t trial) {
+		t.broken, t.complete, t.err = c.branch(ctx, sim.Branch{Step: step, Salt: salt})
+		return t
+	}, func(r ratio) bool {
+		c.runs++
+		c.progress.Printf("%s, futures from step %d", printer.Plural(c.runs, "run"), step)
+		return !all && r.Of-r.Broken > c.futures-c.need
 	})
+	return share{Step: step, At: c.moment(step), Broken: counted.Broken, Of: counted.Of}, err
 }
 
-func (c *causer) inevitable(s share) bool { return s.Broken >= c.need && s.Of == c.futures }
+func (c *bisector) inevitable(s share) bool { return s.Broken >= c.need && s.Of == c.futures }
 
 // moment returns the time of a step.
-func (c *causer) moment(step uint64) time.Duration {
+func (c *bisector) moment(step uint64) time.Duration {
 	if step == 0 {
 		return 0
 	}
@@ -111,8 +83,8 @@ func (c *causer) moment(step uint64) time.Duration {
 
 // find first samples the share over time to see where it rises for the last time, then
 // searches between those two points by bisection.
-func (c *causer) find() (*turn, error) {
-	a := &turn{futures: c.futures}
+func (c *bisector) find() (*turningPoint, error) {
+	a := &turningPoint{futures: c.futures}
 	play := c.found.replay
 	_, err := play.watch(c.ctx, 0, func(r sim.Record) {
 		c.lineage.add(r)
@@ -125,7 +97,7 @@ func (c *causer) find() (*turn, error) {
 		return nil, err
 	}
 	escaped, inevitable := c.bracket(a.line)
-	if inevitable, err = c.halve(escaped, inevitable); err != nil {
+	if inevitable, err = c.bisect(escaped, inevitable); err != nil {
 		return nil, err
 	}
 	if err := c.verify(a, inevitable); err != nil {
@@ -138,7 +110,7 @@ func (c *causer) find() (*turn, error) {
 // line returns the share at several times, from the start to the evidence, or to the end
 // of the run if the failure was not yet inevitable at the evidence. If it was inevitable
 // from the start, that is the only point.
-func (c *causer) line() ([]share, error) {
+func (c *bisector) line() ([]share, error) {
 	start, err := c.after(0, true)
 	if err != nil || c.inevitable(start) {
 		return []share{start}, err
@@ -163,7 +135,7 @@ func (c *causer) line() ([]share, error) {
 }
 
 // along returns steps evenly spread over time, up to and including last.
-func (c *causer) along(last uint64) []uint64 {
+func (c *bisector) along(last uint64) []uint64 {
 	var steps []uint64
 	for i := 1; i < c.points-1; i++ {
 		steps = append(steps, c.stepAt(c.moment(last)*time.Duration(i)/time.Duration(c.points-1)))
@@ -173,13 +145,13 @@ func (c *causer) along(last uint64) []uint64 {
 }
 
 // stepAt returns the last step at or before a time.
-func (c *causer) stepAt(at time.Duration) uint64 {
+func (c *bisector) stepAt(at time.Duration) uint64 {
 	return uint64(sort.Search(len(c.moments), func(i int) bool { return c.moments[i] > at }))
 }
 
 // bracket returns the last point of a line at which the failure was not inevitable, and
 // the next point. If there is none, both are the start.
-func (c *causer) bracket(line []share) (escaped, inevitable uint64) {
+func (c *bisector) bracket(line []share) (escaped, inevitable uint64) {
 	for i := len(line) - 1; i >= 0; i-- {
 		if !c.inevitable(line[i]) {
 			return line[i].Step, line[min(i+1, len(line)-1)].Step
@@ -188,8 +160,8 @@ func (c *causer) bracket(line []share) (escaped, inevitable uint64) {
 	return 0, 0
 }
 
-// halve finds, by bisection, the first step after which the failure was inevitable.
-func (c *causer) halve(escaped, inevitable uint64) (uint64, error) {
+// bisect finds, by bisection, the first step after which the failure was inevitable.
+func (c *bisector) bisect(escaped, inevitable uint64) (uint64, error) {
 	for escaped+1 < inevitable {
 		middle := escaped + (inevitable-escaped)/2
 		s, err := c.after(middle, false)
@@ -206,7 +178,7 @@ func (c *causer) halve(escaped, inevitable uint64) (uint64, error) {
 }
 
 // verify runs all futures on both sides of the step.
-func (c *causer) verify(a *turn, step uint64) (err error) {
+func (c *bisector) verify(a *turningPoint, step uint64) (err error) {
 	if a.after, err = c.after(step, true); err != nil || step == 0 {
 		return err
 	}
@@ -214,24 +186,24 @@ func (c *causer) verify(a *turn, step uint64) (err error) {
 	return err
 }
 
-// turn is the step after which a failure was inevitable.
-type turn struct {
+// turningPoint is the step after which a failure was inevitable.
+type turningPoint struct {
 	futures       int
 	line          []share
 	before, after share        // that step and the one before; step 0 is the start
 	chain         []sim.Record // the step and its causes, nearest first
 }
 
-func (t *turn) text(w io.Writer) {
+func (t *turningPoint) text(w io.Writer) {
 	if t.after.Step == 0 {
-		fmt.Fprintf(w, "\nChance decided nothing: %s from the start on.\n", t.after)
+		fmt.Fprintf(w, "\nThe failure was inevitable from the start: %s.\n", t.after)
 		return
 	}
-	fmt.Fprintf(w, "\nOf %d futures that branch off at each time, this many break it too:\n\n  %s\n\n", t.futures, sparkline(t.line))
+	fmt.Fprintf(w, "\nFailing futures out of %d, by the time at which they branch off:\n\n  %s\n\n", t.futures, sparkline(t.line))
 	for _, s := range t.line {
 		fmt.Fprintf(w, "  %s  after step %-8d %3d  %s\n", sim.Clock(s.At), s.Step, s.Broken, strings.Repeat("█", s.Broken*barWidth/s.Of))
 	}
-	fmt.Fprintf(w, "\nIt was inevitable after step %d, at %s: %s. Before it: %s.\n\n", t.after.Step, sim.Clock(t.after.At), t.after, t.before)
+	fmt.Fprintf(w, "\nThe failure was inevitable after step %d, at %s: %s. Before it: %s.\n\n", t.after.Step, sim.Clock(t.after.At), t.after, t.before)
 	fmt.Fprintf(w, "%s\n", t.chain[0])
 	if len(t.chain) > 1 {
 		fmt.Fprintln(w, "\nIts causes, nearest first:")
@@ -242,13 +214,13 @@ func (t *turn) text(w io.Writer) {
 }
 
 func (s share) String() string {
-	return fmt.Sprintf("%d of %s broke the promise", s.Broken, plural(s.Of, "future"))
+	return fmt.Sprintf("%d of %s broke the promise", s.Broken, printer.Plural(s.Of, "future"))
 }
 
 // barWidth is the length of a bar for 100%.
 const barWidth = 40
 
-// sparkline draws the shares with one letter each.
+// sparkline draws the shares with one character each.
 func sparkline(line []share) string {
 	levels := []rune("▁▂▃▄▅▆▇█")
 	var b strings.Builder

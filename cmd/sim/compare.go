@@ -2,20 +2,18 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"iter"
 	"maps"
 	"math"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -37,13 +35,12 @@ func compareCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compare SCENARIO…",
 		Short: "Compare the model with the sandbox",
-		Long: "compare runs scenarios on the model and in the sandbox with the same seeds, and compares elections,\n" +
-			"executions, skipped and lost work, answers to clients and their latency, how late jobs started, the\n" +
-			"probes reached, and broken promises.\n\n" +
-			"Where the difference is larger than chance explains, the last column says whether the model is kinder\n" +
-			"or crueller to the cluster than the real raft, serf and agent. The same seed does not give the same run\n" +
-			"on both, so use several.\n\n" +
-			"It fails if either engine broke a promise. Scenarios that must break a promise are left out.",
+		Long: "Run scenarios on the model and in the sandbox with the same seeds, and compare elections, executions,\n" +
+			"skipped and lost work, responses to clients and their latency, start delays, probes and broken promises.\n\n" +
+			"Where a difference is larger than chance explains, the last column says whether the model is kinder\n" +
+			"or crueller to the cluster than the real raft, serf and agent. A seed gives different runs on the two\n" +
+			"engines, so use several.\n\n" +
+			"The command fails if either engine broke a promise. Must-break scenarios are skipped.",
 		Example: "  sim compare scenarios/leader-failover --seeds 1..10\n" +
 			"  sim compare scenarios/ --set smoke --format json",
 		Args: needScenarioOr(&f.set),
@@ -61,44 +58,47 @@ func (f *compareFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.workFlags.check(); err != nil {
 		return err
 	}
-	f.seeds.orOne()
-	w, scenarios, err := f.engine.readyPlain(cmd, args, f.set)
+	f.seeds.defaultToOne()
+	w, scenarios, err := f.engine.preparePlain(cmd, args, f.set)
 	if err != nil {
 		return err
 	}
-	print := newComparisonPrinter(f.format, cmd.OutOrStdout())
-	sum, done, all := newComparison("all "+plural(len(scenarios), "scenario")), 0, 0
-	for _, s := range scenarios {
-		_, n := f.seeds.of(s.Seeds)
-		all += int(n)
+	sum, done, all := newComparison("all "+printer.Plural(len(scenarios), "scenario")), 0, sweep{scenarios: scenarios, seeds: f.seeds}.count()
+	print := func(c *comparison) {
+		if f.format == "json" {
+			c.json(cmd.OutOrStdout())
+			return
+		}
+		if sum.runs() > 0 { // not the first
+			fmt.Fprintln(cmd.OutOrStdout())
+		}
+		c.text(cmd.OutOrStdout())
 	}
-	far := newProgress(cmd.ErrOrStderr(), rarely)
+	progress := printer.NewProgress(cmd.ErrOrStderr(), progressInterval)
 	for _, s := range scenarios {
 		c, err := f.compare(cmd.Context(), s, w, func() {
 			done++
-			far.show(func() []string { return []string{fmt.Sprintf("%d of %s", done, plural(all, "pair")+" of runs")} })
+			progress.Printf("%d of %s of runs", done, printer.Plural(all, "pair"))
 		})
-		far.hide()
+		progress.Hide()
 		if err != nil {
 			return err
 		}
 		if c.runs() > 0 {
-			print.comparison(c)
+			print(c)
 			sum.merge(c)
 		}
 	}
 	if len(scenarios) > 1 && sum.runs() > 0 {
-		print.comparison(sum)
+		print(sum)
 	}
-	return ending(done, all, sum.broken())
+	return exitError(done, all, sum.broken())
 }
 
-// compare runs one scenario on both engines under all of its seeds, and calls done after
-// each pair.
-func (f *compareFlags) compare(ctx context.Context, s *scenario.Scenario, other way, done func()) (*comparison, error) {
-	first, n := f.seeds.of(s.Seeds)
+// compare runs one scenario on both engines with all of its seeds, and calls done after each pair.
+func (f *compareFlags) compare(ctx context.Context, s *scenario.Scenario, other runner, done func()) (*comparison, error) {
 	c := newComparison(title(s))
-	for p := range perform(ctx, f.jobs, pairs(s, first, n), func(ctx context.Context, j job) pair { return bothWays(ctx, j, other) }) {
+	for p := range runParallel(ctx, f.jobs, sweep{scenarios: []*scenario.Scenario{s}, seeds: f.seeds}.jobs(), func(ctx context.Context, j job) pair { return runPair(ctx, j, other) }) {
 		switch {
 		case p.err != nil:
 			return nil, fmt.Errorf("%s: seed %d: %w", title(s), p.seed, p.err)
@@ -111,10 +111,6 @@ func (f *compareFlags) compare(ctx context.Context, s *scenario.Scenario, other 
 	return c, nil
 }
 
-func pairs(s *scenario.Scenario, first, n uint64) iter.Seq[job] {
-	return sweep{scenarios: []*scenario.Scenario{s}, seeds: sweepFlag{span: seedsFlag{from: first, to: first + n - 1, set: true}}}.jobs()
-}
-
 // pair has the measures of one seed on the model and in the sandbox. The runs themselves
 // are not kept.
 type pair struct {
@@ -124,10 +120,10 @@ type pair struct {
 	err     error
 }
 
-func bothWays(ctx context.Context, j job, other way) pair {
+func runPair(ctx context.Context, j job, other runner) pair {
 	p := pair{seed: j.seed}
-	for i, w := range []way{{}, other} {
-		j.way = w
+	for i, w := range []runner{{}, other} {
+		j.runner = w
 		o := runJob(ctx, j)
 		if p.err = o.err; p.err != nil {
 			return p
@@ -145,9 +141,9 @@ func bothWays(ctx context.Context, j job, other way) pair {
 // form for all engines.
 type measures struct {
 	runs       int
-	leaders    int             // leaderships that began
+	leaders    int             // leaderships
 	gone       int             // leaders whose agent or machine went down
-	unfollowed int             // those of them that had no successor
+	unfollowed int             // of those, the ones without a successor
 	leaderless []time.Duration // time from the loss of a leader to the next one
 	executions int
 	outcomes   map[string]uint64 // of executions
@@ -187,15 +183,15 @@ func measure(r *sim.Result, real time.Duration) *measures {
 			m.broken[v.Promise]++
 		}
 	}
-	m.elections(r.History)
-	m.asked(r.History)
-	m.started(r.History, m.decided(r.History.Commits))
+	m.countElections(r.History)
+	m.countRequests(r.History)
+	m.measureDelays(r.History, m.countOutcomes(r.History.Commits))
 	return m
 }
 
-// elections counts leaderships and measures how long there was no leader after one went
+// countElections counts leaderships and measures how long there was no leader after one went
 // down. A leader that had already been replaced without knowing it does not count.
-func (m *measures) elections(h *promise.History) {
+func (m *measures) countElections(h *promise.History) {
 	m.leaders += len(h.Leaders)
 	for _, c := range h.Crashes {
 		term, led := ledAt(h, c)
@@ -235,9 +231,9 @@ func earliest(all []promise.Leadership) int {
 	return first
 }
 
-// decided counts the outcomes of executions and attempts. It returns the due times of
+// countOutcomes counts the outcomes of executions and attempts. It returns the due times of
 // executions that were fired on schedule.
-func (m *measures) decided(commits []promise.Commit) map[orrery.ExecutionID]int64 {
+func (m *measures) countOutcomes(commits []promise.Commit) map[orrery.ExecutionID]int64 {
 	due := map[orrery.ExecutionID]int64{}
 	for i := range commits {
 		for _, e := range commits[i].Events {
@@ -259,8 +255,8 @@ func (m *measures) decided(commits []promise.Commit) map[orrery.ExecutionID]int6
 	return due
 }
 
-// started measures how late the first attempt of each execution started.
-func (m *measures) started(h *promise.History, due map[orrery.ExecutionID]int64) {
+// measureDelays measures how late the first attempt of each execution started.
+func (m *measures) measureDelays(h *promise.History, due map[orrery.ExecutionID]int64) {
 	for i := range h.Processes {
 		p := &h.Processes[i]
 		if at, ok := due[p.Attempt.Execution]; ok && p.Attempt.N == 1 {
@@ -273,8 +269,8 @@ func (m *measures) started(h *promise.History, due map[orrery.ExecutionID]int64)
 // the first election.
 const setup = "setup"
 
-// asked counts the answers to clients. Requests that members made themselves are excluded.
-func (m *measures) asked(h *promise.History) {
+// countRequests counts the answers to clients. Requests that members made themselves are excluded.
+func (m *measures) countRequests(h *promise.History) {
 	for i := range h.Requests {
 		r := &h.Requests[i]
 		if r.Client == setup || slices.ContainsFunc(h.Members, func(member promise.Member) bool { return member.Name == r.Client }) {
@@ -286,11 +282,11 @@ func (m *measures) asked(h *promise.History) {
 			continue
 		}
 		m.waits = append(m.waits, r.Answered-r.Sent)
-		m.told(r.Response.GetAnswer())
+		m.countAnswer(r.Response.GetAnswer())
 	}
 }
 
-func (m *measures) told(a *orrerypb.Answer) {
+func (m *measures) countAnswer(a *orrerypb.Answer) {
 	switch code := orrery.Code(a.GetCode()); code {
 	case "":
 		m.done++
@@ -309,23 +305,23 @@ func (m *measures) merge(o *measures) {
 	m.unfollowed += o.unfollowed
 	m.leaderless = append(m.leaderless, o.leaderless...)
 	m.executions += o.executions
-	count(m.outcomes, o.outcomes)
-	count(m.skips, o.skips)
-	count(m.lost, o.lost)
+	addCounts(m.outcomes, o.outcomes)
+	addCounts(m.skips, o.skips)
+	addCounts(m.lost, o.lost)
 	m.requests += o.requests
 	m.done += o.done
-	count(m.refused, o.refused)
+	addCounts(m.refused, o.refused)
 	m.unknown += o.unknown
 	m.waits = append(m.waits, o.waits...)
 	m.late = append(m.late, o.late...)
-	count(m.probes, o.probes)
-	count(m.broken, o.broken)
+	addCounts(m.probes, o.probes)
+	addCounts(m.broken, o.broken)
 	m.virtual += o.virtual
 	m.real += o.real
 }
 
-// centile returns the given percentile, or false if there are no values.
-func centile(all []time.Duration, percent int) (time.Duration, bool) {
+// percentile returns the given percentile, or false if there are no values.
+func percentile(all []time.Duration, percent int) (time.Duration, bool) {
 	if len(all) == 0 {
 		return 0, false
 	}
@@ -333,13 +329,13 @@ func centile(all []time.Duration, percent int) (time.Duration, bool) {
 	return all[max(0, (len(all)*percent+99)/100-1)], true
 }
 
-// comparison has the runs of both engines under the same seeds.
+// comparison has the runs of both engines with the same seeds.
 type comparison struct {
 	title string
 	seeds []uint64
 	sides [2]*measures // the model and the other engine
 
-	broke [2]map[string][]uint64 // for one scenario: the seeds under which each side broke a promise
+	broke [2]map[string][]uint64 // for one scenario: the seeds with which each side broke a promise
 }
 
 func newComparison(title string) *comparison {
@@ -373,9 +369,9 @@ func (c *comparison) broken() bool { return len(c.sides[0].broken)+len(c.sides[1
 type unit string
 
 const (
-	things  unit = "count"
-	seconds unit = "seconds"
-	times   unit = "times" // real time
+	unitCount   unit = "count"
+	unitSeconds unit = "seconds"
+	unitFactor  unit = "times" // real time
 )
 
 // figure is one compared value.
@@ -392,7 +388,7 @@ type figure struct {
 func (c *comparison) figures() []figure {
 	var all []figure
 	number := func(name string, worse int, of func(*measures) int) {
-		f := figure{name: name, unit: things, worse: worse}
+		f := figure{name: name, unit: unitCount, worse: worse}
 		for i, m := range c.sides {
 			f.value[i] = float64(of(m))
 		}
@@ -405,9 +401,9 @@ func (c *comparison) figures() []figure {
 	}
 	spans := func(name string, of func(*measures) []time.Duration, percents ...int) {
 		for _, percent := range percents {
-			f := figure{name: name + ", " + centileName(percent), unit: seconds, worse: 1}
+			f := figure{name: name + ", " + percentileName(percent), unit: unitSeconds, worse: 1}
 			for i, m := range c.sides {
-				at, ok := centile(of(m), percent)
+				at, ok := percentile(of(m), percent)
 				f.value[i], f.none[i] = at.Seconds(), !ok
 			}
 			all = append(all, f)
@@ -438,7 +434,7 @@ func (c *comparison) figures() []figure {
 }
 
 func (c *comparison) speed() figure {
-	f := figure{name: "virtual over real time", unit: times}
+	f := figure{name: "virtual over real time", unit: unitFactor}
 	for i, m := range c.sides {
 		f.value[i] = m.virtual.Seconds() / max(m.real, time.Microsecond).Seconds()
 	}
@@ -452,7 +448,7 @@ func keys(a, b map[string]uint64) []string {
 	return slices.Compact(all)
 }
 
-func centileName(percent int) string {
+func percentileName(percent int) string {
 	if percent == 100 {
 		return "max"
 	}
@@ -473,7 +469,7 @@ const (
 func (f figure) verdict() string {
 	a, b := f.value[0], f.value[1]
 	differ := math.Abs(a-b) > scatter*math.Sqrt(a+b)
-	if f.unit == seconds {
+	if f.unit == unitSeconds {
 		differ = math.Abs(a-b) > max(quarter*max(math.Abs(a), math.Abs(b)), latencies)
 	}
 	switch {
@@ -490,52 +486,26 @@ func (c *comparison) only(side int) []string {
 	return slices.DeleteFunc(keys(c.sides[side].probes, nil), func(name string) bool { return c.sides[1-side].probes[name] > 0 })
 }
 
-type comparisonPrinter interface{ comparison(*comparison) }
-
-func newComparisonPrinter(format string, out io.Writer) comparisonPrinter {
-	if format == "json" {
-		return jsonComparisons{newEncoder(out)}
-	}
-	return &textComparisons{w: out}
-}
-
 // compared names the two sides.
 var compared = [2]scenario.Engine{scenario.EngineModel, scenario.EngineSandbox}
 
-// textComparisons writes one table per comparison.
-type textComparisons struct {
-	w    io.Writer
-	some bool // one has been written
-}
-
-func (p *textComparisons) comparison(c *comparison) {
-	if p.some {
-		fmt.Fprintln(p.w)
-	}
-	p.some = true
-	fmt.Fprintf(p.w, "%s: %s on each engine\n\n", c.title, plural(c.runs(), "run"))
-	rows := [][4]string{{"", string(compared[0]), string(compared[1]), ""}}
+// text writes the comparison as a table.
+func (c *comparison) text(w io.Writer) {
+	fmt.Fprintf(w, "%s: %s on each engine\n\n", c.title, printer.Plural(c.runs(), "run"))
+	engines := []string{string(compared[0]), string(compared[1])}
+	t := printer.Table{Columns: []string{"", "", engines[0], engines[1], ""}, AlignRight: engines}
 	for _, f := range c.figures() {
-		rows = append(rows, [4]string{f.name, f.show(0), f.show(1), f.remark()})
+		t.Add("", f.name, f.show(0), f.show(1), f.remark())
 	}
-	var width [3]int
-	for _, r := range rows {
-		for i := range width {
-			width[i] = max(width[i], utf8.RuneCountInString(r[i]))
-		}
-	}
-	for _, r := range rows {
-		line := fmt.Sprintf("  %-*s  %*s  %*s  %s", width[0], r[0], width[1], r[1], width[2], r[2], r[3])
-		fmt.Fprintln(p.w, strings.TrimRight(line, " "))
-	}
+	io.WriteString(w, t.Text(0))
 	for i, engine := range compared {
 		for _, promise := range slices.Sorted(maps.Keys(c.broke[i])) {
-			fmt.Fprintf(p.w, "  %s broken by the %s under seeds %s\n", promise, engine, strings.Trim(fmt.Sprint(c.broke[i][promise]), "[]"))
+			fmt.Fprintf(w, "  %s broken by the %s with seeds %s\n", promise, engine, strings.Trim(fmt.Sprint(c.broke[i][promise]), "[]"))
 		}
 	}
 	for i, engine := range compared {
 		if names := c.only(i); len(names) > 0 {
-			fmt.Fprintf(p.w, "  reached only by the %s: %s\n", engine, strings.Join(names, ", "))
+			fmt.Fprintf(w, "  reached only by the %s: %s\n", engine, strings.Join(names, ", "))
 		}
 	}
 }
@@ -551,20 +521,16 @@ func (f figure) show(side int) string {
 	switch v := f.value[side]; {
 	case f.none[side]:
 		return "-"
-	case f.unit == seconds:
+	case f.unit == unitSeconds:
 		return fmt.Sprintf("%.3fs", v)
-	case f.unit == times:
+	case f.unit == unitFactor:
 		return fmt.Sprintf("%.0f×", v)
 	default:
 		return fmt.Sprintf("%.0f", v)
 	}
 }
 
-// jsonComparisons writes one object per line and scenario, and a sum if there are several.
-type jsonComparisons struct{ out *json.Encoder }
-
-// jsonComparison is one line. Fields and figures may be added, but never removed or changed in
-// meaning.
+// jsonComparison is the line for a scenario, or for the sum of several.
 type jsonComparison struct {
 	Scenario    string       `json:"scenario"`        // "all …" for the sum
 	Seeds       []uint64     `json:"seeds,omitempty"` // completed by both
@@ -585,7 +551,7 @@ type jsonFigure struct {
 	ModelIs string   `json:"model_is"` // kinder, crueller, or "" if there is no difference
 }
 
-func (p jsonComparisons) comparison(c *comparison) {
+func (c *comparison) json(w io.Writer) {
 	line := jsonComparison{Scenario: c.title, Seeds: c.seeds, Runs: c.runs(), ModelOnly: append([]string{}, c.only(0)...), SandboxOnly: append([]string{}, c.only(1)...), ModelBroke: c.broke[0], SandboxBroke: c.broke[1]}
 	for _, f := range c.figures() {
 		j := jsonFigure{Name: f.name, Unit: string(f.unit), ModelIs: f.verdict()}
@@ -596,5 +562,5 @@ func (p jsonComparisons) comparison(c *comparison) {
 		}
 		line.Figures = append(line.Figures, j)
 	}
-	p.out.Encode(line)
+	newEncoder(w).Encode(line)
 }

@@ -19,8 +19,8 @@ import (
 
 var starts = time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
 
-// told makes up a result of a history.
-func told(h promise.History) *sim.Result {
+// fakeResult returns a fake result with a history.
+func fakeResult(h promise.History) *sim.Result {
 	h.Start = starts
 	return &sim.Result{Virtual: time.Minute, Probes: map[string]uint64{}, History: &h}
 }
@@ -29,7 +29,7 @@ func led(member string, term uint64, from, to time.Duration) promise.Leadership 
 	return promise.Leadership{Member: member, Term: term, From: from, To: to}
 }
 
-func TestHowLongNobodyLed(t *testing.T) {
+func TestTimeWithoutLeader(t *testing.T) {
 	const s = time.Second
 	crash := promise.Crash{Member: "m1", At: 10 * s}
 	cases := map[string]struct {
@@ -53,7 +53,7 @@ func TestHowLongNobodyLed(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			m := measure(told(promise.History{Leaders: c.leaders, Crashes: c.crashes}), time.Second)
+			m := measure(fakeResult(promise.History{Leaders: c.leaders, Crashes: c.crashes}), time.Second)
 			if m.leaders != len(c.leaders) || m.gone != c.gone || m.unfollowed != c.unfollowed || !slices.Equal(m.leaderless, c.leaderless) {
 				t.Errorf("%d leaderships, %d gone, %d unfollowed, leaderless %v", m.leaders, m.gone, m.unfollowed, m.leaderless)
 			}
@@ -61,7 +61,7 @@ func TestHowLongNobodyLed(t *testing.T) {
 	}
 }
 
-// event makes up an event of an execution.
+// event returns a fake execution event.
 func event(kind string, execution uint64, change func(*orrerypb.Event)) *orrerypb.Event {
 	e := &orrerypb.Event{Kind: kind, Execution: execution}
 	if change != nil {
@@ -70,7 +70,7 @@ func event(kind string, execution uint64, change func(*orrerypb.Event)) *orreryp
 	return e
 }
 
-// busy is a history with something of everything. Its first job starts late by so much.
+// busy returns a history with one of everything. Its first job starts with the given delay.
 func busy(late time.Duration) promise.History {
 	due := func(at time.Duration) func(*orrerypb.Event) {
 		return func(e *orrerypb.Event) { e.DueNs = starts.Add(at).UnixNano() }
@@ -111,7 +111,7 @@ func busy(late time.Duration) promise.History {
 }
 
 func TestMeasuresOfARun(t *testing.T) {
-	r := told(busy(time.Second))
+	r := fakeResult(busy(time.Second))
 	r.Probes["rare"] = 7
 	r.Verdicts = []promise.Verdict{{Promise: "timely", Evidence: []promise.Evidence{{Text: "late"}}}, {Promise: "calm"}}
 	m := measure(r, 2*time.Second)
@@ -132,14 +132,14 @@ func TestMeasuresOfARun(t *testing.T) {
 	}
 }
 
-func TestCentiles(t *testing.T) {
+func TestPercentiles(t *testing.T) {
 	all := []time.Duration{5, 1, 4, 2, 3}
 	for percent, want := range map[int]time.Duration{0: 1, 20: 1, 50: 3, 60: 3, 61: 4, 99: 5, 100: 5} {
-		if got, ok := centile(all, percent); !ok || got != want {
+		if got, ok := percentile(all, percent); !ok || got != want {
 			t.Errorf("centile %d is %v, want %v", percent, got, want)
 		}
 	}
-	if _, ok := centile(nil, 50); ok {
+	if _, ok := percentile(nil, 50); ok {
 		t.Error("nothing has a median")
 	}
 }
@@ -149,18 +149,18 @@ func TestKinderOrCrueller(t *testing.T) {
 		figure
 		want string
 	}{
-		"a little more":           {figure{unit: things, worse: 1, value: [2]float64{10, 14}}, ""},
-		"many more in the other":  {figure{unit: things, worse: 1, value: [2]float64{10, 40}}, "kinder"},
-		"many fewer in the other": {figure{unit: things, worse: 1, value: [2]float64{40, 10}}, "crueller"},
-		"none in either":          {figure{unit: things, worse: 1}, ""},
-		"good ones":               {figure{unit: things, worse: -1, value: [2]float64{400, 100}}, "kinder"},
-		"neither good nor bad":    {figure{unit: things, value: [2]float64{400, 100}}, ""},
-		"a tenth longer":          {figure{unit: seconds, worse: 1, value: [2]float64{1, 1.1}}, ""},
-		"twice as long":           {figure{unit: seconds, worse: 1, value: [2]float64{1, 2}}, "kinder"},
-		"half as long":            {figure{unit: seconds, worse: 1, value: [2]float64{2, 1}}, "crueller"},
-		"milliseconds":            {figure{unit: seconds, worse: 1, value: [2]float64{0.001, 0.015}}, ""},
-		"before the due time":     {figure{unit: seconds, worse: 1, value: [2]float64{-3, 0.1}}, "kinder"},
-		"nothing to measure":      {figure{unit: seconds, worse: 1, value: [2]float64{2, 0}, none: [2]bool{false, true}}, ""},
+		"a little more":           {figure{unit: unitCount, worse: 1, value: [2]float64{10, 14}}, ""},
+		"many more in the other":  {figure{unit: unitCount, worse: 1, value: [2]float64{10, 40}}, "kinder"},
+		"many fewer in the other": {figure{unit: unitCount, worse: 1, value: [2]float64{40, 10}}, "crueller"},
+		"none in either":          {figure{unit: unitCount, worse: 1}, ""},
+		"good ones":               {figure{unit: unitCount, worse: -1, value: [2]float64{400, 100}}, "kinder"},
+		"neither good nor bad":    {figure{unit: unitCount, value: [2]float64{400, 100}}, ""},
+		"a tenth longer":          {figure{unit: unitSeconds, worse: 1, value: [2]float64{1, 1.1}}, ""},
+		"twice as long":           {figure{unit: unitSeconds, worse: 1, value: [2]float64{1, 2}}, "kinder"},
+		"half as long":            {figure{unit: unitSeconds, worse: 1, value: [2]float64{2, 1}}, "crueller"},
+		"milliseconds":            {figure{unit: unitSeconds, worse: 1, value: [2]float64{0.001, 0.015}}, ""},
+		"before the due time":     {figure{unit: unitSeconds, worse: 1, value: [2]float64{-3, 0.1}}, "kinder"},
+		"nothing to measure":      {figure{unit: unitSeconds, worse: 1, value: [2]float64{2, 0}, none: [2]bool{false, true}}, ""},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -171,10 +171,10 @@ func TestKinderOrCrueller(t *testing.T) {
 	}
 }
 
-// sides makes up a comparison in which the sandbox starts later and is slower.
+// sides returns a comparison in which the sandbox starts jobs later and runs more slowly.
 func sides() *comparison {
 	c := newComparison("some/scenario")
-	model, sandbox := told(busy(100*time.Millisecond)), told(busy(3*time.Second))
+	model, sandbox := fakeResult(busy(100*time.Millisecond)), fakeResult(busy(3*time.Second))
 	model.Probes = map[string]uint64{"both": 1, "easy": 2, "quick": 1, raft.Probes[0].Name: 1}
 	sandbox.Probes = map[string]uint64{"both": 1, "hard": 2}
 	sandbox.Verdicts = []promise.Verdict{{Promise: "timely", Evidence: []promise.Evidence{{}}}}
@@ -182,13 +182,13 @@ func sides() *comparison {
 	return c
 }
 
-func TestWhatMembersAskedIsNoClients(t *testing.T) {
+func TestMemberRequestsAreNotCounted(t *testing.T) {
 	h := &promise.History{
 		Members:  []promise.Member{{Name: "m1"}},
 		Requests: []promise.Request{{Client: "m1", Answered: -1}, {Client: "c1", Answered: -1}, {Client: setup, Answered: -1}},
 	}
 	m := newMeasures()
-	m.asked(h)
+	m.countRequests(h)
 	if m.requests != 1 || m.unknown != 1 {
 		t.Errorf("%d requests, %d of them unknown, want that of c1 alone", m.requests, m.unknown)
 	}
@@ -196,8 +196,7 @@ func TestWhatMembersAskedIsNoClients(t *testing.T) {
 
 func TestComparisonAsATable(t *testing.T) {
 	var out bytes.Buffer
-	print := newComparisonPrinter("text", &out)
-	print.comparison(sides())
+	sides().text(&out)
 	file := "testdata/compare.txt"
 	if *update {
 		if err := os.WriteFile(file, out.Bytes(), 0o644); err != nil {
@@ -213,9 +212,9 @@ func TestComparisonAsATable(t *testing.T) {
 	}
 }
 
-func TestComparisonForMachines(t *testing.T) {
+func TestComparisonJSON(t *testing.T) {
 	var out bytes.Buffer
-	newComparisonPrinter("json", &out).comparison(sides())
+	sides().json(&out)
 	var c jsonComparison
 	if err := json.Unmarshal(out.Bytes(), &c); err != nil || strings.Count(out.String(), "\n") != 1 {
 		t.Fatalf("%v in %s", err, &out)

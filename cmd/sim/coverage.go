@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -25,12 +25,11 @@ func coverageCommand() *cobra.Command {
 	var f coverageFlags
 	cmd := &cobra.Command{
 		Use:   "coverage [SCENARIO…]",
-		Short: "Show which probes runs reach, and which they never do",
-		Long: "coverage runs scenarios under several seeds and counts how often, and in how many runs, each probe (a\n" +
-			"named rare situation) was reached, starting with those never reached. It also counts the different\n" +
-			"reactions of each actor: a message together with the types of messages and events it caused.\n\n" +
-			"It fails if no seed reached a probe that the scenario expects. Scenarios that must break a promise\n" +
-			"are left out.",
+		Short: "Show which probes the runs reach",
+		Long: "Run scenarios with several seeds, and count how often and in how many runs each probe (a named rare\n" +
+			"situation) was reached, rarest first. Also count each actor's distinct reactions: a message together\n" +
+			"with the types of messages and events that it caused.\n\n" +
+			"The command fails if no seed reached a probe that a scenario expects. Must-break scenarios are skipped.",
 		Example: "  sim coverage scenarios/ --seeds 1..20\n" +
 			"  sim coverage scenarios/chain --seeds 100 --format json",
 		Args: needScenarioOr(&f.set),
@@ -48,14 +47,14 @@ func (f *coverageFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.workFlags.check(); err != nil {
 		return err
 	}
-	f.seeds.orOne()
-	w, scenarios, err := f.engine.readyPlain(cmd, args, f.set)
+	f.seeds.defaultToOne()
+	w, scenarios, err := f.engine.preparePlain(cmd, args, f.set)
 	if err != nil {
 		return err
 	}
-	trips := sweep{scenarios: scenarios, seeds: f.seeds, cover: true, way: w}
-	c, all, far := newCoverage(w.probes()), trips.count(), newProgress(cmd.ErrOrStderr(), rarely)
-	for o := range perform(cmd.Context(), f.jobs, trips.jobs(), runJob) {
+	runs := sweep{scenarios: scenarios, seeds: f.seeds, cover: true, runner: w}
+	c, all, progress := newCoverage(w.probes()), runs.count(), printer.NewProgress(cmd.ErrOrStderr(), progressInterval)
+	for o := range runParallel(cmd.Context(), f.jobs, runs.jobs(), runJob) {
 		if o.err != nil {
 			return fmt.Errorf("%s: seed %d: %w", title(o.scenario), o.seed, o.err)
 		}
@@ -63,16 +62,16 @@ func (f *coverageFlags) run(cmd *cobra.Command, args []string) error {
 			continue
 		}
 		c.add(o)
-		far.show(func() []string { return []string{fmt.Sprintf("%d of %d runs", c.runs, all)} })
+		progress.Printf("%d of %d runs", c.runs, all)
 	}
-	far.hide()
-	lacks := c.lacks(scenarios)
+	progress.Hide()
+	unmet := c.unmet(scenarios)
 	if f.format == "json" {
 		c.json(cmd.OutOrStdout())
 	} else {
-		c.text(cmd.OutOrStdout(), lacks)
+		c.text(cmd.OutOrStdout(), unmet)
 	}
-	return ending(c.runs, all, len(lacks) > 0)
+	return exitError(c.runs, all, len(unmet) > 0)
 }
 
 // coverage counts the probes and reactions of runs.
@@ -122,20 +121,20 @@ func (c *coverage) add(o *outcome) {
 		p.runs++
 		reached[name] = true
 	}
-	count(c.reactions, o.result.Reactions)
+	addCounts(c.reactions, o.result.Reactions)
 }
 
-// lacks lists expected probes that no run of their scenario reached.
-func (c *coverage) lacks(scenarios []*scenario.Scenario) []string {
-	var lacks []string
+// unmet lists expected probes that no run of their scenario reached.
+func (c *coverage) unmet(scenarios []*scenario.Scenario) []string {
+	var unmet []string
 	for _, s := range scenarios {
 		for _, e := range s.Expects {
 			if !c.reached[s][e.Probe] {
-				lacks = append(lacks, fmt.Sprintf("%s expects probe %s, but none of its runs reached it", title(s), e.Probe))
+				unmet = append(unmet, fmt.Sprintf("%s expects probe %s, but none of its runs reached it", title(s), e.Probe))
 			}
 		}
 	}
-	return lacks
+	return unmet
 }
 
 // rarest returns the probes, least reached first.
@@ -155,36 +154,31 @@ func (c *coverage) actorReactions() map[string]int {
 	return n
 }
 
-func (c *coverage) text(out io.Writer, lacks []string) {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "RUNS\tTIMES\tCOMPONENT\tPROBE\tMARKS")
-	never := 0
+func (c *coverage) text(out io.Writer, unmet []string) {
+	probes, never := printer.Table{Columns: []string{"RUNS", "TIMES", "COMPONENT", "PROBE", "MARKS"}}, 0
 	for _, p := range c.rarest() {
 		if p.runs == 0 {
 			never++
-			fmt.Fprintf(w, "never\t\t%s\t%s\t%s\n", p.Component, p.Name, p.Marks)
-			continue
+			probes.Add("never", "", p.Component, p.Name, p.Marks)
+		} else {
+			probes.Add(p.runs, p.times, p.Component, p.Name, p.Marks)
 		}
-		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%s\n", p.runs, p.times, p.Component, p.Name, p.Marks)
 	}
-	fmt.Fprintln(w)
-	if len(c.reactions) > 0 {
-		fmt.Fprintln(w, "REACTIONS\tACTOR")
-		actors := c.actorReactions()
+	fmt.Fprintln(out, probes.Text(0))
+	if actors := c.actorReactions(); len(actors) > 0 {
+		reactions := printer.Table{Columns: []string{"REACTIONS", "ACTOR"}}
 		for _, name := range slices.Sorted(maps.Keys(actors)) {
-			fmt.Fprintf(w, "%d\t%s\n", actors[name], name)
+			reactions.Add(actors[name], name)
 		}
-		fmt.Fprintln(w)
+		fmt.Fprintln(out, reactions.Text(0))
 	}
-	w.Flush()
-	for _, lack := range lacks {
-		fmt.Fprintf(out, "✗ %s\n", lack)
+	for _, text := range unmet {
+		fmt.Fprintf(out, "✗ %s\n", text)
 	}
-	fmt.Fprintf(out, "%s: %d of %d probes reached, %s\n", plural(c.runs, "run"), len(c.probes)-never, len(c.probes), plural(len(c.reactions), "reaction"))
+	fmt.Fprintf(out, "%s: %d of %d probes reached, %s\n", printer.Plural(c.runs, "run"), len(c.probes)-never, len(c.probes), printer.Plural(len(c.reactions), "reaction"))
 }
 
-// jsonProbe is the line of a probe, jsonActor that of an actor. Fields may be added, but
-// never removed or changed in meaning.
+// jsonProbe is the line for a probe; jsonActor is the line for an actor.
 type jsonProbe struct {
 	Probe      string   `json:"probe"`
 	Component  string   `json:"component"`

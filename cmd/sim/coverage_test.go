@@ -17,7 +17,7 @@ var rare = orrery.Probes{
 	{Name: "often", Component: "Janitor", Marks: "all come here"},
 }
 
-// covering makes up what three runs of two scenarios came by.
+// covering returns the coverage of three fake runs of two scenarios.
 func covering() *coverage {
 	c := newCoverage(rare)
 	for i, probes := range []map[string]uint64{{"often": 2, "rare": 3}, {"often": 3}, {"often": 1}} {
@@ -32,7 +32,7 @@ func covering() *coverage {
 	return c
 }
 
-func TestCoverageShowsFirstWhatWasNeverReached(t *testing.T) {
+func TestCoverageListsUnreachedProbesFirst(t *testing.T) {
 	var out bytes.Buffer
 	covering().text(&out, []string{"expecting expects probe rare, but none of its runs reached it"})
 	want := strings.Join([]string{
@@ -54,14 +54,14 @@ func TestCoverageShowsFirstWhatWasNeverReached(t *testing.T) {
 	}
 }
 
-// TestAProbeIsExpectedOfItsScenario holds that another one's run does not reach it.
-func TestAProbeIsExpectedOfItsScenario(t *testing.T) {
-	if lacks := covering().lacks([]*scenario.Scenario{plain, expecting}); len(lacks) != 1 || lacks[0] != "expecting expects probe rare, but none of its runs reached it" {
-		t.Errorf("lacks %q", lacks)
+// A run of another scenario does not satisfy the expectation.
+func TestExpectedProbesArePerScenario(t *testing.T) {
+	if unmet := covering().unmet([]*scenario.Scenario{plain, expecting}); len(unmet) != 1 || unmet[0] != "expecting expects probe rare, but none of its runs reached it" {
+		t.Errorf("lacks %q", unmet)
 	}
 }
 
-func TestCoverageForMachines(t *testing.T) {
+func TestCoverageJSON(t *testing.T) {
 	var out bytes.Buffer
 	covering().json(&out)
 	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")

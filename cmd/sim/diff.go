@@ -11,12 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// errPart ends a diff of two different runs. It has no further message.
-var errPart = fmt.Errorf("the runs differ: %w", errBroken)
+// errDiffer sets the exit code for runs that differ. It prints no message.
+var errDiffer = fmt.Errorf("the runs differ: %w", errBroken)
 
 type diffFlags struct {
 	workFlags
@@ -30,21 +31,21 @@ func diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff SCENARIO [SCENARIO]",
 		Short: "Find where two runs diverge",
-		Long: "diff compares two runs and prints the first record that differs, its causes in each run, and what came\n" +
-			"next. You can compare two builds of sim, to see what a change of the code does, two scenarios, or one\n" +
-			"scenario with and without a knob. With a single scenario and no flags, it runs the same thing twice.\n" +
-			"To compare two engines, see sim compare.\n\n" +
+		Long: "Compare two runs, and print the first record that differs, its causes in each run, and the next\n" +
+			"records. You can compare two scenarios, one scenario with and without a knob, or two builds of sim: to\n" +
+			"see the effect of a code change, build sim before making it. A single scenario without flags is\n" +
+			"compared with itself. To compare two engines, use sim compare.\n\n" +
 			"The exit code is 0 if the runs are identical and 1 if they differ.",
-		Example: "  go build -o /tmp/sim-before ./cmd/sim    # then change something\n" +
+		Example: "  go build -o /tmp/sim-before ./cmd/sim\n" +
 			"  sim diff scenarios/chain --build /tmp/sim-before\n" +
 			"  sim diff scenarios/chain --knob forget-outbox\n" +
 			"  sim diff scenarios/leader-failover /tmp/without-the-crash --seed 5",
 		Args: diffArgs,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().UintSliceVar(&f.seeds, "seed", nil, "the seed of both runs, or given twice, of each (default: the scenario's first seed)")
-	cmd.Flags().StringVar(&f.knob, "knob", "", "the rule to break in the second run")
-	cmd.Flags().StringVar(&f.build, "build", "", "another build of sim, which does the first run")
+	cmd.Flags().UintSliceVar(&f.seeds, "seed", nil, "seed for both runs; give it twice for one each (default: the scenario's first seed)")
+	cmd.Flags().StringVar(&f.knob, "knob", "", "rule to break in the second run")
+	cmd.Flags().StringVar(&f.build, "build", "", "another build of sim to use for the first run")
 	f.addFormat(cmd, "text or json", "text", "json")
 	f.engine.add(cmd)
 	return cmd
@@ -68,15 +69,15 @@ func (f *diffFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	w, err := f.engine.readyAll(cmd, both[0].scenario, both[1].scenario)
+	w, err := f.engine.prepareAll(cmd, both[0].scenario, both[1].scenario)
 	if err != nil {
 		return err
 	}
-	both[0].way, both[1].way = w, w
+	both[0].runner, both[1].runner = w, w
 	if both[0].build = f.build; f.build != "" && w.engine != nil {
-		return errors.New("--build compares runs of the model")
+		return errors.New("--build works only with the model")
 	}
-	d, err := part(cmd.Context(), both)
+	d, err := diffRuns(cmd.Context(), both)
 	switch {
 	case errors.Is(err, errStopped):
 		return stopped{}
@@ -87,8 +88,8 @@ func (f *diffFlags) run(cmd *cobra.Command, args []string) error {
 	default:
 		d.text(cmd.OutOrStdout())
 	}
-	if err == nil && d.parts {
-		return errPart
+	if err == nil && d.differs {
+		return errDiffer
 	}
 	return err
 }
@@ -123,20 +124,28 @@ func (f *diffFlags) nth(i int, args []string, first *scenario.Scenario, in io.Re
 	if i == 0 || f.knob == "" {
 		return s, nil
 	}
-	if !slices.Contains(sim.KnobNames(), f.knob) {
-		return nil, fmt.Errorf("--knob %s: there are %s", f.knob, strings.Join(sim.KnobNames(), ", "))
+	if err := checkKnobName(f.knob); err != nil {
+		return nil, err
 	}
 	s = s.Clone()
 	s.Knobs = append(s.Knobs, scenario.Knob{Name: f.knob})
 	return s, nil
 }
 
+// checkKnobName checks the value of --knob.
+func checkKnobName(name string) error {
+	if !slices.Contains(sim.KnobNames(), name) {
+		return fmt.Errorf("--knob %s: want one of %s", name, strings.Join(sim.KnobNames(), ", "))
+	}
+	return nil
+}
+
 // difference is where two runs diverge.
 type difference struct {
-	both  [2]replay
-	parts bool
-	steps uint64 // identical ones
-	sides [2]side
+	both    [2]replay
+	differs bool
+	steps   uint64 // identical ones
+	sides   [2]side
 }
 
 // side is one of two runs, from the step at which they diverge.
@@ -145,31 +154,31 @@ type side struct {
 	causes []sim.Record // of the first of them, nearest first
 }
 
-// follow is how many records are shown after the one that differs.
-const follow = 2
+// contextRecords is how many records are shown after the one that differs.
+const contextRecords = 2
 
-// part runs both and finds where they diverge. It keeps only a checksum of each record of
+// diffRuns runs both and finds where they diverge. It keeps only a checksum of each record of
 // the first run, so that long runs need little memory; the records to show come from
 // running them again.
-func part(ctx context.Context, both [2]replay) (*difference, error) {
+func diffRuns(ctx context.Context, both [2]replay) (*difference, error) {
 	var sums []uint64
-	if _, err := both[0].watch(ctx, 0, func(r sim.Record) { sums = append(sums, sum(r)) }); err != nil {
+	if _, err := both[0].watch(ctx, 0, func(r sim.Record) { sums = append(sums, checksum(r)) }); err != nil {
 		return nil, err
 	}
-	alike, parted := uint64(0), false
+	alike, diverging := uint64(0), false
 	_, err := both[1].watchUntil(ctx, func(r sim.Record) bool {
-		parted = r.Step > uint64(len(sums)) || sums[r.Step-1] != sum(r)
-		if !parted {
+		diverging = r.Step > uint64(len(sums)) || sums[r.Step-1] != checksum(r)
+		if !diverging {
 			alike = r.Step
 		}
-		return parted
+		return diverging
 	})
 	if err != nil {
 		return nil, err
 	}
-	d := &difference{both: both, steps: alike, parts: parted || alike < uint64(len(sums))}
+	d := &difference{both: both, steps: alike, differs: diverging || alike < uint64(len(sums))}
 	for i := range both {
-		if d.parts {
+		if d.differs {
 			if d.sides[i], err = both[i].side(ctx, alike+1); err != nil {
 				return nil, err
 			}
@@ -178,18 +187,18 @@ func part(ctx context.Context, both [2]replay) (*difference, error) {
 	return d, nil
 }
 
-// sum returns a checksum of a record's text.
-func sum(r sim.Record) uint64 {
+// checksum returns a checksum of a record's text.
+func checksum(r sim.Record) uint64 {
 	h := fnv.New64a()
 	io.WriteString(h, r.String())
 	return h.Sum64()
 }
 
-// side returns a run from a step on.
+// side returns the records of a run at a step, and their causes.
 func (p replay) side(ctx context.Context, step uint64) (side, error) {
 	var l lineage
 	var s side
-	_, err := p.watch(ctx, step+follow, func(r sim.Record) {
+	_, err := p.watch(ctx, step+contextRecords, func(r sim.Record) {
 		l.add(r)
 		if r.Step >= step {
 			s.from = append(s.from, r)
@@ -219,7 +228,7 @@ func (d *difference) common() int {
 const oldCauses = 5
 
 func (d *difference) text(w io.Writer) {
-	if !d.parts {
+	if !d.differs {
 		fmt.Fprintf(w, "the runs are identical: %d records\n", d.steps)
 		return
 	}
@@ -233,14 +242,14 @@ func (d *difference) text(w io.Writer) {
 		for _, r := range s.from {
 			fmt.Fprintf(w, "  %s\n", r)
 		}
-		d.tellCauses(w, s)
+		d.printCauses(w, s)
 	}
 }
 
 // marks label the two runs.
 var marks = [2]string{"−", "+"}
 
-func (d *difference) tellCauses(w io.Writer, s side) {
+func (d *difference) printCauses(w io.Writer, s side) {
 	if len(s.causes) == 0 {
 		fmt.Fprintln(w, "  caused by the clock or the scenario")
 		return
@@ -249,7 +258,7 @@ func (d *difference) tellCauses(w io.Writer, s side) {
 	show := len(s.causes) - d.common() + oldCauses
 	for i, r := range s.causes {
 		if i == show {
-			fmt.Fprintf(w, "    and %s that both runs share\n", plural(len(s.causes)-show, "older cause"))
+			fmt.Fprintf(w, "    and %s that both runs share\n", printer.Plural(len(s.causes)-show, "older cause"))
 			return
 		}
 		fmt.Fprintf(w, "    %s\n", r)
@@ -258,7 +267,7 @@ func (d *difference) tellCauses(w io.Writer, s side) {
 
 // name describes the run by its arguments.
 func (p replay) name() string {
-	text := fmt.Sprintf("%s --seed %d%s", argument(p.scenario), p.seed, p.way.flags)
+	text := fmt.Sprintf("%s --seed %d%s", argument(p.scenario), p.seed, p.runner.flags)
 	var knobs []string
 	for _, k := range p.scenario.Knobs {
 		knobs = append(knobs, k.Name)
@@ -272,8 +281,7 @@ func (p replay) name() string {
 	return text
 }
 
-// jsonDifference is a difference as one object. Fields may be added, but never removed or
-// changed in meaning.
+// jsonDifference is a difference as one object.
 type jsonDifference struct {
 	Alike bool        `json:"alike"`
 	Steps uint64      `json:"steps"` // identical ones
@@ -288,7 +296,7 @@ type jsonSide struct {
 }
 
 func (d *difference) json(w io.Writer) error {
-	out := jsonDifference{Alike: !d.parts, Steps: d.steps}
+	out := jsonDifference{Alike: !d.differs, Steps: d.steps}
 	for i, s := range d.sides {
 		out.Sides[i] = jsonSide{title(d.both[i].scenario), d.both[i].seed, toJSONRecords(s.from), toJSONRecords(s.causes)}
 	}

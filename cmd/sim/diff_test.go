@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestDiffNamesWhereRunsPart(t *testing.T) {
+func TestDiffFindsDivergence(t *testing.T) {
 	other := writeTiny(t, "takes 1s", "takes 2s")
 	cases := map[string]struct {
 		args []string
@@ -50,9 +50,7 @@ func writeTiny(t *testing.T, old, new string) string {
 	return file
 }
 
-// TestDiffForMachines holds the fields, and that the records of both sides are not alike
-// although those before them are.
-func TestDiffForMachines(t *testing.T) {
+func TestDiffJSON(t *testing.T) {
 	got := call(t, "", "diff", tiny, writeTiny(t, "takes 1s", "takes 2s"), "--format", "json")
 	var d jsonDifference
 	if err := json.Unmarshal([]byte(got.out), &d); err != nil {
@@ -70,8 +68,7 @@ func TestDiffForMachines(t *testing.T) {
 	}
 }
 
-// TestOneRunThatIsABeginningOfTheOther holds that the end of a run is told as such.
-func TestOneRunThatIsABeginningOfTheOther(t *testing.T) {
+func TestDiffOfPrefix(t *testing.T) {
 	short, longer := "members 1 server\nlasts 2s\npromise calm within 1s of heal\n", "members 1 server\nlasts 2s\npromise calm within 4s of heal\n"
 	file := t.TempDir() + "/longer" + extension
 	if err := os.WriteFile(file, []byte(longer), 0o644); err != nil {
@@ -83,7 +80,7 @@ func TestOneRunThatIsABeginningOfTheOther(t *testing.T) {
 	}
 }
 
-func TestDiffSaysWhatItCannotDo(t *testing.T) {
+func TestDiffErrors(t *testing.T) {
 	refuses(t, "diff", map[string]expected{
 		"three scenarios": {args: []string{tiny, tiny, tiny}, err: "name one scenario or two, not 3"},
 		"three seeds":     {args: []string{tiny, "--seed", "1", "--seed", "2", "--seed", "3"}, err: "--seed 3 times: want it once for both runs, or twice"},

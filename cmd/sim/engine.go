@@ -15,6 +15,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/raft"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -31,7 +32,7 @@ type engineFlags struct {
 
 // workFlags are the flags of commands that run scenarios. Not every command has all of them.
 type workFlags struct {
-	jobs    int // at once
+	jobs    int // concurrent runs
 	format  string
 	formats []string // that the command supports
 	engine  engineFlags
@@ -42,7 +43,7 @@ func (f *workFlags) addJobs(cmd *cobra.Command, what string) {
 }
 
 func (f *workFlags) addFormat(cmd *cobra.Command, usage string, formats ...string) {
-	f.formats, f.jobs = formats, max(f.jobs, 1) // of a command without --jobs
+	f.formats, f.jobs = formats, max(f.jobs, 1) // 1 for a command without --jobs
 	cmd.Flags().StringVar(&f.format, "format", formats[0], usage)
 }
 
@@ -51,15 +52,15 @@ func (f *workFlags) check() error {
 	case f.jobs < 1:
 		return fmt.Errorf("--jobs %d: want at least 1", f.jobs)
 	case f.formats != nil && !slices.Contains(f.formats, f.format):
-		return fmt.Errorf("--format %s: want %s", f.format, choice(strings.Join(f.formats, ", ")))
+		return fmt.Errorf("--format %s: want %s", f.format, joinOr(strings.Join(f.formats, ", ")))
 	}
 	return f.engine.check()
 }
 
-// openSandbox builds the guest and loads it, with the previous release's file if there is
-// one. It reports slow steps to tell. Tests replace it.
-var openSandbox = func(ctx context.Context, guestOld string, tell func(string)) (sim.Engine, error) {
-	return sandbox.Open(ctx, sandbox.Options{OldGuest: guestOld, Progress: tell})
+// openSandbox builds and loads the guest, and the previous release's if guestOld is set. It announces slow steps.
+// Tests replace it.
+var openSandbox = func(ctx context.Context, guestOld string, announce func(string)) (sim.Engine, error) {
+	return sandbox.Open(ctx, sandbox.Options{OldGuest: guestOld, Progress: announce})
 }
 
 // add adds flags for the model and the sandbox.
@@ -81,7 +82,7 @@ func (f *engineFlags) offer(cmd *cobra.Command, usage string, engines ...scenari
 }
 
 func (f *engineFlags) addGuest(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.guestOld, "guest-old", "", "for the sandbox: the previous release's agent, a WebAssembly file from which an upgrade starts")
+	cmd.Flags().StringVar(&f.guestOld, "guest-old", "", "for the sandbox: the previous release's agent, a WebAssembly file, for upgrade scenarios")
 }
 
 func (f *engineFlags) engine() scenario.Engine { return scenario.Engine(f.name) }
@@ -90,29 +91,28 @@ func (f *engineFlags) engine() scenario.Engine { return scenario.Engine(f.name) 
 func (f *engineFlags) check() error {
 	switch engine := f.engine(); {
 	case !slices.Contains(f.offered, engine):
-		return fmt.Errorf("--engine %s: want %s", f.name, choice(scenario.Engines{Only: f.offered}.String()))
+		return fmt.Errorf("--engine %s: want %s", f.name, joinOr(scenario.Engines{Only: f.offered}.String()))
 	case engine != scenario.EngineSandbox && f.guestOld != "":
-		return errors.New("--guest-old is for --engine sandbox")
+		return errors.New("--guest-old needs --engine sandbox")
 	case engine != scenario.EngineLive && f.live != liveFlags{}:
-		return errors.New("--limit, --keep and --race are for --engine live")
+		return errors.New("--limit, --keep and --race need --engine live")
 	}
 	if f.guestOld != "" {
-		return isGuest(f.guestOld)
+		return checkGuest(f.guestOld)
 	}
 	return f.live.check()
 }
 
-// choice turns a list such as "model, sandbox, live" into "model, sandbox or live".
-func choice(list string) string {
+// joinOr turns a list such as "model, sandbox, live" into "model, sandbox or live".
+func joinOr(list string) string {
 	if i := strings.LastIndex(list, ", "); i >= 0 {
 		return list[:i] + " or " + list[i+2:]
 	}
 	return list
 }
 
-// isGuest checks that a file can be the agent of a release. Otherwise an error would show
-// only after the new agent was built.
-func isGuest(path string) error {
+// checkGuest checks that a file is WebAssembly, so that a wrong path fails before the slow build of the agent.
+func checkGuest(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("--guest-old: %w", err)
@@ -126,8 +126,7 @@ func isGuest(path string) error {
 	return nil
 }
 
-// fits returns why the engine cannot run a scenario, as far as that is known before the
-// engine is open, or nil.
+// fits returns an error if the engine cannot run a scenario, as far as that is known before the engine is open.
 func (f *engineFlags) fits(s *scenario.Scenario) error {
 	for _, engine := range append(slices.Clone(f.also), f.engine()) {
 		if !s.Engines.Include(engine) {
@@ -135,79 +134,76 @@ func (f *engineFlags) fits(s *scenario.Scenario) error {
 		}
 	}
 	if f.engine() == scenario.EngineLive {
-		return liveable(s)
+		return checkLive(s)
 	}
 	return nil
 }
 
-// excluded is the error for a scenario that its engines line keeps from an engine. It
-// quotes the reason from the file.
+// excluded is the error for a scenario whose engines line excludes an engine. It quotes the reason from the file.
 func excluded(s *scenario.Scenario, engine scenario.Engine) error {
 	why := ""
 	if s.Engines.Why != "" {
 		why = ": " + s.Engines.Why
 	}
-	return fmt.Errorf("%s:%d: not for --engine %s, only for %s%s", s.Name, s.Engines.Line, engine, choice(s.Engines.String()), why)
+	return fmt.Errorf("%s:%d: not for --engine %s, only for %s%s", s.Name, s.Engines.Line, engine, joinOr(s.Engines.String()), why)
 }
 
-// ready opens the engine and returns the scenarios it can run. A scenario that it cannot
-// run is an error if it was named; otherwise it is left out, and a message to standard
-// error counts them.
-func (f *engineFlags) ready(cmd *cobra.Command, all []*scenario.Scenario, named func(*scenario.Scenario) bool) (way, []*scenario.Scenario, error) {
-	kept, err := sift(all, named, f.fits)
+// prepare opens the engine and returns the scenarios that it can run. Any other scenario is an error if it was named
+// directly; otherwise it is skipped and counted on standard error.
+func (f *engineFlags) prepare(cmd *cobra.Command, all []*scenario.Scenario, named func(*scenario.Scenario) bool) (runner, []*scenario.Scenario, error) {
+	kept, err := filterSupported(all, named, f.fits)
 	if err != nil || len(kept) == 0 {
-		return way{}, nil, errors.Join(err, f.noneFits(all, err))
+		return runner{}, nil, errors.Join(err, f.noneFits(all, err))
 	}
 	w, err := f.open(cmd.Context(), kept, cmd.ErrOrStderr())
 	if err != nil {
-		return way{}, nil, err
+		return runner{}, nil, err
 	}
-	kept, err = sift(kept, named, w.fits)
+	kept, err = filterSupported(kept, named, w.fits)
 	if err != nil || len(kept) == 0 {
-		return way{}, nil, errors.Join(err, f.noneFits(all, err))
+		return runner{}, nil, errors.Join(err, f.noneFits(all, err))
 	}
 	if left := len(all) - len(kept); left > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s left out: not for %s; name one to see why\n", plural(left, "scenario"), w.noun())
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s skipped: not supported by %s; name one to see why\n", printer.Plural(left, "scenario"), w.noun())
 	}
 	return w, kept, nil
 }
 
-// readyPlain does the same for the scenarios of the arguments or the set that need not
-// break a promise.
-func (f *engineFlags) readyPlain(cmd *cobra.Command, args []string, set string) (way, []*scenario.Scenario, error) {
+// preparePlain is ready for the scenarios that [loadPlain] returns.
+func (f *engineFlags) preparePlain(cmd *cobra.Command, args []string, set string) (runner, []*scenario.Scenario, error) {
 	scenarios, err := loadPlain(args, set, cmd.InOrStdin())
 	if err != nil {
-		return way{}, nil, err
+		return runner{}, nil, err
 	}
-	return f.ready(cmd, scenarios, namedBy(args, set))
+	return f.prepare(cmd, scenarios, namedDirectly(args, set))
 }
 
-// readyOne opens the engine for the only scenario of the arguments.
-func (f *engineFlags) readyOne(cmd *cobra.Command, args []string) (way, *scenario.Scenario, error) {
+// prepareOne opens the engine for the only scenario of the arguments.
+func (f *engineFlags) prepareOne(cmd *cobra.Command, args []string) (runner, *scenario.Scenario, error) {
 	s, err := loadOne(args, cmd.InOrStdin())
 	if err != nil {
-		return way{}, nil, err
+		return runner{}, nil, err
 	}
-	w, err := f.readyAll(cmd, s)
+	w, err := f.prepareAll(cmd, s)
 	return w, s, err
 }
 
-// readyAll opens the engine for scenarios that it must all be able to run.
-func (f *engineFlags) readyAll(cmd *cobra.Command, all ...*scenario.Scenario) (way, error) {
-	w, _, err := f.ready(cmd, all, func(*scenario.Scenario) bool { return true })
+// prepareAll opens the engine, which must support all of the scenarios.
+func (f *engineFlags) prepareAll(cmd *cobra.Command, all ...*scenario.Scenario) (runner, error) {
+	w, _, err := f.prepare(cmd, all, func(*scenario.Scenario) bool { return true })
 	return w, err
 }
 
-// noneFits returns err, or else an error that no scenario is left.
+// noneFits returns the error for an empty selection, unless err already explains it.
 func (f *engineFlags) noneFits(all []*scenario.Scenario, err error) error {
 	if err != nil {
 		return nil
 	}
-	return fmt.Errorf("--engine %s: it cannot run any of %s; name one to see why", f.name, plural(len(all), "scenario"))
+	return fmt.Errorf("--engine %s cannot run any of %s; name one to see why", f.name, printer.Plural(len(all), "scenario"))
 }
 
-// sift returns the scenarios that fit. The error lists those that were named and do not.
-func sift(all []*scenario.Scenario, named func(*scenario.Scenario) bool, fits func(*scenario.Scenario) error) (kept []*scenario.Scenario, err error) {
+// filterSupported returns the scenarios that fit. The error lists those that were named and do not.
+func filterSupported(all []*scenario.Scenario, named func(*scenario.Scenario) bool, fits func(*scenario.Scenario) error) (kept []*scenario.Scenario, err error) {
 	var errs []error
 	for _, s := range all {
 		switch err := fits(s); {
@@ -221,13 +217,13 @@ func sift(all []*scenario.Scenario, named func(*scenario.Scenario) bool, fits fu
 }
 
 // open opens the engine and reports slow steps to errs.
-func (f *engineFlags) open(ctx context.Context, scenarios []*scenario.Scenario, errs io.Writer) (w way, err error) {
-	w = way{name: f.engine(), flags: f.words()}
+func (f *engineFlags) open(ctx context.Context, scenarios []*scenario.Scenario, errs io.Writer) (w runner, err error) {
+	w = runner{name: f.engine(), flags: f.commandLine()}
 	switch w.name {
 	case scenario.EngineSandbox:
-		far := newProgress(errs, 0)
-		w.engine, err = openSandbox(ctx, f.guestOld, far.tell)
-		far.hide()
+		progress := printer.NewProgress(errs, 0)
+		w.engine, err = openSandbox(ctx, f.guestOld, progress.Announce)
+		progress.Hide()
 		if err != nil {
 			err = fmt.Errorf("--engine sandbox: %w", err)
 		}
@@ -235,13 +231,13 @@ func (f *engineFlags) open(ctx context.Context, scenarios []*scenario.Scenario, 
 			err = stopped{}
 		}
 	case scenario.EngineLive:
-		w.runReal, err = f.live.doer(ctx, scenarios, errs)
+		w.runLive, err = f.live.build(ctx, scenarios, errs)
 	}
 	return w, err
 }
 
-// words returns the flags that reproduce the choice of engine on a command line.
-func (f *engineFlags) words() string {
+// commandLine returns the flags that reproduce the choice of engine on a command line.
+func (f *engineFlags) commandLine() string {
 	if f.engine() == scenario.EngineModel {
 		return ""
 	}
@@ -255,22 +251,22 @@ func (f *engineFlags) words() string {
 	return text
 }
 
-// way is how runs are done. The zero value is the model.
-type way struct {
+// runner is an open engine. The zero value is the model.
+type runner struct {
 	name    scenario.Engine // "": the model
-	flags   string          // to choose it, each after a blank
+	flags   string          // the flags that select it, with a leading space
 	engine  sim.Engine      // nil: the model, or real agents
-	runReal func(context.Context, job) *outcome
+	runLive func(context.Context, job) *outcome
 }
 
 // run runs a scenario in the simulator.
-func (w way) run(s *scenario.Scenario, seed uint64, opts sim.Options) (*sim.Result, error) {
+func (w runner) run(s *scenario.Scenario, seed uint64, opts sim.Options) (*sim.Result, error) {
 	opts.Engine = w.engine
 	return sim.Run(s, seed, opts)
 }
 
-// fits returns why the engine cannot run a scenario, or nil.
-func (w way) fits(s *scenario.Scenario) error {
+// fits returns an error if the engine cannot run a scenario.
+func (w runner) fits(s *scenario.Scenario) error {
 	if w.engine == nil {
 		return nil
 	}
@@ -278,34 +274,35 @@ func (w way) fits(s *scenario.Scenario) error {
 }
 
 // probes returns the probes that runs can reach.
-func (w way) probes() orrery.Probes {
+func (w runner) probes() orrery.Probes {
 	return slices.DeleteFunc(sim.Probes(), func(p orrery.Probe) bool { return w.name == scenario.EngineSandbox && raft.Probes.Has(p.Name) })
 }
 
 // live reports whether agents and time are real.
-func (w way) live() bool { return w.name == scenario.EngineLive }
+func (w runner) live() bool { return w.name == scenario.EngineLive }
 
-// word is the engine's name in JSON, noun its name in a sentence.
-func (w way) word() string {
+// engineName returns the engine's name as used in JSON.
+func (w runner) engineName() string {
 	if w.name == "" {
 		return string(scenario.EngineModel)
 	}
 	return string(w.name)
 }
 
-// where is the end of a line about a run.
-func (w way) where() string {
+// where returns the suffix for a run's header line.
+func (w runner) where() string {
 	if w.name == scenario.EngineSandbox {
 		return ", in the sandbox"
 	}
 	return ""
 }
 
-func (w way) noun() string {
+// noun returns the engine's name as used in a sentence.
+func (w runner) noun() string {
 	if w.live() {
 		return "real agents"
 	}
-	return "the " + w.word()
+	return "the " + w.engineName()
 }
 
 // liveFlags are the flags of the live engine.
@@ -316,7 +313,7 @@ type liveFlags struct {
 }
 
 func (f *liveFlags) add(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&f.limit, "limit", 0, "with --engine live: fit the scenario into this time by moving its faults and steps closer together; their durations stay")
+	cmd.Flags().DurationVar(&f.limit, "limit", 0, "with --engine live: fit the scenario into this time by moving its faults and steps closer together; their durations are unchanged")
 	cmd.Flags().StringVar(&f.keep, "keep", "", "with --engine live: keep the members' logs and data in this empty folder")
 	cmd.Flags().BoolVar(&f.race, "race", false, "with --engine live: build agents with the race detector")
 }

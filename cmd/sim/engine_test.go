@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// pretended is the model in the place of the sandbox. It refuses what the test says.
+// pretended is the model standing in for the sandbox. It rejects what the test configures.
 type pretended struct {
 	sim.Engine
 	opened  atomic.Int64
@@ -36,7 +36,7 @@ func (p *pretended) Check(s *scenario.Scenario) error {
 	return p.Engine.Check(s)
 }
 
-// pretend has the sandbox be the model until the test ends.
+// pretend replaces the sandbox with the model until the test ends.
 func pretend(t *testing.T) *pretended {
 	t.Helper()
 	p := &pretended{Engine: sim.Model()}
@@ -49,7 +49,7 @@ func pretend(t *testing.T) *pretended {
 	return p
 }
 
-// guest writes a file that begins as a guest does.
+// guest writes a file with the WebAssembly magic number.
 func guest(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "old.wasm")
@@ -61,8 +61,7 @@ func guest(t *testing.T) string {
 
 const notForTheSandbox = "members 1 server\nlasts 2s\nengines model, live # the knob is the model's\npromise calm within 1s of heal\n"
 
-// TestEachCommandRunsInTheSandbox holds that no run of a command is by another engine than
-// the one it was asked for.
+// Every run of a command must use the requested engine.
 func TestEachCommandRunsInTheSandbox(t *testing.T) {
 	longtest.Only(t)
 	missed := folder + "/below/missed"
@@ -102,8 +101,8 @@ func TestEachCommandRunsInTheSandbox(t *testing.T) {
 	}
 }
 
-// TestWhatIsNotForAnEngine: named it is an error, of many it is left out.
-func TestWhatIsNotForAnEngine(t *testing.T) {
+// An excluded scenario is an error if it was named, and skipped otherwise.
+func TestExcludedScenarios(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"a": notForTheSandbox, "b": notForTheSandbox, "c": "members 1 server\nlasts 2s\nset smoke\npromise calm within 1s of heal\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name+extension), []byte(text), 0o644); err != nil {
@@ -150,8 +149,8 @@ func TestWhatIsNotForAnEngine(t *testing.T) {
 	}
 }
 
-// TestWhatAnEngineCannotDo is the same for what only the engine itself knows.
-func TestWhatAnEngineCannotDo(t *testing.T) {
+// The same applies to limits that only the open engine knows.
+func TestUnsupportedScenarios(t *testing.T) {
 	p := pretend(t)
 	p.refuses = func(s *scenario.Scenario) error {
 		if len(s.Knobs) > 0 {
@@ -177,7 +176,7 @@ func TestWhatAnEngineCannotDo(t *testing.T) {
 	}
 }
 
-func TestEngineFlagsSayWhatTheyWant(t *testing.T) {
+func TestEngineFlagErrors(t *testing.T) {
 	cases := map[string]struct {
 		args []string
 		err  string
@@ -237,15 +236,14 @@ func TestCtrlCWhileTheGuestIsCompiled(t *testing.T) {
 	}
 }
 
-func TestTheSandboxHasNoProbesOfTheModelOfRaft(t *testing.T) {
-	model, sandbox := way{}.probes(), way{name: scenario.EngineSandbox}.probes()
+func TestSandboxHasNoRaftModelProbes(t *testing.T) {
+	model, sandbox := runner{}.probes(), runner{name: scenario.EngineSandbox}.probes()
 	if len(model) != len(sim.Probes()) || len(sandbox) != len(model)-len(raft.Probes) || sandbox.Has(raft.Probes[0].Name) {
 		t.Errorf("%d probes in the model, %d in the sandbox, %d of raft", len(model), len(sandbox), len(raft.Probes))
 	}
 }
 
-// TestFindingsSayByWhichEngine holds the head of the file that reproduces a failure.
-func TestFindingsSayByWhichEngine(t *testing.T) {
+func TestFindingsNameTheEngine(t *testing.T) {
 	pretend(t)
 	dir := t.TempDir()
 	in := strings.NewReplacer("must-break retries-bounded\n", "").Replace(planted)

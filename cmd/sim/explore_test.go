@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -20,7 +19,7 @@ import (
 
 const breaks = "testdata/breaks"
 
-func TestExploreTellsEachFailureOnceAndLeavesAFile(t *testing.T) {
+func TestExploreReportsEachFailureOnceAndWritesAFile(t *testing.T) {
 	folder := t.TempDir()
 	got := call(t, "", "explore", breaks, tiny, "--out", folder, "--seeds", "3", "--jobs", "2")
 	if got.code != exitBroken || got.err != "" {
@@ -51,7 +50,7 @@ func TestExploreTellsEachFailureOnceAndLeavesAFile(t *testing.T) {
 	}
 }
 
-func TestExploreForMachines(t *testing.T) {
+func TestExploreJSON(t *testing.T) {
 	got := call(t, "", "explore", breaks, "--out", "", "--format", "json")
 	lines := strings.Split(strings.TrimSuffix(got.out, "\n"), "\n")
 	last := len(lines) - 1
@@ -100,16 +99,15 @@ func TestExploreEnds(t *testing.T) {
 
 func TestCtrlCEndsAnExplorationWithItsSummary(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	out, errs := &stopping{left: 1, stop: cancel}, &bytes.Buffer{} // with the first failure that is told
+	out, errs := &stopping{left: 1, stop: cancel}, &bytes.Buffer{} // at the first reported failure
 	code := execute(ctx, []string{"explore", breaks, "--seeds", "1000000", "--out", ""}, strings.NewReader(""), out, errs)
 	if code != exitBroken || !strings.HasPrefix(errs.String(), "stopped: ") || !strings.Contains(out.String(), " broken in ") {
 		t.Errorf("exit code %d, err %s, out:\n%s", code, errs, out)
 	}
 }
 
-// TestGuidedExplorationDoesTheSameOnAnyNumberOfProcessors holds that who is done first
-// does not matter for what is tried next.
-func TestGuidedExplorationDoesTheSameOnAnyNumberOfProcessors(t *testing.T) {
+// The order in which runs finish must not affect what is tried next.
+func TestGuidedExplorationIsIndependentOfWorkers(t *testing.T) {
 	longtest.Only(t)
 	var all [2]jsonExploration
 	for i, jobs := range []string{"1", "3"} {
@@ -125,8 +123,8 @@ func TestGuidedExplorationDoesTheSameOnAnyNumberOfProcessors(t *testing.T) {
 	}
 }
 
-// TestSweepTakesTurns holds that no scenario waits for all seeds of another.
-func TestSweepTakesTurns(t *testing.T) {
+// No scenario waits for all seeds of another.
+func TestSweepIsRoundRobin(t *testing.T) {
 	one, other := &scenario.Scenario{Name: "one", Seeds: scenario.Seeds{First: 1, Last: 3}}, &scenario.Scenario{Name: "other", Seeds: scenario.Seeds{First: 7, Last: 7}}
 	s := sweep{scenarios: []*scenario.Scenario{one, other}}
 	taken := func(s sweep) (text string) {
@@ -152,13 +150,13 @@ func TestSweepTakesTurns(t *testing.T) {
 	}
 }
 
-// failing makes up a run that broke a promise.
+// failing returns a fake run that broke a promise.
 func failing(seed, steps uint64, text string) *outcome {
 	r := &sim.Result{Steps: steps, Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{Text: text}}}, {Promise: "kept"}}}
 	return &outcome{job: job{scenario: plain, seed: seed}, result: r}
 }
 
-func TestTheQuickestSeedIsKept(t *testing.T) {
+func TestFastestSeedIsKept(t *testing.T) {
 	f := &findings{}
 	for _, o := range []*outcome{failing(1, 500, "m1 leads"), failing(2, 300, "m2 leads"), failing(3, 300, "m3 leads"), failing(4, 100, "nobody leads")} {
 		if _, err := f.add(o); err != nil {
@@ -180,9 +178,8 @@ func TestFindingsAreBounded(t *testing.T) {
 	}
 }
 
-// TestABugOfTheSimulatorIsAFailureLikeOthers holds that a sweep goes on behind it.
-func TestABugOfTheSimulatorIsAFailureLikeOthers(t *testing.T) {
-	o := visit(t.Context(), job{seed: 7}) // without a scenario nobody can run
+func TestSimulatorPanicIsRecordedAsFailure(t *testing.T) {
+	o := runRecovering(t.Context(), job{seed: 7}) // a job without a scenario panics
 	if o.bug == "" {
 		t.Fatal("no bug")
 	}
@@ -193,42 +190,12 @@ func TestABugOfTheSimulatorIsAFailureLikeOthers(t *testing.T) {
 	}
 }
 
-// TestFilesQuoteAnything holds that what reproduces a failure can be read again, whatever
-// the evidence holds.
-func TestFilesQuoteAnything(t *testing.T) {
+// The file that reproduces a failure must parse, whatever the evidence contains.
+func TestFindingFilesEscapeEvidence(t *testing.T) {
 	s := parse(t, "x", []byte("# It had\n# a head.\n\nmembers 1 server\nlasts 1s\n"))
 	x := &finding{signature: signature{"calm", "", "\x00 # \r\n\t“"}, scenario: s, seed: 9, evidence: []string{"one\ntwo \xff", "members 7 servers"}}
 	again, err := scenario.Parse("again", x.text())
 	if err != nil || again.Seeds != (scenario.Seeds{First: 9, Last: 9}) || again.Members.Servers != 1 || !strings.HasSuffix(again.About, "It had\na head.") {
 		t.Errorf("%v: %+v\n%s", err, again, x.text())
-	}
-}
-
-func TestProgress(t *testing.T) {
-	now := time.Unix(0, 0)
-	var out bytes.Buffer
-	p := &progress{w: &out, rare: time.Second, now: func() time.Time { return now }, last: now}
-	text := func() []string { return []string{"one", "two", "three"} }
-	p.show(text)
-	now = now.Add(time.Second)
-	p.show(text)
-	p.show(text)
-	p.hide()
-	if out.String() != "one\n" {
-		t.Errorf("without a terminal: %q", out.String())
-	}
-	out.Reset()
-	p = &progress{w: &out, terminal: true, now: func() time.Time { return now }, last: now}
-	p.show(text)
-	p.show(text) // too soon
-	p.hide()
-	if want := "\033[?7lone\ntwo\nthree\033[?7h\r\033[2A\033[J"; out.String() != want {
-		t.Errorf("on a terminal: %q, want %q", out.String(), want)
-	}
-	out.Reset()
-	p = &progress{w: &out, now: func() time.Time { return now }}
-	p.show(text)
-	if out.Len() > 0 {
-		t.Errorf("where nobody asked for lines: %q", out.String())
 	}
 }

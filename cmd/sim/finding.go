@@ -27,7 +27,7 @@ type finding struct {
 	steps    uint64
 	at       time.Duration // of the first evidence
 	evidence []string
-	way      way
+	runner   runner
 	file     string // that reproduces it
 }
 
@@ -60,7 +60,7 @@ func (f *findings) add(o *outcome) (fresh []*finding, err error) {
 			met.runs, met.file = known.runs+1, known.file
 			*known = *met
 		}
-		if err := f.keep(known); err != nil {
+		if err := f.save(known); err != nil {
 			return fresh, err
 		}
 	}
@@ -83,21 +83,21 @@ func failuresOf(o *outcome) []*finding {
 		first, _, _ := strings.Cut(o.bug, "\n")
 		return []*finding{{
 			signature: signature{promise: "simulator", kind: kindOf(first, o.scenario)},
-			runs:      1, scenario: o.scenario, seed: o.seed, way: o.way, evidence: strings.Split(o.bug, "\n"),
+			runs:      1, scenario: o.scenario, seed: o.seed, runner: o.runner, evidence: strings.Split(o.bug, "\n"),
 		}}
 	}
 	var all []*finding
 	for _, v := range o.brokenPromises() {
 		all = append(all, &finding{
 			signature: signatureOf(o.scenario, v), runs: 1,
-			scenario: o.scenario, seed: o.seed, way: o.way, steps: o.result.Steps, at: v.Evidence[0].At, evidence: texts(v),
+			scenario: o.scenario, seed: o.seed, runner: o.runner, steps: o.result.Steps, at: v.Evidence[0].At, evidence: evidenceOf(v),
 		})
 	}
 	return all
 }
 
-// keep writes the file that reproduces a finding, replacing that of a slower run.
-func (f *findings) keep(x *finding) error {
+// save writes the file that reproduces a finding, replacing that of a slower run.
+func (f *findings) save(x *finding) error {
 	switch {
 	case f.folder == "":
 		return nil
@@ -113,46 +113,46 @@ func (f *findings) keep(x *finding) error {
 	return nil
 }
 
-// unfit matches characters that should not be in a file name.
-var unfit = regexp.MustCompile(`[^A-Za-z0-9_.-]+`)
+// unsafeInFileName matches characters that should not be in a file name.
+var unsafeInFileName = regexp.MustCompile(`[^A-Za-z0-9_.-]+`)
 
 // fileName returns the same name for the same failure, so that the next exploration
 // overwrites it.
 func (x *finding) fileName() string {
 	h := fnv.New32a()
 	h.Write([]byte(x.signature.String()))
-	parts := []string{unfit.ReplaceAllString(filepath.Base(title(x.scenario)), "-"), x.promise}
+	parts := []string{unsafeInFileName.ReplaceAllString(filepath.Base(title(x.scenario)), "-"), x.promise}
 	if x.job != "" {
 		parts = append(parts, x.job)
 	}
 	return fmt.Sprintf("%s-%08x%s", strings.Join(parts, "-"), h.Sum32(), extension)
 }
 
-// text returns the scenario that was run. Its head describes the failure and the next
+// text returns the scenario that was run. Its header describes the failure and the next
 // steps.
 func (x *finding) text() []byte {
 	s := x.scenario.Clone()
 	s.Seeds = scenario.Seeds{First: x.seed, Last: x.seed}
 	name := fileTitle(x.file)
 	head := []string{
-		fmt.Sprintf("%s under seed %d.", capital(x.signature.String()), x.seed), "",
+		fmt.Sprintf("%s with seed %d.", capitalize(x.signature.String()), x.seed), "",
 	}
 	for _, line := range x.evidence {
 		head = append(head, "  "+line)
 	}
 	head = append(head, "",
-		"again:    "+called()+" run "+name+x.way.flags,
-		"smaller:  "+called()+" shrink "+name+x.way.flags,
-		"to see:   "+called()+" report "+name+x.way.flags+" -o "+name+".html")
+		"reproduce: "+programName()+" run "+name+x.runner.flags,
+		"shrink:    "+programName()+" shrink "+name+x.runner.flags,
+		"view:      "+programName()+" report "+name+x.runner.flags+" -o "+name+".html")
 	if x.scenario.About != "" {
 		head = append(head, "", "From "+title(x.scenario)+":", x.scenario.About)
 	}
-	s.About = aboutOf(head)
+	s.About = commentText(head)
 	return scenario.Print(s)
 }
 
-// aboutOf makes lines safe for the comment block of a scenario.
-func aboutOf(lines []string) string {
+// commentText makes lines safe for the comment block of a scenario.
+func commentText(lines []string) string {
 	text := strings.Join(lines, "\n")
 	return strings.Map(func(r rune) rune {
 		if r < ' ' && r != '\n' || r == 0x7f {
@@ -162,7 +162,7 @@ func aboutOf(lines []string) string {
 	}, strings.ToValidUTF8(text, "?"))
 }
 
-func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 // signature distinguishes failures. Two runs that broke the same promise, for jobs of the
 // same family, in the same way, are assumed to have the same cause.
@@ -187,14 +187,14 @@ func signatureOf(s *scenario.Scenario, v promise.Verdict) signature {
 	return signature{promise: v.Promise, job: job, kind: kindOf(text, s)}
 }
 
-// words matches everything that may be a job's name.
-var words = regexp.MustCompile(`[A-Za-z0-9_][A-Za-z0-9_.-]*`)
+// jobNamePattern matches everything that may be a job's name.
+var jobNamePattern = regexp.MustCompile(`[A-Za-z0-9_][A-Za-z0-9_.-]*`)
 
 // familyIn returns the job that a text is about: the first name in a position where
 // sentences name a job, or else the first word that is the name of one.
 func familyIn(s *scenario.Scenario, text string) string {
 	before, first := "", ""
-	for _, word := range words.FindAllString(text, -1) {
+	for _, word := range jobNamePattern.FindAllString(text, -1) {
 		family := familyOf(s, strings.TrimRight(word, "."))
 		switch {
 		case family != "" && (before == "" || before == "of" || before == "job"):
@@ -257,7 +257,7 @@ var masks = []struct {
 
 // kindOf masks job and member names, times, durations and numbers in a text.
 func kindOf(text string, s *scenario.Scenario) string {
-	text = words.ReplaceAllStringFunc(text, func(word string) string {
+	text = jobNamePattern.ReplaceAllStringFunc(text, func(word string) string {
 		name := strings.TrimRight(word, ".")
 		if familyOf(s, name) == "" {
 			return word
@@ -270,8 +270,8 @@ func kindOf(text string, s *scenario.Scenario) string {
 	return text
 }
 
-// breach is a way to fail: a broken promise and the kind of evidence against it. Runs of
-// different scenarios can share one.
+// breach identifies a failure by the broken promise and the kind of evidence. Runs of different scenarios can
+// share one.
 type breach struct {
 	promise  string
 	kind     string
@@ -296,7 +296,7 @@ func breachOf(s *scenario.Scenario, r *sim.Result, name string) (breach, bool) {
 		return breach{}, false
 	}
 	v := broken[i]
-	return breach{promise: v.Promise, kind: kindOf(firstLine(v.Evidence[0].Text), s), at: v.Evidence[0].At, evidence: texts(v)}, true
+	return breach{promise: v.Promise, kind: kindOf(firstLine(v.Evidence[0].Text), s), at: v.Evidence[0].At, evidence: evidenceOf(v)}, true
 }
 
 // in reports whether a run of s failed in the same way, and when it first did.
@@ -314,9 +314,9 @@ func (b breach) in(s *scenario.Scenario, r *sim.Result) (time.Duration, bool) {
 	return 0, false
 }
 
-// only returns s with all promises waived except one. The run is the same, in half the
+// checkingOnly returns s with all promises waived except one. The run is the same, in half the
 // time.
-func only(s *scenario.Scenario, name string) *scenario.Scenario {
+func checkingOnly(s *scenario.Scenario, name string) *scenario.Scenario {
 	s = s.Clone()
 	for _, p := range promise.All {
 		if p.Name != name {
@@ -333,10 +333,10 @@ func withoutKnobs(s *scenario.Scenario) *scenario.Scenario {
 	return s
 }
 
-// harmless returns the scenario without what may be to blame for a broken promise: its knobs, and for a promise of its own
-// its faults too. Without that, a run that is too short for five backups would count as one that breaks "at least 5 times".
-// differs is false if there is nothing of the kind.
-func harmless(s *scenario.Scenario, name string) (healthy *scenario.Scenario, differs bool) {
+// withoutCauses returns the scenario without the possible causes of a broken promise: its knobs and, for one of the
+// scenario's own promises, its faults. Otherwise a run that is too short for five backups would count as breaking
+// "at least 5 times". differs is false if there was nothing to remove.
+func withoutCauses(s *scenario.Scenario, name string) (healthy *scenario.Scenario, differs bool) {
 	healthy, differs = withoutKnobs(s), len(s.Knobs) > 0
 	if name == string(scenario.OwnPromises) {
 		healthy.Faults, differs = nil, differs || len(s.Faults) > 0
@@ -354,20 +354,19 @@ func firstLine(text string) string {
 	return line
 }
 
-// failed is a scenario with a seed under which it fails.
-type failed struct {
+// failedRun is a scenario with a seed that makes it fail.
+type failedRun struct {
 	breach
 	replay
 	result *sim.Result
 }
 
-// maxSought limits how many seeds are tried to make a scenario fail.
-const maxSought = 100
+// maxSeedsTried limits how many seeds are tried to make a scenario fail.
+const maxSeedsTried = 100
 
-// seek runs a job under one seed after the other until it breaks the promise called name,
-// or any promise if name is "".
-func seek(ctx context.Context, j job, seeds scenario.Seeds, name string, atOnce int) (*failed, error) {
-	seeds.Last = min(seeds.Last, seeds.First+maxSought-1)
+// findFailure tries one seed after another until a run breaks the promise called name, or any promise if name is "".
+func findFailure(ctx context.Context, j job, seeds scenario.Seeds, name string, workers int) (*failedRun, error) {
+	seeds.Last = min(seeds.Last, seeds.First+maxSeedsTried-1)
 	each := func(yield func(job) bool) {
 		for i := range seeds.Last - seeds.First + 1 {
 			j := j
@@ -378,7 +377,7 @@ func seek(ctx context.Context, j job, seeds scenario.Seeds, name string, atOnce 
 		}
 	}
 	done := 0
-	for o := range perform(ctx, atOnce, each, runJob) {
+	for o := range runParallel(ctx, workers, each, runJob) {
 		switch {
 		case o.err != nil:
 			return nil, o.err
@@ -387,24 +386,24 @@ func seek(ctx context.Context, j job, seeds scenario.Seeds, name string, atOnce 
 		}
 		done++
 		if b, ok := breachOf(o.scenario, o.result, name); ok {
-			return &failed{breach: b, replay: replay{scenario: o.scenario, seed: o.seed, way: o.way}, result: o.result}, nil
+			return &failedRun{breach: b, replay: replay{scenario: o.scenario, seed: o.seed, runner: o.runner}, result: o.result}, nil
 		}
 	}
 	if ctx.Err() != nil {
 		return nil, stopped{done: done}
 	}
-	return nil, unbroken{j.scenario, seeds, name, j.way}
+	return nil, noFailureError{j.scenario, seeds, name, j.runner}
 }
 
-// unbroken is the error for a scenario that does not fail.
-type unbroken struct {
+// noFailureError is the error for a scenario that does not fail.
+type noFailureError struct {
 	scenario *scenario.Scenario
 	seeds    scenario.Seeds
 	promise  string
-	way      way
+	runner   runner
 }
 
-func (h unbroken) Error() string {
+func (h noFailureError) Error() string {
 	what := "every promise"
 	switch {
 	case h.promise != "":
@@ -416,7 +415,7 @@ func (h unbroken) Error() string {
 	if h.seeds.Last > h.seeds.First {
 		under = fmt.Sprintf("seeds %d..%d", h.seeds.First, h.seeds.Last)
 	}
-	return fmt.Sprintf("%s keeps %s under %s; to find a seed that breaks it, run sim explore %s%s", title(h.scenario), what, under, argument(h.scenario), h.way.flags)
+	return fmt.Sprintf("%s keeps %s with %s; to find a seed that breaks it, run sim explore %s%s", title(h.scenario), what, under, argument(h.scenario), h.runner.flags)
 }
 
 // argument returns the command-line argument that names a scenario.
@@ -427,8 +426,8 @@ func argument(s *scenario.Scenario) string {
 	return title(s)
 }
 
-// knownPromise checks that a promise called name exists; "" stands for any.
-func knownPromise(name string) error {
+// checkPromiseName checks that a promise called name exists; "" stands for any.
+func checkPromiseName(name string) error {
 	known := []string{"no-panic"}
 	for _, p := range promise.All {
 		known = append(known, p.Name)
@@ -453,5 +452,5 @@ func loadOne(args []string, in io.Reader) (*scenario.Scenario, error) {
 
 // severalIn is the error for an argument that names more than one scenario.
 func severalIn(arg string, n int) error {
-	return fmt.Errorf("%s holds %d scenarios: name one; to list them, run sim list %s", arg, n, arg)
+	return fmt.Errorf("%s contains %d scenarios: name one; to list them, run sim list %s", arg, n, arg)
 }

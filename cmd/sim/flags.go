@@ -10,8 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Flags with helpful errors for wrong values. Each is a pflag.Value. The zero value is a flag that
-// was not given.
+// These flag types implement pflag.Value with helpful errors. The zero value is a flag that was not given.
 
 // seedFlag is one seed.
 type seedFlag struct {
@@ -45,7 +44,7 @@ func (f *seedFlag) of(s *scenario.Scenario) scenario.Seeds {
 	return s.Seeds
 }
 
-// maxSeeds limits one call: a million runs take days.
+// maxSeeds limits one command: a million runs take days.
 const maxSeeds = 1_000_000
 
 // seedsFlag is a range of seeds, both ends included.
@@ -74,7 +73,7 @@ func (f *seedsFlag) Set(text string) error {
 	case errFrom != nil || errTo != nil:
 		return errors.New("want a range such as 1..50")
 	case to < from:
-		return fmt.Errorf("the range runs backwards: want %d..%d", to, from)
+		return fmt.Errorf("the range is reversed: want %d..%d", to, from)
 	case to-from >= maxSeeds:
 		return fmt.Errorf("want at most %d seeds", maxSeeds)
 	}
@@ -117,7 +116,7 @@ func (f *sweepFlag) Set(text string) error {
 
 func (f *sweepFlag) set() bool { return f.count > 0 || f.span.set }
 
-// of returns the first seed and the number of seeds for a scenario whose own seeds are given.
+// of returns the first seed and the number of seeds for a scenario, given its own seeds.
 func (f *sweepFlag) of(own scenario.Seeds) (first, n uint64) {
 	switch {
 	case f.span.set:
@@ -128,8 +127,8 @@ func (f *sweepFlag) of(own scenario.Seeds) (first, n uint64) {
 	return own.First, min(own.Last-own.First, maxSeeds-1) + 1
 }
 
-// orOne makes it a single seed if none were given.
-func (f *sweepFlag) orOne() {
+// defaultToOne makes the default a single seed.
+func (f *sweepFlag) defaultToOne() {
 	if !f.set() {
 		f.count = 1
 	}

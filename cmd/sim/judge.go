@@ -10,21 +10,21 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// standing is the result of a single run.
-type standing int
+// status classifies the result of a run.
+type status int
 
 const (
-	kept     standing = iota
-	caught            // a rule was broken on purpose and a promise caught it
-	missed            // a rule was broken on purpose and no promise caught it
-	broken            // a promise was broken
-	diverged          // the same seed gave another run
-	halted            // stopped early
+	kept     status = iota
+	caught          // a rule was broken on purpose and a promise caught it
+	missed          // a rule was broken on purpose and no promise caught it
+	broken          // a promise was broken
+	diverged        // the same seed gave another run
+	halted          // stopped early
 )
 
-func (o *outcome) standing() standing {
+func (o *outcome) status() status {
 	switch {
-	case o.diverge != "":
+	case o.divergence != "":
 		return diverged
 	case o.result.Stopped:
 		return halted
@@ -43,22 +43,21 @@ func (o *outcome) brokenPromises() []promise.Verdict {
 	return slices.DeleteFunc(slices.Clone(o.result.Verdicts), promise.Verdict.Kept)
 }
 
-// tally sums up the runs of one scenario over all seeds of a call. Two things are judged
-// over all seeds, because not every run gets that far: a rule broken on purpose must be
-// caught under at least one, and each expected probe must be reached under at least one.
+// tally sums up the runs of one scenario. Two conditions apply to all seeds together, because not every run gets
+// that far: at least one seed must catch a rule broken on purpose, and at least one must reach each expected probe.
 type tally struct {
 	scenario *scenario.Scenario
-	blind    bool   // the engine reports no probes
+	noProbes bool   // the engine reports no probes
 	first    uint64 // seed
 	seeds    int    // to run
 	runs     int
-	standing [halted + 1]int
+	counts   [halted + 1]int
 	caught   *outcome // the first
 	reached  map[string]bool
 	failures []*failure
 }
 
-// failure is one way to fail, whatever the number of seeds.
+// failure is one kind of failure, with the number of seeds that had it.
 type failure struct {
 	what  string
 	seeds int
@@ -68,17 +67,17 @@ type failure struct {
 
 func (t *tally) add(o *outcome) {
 	t.runs++
-	how := o.standing()
-	t.standing[how]++
+	how := o.status()
+	t.counts[how]++
 	switch how {
 	case caught:
 		t.caught = cmp.Or(t.caught, o)
 	case broken:
 		for _, v := range o.brokenPromises() {
-			t.fail(o, v.Promise+" is broken", texts(v))
+			t.fail(o, v.Promise+" is broken", evidenceOf(v))
 		}
 	case diverged:
-		t.fail(o, "not deterministic", strings.Split(o.diverge, "\n"))
+		t.fail(o, "not deterministic", strings.Split(o.divergence, "\n"))
 	}
 	for probe := range o.result.Probes {
 		t.reached[probe] = true
@@ -95,12 +94,12 @@ func (t *tally) fail(o *outcome, what string, lines []string) {
 }
 
 // complete reports whether all seeds ran to the end.
-func (t *tally) complete() bool { return t.runs == t.seeds && t.standing[halted] == 0 }
+func (t *tally) complete() bool { return t.runs == t.seeds && t.counts[halted] == 0 }
 
 // unreached returns the expected probes that no run reached.
 func (t *tally) unreached() []string {
 	var names []string
-	if t.blind {
+	if t.noProbes {
 		return nil
 	}
 	for _, e := range t.scenario.Expects {
@@ -111,37 +110,36 @@ func (t *tally) unreached() []string {
 	return names
 }
 
-// lacks lists what at least one seed should have done and none did. It is empty for a
-// scenario that did not run completely.
-func (t *tally) lacks() []string {
-	var lacks []string
+// unmet lists the expectations that no seed met. It is empty unless all seeds ran to the end.
+func (t *tally) unmet() []string {
+	var unmet []string
 	if !t.complete() {
 		return nil
 	}
 	if len(t.scenario.MustBreaks) > 0 && t.caught == nil {
-		lacks = append(lacks, fmt.Sprintf("NOT CAUGHT under %s: %s must break", t.under(), mustBreak(t.scenario)))
+		unmet = append(unmet, fmt.Sprintf("NOT CAUGHT with %s: %s must break", t.seedsText(), mustBreak(t.scenario)))
 	}
 	if t.seeds > 1 {
 		for _, probe := range t.unreached() {
-			lacks = append(lacks, fmt.Sprintf("probe %s was not reached under %s", probe, t.under()))
+			unmet = append(unmet, fmt.Sprintf("probe %s was not reached with %s", probe, t.seedsText()))
 		}
 	}
-	return lacks
+	return unmet
 }
 
-func (t *tally) under() string {
+func (t *tally) seedsText() string {
 	if t.seeds == 1 {
 		return fmt.Sprintf("seed %d", t.first)
 	}
 	return fmt.Sprintf("any of %d seeds", t.seeds)
 }
 
-// asItShouldBe counts the runs with the expected result. A run that missed a broken rule
+// asExpected counts the runs with the expected result. A run that missed a broken rule
 // is fine if another seed caught it.
-func (t *tally) asItShouldBe() int {
-	n := t.standing[kept] + t.standing[caught]
+func (t *tally) asExpected() int {
+	n := t.counts[kept] + t.counts[caught]
 	if t.caught != nil {
-		n += t.standing[missed]
+		n += t.counts[missed]
 	}
 	return n
 }
@@ -155,27 +153,22 @@ func mustBreak(s *scenario.Scenario) string {
 	return strings.Join(names, " and ")
 }
 
-// verdict returns the result of the whole call.
+// verdict returns the result of the whole command.
 func verdict(tallies []*tally) error {
-	done, all, bad, parted := 0, 0, 0, 0
+	done, all, bad, diverging := 0, 0, 0, 0
 	for _, t := range tallies {
-		done += t.runs - t.standing[halted]
+		done += t.runs - t.counts[halted]
 		all += t.seeds
-		bad += t.standing[broken] + len(t.lacks())
-		parted += t.standing[diverged]
+		bad += t.counts[broken] + len(t.unmet())
+		diverging += t.counts[diverged]
 	}
-	switch {
-	case parted > 0:
+	if diverging > 0 {
 		return errNotDeterministic
-	case done < all:
-		return stopped{done, all}
-	case bad > 0:
-		return errBroken
 	}
-	return nil
+	return exitError(done, all, bad > 0)
 }
 
-func texts(v promise.Verdict) []string {
+func evidenceOf(v promise.Verdict) []string {
 	var all []string
 	for _, e := range v.Evidence {
 		all = append(all, e.Text)

@@ -16,15 +16,15 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// plain, mustFail and expecting are scenarios by what they ask for.
+// plain, mustFail and expecting are scenarios with different expectations.
 var (
 	plain     = &scenario.Scenario{Name: "plain.scenario"}
 	mustFail  = &scenario.Scenario{Name: "must.scenario", MustBreaks: []scenario.MustBreak{{Promise: scenario.NoOverlap}}}
 	expecting = &scenario.Scenario{Name: "expecting.scenario", Expects: []scenario.Expect{{Probe: "rare"}}}
 )
 
-// runs makes up what became of s under seeds 1, 2, …, by a letter each: k kept, p kept and
-// past the probe, c caught, m missed, b broken, d diverged, h halted, - never begun.
+// runs returns fake runs of s with seeds 1, 2, …, one per letter: k kept, p kept and reached the probe, c caught,
+// m missed, b broken, d diverged, h halted, - never started.
 func runs(s *scenario.Scenario, how string) (*tally, []*outcome) {
 	t := &tally{scenario: s, first: 1, seeds: len(how), reached: map[string]bool{}}
 	var all []*outcome
@@ -54,14 +54,14 @@ func made(letter rune) *outcome {
 			r.Verdicts[1].Evidence = append(r.Verdicts[1].Evidence, promise.Evidence{Text: fmt.Sprintf("two ran <at once> & overlapped \x00 %d", n)})
 		}
 	case 'd':
-		o.diverge = "the hashes differ: 1 and 2\n  one\n  other"
+		o.divergence = "the hashes differ: 1 and 2\n  one\n  other"
 	case 'p':
 		r.Probes = map[string]uint64{"rare": 1}
 	}
 	return o
 }
 
-func TestVerdictOfACall(t *testing.T) {
+func TestVerdictOverAllSeeds(t *testing.T) {
 	cases := map[string]struct {
 		scenario *scenario.Scenario
 		how      string
@@ -90,14 +90,14 @@ func TestVerdictOfACall(t *testing.T) {
 			if got := verdict([]*tally{one}); !errors.Is(got, c.want) {
 				t.Errorf("verdict %v, want %v", got, c.want)
 			}
-			if got := one.asItShouldBe(); got != c.good {
+			if got := one.asExpected(); got != c.good {
 				t.Errorf("%d as expected, want %d", got, c.good)
 			}
 		})
 	}
 }
 
-// shown is what a printer makes of runs.
+// shown returns a printer's output for some runs.
 func shown(t *testing.T, format string, s *scenario.Scenario, how string) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -115,7 +115,7 @@ func shown(t *testing.T, format string, s *scenario.Scenario, how string) string
 	return out.String()
 }
 
-func TestSweepIsALineARunAndEachFailureOnce(t *testing.T) {
+func TestSummaryOfSeveralRuns(t *testing.T) {
 	const speed = "0123456789abcdef  60 virtual seconds in 1.00 s (60×): "
 	cases := map[string]struct {
 		scenario *scenario.Scenario
@@ -152,8 +152,8 @@ func TestSweepIsALineARunAndEachFailureOnce(t *testing.T) {
 	}
 }
 
-// TestJUnitTellsWhatFailed holds that evidence survives XML, whatever is in it.
-func TestJUnitTellsWhatFailed(t *testing.T) {
+// Any evidence must survive XML encoding.
+func TestJUnitReportsFailures(t *testing.T) {
 	cases := map[string]struct {
 		how      string
 		failures string
@@ -186,9 +186,9 @@ func TestRunsComeInTheOrderOfTheirJobs(t *testing.T) {
 	s := parse(t, "x", []byte("members 1 server\nlasts 1s\npromise calm within 1s of heal"))
 	f := &runFlags{workFlags: workFlags{jobs: 3}}
 	f.seeds.from, f.seeds.to, f.seeds.set = 5, 24, true
-	_, jobs := f.plan(way{}, []*scenario.Scenario{s})
+	_, jobs := f.plan(runner{}, []*scenario.Scenario{s})
 	next := uint64(5)
-	for o := range perform(t.Context(), f.jobs, slices.Values(jobs), runJob) {
+	for o := range runParallel(t.Context(), f.jobs, slices.Values(jobs), runJob) {
 		if o.err != nil || o.seed != next {
 			t.Fatalf("seed %d (%v), want %d", o.seed, o.err, next)
 		}

@@ -12,12 +12,12 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// liveable returns why real agents cannot run a scenario, or nil.
-func liveable(s *scenario.Scenario) error { return engine.Check(s) }
+// checkLive returns an error if real agents cannot run a scenario.
+func checkLive(s *scenario.Scenario) error { return engine.Check(s) }
 
-// doer builds the programs of live clusters and returns the function that runs a job.
-func (f *liveFlags) doer(ctx context.Context, scenarios []*scenario.Scenario, talk io.Writer) (func(context.Context, job) *outcome, error) {
-	fmt.Fprintln(talk, "building the agent")
+// build builds the programs of live clusters and returns the function that runs a job.
+func (f *liveFlags) build(ctx context.Context, scenarios []*scenario.Scenario, stderr io.Writer) (func(context.Context, job) *outcome, error) {
+	fmt.Fprintln(stderr, "building the agent")
 	programs, err := live.Build{Race: f.race}.Make(ctx)
 	if err != nil {
 		return nil, err
@@ -30,12 +30,12 @@ func (f *liveFlags) doer(ctx context.Context, scenarios []*scenario.Scenario, ta
 	}
 	return func(ctx context.Context, j job) *outcome {
 		o := &outcome{job: j}
-		began := time.Now()
+		started := time.Now()
 		o.result, o.err = engine.Run(ctx, j.scenario, j.seed, engine.Options{
 			Programs: programs, Upgrade: upgrade, Limit: f.limit, Dir: f.keep, Say: j.say,
-			Recorded: func(path string) { fmt.Fprintf(talk, "what the members decided: sim replay %s\n", path) },
+			Recorded: func(path string) { fmt.Fprintf(stderr, "to replay the members' decisions: sim replay %s\n", path) },
 		})
-		o.real = time.Since(began)
+		o.real = time.Since(started)
 		return o
 	}, nil
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-func liveable(*scenario.Scenario) error {
+func checkLive(*scenario.Scenario) error {
 	return errors.New("--engine live needs Linux")
 }
 
-func (f *liveFlags) doer(context.Context, []*scenario.Scenario, io.Writer) (func(context.Context, job) *outcome, error) {
-	return nil, liveable(nil)
+func (f *liveFlags) build(context.Context, []*scenario.Scenario, io.Writer) (func(context.Context, job) *outcome, error) {
+	return nil, checkLive(nil)
 }

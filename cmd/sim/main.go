@@ -4,27 +4,22 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
-	"github.com/orrery-scheduler/orrery/sim"
-	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // Exit codes. Scripts can rely on them instead of the output.
@@ -35,26 +30,25 @@ const (
 	exitNotDeterministic = 3
 )
 
-// These errors end a command without a further message, because its output already explains
-// them. For errHelped that output is the list of commands.
+// These errors end a command without a message, because its output already explains them.
 var (
 	errBroken           = errors.New("a promise was broken")
 	errNotDeterministic = errors.New("the same seed gave two different runs")
 	errHelped           = errors.New("no command")
 )
 
-// stopped ends a command that was interrupted. All is 0 if the total is unknown.
+// stopped is the error of an interrupted command. all is 0 if the total is unknown.
 type stopped struct{ done, all int }
 
 func (s stopped) Error() string {
 	if s.all == 0 {
-		return fmt.Sprintf("stopped: %s were done", plural(s.done, "run"))
+		return fmt.Sprintf("stopped after %s", printer.Plural(s.done, "run"))
 	}
-	return fmt.Sprintf("stopped: %d of %d runs were done", s.done, s.all)
+	return fmt.Sprintf("stopped after %d of %d runs", s.done, s.all)
 }
 
-// ending is how a command ends that has done some of all its runs.
-func ending(done, all int, broken bool) error {
+// exitError returns the error for a command that completed done of all runs.
+func exitError(done, all int, broken bool) error {
 	switch {
 	case done < all:
 		return stopped{done, all}
@@ -65,14 +59,14 @@ func ending(done, all int, broken bool) error {
 }
 
 func main() {
-	tune()
+	tuneGC()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal kills the process
 	os.Exit(execute(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// execute runs the command line args and returns the exit code. It returns soon after ctx
-// ends, or after stdout can no longer be written.
+// execute runs a command line and returns the exit code. It returns soon after ctx is cancelled or a write to
+// stdout fails.
 func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return exitCode(usage.Execute(ctx, rootCommand(), args, stdin, stdout, stderr), stderr)
 }
@@ -80,10 +74,10 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "sim",
-		Short: "Run simulated clusters that a seed can replay",
-		Long: "sim runs scenarios: simulated clusters of production actors, on a virtual clock, with\n" +
-			"faults. The same seed gives the same run, byte for byte.\n\n" +
-			"Exit codes: 0 all promises kept, 1 a promise broken or the run stopped, 2 usage error,\n3 not deterministic.",
+		Short: "Deterministic simulator for Orrery clusters",
+		Long: "sim runs scenarios: it simulates a cluster of production actors on a virtual clock, injects faults and\n" +
+			"checks the promises. The same seed gives the same run, byte for byte.\n\n" +
+			"Exit codes: 0 all promises kept, 1 a promise broken or the run interrupted, 2 usage error,\n3 not deterministic.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -118,7 +112,7 @@ func exitCode(err error, stderr io.Writer) int {
 	return exitUsage
 }
 
-// version is set by the linker if a build has another version than its sources.
+// version is set by the linker in packages and campaigns.
 var version string
 
 // versionLine is the output of sim version and sim --version.
@@ -129,7 +123,7 @@ func versionLine() string {
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Show which release this is",
+		Short: "Show the version",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprint(cmd.OutOrStdout(), versionLine())
@@ -146,8 +140,8 @@ const (
 	heapLimit  = 4 << 30
 )
 
-// tune configures the garbage collector. Settings from the environment take precedence.
-func tune() {
+// tuneGC configures the garbage collector. Settings from the environment take precedence.
+func tuneGC() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(heapGrowth)
 	}
@@ -156,16 +150,16 @@ func tune() {
 	}
 }
 
-// called returns the command that runs this program again.
-func called() string {
+// programName returns the command that runs this program again.
+func programName() string {
 	info, _ := debug.ReadBuildInfo()
-	return calledAs(os.Args[0], info)
+	return programNameOf(os.Args[0], info)
 }
 
-// calledAs returns the path the program was started with. Binaries of go run are in Go's
+// programNameOf returns the path the program was started with. Binaries of go run are in Go's
 // cache or already removed, so for those it returns the go run command: of a release,
 // which has a checksum, or of this checkout.
-func calledAs(file string, info *debug.BuildInfo) string {
+func programNameOf(file string, info *debug.BuildInfo) string {
 	switch {
 	case !strings.Contains(filepath.ToSlash(file), "/go-build"):
 		return file
@@ -173,53 +167,4 @@ func calledAs(file string, info *debug.BuildInfo) string {
 		return "go run " + info.Path + "@" + info.Main.Version
 	}
 	return "go run ./cmd/sim"
-}
-
-// watchBuild has another build of this program do the run, and reads its trace until see returns true.
-func (p replay) watchBuild(ctx context.Context, see func(sim.Record) (enough bool)) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var errs bytes.Buffer
-	cmd := exec.CommandContext(ctx, p.build, "trace", stdin, "--seed", fmt.Sprint(p.seed), "--format", "json")
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(scenario.Print(p.scenario)), &errs
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("--build: %w", err)
-	}
-	for d := json.NewDecoder(out); ; {
-		var r jsonRecord
-		if err := d.Decode(&r); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			cancel()
-			_ = cmd.Wait() // it was ended
-			return fmt.Errorf("--build %s: it prints no trace: %w", p.build, err)
-		}
-		if see(r.record()) {
-			cancel()
-			_ = cmd.Wait()
-			return nil
-		}
-	}
-	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("--build %s: %w: %s", p.build, err, firstLine(errs.String()))
-	}
-	return nil
-}
-
-// record returns the record that prints the same.
-func (r jsonRecord) record() sim.Record {
-	is := sim.Record{Step: r.Step, Cause: r.Cause, At: time.Duration(r.AtNs), Member: r.Member, Actor: r.Actor, What: r.What}
-	for k := sim.Delivered; k <= sim.Said; k++ {
-		if k.String() == r.Kind {
-			is.Kind = k
-		}
-	}
-	if r.Text != "" {
-		is.Data = r.Text
-	}
-	return is
 }

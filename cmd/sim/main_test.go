@@ -16,23 +16,24 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
+	"github.com/orrery-scheduler/orrery/cmd/internal/usage/usagetest"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected output in testdata")
 
-// said is what a call of the command came to.
-type said struct {
+// callResult is the result of a command.
+type callResult struct {
 	code     int
 	out, err string
 }
 
 // call executes the command as a shell would.
-func call(t *testing.T, in string, args ...string) said {
+func call(t *testing.T, in string, args ...string) callResult {
 	t.Helper()
 	var out, errs bytes.Buffer
 	code := execute(t.Context(), args, strings.NewReader(in), &out, &errs)
-	return said{code, out.String(), errs.String()}
+	return callResult{code, out.String(), errs.String()}
 }
 
 const (
@@ -40,7 +41,7 @@ const (
 	folder = "testdata/folder"
 )
 
-func TestExitCodesAndWhatIsSaid(t *testing.T) {
+func TestExitCodesAndOutput(t *testing.T) {
 	cases := map[string]expected{
 		"which release it is":                    {args: []string{"version"}, out: "sim "},
 		"the same by a flag":                     {args: []string{"--version"}, out: "sim "},
@@ -109,7 +110,7 @@ func TestExitCodesAndWhatIsSaid(t *testing.T) {
 	answers(t, cases)
 }
 
-// holds says whether text has the part; "" asks for no text at all.
+// holds reports whether text contains part; an empty part requires an empty text.
 func holds(text, part string) bool {
 	if part == "" {
 		return text == ""
@@ -117,8 +118,8 @@ func holds(text, part string) bool {
 	return strings.Contains(text, part)
 }
 
-// TestBadInput is a case for each kind of bad input: one line that names file, line and
-// what would be right, and exit code 2, from whatever reads scenarios.
+// Every command that reads scenarios answers bad input with exit code 2 and one line with the file, the line
+// number and the fix.
 func TestBadInput(t *testing.T) {
 	cases := map[string]struct{ line, want string }{
 		"an unknown verb":        {"at 10s krash leader", "did you mean crash?"},
@@ -151,7 +152,7 @@ func TestCycleOfJobsIsNamed(t *testing.T) {
 	}
 }
 
-// TestAllFilesAreRead holds that one bad file does not hide another.
+// One bad file must not hide another.
 func TestAllFilesAreRead(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"a", "b"} {
@@ -168,7 +169,7 @@ func TestAllFilesAreRead(t *testing.T) {
 	}
 }
 
-// unstable is what differs from machine to machine, or with every change of an actor.
+// unstable matches output that varies between machines, or with every change to an actor.
 var (
 	unstable = regexp.MustCompile(`\.\d{3}  |after [\d.]+m?s |\d+ judged|\d+ virtual .* messages|trace [0-9a-f]+`)
 	number   = regexp.MustCompile(`[0-9a-f]{32}|\d+(\.\d+)?`)
@@ -181,8 +182,7 @@ func stable(text string) string {
 	return verdicts.ReplaceAllString(counts.ReplaceAllString(text, "· …"), "$1  ✓ …\n")
 }
 
-// TestTextForm holds the words in which a person is told of a run.
-func TestTextForm(t *testing.T) {
+func TestTextOutput(t *testing.T) {
 	file := "testdata/tiny.txt"
 	got := stable(call(t, "", "run", tiny).out)
 	if *update {
@@ -199,7 +199,7 @@ func TestTextForm(t *testing.T) {
 	}
 }
 
-func TestJSONIsAnObjectALine(t *testing.T) {
+func TestJSONHasOneObjectPerLine(t *testing.T) {
 	got := call(t, "", "run", tiny, "--seeds", "1..3", "--format", "json", "--twice")
 	lines := strings.Split(strings.TrimSuffix(got.out, "\n"), "\n")
 	if got.code != exitKept || len(lines) != 3 {
@@ -254,10 +254,10 @@ func TestJUnitIsXML(t *testing.T) {
 	}
 }
 
-// long takes minutes if nobody stops it.
+// long takes minutes unless it is stopped.
 const long = "members 3 servers\nlasts 24h\njob beat every 1s takes 100ms\n"
 
-// stopping calls stop when it was written to so often.
+// stopping calls stop after a number of writes.
 type stopping struct {
 	bytes.Buffer
 	left int
@@ -271,15 +271,15 @@ func (s *stopping) Write(b []byte) (int, error) {
 	return s.Buffer.Write(b)
 }
 
-func TestCtrlCStopsAndSaysSo(t *testing.T) {
+func TestCtrlCStopsARun(t *testing.T) {
 	cases := map[string]struct {
 		command string
 		writes  int
 		out     string
 	}{
-		"a run in the midst": {"run", 3, "leads in term 1"}, // after the two lines of its head
-		"the same":           {"run", 3, "stopped early: "},
-		"a trace":            {"trace", 1, "deliver"},
+		"during a run": {"run", 3, "leads in term 1"}, // after the two header lines
+		"the same":     {"run", 3, "stopped early: "},
+		"a trace":      {"trace", 1, "deliver"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -302,8 +302,7 @@ func TestCtrlCStopsAndSaysSo(t *testing.T) {
 	})
 }
 
-// TestReaderThatGoesAwayEndsARun holds that nobody works for a pipe that nobody reads.
-func TestReaderThatGoesAwayEndsARun(t *testing.T) {
+func TestClosedPipeStopsARun(t *testing.T) {
 	for _, command := range []string{"run", "trace"} {
 		r, w := io.Pipe()
 		r.CloseWithError(errors.New("nobody reads"))
@@ -317,15 +316,15 @@ func TestReaderThatGoesAwayEndsARun(t *testing.T) {
 	}
 }
 
-// expected is what becomes of a call.
+// expected is the expected result of a command.
 type expected struct {
 	args     []string
 	in       string
 	code     int
-	out, err string // parts of it; "" for nothing at all
+	out, err string // substrings; "" requires no output
 }
 
-// answers makes each call, behind words that all have in common.
+// answers runs each case, with the common arguments first.
 func answers(t *testing.T, cases map[string]expected, words ...string) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -339,7 +338,7 @@ func answers(t *testing.T, cases map[string]expected, words ...string) {
 	}
 }
 
-// refuses holds that a command says what is wrong with its input, and nothing else.
+// refuses checks that a command prints an error about its input and nothing else.
 func refuses(t *testing.T, command string, cases map[string]expected) {
 	for name, c := range cases {
 		c.code = exitUsage
@@ -357,7 +356,7 @@ func parse(t *testing.T, name string, text []byte) *scenario.Scenario {
 	return s
 }
 
-// TestDiffComparesTwoBuilds, of which the other one is a program that prints a trace.
+// The other build is a script that prints a trace.
 func TestDiffComparesTwoBuilds(t *testing.T) {
 	trace := call(t, "", "trace", tiny, "--format", "json").out
 	lines := strings.SplitAfter(trace, "\n")
@@ -389,4 +388,6 @@ func TestDiffComparesTwoBuilds(t *testing.T) {
 	refuses(t, "diff", map[string]expected{"no program": {args: []string{tiny, "--build", filepath.Join(t.TempDir(), "none")}, err: "--build: "}})
 }
 
-func TestCommandsOfTheFirstReleaseAreThere(t *testing.T) { released.Commands(t, rootCommand()) }
+func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) }
+
+func TestReleasedCommandsExist(t *testing.T) { released.Commands(t, rootCommand()) }

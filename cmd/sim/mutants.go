@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -23,7 +25,7 @@ import (
 type mutantsFlags struct {
 	workFlags
 	seeds     int
-	lasts     time.Duration
+	duration  time.Duration
 	scenarios string
 	into      string
 }
@@ -33,18 +35,18 @@ func mutantsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "mutants [MUTANT…]",
 		Short: "Break each rule on purpose and see which promise catches it",
-		Long: "mutants turns one knob after the other, each of which breaks one rule of a component, and runs\n" +
-			"scenarios until a promise breaks. If a scenario in the folder turns only this knob and names the\n" +
-			"promise that must break, that promise has to catch it. Knobs without such a scenario are tried on\n" +
-			"all others. A scenario that turns several knobs is a mutant of its own, named after the file.\n\n" +
+		Long: "Enable each knob in turn, and run scenarios until a promise breaks. A knob breaks one rule of a\n" +
+			"component. If a scenario enables only that knob and names the promise that must break, that promise\n" +
+			"has to catch it. Knobs without such a scenario are tried on all other scenarios. A scenario that enables\n" +
+			"several knobs is a separate mutant, named after its file.\n\n" +
 			"A broken promise counts only if the same run keeps it with all rules intact.\n\n" +
-			"A mutant that no promise catches is a hole. The knob canary must be caught under every seed.",
+			"A mutant that no promise catches is a hole. The knob canary must be caught with every seed.",
 		Example: "  sim mutants\n" +
 			"  sim mutants ack-before-commit vote-twice --format json",
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().IntVar(&f.seeds, "seeds", 0, "most seeds to try per scenario; 0 for all seeds of a scenario written for the knob, and 20 of others")
-	cmd.Flags().DurationVar(&f.lasts, "for", time.Minute, "time limit per mutant; each gets at least one seed")
+	cmd.Flags().IntVar(&f.seeds, "seeds", 0, "maximum number of seeds per scenario; 0 for all seeds of a scenario written for the knob, and 20 of others")
+	cmd.Flags().DurationVar(&f.duration, "for", time.Minute, "time limit per mutant; each gets at least one seed")
 	f.addJobs(cmd, "mutants")
 	cmd.Flags().StringVar(&f.scenarios, "scenarios", "scenarios", "folder of the scenarios")
 	f.addFormat(cmd, "text, json (one object per line) or markdown", "text", "json", "markdown")
@@ -57,7 +59,7 @@ func (f *mutantsFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	print := newFatePrinter(f.format, f.into, f.engine.engine(), cmd.OutOrStdout())
+	print := newMutantPrinter(f.format, f.into, f.engine.engine(), cmd.OutOrStdout())
 	scenarios, err := load([]string{f.scenarios}, cmd.InOrStdin())
 	if err != nil {
 		return err
@@ -66,48 +68,46 @@ func (f *mutantsFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if mutants, err = f.ready(cmd, mutants, len(args) > 0); err != nil {
+	if mutants, err = f.prepare(cmd, mutants, len(args) > 0); err != nil {
 		return err
 	}
-	far, done, holes := newProgress(cmd.ErrOrStderr(), 0), 0, 0
-	for fate := range perform(cmd.Context(), f.jobs, slices.Values(mutants), f.hunt) {
+	progress, done, holes := printer.NewProgress(cmd.ErrOrStderr(), 0), 0, 0
+	for result := range runParallel(cmd.Context(), f.jobs, slices.Values(mutants), f.try) {
 		switch {
-		case fate.err != nil:
-			return fate.err
-		case fate.stopped:
+		case result.err != nil:
+			return result.err
+		case result.stopped:
 			continue
-		case !fate.caught:
+		case !result.caught:
 			holes++
 		}
 		done++
-		far.hide()
-		print.fate(fate)
-		far.show(func() []string {
-			return []string{fmt.Sprintf("%d of %s, %s", done, plural(len(mutants), "mutant"), plural(holes, "hole"))}
-		})
+		progress.Hide()
+		print.print(result)
+		progress.Printf("%d of %s, %s", done, printer.Plural(len(mutants), "mutant"), printer.Plural(holes, "hole"))
 	}
-	far.hide()
+	progress.Hide()
 	if err := print.end(done, holes); err != nil {
 		return err
 	}
-	return ending(done, len(mutants), holes > 0)
+	return exitError(done, len(mutants), holes > 0)
 }
 
 func (f *mutantsFlags) check() error {
 	switch {
 	case f.seeds < 0 || f.seeds > maxSeeds:
 		return fmt.Errorf("--seeds %d: want 1 to %d, or 0", f.seeds, maxSeeds)
-	case f.lasts <= 0:
-		return fmt.Errorf("--for %v: want a duration such as 1m", f.lasts)
+	case f.duration <= 0:
+		return fmt.Errorf("--for %v: want a duration such as 1m", f.duration)
 	case f.into != "" && f.format != "markdown":
-		return errors.New("--into is for --format markdown")
+		return errors.New("--into needs --format markdown")
 	}
 	return f.workFlags.check()
 }
 
-// ready opens the engine and returns the mutants that it can run in some scenario. Mutants
+// prepare opens the engine and returns the mutants that it can run in some scenario. Mutants
 // that were named must all be among them.
-func (f *mutantsFlags) ready(cmd *cobra.Command, all []*mutant, named bool) ([]*mutant, error) {
+func (f *mutantsFlags) prepare(cmd *cobra.Command, all []*mutant, named bool) ([]*mutant, error) {
 	w, err := f.engine.open(cmd.Context(), nil, cmd.ErrOrStderr())
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (f *mutantsFlags) ready(cmd *cobra.Command, all []*mutant, named bool) ([]*
 	fits := func(s *scenario.Scenario) error { return errors.Join(f.engine.fits(s), w.fits(s)) }
 	var kept []*mutant
 	for _, m := range all {
-		m.way = w
+		m.runner = w
 		switch err := m.fit(fits); {
 		case err == nil:
 			kept = append(kept, m)
@@ -124,7 +124,7 @@ func (f *mutantsFlags) ready(cmd *cobra.Command, all []*mutant, named bool) ([]*
 		}
 	}
 	if left := len(all) - len(kept); left > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s left out: not for %s; name one to see why\n", plural(left, "mutant"), w.noun())
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s skipped: not supported by %s; name one to see why\n", printer.Plural(left, "mutant"), w.noun())
 	}
 	return kept, nil
 }
@@ -150,7 +150,7 @@ func (m *mutant) fit(fits func(*scenario.Scenario) error) error {
 	return why
 }
 
-// canary is the knob that breaks a promise under every seed. If it is not caught, the
+// canary is the knob that breaks a promise with every seed. If it is not caught, the
 // other results mean nothing.
 const canary = "canary"
 
@@ -166,14 +166,14 @@ type mutant struct {
 	component string
 	breaks    string
 	own       []*scenario.Scenario // those that say which promise must break
-	plain     []*scenario.Scenario // others, with the knob turned; tried if own is empty
-	way       way
+	plain     []*scenario.Scenario // others, with the knob enabled; tried if own is empty
+	runner    runner
 }
 
-// always reports whether the mutant must be caught under every seed.
+// always reports whether the mutant must be caught with every seed.
 func (m *mutant) always() bool { return m.name == canary }
 
-// mutantsOf returns a mutant for each knob, and one for each scenario that turns several,
+// mutantsOf returns a mutant for each knob, and one for each scenario that enables several,
 // by name.
 func mutantsOf(knobs orrery.Knobs, scenarios []*scenario.Scenario) []*mutant {
 	byName := map[string]*mutant{}
@@ -212,7 +212,7 @@ func mutantsOf(knobs orrery.Knobs, scenarios []*scenario.Scenario) []*mutant {
 	}
 	for _, m := range all {
 		if len(m.own) == 0 {
-			m.plain = turned(m.name, scenarios)
+			m.plain = withKnob(m.name, scenarios)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *mutant) int { return strings.Compare(a.name, b.name) })
@@ -233,9 +233,9 @@ func components(knobs orrery.Knobs, s *scenario.Scenario) string {
 	return strings.Join(names, ", ")
 }
 
-// turned returns the scenarios that break nothing, with the knob turned. It leaves out
+// withKnob returns the scenarios that break nothing, with the knob enabled. It leaves out
 // those that take hours.
-func turned(knob string, scenarios []*scenario.Scenario) []*scenario.Scenario {
+func withKnob(knob string, scenarios []*scenario.Scenario) []*scenario.Scenario {
 	var all []*scenario.Scenario
 	for _, s := range scenarios {
 		if len(s.MustBreaks) == 0 && len(s.Knobs) == 0 && !slices.Contains(s.Sets, soak) {
@@ -256,7 +256,7 @@ func choose(all []*mutant, names []string) ([]*mutant, error) {
 	for _, name := range names {
 		i := slices.IndexFunc(all, func(m *mutant) bool { return m.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("%s: no such mutant (there are %s)", name, strings.Join(mutantNames(all), ", "))
+			return nil, fmt.Errorf("%s: no such mutant: want one of %s", name, strings.Join(mutantNames(all), ", "))
 		}
 		if !slices.Contains(chosen, all[i]) {
 			chosen = append(chosen, all[i])
@@ -273,31 +273,31 @@ func mutantNames(all []*mutant) []string {
 	return names
 }
 
-// fate is the result for a mutant.
-type fate struct {
+// mutantResult is the result for a mutant.
+type mutantResult struct {
 	*mutant
 	caught   bool
 	promises []string // that caught it
 	also     []string // further promises that broke in that run
 	scenario string
-	seed     uint64 // under which it was caught, or under which the canary escaped
+	seed     uint64 // that caught it, or that let the canary escape
 	seeds    int    // tried, including that one
 	real     time.Duration
 	stopped  bool // before there was a result
 	err      error
 }
 
-// hunt tries a mutant under one seed after the other until it is caught or the time is up.
+// try tries a mutant with one seed after another until it is caught or the time is up.
 // The canary is tried until it escapes.
-func (f *mutantsFlags) hunt(ctx context.Context, m *mutant) (x *fate) {
-	x = &fate{mutant: m}
-	began := time.Now()
-	defer func() { x.real = time.Since(began) }()
+func (f *mutantsFlags) try(ctx context.Context, m *mutant) (x *mutantResult) {
+	x = &mutantResult{mutant: m}
+	started := time.Now()
+	defer func() { x.real = time.Since(started) }()
 	for j := range f.attempts(m) {
-		o, sound := visit(ctx, j), &outcome{}
+		o, sound := runRecovering(ctx, j), &outcome{}
 		if len(o.broken()) > 0 {
 			j.scenario = withoutKnobs(j.scenario)
-			sound = visit(ctx, j)
+			sound = runRecovering(ctx, j)
 		}
 		switch err := cmp.Or(o.err, sound.err); {
 		case err != nil:
@@ -307,8 +307,8 @@ func (f *mutantsFlags) hunt(ctx context.Context, m *mutant) (x *fate) {
 			x.stopped = true
 			return x
 		}
-		x.see(o, sound.broken())
-		if x.caught != m.always() || time.Since(began) > f.lasts {
+		x.record(o, sound.broken())
+		if x.caught != m.always() || time.Since(started) > f.duration {
 			return x
 		}
 	}
@@ -331,21 +331,20 @@ func (o *outcome) broken() []string {
 }
 
 // attempts yields the runs in which a mutant may be caught.
-func (f *mutantsFlags) attempts(m *mutant) func(func(job) bool) {
+func (f *mutantsFlags) attempts(m *mutant) iter.Seq[job] {
 	seeds := sweepFlag{count: uint64(f.seeds)}
 	if len(m.own) > 0 {
-		return sweep{scenarios: m.own, seeds: seeds, way: m.way}.jobs()
+		return sweep{scenarios: m.own, seeds: seeds, runner: m.runner}.jobs()
 	}
 	if f.seeds == 0 {
 		seeds.count = defaultSeeds
 	}
-	return sweep{scenarios: m.plain, seeds: seeds, way: m.way}.jobs()
+	return sweep{scenarios: m.plain, seeds: seeds, runner: m.runner}.jobs()
 }
 
-// see records a run of the mutant. The promises that must break caught it, or any broken
-// promise if none is named. Promises in anyway also break with all rules intact and do not
-// count.
-func (x *fate) see(o *outcome, anyway []string) {
+// record records a run of the mutant. It is caught if all promises that must break are broken or, if none is named,
+// any promise is. The promises in anyway do not count, because they also break with all rules intact.
+func (x *mutantResult) record(o *outcome, anyway []string) {
 	x.seeds++
 	x.scenario, x.seed = title(o.scenario), o.seed
 	broken := slices.DeleteFunc(o.broken(), func(p string) bool { return slices.Contains(anyway, p) })
@@ -364,59 +363,59 @@ func (x *fate) see(o *outcome, anyway []string) {
 	}
 }
 
-// fatePrinter prints the results of mutants.
-type fatePrinter interface {
-	fate(*fate)
+// mutantPrinter prints the results of mutants.
+type mutantPrinter interface {
+	print(*mutantResult)
 	end(done, holes int) error
 }
 
-func newFatePrinter(format, into string, engine scenario.Engine, out io.Writer) fatePrinter {
+func newMutantPrinter(format, into string, engine scenario.Engine, out io.Writer) mutantPrinter {
 	switch format {
 	case "json":
-		return &jsonFates{out: newEncoder(out)}
+		return &jsonMutants{out: newEncoder(out)}
 	case "markdown":
-		return &markdownFates{out: out, into: into, begin: tableBegin[engine]}
+		return &markdownMutants{out: out, into: into, begin: tableBegin[engine]}
 	}
-	return &textFates{out: out}
+	return &textMutants{out: out}
 }
 
-// textFates prints a line for each mutant, and a list of the holes at the end.
-type textFates struct {
+// textMutants prints a line for each mutant, and a list of the holes at the end.
+type textMutants struct {
 	out   io.Writer
 	holes []string
 }
 
-func (p *textFates) fate(x *fate) {
-	fmt.Fprintf(p.out, "%s %-34s %-12s %s\n", mark(x.caught), x.name, x.component, x.words())
+func (p *textMutants) print(x *mutantResult) {
+	fmt.Fprintf(p.out, "%s %-34s %-12s %s\n", mark(x.caught), x.name, x.component, x.describe())
 	if !x.caught {
-		fmt.Fprintf(p.out, "      what is broken: %s\n", x.breaks)
+		fmt.Fprintf(p.out, "      broken rule: %s\n", x.breaks)
 		p.holes = append(p.holes, x.name)
 	}
 }
 
-// words describes the result.
-func (x *fate) words() string {
+// describe describes the result.
+func (x *mutantResult) describe() string {
 	switch {
 	case x.caught && x.always():
-		return fmt.Sprintf("caught by %s under each of %s, %.1f s", strings.Join(x.promises, ", "), plural(x.seeds, "seed"), x.real.Seconds())
+		return fmt.Sprintf("caught by %s with each of %s, %.1f s", strings.Join(x.promises, ", "), printer.Plural(x.seeds, "seed"), x.real.Seconds())
 	case x.caught:
-		text := fmt.Sprintf("caught by %s in %s, seed %d, %s tried, %.1f s", strings.Join(x.promises, ", "), x.scenario, x.seed, plural(x.seeds, "seed"), x.real.Seconds())
+		text := fmt.Sprintf("caught by %s in %s, seed %d, %s tried, %.1f s", strings.Join(x.promises, ", "), x.scenario, x.seed, printer.Plural(x.seeds, "seed"), x.real.Seconds())
 		if len(x.also) > 0 {
 			text += "; also broken: " + strings.Join(x.also, ", ")
 		}
 		return text
 	case x.always() && x.seeds > 0:
-		return fmt.Sprintf("ESCAPED in %s, seed %d: if it escapes, other results mean nothing", x.scenario, x.seed)
+		return fmt.Sprintf("ESCAPED in %s, seed %d: the other results cannot be trusted", x.scenario, x.seed)
 	}
-	text := fmt.Sprintf("A HOLE: not caught under %s, %.1f s", plural(x.seeds, "seed"), x.real.Seconds())
+	text := fmt.Sprintf("A HOLE: not caught with %s, %.1f s", printer.Plural(x.seeds, "seed"), x.real.Seconds())
 	if len(x.also) > 0 {
 		text += "; in the last run other promises broke: " + strings.Join(x.also, ", ")
 	}
 	return text
 }
 
-func (p *textFates) end(done, holes int) error {
-	fmt.Fprintf(p.out, "\n%s, %d caught, %s", plural(done, "mutant"), done-holes, plural(holes, "hole"))
+func (p *textMutants) end(done, holes int) error {
+	fmt.Fprintf(p.out, "\n%s, %d caught, %s", printer.Plural(done, "mutant"), done-holes, printer.Plural(holes, "hole"))
 	if holes > 0 {
 		fmt.Fprintf(p.out, ": %s", strings.Join(p.holes, ", "))
 	}
@@ -424,11 +423,11 @@ func (p *textFates) end(done, holes int) error {
 	return nil
 }
 
-// jsonFates writes one object per line and mutant.
-type jsonFates struct{ out *json.Encoder }
+// jsonMutants writes one object per line and mutant.
+type jsonMutants struct{ out *json.Encoder }
 
-// jsonFate is one line. Fields may be added, but never removed or changed in meaning.
-type jsonFate struct {
+// jsonMutant is the line for a mutant.
+type jsonMutant struct {
 	Mutant    string   `json:"mutant"`
 	Component string   `json:"component"`
 	Caught    bool     `json:"caught"`
@@ -441,25 +440,25 @@ type jsonFate struct {
 	Also      []string `json:"also"`   // other broken promises
 }
 
-func (p *jsonFates) fate(x *fate) {
+func (p *jsonMutants) print(x *mutantResult) {
 	also := append([]string{}, x.also...)
-	p.out.Encode(jsonFate{x.name, x.component, x.caught, strings.Join(x.promises, ", "), x.seeds, x.real.Seconds(), x.scenario, x.seed, x.breaks, also})
+	p.out.Encode(jsonMutant{x.name, x.component, x.caught, strings.Join(x.promises, ", "), x.seeds, x.real.Seconds(), x.scenario, x.seed, x.breaks, also})
 }
 
-func (p *jsonFates) end(int, int) error { return nil }
+func (p *jsonMutants) end(int, int) error { return nil }
 
-// markdownFates writes a table for the docs.
-type markdownFates struct {
+// markdownMutants writes a table for the docs.
+type markdownMutants struct {
 	out   io.Writer
 	into  string // a file with markers; "": write to out
 	begin string // the marker before the table
 	rows  []string
 }
 
-func (p *markdownFates) fate(x *fate) {
+func (p *markdownMutants) print(x *mutantResult) {
 	by := strings.Join(x.promises, ", ")
 	if !x.caught {
-		by = "**nobody: a hole**"
+		by = "**nothing: a hole**"
 	}
 	also := strings.Join(x.also, ", ")
 	p.rows = append(p.rows, fmt.Sprintf("| `%s` | %s | %s | %s | %d | %s |",
@@ -477,8 +476,8 @@ var tableBegin = map[scenario.Engine]string{
 
 const tableEnd = "<!-- mutants: end -->"
 
-func (p *markdownFates) end(done, holes int) error {
-	head := fmt.Sprintf("%s, %d caught, %s.\n\n", plural(done, "mutant"), done-holes, plural(holes, "hole")) +
+func (p *markdownMutants) end(done, holes int) error {
+	head := fmt.Sprintf("%s, %d caught, %s.\n\n", printer.Plural(done, "mutant"), done-holes, printer.Plural(holes, "hole")) +
 		"| mutant | component | what is broken | caught by | seeds | also broken |\n|---|---|---|---|---|---|\n"
 	table := head + strings.Join(p.rows, "\n") + "\n"
 	if p.into == "" {

@@ -20,8 +20,8 @@ import (
 
 const mutantFolder = "testdata/mutants"
 
-// hunted calls sim mutants on the scenarios of the tests.
-func hunted(t *testing.T, args ...string) said {
+// hunted runs sim mutants on the test scenarios.
+func hunted(t *testing.T, args ...string) callResult {
 	t.Helper()
 	return call(t, "", append([]string{"mutants", "--scenarios", mutantFolder}, args...)...)
 }
@@ -50,7 +50,7 @@ func TestMutants(t *testing.T) {
 	answers(t, cases, "mutants", "--scenarios", mutantFolder)
 }
 
-func TestMutantsForMachines(t *testing.T) {
+func TestMutantsJSON(t *testing.T) {
 	got := hunted(t, "no-backoff", "ignore-tags", "--format", "json")
 	lines := strings.Split(strings.TrimSuffix(got.out, "\n"), "\n")
 	if got.code != exitBroken || len(lines) != 2 {
@@ -60,17 +60,17 @@ func TestMutantsForMachines(t *testing.T) {
 		{"mutant": "no-backoff", "component": "Store", "caught": true, "promise": "retries-bounded", "seeds": 1.0, "seed": 2.0},
 		{"mutant": "ignore-tags", "component": "Dispatcher", "caught": false, "promise": "", "seeds": 2.0},
 	} {
-		var fate map[string]any
-		if err := json.Unmarshal([]byte(lines[i]), &fate); err != nil {
+		var result map[string]any
+		if err := json.Unmarshal([]byte(lines[i]), &result); err != nil {
 			t.Fatalf("%v in %s", err, lines[i])
 		}
 		for field, value := range want {
-			if fate[field] != value {
-				t.Errorf("%s is %v, want %v, in %s", field, fate[field], value, lines[i])
+			if result[field] != value {
+				t.Errorf("%s is %v, want %v, in %s", field, result[field], value, lines[i])
 			}
 		}
 		for _, field := range []string{"scenario", "seconds", "breaks", "also"} {
-			if _, ok := fate[field]; !ok {
+			if _, ok := result[field]; !ok {
 				t.Errorf("no %s in %s", field, lines[i])
 			}
 		}
@@ -84,7 +84,7 @@ func TestTablesGoBetweenTheirMarkers(t *testing.T) {
 	if err := os.WriteFile(file, []byte("# Mutants\n\n"+model+"\nold\n"+tableEnd+"\n\nbetween\n\n"+sandbox+"\n"+tableEnd+"\n\nafter\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for _, engine := range []string{"model", "sandbox", "model"} { // the last time there is a table
+	for _, engine := range []string{"model", "sandbox", "model"} { // the last call replaces a table
 		if got := hunted(t, "both", "--format", "markdown", "--into", file, "--engine", engine); got.code != exitKept || got.out != "" {
 			t.Fatalf("exit code %d, out %s, err %s", got.code, got.out, got.err)
 		}
@@ -100,7 +100,7 @@ func TestTablesGoBetweenTheirMarkers(t *testing.T) {
 	}
 }
 
-// ended makes up a run after which the promises named are broken.
+// ended returns a fake run that broke the named promises.
 func ended(s *scenario.Scenario, names ...string) *outcome {
 	r := &sim.Result{Verdicts: []promise.Verdict{{Promise: "kept"}}}
 	for _, name := range names {
@@ -109,7 +109,7 @@ func ended(s *scenario.Scenario, names ...string) *outcome {
 	return &outcome{job: job{scenario: s, seed: 1}, result: r}
 }
 
-func TestCaughtAsSaid(t *testing.T) {
+func TestMutantIsCaughtByTheNamedPromise(t *testing.T) {
 	two := &scenario.Scenario{Name: "two", MustBreaks: []scenario.MustBreak{{Promise: "calm"}, {Promise: "no-overlap"}}}
 	cases := map[string]struct {
 		scenario *scenario.Scenario
@@ -132,8 +132,8 @@ func TestCaughtAsSaid(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			x := &fate{mutant: &mutant{name: "x"}}
-			x.see(ended(c.scenario, c.broken...), c.anyway)
+			x := &mutantResult{mutant: &mutant{name: "x"}}
+			x.record(ended(c.scenario, c.broken...), c.anyway)
 			if by, also := strings.Join(x.promises, " "), strings.Join(x.also, " "); by != c.by || also != c.also || x.caught != c.caught {
 				t.Errorf("caught %v by %q, also %q", x.caught, by, also)
 			}
@@ -141,9 +141,9 @@ func TestCaughtAsSaid(t *testing.T) {
 	}
 }
 
-// TestCanaryIsCaughtUnderEachSeed holds that one seed that misses it is a hole.
-func TestCanaryIsCaughtUnderEachSeed(t *testing.T) {
-	f := &mutantsFlags{lasts: time.Minute}
+// A single seed that misses the canary is a hole.
+func TestCanaryIsCaughtWithEverySeed(t *testing.T) {
+	f := &mutantsFlags{duration: time.Minute}
 	blind := `members 1 server
 seeds 1..4
 lasts 5s
@@ -162,7 +162,7 @@ must-break retries-bounded
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := parse(t, "canary", []byte(strings.Replace(blind, "%s", c.job, 1)))
-			x := f.hunt(t.Context(), &mutant{name: canary, own: []*scenario.Scenario{s}})
+			x := f.try(t.Context(), &mutant{name: canary, own: []*scenario.Scenario{s}})
 			if x.err != nil || x.caught != c.caught || x.seeds != c.seeds {
 				t.Errorf("caught %v under %d seeds (%v)", x.caught, x.seeds, x.err)
 			}
@@ -172,13 +172,13 @@ must-break retries-bounded
 
 func TestAMutantGetsOneSeedHoweverShortTheTime(t *testing.T) {
 	s := parse(t, "blind", []byte("members 1 server\nseeds 1..9\nlasts 1s\npromise calm within 1s of heal\nmust-break calm\nknob ignore-tags\n"))
-	x := (&mutantsFlags{lasts: 1}).hunt(t.Context(), &mutant{name: "x", own: []*scenario.Scenario{s}})
+	x := (&mutantsFlags{duration: 1}).try(t.Context(), &mutant{name: "x", own: []*scenario.Scenario{s}})
 	if x.caught || x.stopped || x.seeds != 1 || x.err != nil {
 		t.Errorf("%+v", x)
 	}
 }
 
-func TestCtrlCEndsAHunt(t *testing.T) {
+func TestCtrlCStopsMutants(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out, errs bytes.Buffer
@@ -188,7 +188,7 @@ func TestCtrlCEndsAHunt(t *testing.T) {
 	}
 }
 
-func TestWhichScenariosAMutantHas(t *testing.T) {
+func TestScenariosOfMutants(t *testing.T) {
 	named := func(name, knobs string, must bool) *scenario.Scenario {
 		s := &scenario.Scenario{Name: "must-fail/" + name + extension, About: "As another did."}
 		for _, k := range strings.Fields(knobs) {

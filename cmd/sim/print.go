@@ -8,20 +8,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-// printer prints runs as they finish.
-type printer interface {
+// runPrinter prints runs as they finish.
+type runPrinter interface {
 	begin([]job) // before the first; may subscribe to their stories
 	outcome(*outcome)
 	end([]*tally)
 }
 
-func newPrinter(format string, out, errs io.Writer) printer {
+func newPrinter(format string, out, errs io.Writer) runPrinter {
 	switch format {
 	case "json":
-		return newJSONPrinter(out, errs)
+		return &jsonPrinter{out: newEncoder(out), errs: errs}
 	case "junit":
 		return &junitPrinter{w: out}
 	}
@@ -31,9 +32,9 @@ func newPrinter(format string, out, errs io.Writer) printer {
 // textPrinter prints for people. A single run is shown as it happens, with a verdict for
 // each promise. For several runs there is one line each, and a summary of the failures.
 type textPrinter struct {
-	w     io.Writer
-	alone bool
-	width int // of the longest title
+	w      io.Writer
+	single bool
+	width  int // of the longest title
 }
 
 func (p *textPrinter) begin(jobs []job) {
@@ -41,7 +42,7 @@ func (p *textPrinter) begin(jobs []job) {
 		p.width = max(p.width, len(title(j.scenario)))
 	}
 	if len(jobs) == 1 {
-		p.alone = true
+		p.single = true
 		p.header(jobs[0])
 		jobs[0].say = func(line string) { fmt.Fprintln(p.w, line) }
 	}
@@ -49,7 +50,7 @@ func (p *textPrinter) begin(jobs []job) {
 
 func (p *textPrinter) header(j job) {
 	s := j.scenario
-	fmt.Fprintf(p.w, "%s  seed %d, %s, %s%s\n", title(s), j.seed, plural(s.Members.Servers, "server"), plural(s.Members.Agents, "agent"), j.way.where())
+	fmt.Fprintf(p.w, "%s  seed %d, %s, %s%s\n", title(s), j.seed, printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "agent"), j.runner.where())
 	for line := range strings.Lines(s.About) {
 		fmt.Fprintf(p.w, "  %s\n", strings.TrimSuffix(line, "\n"))
 	}
@@ -57,57 +58,57 @@ func (p *textPrinter) header(j job) {
 }
 
 func (p *textPrinter) outcome(o *outcome) {
-	if p.alone {
-		p.whole(o)
+	if p.single {
+		p.printVerdicts(o)
 		return
 	}
-	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s\n", o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.word())
+	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s\n", o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.summary())
 }
 
-// whole prints all verdicts of a run.
-func (p *textPrinter) whole(o *outcome) {
+// printVerdicts prints all verdicts of a run.
+func (p *textPrinter) printVerdicts(o *outcome) {
 	fmt.Fprintln(p.w)
 	writeVerdicts(p.w, o.result.Verdicts)
 	for _, probe := range o.tally.unreached() {
 		fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n", probe)
 	}
 	r := o.result
-	if o.way.live() {
-		fmt.Fprintf(p.w, "\n%s: %s, %d entries of the log, %d faults\n", o.word(), speed(o), r.Messages, r.Faults)
+	if o.runner.live() {
+		fmt.Fprintf(p.w, "\n%s: %s, %d log entries, %d faults\n", o.summary(), speed(o), r.Messages, r.Faults)
 	} else {
-		fmt.Fprintf(p.w, "\n%s: %s, %d messages, %d faults, trace %s\n", o.word(), speed(o), r.Messages, r.Faults, r.Hash)
+		fmt.Fprintf(p.w, "\n%s: %s, %d messages, %d faults, trace %s\n", o.summary(), speed(o), r.Messages, r.Faults, r.Hash)
 	}
 	switch {
-	case o.diverge != "":
-		fmt.Fprintln(p.w, o.diverge)
+	case o.divergence != "":
+		fmt.Fprintln(p.w, o.divergence)
 	case o.twice && !r.Stopped:
-		fmt.Fprintln(p.w, "repeated: the second run has the same trace")
+		fmt.Fprintln(p.w, "deterministic: the second run has the same trace")
 	}
-	if how := o.standing(); how != kept && how != caught {
-		fmt.Fprintf(p.w, "again: %s\n", again(o))
+	if how := o.status(); how != kept && how != caught {
+		fmt.Fprintf(p.w, "reproduce: %s\n", reproduceCommand(o))
 	}
 }
 
 func writeVerdicts(w io.Writer, verdicts []promise.Verdict) {
 	for _, v := range verdicts {
-		fmt.Fprintf(w, "  %s %-24s %s\n", mark(v.Kept()), v.Promise, judged(v))
+		fmt.Fprintf(w, "  %s %-24s %s\n", mark(v.Kept()), v.Promise, verdictText(v))
 		for _, note := range v.Notes {
-			fmt.Fprintf(w, "      not judged: %s\n", note)
+			fmt.Fprintf(w, "      not checked: %s\n", note)
 		}
-		for _, text := range texts(v) {
+		for _, text := range evidenceOf(v) {
 			fmt.Fprintf(w, "      %s\n", text)
 		}
 	}
 }
 
-func judged(v promise.Verdict) string {
+func verdictText(v promise.Verdict) string {
 	switch {
 	case v.Kept() && v.Judged == 0:
-		return "nothing to judge"
+		return "nothing to check"
 	case v.Kept():
-		return fmt.Sprintf("kept, %d judged", v.Judged)
+		return fmt.Sprintf("kept, %d checked", v.Judged)
 	}
-	return fmt.Sprintf("BROKEN, %d judged", v.Judged)
+	return fmt.Sprintf("BROKEN, %d checked", v.Judged)
 }
 
 func mark(ok bool) string {
@@ -120,7 +121,7 @@ func mark(ok bool) string {
 // mark is the symbol in a run's line. A run that missed a broken rule is neither good nor
 // bad while others may catch it.
 func (o *outcome) mark() string {
-	switch how := o.standing(); {
+	switch how := o.status(); {
 	case how == missed && o.tally.seeds > 1:
 		return "·"
 	default:
@@ -128,13 +129,13 @@ func (o *outcome) mark() string {
 	}
 }
 
-// word describes the result of the run.
-func (o *outcome) word() string {
-	switch o.standing() {
+// summary describes the result of the run.
+func (o *outcome) summary() string {
+	switch o.status() {
 	case kept:
 		return "kept"
 	case caught:
-		return "caught by " + mustBreak(o.scenario) + ", as it must be"
+		return "caught by " + mustBreak(o.scenario) + ", as expected"
 	case missed:
 		return "NOT CAUGHT by " + mustBreak(o.scenario) + ", which must break"
 	case diverged:
@@ -142,94 +143,74 @@ func (o *outcome) word() string {
 	case halted:
 		return "stopped early"
 	}
-	var names []string
-	for _, v := range o.brokenPromises() {
-		names = append(names, v.Promise)
-	}
-	return "BROKEN " + strings.Join(names, ", ")
+	return "BROKEN " + strings.Join(o.broken(), ", ")
 }
 
 // trace returns a short form of the trace's hash.
 func (o *outcome) trace() string {
-	if o.way.live() {
+	if o.runner.live() {
 		return "real agents"
 	}
 	return o.result.Hash[:16]
 }
 
 func speed(o *outcome) string {
-	if o.way.live() {
+	if o.runner.live() {
 		return fmt.Sprintf("%.0f seconds with real agents", o.result.Virtual.Seconds())
 	}
 	virtual, real := o.result.Virtual.Seconds(), max(o.real, time.Microsecond).Seconds()
 	return fmt.Sprintf("%.0f virtual seconds in %.2f s (%.0f×)", virtual, real, virtual/real)
 }
 
-// end prints the summary of several runs: each kind of failure once, and what is judged
-// over all seeds.
+// end prints the summary of several runs: each kind of failure once, and the conditions on all seeds together.
 func (p *textPrinter) end(tallies []*tally) {
-	if p.alone {
+	if p.single {
 		return
 	}
 	fmt.Fprintln(p.w)
 	good, all := 0, 0
 	for _, t := range tallies {
-		good += t.asItShouldBe()
+		good += t.asExpected()
 		all += t.seeds
-		p.sumUp(t)
+		p.summarize(t)
 	}
-	fmt.Fprintf(p.w, "%s of %s, %d as expected\n", plural(all, "run"), plural(len(tallies), "scenario"), good)
+	fmt.Fprintf(p.w, "%s of %s, %d as expected\n", printer.Plural(all, "run"), printer.Plural(len(tallies), "scenario"), good)
 }
 
 // evidenceShown is how many lines of evidence a summary shows. The command below them
 // prints all.
 const evidenceShown = 3
 
-func (p *textPrinter) sumUp(t *tally) {
+func (p *textPrinter) summarize(t *tally) {
 	name := title(t.scenario)
 	for _, f := range t.failures {
-		fmt.Fprintf(p.w, "✗ %s: %s under %d of %s\n", name, f.what, f.seeds, plural(t.seeds, "seed"))
+		fmt.Fprintf(p.w, "✗ %s: %s with %d of %s\n", name, f.what, f.seeds, printer.Plural(t.seeds, "seed"))
 		for _, line := range f.lines[:min(len(f.lines), evidenceShown)] {
 			fmt.Fprintf(p.w, "      %s\n", line)
 		}
-		fmt.Fprintf(p.w, "      again: %s\n", again(f.first))
+		fmt.Fprintf(p.w, "      reproduce: %s\n", reproduceCommand(f.first))
 	}
-	for _, lack := range t.lacks() {
-		fmt.Fprintf(p.w, "✗ %s: %s\n", name, lack)
+	for _, text := range t.unmet() {
+		fmt.Fprintf(p.w, "✗ %s: %s\n", name, text)
 	}
 	if o := t.caught; o != nil && t.seeds > 1 {
-		fmt.Fprintf(p.w, "✓ %s: caught by %s under %d of %d seeds, first under %d\n", name, mustBreak(t.scenario), t.standing[caught], t.seeds, o.seed)
+		fmt.Fprintf(p.w, "✓ %s: caught by %s with %d of %d seeds, first with seed %d\n", name, mustBreak(t.scenario), t.counts[caught], t.seeds, o.seed)
 	}
 }
 
-// plural formats a count.
-func plural(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
-}
-
-// This file has the output formats for programs.
-
-// jsonPrinter writes one object per line and run. Results over all seeds of a call are
-// written to errs as text.
+// jsonPrinter writes one object per line and run. Results over all seeds go to errs, as text.
 type jsonPrinter struct {
 	out  *json.Encoder
 	errs io.Writer
 }
 
-func newJSONPrinter(out, errs io.Writer) *jsonPrinter {
-	return &jsonPrinter{out: newEncoder(out), errs: errs}
-}
-
-// jsonRun is one line. Fields may be added, but never removed or changed in meaning.
+// jsonRun is the line for a run.
 type jsonRun struct {
 	Scenario       string            `json:"scenario"`
 	Seed           uint64            `json:"seed"`
 	Engine         string            `json:"engine"`
 	Hash           string            `json:"hash"`
-	Kept           bool              `json:"kept"` // with must_fail: caught under this seed
+	Kept           bool              `json:"kept"` // with must_fail: caught with this seed
 	MustFail       bool              `json:"must_fail"`
 	Deterministic  *bool             `json:"deterministic,omitempty"` // with --twice
 	Stopped        bool              `json:"stopped,omitempty"`
@@ -255,24 +236,24 @@ func (p *jsonPrinter) begin([]job) {}
 func (p *jsonPrinter) outcome(o *outcome) {
 	r := o.result
 	run := jsonRun{
-		Scenario: title(o.scenario), Seed: o.seed, Engine: o.way.word(), Hash: r.Hash, Kept: r.Kept, MustFail: r.MustFail, Stopped: r.Stopped,
+		Scenario: title(o.scenario), Seed: o.seed, Engine: o.runner.engineName(), Hash: r.Hash, Kept: r.Kept, MustFail: r.MustFail, Stopped: r.Stopped,
 		Promises: []jsonVerdict{}, VirtualSeconds: r.Virtual.Seconds(), RealSeconds: o.real.Seconds(),
 		Messages: r.Messages, Steps: r.Steps, Faults: r.Faults, Probes: r.Probes,
 	}
 	if o.twice && !r.Stopped {
-		same := o.diverge == ""
+		same := o.divergence == ""
 		run.Deterministic = &same
 	}
 	for _, v := range r.Verdicts {
-		run.Promises = append(run.Promises, jsonVerdict{v.Promise, v.Kept(), v.Judged, texts(v), v.Notes})
+		run.Promises = append(run.Promises, jsonVerdict{v.Promise, v.Kept(), v.Judged, evidenceOf(v), v.Notes})
 	}
 	p.out.Encode(run)
 }
 
 func (p *jsonPrinter) end(tallies []*tally) {
 	for _, t := range tallies {
-		for _, lack := range t.lacks() {
-			fmt.Fprintf(p.errs, "%s: %s\n", title(t.scenario), lack)
+		for _, text := range t.unmet() {
+			fmt.Fprintf(p.errs, "%s: %s\n", title(t.scenario), text)
 		}
 	}
 }
@@ -325,11 +306,11 @@ func (p *junitPrinter) outcome(o *outcome) {
 		s.mustBreak(o)
 	} else {
 		for _, v := range o.result.Verdicts {
-			s.add(v.Promise, v.Kept(), texts(v)...)
+			s.add(v.Promise, v.Kept(), evidenceOf(v)...)
 		}
 	}
 	if o.twice && !o.result.Stopped {
-		s.add("deterministic", o.diverge == "", strings.Split(o.diverge, "\n")...)
+		s.add("deterministic", o.divergence == "", strings.Split(o.divergence, "\n")...)
 	}
 	if o.result.Stopped {
 		s.add("finished", false, "stopped early")
@@ -341,11 +322,11 @@ func (p *junitPrinter) outcome(o *outcome) {
 // still catch it, a miss is not a failure.
 func (s *junitSuite) mustBreak(o *outcome) {
 	name := "must-break " + mustBreak(o.scenario)
-	if o.standing() == missed && o.tally.seeds > 1 {
-		s.Cases = append(s.Cases, junitCase{Class: s.Name, Name: name, Skipped: &junitReason{"not caught under this seed"}})
+	if o.status() == missed && o.tally.seeds > 1 {
+		s.Cases = append(s.Cases, junitCase{Class: s.Name, Name: name, Skipped: &junitReason{"not caught with this seed"}})
 		return
 	}
-	s.add(name, o.standing() != missed, o.word())
+	s.add(name, o.status() != missed, o.summary())
 }
 
 // add adds a case; why explains a failure, shortest text first.
@@ -378,8 +359,8 @@ func (p *junitPrinter) end(tallies []*tally) {
 			continue
 		}
 		s := junitSuite{Name: fmt.Sprintf("%s over %d seeds", title(t.scenario), t.seeds), Time: "0"}
-		lacks := t.lacks()
-		s.add("over all seeds", len(lacks) == 0, lacks...)
+		unmet := t.unmet()
+		s.add("over all seeds", len(unmet) == 0, unmet...)
 		p.add(s)
 	}
 	p.all.Name = "sim"
@@ -390,7 +371,8 @@ func (p *junitPrinter) end(tallies []*tally) {
 	io.WriteString(p.w, "\n")
 }
 
-// newEncoder writes one JSON value per line and leaves <, > and & as they are.
+// newEncoder writes one JSON value per line and leaves <, > and & unescaped. Programs read this output, so the
+// json types of this package may gain fields, but none may be removed or change its meaning.
 func newEncoder(w io.Writer) *json.Encoder {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording/merge"
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
@@ -31,25 +32,24 @@ func replayCommand() *cobra.Command {
 	var f replayFlags
 	cmd := &cobra.Command{
 		Use:   "replay FILE...",
-		Short: "Replay recorded members, compare their decisions and judge the promises",
-		Long: "replay feeds the recorded input of members to their actors again and compares the decisions. If they\n" +
-			"differ, it prints the first such step: the input, the recorded decision and the new one. A recording\n" +
-			"that ends with a panic reproduces it.\n\n" +
-			"Then it judges the promises as `sim run` does, by what all recordings together show. What they cannot\n" +
-			"show is named. Times are times of day in UTC. The exit code is 1 if a decision differs or a promise was\n" +
+		Short: "Replay members' recordings and check the promises",
+		Long: "Feed the recorded input of members to their actors again, and compare the decisions. If they differ,\n" +
+			"the first such step is printed with its input, the recorded decision and the new one. A recording that\n" +
+			"ends with a panic reproduces it.\n\n" +
+			"Then check the promises over all recordings together, as `sim run` does, and list what the recordings\n" +
+			"cannot show. Times are times of day in UTC. The exit code is 1 if a decision differs or a promise was\n" +
 			"broken.\n\n" +
-			"With --scenario it also writes a scenario like the recorded run, with its members, jobs, requests and\n" +
-			"faults, for sim run, sim cause and sim shrink.\n\n" +
-			"FILE is a recording written by `orrery recording save`, or the folder recording in a member's data\n" +
-			"directory. It must come from the same release as this sim.\n\n" +
-			"With --knob, a rule is broken that the members kept; see `sim mutants`.",
+			"FILE is a file from `orrery recording save`, or the folder recording in a member's data directory. It\n" +
+			"must come from the same build as this sim; the packages include a matching one.\n\n" +
+			"--scenario also writes a scenario that resembles the recorded run, with its members, jobs, requests and\n" +
+			"faults, for sim run, sim cause and sim shrink. --knob breaks a rule during the replay; see `sim mutants`.",
 		Example: "  sim replay orrery-20260102-150405.recording\n" +
 			"  sim replay incident.recording --scenario incident && sim run incident --seeds 1..50\n" +
 			"  sim replay /var/lib/orrery/recording --member m1",
 		Args: needRecording,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().StringVar(&f.member, "member", "", "only this member")
+	cmd.Flags().StringVar(&f.member, "member", "", "replay only this member")
 	cmd.Flags().StringSliceVar(&f.knobs, "knob", nil, "break this rule; repeatable")
 	cmd.Flags().StringVar(&f.scenario, "scenario", "", "write a scenario like the recorded run to this file, with or without its extension")
 	cmd.MarkFlagsMutuallyExclusive("scenario", "knob")
@@ -65,8 +65,8 @@ func needRecording(_ *cobra.Command, args []string) error {
 
 func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	for _, knob := range f.knobs {
-		if !slices.Contains(sim.KnobNames(), knob) {
-			return fmt.Errorf("--knob %s: there is no such rule; sim mutants --list names them", knob)
+		if err := checkKnobName(knob); err != nil {
+			return err
 		}
 	}
 	lives, err := f.lives(files)
@@ -77,7 +77,7 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	if cmd.Context().Err() != nil {
 		return stopped{0, 0}
 	}
-	differs, err := tellLives(cmd, r)
+	differs, err := printReplays(cmd, r)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	case differs:
 		return errBroken
 	case f.member != "" || len(f.knobs) > 0:
-		return nil // the others are needed to judge
+		return nil // the promises need all members, unmodified
 	}
 	judged := r.Judge()
 	fmt.Fprintln(cmd.OutOrStdout())
@@ -101,15 +101,15 @@ func (f *replayFlags) run(cmd *cobra.Command, files []string) error {
 	return nil
 }
 
-// tellLives prints how each life was replayed. The error means that none was.
-func tellLives(cmd *cobra.Command, r *merge.Run) (differs bool, err error) {
+// printReplays prints the replay result of each agent lifetime. It fails only if none could be replayed.
+func printReplays(cmd *cobra.Command, r *merge.Run) (differs bool, err error) {
 	var refused []error
 	for _, l := range r.Lives {
 		if l.Err != nil {
 			refused = append(refused, fmt.Errorf("%s: %w", lifeName(l.Life), l.Err))
 			continue
 		}
-		tellOutcome(cmd.OutOrStdout(), lifeName(l.Life), l.Outcome)
+		printReplay(cmd.OutOrStdout(), lifeName(l.Life), l.Outcome)
 		differs = differs || l.Outcome.Difference != nil
 	}
 	if len(refused) == len(r.Lives) {
@@ -126,12 +126,12 @@ func (f *replayFlags) write(w io.Writer, s *scenario.Scenario) error {
 	file := strings.TrimSuffix(f.scenario, extension) + extension
 	text := scenario.Print(s)
 	if _, err := scenario.Parse(file, text); err != nil {
-		return fmt.Errorf("the recorded run cannot be told as a scenario: %w", err)
+		return fmt.Errorf("the recorded run cannot be expressed as a scenario: %w", err)
 	}
 	if err := os.WriteFile(file, text, 0o644); err != nil {
 		return fmt.Errorf("write the scenario: %w", err)
 	}
-	fmt.Fprintf(w, "%s: %s, %s, %s: %s run %s\n", file, plural(len(s.Jobs), "job"), plural(len(s.Steps), "request"), plural(len(s.Faults), "fault"), called(), file)
+	fmt.Fprintf(w, "%s: %s, %s, %s: %s run %s\n", file, printer.Plural(len(s.Jobs), "job"), printer.Plural(len(s.Steps), "request"), printer.Plural(len(s.Faults), "fault"), programName(), file)
 	return nil
 }
 
@@ -149,33 +149,33 @@ func (f *replayFlags) lives(files []string) (lives []*recording.Life, err error)
 		}
 	}
 	if len(lives) == 0 {
-		return nil, fmt.Errorf("--member %s: the recording is of %s", f.member, names(members))
+		return nil, fmt.Errorf("--member %s: the recording has only %s", f.member, names(members))
 	}
 	return lives, nil
 }
 
 // lifeName returns a member and the start time of its agent.
 func lifeName(l *recording.Life) string {
-	return fmt.Sprintf("%s, started %s", l.Member, moment(time.Unix(int64(l.Incarnation), 0)))
+	return fmt.Sprintf("%s, started %s", l.Member, formatTime(time.Unix(int64(l.Incarnation), 0)))
 }
 
-func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000Z") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000Z") }
 
-func tellOutcome(w io.Writer, life string, out *recording.Outcome) {
-	span := fmt.Sprintf("%s to %s", moment(out.From), moment(out.To))
+func printReplay(w io.Writer, life string, out *recording.Outcome) {
+	span := fmt.Sprintf("%s to %s", formatTime(out.From), formatTime(out.To))
 	switch d := out.Difference; {
 	case d != nil:
-		fmt.Fprintf(w, "%s: differs at step %d, %s, after %s\n", life, d.N, moment(d.At), plural(out.Steps-1, "step"))
-		fmt.Fprintf(w, "  the %s was given %s %s\n", d.Actor, d.Name, sim.Render(d.Message))
-		fmt.Fprintf(w, "  recorded:\n%s  now:\n%s", indented(d.Was), indented(d.Acts))
+		fmt.Fprintf(w, "%s: differs at step %d, %s, after %s\n", life, d.N, formatTime(d.At), printer.Plural(out.Steps-1, "step"))
+		fmt.Fprintf(w, "  the %s received %s %s\n", d.Actor, d.Name, sim.Render(d.Message))
+		fmt.Fprintf(w, "  recorded:\n%s  replayed:\n%s", indented(d.Was), indented(d.Acts))
 	case out.Panic != nil:
-		fmt.Fprintf(w, "%s: %s, %s, with the same decisions, up to the panic at step %d\n", life, plural(out.Steps, "step"), span, out.Panic.N)
-		fmt.Fprintf(w, "  the %s was given %s %s\n  panic: %s\n", out.Panic.Actor, out.Panic.Name, sim.Render(out.Panic.Message), out.Panic.Panic)
+		fmt.Fprintf(w, "%s: %s, %s, with the same decisions, up to the panic at step %d\n", life, printer.Plural(out.Steps, "step"), span, out.Panic.N)
+		fmt.Fprintf(w, "  the %s received %s %s\n  panic: %s\n", out.Panic.Actor, out.Panic.Name, sim.Render(out.Panic.Message), out.Panic.Panic)
 	default:
-		fmt.Fprintf(w, "%s: %s, %s, with the same decisions\n", life, plural(out.Steps, "step"), span)
+		fmt.Fprintf(w, "%s: %s, %s, with the same decisions\n", life, printer.Plural(out.Steps, "step"), span)
 	}
 	if out.Cut > 0 {
-		fmt.Fprintf(w, "  the last %s are left out: one before them was never written\n", plural(out.Cut, "step"))
+		fmt.Fprintf(w, "  the last %s are skipped: an earlier step was never written\n", printer.Plural(out.Cut, "step"))
 	}
 }
 
@@ -219,10 +219,7 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 		}
 	}
 	day = day.UTC().Truncate(24 * time.Hour)
-	v := &viewer{flags: f, write: write, members: map[string]bool{}, actors: map[string]bool{}}
-	if f.execution > 0 {
-		v.execution = namesExecution(f.execution)
-	}
+	v := f.newViewer(write)
 	var limits []string
 	var shown uint64 // index of the log
 	var sources []iter.Seq[sim.Record]
@@ -230,7 +227,7 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 		sources = append(sources, recordsOf(l, day, &shown, func(out *recording.Outcome, err error) { limits = append(limits, limitsOf(l, out, err)...) }))
 	}
 	for r := range merged(sources) {
-		if v.see(r); v.past || cmd.Context().Err() != nil {
+		if v.add(r); v.done || cmd.Context().Err() != nil {
 			break
 		}
 	}
@@ -240,7 +237,7 @@ func (f *traceFlags) showRecording(cmd *cobra.Command, path string, write record
 	case v.seen == 0:
 		return errors.New(strings.Join(limits, "\n"))
 	}
-	tellLimits(cmd.ErrOrStderr(), limits)
+	printLimits(cmd.ErrOrStderr(), limits)
 	v.explain(cmd.ErrOrStderr())
 	return nil
 }
@@ -283,16 +280,16 @@ func limitsOf(l *recording.Life, out *recording.Outcome, err error) (limits []st
 		limits = append(limits, fmt.Sprintf("%s: nothing is shown after step %d, whose replay differs: see sim replay", lifeName(l), d.N))
 	}
 	if out.Playback != nil {
-		limits = append(limits, fmt.Sprintf("recorded by release %s: of messages within a member only the names are known", l.Parts[0].Header.Release))
+		limits = append(limits, fmt.Sprintf("recorded by release %s: only the names of messages within a member are known", l.Parts[0].Header.Release))
 	}
 	if out.Missing != "" {
-		limits = append(limits, lifeName(l)+": it does not show "+out.Missing)
+		limits = append(limits, lifeName(l)+": the recording does not show "+out.Missing)
 	}
 	return limits
 }
 
-// tellLimits prints each limit once.
-func tellLimits(w io.Writer, limits []string) {
+// printLimits prints each limit once.
+func printLimits(w io.Writer, limits []string) {
 	for i, limit := range limits {
 		if !slices.Contains(limits[:i], limit) {
 			fmt.Fprintln(w, limit)

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/usage"
 )
 
-// recorded writes what the members of a scenario record, and returns the file.
+// recorded runs a scenario and returns the file with its members' recordings.
 func recorded(t *testing.T, text string) string {
 	t.Helper()
 	s := parse(t, "recorded", []byte(text))
@@ -24,9 +24,8 @@ func recorded(t *testing.T, text string) string {
 
 const incident = "members 3 servers, 1 agent\nlasts 1m\njob backup every 5s takes 1s\nat 30s crash leader for 10s\n"
 
-// TestAnIncidentIsJudgedDrawnAndTriedAgain: a failure in a recording is reported, is on the page,
-// and breaks the scenario that is written from it.
-func TestAnIncidentIsJudgedDrawnAndTriedAgain(t *testing.T) {
+// A failure in a recording is reported, appears in the HTML report, and recurs in the generated scenario.
+func TestIncidentIsCheckedReportedAndReproduced(t *testing.T) {
 	for text, code := range map[string]int{incident: 0, incident + "knob forget-due\n": 1} {
 		file := recorded(t, text)
 		written := strings.TrimSuffix(file, ".recording")
@@ -44,7 +43,7 @@ func TestAnIncidentIsJudgedDrawnAndTriedAgain(t *testing.T) {
 	}
 }
 
-func TestWhatARecordingCannotDoIsSaid(t *testing.T) {
+func TestRecordingErrors(t *testing.T) {
 	file := recorded(t, incident)
 	for want, args := range map[string][]string{
 		"a recording has no other runs": {"report", file, "--seed", "7"},
@@ -61,8 +60,8 @@ func TestWhatARecordingCannotDoIsSaid(t *testing.T) {
 	}
 }
 
-// TestRecordingsOfFormerReleases are shown, and their replay names the release that can.
-func TestRecordingsOfFormerReleases(t *testing.T) {
+// Old recordings can be traced, and replay names the release that can replay them.
+func TestRecordingsOfOlderReleases(t *testing.T) {
 	const file = "../internal/recording/testdata/48d6b2b.recording"
 	got := call(t, "", "trace", file, "--job", "report", "--kind", "emit")
 	if got.code != 0 || strings.Count(got.out, "AttemptEnded") != 9 || !strings.Contains(got.out, "ExitCode=3") || strings.Count(got.err, "recorded by release 48d6b2b") != 1 {

@@ -28,19 +28,19 @@ func reportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report SCENARIO | RECORDING...",
 		Short: "Write a run as an HTML page",
-		Long: "report runs a scenario and writes a self-contained HTML page with the verdicts and a space-time\n" +
-			"diagram of members, messages, faults, and the due times and attempts of each job. Click an event to\n" +
-			"see its causes and effects. Press ? in the page for help.\n\n" +
-			"It can also draw recordings of real members; see `sim replay`. Several files are shown as one run, by\n" +
-			"the clocks of the members, with times of day in UTC.",
+		Long: "Run a scenario and write a self-contained HTML page with the verdicts and a space-time diagram of\n" +
+			"members, messages, faults, and each job's due times and attempts. Click an event to see its causes and\n" +
+			"effects. Press ? in the page for help.\n\n" +
+			"It also accepts recordings of real members; see `sim replay`. Several files are merged into one run by\n" +
+			"the members' clocks, with times of day in UTC.",
 		Example: "  sim report scenarios/leader-failover --seed 7 -o run.html\n" +
 			"  sim report scenarios/must-fail/ignore-lease -o - > broken.html\n" +
 			"  sim report incident.recording -o incident.html",
 		Args: needScenario,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().Var(&f.seed, "seed", "the seed (default: the scenario's first seed)")
-	cmd.Flags().StringVarP(&f.out, "output", "o", "run.html", "the file to write; - for standard output")
+	cmd.Flags().Var(&f.seed, "seed", "seed (default: the scenario's first seed)")
+	cmd.Flags().StringVarP(&f.out, "output", "o", "run.html", "file to write; - for standard output")
 	f.engine.add(cmd)
 	return cmd
 }
@@ -52,11 +52,11 @@ func (f *reportFlags) run(cmd *cobra.Command, args []string) error {
 	if err := errors.Join(oneScenario(cmd, args), f.engine.check()); err != nil {
 		return err
 	}
-	w, s, err := f.engine.readyOne(cmd, args)
+	w, s, err := f.engine.prepareOne(cmd, args)
 	if err != nil {
 		return err
 	}
-	play := replay{scenario: s, seed: f.seed.of(s).First, way: w}
+	play := replay{scenario: s, seed: f.seed.of(s).First, runner: w}
 	trace := report.NewRecorder()
 	r, err := play.run(sim.Options{Watch: trace.Take, Stop: func() bool { return cmd.Context().Err() != nil }})
 	if err != nil {
@@ -72,18 +72,17 @@ func (f *reportFlags) run(cmd *cobra.Command, args []string) error {
 	return f.write(cmd, page, r)
 }
 
-// describe returns the run's result in the words of sim run.
+// describe returns the run's result as sim run words it.
 func (f *reportFlags) describe(p replay, r *sim.Result, trace *report.Recorder) report.Run {
-	o := &outcome{job: job{scenario: p.scenario, tally: &tally{seeds: 1}, seed: p.seed, way: p.way}, result: r}
-	how := o.standing()
+	o := &outcome{job: job{scenario: p.scenario, tally: &tally{seeds: 1}, seed: p.seed, runner: p.runner}, result: r}
+	how := o.status()
 	return report.Run{
 		Scenario: p.scenario, Result: r, Trace: trace, Title: title(p.scenario),
-		Word: o.word(), Good: how == kept || how == caught, Again: again(o),
+		Word: o.summary(), Good: how == kept || how == caught, Again: reproduceCommand(o),
 	}
 }
 
-// write writes the page to the output file. A broken promise is no failure of this
-// command.
+// write writes the page to the output file. The command succeeds even if a promise was broken.
 func (f *reportFlags) write(cmd *cobra.Command, page []byte, r *sim.Result) error {
 	if f.out == stdin {
 		_, err := cmd.OutOrStdout().Write(page)
@@ -100,10 +99,10 @@ func (f *reportFlags) write(cmd *cobra.Command, page []byte, r *sim.Result) erro
 	return nil
 }
 
-// showRecordings writes the page of what real members recorded.
+// showRecordings writes the page for recordings of real members.
 func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 	if cmd.Flags().Changed("seed") || cmd.Flags().Changed("engine") {
-		return errors.New("--seed and --engine need a scenario: a recording has no other runs")
+		return errors.New("--seed and --engine do not apply to a recording")
 	}
 	parts, err := recording.Load(files)
 	if err != nil {
@@ -121,11 +120,11 @@ func (f *reportFlags) showRecordings(cmd *cobra.Command, files []string) error {
 	if r.Steps == 0 {
 		return errors.New(strings.Join(limits, "\n"))
 	}
-	tellLimits(cmd.ErrOrStderr(), limits)
+	printLimits(cmd.ErrOrStderr(), limits)
 	result := r.Judge()
 	page, err := report.Page(report.Run{
-		Scenario: r.Scenario(), Result: result, Trace: trace, Title: titleOf(r, files), Word: wordOf(result), Good: result.Kept,
-		Again: called() + " replay " + strings.Join(files, " "), Begin: r.Begin(), Recorded: true,
+		Scenario: r.Scenario(), Result: result, Trace: trace, Title: titleOf(r, files), Word: summaryOf(result), Good: result.Kept,
+		Again: programName() + " replay " + strings.Join(files, " "), Begin: r.Begin(), Recorded: true,
 	})
 	if err != nil {
 		return err
@@ -145,15 +144,9 @@ func titleOf(r *merge.Run, files []string) string {
 	return "recording of " + strings.Join(members, ", ")
 }
 
-// wordOf sums up the verdicts over a recording.
-func wordOf(r *sim.Result) string {
-	var broken []string
-	for _, v := range r.Verdicts {
-		if !v.Kept() {
-			broken = append(broken, v.Promise)
-		}
-	}
-	if broken != nil {
+// summaryOf sums up the verdicts over a recording.
+func summaryOf(r *sim.Result) string {
+	if broken := (&outcome{result: r}).broken(); broken != nil {
 		return "BROKEN " + strings.Join(broken, ", ")
 	}
 	return "kept, as far as recorded"

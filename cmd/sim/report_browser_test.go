@@ -14,8 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 )
 
-// openTab opens a page, as a file or from a server on loopback, and waits until it has
-// drawn itself.
+// openTab opens a page, from a file or a loopback server, and waits until it is drawn.
 func openTab(t *testing.T, in context.Context, page []byte, served bool) *browsertest.Tab {
 	t.Helper()
 	address := addressOf(t, page, served)
@@ -40,7 +39,7 @@ func addressOf(t *testing.T, page []byte, served bool) string {
 	return (&url.URL{Scheme: "file", Path: file}).String()
 }
 
-// click clicks where a canvas has a point of its own.
+// click clicks a point in canvas coordinates.
 func click(b *browsertest.Tab, canvas string, point [2]float64) {
 	b.T.Helper()
 	box := browsertest.JS[[2]float64](b, `(() => { const r = document.getElementById("`+canvas+`").getBoundingClientRect(); return [r.left, r.top]; })()`)

@@ -23,7 +23,7 @@ import (
 
 var pictures = flag.String("pictures", "", "write what the pages look like into this folder")
 
-// drawn is the page of a scenario.
+// drawn returns the report of a scenario.
 func drawn(t *testing.T, args ...string) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "run.html")
@@ -50,14 +50,14 @@ func TestReportCommand(t *testing.T) {
 	answers(t, cases, "report")
 }
 
-// TestReportPage opens pages in a browser and does what a person does with them.
+// TestReportPage uses reports in a browser.
 func TestReportPage(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
 		t.Skip("takes a browser a while, and -short")
 	}
 	ctx := browsertest.Start(t)
-	t.Chdir("../..") // so that the pages say what one types
+	t.Chdir("../..") // so that the pages show the usual paths
 	failover := drawn(t, "scenarios/leader-failover")
 	t.Run("from a file", func(t *testing.T) { looksAtARun(t, openTab(t, ctx, failover, false)) })
 	t.Run("from a server", func(t *testing.T) {
@@ -77,8 +77,8 @@ func TestReportPage(t *testing.T) {
 	})
 }
 
-// TestTroublesOfAPageAreSeen shows that a page which complains, or asks others, is noticed.
-func TestTroublesOfAPageAreSeen(t *testing.T) {
+// The test browser must notice console errors and requests to other hosts.
+func TestPageErrorsAreDetected(t *testing.T) {
 	page := `<!DOCTYPE html><script>document.documentElement.dataset.ready = "yes"; window.report = { times: { frames: 1 } }; console.error("oh")</script><img src="http://127.0.0.1:9/x.png">`
 	b := openTab(t, browsertest.Start(t), []byte(page), false)
 	b.Settle()
@@ -99,7 +99,7 @@ func looksAtARun(t *testing.T, b *browsertest.Tab) {
 	b.Settle()
 	click(b, "lanes", browsertest.JS[[2]float64](b, fmt.Sprintf(`[report.view.x(report.run.at[%[1]d]), report.view.laneY(report.run.lane[%[1]d])]`, row)))
 	b.Check("a click chooses what is there", `report.view.chosen.type === "event"`)
-	browsertest.JS[bool](b, fmt.Sprintf(`(report.choose({ type: "event", i: %d }), true)`, row)) // events may lie on each other
+	browsertest.JS[bool](b, fmt.Sprintf(`(report.choose({ type: "event", i: %d }), true)`, row)) // events may overlap
 	b.Check("the panel tells of it", `/RunAttempt/.test(panel.querySelector("h2").textContent) && panel.querySelectorAll(".events").length === 2`)
 	b.Check("with its message's step", fmt.Sprintf(`panel.textContent.includes(String(report.run.step[%d]))`, row))
 	b.Picture(*pictures, "message")
@@ -174,13 +174,12 @@ func followsEvidence(t *testing.T, b *browsertest.Tab) {
 	b.Check("the key finds it, too", `report.view.to - report.view.from <= 20e6`)
 }
 
-// looksAtALargeRun holds that ten minutes of 200 members, with more records than a page
-// takes, open and move at once. What was measured is logged; what is held is generous,
-// since the machine may have other things to do.
+// looksAtALargeRun checks that a report of 200 members over ten minutes, with more records than a page holds,
+// opens and scrolls quickly. It logs the times; the limits are generous, because the machine may be busy.
 func looksAtALargeRun(t *testing.T, ctx context.Context) {
-	began := time.Now()
+	started := time.Now()
 	page := madeUp(t, 205, 10*time.Minute, 1_200_000)
-	built := time.Since(began)
+	built := time.Since(started)
 	b := openTab(t, ctx, page, false)
 	b.Check("all members have a lane", `report.view.shown.length === 205`)
 	b.Check("what was left out is said", `/of the gossip packets/.test(story.textContent)`)
@@ -200,8 +199,8 @@ func looksAtALargeRun(t *testing.T, ctx context.Context) {
 	}
 }
 
-// steps is the time that the slowest of n steps takes to be drawn, in the best of five rounds:
-// what makes a page slow does so each time, what holds up the machine does not.
+// steps returns the drawing time of the slowest of n steps, in the best of five rounds. A slow page is slow in
+// every round; a busy machine is not.
 func steps(step string, n int) string {
 	return fmt.Sprintf(`(() => { const { view } = report; let best = Infinity;
 		for (let round = 0; round < 5; round++) {
@@ -212,7 +211,7 @@ func steps(step string, n int) string {
 		return best; })()`, n, step)
 }
 
-// madeUp is the page of a run that never was: members that gossip, beat and run a job.
+// madeUp returns the report of a fake run whose members gossip, send heartbeats and run a job.
 func madeUp(t *testing.T, members int, lasts time.Duration, records int) []byte {
 	t.Helper()
 	h := &promise.History{Start: time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC), End: lasts}

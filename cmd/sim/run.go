@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/search"
@@ -29,17 +30,16 @@ func runCommand() *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
 		Use:   "run [SCENARIO…]",
-		Short: "Run scenarios and judge their promises",
-		Long: "run runs scenarios and checks their promises. Name a file, with or without its extension, a folder\n" +
-			"(for everything in it), or - for standard input. Without --seed or --seeds, each scenario runs with\n" +
-			"its first seed.\n\n" +
-			"A scenario that must break a promise passes if that promise breaks. With several seeds, one of them\n" +
-			"must break it, and each expected probe must be reached by one of them.\n\n" +
+		Short: "Run scenarios and check their promises",
+		Long: "Run scenarios and check their promises. SCENARIO is a file (the extension is optional), a folder, or -\n" +
+			"for standard input. Without --seed or --seeds, each scenario runs with its first seed.\n\n" +
+			"A must-break scenario passes if its promise breaks. With several seeds, at least one must break it,\n" +
+			"and each expected probe must be reached by at least one.\n\n" +
 			"With --engine sandbox, each member is the complete agent, with the real raft and serf, in a virtual\n" +
-			"machine. That is slower than the model, but just as repeatable.\n\n" +
-			"With --engine live, real agents run on this machine and are killed, stopped and cut off for real.\n" +
-			"Such a run takes real time and cannot be repeated. The output lists the promises that cannot be\n" +
-			"checked this way.",
+			"machine. That is slower than the model, but just as deterministic.\n\n" +
+			"With --engine live, real agents run on this machine and are really killed, paused and partitioned.\n" +
+			"Such a run takes real time and cannot be reproduced. The output lists the promises that it cannot\n" +
+			"check.",
 		Example: "  sim run scenarios/leader-failover\n" +
 			"  sim run scenarios/ --seeds 1..20\n" +
 			"  sim run --set smoke --twice\n" +
@@ -50,9 +50,9 @@ func runCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	addSetFlag(cmd, &f.set)
-	cmd.Flags().Var(&f.seed, "seed", "the seed for all random choices")
-	cmd.Flags().Var(&f.seeds, "seeds", "a range of seeds, such as 1..50")
-	cmd.Flags().BoolVar(&f.twice, "twice", false, "run each scenario twice and compare the hashes of the traces")
+	cmd.Flags().Var(&f.seed, "seed", "seed for all random choices")
+	cmd.Flags().Var(&f.seeds, "seeds", "range of seeds, such as 1..50")
+	cmd.Flags().BoolVar(&f.twice, "twice", false, "run each scenario twice and compare the trace hashes")
 	f.addFormat(cmd, "text, json (one object per line) or junit", "text", "json", "junit")
 	f.addJobs(cmd, "runs; always 1 with --engine live")
 	f.engine.addAll(cmd)
@@ -61,7 +61,7 @@ func runCommand() *cobra.Command {
 
 // addSetFlag lets a command take a set instead of scenario names.
 func addSetFlag(cmd *cobra.Command, set *string) {
-	cmd.Flags().StringVar(set, "set", "", "only scenarios of this set, such as smoke; searches all scenarios if none is named")
+	cmd.Flags().StringVar(set, "set", "", "select the scenarios of this set, such as smoke; without arguments, from all scenarios")
 }
 
 func needScenarioOr(set *string) cobra.PositionalArgs {
@@ -80,7 +80,7 @@ func needScenario(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// job is a run to do.
+// job is one run of a scenario with a seed.
 type job struct {
 	scenario *scenario.Scenario
 	seed     uint64
@@ -88,17 +88,17 @@ type job struct {
 	twice    bool
 	cover    bool              // record the reactions of actors
 	say      func(line string) // called with each line of the story as it happens; may be nil
-	way      way
+	runner   runner
 }
 
 // outcome is the result of a job.
 type outcome struct {
 	job
-	result  *sim.Result
-	real    time.Duration
-	diverge string // with twice: where the second run differs from the first
-	bug     string // in the simulator, if that does not end the command; result is nil then
-	err     error
+	result     *sim.Result
+	real       time.Duration
+	divergence string // with twice: where the second run differs from the first
+	bug        string // a recovered panic of the simulator; result is then nil
+	err        error
 }
 
 func (f *runFlags) run(cmd *cobra.Command, args []string) error {
@@ -106,7 +106,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	case f.seed.set && f.seeds.set:
 		return errors.New("--seed and --seeds cannot be combined")
 	case f.twice && f.engine.engine() == scenario.EngineLive:
-		return errors.New("--twice needs the model or the sandbox: no two runs of real processes are the same")
+		return errors.New("--twice needs the model or the sandbox: live runs are not deterministic")
 	}
 	if err := f.workFlags.check(); err != nil {
 		return err
@@ -116,42 +116,42 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	w, scenarios, err := f.engine.ready(cmd, scenarios, namedBy(args, f.set))
+	w, scenarios, err := f.engine.prepare(cmd, scenarios, namedDirectly(args, f.set))
 	if err != nil {
 		return err
 	}
 	if f.engine.live.keep != "" && len(scenarios) > 1 {
 		return errors.New("--keep takes a single scenario")
 	}
-	atOnce := f.jobs
+	workers := f.jobs
 	if w.live() {
-		atOnce = 1 // concurrent runs would slow each other down
+		workers = 1 // concurrent runs would slow each other down
 	}
 	tallies, jobs := f.plan(w, scenarios)
 	print.begin(jobs)
-	far, done, bad := newProgress(cmd.ErrOrStderr(), 0), 0, 0
-	for o := range perform(cmd.Context(), atOnce, slices.Values(jobs), runJob) {
+	progress, done, bad := printer.NewProgress(cmd.ErrOrStderr(), 0), 0, 0
+	for o := range runParallel(cmd.Context(), workers, slices.Values(jobs), runJob) {
 		if o.err != nil {
 			return fmt.Errorf("%s: seed %d: %w", title(o.scenario), o.seed, o.err)
 		}
 		o.tally.add(o)
-		far.hide()
+		progress.Hide()
 		print.outcome(o)
 		done++
-		if how := o.standing(); how == broken || how == diverged {
+		if how := o.status(); how == broken || how == diverged {
 			bad++
 		}
 		if done < len(jobs) {
-			far.show(func() []string { return []string{fmt.Sprintf("%d of %d runs, %d broken", done, len(jobs), bad)} })
+			progress.Printf("%d of %d runs, %d broken", done, len(jobs), bad)
 		}
 	}
-	far.hide()
+	progress.Hide()
 	print.end(tallies)
 	return verdict(tallies)
 }
 
 // plan pairs scenarios with seeds.
-func (f *runFlags) plan(w way, scenarios []*scenario.Scenario) ([]*tally, []job) {
+func (f *runFlags) plan(w runner, scenarios []*scenario.Scenario) ([]*tally, []job) {
 	var tallies []*tally
 	var jobs []job
 	for _, s := range scenarios {
@@ -162,17 +162,16 @@ func (f *runFlags) plan(w way, scenarios []*scenario.Scenario) ([]*tally, []job)
 		case f.seeds.set:
 			first, n = f.seeds.from, f.seeds.to-f.seeds.from+1
 		}
-		t := &tally{scenario: s, blind: w.live(), first: first, seeds: int(n), reached: map[string]bool{}}
+		t := &tally{scenario: s, noProbes: w.live(), first: first, seeds: int(n), reached: map[string]bool{}}
 		tallies = append(tallies, t)
 		for i := range n {
-			jobs = append(jobs, job{scenario: s, seed: first + i, tally: t, twice: f.twice, way: w})
+			jobs = append(jobs, job{scenario: s, seed: first + i, tally: t, twice: f.twice, runner: w})
 		}
 	}
 	return tallies, jobs
 }
 
-// runJob runs the job. A bug in the simulator ends the command with a panic that names the
-// run.
+// runJob runs a job. It adds the scenario and seed to a panic of the simulator.
 func runJob(ctx context.Context, j job) *outcome {
 	defer func() {
 		if bug := recover(); bug != nil {
@@ -183,8 +182,8 @@ func runJob(ctx context.Context, j job) *outcome {
 }
 
 func (j job) do(ctx context.Context) *outcome {
-	if j.way.live() {
-		return j.way.runReal(ctx, j)
+	if j.runner.live() {
+		return j.runner.runLive(ctx, j)
 	}
 	o := &outcome{job: j}
 	opts := sim.Options{Cover: j.cover, Stop: func() bool { return ctx.Err() != nil }}
@@ -192,9 +191,9 @@ func (j job) do(ctx context.Context) *outcome {
 	if j.say != nil {
 		opts.Watch = story.Tell
 	}
-	began := time.Now()
-	o.result, o.err = j.way.run(j.scenario, j.seed, opts)
-	o.real = time.Since(began)
+	started := time.Now()
+	o.result, o.err = j.runner.run(j.scenario, j.seed, opts)
+	o.real = time.Since(started)
 	if o.err != nil {
 		return o
 	}
@@ -202,27 +201,27 @@ func (j job) do(ctx context.Context) *outcome {
 		story.End(o.result.Virtual)
 	}
 	if j.twice && !o.result.Stopped {
-		o.diverge, o.err = o.again(opts.Stop)
+		o.divergence, o.err = o.runAgain(opts.Stop)
 	}
 	return o
 }
 
-// again runs the job a second time. If the hashes differ, it runs both again with their
+// runAgain runs the job a second time. If the hashes differ, it runs both again with their
 // traces and returns where they diverge.
-func (o *outcome) again(stop func() bool) (string, error) {
-	second, err := o.way.run(o.scenario, o.seed, sim.Options{Stop: stop})
+func (o *outcome) runAgain(stop func() bool) (string, error) {
+	second, err := o.runner.run(o.scenario, o.seed, sim.Options{Stop: stop})
 	switch {
 	case err != nil:
 		return "", err
 	case second.Stopped:
-		o.result.Stopped = true // only one of two runs was done
+		o.result.Stopped = true // only one of the two runs finished
 		return "", nil
 	case second.Hash == o.result.Hash:
 		return "", nil
 	}
 	var kept [2]*sim.Result
 	for i := range kept {
-		if kept[i], err = o.way.run(o.scenario, o.seed, sim.Options{Keep: true, Stop: stop}); err != nil {
+		if kept[i], err = o.runner.run(o.scenario, o.seed, sim.Options{Keep: true, Stop: stop}); err != nil {
 			return "", err
 		}
 	}
@@ -239,7 +238,7 @@ type sweep struct {
 	seeds     sweepFlag
 	endless   bool // never run out of seeds
 	cover     bool // record reactions
-	way       way
+	runner    runner
 }
 
 // count returns the number of runs, or 0 if it is endless.
@@ -255,8 +254,7 @@ func (s sweep) count() int {
 	return all
 }
 
-// jobs yields the runs: one seed of each scenario, then the next seed of each, so that
-// all get a turn when time is short.
+// jobs yields the runs round-robin, one seed of each scenario at a time, so that a time limit starves none.
 func (s sweep) jobs() iter.Seq[job] {
 	return func(yield func(job) bool) {
 		for i, left := uint64(0), true; left; i++ {
@@ -267,7 +265,7 @@ func (s sweep) jobs() iter.Seq[job] {
 					continue
 				}
 				left = true
-				if !yield(job{scenario: one, seed: first + i, cover: s.cover, way: s.way}) {
+				if !yield(job{scenario: one, seed: first + i, cover: s.cover, runner: s.runner}) {
 					return
 				}
 			}
@@ -275,10 +273,9 @@ func (s sweep) jobs() iter.Seq[job] {
 	}
 }
 
-// visit runs a job of a sweep. A bug in the simulator is recorded like any failure, so
-// that the remaining seeds still run. Large parts of the result are dropped, as it may
-// wait for earlier runs.
-func visit(ctx context.Context, j job) (o *outcome) {
+// runRecovering runs a job and records a panic of the simulator as a failure, so that the remaining seeds still run. It
+// drops the large parts of the result, which may have to wait for earlier runs.
+func runRecovering(ctx context.Context, j job) (o *outcome) {
 	defer func() {
 		if bug := recover(); bug != nil {
 			o = &outcome{job: j, bug: fmt.Sprint(bug)}
@@ -291,80 +288,71 @@ func visit(ctx context.Context, j job) (o *outcome) {
 	return o
 }
 
-// ahead is how many later jobs, times those that run at once, may start while an earlier one still runs. A
-// higher value keeps processors busy, a lower one saves memory.
-const ahead = 4
+// backlog limits how many results, per worker, may wait for an earlier job. More keeps the CPUs busy; less saves
+// memory.
+const backlog = 4
 
-// perform runs the jobs concurrently, at most atOnce at a time, and yields their results
-// in the order of the jobs. It takes a job only when it can start it, so jobs may be
-// endless. When ctx ends, it yields the results of the jobs that had started, complete or
-// not.
-func perform[J, O any](ctx context.Context, atOnce int, jobs iter.Seq[J], do func(context.Context, J) O) iter.Seq[O] {
+// runParallel runs up to workers jobs concurrently and yields their results in the order of the jobs. It takes a job
+// only when it can start it, so jobs may be endless. After ctx is cancelled, it still yields the results of the
+// jobs that had started, complete or not.
+func runParallel[J, O any](ctx context.Context, workers int, jobs iter.Seq[J], do func(context.Context, J) O) iter.Seq[O] {
 	return func(yield func(O) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		p := pool[J, O]{do: do, begun: make(chan chan O, ahead*atOnce), running: make(chan struct{}, atOnce)}
-		go p.begin(ctx, jobs)
-		for done := range p.begun {
-			if !yield(<-done) {
+		results, semaphore := make(chan chan O, backlog*workers), make(chan struct{}, workers)
+		go func() {
+			defer close(results)
+			for j := range jobs {
+				result := make(chan O, 1)
+				if !send(ctx, semaphore, struct{}{}) || !send(ctx, results, result) {
+					return
+				}
+				go func() {
+					result <- do(ctx, j)
+					<-semaphore
+				}()
+			}
+		}()
+		for result := range results {
+			if !yield(<-result) {
 				return
 			}
 		}
 	}
 }
 
-// pool holds the goroutines of one call of perform.
-type pool[J, O any] struct {
-	do      func(context.Context, J) O
-	begun   chan chan O   // will receive the result of each job, in order
-	running chan struct{} // holds one for each job that runs
-}
-
-// begin starts the jobs in order, each when fewer than allowed run. It closes begun after the last
-// job, or when ctx ends.
-func (p *pool[J, O]) begin(ctx context.Context, jobs iter.Seq[J]) {
-	defer close(p.begun)
-	for j := range jobs {
-		done := make(chan O, 1)
-		select {
-		case p.running <- struct{}{}:
-		case <-ctx.Done():
-			return
-		}
-		select {
-		case p.begun <- done:
-		case <-ctx.Done():
-			return
-		}
-		go func() {
-			done <- p.do(ctx, j)
-			<-p.running
-		}()
+// send reports whether it sent value before ctx was cancelled.
+func send[T any](ctx context.Context, to chan<- T, value T) bool {
+	select {
+	case to <- value:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 
 type randomFlags struct {
 	exploreFlags
-	from    uint64
-	shrinks time.Duration
+	from      uint64
+	shrinkFor time.Duration
 }
 
 func randomCommand() *cobra.Command {
 	var f randomFlags
 	cmd := &cobra.Command{
 		Use:   "random",
-		Short: "Run random scenarios of the whole language",
-		Long: "random draws one scenario after the other: members, jobs with all their options, clients, steps and\n" +
-			"faults. It says how many ran and for how long, and shrinks and prints the first scenario of each kind of\n" +
-			"failure. Equal numbers give equal scenarios.",
+		Short: "Generate and run random scenarios",
+		Long: "Generate and run random scenarios that use the whole language: members, jobs with all their options,\n" +
+			"clients, steps and faults. The first scenario with each kind of failure is shrunk and printed. The\n" +
+			"same number always gives the same scenario.",
 		Example: "  sim random --for 1h\n  sim random --for 10m --from 5000 --first",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
-	cmd.Flags().DurationVar(&f.lasts, "for", 10*time.Minute, "how long to draw")
-	cmd.Flags().Uint64Var(&f.from, "from", 1, "the number of the first scenario")
+	cmd.Flags().DurationVar(&f.duration, "for", 10*time.Minute, "time limit")
+	cmd.Flags().Uint64Var(&f.from, "from", 1, "number of the first scenario")
 	cmd.Flags().Var(&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: as many as fit into --for)")
-	cmd.Flags().DurationVar(&f.shrinks, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none")
+	cmd.Flags().DurationVar(&f.shrinkFor, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none")
 	f.addJobs(cmd, "runs")
 	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
 	cmd.MarkFlagsMutuallyExclusive("from", "seeds")
@@ -375,7 +363,7 @@ func randomCommand() *cobra.Command {
 }
 
 func (f *randomFlags) run(cmd *cobra.Command) error {
-	if f.lasts <= 0 || f.shrinks < 0 {
+	if f.duration <= 0 || f.shrinkFor < 0 {
 		return errors.New("--for and --shrink: want durations such as 10m")
 	}
 	if err := f.workFlags.check(); err != nil {
@@ -385,7 +373,7 @@ func (f *randomFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := f.bound(cmd.Context())
+	ctx, cancel := f.withTimeLimit(cmd.Context())
 	defer cancel()
 	x := newExploration(&f.exploreFlags, w, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	err = x.runAll(ctx, func(yield func(job) bool) {
@@ -395,7 +383,7 @@ func (f *randomFlags) run(cmd *cobra.Command) error {
 		}
 		for n := first; n-first < count; n++ {
 			s := search.Random(n, func(s *scenario.Scenario) error { return errors.Join(sim.Check(s), w.fits(s)) })
-			if !yield(job{scenario: s, seed: n, way: w}) {
+			if !yield(job{scenario: s, seed: n, runner: w}) {
 				return
 			}
 		}
@@ -405,31 +393,24 @@ func (f *randomFlags) run(cmd *cobra.Command) error {
 	}
 	for _, found := range x.findings.all {
 		if f.format == "text" && cmd.Context().Err() == nil {
-			fmt.Fprintf(cmd.OutOrStdout(), "\n%s\n", f.small(cmd.Context(), found))
+			fmt.Fprintf(cmd.OutOrStdout(), "\n%s\n", f.shrink(cmd.Context(), found))
 		}
 	}
-	x.end()
-	switch {
-	case cmd.Context().Err() != nil:
-		return stopped{x.runs, 0}
-	case len(x.findings.all) > 0:
-		return errBroken
-	}
-	return nil
+	return x.end(cmd.Context())
 }
 
-// small returns the scenario of a failure, as small as it gets in the time allowed.
-func (f *randomFlags) small(ctx context.Context, found *finding) []byte {
+// shrink shrinks the scenario of a failure for the allowed time, and returns its text.
+func (f *randomFlags) shrink(ctx context.Context, found *finding) []byte {
 	whole := found.scenario.Clone()
 	whole.Seeds = scenario.Seeds{First: found.seed, Last: found.seed}
-	ctx, cancel := context.WithTimeout(ctx, f.shrinks)
+	ctx, cancel := context.WithTimeout(ctx, f.shrinkFor)
 	defer cancel()
-	failed, err := seek(ctx, job{scenario: whole, way: found.way}, whole.Seeds, found.promise, f.jobs)
+	failed, err := findFailure(ctx, job{scenario: whole, runner: found.runner}, whole.Seeds, found.promise, f.jobs)
 	if err != nil {
 		return scenario.Print(whole)
 	}
-	j := &shrinkJudge{ctx: ctx, atOnce: f.jobs, way: found.way, breach: failed.breach, enough: dearer * failed.result.Steps}
-	small, err := shrink.Shrink(j.prepare(failed), j.judge, func(shrink.Step) {})
+	j := &shrinkChecker{ctx: ctx, workers: f.jobs, runner: found.runner, breach: failed.breach, maxSteps: maxSlowdown * failed.result.Steps}
+	small, err := shrink.Shrink(j.prepare(failed), j.firstFailing, func(shrink.Step) {})
 	if err != nil || small == nil {
 		return scenario.Print(whole)
 	}

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	"github.com/orrery-scheduler/orrery/scenarios"
 	"github.com/orrery-scheduler/orrery/sim"
@@ -76,13 +76,12 @@ func loadSet(args []string, set string, in io.Reader) ([]*scenario.Scenario, err
 		}
 	}
 	if len(chosen) == 0 {
-		return nil, fmt.Errorf("--set %s: none of %s is in it; their sets: %s", set, plural(len(all), "scenario"), names(there))
+		return nil, fmt.Errorf("--set %s: none of %s is in this set; known sets: %s", set, printer.Plural(len(all), "scenario"), names(there))
 	}
 	return chosen, nil
 }
 
-// loadPlain reads the scenarios of a set that break no rule on purpose. The others say
-// nothing about the product.
+// loadPlain is loadSet without the must-break scenarios, which say nothing about the product.
 func loadPlain(args []string, set string, in io.Reader) ([]*scenario.Scenario, error) {
 	all, err := loadSet(args, set, in)
 	if err != nil {
@@ -98,9 +97,8 @@ func loadPlain(args []string, set string, in io.Reader) ([]*scenario.Scenario, e
 // errNoPlain is the error for a selection without plain scenarios.
 var errNoPlain = errors.New("all of these scenarios must break a promise; use sim mutants for them")
 
-// namedBy returns whether a scenario was named itself, rather than through a folder or a
-// set.
-func namedBy(args []string, set string) func(*scenario.Scenario) bool {
+// namedDirectly returns a function that reports whether a scenario was named directly, not through a folder or a set.
+func namedDirectly(args []string, set string) func(*scenario.Scenario) bool {
 	return func(s *scenario.Scenario) bool {
 		return set == "" && slices.ContainsFunc(args, func(arg string) bool {
 			return argument(s) == arg || title(s) == fileTitle(filepath.Clean(arg))
@@ -110,8 +108,8 @@ func namedBy(args []string, set string) func(*scenario.Scenario) bool {
 
 // source locates the text of a scenario.
 type source struct {
-	path  string // stdin: standard input
-	inner bool   // embedded in the program, not on disk
+	path    string // stdin: standard input
+	builtIn bool   // embedded in the program, not on disk
 }
 
 // find returns the scenarios that an argument names, sorted.
@@ -127,29 +125,29 @@ func find(arg string) ([]source, error) {
 		case err != nil:
 			return nil, fmt.Errorf("read scenario: %w", err)
 		case info.IsDir():
-			return within(candidate)
+			return scenariosIn(candidate)
 		default:
 			return []source{{path: candidate}}, nil
 		}
 	}
-	if sources := inner(path); len(sources) > 0 {
+	if sources := builtIn(path); len(sources) > 0 {
 		return sources, nil
 	}
-	return nil, missing(arg, path)
+	return nil, notFound(arg, path)
 }
 
-// missing is the error for a scenario that does not exist. It says how to list the
+// notFound is the error for a scenario that does not exist. It says how to list the
 // existing ones.
-func missing(arg, path string) error {
-	err := fmt.Errorf("%s: no such scenario: no file, with or without %s, and no folder has this name", arg, extension)
+func notFound(arg, path string) error {
+	err := fmt.Errorf("%s: no such scenario: there is no folder of this name, and no file with or without %s", arg, extension)
 	folder := filepath.Dir(path)
-	if others, _ := within(folder); len(others) > 0 || len(inner(folder)) > 0 {
+	if others, _ := scenariosIn(folder); len(others) > 0 || len(builtIn(folder)) > 0 {
 		return fmt.Errorf("%w; see sim list %s", err, folder)
 	}
 	return fmt.Errorf("%w; see sim list", err)
 }
 
-func within(folder string) ([]source, error) {
+func scenariosIn(folder string) ([]source, error) {
 	paths, err := text.Files(folder, extension)
 	if err == nil && len(paths) == 0 {
 		err = fmt.Errorf("%s: no scenario in this folder: want files ending in %s", folder, extension)
@@ -179,8 +177,8 @@ func (p source) text(in io.Reader) (name string, data []byte, err error) {
 	case p.path == stdin:
 		data, err = text.Read(in, stdinName, maxScenario)
 		return stdinName, data, err
-	case p.inner:
-		data, err = fs.ReadFile(scenarios.Files, below(p.path))
+	case p.builtIn:
+		data, err = fs.ReadFile(scenarios.Files, builtInPath(p.path))
 	default:
 		data, err = text.ReadFile(p.path, maxScenario)
 	}
@@ -192,10 +190,10 @@ func title(s *scenario.Scenario) string { return fileTitle(s.Name) }
 
 func fileTitle(path string) string { return strings.TrimSuffix(filepath.ToSlash(path), extension) }
 
-// again returns the command that reproduces a run.
-func again(o *outcome) string {
-	line := fmt.Sprintf("%s run %s --seed %d%s", called(), argument(o.scenario), o.seed, o.way.flags)
-	if o.diverge != "" {
+// reproduceCommand returns the command that reproduces a run.
+func reproduceCommand(o *outcome) string {
+	line := fmt.Sprintf("%s run %s --seed %d%s", programName(), argument(o.scenario), o.seed, o.runner.flags)
+	if o.divergence != "" {
 		line += " --twice"
 	}
 	return line
@@ -205,9 +203,9 @@ func again(o *outcome) string {
 // embedded in the program.
 const allScenarios = "scenarios"
 
-// below returns the path of a scenario or folder within [scenarios.Files], or "" if it is
+// builtInPath returns the path of a scenario or folder within [scenarios.Files], or "" if it is
 // not in there.
-func below(file string) string {
+func builtInPath(file string) string {
 	file = filepath.ToSlash(file)
 	if file == allScenarios {
 		return "."
@@ -219,16 +217,16 @@ func below(file string) string {
 	return name
 }
 
-// inner lists embedded scenarios, sorted: the one called file, with or without extension,
+// builtIn lists embedded scenarios, sorted: the one called file, with or without extension,
 // or all in the folder file.
-func inner(file string) []source {
-	name := below(file)
+func builtIn(file string) []source {
+	name := builtInPath(file)
 	var sources []source
 	for _, root := range []string{name, name + extension} {
 		// Missing paths and "" have no scenarios.
 		_ = fs.WalkDir(scenarios.Files, root, func(at string, entry fs.DirEntry, err error) error {
 			if err == nil && !entry.IsDir() {
-				sources = append(sources, source{path: filepath.FromSlash(path.Join(allScenarios, at)), inner: true})
+				sources = append(sources, source{path: filepath.FromSlash(path.Join(allScenarios, at)), builtIn: true})
 			}
 			return err
 		})
@@ -236,10 +234,10 @@ func inner(file string) []source {
 	return sources
 }
 
-// isInner reports whether a scenario is an embedded one.
-func isInner(s *scenario.Scenario) bool {
+// isBuiltIn reports whether a scenario is an embedded one.
+func isBuiltIn(s *scenario.Scenario) bool {
 	_, err := os.Stat(s.Name)
-	return errors.Is(err, fs.ErrNotExist) && len(inner(title(s))) > 0
+	return errors.Is(err, fs.ErrNotExist) && len(builtIn(title(s))) > 0
 }
 
 func listCommand() *cobra.Command {
@@ -247,18 +245,17 @@ func listCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [SCENARIO…]",
 		Short: "List scenarios with a description",
-		Long: "list prints one line per scenario: cluster size, length, sets and description. Without an argument\n" +
-			"it lists the folder scenarios. If there is no such folder, it lists the scenarios built into this\n" +
-			"program, which run in any folder; sim show prints them.",
+		Long: "List scenarios with their cluster size, length, sets and description. The default is the folder\n" +
+			"scenarios or, if it does not exist, the built-in scenarios. Those run from any folder, and sim show\n" +
+			"prints them.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			scenarios, err := loadSet(args, set, cmd.InOrStdin())
-			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+			t := printer.Table{NoTruncate: true}
 			for _, s := range scenarios {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", title(s), plural(s.Members.Servers, "server"), plural(s.Members.Agents, "agent"),
-					s.Lasts, strings.Join(s.Sets, ", "), firstSentence(s))
+				t.Add(title(s), printer.Plural(s.Members.Servers, "server"), printer.Plural(s.Members.Agents, "agent"), s.Lasts, strings.Join(s.Sets, ", "), firstSentence(s))
 			}
-			err = errors.Join(w.Flush(), err)
-			if slices.ContainsFunc(scenarios, isInner) {
+			err = errors.Join(t.Print(cmd.OutOrStdout()), err)
+			if slices.ContainsFunc(scenarios, isBuiltIn) {
 				fmt.Fprintln(cmd.ErrOrStderr(), "these scenarios are built into this program; sim show prints one")
 			}
 			return err
@@ -285,7 +282,7 @@ func checkCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			scenarios, err := load(args, cmd.InOrStdin())
 			if err == nil {
-				fmt.Fprintf(cmd.OutOrStdout(), "%s, no errors\n", plural(len(scenarios), "scenario"))
+				fmt.Fprintf(cmd.OutOrStdout(), "%s, no errors\n", printer.Plural(len(scenarios), "scenario"))
 			}
 			return err
 		},
@@ -294,10 +291,9 @@ func checkCommand() *cobra.Command {
 
 func showCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "show SCENARIO",
-		Short: "Print the text of a scenario",
-		Long: "show prints the text of a scenario. Use it to read a scenario that is built into this program, or to\n" +
-			"start a new one from it.",
+		Use:     "show SCENARIO",
+		Short:   "Print the text of a scenario",
+		Long:    "Print the text of a scenario, for example to read a built-in one or to start a new one from it.",
 		Example: "  sim show scenarios/leader-failover > mine.scenario",
 		Args:    cobra.MatchAll(needScenario, oneScenario),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestScenariosInAnyFolder holds that who has the program has its scenarios, without a
-// checkout.
+// The built-in scenarios work without a checkout.
 func TestScenariosInAnyFolder(t *testing.T) {
 	t.Chdir("../..")
 	there := call(t, "", "list", "scenarios")
@@ -24,7 +23,7 @@ func TestScenariosInAnyFolder(t *testing.T) {
 	cases := map[string]struct {
 		args     []string
 		code     int
-		out, err string // as [holds] wants them
+		out, err string // see [holds]
 	}{
 		"list":                  {args: []string{"list"}, out: there.out, err: "these scenarios are built into this program"},
 		"a set":                 {args: []string{"list", "--set", "smoke"}, out: "scenarios/leader-failover", err: "built into this program"},
@@ -68,7 +67,7 @@ func TestScenariosInAnyFolder(t *testing.T) {
 	})
 }
 
-func TestHowItWasCalled(t *testing.T) {
+func TestProgramName(t *testing.T) {
 	checkout := &debug.BuildInfo{Path: "example.org/x/cmd/sim", Main: debug.Module{Version: "(devel)"}}
 	release := &debug.BuildInfo{Path: "example.org/x/cmd/sim", Main: debug.Module{Version: "v1.2.3", Sum: "h1:x"}}
 	for name, c := range map[string]struct {
@@ -82,7 +81,7 @@ func TestHowItWasCalled(t *testing.T) {
 		"go run again, from cache": {"/home/x/.cache/go-build/ab/abcd-d/sim", checkout, "go run ./cmd/sim"},
 		"go run of a release":      {"/tmp/go-build1/b001/exe/sim", release, "go run example.org/x/cmd/sim@v1.2.3"},
 	} {
-		if got := calledAs(c.file, c.info); got != c.want {
+		if got := programNameOf(c.file, c.info); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/shrink"
@@ -19,23 +20,23 @@ import (
 
 type shrinkFlags struct {
 	workFlags
-	seed    seedFlag
-	file    string
-	promise string
-	lasts   time.Duration
+	seed     seedFlag
+	file     string
+	promise  string
+	duration time.Duration
 }
 
 func shrinkCommand() *cobra.Command {
 	var f shrinkFlags
 	cmd := &cobra.Command{
 		Use:   "shrink SCENARIO",
-		Short: "Reduce a failing scenario to the smallest one",
-		Long: "shrink takes a scenario that breaks a promise and removes or reduces faults, jobs, clients, members,\n" +
-			"options and time as long as the promise still breaks in the same way. Random faults are replaced by\n" +
-			"what they did. The result is a scenario file, ready for scenarios/bugs/.\n\n" +
-			"Without --seed it uses the scenario's first failing seed. If the scenario turns a knob, the knob must\n" +
-			"be the cause: candidates that also fail without it are rejected.\n\n" +
-			"It ends when nothing more can be removed, or after --for. When interrupted, it writes the smallest\n" +
+		Short: "Reduce a failing scenario to a minimal one",
+		Long: "Remove or reduce a failing scenario's faults, jobs, clients, members, options and time, for as long as\n" +
+			"the promise still breaks in the same way. Random faults are replaced by the faults that they injected.\n" +
+			"The result is a scenario file, ready for scenarios/bugs/.\n\n" +
+			"If the scenario enables a knob, the knob must be the cause: candidates that also fail without it are\n" +
+			"rejected.\n\n" +
+			"Shrinking ends when nothing more can be removed, or after --for. If interrupted, it writes the smallest\n" +
 			"scenario found so far.",
 		Example: "  sim shrink scenarios/leader-failover --seed 7 -o scenarios/bugs/012-lost-result\n" +
 			"  sim shrink scenarios/must-fail/vote-twice --for 30s\n" +
@@ -43,10 +44,10 @@ func shrinkCommand() *cobra.Command {
 		Args: cobra.MatchAll(needScenario, oneScenario),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().Var(&f.seed, "seed", "the seed under which it fails (default: the scenario's first failing seed)")
-	cmd.Flags().StringVarP(&f.file, "output", "o", "", "the file to write, with or without its extension (default: standard output)")
-	cmd.Flags().StringVar(&f.promise, "promise", "", "the broken promise to keep (default: the one that must break, or else the first broken one)")
-	cmd.Flags().DurationVar(&f.lasts, "for", 2*time.Minute, "time limit")
+	cmd.Flags().Var(&f.seed, "seed", "failing seed (default: the scenario's first failing seed)")
+	cmd.Flags().StringVarP(&f.file, "output", "o", "", "file to write, with or without its extension (default: standard output)")
+	cmd.Flags().StringVar(&f.promise, "promise", "", "broken promise to preserve (default: the one that must break, or else the first broken one)")
+	cmd.Flags().DurationVar(&f.duration, "for", 2*time.Minute, "time limit")
 	f.addJobs(cmd, "runs")
 	f.engine.add(cmd)
 	return cmd
@@ -54,8 +55,8 @@ func shrinkCommand() *cobra.Command {
 
 // check validates the flags before minutes of work can be lost.
 func (f *shrinkFlags) check() error {
-	if f.lasts <= 0 {
-		return fmt.Errorf("--for %v: want a time such as 2m", f.lasts)
+	if f.duration <= 0 {
+		return fmt.Errorf("--for %v: want a time such as 2m", f.duration)
 	}
 	if f.file != "" {
 		if filepath.Ext(f.file) != extension {
@@ -65,42 +66,41 @@ func (f *shrinkFlags) check() error {
 			return fmt.Errorf("-o %s: there is no folder %s", f.file, filepath.Dir(f.file))
 		}
 	}
-	return errors.Join(knownPromise(f.promise), f.workFlags.check())
+	return errors.Join(checkPromiseName(f.promise), f.workFlags.check())
 }
 
 func (f *shrinkFlags) run(cmd *cobra.Command, args []string) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	w, s, err := f.engine.readyOne(cmd, args)
+	w, s, err := f.engine.prepareOne(cmd, args)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), f.lasts)
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.duration)
 	defer cancel()
-	found, err := seek(ctx, job{scenario: s, way: w}, f.seed.of(s), f.promise, f.jobs)
+	found, err := findFailure(ctx, job{scenario: s, runner: w}, f.seed.of(s), f.promise, f.jobs)
 	if err != nil {
 		return f.early(cmd.Context(), ctx, s, err)
 	}
-	j := &shrinkJudge{ctx: ctx, atOnce: f.jobs, way: w, breach: found.breach, enough: dearer * found.result.Steps}
-	far := &shrinkProgress{progress: newProgress(cmd.ErrOrStderr(), 0), judge: j, began: time.Now(), lines: shrink.Lines(s)}
-	small, err := shrink.Shrink(j.prepare(found), j.judge, far.tell)
+	j := &shrinkChecker{ctx: ctx, workers: f.jobs, runner: w, breach: found.breach, maxSteps: maxSlowdown * found.result.Steps}
+	progress := &shrinkProgress{progress: printer.NewProgress(cmd.ErrOrStderr(), 0), checker: j, started: time.Now(), stderr: cmd.ErrOrStderr(), lines: shrink.Lines(s)}
+	small, err := shrink.Shrink(j.prepare(found), j.firstFailing, progress.show)
 	if errors.Is(err, shrink.ErrHolds) && j.bug == nil {
-		lost := fmt.Errorf("%s breaks %s under seed %d, but not after printing and parsing it", title(s), found.promise, found.seed)
+		lost := fmt.Errorf("%s breaks %s with seed %d, but not after printing and parsing it", title(s), found.promise, found.seed)
 		return f.early(cmd.Context(), ctx, s, lost)
 	}
-	far.end(small, cmd.Context().Err() != nil, ctx.Err() != nil)
+	progress.end(small, cmd.Context().Err() != nil, ctx.Err() != nil)
 	return errors.Join(f.write(cmd.OutOrStdout(), j.finish(small, found)), j.bug, interrupted(cmd.Context(), j.runs))
 }
 
-// early returns why shrinking ended before it began: err, unless it was stopped or the
-// time was up.
+// early returns the error for a shrink that could not start: err, unless it was interrupted or timed out.
 func (f *shrinkFlags) early(asked, budget context.Context, s *scenario.Scenario, err error) error {
 	switch {
 	case asked.Err() != nil:
 		return stopped{}
 	case budget.Err() != nil:
-		return fmt.Errorf("--for %v: no run of %s failed in this time", f.lasts, title(s))
+		return fmt.Errorf("--for %v: no run of %s failed in this time", f.duration, title(s))
 	}
 	return err
 }
@@ -123,25 +123,25 @@ func (f *shrinkFlags) write(out io.Writer, text []byte) error {
 	return nil
 }
 
-// shrinkJudge decides which candidates fail in the same way as the original scenario.
-type shrinkJudge struct {
-	ctx    context.Context
-	atOnce int
-	way    way
+// shrinkChecker decides which candidates fail in the same way as the original scenario.
+type shrinkChecker struct {
+	ctx     context.Context
+	workers int
+	runner  runner
 	breach
-	blame  bool   // the knob, or what breaks a promise of the scenario's own, must be the cause
-	enough uint64 // steps after which a run is given up
-	runs   int    // done so far
-	bug    error  // in the simulator; it ends the shrink
+	blame    bool   // a candidate must pass once it is made [harmless]
+	maxSteps uint64 // steps after which a run is abandoned
+	runs     int    // done so far
+	bug      error  // a panic of the simulator, which ends the shrink
 }
 
-// dearer limits how much longer than the first run a candidate may take.
-const dearer = 4
+// maxSlowdown limits a candidate's steps, as a multiple of the original run's.
+const maxSlowdown = 4
 
 // prepare reduces the expectations of the scenario to this failure. With a knob, its
 // promise must break. Without one, no promise must, so that the file passes once the bug
 // is fixed.
-func (j *shrinkJudge) prepare(found *failed) *scenario.Scenario {
+func (j *shrinkChecker) prepare(found *failedRun) *scenario.Scenario {
 	s := found.scenario.Clone()
 	s.Seeds = scenario.Seeds{First: found.seed, Last: found.seed}
 	name := scenario.PromiseName(found.promise)
@@ -149,14 +149,14 @@ func (j *shrinkJudge) prepare(found *failed) *scenario.Scenario {
 	if len(s.Knobs) > 0 && slices.Contains(scenario.PromiseNames(), name) {
 		s.MustBreaks = []scenario.MustBreak{{Promise: name}}
 	}
-	if healthy, differs := harmless(s, found.promise); differs {
-		j.blame = !j.look(j.ctx, healthy).fails
+	if healthy, differs := withoutCauses(s, found.promise); differs {
+		j.blame = !j.try(j.ctx, healthy).fails
 	}
 	return s
 }
 
-// sight is the result of a candidate.
-type sight struct {
+// candidateResult is the result of a candidate.
+type candidateResult struct {
 	fails    bool
 	stopped  bool // before its end
 	at       time.Duration
@@ -164,10 +164,10 @@ type sight struct {
 	bug      error
 }
 
-// judge runs candidates concurrently, up to the first that fails.
-func (j *shrinkJudge) judge(candidates []*scenario.Scenario) (shrink.Finding, bool) {
+// firstFailing runs candidates concurrently, up to the first that fails.
+func (j *shrinkChecker) firstFailing(candidates []*scenario.Scenario) (shrink.Finding, bool) {
 	i := 0
-	for seen := range perform(j.ctx, j.atOnce, slices.Values(candidates), j.look) {
+	for seen := range runParallel(j.ctx, j.workers, slices.Values(candidates), j.try) {
 		switch {
 		case seen.bug != nil:
 			j.bug = seen.bug
@@ -184,20 +184,20 @@ func (j *shrinkJudge) judge(candidates []*scenario.Scenario) (shrink.Finding, bo
 	return shrink.Finding{Index: -1}, i == len(candidates)
 }
 
-// look runs a candidate. One that the simulator refuses counts as passing.
-func (j *shrinkJudge) look(ctx context.Context, s *scenario.Scenario) (seen sight) {
+// try runs a candidate. One that the simulator refuses counts as passing.
+func (j *shrinkChecker) try(ctx context.Context, s *scenario.Scenario) (seen candidateResult) {
 	defer func() {
 		if bug := recover(); bug != nil {
-			seen = sight{bug: fmt.Errorf("bug in the simulator: %v, in this scenario:\n%s", bug, scenario.Print(s))}
+			seen = candidateResult{bug: fmt.Errorf("bug in the simulator: %v, in this scenario:\n%s", bug, scenario.Print(s))}
 		}
 	}()
 	r, err := j.run(ctx, s)
 	if err != nil {
-		return sight{stopped: ctx.Err() != nil}
+		return candidateResult{stopped: ctx.Err() != nil}
 	}
 	seen.schedule = r.Schedule
 	if seen.at, seen.fails = j.in(s, r); seen.fails && j.blame {
-		without, _ := harmless(s, j.promise)
+		without, _ := withoutCauses(s, j.promise)
 		healthy, err := j.run(ctx, without)
 		seen.stopped = ctx.Err() != nil
 		seen.fails = err == nil && !isBroken(healthy, j.promise)
@@ -205,27 +205,27 @@ func (j *shrinkJudge) look(ctx context.Context, s *scenario.Scenario) (seen sigh
 	return seen
 }
 
-// errWild is the error of a run that was given up.
-var errWild = errors.New("the run takes too long")
+// errTooLong is the error of a run that was abandoned.
+var errTooLong = errors.New("the run takes too long")
 
 // run runs a scenario to its end and judges only the promise in question.
-func (j *shrinkJudge) run(ctx context.Context, s *scenario.Scenario) (*sim.Result, error) {
+func (j *shrinkChecker) run(ctx context.Context, s *scenario.Scenario) (*sim.Result, error) {
 	asked := uint64(0) // every askedEvery steps
-	r, err := j.way.run(only(s, j.promise), s.Seeds.First, sim.Options{Stop: func() bool {
+	r, err := j.runner.run(checkingOnly(s, j.promise), s.Seeds.First, sim.Options{Stop: func() bool {
 		asked++
-		return ctx.Err() != nil || asked*askedEvery > j.enough+askedEvery
+		return ctx.Err() != nil || asked*stopCheckSteps > j.maxSteps+stopCheckSteps
 	}})
 	if err == nil && r.Stopped {
-		return nil, errWild
+		return nil, errTooLong
 	}
 	return r, err
 }
 
-// askedEvery is how many steps the simulator makes between two calls of Stop.
-const askedEvery = 4096
+// stopCheckSteps is how many steps the simulator makes between two calls of Stop.
+const stopCheckSteps = 4096
 
 // finish adds a description to the small scenario and returns its text.
-func (j *shrinkJudge) finish(s *scenario.Scenario, found *failed) []byte {
+func (j *shrinkChecker) finish(s *scenario.Scenario, found *failedRun) []byte {
 	s = s.Clone()
 	evidence := found.evidence
 	if r, err := j.run(context.Background(), s); err == nil {
@@ -233,31 +233,32 @@ func (j *shrinkJudge) finish(s *scenario.Scenario, found *failed) []byte {
 			evidence = b.evidence
 		}
 	}
-	head := []string{capital(j.promise) + " is broken:"}
+	head := []string{capitalize(j.promise) + " is broken:"}
 	for _, line := range evidence[:min(len(evidence), evidenceShown)] {
 		head = append(head, "  "+firstLine(line))
 	}
-	head = append(head, fmt.Sprintf("Made by: sim shrink %s --seed %d --promise %s%s", argument(found.scenario), found.seed, j.promise, j.way.flags))
-	s.About = aboutOf(head)
+	head = append(head, fmt.Sprintf("Made by: sim shrink %s --seed %d --promise %s%s", argument(found.scenario), found.seed, j.promise, j.runner.flags))
+	s.About = commentText(head)
 	return scenario.Print(s)
 }
 
 // shrinkProgress shows the current size of the scenario: on a terminal in a line that is
 // updated, elsewhere in a new line whenever the scenario got shorter.
 type shrinkProgress struct {
-	progress *progress
-	judge    *shrinkJudge
-	began    time.Time
+	progress *printer.Progress
+	stderr   io.Writer
+	checker  *shrinkChecker
+	started  time.Time
 	lines    int // of the scenario when last shown
 }
 
-func (p *shrinkProgress) tell(step shrink.Step) {
+func (p *shrinkProgress) show(step shrink.Step) {
 	lines := shrink.Lines(step.Scenario)
-	text := fmt.Sprintf("%s, %s, %.0f s: %s", plural(lines, "line"), plural(p.judge.runs, "run"), time.Since(p.began).Seconds(), step.What)
-	if lines < p.lines && !p.progress.terminal {
-		fmt.Fprintln(p.progress.w, text)
+	text := fmt.Sprintf("%s, %s, %.0f s: %s", printer.Plural(lines, "line"), printer.Plural(p.checker.runs, "run"), time.Since(p.started).Seconds(), step.What)
+	if lines < p.lines && printer.Terminal(p.stderr) == nil {
+		fmt.Fprintln(p.stderr, text)
 	}
-	p.progress.show(func() []string { return []string{text} })
+	p.progress.Printf("%s", text)
 	p.lines = lines
 }
 
@@ -267,11 +268,11 @@ func (p *shrinkProgress) end(small *scenario.Scenario, interrupted, late bool) {
 	switch {
 	case interrupted:
 		why = "stopped; this is the smallest so far"
-	case p.judge.bug != nil:
+	case p.checker.bug != nil:
 		why = "ended by a bug in the simulator"
 	case late:
-		why = "the time is up; a smaller one may exist"
+		why = "the time is up; a smaller scenario may exist"
 	}
-	p.progress.hide()
-	fmt.Fprintf(p.progress.w, "%s after %s in %.0f s: %s\n", plural(shrink.Lines(small), "line"), plural(p.judge.runs, "run"), time.Since(p.began).Seconds(), why)
+	p.progress.Hide()
+	fmt.Fprintf(p.stderr, "%s after %s in %.0f s: %s\n", printer.Plural(shrink.Lines(small), "line"), printer.Plural(p.checker.runs, "run"), time.Since(p.started).Seconds(), why)
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/shrink"
 )
 
-// planted is a scenario with much in it, and a bug that is planted: attempts are tried
-// again for ever.
+// planted is a large scenario with a planted bug: attempts are retried endlessly.
 const planted = `members 3 servers, 2 agents
 seeds 3..9
 lasts 20s
@@ -29,7 +28,7 @@ knob retry-for-ever
 must-break retries-bounded
 `
 
-func TestShrinkLeavesWhatThePlantedBugNeeds(t *testing.T) {
+func TestShrinkKeepsOnlyNeededLines(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
 		t.Skip("takes a while, and -short")
@@ -60,8 +59,7 @@ func TestShrinkLeavesWhatThePlantedBugNeeds(t *testing.T) {
 	}
 }
 
-// TestShrinkIsTheSameWithOneWorkerAndMany holds that the first candidate wins, not the
-// fastest.
+// The first failing candidate wins, not the fastest.
 func TestShrinkIsTheSameWithOneWorkerAndMany(t *testing.T) {
 	longtest.Only(t)
 	one := call(t, planted, "shrink", "-", "--jobs", "1", "--for", "1h") // both end by themselves
@@ -71,28 +69,27 @@ func TestShrinkIsTheSameWithOneWorkerAndMany(t *testing.T) {
 	}
 }
 
-// TestTheKnobMustBeToBlame holds that a shrink does not wander off to what breaks the
-// promise by itself: a calm that nobody could reach in time.
-func TestTheKnobMustBeToBlame(t *testing.T) {
+// Shrinking must not drift to a scenario that fails without the knob, such as one too short to become calm.
+func TestShrinkKeepsTheKnobAsCause(t *testing.T) {
 	s := parse(t, "hasty", []byte("members 3 servers\nlasts 8s\nnetwork latency 500ms\nat 4s power-loss all\npromise calm within 1ms of heal\nknob retry-for-ever\nmust-break calm"))
-	found, err := seek(t.Context(), job{scenario: s}, s.Seeds, "", 1)
+	found, err := findFailure(t.Context(), job{scenario: s}, s.Seeds, "", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := &shrinkJudge{ctx: t.Context(), atOnce: 1, breach: found.breach, enough: 1 << 20}
+	j := &shrinkChecker{ctx: t.Context(), workers: 1, breach: found.breach, maxSteps: 1 << 20}
 	j.prepare(found)
 	if j.blame {
 		t.Error("the knob is to blame, although calm is broken without it too")
 	}
 	for _, blame := range []bool{false, true} {
 		j.blame = blame
-		if seen := j.look(t.Context(), s); seen.fails == blame {
+		if seen := j.try(t.Context(), s); seen.fails == blame {
 			t.Errorf("with blame %v: fails %v", blame, seen.fails)
 		}
 	}
 }
 
-func TestShrinkSaysWhatItCannotDo(t *testing.T) {
+func TestShrinkErrors(t *testing.T) {
 	refuses(t, "shrink", map[string]expected{
 		"nothing is broken":         {args: []string{tiny}, err: "testdata/tiny keeps every promise under seed"},
 		"not under this seed":       {args: []string{tiny, "--seed", "5"}, err: "testdata/tiny keeps every promise under seed 5; to find a seed that breaks it, run sim explore testdata/tiny"},
@@ -109,8 +106,7 @@ func TestShrinkSaysWhatItCannotDo(t *testing.T) {
 	})
 }
 
-// TestAStoppedShrinkKeepsWhatItHas stops it after the first lines were dropped.
-func TestAStoppedShrinkKeepsWhatItHas(t *testing.T) {
+func TestInterruptedShrinkWritesPartialResult(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var out bytes.Buffer
 	errs := &stopping{left: 2, stop: cancel}
@@ -124,13 +120,12 @@ func TestAStoppedShrinkKeepsWhatItHas(t *testing.T) {
 	}
 }
 
-// TestARunThatGoesWildIsNotWaitedFor holds that a candidate may not take for ever.
-func TestARunThatGoesWildIsNotWaitedFor(t *testing.T) {
+func TestRunawayCandidateIsAbandoned(t *testing.T) {
 	s := parse(t, "long", []byte(long))
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // one that is waited for takes minutes, and is stopped by it
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // without the step limit, the run takes minutes
 	defer cancel()
-	j := &shrinkJudge{ctx: ctx, atOnce: 1, enough: 10_000}
-	if seen := j.look(ctx, s); seen.fails || seen.stopped || seen.bug != nil {
+	j := &shrinkChecker{ctx: ctx, workers: 1, maxSteps: 10_000}
+	if seen := j.try(ctx, s); seen.fails || seen.stopped || seen.bug != nil {
 		t.Errorf("%+v", seen)
 	}
 }

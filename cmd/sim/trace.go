@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,11 +37,11 @@ func traceCommand() *cobra.Command {
 	var f traceFlags
 	cmd := &cobra.Command{
 		Use:   "trace SCENARIO",
-		Short: "Print what happened in a run, step by step",
-		Long: "trace runs a scenario and prints its trace. Each record has the step, the step that caused it, the\n" +
-			"time, the kind, the member and a description. The flags that select records can be combined.\n\n" +
-			"With --cause it prints a step and its causes, nearest first; with --effects a step and everything\n" +
-			"that followed from it, as a tree. With --format json each record is an object on its own line.\n\n" +
+		Short: "Print a run's trace, step by step",
+		Long: "Run a scenario and print its trace. Each record has the step, the step that caused it, the time, the\n" +
+			"kind, the member and a description. Filters can be combined.\n\n" +
+			"--cause prints a step and its causes, nearest first. --effects prints a step and everything that\n" +
+			"followed from it, as a tree.\n\n" +
 			"SCENARIO can also be a recording of real members; see `sim replay`. Its times are times of day in\n" +
 			"UTC, and each member counts its own steps.",
 		Example: "  sim trace scenarios/leader-failover --seed 7 --from 59s --to 00:01:02.500\n" +
@@ -52,7 +53,7 @@ func traceCommand() *cobra.Command {
 		Args: cobra.MatchAll(needScenario, oneScenario),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
-	cmd.Flags().Var(&f.seed, "seed", "the seed (default: the scenario's first seed)")
+	cmd.Flags().Var(&f.seed, "seed", "seed (default: the scenario's first seed)")
 	cmd.Flags().StringVar(&f.member, "member", "", "only records of this member or client")
 	cmd.Flags().StringVar(&f.actor, "actor", "", "only records of this actor, or to this peer")
 	cmd.Flags().StringSliceVar(&f.kinds, "kind", nil, "only records of these kinds: "+strings.Join(kinds(), ", "))
@@ -114,11 +115,11 @@ func (f *traceFlags) run(cmd *cobra.Command, args []string) error {
 		defer write.flush()
 		return f.showRecording(cmd, args[0], write)
 	}
-	w, s, err := f.engine.readyOne(cmd, args)
+	w, s, err := f.engine.prepareOne(cmd, args)
 	if err != nil {
 		return err
 	}
-	play := replay{scenario: s, seed: f.seed.of(s).First, way: w}
+	play := replay{scenario: s, seed: f.seed.of(s).First, runner: w}
 	switch {
 	case f.cause > 0:
 		err = f.showCauses(cmd, play, write)
@@ -136,18 +137,15 @@ func (f *traceFlags) run(cmd *cobra.Command, args []string) error {
 
 // show prints the selected records as they happen.
 func (f *traceFlags) show(cmd *cobra.Command, play replay, write recordWriter) error {
-	v := &viewer{flags: f, write: write, members: map[string]bool{}, actors: map[string]bool{}}
-	if f.execution > 0 {
-		v.execution = namesExecution(f.execution)
-	}
+	v := f.newViewer(write)
 	r, err := play.run(sim.Options{
-		Watch: v.see,
-		Stop:  func() bool { return v.past || cmd.Context().Err() != nil },
+		Watch: v.add,
+		Stop:  func() bool { return v.done || cmd.Context().Err() != nil },
 	})
 	switch {
 	case err != nil:
 		return err
-	case r.Stopped && !v.past:
+	case r.Stopped && !v.done:
 		return errStopped
 	}
 	v.explain(cmd.ErrOrStderr())
@@ -159,16 +157,24 @@ type viewer struct {
 	flags           *traceFlags
 	write           recordWriter
 	execution       *regexp.Regexp // nil: any
-	past            bool           // nothing more can be selected
+	done            bool           // nothing more can be selected
 	seen, shown     int
 	first, last     time.Duration   // of what was seen
 	members, actors map[string]bool // that the trace names
 }
 
-func (v *viewer) see(r sim.Record) {
+func (f *traceFlags) newViewer(write recordWriter) *viewer {
+	v := &viewer{flags: f, write: write, members: map[string]bool{}, actors: map[string]bool{}}
+	if f.execution > 0 {
+		v.execution = namesExecution(f.execution)
+	}
+	return v
+}
+
+func (v *viewer) add(r sim.Record) {
 	f := v.flags
-	v.past = v.past || f.to.set && r.At > f.to.at || f.limit > 0 && v.shown == f.limit
-	if v.past {
+	v.done = v.done || f.to.set && r.At > f.to.at || f.limit > 0 && v.shown == f.limit
+	if v.done {
 		return
 	}
 	if v.seen == 0 {
@@ -202,7 +208,7 @@ func (v *viewer) wanted(r sim.Record) bool {
 // namesJob reports whether a text contains the name of a job, or of one of its family, as
 // a word.
 func namesJob(text, job string) bool {
-	return slices.ContainsFunc(words.FindAllString(text, -1), func(word string) bool {
+	return slices.ContainsFunc(jobNamePattern.FindAllString(text, -1), func(word string) bool {
 		number, isFamily := strings.CutPrefix(word, job+"-")
 		return word == job || isFamily && strings.Trim(number, "0123456789") == ""
 	})
@@ -219,7 +225,7 @@ func (v *viewer) explain(w io.Writer) {
 	if v.shown > 0 {
 		return
 	}
-	fmt.Fprintf(w, "none of %d records matches; they go from %s to %s, and have members: %s; actors and peers: %s\n", v.seen, sim.Clock(v.first), sim.Clock(v.last), names(v.members), names(v.actors))
+	fmt.Fprintf(w, "none of %d records matches; times: %s to %s; members: %s; actors and peers: %s\n", v.seen, sim.Clock(v.first), sim.Clock(v.last), names(v.members), names(v.actors))
 }
 
 func names(set map[string]bool) string {
@@ -254,20 +260,20 @@ func noStep(step, last uint64) error {
 // recordWriter writes records in one of the formats.
 type recordWriter struct {
 	out  *bufio.Writer
-	json *jsonRecords // nil: as text
+	json *json.Encoder // nil for text
 }
 
 func newRecordWriter(format string, out io.Writer) recordWriter {
 	w := recordWriter{out: bufio.NewWriter(out)}
 	if format == "json" {
-		w.json = &jsonRecords{newEncoder(w.out)}
+		w.json = newEncoder(w.out)
 	}
 	return w
 }
 
 func (w recordWriter) record(r sim.Record) {
 	if w.json != nil {
-		w.json.write(r)
+		w.json.Encode(toJSONRecord(r))
 		return
 	}
 	w.out.WriteString(r.String())
@@ -282,26 +288,43 @@ const maxEffects = 200
 
 // showEffects prints a step and its effects as a tree.
 func (f *traceFlags) showEffects(cmd *cobra.Command, play replay, write recordWriter) error {
-	t := &tree{root: f.effects, limit: f.limit, at: map[uint64]int{}, below: map[uint64]bool{}}
-	if t.limit == 0 {
-		t.limit = maxEffects
-	}
-	if _, err := play.watch(cmd.Context(), 0, t.see); err != nil {
+	// An effect always comes after its cause, so one pass finds them all.
+	limit, depth, omitted := cmp.Or(f.limit, maxEffects), map[uint64]int{}, 0
+	effects := map[uint64][]sim.Record{} // by cause; the root is under 0
+	var last uint64
+	_, err := play.watch(cmd.Context(), 0, func(r sim.Record) {
+		last = r.Step
+		switch d, inside := depth[r.Cause]; {
+		case r.Step == f.effects:
+			depth[r.Step], effects[0] = 0, []sim.Record{r}
+		case inside && len(depth) >= limit:
+			depth[r.Step] = d + 1
+			omitted++
+		case inside:
+			depth[r.Step], effects[r.Cause] = d+1, append(effects[r.Cause], r)
+		}
+	})
+	if err != nil {
 		return err
 	}
-	if len(t.nodes) == 0 {
-		return noStep(f.effects, t.last)
+	if len(depth) == 0 {
+		return noStep(f.effects, last)
 	}
-	t.walk(0, 0, func(r sim.Record, depth int) {
-		if write.json != nil {
-			write.json.write(r)
-			return
+	var print func(cause uint64)
+	print = func(cause uint64) {
+		for _, r := range effects[cause] {
+			if write.json != nil {
+				write.record(r)
+			} else {
+				fmt.Fprintf(write.out, "%8d %12s %-7s %s%s\n", r.Step, sim.Clock(r.At), r.Kind, strings.Repeat("  ", min(depth[r.Step], maxIndent)), effect(r))
+			}
+			print(r.Step)
 		}
-		fmt.Fprintf(write.out, "%8d %12s %-7s %s%s\n", r.Step, sim.Clock(r.At), r.Kind, strings.Repeat("  ", min(depth, maxIndent)), effect(r))
-	})
-	if t.more > 0 {
+	}
+	print(0)
+	if omitted > 0 {
 		write.flush()
-		fmt.Fprintf(cmd.ErrOrStderr(), "and %d more; raise --limit to see them\n", t.more)
+		fmt.Fprintf(cmd.ErrOrStderr(), "and %d more; raise --limit to see them\n", omitted)
 	}
 	return nil
 }
@@ -325,50 +348,7 @@ func effect(r sim.Record) string {
 	return text
 }
 
-// tree is a step and its effects, up to a limit.
-type tree struct {
-	root  uint64
-	limit int
-	nodes []node
-	at    map[uint64]int  // node of a step
-	below map[uint64]bool // effects beyond the limit
-	more  int             // number of effects beyond the limit
-	last  uint64          // step of the run
-}
-
-type node struct {
-	record  sim.Record
-	effects []int // nodes
-}
-
-func (t *tree) see(r sim.Record) {
-	t.last = r.Step
-	parent, inside := t.at[r.Cause]
-	switch {
-	case r.Step == t.root:
-	case t.below[r.Cause], inside && len(t.nodes) >= t.limit:
-		t.below[r.Step] = true
-		t.more++
-		return
-	case !inside:
-		return
-	default:
-		t.nodes[parent].effects = append(t.nodes[parent].effects, len(t.nodes))
-	}
-	t.at[r.Step] = len(t.nodes)
-	t.nodes = append(t.nodes, node{record: r})
-}
-
-// walk visits a node and all below it, depth first.
-func (t *tree) walk(n, depth int, visit func(sim.Record, int)) {
-	visit(t.nodes[n].record, depth)
-	for _, effect := range t.nodes[n].effects {
-		t.walk(effect, depth+1, visit)
-	}
-}
-
-// jsonRecord is a record as an object. Fields may be added, but never removed or changed
-// in meaning.
+// jsonRecord is a trace record as an object.
 type jsonRecord struct {
 	Step   uint64 `json:"step"`
 	Cause  uint64 `json:"cause"` // 0: the clock or the scenario
@@ -386,8 +366,3 @@ func toJSONRecord(r sim.Record) jsonRecord {
 		Member: r.Member, Actor: r.Actor, What: r.What, Text: r.Text(),
 	}
 }
-
-// jsonRecords writes one object per line.
-type jsonRecords struct{ out *json.Encoder }
-
-func (j *jsonRecords) write(r sim.Record) { j.out.Encode(toJSONRecord(r)) }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// traced is the records that a call prints, by JSON.
+// traced returns the records that a command prints as JSON.
 func traced(t *testing.T, args ...string) []jsonRecord {
 	t.Helper()
 	got := call(t, "", append([]string{"trace", tiny, "--format", "json"}, args...)...)
@@ -25,7 +25,7 @@ func traced(t *testing.T, args ...string) []jsonRecord {
 	return all
 }
 
-func TestTraceChooses(t *testing.T) {
+func TestTraceFilters(t *testing.T) {
 	all := traced(t)
 	cases := map[string]struct {
 		args []string
@@ -69,8 +69,8 @@ func TestTraceEndsAtItsLimit(t *testing.T) {
 	}
 }
 
-// TestCausesAndEffectsAreOneRelation walks both ways along the order to run an attempt.
-func TestCausesAndEffectsAreOneRelation(t *testing.T) {
+// This follows the causes and the effects of a RunAttempt message.
+func TestCausesAndEffectsAgree(t *testing.T) {
 	order := traced(t, "--kind", "deliver", "--match", "RunAttempt", "--job", "publish", "--limit", "1")
 	if len(order) != 1 {
 		t.Fatalf("%d records", len(order))
@@ -97,7 +97,7 @@ func TestCausesAndEffectsAreOneRelation(t *testing.T) {
 	}
 }
 
-func TestEffectsAreATreeWithABound(t *testing.T) {
+func TestEffectsTreeIsLimited(t *testing.T) {
 	root := fmt.Sprint(traced(t, "--kind", "deliver", "--match", "Committed", "--limit", "1")[0].Step)
 	got := call(t, "", "trace", tiny, "--effects", root, "--limit", "5")
 	if got.code != exitKept || strings.Count(got.out, "\n") != 5 || !strings.HasPrefix(got.err, "and ") || !strings.HasSuffix(got.err, " more; raise --limit to see them\n") {
@@ -105,7 +105,7 @@ func TestEffectsAreATreeWithABound(t *testing.T) {
 	}
 }
 
-func TestTraceSaysWhatItCannotDo(t *testing.T) {
+func TestTraceErrors(t *testing.T) {
 	cases := map[string]struct {
 		args []string
 		err  string

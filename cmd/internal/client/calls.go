@@ -59,17 +59,17 @@ func setFrom(v url.Values, from time.Time) {
 	}
 }
 
-// Jobs lists the jobs of a query.
+// Jobs lists the jobs that match a query.
 func (c *Client) Jobs(ctx context.Context, q JobQuery) (jobs []api.Job, err error) {
 	err = c.get(ctx, "/v1/jobs", q.values(), &jobs)
 	if search := strings.ToLower(strings.TrimSpace(q.Search)); search != "" { // older members ignore the parameter
-		jobs = slices.DeleteFunc(jobs, func(j api.Job) bool { return !has(j, search) })
+		jobs = slices.DeleteFunc(jobs, func(j api.Job) bool { return !containsText(j, search) })
 	}
 	return jobs, err
 }
 
-// has reports whether a job's name, display name, owner or command contains the lower-case text.
-func has(j api.Job, search string) bool {
+// containsText reports whether a job's name, display name, owner or command contains the lower-case text.
+func containsText(j api.Job, search string) bool {
 	command := orrery.CommandLine(j.Executor, func(option string) string { return j.ExecutorConfig[option] })
 	return slices.ContainsFunc([]string{j.Name, j.DisplayName, j.Owner, command}, func(text string) bool {
 		return strings.Contains(strings.ToLower(text), search)
@@ -115,7 +115,7 @@ func (c *Client) SetEnabled(ctx context.Context, name string, enabled bool) (job
 
 // Run starts an execution and returns its ID.
 func (c *Client) Run(ctx context.Context, name string) (execution string, err error) {
-	header, err := c.ask(ctx, call{method: http.MethodPost, path: jobPath(name, "run")}, nil, nil)
+	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: jobPath(name, "run")}, nil, nil)
 	if err != nil {
 		return "", err
 	}
@@ -162,9 +162,9 @@ func (c *Client) Executions(ctx context.Context, q ExecutionQuery) (found []api.
 			limit = min(limit, q.Limit-len(found))
 		}
 		v.Set("limit", strconv.Itoa(limit))
-		var some []api.Execution
-		header, err := c.ask(ctx, call{method: http.MethodGet, path: path, query: v}, nil, &some)
-		found = append(found, some...)
+		var page []api.Execution
+		header, err := c.roundTrip(ctx, call{method: http.MethodGet, path: path, query: v}, nil, &page)
+		found = append(found, page...)
 		if more = header.Get("X-Orrery-More"); err != nil || more == "" || q.Limit > 0 && len(found) >= q.Limit {
 			return found, err
 		}
@@ -176,7 +176,7 @@ func (c *Client) Why(ctx context.Context, id string) (why api.Why, err error) {
 	return why, c.get(ctx, "/v1/executions/"+url.PathEscape(id)+"/why", nil, &why)
 }
 
-// WhyDue explains what became of a due time of a job, as a person writes it; "": the latest.
+// WhyDue explains what happened to a due time of a job. due is as the user typed it; "" is the latest.
 func (c *Client) WhyDue(ctx context.Context, job, due string) (why api.Why, err error) {
 	v := url.Values{}
 	set(v, "due", due)
@@ -228,7 +228,7 @@ func (c *Client) RemoveMember(ctx context.Context, name string) error {
 
 // Agent returns information about the server.
 func (c *Client) Agent(ctx context.Context) (agent api.Agent, err error) {
-	return agent, c.local(ctx, "/v1", nil, &agent)
+	return agent, c.getLocal(ctx, "/v1", nil, &agent)
 }
 
 // Leave makes the server leave the cluster permanently once its running jobs have ended; with now it ends
@@ -238,18 +238,18 @@ func (c *Client) Leave(ctx context.Context, now bool) (member string, err error)
 	if now {
 		query.Set("now", "true")
 	}
-	header, err := c.ask(ctx, call{method: http.MethodPost, path: "/v1/leave", query: query, once: true}, nil, nil)
-	return header.Get(headerWhom), err
+	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/leave", query: query, once: true}, nil, nil)
+	return header.Get(headerMember), err
 }
 
-// Join makes the server rejoin the cluster that it left, or cancels its leaving. It returns the server's
+// Join makes the server rejoin the cluster that it left, or cancels a pending leave. It returns the server's
 // name.
 func (c *Client) Join(ctx context.Context) (member string, err error) {
-	header, err := c.ask(ctx, call{method: http.MethodPost, path: "/v1/join", once: true}, nil, nil)
-	return header.Get(headerWhom), err
+	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/join", once: true}, nil, nil)
+	return header.Get(headerMember), err
 }
 
-// Drain stops or resumes new work on a member.
+// Drain stops or resumes placing work on a member.
 func (c *Client) Drain(ctx context.Context, member string, yes bool) error {
 	method := http.MethodPost
 	if !yes {
@@ -270,7 +270,7 @@ func (c *Client) RemovePeer(ctx context.Context, id string) error {
 
 // TransferLeader makes the leader transfer its leadership.
 func (c *Client) TransferLeader(ctx context.Context) error {
-	_, err := c.ask(ctx, call{method: http.MethodPost, path: "/v1/raft/transfer-leader", once: true}, nil, nil)
+	_, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/raft/transfer-leader", once: true}, nil, nil)
 	return err
 }
 
@@ -280,15 +280,15 @@ func (c *Client) Snapshot(ctx context.Context, to io.Writer) error {
 }
 
 func (c *Client) download(ctx context.Context, path string, query url.Values, to io.Writer) error {
-	answer, err := c.send(ctx, call{
-		method: http.MethodGet, path: path, query: query, anyAge: true,
+	response, err := c.send(ctx, call{
+		method: http.MethodGet, path: path, query: query, allowStale: true,
 		header: http.Header{"Accept": {"application/octet-stream, application/problem+json"}},
 	})
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	return copyAll(to, answer.Body)
+	defer response.Body.Close()
+	return copyAll(to, response.Body)
 }
 
 // Recording describes the recording of a member's latest decisions.
@@ -296,7 +296,7 @@ func (c *Client) Recording(ctx context.Context, member string) (r api.Recording,
 	return r, c.get(ctx, "/v1/members/"+url.PathEscape(member)+"/recording", nil, &r)
 }
 
-// SaveRecording writes the recording of a member to to. With plain, commands and output of jobs are included.
+// SaveRecording downloads a member's recording. Commands and job output are masked unless plain is set.
 func (c *Client) SaveRecording(ctx context.Context, member string, plain bool, to io.Writer) error {
 	query := url.Values{}
 	if plain {
@@ -311,24 +311,24 @@ func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, runMissed 
 	if runMissed {
 		query.Set("run_missed", "true")
 	}
-	answer, err := c.upload(ctx, "/v1/snapshot", query, from)
+	response, err := c.upload(ctx, "/v1/snapshot", query, from)
 	if err != nil {
 		return err
 	}
-	return answer.Body.Close()
+	return response.Body.Close()
 }
 
 // PlanRestore returns what RestoreSnapshot would do. The error is NotFound if the cluster runs an older release.
 func (c *Client) PlanRestore(ctx context.Context, from io.Reader) (plan api.RestorePlan, err error) {
-	answer, err := c.upload(ctx, "/v1/snapshot:plan", nil, from)
-	if refused := new(failure); errors.As(err, &refused) && refused.status == http.StatusNotFound {
+	response, err := c.upload(ctx, "/v1/snapshot:plan", nil, from)
+	if failed := new(failure); errors.As(err, &failed) && failed.status == http.StatusNotFound {
 		return plan, orrery.Errorf(orrery.NotFound, "%v", err)
 	}
 	if err != nil {
 		return plan, err
 	}
-	defer answer.Body.Close()
-	return plan, json.NewDecoder(answer.Body).Decode(&plan)
+	defer response.Body.Close()
+	return plan, json.NewDecoder(response.Body).Decode(&plan)
 }
 
 func (c *Client) upload(ctx context.Context, path string, query url.Values, from io.Reader) (*http.Response, error) {
@@ -340,22 +340,22 @@ func (c *Client) upload(ctx context.Context, path string, query url.Values, from
 
 // Live reports whether the server responds, regardless of its state.
 func (c *Client) Live(ctx context.Context) (health api.Health, err error) {
-	return health, c.local(ctx, "/health/live", nil, &health)
+	return health, c.getLocal(ctx, "/health/live", nil, &health)
 }
 
 // Ready reports whether the server is ready; the error says why not.
 func (c *Client) Ready(ctx context.Context) (health api.Health, err error) {
-	return health, c.local(ctx, "/health/ready", nil, &health)
+	return health, c.getLocal(ctx, "/health/ready", nil, &health)
 }
 
 // Status returns the health of the cluster.
 func (c *Client) Status(ctx context.Context) (s api.Status, err error) {
-	return s, c.local(ctx, "/v1/status", nil, &s)
+	return s, c.getLocal(ctx, "/v1/status", nil, &s)
 }
 
 // Overview returns the status with more details. Older servers return only the status.
 func (c *Client) Overview(ctx context.Context) (o api.Overview, err error) {
-	err = c.local(ctx, "/v1/overview", nil, &o)
+	err = c.getLocal(ctx, "/v1/overview", nil, &o)
 	if orrery.CodeOf(err) == orrery.Invalid {
 		o.Status, err = c.Status(ctx)
 	}
@@ -365,7 +365,7 @@ func (c *Client) Overview(ctx context.Context) (o api.Overview, err error) {
 // Running returns the running executions known to the server, latest first.
 func (c *Client) Running(ctx context.Context, limit int) (found []api.Execution, err error) {
 	query := url.Values{"state": {"running,cancelling"}, "limit": {strconv.Itoa(limit)}, "output_size_limit": {"0"}}
-	return found, c.local(ctx, "/v1/executions", query, &found)
+	return found, c.getLocal(ctx, "/v1/executions", query, &found)
 }
 
 // Pauses says what is paused in the cluster.
@@ -374,7 +374,7 @@ type Pauses struct {
 	Writes   bool `json:"writes"`   // jobs cannot be created or changed
 }
 
-// Pauses reads both.
+// Pauses returns what is paused.
 func (c *Client) Pauses(ctx context.Context) (p Pauses, err error) {
 	var schedule, writes api.Paused
 	if err := c.get(ctx, "/v1/schedule", nil, &schedule); err != nil {
@@ -393,7 +393,7 @@ func (c *Client) PauseSchedule(ctx context.Context, paused bool) error {
 	return c.do(ctx, http.MethodPost, path, nil, nil)
 }
 
-// PauseWrites pauses or resumes writes of jobs.
+// PauseWrites pauses or resumes job writes.
 func (c *Client) PauseWrites(ctx context.Context, paused bool) error {
 	path := "/v1/unpause"
 	if paused {
@@ -437,7 +437,7 @@ func (c *Client) RemoveSecret(ctx context.Context, name string, force bool) erro
 	if force {
 		remove.query = url.Values{"force": {""}}
 	}
-	_, err := c.ask(ctx, remove, nil, nil)
+	_, err := c.roundTrip(ctx, remove, nil, nil)
 	return err
 }
 
@@ -457,8 +457,8 @@ func (c *Client) Upcoming(ctx context.Context, q UpcomingQuery) (found api.Upcom
 	return found, c.get(ctx, "/v1/upcoming", v, &found)
 }
 
-// Restore creates or replaces jobs one by one, with their counters. A job that is refused does not affect
-// the others. Each line says what became of one.
+// Restore creates or replaces jobs one by one, with their counters. A rejected job does not affect the others.
+// Each line is the result for one job.
 func (c *Client) Restore(ctx context.Context, jobs []api.Job) (lines []string, err error) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
@@ -473,7 +473,7 @@ func (c *Client) Restore(ctx context.Context, jobs []api.Job) (lines []string, e
 		return nil, err
 	}
 	var text string
-	_, err = c.ask(ctx, call{
+	_, err = c.roundTrip(ctx, call{
 		method: http.MethodPost, path: "/v1/restore", body: body.Bytes(), header: http.Header{"Content-Type": {form.FormDataContentType()}},
 	}, nil, &text)
 	if err != nil {

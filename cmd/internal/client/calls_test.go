@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// TestCallsAreRequests: what a client asks for is followed by the call.
+// Each call must send the expected request.
 func TestCallsAreRequests(t *testing.T) {
 	from := time.Date(2027, 1, 31, 9, 0, 0, 0, time.FixedZone("", 3600))
 	for want, call := range map[string]func(context.Context, *Client){

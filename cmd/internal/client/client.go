@@ -47,16 +47,16 @@ var (
 type Config struct {
 	Address    string // http://host:port or https://…; without a scheme it is http
 	Token      string // "" for none
-	CAFile     string // trusted certificates; "" for those of the system
-	ServerName string // expected name in the certificate; "" for that in the address
+	CAFile     string // trusted certificates; "" for the system's
+	ServerName string // expected name in the certificate; "" for the address's host
 	SkipVerify bool   // skip TLS verification (insecure)
 	Patience   time.Duration
 
-	// Latest makes reads linearizable: they reflect all completed writes, whichever member handled them.
-	// Without a leader they return the last state known to the member, with a Notice.
+	// Latest makes reads linearizable: they reflect all completed writes, whichever member handled them. Without a
+	// leader, reads return the member's last known state, with a Notice.
 	Latest bool
 
-	// Notice receives messages for people: warnings of the cluster and reasons for waiting. It may be nil.
+	// Notice receives messages for the user: the cluster's warnings and the reasons for retries. It may be nil.
 	Notice func(text string)
 }
 
@@ -79,7 +79,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	base, err := url.Parse(address)
 	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
-		return nil, orrery.Invalidf("address %q: expected one such as http://127.0.0.1:8080", cfg.Address)
+		return nil, orrery.Invalidf("address %q: expected a URL such as http://127.0.0.1:8080", cfg.Address)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if transport.TLSClientConfig, err = TLS(cfg); err != nil {
@@ -90,7 +90,7 @@ func New(cfg Config) (*Client, error) {
 		token:    cfg.Token,
 		patience: cfg.Patience,
 		latest:   cfg.Latest,
-		notices:  notices{hear: cfg.Notice},
+		notices:  notices{notify: cfg.Notice},
 		http:     &http.Client{Transport: transport},
 	}, nil
 }
@@ -118,14 +118,14 @@ func readCAs(path string) (*x509.CertPool, error) {
 
 // call is a request, which may be sent several times.
 type call struct {
-	method string
-	path   string
-	query  url.Values
-	header http.Header
-	body   []byte
-	stream io.Reader // instead of body; it can be sent only once
-	once   bool      // must not be retried: neither idempotent nor protected by a key
-	anyAge bool      // does not depend on the replicated state, or is long-running
+	method     string
+	path       string
+	query      url.Values
+	header     http.Header
+	body       []byte
+	stream     io.Reader // instead of body; it can be sent only once
+	once       bool      // must not be retried: neither idempotent nor protected by a key
+	allowStale bool      // does not depend on the replicated state, or is long-running
 }
 
 // send returns a successful response. The caller must close its body.
@@ -138,16 +138,16 @@ func (c *Client) send(ctx context.Context, call call) (*http.Response, error) {
 		call.header.Set("X-Orrery-Issued", time.Now().UTC().Format(time.RFC3339Nano))
 	}
 	end := time.Now().Add(c.patience)
-	for wait := firstWait; ; wait = min(2*wait, longestWait) {
-		answer, err := c.sendLatest(ctx, call)
+	for wait := minBackoff; ; wait = min(2*wait, maxBackoff) {
+		response, err := c.sendLatest(ctx, call)
 		if err == nil {
-			return answer, nil
+			return response, nil
 		}
 		pause := max(wait/2+mathrand.N(wait), retryAfter(err))
-		if call.once || !worthAgain(err) || ctx.Err() != nil || time.Now().Add(pause).After(end) {
+		if call.once || !retryable(err) || ctx.Err() != nil || time.Now().Add(pause).After(end) {
 			return nil, err
 		}
-		c.notices.say(fmt.Sprintf("retrying for up to %v: %v", c.patience, err))
+		c.notices.report(fmt.Sprintf("retrying for up to %v: %v", c.patience, err))
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -158,7 +158,7 @@ func (c *Client) send(ctx context.Context, call call) (*http.Response, error) {
 
 // sendLatest sends a linearizable read if Latest is set and there is a leader.
 func (c *Client) sendLatest(ctx context.Context, call call) (*http.Response, error) {
-	if !c.latest || call.method != http.MethodGet || call.anyAge {
+	if !c.latest || call.method != http.MethodGet || call.allowStale {
 		return c.sendOnce(ctx, call)
 	}
 	latest := call
@@ -167,41 +167,41 @@ func (c *Client) sendLatest(ctx context.Context, call call) (*http.Response, err
 		latest.query = url.Values{}
 	}
 	latest.query.Set("consistent", "")
-	answer, err := c.sendOnce(ctx, latest)
-	var refused *failure
-	if !errors.As(err, &refused) || refused.status != http.StatusServiceUnavailable {
-		return answer, err
+	response, err := c.sendOnce(ctx, latest)
+	var failed *failure
+	if !errors.As(err, &failed) || failed.status != http.StatusServiceUnavailable {
+		return response, err
 	}
-	answer, again := c.sendOnce(ctx, call)
+	response, again := c.sendOnce(ctx, call)
 	if again != nil {
 		return nil, again
 	}
-	c.notices.say("warning: " + err.Error() + "; this is the last state known to " + cmp.Or(answer.Header.Get(headerWhom), "the member"))
-	return answer, nil
+	c.notices.report("warning: " + err.Error() + "; this is the last state known to " + cmp.Or(response.Header.Get(headerMember), "the member"))
+	return response, nil
 }
 
-// headerWhom is the header with the name of the member that answered.
-const headerWhom = "X-Whom"
+// headerMember is the header with the name of the member that answered.
+const headerMember = "X-Whom"
 
 const (
-	firstWait   = 100 * time.Millisecond // an election takes about ten times as long
-	longestWait = 2 * time.Second
+	minBackoff = 100 * time.Millisecond // an election takes about ten times as long
+	maxBackoff = 2 * time.Second
 )
 
 // failure is an error with the server's advice on retrying and its category.
 type failure struct {
 	error
-	status int // 0: no response
-	after  time.Duration
-	about  error // ErrNoAgent, ErrNoToken or nil
+	status     int // 0: no response
+	retryAfter time.Duration
+	kind       error // ErrNoAgent, ErrNoToken or nil
 }
 
 func (f *failure) Unwrap() error        { return f.error }
-func (f *failure) Is(target error) bool { return f.about == target }
+func (f *failure) Is(target error) bool { return f.kind == target }
 
-// worthAgain reports whether a retry may succeed. If the outcome is unknown, a retry with the same key
+// retryable reports whether a retry may succeed. If the outcome is unknown, a retry with the same key
 // reveals it.
-func worthAgain(err error) bool {
+func retryable(err error) bool {
 	code := orrery.CodeOf(err)
 	return code == orrery.Unavailable || code == orrery.Unknown
 }
@@ -209,7 +209,7 @@ func worthAgain(err error) bool {
 func retryAfter(err error) time.Duration {
 	var f *failure
 	if errors.As(err, &f) {
-		return f.after
+		return f.retryAfter
 	}
 	return 0
 }
@@ -227,7 +227,7 @@ func (c *Client) sendOnce(ctx context.Context, call call) (*http.Response, error
 	target.RawQuery = call.query.Encode()
 	request, err := http.NewRequestWithContext(ctx, call.method, target.String(), body)
 	if err != nil {
-		return nil, orrery.Invalidf("ask %s: %v", c.base, err)
+		return nil, orrery.Invalidf("request to %s: %v", c.base, err)
 	}
 	maps.Copy(request.Header, call.header)
 	request.Header.Set("User-Agent", "orrery")
@@ -243,40 +243,40 @@ func (c *Client) sendOnce(ctx context.Context, call call) (*http.Response, error
 	if c.token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	answer, err := c.http.Do(request)
+	response, err := c.http.Do(request)
 	var dial *net.OpError
 	if err == nil {
-		c.notices.warn(answer)
-		c.see(answer)
+		c.notices.warn(response)
+		c.recordIndex(response)
 	}
 	switch {
-	case err == nil && answer.StatusCode < 400:
-		return answer, nil
+	case err == nil && response.StatusCode < 400:
+		return response, nil
 	case err == nil:
-		defer answer.Body.Close()
-		refused := refusal(answer)
-		if answer.StatusCode == http.StatusUnauthorized && c.token == "" {
-			refused.error, refused.about = orrery.Errorf(Denied, "%s requires an API token", c.base), ErrNoToken
+		defer response.Body.Close()
+		failed := errorOf(response)
+		if response.StatusCode == http.StatusUnauthorized && c.token == "" {
+			failed.error, failed.kind = orrery.Errorf(Denied, "%s requires an API token", c.base), ErrNoToken
 		}
-		return nil, refused
+		return nil, failed
 	case sent && call.method != http.MethodGet:
-		return nil, orrery.Errorf(orrery.Unknown, "ask %s: %v: it may or may not have happened", c.base, cause(err))
-	case isTrust(err):
-		return nil, orrery.Errorf(Denied, "ask %s: %v", c.base, cause(err))
+		return nil, orrery.Errorf(orrery.Unknown, "request to %s: %v: the change may or may not have been made", c.base, withoutURL(err))
+	case isCertificateError(err):
+		return nil, orrery.Errorf(Denied, "request to %s: %v", c.base, withoutURL(err))
 	case errors.As(err, &dial) && dial.Op == "dial":
-		return nil, &failure{error: orrery.Errorf(orrery.Unavailable, "no agent answers at %s: %v", c.base, plainly(dial.Err)), about: ErrNoAgent}
+		return nil, &failure{error: orrery.Errorf(orrery.Unavailable, "no agent answers at %s: %v", c.base, withoutSyscall(dial.Err)), kind: ErrNoAgent}
 	}
-	return nil, orrery.Errorf(orrery.Unavailable, "ask %s: %v", c.base, cause(err))
+	return nil, orrery.Errorf(orrery.Unavailable, "request to %s: %v", c.base, withoutURL(err))
 }
 
-// see records the log index of a response.
-func (c *Client) see(answer *http.Response) {
-	index, _ := strconv.ParseUint(answer.Header.Get("X-Orrery-Index"), 10, 64) // 0: none
+// recordIndex records the log index of a response.
+func (c *Client) recordIndex(response *http.Response) {
+	index, _ := strconv.ParseUint(response.Header.Get("X-Orrery-Index"), 10, 64) // 0: none
 	httpapi.Raise(&c.seen, index)
 }
 
-// cause removes the method and the URL, which the caller knows.
-func cause(err error) error {
+// withoutURL removes the method and the URL, which the caller knows.
+func withoutURL(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
 		return u.Err
@@ -284,8 +284,8 @@ func cause(err error) error {
 	return err
 }
 
-// plainly removes the name of the system call.
-func plainly(err error) error {
+// withoutSyscall removes the name of the system call.
+func withoutSyscall(err error) error {
 	var call *os.SyscallError
 	if errors.As(err, &call) {
 		return call.Err
@@ -293,30 +293,30 @@ func plainly(err error) error {
 	return err
 }
 
-func isTrust(err error) bool {
+func isCertificateError(err error) bool {
 	var verification *tls.CertificateVerificationError
 	return errors.As(err, &verification)
 }
 
-// maxRefusal limits the length of an error response: enough for a hundred mistakes in long schedules.
-const maxRefusal = 1 << 20
+// maxErrorBody limits the length of an error response: enough for a hundred errors in long schedules.
+const maxErrorBody = 1 << 20
 
-// refusal converts an error response to an error.
-func refusal(answer *http.Response) *failure {
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxRefusal))
-	e := &orrery.Error{Code: codeOf(answer.StatusCode), Text: strings.TrimSpace(string(text))}
-	var told struct{ Detail, Reason string } // of api.Problem, and of api.Health
-	if json.Unmarshal(text, &told) == nil {
-		e.Text = cmp.Or(told.Detail, told.Reason, e.Text)
+// errorOf converts an error response to an error.
+func errorOf(response *http.Response) *failure {
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody))
+	e := &orrery.Error{Code: codeOf(response.StatusCode), Text: strings.TrimSpace(string(text))}
+	var body struct{ Detail, Reason string } // fields of api.Problem and api.Health
+	if json.Unmarshal(text, &body) == nil {
+		e.Text = cmp.Or(body.Detail, body.Reason, e.Text)
 	}
 	switch e.Text {
 	case "":
-		e.Text = answer.Status
-	case "404 page not found": // the text of package http
-		e.Code, e.Text = orrery.Invalid, answer.Request.URL.Path+" is unknown to this member: does it run the same release?"
+		e.Text = response.Status
+	case "404 page not found": // net/http's own text
+		e.Code, e.Text = orrery.Invalid, response.Request.URL.Path+" is unknown to this member: does it run the same release?"
 	}
-	seconds, _ := strconv.Atoi(answer.Header.Get("Retry-After"))
-	return &failure{error: e, status: answer.StatusCode, after: time.Duration(seconds) * time.Second}
+	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+	return &failure{error: e, status: response.StatusCode, retryAfter: time.Duration(seconds) * time.Second}
 }
 
 // codeOf returns the code for an HTTP status.
@@ -338,23 +338,23 @@ func codeOf(status int) orrery.Code {
 	return orrery.Invalid
 }
 
-// ask sends in as JSON, unless it is nil, and decodes the response into out, unless that is nil.
-func (c *Client) ask(ctx context.Context, call call, in, out any) (http.Header, error) {
+// roundTrip sends in as JSON, unless it is nil, and decodes the response into out, unless that is nil.
+func (c *Client) roundTrip(ctx context.Context, call call, in, out any) (http.Header, error) {
 	if in != nil {
 		body, err := json.Marshal(in)
 		if err != nil {
-			return nil, fmt.Errorf("write %s %s: %w", call.method, call.path, err)
+			return nil, fmt.Errorf("encode %s %s: %w", call.method, call.path, err)
 		}
 		call.body = body
 	}
-	answer, err := c.send(ctx, call)
+	response, err := c.send(ctx, call)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
+	defer response.Body.Close()
 	if out == nil {
-		_, err = io.Copy(io.Discard, answer.Body)
-	} else if err = json.NewDecoder(answer.Body).Decode(out); err == io.EOF {
+		_, err = io.Copy(io.Discard, response.Body)
+	} else if err = json.NewDecoder(response.Body).Decode(out); err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
@@ -364,61 +364,61 @@ func (c *Client) ask(ctx context.Context, call call, in, out any) (http.Header, 
 		}
 		return nil, orrery.Errorf(code, "read the response from %s: %v", c.base, err)
 	}
-	return answer.Header, nil
+	return response.Header, nil
 }
 
 func (c *Client) do(ctx context.Context, method, path string, in, out any) error {
-	_, err := c.ask(ctx, call{method: method, path: path}, in, out)
+	_, err := c.roundTrip(ctx, call{method: method, path: path}, in, out)
 	return err
 }
 
-// local is get for what does not depend on the replicated state, or may be some milliseconds old.
-func (c *Client) local(ctx context.Context, path string, query url.Values, out any) error {
-	_, err := c.ask(ctx, call{method: http.MethodGet, path: path, query: query, anyAge: true}, nil, out)
+// getLocal is get for data outside the replicated state, or that may be a few milliseconds stale.
+func (c *Client) getLocal(ctx context.Context, path string, query url.Values, out any) error {
+	_, err := c.roundTrip(ctx, call{method: http.MethodGet, path: path, query: query, allowStale: true}, nil, out)
 	return err
 }
 
 func (c *Client) get(ctx context.Context, path string, query url.Values, out any) error {
-	_, err := c.ask(ctx, call{method: http.MethodGet, path: path, query: query}, nil, out)
+	_, err := c.roundTrip(ctx, call{method: http.MethodGet, path: path, query: query}, nil, out)
 	return err
 }
 
 // notices suppresses repeated messages, since a command may run for hours.
 type notices struct {
-	hear func(text string) // may be nil
+	notify func(text string) // may be nil
 
 	mu   sync.Mutex
-	said map[string]bool
+	seen map[string]bool
 }
 
-// maxSaid is the number of messages remembered. After that they may be repeated.
-const maxSaid = 1000
+// maxNotices is the number of messages remembered. After that they may be repeated.
+const maxNotices = 1000
 
-func (n *notices) say(text string) {
-	if n.hear == nil {
+func (n *notices) report(text string) {
+	if n.notify == nil {
 		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.said[text] {
+	if n.seen[text] {
 		return
 	}
-	if len(n.said) >= maxSaid || n.said == nil {
-		n.said = map[string]bool{}
+	if len(n.seen) >= maxNotices || n.seen == nil {
+		n.seen = map[string]bool{}
 	}
-	n.said[text] = true
-	n.hear(text)
+	n.seen[text] = true
+	n.notify(text)
 }
 
 // warning matches a Warning header: code, agent and quoted text.
 var warning = regexp.MustCompile(`^\d{3} \S+ (".*")$`)
 
 // warn reports the warnings of a response.
-func (n *notices) warn(answer *http.Response) {
-	for _, header := range answer.Header.Values("Warning") {
+func (n *notices) warn(response *http.Response) {
+	for _, header := range response.Header.Values("Warning") {
 		if found := warning.FindStringSubmatch(header); found != nil {
 			if text, err := strconv.Unquote(found[1]); err == nil {
-				n.say("warning: " + text)
+				n.report("warning: " + text)
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func connect(t *testing.T, handler http.Handler) *Client {
 	return c
 }
 
-// replies answers with one after the other, and the last again and again.
+// replies serves its handlers in order, and repeats the last one.
 type replies struct {
 	mu   sync.Mutex
 	all  []func(http.ResponseWriter)
@@ -59,10 +59,10 @@ func status(code int, text string) func(http.ResponseWriter) {
 	}
 }
 
-// cut is an agent that dies before it answers.
+// cut drops the connection without a response.
 func cut(w http.ResponseWriter) { panic(http.ErrAbortHandler) }
 
-func TestWritesBearOneKeyThroughAllRetries(t *testing.T) {
+func TestRetriesReuseTheIdempotencyKey(t *testing.T) {
 	r := &replies{all: []func(http.ResponseWriter){
 		status(503, "no leader"), cut, status(504, "it may or may not have happened"), status(200, `{"name":"a","disabled":true}`),
 	}}
@@ -81,7 +81,7 @@ func TestWritesBearOneKeyThroughAllRetries(t *testing.T) {
 	}
 }
 
-func TestWhatHasNoKeyIsSentOnce(t *testing.T) {
+func TestCallsWithoutKeyAreNotRetried(t *testing.T) {
 	for name, ask := range map[string]func(*Client) error{
 		"leave":    func(c *Client) error { _, err := c.Leave(context.Background(), false); return err },
 		"join":     func(c *Client) error { _, err := c.Join(context.Background()); return err },
@@ -119,15 +119,15 @@ func TestErrorsHaveTheCodeOfTheirStatus(t *testing.T) {
 	}
 }
 
-// What an agent of a former release does not know is not a job that is not there.
-func TestAFormerReleaseIsToldApart(t *testing.T) {
+// An older agent's 404 for an unknown route must not look like a missing job.
+func TestUnknownRouteIsNotNotFound(t *testing.T) {
 	_, err := connect(t, http.NotFoundHandler()).Status(context.Background())
 	if orrery.CodeOf(err) != orrery.Invalid || !strings.HasPrefix(err.Error(), "/v1/status is unknown to this member") {
 		t.Errorf("%s %v", orrery.CodeOf(err), err)
 	}
 }
 
-func TestPatienceEnds(t *testing.T) {
+func TestRetriesTimeOut(t *testing.T) {
 	c, err := New(Config{Address: networktest.Address(t), Patience: 300 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
@@ -235,7 +235,7 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 	}
 }
 
-// TestNoToken: who has none and needs one is told so, whatever the server says.
+// A missing token has its own error, whatever the server's message.
 func TestNoToken(t *testing.T) {
 	server := httptest.NewServer(&replies{all: []func(http.ResponseWriter){status(401, "no token")}})
 	defer server.Close()
@@ -251,7 +251,7 @@ func TestNoToken(t *testing.T) {
 	}
 }
 
-func TestFollowGoesOnWhereItWas(t *testing.T) {
+func TestFollowResumes(t *testing.T) {
 	output := func(id, data string) string {
 		return fmt.Sprintf("event: output\nid: %s\ndata: {\"stream\":\"stdout\",\"data\":%q}\n\n", id, data)
 	}
@@ -278,7 +278,6 @@ func TestFollowGoesOnWhereItWas(t *testing.T) {
 	}
 }
 
-// TestPauses: the two are not to be mixed up.
 func TestPauses(t *testing.T) {
 	got, err := connect(t, &replies{all: []func(http.ResponseWriter){status(200, `{"paused":true}`), status(200, `{"paused":false}`)}}).Pauses(t.Context())
 	if want := (Pauses{Schedule: true}); got != want || err != nil {
@@ -286,7 +285,7 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-// TestExecutionsComeInPages, and no more of them than are asked for.
+// No more executions are fetched than requested.
 func TestExecutionsComeInPages(t *testing.T) {
 	for limit, want := range map[int][]string{0: {"limit=1000", "before=7&limit=1000", "before=5&limit=1000"}, 3: {"limit=3", "before=7&limit=1"}} {
 		two := `[{"id":"8"},{"id":"7"}]`
@@ -302,7 +301,7 @@ func TestExecutionsComeInPages(t *testing.T) {
 	}
 }
 
-// TestSearch: members of a former release answer with all jobs.
+// Older members ignore the search and return all jobs.
 func TestSearch(t *testing.T) {
 	const all = `[{"name":"Backup"},{"name":"b","displayname":"the backup"},{"name":"c","owner":"backups"},{"name":"d","executor":"shell","executor_config":{"command":"/bin/backup"}},{"name":"e"}]`
 	jobs, err := connect(t, &replies{all: []func(http.ResponseWriter){status(200, all)}}).Jobs(t.Context(), JobQuery{Search: " BACKup "})
@@ -311,8 +310,8 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// TestWhatIsNoAnswer to a read may be another time; what it is to a write nobody knows.
-func TestWhatIsNoAnswer(t *testing.T) {
+// A malformed response is Unavailable for a read, and Unknown for a write.
+func TestMalformedResponse(t *testing.T) {
 	for _, text := range []string{"", `{"name":`} {
 		c := connect(t, &replies{all: []func(http.ResponseWriter){status(200, text)}})
 		if _, err := c.Job(t.Context(), "a"); orrery.CodeOf(err) != orrery.Unavailable {
@@ -332,15 +331,14 @@ func TestWhatIsNoAnswer(t *testing.T) {
 	}
 }
 
-// TestOverviewOfAFormerRelease is its status.
-func TestOverviewOfAFormerRelease(t *testing.T) {
+func TestOverviewFallsBackToStatus(t *testing.T) {
 	o, err := connect(t, &replies{all: []func(http.ResponseWriter){status(404, "404 page not found"), status(200, `{"member":"a"}`)}}).Overview(t.Context())
 	if err != nil || o.Member != "a" {
 		t.Errorf("%+v, %v", o, err)
 	}
 }
 
-// noticing is a client that notes what it is told.
+// noticing returns a client that collects its notices.
 func noticing(t *testing.T, latest bool, answers ...func(http.ResponseWriter)) (*Client, *replies, *[]string) {
 	t.Helper()
 	r := &replies{all: answers}
@@ -356,12 +354,12 @@ func noticing(t *testing.T, latest bool, answers ...func(http.ResponseWriter)) (
 
 func list(w http.ResponseWriter) { fmt.Fprint(w, "[]") }
 
-func with(header, value string, answer func(http.ResponseWriter)) func(http.ResponseWriter) {
-	return func(w http.ResponseWriter) { w.Header().Set(header, value); answer(w) }
+func with(header, value string, response func(http.ResponseWriter)) func(http.ResponseWriter) {
+	return func(w http.ResponseWriter) { w.Header().Set(header, value); response(w) }
 }
 
-// What the cluster warns of and what is waited for is said, once.
-func TestPeopleAreTold(t *testing.T) {
+// Each warning and each reason for a retry is reported once.
+func TestNotices(t *testing.T) {
 	warns := with("Warning", `299 orrery "job a: \"x\" is unknown"`, list)
 	c, _, heard := noticing(t, false, status(503, "nobody leads"), status(503, "nobody leads"), warns, warns, with("Warning", "nonsense", list))
 	for range 3 {
@@ -374,8 +372,8 @@ func TestPeopleAreTold(t *testing.T) {
 	}
 }
 
-// After a write, each read says up to where it must know.
-func TestReadsKnowOfWrites(t *testing.T) {
+// After a write, every read sends the index that it must reflect.
+func TestReadYourWrites(t *testing.T) {
 	c, r, _ := noticing(t, false, list, with("X-Orrery-Index", "7", status(200, "{}")), with("X-Orrery-Index", "5", list))
 	if _, err := c.Jobs(context.Background(), JobQuery{}); err != nil {
 		t.Fatal(err)
@@ -395,8 +393,8 @@ func TestReadsKnowOfWrites(t *testing.T) {
 	}
 }
 
-// Who wants the latest has it from the leader, and without one what is known, and is told so.
-func TestTheLatest(t *testing.T) {
+// Latest reads from the leader. Without one, it returns the last known state with a notice.
+func TestLinearizableReads(t *testing.T) {
 	c, r, heard := noticing(t, true, list, status(503, "nobody leads"), with("X-Whom", "one", list))
 	for range 2 {
 		if _, err := c.Jobs(context.Background(), JobQuery{}); err != nil {

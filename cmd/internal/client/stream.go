@@ -23,31 +23,31 @@ import (
 // maxLine is the maximum length of a line in an event stream.
 const maxLine = 4 << 20
 
-// maxBreaks is how many consecutive breaks of a stream are tolerated if each connection brings no events
-// and lasts less than lastsWell. Streams of idle clusters can thus last for days, even if members restart.
+// A stream fails after maxBreaks consecutive connections that deliver no event and last less than stableAfter.
+// The stream of an idle cluster can thus last for days, even if members restart.
 const (
-	maxBreaks = 5
-	lastsWell = time.Minute
+	maxBreaks   = 5
+	stableAfter = time.Minute
 )
 
-// errEnough ends a stream that has brought what was wanted.
-var errEnough = errors.New("the stream has ended")
+// errDone ends a stream successfully.
+var errDone = errors.New("the stream has ended")
 
-// stream passes server-sent events to each until that returns errEnough, another error or the server refuses.
-// last is the id of the event to continue after, or "". stream reconnects if the connection breaks.
+// stream passes server-sent events to each until it returns an error or the server sends one, and reconnects if the
+// connection breaks. last is the ID of the event to resume after, or "".
 func (c *Client) stream(ctx context.Context, path string, query url.Values, last, what string, each func(event) error) error {
 	for breaks := 1; ; breaks++ {
 		header := http.Header{"Accept": {"text/event-stream, application/problem+json"}}
 		if last != "" {
 			header.Set("Last-Event-ID", last)
 		}
-		answer, err := c.send(ctx, call{method: http.MethodGet, path: path, query: query, header: header, anyAge: true})
+		response, err := c.send(ctx, call{method: http.MethodGet, path: path, query: query, header: header, allowStale: true})
 		if err != nil {
 			return err
 		}
-		began := time.Now()
-		var stop error // of each, or of the server
-		broken := readEvents(answer.Body, func(e event) error {
+		started := time.Now()
+		var stop error // from each, or from the server
+		broken := readEvents(response.Body, func(e event) error {
 			if e.name == "output" || e.name == "digest" {
 				last, breaks = e.id, 1
 			}
@@ -56,12 +56,12 @@ func (c *Client) stream(ctx context.Context, path string, query url.Values, last
 			}
 			return stop
 		})
-		answer.Body.Close()
-		if time.Since(began) > lastsWell {
+		response.Body.Close()
+		if time.Since(started) > stableAfter {
 			breaks = 0
 		}
 		switch {
-		case errors.Is(stop, errEnough):
+		case errors.Is(stop, errDone):
 			return nil
 		case stop != nil:
 			return stop
@@ -84,7 +84,7 @@ func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after 
 			}
 			return each(output)
 		case "end":
-			return cmp.Or(json.Unmarshal([]byte(e.data), &end), errEnough)
+			return cmp.Or(json.Unmarshal([]byte(e.data), &end), errDone)
 		}
 		return nil
 	})
@@ -92,7 +92,7 @@ func (c *Client) Follow(ctx context.Context, job, id string, attempt int, after 
 }
 
 // Digests passes changes in the cluster, or of a job, to each until ctx ends, at most once a second. The
-// first digest of each connection is empty and has More set: reload lists.
+// first digest of each connection is empty and has More set, which means that the caller should reload its lists.
 func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) error) error {
 	query := url.Values{"digest": {"true"}}
 	set(query, "job", job)
@@ -105,7 +105,7 @@ func (c *Client) Digests(ctx context.Context, job string, each func(api.Digest) 
 				return err
 			}
 		case "event":
-			return orrery.Errorf(orrery.Unavailable, "this server runs an older release that does not send summaries of changes: ask an upgraded server")
+			return orrery.Errorf(orrery.Unavailable, "this server runs an older release that cannot stream changes: use an upgraded server")
 		}
 		return each(d)
 	})
@@ -160,12 +160,12 @@ func readEvents(from io.Reader, each func(event) error) error {
 
 // Output writes the output of an execution so far.
 func (c *Client) Output(ctx context.Context, job, id string, to io.Writer) error {
-	answer, err := c.output(ctx, job, id, nil, "")
+	response, err := c.output(ctx, job, id, nil, "")
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	return copyAll(to, answer.Body)
+	defer response.Body.Close()
+	return copyAll(to, response.Body)
 }
 
 func (c *Client) output(ctx context.Context, job, id string, query url.Values, bytes string) (*http.Response, error) {
@@ -183,19 +183,19 @@ func (c *Client) Records(ctx context.Context, job, id string, attempt int, from 
 	if from > 0 {
 		rest = fmt.Sprintf("%d-", from)
 	}
-	answer, err := c.output(ctx, job, id, query, rest)
+	response, err := c.output(ctx, job, id, query, rest)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	records := json.NewDecoder(answer.Body)
-	isText := strings.HasPrefix(answer.Header.Get("Content-Type"), "text/plain") // older members return text
+	defer response.Body.Close()
+	records := json.NewDecoder(response.Body)
+	isText := strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain") // older members return text
 	buffer := make([]byte, 32<<10)
 	for {
 		var o httpapi.OutputEvent
 		if isText {
 			n := 0
-			n, err = answer.Body.Read(buffer)
+			n, err = response.Body.Read(buffer)
 			o = httpapi.OutputEvent{Stream: "stdout", Raw: buffer[:n]}
 		} else {
 			err = records.Decode(&o)
@@ -214,20 +214,20 @@ func (c *Client) Records(ctx context.Context, job, id string, attempt int, from 
 	}
 }
 
-// longestEnd is how many bytes at the end of an output are searched for its last lines.
-const longestEnd = 256 << 10
+// maxTail is how many bytes at the end of an output are searched for its last lines.
+const maxTail = 256 << 10
 
 // LastLines returns the offset of the last lines of an attempt's output so far. An incomplete line counts.
 func (c *Client) LastLines(ctx context.Context, job, id string, attempt, lines int) (from int64, err error) {
-	answer, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("-%d", longestEnd))
+	response, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("-%d", maxTail))
 	if err != nil {
 		return 0, err
 	}
-	defer answer.Body.Close()
-	if _, err := fmt.Sscanf(answer.Header.Get("Content-Range"), "bytes %d-", &from); err != nil {
+	defer response.Body.Close()
+	if _, err := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-", &from); err != nil {
 		return 0, nil // no output, or the member does not support ranges
 	}
-	text, err := io.ReadAll(io.LimitReader(answer.Body, longestEnd))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxTail))
 	if err != nil {
 		return 0, orrery.Errorf(orrery.Unavailable, "read the output of execution %s: %v", id, err)
 	}
@@ -239,19 +239,19 @@ func (c *Client) LastLines(ctx context.Context, job, id string, attempt, lines i
 	return from + int64(begin), nil
 }
 
-// Position returns from where [Client.Follow] continues after a number of bytes of an attempt's output.
+// Position converts a byte offset in an attempt's output to a position for [Client.Follow].
 func (c *Client) Position(ctx context.Context, job, id string, attempt int, from int64) (after string, err error) {
 	if from == 0 {
 		return "", nil
 	}
-	answer, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("%d-%d", from-1, from-1))
+	response, err := c.output(ctx, job, id, url.Values{"attempt": {strconv.Itoa(attempt)}}, fmt.Sprintf("%d-%d", from-1, from-1))
 	if err != nil {
 		return "", err
 	}
-	return answer.Header.Get("X-Orrery-Follow"), answer.Body.Close()
+	return response.Header.Get("X-Orrery-Follow"), response.Body.Close()
 }
 
 // Parts returns all parts of an execution.
 func (c *Client) Parts(ctx context.Context, id string) (parts []api.Execution, err error) {
-	return parts, c.local(ctx, "/v1/executions/"+url.PathEscape(id), url.Values{"output_size_limit": {"0"}}, &parts)
+	return parts, c.getLocal(ctx, "/v1/executions/"+url.PathEscape(id), url.Values{"output_size_limit": {"0"}}, &parts)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// serving answers with a text or the part of it that is asked for.
+// serving serves a text, with support for ranges.
 func serving(text string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain")
@@ -23,14 +23,14 @@ func serving(text string) http.Handler {
 	})
 }
 
-func TestLastLinesBegin(t *testing.T) {
+func TestLastLinesOffset(t *testing.T) {
 	for _, c := range []struct {
 		text  string
 		lines int
 		want  int64
 	}{
 		{"one\ntwo\nthree\n", 1, 8}, {"one\ntwo\nthree", 2, 4}, {"one\ntwo\nthree\n", 3, 0}, {"one\ntwo\n", 9, 0}, {"one\n", 0, 4}, {"one\n\n", 1, 4}, {"", 2, 0},
-		{strings.Repeat("x", longestEnd) + "\nlast", 1, longestEnd + 1}, {strings.Repeat("x", longestEnd+7), 1, 7},
+		{strings.Repeat("x", maxTail) + "\nlast", 1, maxTail + 1}, {strings.Repeat("x", maxTail+7), 1, 7},
 	} {
 		if from, err := connect(t, serving(c.text)).LastLines(t.Context(), "a", "7", 1, c.lines); err != nil || from != c.want {
 			t.Errorf("the last %d lines of %d bytes begin at %d, %v; want %d", c.lines, len(c.text), from, err, c.want)
@@ -38,7 +38,7 @@ func TestLastLinesBegin(t *testing.T) {
 	}
 }
 
-// TestRecords: of members that know them, and of older ones that send a text.
+// Older members send plain text instead of records.
 func TestRecords(t *testing.T) {
 	records := func(text string) http.Handler {
 		return &replies{all: []func(http.ResponseWriter){with("Content-Type", "application/x-ndjson", status(200, text))}}
@@ -77,7 +77,7 @@ func TestPosition(t *testing.T) {
 	}
 }
 
-// TestDigests come until their reader has enough, the server refuses or the stream keeps breaking.
+// Digests continue until the callback stops them, the server fails, or the stream keeps breaking.
 func TestDigests(t *testing.T) {
 	const digest = "event: digest\ndata: {\"jobs\":[\"a\"]}\n\n"
 	for name, c := range map[string]struct {

@@ -19,7 +19,7 @@ import (
 func Execute(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	out := &Output{Writer: stdout, failed: cancel}
+	out := &output{Writer: stdout, failed: cancel}
 	root.SetArgs(append([]string{}, args...)) // cobra reads os.Args if it gets nil
 	root.SetIn(stdin)
 	root.SetOut(out)
@@ -31,14 +31,17 @@ func Execute(ctx context.Context, root *cobra.Command, args []string, stdin io.R
 	return err
 }
 
-// Output is the standard output of a command. When a write fails, it cancels the command.
-type Output struct {
+// output is a command's stdout. A failed write cancels the command.
+type output struct {
 	io.Writer
 	failed func()
 	err    error
 }
 
-func (o *Output) Write(b []byte) (int, error) {
+// Unwrap lets package printer find the terminal.
+func (o *output) Unwrap() io.Writer { return o.Writer }
+
+func (o *output) Write(b []byte) (int, error) {
 	if o.err != nil {
 		return 0, o.err
 	}
