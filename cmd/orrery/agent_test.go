@@ -58,7 +58,7 @@ func TestReloadReportsTheOutcome(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "0s"); code != exitUnavailable || !strings.Contains(stderr, "no agent answers") {
+	if _, stderr, code := run(t, "", "reload", "--data-dir", dir, "--patience", "0s"); code != exitUnavailable || !strings.Contains(stderr, "cannot reach the agent") {
 		t.Errorf("without an agent: %d, %s", code, stderr)
 	}
 

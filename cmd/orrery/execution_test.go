@@ -31,9 +31,9 @@ func TestWaitReasonsArePrinted(t *testing.T) {
 		x.ID = "7"
 		hint.print(&x, noon.Add(time.Duration(i)*waitHintDelay))
 	}
-	const want = "execution 7 waits: no member has gpu=yes; a has no gpu\n" +
-		"execution 7 waits: an earlier execution of the job has not ended\n" +
-		"execution 7 waits: attempt 1 failed; the next one is scheduled\n"
+	const want = "execution 7 is waiting: no member has gpu=yes; a has no gpu\n" +
+		"execution 7 is waiting: an earlier execution of the job has not ended\n" +
+		"execution 7 is waiting: attempt 1 failed; the next one is scheduled\n"
 	if said.String() != want {
 		t.Errorf("it says\n%s\nwant\n%s", said.String(), want)
 	}

@@ -73,7 +73,7 @@ func TestImportDkronReportsSkippedJobs(t *testing.T) {
 		{"name":"zoneless","schedule":"@daily","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"a","parent_job":"b","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"b","parent_job":"a","executor":"shell","executor_config":{"command":"date"}}]`, "job", "import", "dkron", "-")
-	for _, want := range []string{`job "odd" is left out: `, zoneless + ": zoneless", inCycle + ": a, b"} {
+	for _, want := range []string{`job "odd" is skipped: `, zoneless + ": zoneless", inCycle + ": a, b"} {
 		if !strings.Contains(talk, want) {
 			t.Errorf("%q is not in\n%s", want, talk)
 		}
@@ -96,7 +96,7 @@ func TestImportDkronCreatesEach(t *testing.T) {
 	defer server.Close()
 	out, talk, code := run(t, `[{"name":"a","schedule":"@every 1h","success_count":7,"executor":"shell","executor_config":{"command":"date"}},
 		{"name":"b","schedule":"@every 1h","executor":"shell","executor_config":{"command":"date"}}]`, "job", "import", "dkron", "-", "--apply", "--addr", server.URL)
-	if code != exitFailed || out != "success create a\nfail create b: why not\n" || !strings.Contains(talk, "1 refused (see above), all others created") {
+	if code != exitFailed || out != "success create a\nfail create b: why not\n" || !strings.Contains(talk, "1 rejected (see above), all others created") {
 		t.Errorf("exit code %d: %s%s", code, out, talk)
 	}
 	if len(sent) != 2 || sent[0].SuccessCount != 7 || sent[0].Compat != "dkron" {

@@ -28,7 +28,7 @@ func TestImportCrontab(t *testing.T) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
-	for _, want := range []string{"times are read in Europe/Berlin", "cron mailed the output to ann@example.org, ops@example.org: set mail-host", "stdin:5: is skipped: ", "each job runs on any one member"} {
+	for _, want := range []string{"assuming Europe/Berlin", "cron mailed the output to ann@example.org, ops@example.org: set mail-host", "stdin:5: is skipped: ", "each job may run on any member"} {
 		if !strings.Contains(talk, want) {
 			t.Errorf("%q is not in\n%s", want, talk)
 		}
@@ -47,7 +47,7 @@ func TestImportReportsSkippedJobs(t *testing.T) {
 		"* * * * * date\n# 5 * * * * not now\n": exitOK,
 	} {
 		_, talk, code := run(t, crontab, "job", "import", "crontab", "-", "--apply", "--addr", agent.server.URL)
-		if code != want || strings.Contains(talk, "orrery: 1 left out") != (want == exitFailed) || strings.Contains(talk, "mailed") {
+		if code != want || strings.Contains(talk, "orrery: 1 skipped") != (want == exitFailed) || strings.Contains(talk, "mailed") {
 			t.Errorf("%q: exit code %d, want %d: %s", crontab, code, want, talk)
 		}
 	}
@@ -84,7 +84,7 @@ func TestImportSystemCrontabs(t *testing.T) {
 			t.Errorf("exit code %d, %q is not in\n%s", code, want, out)
 		}
 	}
-	for _, want := range []string{"php.dpkg-old: left out", "save the text as UTF-8: the file is left out", "instead of `test … && …` in php-sessionclean", "jobs still run as root, www-data: "} {
+	for _, want := range []string{"php.dpkg-old: skipped", "save the text as UTF-8: file skipped", "instead of `test … && …` in php-sessionclean", "jobs still run as root, www-data: "} {
 		if !strings.Contains(talk, want) || strings.Contains(out, "old") {
 			t.Errorf("want %q in\n%s", want, talk)
 		}

@@ -189,7 +189,7 @@ type follower struct {
 	lines *lineMerger
 
 	wg         sync.WaitGroup
-	streams    chan struct{} // limits outputs to mostFollowed
+	streams    chan struct{} // limits outputs to maxFollowed
 	fetches    chan struct{}
 	lastChange time.Time // time of the last change, by the cluster's clock
 	newest     int64     // the latest execution before the first change; 0 after the first catch-up

@@ -30,10 +30,10 @@ func TestNotifyTest(t *testing.T) {
 		out, err string
 		code     int
 	}{
-		"notify: [\"slack URL/s3cret\"]\n":                           {out: "slack URL: told of failure, recovery, missed, slow\n"},
-		"notify: [\"slack URL/s3cret\", \"ntfy URL/gone-s3cret\"]\n": {"slack URL: told of failure, recovery, missed, slow\nntfy URL: not told: URL answers 404 Not Found\n", "1 of 2 were not told", exitFailed},
+		"notify: [\"slack URL/s3cret\"]\n":                           {out: "slack URL: sent failure, recovery, missed, slow\n"},
+		"notify: [\"slack URL/s3cret\", \"ntfy URL/gone-s3cret\"]\n": {"slack URL: sent failure, recovery, missed, slow\nntfy URL: failed: URL answers 404 Not Found\n", "1 of 2 notifications failed", exitFailed},
 		"notify: [\"slak URL/s3cret\"]\n":                            {"", "notify: 1: expected a line that begins with one of slack, ", exitUsage},
-		"server: true\n":                                             {"", "no receiver is configured: expected notify, mail-host or webhook-endpoint", exitUsage},
+		"server: true\n":                                             {"", "no receiver is configured: set notify, mail-host or webhook-endpoint", exitUsage},
 	} {
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(text, "URL", server.URL)), 0o600); err != nil {
 			t.Fatal(err)

@@ -169,15 +169,15 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 	return err
 }
 
-// mostSeeds is more than anybody would wait for.
-const mostSeeds = 1000
+// maxSeeds is more than anybody would wait for.
+const maxSeeds = 1000
 
 // read validates the flags and reads what to rehearse.
 func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error) {
 	switch {
-	case r.seeds < 1 || r.seeds > mostSeeds:
-		return day, usagef("--seeds %d: expected 1 to %d", r.seeds, mostSeeds)
-	case r.length < time.Minute || r.length > mostAhead:
+	case r.seeds < 1 || r.seeds > maxSeeds:
+		return day, usagef("--seeds %d: expected 1 to %d", r.seeds, maxSeeds)
+	case r.length < time.Minute || r.length > maxAhead:
 		return day, usagef("--for %s: expected 1m to 35d", shortDuration(r.length))
 	case r.late < time.Second:
 		return day, usagef("--late %s: expected at least 1s", r.late)

@@ -258,12 +258,12 @@ func jobsOfState(day *rehearse.Rehearsal, state *store.State) {
 	}
 }
 
-// mostMembers limits the size of a file of members, in bytes.
-const mostMembers = 16 << 20
+// maxMembersFile limits the size of a file of members, in bytes.
+const maxMembersFile = 16 << 20
 
 // readMembers reads a list of members, as printed by member list or written by hand.
 func readMembers(stdin io.Reader, file string) ([]rehearse.Member, error) {
-	data, err := readAll(stdin, file, mostMembers)
+	data, err := readAll(stdin, file, maxMembersFile)
 	if err != nil {
 		return nil, err
 	}

@@ -54,10 +54,10 @@ func TestRehearseErrors(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", "http://127.0.0.1:1")
 	const crontab, members = "testdata/rehearsal/shop.crontab", "testdata/rehearsal/members.yml"
 	for want, args := range map[string]string{
-		"--snapshot, --file and --crontab: expected one of them":        "--crontab a --snapshot b",
-		"--snapshot: a snapshot does not say which members there are":   "--snapshot b",
+		"--snapshot, --file and --crontab cannot be combined":           "--crontab a --snapshot b",
+		"--snapshot needs --members":                                    "--snapshot b",
 		`--day "monday": expected yesterday, today, tomorrow or a date`: "--crontab " + crontab + " --day monday",
-		`--from "2": expected a time of the day such as 22:00`:          "--crontab " + crontab + " --from 2",
+		`--from "2": expected a time of day such as 22:00`:              "--crontab " + crontab + " --from 2",
 		`--takes "x": expected a duration such as 90s`:                  "--crontab " + crontab + " --takes x",
 		`--takes "nothing*=1m": matches no job`:                         "--crontab " + crontab + " --takes nothing*=1m",
 		"expected a list of members":                                    "--crontab " + crontab + " --members " + os.DevNull,
@@ -84,7 +84,7 @@ func TestRehearseComparesChanges(t *testing.T) {
 	if code != 0 || !strings.Contains(stderr, "when the clocks change, on 2027-03-28") {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
-	if stdout, stderr, code := run(t, better, with("--with", "-")...); code != 0 || !strings.Contains(stdout, "then: All ") {
+	if stdout, stderr, code := run(t, better, with("--with", "-")...); code != 0 || !strings.Contains(stdout, "after:  All ") {
 		t.Errorf("the suggestion: exit code %d: %s%s", code, stdout, stderr)
 	}
 	own := "name: a\nschedule: 0 2 * * *\nexecutor: shell\nexecutor_config: {command: date}\nmetadata: {orrery/move: %s}\n"
@@ -102,7 +102,7 @@ func TestRehearseComparesChanges(t *testing.T) {
 	if _, stderr, code := run(t, "", with("--without", "db2")...); code != exitFailed || !strings.Contains(stderr, "with the change") {
 		t.Errorf("without a member: exit code %d: %s", code, stderr)
 	}
-	if stdout, stderr, code := run(t, "", with("--fault", "02:10 power-loss leader for 30m")...); code != 0 || !strings.Contains(stdout, "then: ") {
+	if stdout, stderr, code := run(t, "", with("--fault", "02:10 power-loss leader for 30m")...); code != 0 || !strings.Contains(stdout, "after:  ") {
 		t.Errorf("with a fault: exit code %d: %s", code, stderr)
 	}
 	stopped, stop := context.WithCancel(t.Context())
@@ -150,16 +150,16 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 		code int
 	}{
 		"--score":                       {"All 50 runs started within 1m.\nThe history has 50 of 150 runs of that day: a job keeps its latest 20, or as many as history says. A recording may have all (--recording).\n\n", exitOK},
-		"--score --agree 100":           {"\nforecast   50    -", exitOK},
+		"--score --agree 100":           {"\nforecast  50    -", exitOK},
 		"--score -o json":               {`"baseline": {`, exitOK},
-		"--check --late 5s":             {"50 of 50 runs in the history went as foretold: they began within 5s of the foretold time, or did not begin in either.\n", exitOK},
-		"--check -o json":               {`"sentence": "50 of 50 runs in the history went as foretold`, exitOK},
+		"--check --late 5s":             {"50 of 50 runs in the history matched the forecast: they started within 5s of the predicted time, or did not start in either.\n", exitOK},
+		"--check -o json":               {`"sentence": "50 of 50 runs in the history matched the forecast`, exitOK},
 		"--check --day today":           {"--check: ", exitUsage},
-		"--check --score":               {"--check and --score: expected one of them", exitUsage},
-		"--score --without m1":          {"--score: expected no changes with it, because the day has passed", exitUsage},
-		"--recording x":                 {"--recording: expected --check or --score too", exitUsage},
+		"--check --score":               {"--check and --score cannot be combined", exitUsage},
+		"--score --without m1":          {"--score cannot be combined with changes, because the day has passed", exitUsage},
+		"--recording x":                 {"--recording needs --check or --score", exitUsage},
 		"--score --recording x":         {"x: no such file", exitFailed},
-		"--agree 90":                    {"--agree: expected --check or --score too", exitUsage},
+		"--agree 90":                    {"--agree needs --check or --score", exitUsage},
 		"--score --agree 101":           {"--agree 101: expected 0 to 100 percent", exitUsage},
 		"--score --takes nothing=1m":    {`--takes "nothing=1m": matches no job`, exitUsage},
 		"--score --snapshot " + members: {members + ": ", exitUsage},
@@ -182,7 +182,7 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 func TestForecastMismatchesAreListed(t *testing.T) {
 	score := &rehearse.Score{Runs: 4, Agree: 3, Late: time.Minute, Differ: []rehearse.Difference{{Job: "ran after all", Due: noon, Began: noon}}}
 	var shown strings.Builder
-	if err := writeChecked(&shown, score); err != nil || !strings.Contains(shown.String(), "ran after all  2027-01-31 12:00:00Z  -         2027-01-31 12:00:00Z\n") {
+	if err := writeChecked(&shown, score); err != nil || !strings.Contains(shown.String(), "ran after all  2027-01-31 12:00:00Z  -          2027-01-31 12:00:00Z\n") {
 		t.Errorf("%v\n%s", err, &shown)
 	}
 	for percent, fails := range map[float64]bool{0: false, 75: false, 75.1: true} {

@@ -118,8 +118,8 @@ func TestRestoreListsMissedWork(t *testing.T) {
 	defer server.Close()
 	t.Setenv("ORRERY_ADDR", server.URL)
 	for _, test := range []struct{ flags, says string }{
-		{"", "all of this is left out; executions that --run-missed would run: 7"},
-		{"--force", "all of this is left out"},
+		{"", "all of this is skipped; executions that --run-missed would run: 7"},
+		{"--force", "all of this is skipped"},
 		{"--force --run-missed", "executions that run because of --run-missed: 7"},
 	} {
 		_, talk, code := run(t, string(snapshotOf(t, 1)), append([]string{"snapshot", "restore", "-"}, strings.Fields(test.flags)...)...)

@@ -120,7 +120,7 @@ func TestTablesFitTheTerminal(t *testing.T) {
 
 // The progress line must be redrawn in place, although the terminal filter escapes cursor movements.
 func TestRehearsalProgressStaysOnOneLine(t *testing.T) {
-	got := onScreen(t, "rehearse", "-f", "testdata/jobs", "--members", "testdata/rehearsal/members.yml")
+	got := onScreen(t, "rehearse", "--crontab", "testdata/rehearsal/shop.crontab", "--for", "1h", "--members", "testdata/rehearsal/members.yml")
 	if !strings.Contains(got, "rehearsing:") || strings.Contains(got, "\nrehearsing:") || strings.Contains(got, `\u001b`) {
 		t.Errorf("the terminal got %q", got)
 	}

@@ -63,7 +63,7 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 // A file gets one screen.
 func TestTopWithoutATerminal(t *testing.T) {
 	t.Setenv("ORRERY_ADDR", newFakeAgent(t).server.URL)
-	for token, want := range map[string][]string{"": {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"}, "ill": {"2 things need attention\n", "4 of 5 members answer", "FAILING"}} {
+	for token, want := range map[string][]string{"": {"All is well\n", "jobs: 3; running or waiting executions: 2\n", "RUNNING", "NEXT", "backup  12m\n"}, "ill": {"2 things need attention\n", "4 of 5 members reachable", "FAILING"}} {
 		stdout, stderr, code := run(t, "", "top", "--token", token)
 		for _, part := range want {
 			if code != exitOK || !strings.Contains(stdout, part) {
@@ -90,7 +90,7 @@ func TestTopFitsTheTerminal(t *testing.T) {
 		}
 		text.WriteString(line.text + "\n")
 	}
-	for _, want := range []string{"2 things need attention", "- member b does not answer", "a has led for ", "FAILING", "and 37 more", "WAITING", "RUNNING", "NEXT", "z "} {
+	for _, want := range []string{"2 things need attention", "- member b does not answer", "a has been leader for ", "FAILING", "and 37 more", "WAITING", "RUNNING", "NEXT", "z "} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing", want)
 		}

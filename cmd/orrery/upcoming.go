@@ -33,7 +33,7 @@ func upcomingCommand() *cobra.Command {
 		Args: checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		q := client.UpcomingQuery{Step: step, Job: job}
-		if length < time.Minute || length > mostAhead {
+		if length < time.Minute || length > maxAhead {
 			return usagef("--for %s: expected 1m to 35d", shortDuration(length))
 		}
 		if step == 0 {
@@ -73,7 +73,7 @@ func upcomingCommand() *cobra.Command {
 }
 
 const (
-	mostAhead = 35 * 24 * time.Hour // the agent's limit
+	maxAhead  = 35 * 24 * time.Hour // the agent's limit
 	maxRows   = 2000                // more than anybody would read
 	screenful = 28
 )

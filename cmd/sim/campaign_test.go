@@ -47,7 +47,7 @@ func TestCampaignResumes(t *testing.T) {
 		return said
 	}
 	said := append(steps(5), steps(9)...)
-	if !slices.Contains(said, "swarms of faults, sandbox: left out: exit status 2: no compiler") {
+	if !slices.Contains(said, "swarms of faults, sandbox: skipped: exit status 2: no compiler") {
 		t.Errorf("it says %q", said)
 	}
 	var seeds []string

@@ -27,7 +27,7 @@ func TestCauseFindsDecisiveStep(t *testing.T) {
 	if got.code != exitKept {
 		t.Fatalf("exit code %d: %s", got.code, got.err)
 	}
-	for _, part := range []string{"retries-bounded is broken\n  ", "after step 0 ", "It was inevitable after step ", ": 8 of 8 futures broke the promise. Before it: "} {
+	for _, part := range []string{"retries-bounded is broken\n  ", "after step 0 ", "The failure was inevitable after step ", ": 8 of 8 futures broke the promise. Before it: "} {
 		if !strings.Contains(got.out, part) {
 			t.Errorf("no %q in\n%s", part, got.out)
 		}
@@ -129,19 +129,19 @@ func TestCauseOutput(t *testing.T) {
   one
   two
 
-Without one of these lines, this many of 4 seeds break it (as it is 3, with these lines alone 4):
+Failing seeds out of 4 without each needed line (unchanged: 3; with only these lines: 4):
 
     0  at 1m crash m1
     1  knob drop-result
        (the rule broken on purpose: the executor reports a result once and forgets it)
 
-It needs none of these:
+The failure needs none of these:
 
        job a every 1s
 
-Without the RunAttempt from m1 to m2 at 00:01:00.000, step 9, 1 of 4 futures break it; with it 4 do.
+Without the RunAttempt from m1 to m2 at 00:01:00.000, step 9, 1 of 4 futures fail; with it, 4 do.
 
-Of 4 futures that branch off at each time, this many break it too:
+Failing futures out of 4, by the time at which they branch off:
 
   ▁▄█
 
@@ -149,7 +149,7 @@ Of 4 futures that branch off at each time, this many break it too:
   00:01:00.000  after step 9          2  ████████████████████
   00:02:00.000  after step 12         4  ████████████████████████████████████████
 
-It was inevitable after step 10, at 00:01:30.000: 4 of 4 futures broke the promise. Before it: 3 of 4 futures broke the promise.
+The failure was inevitable after step 10, at 00:01:30.000: 4 of 4 futures broke the promise. Before it: 3 of 4 futures broke the promise.
 
       10       <4 00:01:30.000 note    m1               fell
 
@@ -175,7 +175,7 @@ func TestCauseStopsEarly(t *testing.T) {
 
 func TestCauseErrors(t *testing.T) {
 	refuses(t, "cause", map[string]expected{
-		"nothing is broken": {args: []string{tiny}, err: "testdata/tiny keeps every promise under seed 1"},
+		"nothing is broken": {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed 1"},
 		"no future":         {args: []string{tiny, "--futures", "0"}, err: "--futures 0: want at least 1"},
 		"more than all":     {args: []string{tiny, "--share", "101"}, err: "--share 101: want a percentage from 1 to 100"},
 		"one point":         {args: []string{tiny, "--points", "1"}, err: "--points 1: want at least 2"},

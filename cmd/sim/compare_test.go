@@ -224,7 +224,7 @@ func TestComparisonJSON(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	if len(c.ModelBroke) > 0 || !slices.Equal(c.SandboxBroke["timely"], []uint64{7}) {
-		t.Errorf("broken by the model: %v, by the sandbox: %v, want timely under seed 7 by the sandbox alone", c.ModelBroke, c.SandboxBroke)
+		t.Errorf("broken by the model: %v, by the sandbox: %v, want timely with seed 7 by the sandbox alone", c.ModelBroke, c.SandboxBroke)
 	}
 	by := map[string]jsonFigure{}
 	for _, f := range c.Figures {

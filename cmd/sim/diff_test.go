@@ -84,9 +84,9 @@ func TestDiffErrors(t *testing.T) {
 	refuses(t, "diff", map[string]expected{
 		"three scenarios": {args: []string{tiny, tiny, tiny}, err: "name one scenario or two, not 3"},
 		"three seeds":     {args: []string{tiny, "--seed", "1", "--seed", "2", "--seed", "3"}, err: "--seed 3 times: want it once for both runs, or twice"},
-		"no such knob":    {args: []string{tiny, "--knob", "no-such-rule"}, err: "--knob no-such-rule: there are "},
+		"no such knob":    {args: []string{tiny, "--knob", "no-such-rule"}, err: "--knob no-such-rule: want one of "},
 		"no such form":    {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},
 		"no scenario":     {args: nil, err: "name a scenario"},
-		"a folder":        {args: []string{tiny, folder}, err: "testdata/folder holds 2 scenarios: name one"},
+		"a folder":        {args: []string{tiny, folder}, err: "testdata/folder contains 2 scenarios: name one"},
 	})
 }

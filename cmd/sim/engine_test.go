@@ -74,7 +74,7 @@ func TestEachCommandRunsInTheSandbox(t *testing.T) {
 	}{
 		"run":              {args: []string{"run", tiny}, opened: 1, out: "testdata/tiny  seed 1, 1 server, 1 agent, in the sandbox\n"},
 		"run twice":        {args: []string{"run", tiny, "--twice"}, opened: 2, out: "the second run has the same trace"},
-		"the line again":   {args: []string{"run", missed}, code: exitBroken, opened: 1, out: "again: go run ./cmd/sim run testdata/folder/below/missed --seed 1 --engine sandbox\n"},
+		"the line again":   {args: []string{"run", missed}, code: exitBroken, opened: 1, out: "reproduce: go run ./cmd/sim run testdata/folder/below/missed --seed 1 --engine sandbox\n"},
 		"run for machines": {args: []string{"run", tiny, "--format", "json"}, opened: 1, out: `"engine":"sandbox"`},
 		"trace":            {args: []string{"trace", tiny, "--limit", "1"}, opened: 1, out: "\n"},
 		"trace of lines":   {args: []string{"trace", tiny, "--kind", "say"}, opened: 1},
@@ -121,10 +121,10 @@ func TestExcludedScenarios(t *testing.T) {
 		"all that were named are told": {args: []string{"run", a, dir + "/b"}, code: exitUsage, err: "b.scenario:3: not for"},
 		"named to trace":               {args: []string{"trace", a}, code: exitUsage, err: why},
 		"named to compare with":        {args: []string{"diff", dir + "/c", a}, code: exitUsage, err: why},
-		"some of a folder":             {args: []string{"run", dir}, out: "c  seed 1, 1 server, 0 agents, in the sandbox", err: "compiling the guest\n2 scenarios left out: not for the sandbox; name one to see why\n"},
+		"some of a folder":             {args: []string{"run", dir}, out: "c  seed 1, 1 server, 0 agents, in the sandbox", err: "compiling the guest\n2 scenarios skipped: not supported by the sandbox; name one to see why\n"},
 		"of a set":                     {args: []string{"run", a, dir + "/c", "--set", "smoke"}, out: "c  seed 1", err: "compiling the guest\n"},
-		"to explore":                   {args: []string{"explore", dir, "--out", ""}, out: "\n1 run in ", err: "2 scenarios left out"},
-		"to cover":                     {args: []string{"coverage", dir}, out: "1 run: ", err: "2 scenarios left out"},
+		"to explore":                   {args: []string{"explore", dir, "--out", ""}, out: "\n1 run in ", err: "2 scenarios skipped"},
+		"to cover":                     {args: []string{"coverage", dir}, out: "1 run: ", err: "2 scenarios skipped"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -140,7 +140,7 @@ func TestExcludedScenarios(t *testing.T) {
 		if err := os.Remove(filepath.Join(dir, "c.scenario")); err != nil {
 			t.Fatal(err)
 		}
-		if got := call(t, "", "run", dir, "--engine", "sandbox"); got.code != exitUsage || got.err != "--engine sandbox: it cannot run any of 2 scenarios; name one to see why\n" {
+		if got := call(t, "", "run", dir, "--engine", "sandbox"); got.code != exitUsage || got.err != "--engine sandbox cannot run any of 2 scenarios; name one to see why\n" {
 			t.Errorf("exit code %d: %s", got.code, got.err)
 		}
 	})
@@ -161,7 +161,7 @@ func TestUnsupportedScenarios(t *testing.T) {
 	if got := call(t, "", "run", folder+"/caught", "--engine", "sandbox"); got.code != exitUsage || !strings.HasSuffix(got.err, "caught.scenario:7: no such knob in the agent\n") || p.opened.Load() > 0 {
 		t.Errorf("named: exit code %d, %d runs: %s", got.code, p.opened.Load(), got.err)
 	}
-	if got := call(t, "", "run", folder, tiny, "--engine", "sandbox"); got.code != exitKept || !strings.Contains(got.err, "2 scenarios left out") || p.opened.Load() != 1 {
+	if got := call(t, "", "run", folder, tiny, "--engine", "sandbox"); got.code != exitKept || !strings.Contains(got.err, "2 scenarios skipped") || p.opened.Load() != 1 {
 		t.Errorf("of a folder: exit code %d, %d runs: %s", got.code, p.opened.Load(), got.err)
 	}
 	if got := call(t, "", "diff", tiny, "--knob", "forget-outbox", "--engine", "sandbox"); got.code != exitUsage || !strings.Contains(got.err, "no such knob in the agent") {
@@ -171,7 +171,7 @@ func TestUnsupportedScenarios(t *testing.T) {
 		t.Errorf("a mutant by name: exit code %d: %s", got.code, got.err)
 	}
 	all := call(t, "", "mutants", "--scenarios", "testdata/mutants", "--engine", "sandbox")
-	if !strings.Contains(all.err, "mutants left out: not for the sandbox") || !strings.Contains(all.out, "0 mutants, 0 caught, 0 holes") {
+	if !strings.Contains(all.err, "mutants skipped: not supported by the sandbox") || !strings.Contains(all.out, "0 mutants, 0 caught, 0 holes") {
 		t.Errorf("all mutants: exit code %d\n%s\n%s", all.code, all.out, all.err)
 	}
 }
@@ -189,11 +189,11 @@ func TestEngineFlagErrors(t *testing.T) {
 		"no engine to diff":          {[]string{"diff", tiny, "--engine", "steam"}, "--engine steam: want model or sandbox\n"},
 		"no engine to cover":         {[]string{"coverage", tiny, "--engine", "steam"}, "--engine steam: want model or sandbox\n"},
 		"no engine for mutants":      {[]string{"mutants", "--engine", "steam"}, "--engine steam: want model or sandbox\n"},
-		"a guest for the model":      {[]string{"run", tiny, "--guest-old", "x"}, "--guest-old is for --engine sandbox\n"},
+		"a guest for the model":      {[]string{"run", tiny, "--guest-old", "x"}, "--guest-old needs --engine sandbox\n"},
 		"a guest that is not there":  {[]string{"run", tiny, "--engine", "sandbox", "--guest-old", "no.wasm"}, "--guest-old: open no.wasm: "},
 		"a guest that is a scenario": {[]string{"run", tiny, "--engine", "sandbox", "--guest-old", tiny + extension}, "--guest-old testdata/tiny.scenario: want a WebAssembly file"},
 		"a guest to compare":         {[]string{"compare", tiny, "--guest-old", tiny + extension}, "want a WebAssembly file"},
-		"a limit in the sandbox":     {[]string{"run", tiny, "--engine", "sandbox", "--limit", "1m"}, "--limit, --keep and --race are for --engine live\n"},
+		"a limit in the sandbox":     {[]string{"run", tiny, "--engine", "sandbox", "--limit", "1m"}, "--limit, --keep and --race need --engine live\n"},
 		"a limit below nothing":      {[]string{"run", tiny, "--engine", "live", "--limit", "-1s"}, "--limit -1s: want a time such as 60s\n"},
 	}
 	for name, c := range cases {
@@ -231,7 +231,7 @@ func TestCtrlCWhileTheGuestIsCompiled(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	code := execute(ctx, []string{"explore", tiny, "--engine", "sandbox"}, strings.NewReader(""), &out, &errs)
-	if code != exitBroken || out.Len() > 0 || errs.String() != "stopped: 0 runs were done\n" {
+	if code != exitBroken || out.Len() > 0 || errs.String() != "stopped after 0 runs\n" {
 		t.Errorf("exit code %d, out %s, err %s", code, &out, &errs)
 	}
 }
@@ -256,7 +256,7 @@ func TestFindingsNameTheEngine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if strings.Count(string(text), " --engine sandbox") != 3 || !strings.Contains(got.out, "again: go run ./cmd/sim run "+fileTitle(files[0])+" --engine sandbox\n") {
+	if strings.Count(string(text), " --engine sandbox") != 3 || !strings.Contains(got.out, "reproduce: go run ./cmd/sim run "+fileTitle(files[0])+" --engine sandbox\n") {
 		t.Errorf("%s\n%s", text, got.out)
 	}
 }

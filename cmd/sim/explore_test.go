@@ -40,7 +40,7 @@ func TestExploreReportsEachFailureOnceAndWritesAFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"# Retries-bounded of doomed: ", "# again:    go run ./cmd/sim run ", " shrink ", " report ", "From testdata/breaks:", "\nseeds    5\n"} {
+	for _, want := range []string{"# Retries-bounded of doomed: ", "# reproduce: go run ./cmd/sim run ", " shrink ", " report ", "From testdata/breaks:", "\nseeds    5\n"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("want %q in the file:\n%s", want, text)
 		}
@@ -101,7 +101,7 @@ func TestCtrlCEndsAnExplorationWithItsSummary(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	out, errs := &stopping{left: 1, stop: cancel}, &bytes.Buffer{} // at the first reported failure
 	code := execute(ctx, []string{"explore", breaks, "--seeds", "1000000", "--out", ""}, strings.NewReader(""), out, errs)
-	if code != exitBroken || !strings.HasPrefix(errs.String(), "stopped: ") || !strings.Contains(out.String(), " broken in ") {
+	if code != exitBroken || !strings.HasPrefix(errs.String(), "stopped after ") || !strings.Contains(out.String(), " broken in ") {
 		t.Errorf("exit code %d, err %s, out:\n%s", code, errs, out)
 	}
 }

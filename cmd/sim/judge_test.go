@@ -125,19 +125,19 @@ func TestSummaryOfSeveralRuns(t *testing.T) {
 		"kept and broken": {plain, "kbb", "✓ plain  seed 1     " + speed + "kept\n" +
 			"✗ plain  seed 2     " + speed + "BROKEN no-overlap\n" +
 			"✗ plain  seed 3     " + speed + "BROKEN no-overlap\n\n" +
-			"✗ plain: no-overlap is broken under 2 of 3 seeds\n" +
+			"✗ plain: no-overlap is broken with 2 of 3 seeds\n" +
 			"      two ran <at once> & overlapped \x00 0\n      two ran <at once> & overlapped \x00 1\n      two ran <at once> & overlapped \x00 2\n" +
-			"      again: go run ./cmd/sim run plain --seed 2\n" +
+			"      reproduce: go run ./cmd/sim run plain --seed 2\n" +
 			"3 runs of 1 scenario, 1 as expected\n"},
 		"not deterministic": {plain, "kd", "✓ plain  seed 1     " + speed + "kept\n" +
 			"✗ plain  seed 2     " + speed + "NOT DETERMINISTIC\n\n" +
-			"✗ plain: not deterministic under 1 of 2 seeds\n" +
+			"✗ plain: not deterministic with 1 of 2 seeds\n" +
 			"      the hashes differ: 1 and 2\n        one\n        other\n" +
-			"      again: go run ./cmd/sim run plain --seed 2 --twice\n" +
+			"      reproduce: go run ./cmd/sim run plain --seed 2 --twice\n" +
 			"2 runs of 1 scenario, 1 as expected\n"},
 		"missed and caught": {mustFail, "mc", "· must  seed 1     " + speed + "NOT CAUGHT by no-overlap, which must break\n" +
-			"✓ must  seed 2     " + speed + "caught by no-overlap, as it must be\n\n" +
-			"✓ must: caught by no-overlap under 1 of 2 seeds, first under 2\n" +
+			"✓ must  seed 2     " + speed + "caught by no-overlap, as expected\n\n" +
+			"✓ must: caught by no-overlap with 1 of 2 seeds, first with seed 2\n" +
 			"2 runs of 1 scenario, 2 as expected\n"},
 		"stopped": {plain, "kh-", "✓ plain  seed 1     " + speed + "kept\n" +
 			"✗ plain  seed 2     " + speed + "stopped early\n\n" +

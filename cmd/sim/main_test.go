@@ -52,16 +52,16 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"twice":                                  {args: []string{"run", tiny, "--twice"}, out: "the second run has the same trace\n"},
 		"several seeds, some at once":            {args: []string{"run", tiny, "--seeds", "4..7", "--jobs", "3"}, out: "4 runs of 1 scenario, 4 as expected"},
 		"a range of one seed tells it whole":     {args: []string{"run", tiny, "--seeds", "4"}, out: "testdata/tiny  seed 4, 1 server"},
-		"a rule that is broken and noticed":      {args: []string{"run", folder + "/caught"}, out: "caught by retries-bounded, as it must be: "},
+		"a rule that is broken and noticed":      {args: []string{"run", folder + "/caught"}, out: "caught by retries-bounded, as expected: "},
 		"one that nobody noticed":                {args: []string{"run", folder + "/below/missed"}, code: 1, out: "NOT CAUGHT by targets-respected"},
-		"the line that shows it again":           {args: []string{"run", folder + "/below/missed", "--seed", "9"}, code: 1, out: "again: go run ./cmd/sim run testdata/folder/below/missed --seed 9"},
+		"the line that shows it again":           {args: []string{"run", folder + "/below/missed", "--seed", "9"}, code: 1, out: "reproduce: go run ./cmd/sim run testdata/folder/below/missed --seed 9"},
 		"one seed need not reach a probe":        {args: []string{"run", folder + "/below/missed"}, code: 1, out: "! probe two-believe-to-lead was not reached"},
-		"of several one must":                    {args: []string{"run", folder + "/below", "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: probe two-believe-to-lead was not reached under any of 2 seeds"},
-		"and one must notice":                    {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: NOT CAUGHT under any of 2 seeds: targets-respected must break"},
-		"noticed under how many":                 {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✓ testdata/folder/caught: caught by retries-bounded under 2 of 2 seeds, first under 1"},
+		"of several one must":                    {args: []string{"run", folder + "/below", "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: probe two-believe-to-lead was not reached with any of 2 seeds"},
+		"and one must notice":                    {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: NOT CAUGHT with any of 2 seeds: targets-respected must break"},
+		"noticed under how many":                 {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✓ testdata/folder/caught: caught by retries-bounded with 2 of 2 seeds, first with seed 1"},
 		"a folder, with all below":               {args: []string{"run", folder}, code: 1, out: "2 runs of 2 scenarios, 1 as expected"},
 		"a scenario named twice runs once":       {args: []string{"check", folder, folder + "/caught", folder + "/caught.scenario"}, out: "2 scenarios, no errors"},
-		"machines hear of all seeds by the side": {args: []string{"run", folder + "/below/missed", "--format", "json", "--seeds", "1..2"}, code: 1, out: `"kept":false`, err: "NOT CAUGHT under any of 2 seeds"},
+		"machines hear of all seeds by the side": {args: []string{"run", folder + "/below/missed", "--format", "json", "--seeds", "1..2"}, code: 1, out: `"kept":false`, err: "NOT CAUGHT with any of 2 seeds"},
 
 		"list":                  {args: []string{"list", folder}, out: "testdata/folder/caught        1 server  0 agents  10s    A failed attempt is always followed by another.\n"},
 		"list shows sets":       {args: []string{"list", tiny}, out: "20s  smoke, faults  A cluster of one.\n"},
@@ -69,8 +69,8 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"list shows all it can": {args: []string{"list", tiny, "none"}, code: 2, out: "testdata/tiny", err: "none: no such scenario"},
 		"list of a set":         {args: []string{"list", folder, tiny, "--set", "faults"}, out: "testdata/tiny"},
 		"a set of some":         {args: []string{"run", folder, tiny, "--set", "smoke"}, out: "testdata/tiny  seed 1"},
-		"a set of all":          {args: []string{"run", "--set", "smok"}, code: 2, err: "their sets: faults, "},
-		"a set nobody is in":    {args: []string{"run", folder, tiny, "--set", "smok"}, code: 2, err: "--set smok: none of 3 scenarios is in it; their sets: faults, smoke\n"},
+		"a set of all":          {args: []string{"run", "--set", "smok"}, code: 2, err: "known sets: faults, "},
+		"a set nobody is in":    {args: []string{"run", folder, tiny, "--set", "smok"}, code: 2, err: "--set smok: none of 3 scenarios is in this set; known sets: faults, smoke\n"},
 		"check":                 {args: []string{"check", tiny}, out: "1 scenario, no errors\n"},
 		"help":                  {args: []string{"run", "--help"}, out: "--seeds a..b"},
 
@@ -91,19 +91,19 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"empty seeds":             {args: []string{"run", tiny, "--seeds", ""}, code: 2, err: "want a range"},
 		"seed and seeds":          {args: []string{"run", tiny, "--seed", "1", "--seeds", "1..2"}, code: 2, err: "--seed and --seeds cannot be combined\n"},
 		"an unknown engine":       {args: []string{"run", tiny, "--engine", "steam"}, code: 2, err: "--engine steam: want model, sandbox or live\n"},
-		"a limit for the model":   {args: []string{"run", tiny, "--limit", "10s"}, code: 2, err: "--limit, --keep and --race are for --engine live\n"},
-		"a live run twice":        {args: []string{"run", tiny, "--engine", "live", "--twice"}, code: 2, err: "no two runs of real processes are the same"},
+		"a limit for the model":   {args: []string{"run", tiny, "--limit", "10s"}, code: 2, err: "--limit, --keep and --race need --engine live\n"},
+		"a live run twice":        {args: []string{"run", tiny, "--engine", "live", "--twice"}, code: 2, err: "live runs are not deterministic"},
 		"what live cannot do":     {args: []string{"run", "../../scenarios/clock-skew", "--engine", "live"}, code: 2, err: "the live engine cannot skew"},
 		"an unknown format":       {args: []string{"run", tiny, "--format", "xml"}, code: 2, err: "--format xml: want text, json or junit\n"},
 		"no jobs":                 {args: []string{"run", tiny, "--jobs", "0"}, code: 2, err: "--jobs 0: want at least 1\n"},
 		"no scenario to run":      {args: []string{"run"}, code: 2, err: "name a scenario: a file such as scenarios/leader-failover"},
 		"no scenario to check":    {args: []string{"check"}, code: 2, err: "name a scenario"},
 		"two scenarios to trace":  {args: []string{"trace", tiny, tiny}, code: 2, err: "name one scenario, not 2\n"},
-		"a folder to trace":       {args: []string{"trace", folder}, code: 2, err: "testdata/folder holds 2 scenarios: name one; to list them, run sim list testdata/folder\n"},
+		"a folder to trace":       {args: []string{"trace", folder}, code: 2, err: "testdata/folder contains 2 scenarios: name one; to list them, run sim list testdata/folder\n"},
 		"a trace that runs back":  {args: []string{"trace", tiny, "--from", "2s", "--to", "1s"}, code: 2, err: "--from 2s --to 1s: want from <= to\n"},
 		"a moment in words":       {args: []string{"trace", tiny, "--from", "noon"}, code: 2, err: "want a time such as 90s, 1m30s or 00:01:30.000"},
-		"a missing file":          {args: []string{"run", "testdata/tinny"}, code: 2, err: "testdata/tinny: no such scenario: no file, with or without .scenario, and no folder has this name; see sim list testdata\n"},
-		"a missing folder":        {args: []string{"run", "nowhere/x"}, code: 2, err: "nowhere/x: no such scenario: no file, with or without .scenario, and no folder has this name; see sim list\n"},
+		"a missing file":          {args: []string{"run", "testdata/tinny"}, code: 2, err: "testdata/tinny: no such scenario: there is no folder of this name, and no file with or without .scenario; see sim list testdata\n"},
+		"a missing folder":        {args: []string{"run", "nowhere/x"}, code: 2, err: "nowhere/x: no such scenario: there is no folder of this name, and no file with or without .scenario; see sim list\n"},
 		"a scenario without end":  {args: []string{"check", "-"}, in: strings.Repeat("#\n", maxScenario), code: 2, err: "standard input: exceeds the maximum of 1048576 bytes"},
 		"an empty scenario":       {args: []string{"run", "-"}, code: 2, err: "standard input:1: the cluster has no members"},
 	}
@@ -171,7 +171,7 @@ func TestAllFilesAreRead(t *testing.T) {
 
 // unstable matches output that varies between machines, or with every change to an actor.
 var (
-	unstable = regexp.MustCompile(`\.\d{3}  |after [\d.]+m?s |\d+ judged|\d+ virtual .* messages|trace [0-9a-f]+`)
+	unstable = regexp.MustCompile(`\.\d{3}  |after [\d.]+m?s |\d+ checked|\d+ virtual .* messages|trace [0-9a-f]+`)
 	number   = regexp.MustCompile(`[0-9a-f]{32}|\d+(\.\d+)?`)
 	counts   = regexp.MustCompile(`(?m)· .*$`)
 	verdicts = regexp.MustCompile(`(?m)((?:^  ✓ .*\n){2})(?:^  ✓ .*\n)+`) // there are more of them with every release
@@ -286,7 +286,7 @@ func TestCtrlCStopsARun(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			out, errs := &stopping{left: c.writes, stop: cancel}, &bytes.Buffer{}
 			code := execute(ctx, []string{c.command, "-"}, strings.NewReader(long), out, errs)
-			if code != exitBroken || !strings.Contains(out.String(), c.out) || errs.String() != "stopped: 0 of 1 runs were done\n" {
+			if code != exitBroken || !strings.Contains(out.String(), c.out) || errs.String() != "stopped after 0 of 1 runs\n" {
 				t.Errorf("exit code %d, err %s, out:\n%s", code, errs, out)
 			}
 		})
@@ -296,7 +296,7 @@ func TestCtrlCStopsARun(t *testing.T) {
 		cancel()
 		out, errs := &bytes.Buffer{}, &bytes.Buffer{}
 		code := execute(ctx, []string{"run", "-", "--seeds", "1..1000", "--format", "junit"}, strings.NewReader(long), out, errs)
-		if code != exitBroken || !strings.Contains(errs.String(), "of 1000 runs were done") || xml.Unmarshal(out.Bytes(), &junitSuites{}) != nil {
+		if code != exitBroken || !strings.Contains(errs.String(), "of 1000 runs") || xml.Unmarshal(out.Bytes(), &junitSuites{}) != nil {
 			t.Errorf("exit code %d, err %s, out:\n%s", code, errs, out)
 		}
 	})
@@ -378,7 +378,7 @@ func TestDiffComparesTwoBuilds(t *testing.T) {
 	}{
 		"the runs are identical: ":                   {trace, exitKept},
 		"the runs differ after 99 identical records": {strings.Join(lines, ""), exitBroken},
-		"it prints no trace":                         {"hello", exitUsage},
+		"its output is not a trace":                  {"hello", exitUsage},
 	} {
 		got := call(t, "", "diff", tiny, "--build", build(c.prints))
 		if got.code != c.code || !strings.Contains(got.out+got.err, want) {

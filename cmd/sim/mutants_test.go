@@ -31,19 +31,19 @@ func TestMutants(t *testing.T) {
 		"one with a scenario of its own": {args: []string{"no-backoff"}, out: "caught by retries-bounded in testdata/mutants/must-fail/no-backoff, seed 2, 1 seed tried, "},
 		"one without":                    {args: []string{"retry-for-ever"}, out: "in testdata/mutants/plain, seed 1, 1 seed tried, "},
 		"several rules at once":          {args: []string{"both"}, out: "caught by retries-bounded in testdata/mutants/must-fail/both, seed 1"},
-		"one that nobody notices":        {args: []string{"ignore-tags"}, code: exitBroken, out: "A HOLE: not caught under 2 seeds, "},
-		"what is broken then":            {args: []string{"ignore-tags"}, code: exitBroken, out: "what is broken: "},
+		"one that nobody notices":        {args: []string{"ignore-tags"}, code: exitBroken, out: "A HOLE: not caught with 2 seeds, "},
+		"what is broken then":            {args: []string{"ignore-tags"}, code: exitBroken, out: "broken rule: "},
 		"the holes again":                {args: []string{"ignore-tags", "both"}, code: exitBroken, out: "2 mutants, 1 caught, 1 hole: ignore-tags\n"},
 		"one named twice":                {args: []string{"both", "both"}, out: "1 mutant, 1 caught, 0 holes\n"},
-		"fewer seeds":                    {args: []string{"ignore-tags", "--seeds", "1"}, code: exitBroken, out: "not caught under 1 seed, "},
+		"fewer seeds":                    {args: []string{"ignore-tags", "--seeds", "1"}, code: exitBroken, out: "not caught with 1 seed, "},
 		"a table":                        {args: []string{"both", "--format", "markdown"}, out: "| `both` | Dispatcher, Store | Two rules at once, as another product broke them. | retries-bounded | 1 | "},
 
-		"no such mutant":        {args: []string{"bot"}, code: exitUsage, err: "bot: no such mutant (there are "},
+		"no such mutant":        {args: []string{"bot"}, code: exitUsage, err: "bot: no such mutant: want one of "},
 		"no jobs":               {args: []string{"--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
 		"fewer than no seeds":   {args: []string{"--seeds", "-1"}, code: exitUsage, err: "--seeds -1: want 1 to 1000000, or 0"},
 		"no time":               {args: []string{"--for", "0s"}, code: exitUsage, err: "--for 0s: want a duration such as 1m"},
 		"an unknown format":     {args: []string{"--format", "xml"}, code: exitUsage, err: "--format xml: want text, json or markdown"},
-		"a table into text":     {args: []string{"--into", "x"}, code: exitUsage, err: "--into is for --format markdown"},
+		"a table into text":     {args: []string{"--into", "x"}, code: exitUsage, err: "--into needs --format markdown"},
 		"a file that is not":    {args: []string{"both", "--format", "markdown", "--into", "none.md"}, code: exitUsage, err: "write the table of mutants"},
 		"a file with no marker": {args: []string{"both", "--format", "markdown", "--into", "main.go"}, code: exitUsage, err: "main.go: want the lines "},
 	}
@@ -183,7 +183,7 @@ func TestCtrlCStopsMutants(t *testing.T) {
 	cancel()
 	var out, errs bytes.Buffer
 	code := execute(ctx, []string{"mutants", "--scenarios", mutantFolder, "both"}, strings.NewReader(""), &out, &errs)
-	if code != exitBroken || errs.String() != "stopped: 0 of 1 runs were done\n" {
+	if code != exitBroken || errs.String() != "stopped after 0 of 1 runs\n" {
 		t.Errorf("exit code %d, err %s, out:\n%s", code, errs.String(), out.String())
 	}
 }

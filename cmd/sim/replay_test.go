@@ -46,13 +46,13 @@ func TestIncidentIsCheckedReportedAndReproduced(t *testing.T) {
 func TestRecordingErrors(t *testing.T) {
 	file := recorded(t, incident)
 	for want, args := range map[string][]string{
-		"a recording has no other runs": {"report", file, "--seed", "7"},
-		"the recording is of m1":        {"replay", file, "--member", "m9"},
-		"[knob scenario] were all set":  {"replay", file, "--knob", "forget-due", "--scenario", "x"},
-		"write the scenario":            {"replay", file, "--scenario", filepath.Join(file, "x")},
-		"name a scenario":               {"report"},
-		"no such scenario":              {"report", file + "x"},
-		"name one scenario, not 2":      {"report", "scenarios/retry", "scenarios/chain"},
+		"do not apply to a recording":  {"report", file, "--seed", "7"},
+		"the recording has only m1":    {"replay", file, "--member", "m9"},
+		"[knob scenario] were all set": {"replay", file, "--knob", "forget-due", "--scenario", "x"},
+		"write the scenario":           {"replay", file, "--scenario", filepath.Join(file, "x")},
+		"name a scenario":              {"report"},
+		"no such scenario":             {"report", file + "x"},
+		"name one scenario, not 2":     {"report", "scenarios/retry", "scenarios/chain"},
 	} {
 		if got := call(t, "", args...); got.code != 2 || !strings.Contains(got.err, want) {
 			t.Errorf("sim %v: exit code %d, want 2 and %q in\n%s", args, got.code, want, got.err)

@@ -40,11 +40,11 @@ func drawn(t *testing.T, args ...string) []byte {
 func TestReportCommand(t *testing.T) {
 	cases := map[string]expected{
 		"to standard output":      {args: []string{tiny, "-o", "-"}, out: "<!DOCTYPE html>"},
-		"a broken run is drawn":   {args: []string{folder + "/caught", "-o", "-"}, out: "caught by retries-bounded, as it must be"},
+		"a broken run is drawn":   {args: []string{folder + "/caught", "-o", "-"}, out: "caught by retries-bounded, as expected"},
 		"the line to do it again": {args: []string{tiny, "--seed", "9", "-o", "-"}, out: "go run ./cmd/sim run testdata/tiny --seed 9"},
 		"no scenario":             {code: 2, err: "name a scenario"},
 		"two scenarios":           {args: []string{tiny, tiny}, code: 2, err: "name one scenario, not 2\n"},
-		"a folder":                {args: []string{folder}, code: 2, err: "holds 2 scenarios: name one"},
+		"a folder":                {args: []string{folder}, code: 2, err: "contains 2 scenarios: name one"},
 		"a file that cannot be":   {args: []string{tiny, "-o", "nowhere/run.html"}, code: 2, err: "write the report: open nowhere/run.html: no such file or directory\n"},
 	}
 	answers(t, cases, "report")

@@ -129,7 +129,7 @@ type shrinkChecker struct {
 	workers int
 	runner  runner
 	breach
-	blame    bool   // a candidate must pass once it is made [harmless]
+	blame    bool   // a candidate must pass after [withoutCauses]
 	maxSteps uint64 // steps after which a run is abandoned
 	runs     int    // done so far
 	bug      error  // a panic of the simulator, which ends the shrink
@@ -210,7 +210,7 @@ var errTooLong = errors.New("the run takes too long")
 
 // run runs a scenario to its end and judges only the promise in question.
 func (j *shrinkChecker) run(ctx context.Context, s *scenario.Scenario) (*sim.Result, error) {
-	asked := uint64(0) // every askedEvery steps
+	asked := uint64(0) // every stopCheckSteps steps
 	r, err := j.runner.run(checkingOnly(s, j.promise), s.Seeds.First, sim.Options{Stop: func() bool {
 		asked++
 		return ctx.Err() != nil || asked*stopCheckSteps > j.maxSteps+stopCheckSteps
