@@ -17,23 +17,23 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// definitions has the jobs of files, with their positions.
+// definitions holds the jobs read from files, with their positions.
 type definitions struct {
 	jobs  []definition.Definition
 	empty []string // arguments that define no job, and blank files in folders
 
-	passed []string // files in folders that are about something else
+	skipped []string // files in folders that are not job definitions
 }
 
 // maxDefinitions limits the size of one file, in bytes. It is enough for some hundred thousand
 // jobs, the most that an agent accepts at once.
 const maxDefinitions = 256 << 20
 
-// readDefinitions reads jobs from files, from all files in folders that define any, and from stdin for "-". It
-// keeps the errors of single jobs with them, so that [validate] can report all at once.
+// readDefinitions reads jobs from files, from folders, and from stdin for "-". It stores each job's errors with the
+// job, so that [validate] can report them all together.
 func readDefinitions(stdin io.Reader, paths []string) (all definitions, err error) {
 	if len(paths) == 0 {
-		return all, usagef("--file: missing: expected a file or folder of definitions, or - for stdin")
+		return all, usagef("--file is required: expected a file or folder of definitions, or - for stdin")
 	}
 	for _, path := range paths {
 		jobs, empty := len(all.jobs), len(all.empty)
@@ -41,7 +41,7 @@ func readDefinitions(stdin io.Reader, paths []string) (all definitions, err erro
 			return all, err
 		}
 		if len(all.jobs) == jobs && len(all.empty) == empty {
-			all.empty = append(all.empty, called(path))
+			all.empty = append(all.empty, displayName(path))
 		}
 	}
 	seen := map[string]string{}
@@ -67,9 +67,9 @@ func (all *definitions) read(stdin io.Reader, path string) error {
 		if err != nil {
 			return err
 		}
-		found, err := definition.ParseFile(called(file), data)
+		found, err := definition.ParseFile(displayName(file), data)
 		if file != path && err != nil && !definition.LooksLikeJobs(found, data) {
-			all.passed = append(all.passed, file)
+			all.skipped = append(all.skipped, file)
 			continue
 		}
 		if found == nil && err != nil {
@@ -83,15 +83,15 @@ func (all *definitions) read(stdin io.Reader, path string) error {
 	return nil
 }
 
-// tellPassed names the files that were passed over.
-func (all definitions) tellPassed(w io.Writer) {
-	if len(all.passed) > 0 {
-		fmt.Fprintf(w, "passed over, as they define no jobs: %s\n", strings.Join(all.passed, ", "))
+// printSkipped lists the files that were skipped.
+func (all definitions) printSkipped(w io.Writer) {
+	if len(all.skipped) > 0 {
+		fmt.Fprintf(w, "skipped files that define no jobs: %s\n", strings.Join(all.skipped, ", "))
 	}
 }
 
-// called returns the name of a file for messages.
-func called(path string) string {
+// displayName returns the name of a file for messages.
+func displayName(path string) string {
 	if path == "-" {
 		return "stdin"
 	}
@@ -110,12 +110,12 @@ func filesOf(path string) (files []string, err error) {
 	return files, err
 }
 
-// readAll reads text of at most most bytes from a file, or from stdin for "-".
-func readAll(stdin io.Reader, path string, most int64) ([]byte, error) {
+// readAll reads at most limit bytes of text from a file, or from stdin for "-".
+func readAll(stdin io.Reader, path string, limit int64) ([]byte, error) {
 	if path == "-" {
-		return text.Read(stdin, called(path), most)
+		return text.Read(stdin, displayName(path), limit)
 	}
-	return text.ReadFile(path, most)
+	return text.ReadFile(path, limit)
 }
 
 // declaration returns the request to apply the definitions. With prune, it refuses files without jobs,
@@ -135,7 +135,7 @@ func (all definitions) declaration(scope string, prune, allowEmpty bool) (api.De
 	return d, nil
 }
 
-// validate checks all definitions without a cluster, and returns all errors at once.
+// validate checks all definitions without a cluster, and returns all errors together.
 func validate(all definitions, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 	var jobs []orrery.Job
 	var problems []string
@@ -159,9 +159,9 @@ func validate(all definitions, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 	return jobs, nil
 }
 
-// located adds positions in the files to an error of the cluster.
-func (all definitions) located(err error) error {
-	text, is := strings.CutPrefix(fmt.Sprint(err), refusedJobs)
+// withPositions adds file positions to a validation error from the agent.
+func (all definitions) withPositions(err error) error {
+	text, is := strings.CutPrefix(fmt.Sprint(err), validationPrefix)
 	if !is {
 		return err
 	}
@@ -182,6 +182,5 @@ func (all definitions) located(err error) error {
 	return orrery.Errorf(orrery.CodeOf(err), "%s", strings.Join(lines, "\n"))
 }
 
-// refusedJobs is the beginning of an agent's error about several jobs. A line for each follows,
-// with "job" and its quoted name.
-const refusedJobs = "Job validation failed: "
+// validationPrefix starts an agent's error about several jobs. One line per job follows, with "job" and its quoted name.
+const validationPrefix = "Job validation failed: "

@@ -20,7 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// nasty are texts that files and readers like to change.
+// nasty are texts that encoders and parsers tend to mangle.
 var nasty = rapid.OneOf(
 	rapid.SampledFrom([]string{"", "07", "1.10", "+491701234567", "on", "No", "~", "null", "1e3", "0x1F", "2026-10-25", "12:30:00", "1_000", "*/5 * * * *", "@daily", "! a", "a: b", "a #b", "{{.X}}", "[ -f x ]",
 		"\"a\" b", "'", "a\tb", "\ta", "a\nb", "a\n\n b \n", "\r\n", "a\r", "\\n", "\x00", "\u00a0", "\u2028", "\ufeff", "🚀", "“a”", "<&>"}),
@@ -28,7 +28,7 @@ var nasty = rapid.OneOf(
 	rapid.String(),
 )
 
-// draw fills what a user can say of a job with anything that it can hold.
+// draw fills every field of a job definition with random values.
 func draw(t *rapid.T, v reflect.Value, name string) {
 	switch value := v.Addr().Interface().(type) {
 	case *api.Time:
@@ -43,7 +43,7 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 		*value = api.DurationOrDefault(rapid.Int64Range(0, 1e16).Draw(t, name))
 		return
 	case *api.CountOrDefault:
-		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name)) // a 0 that was written, or any number
+		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name)) // an explicit 0, or any number
 		return
 	}
 	switch v.Kind() {
@@ -83,13 +83,13 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	}
 }
 
-// TestWhatIsExportedIsAppliedAsItWas, in both formats, and after Windows saved it.
-func TestWhatIsExportedIsAppliedAsItWas(t *testing.T) {
+// An export applies unchanged, in both formats and with Windows encodings.
+func TestExportRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := make([]api.Job, rapid.IntRange(1, 3).Draw(t, "jobs"))
 		for i := range want {
 			draw(t, reflect.ValueOf(&want[i]).Elem(), "job")
-			want[i].Name = fmt.Sprint(i, want[i].Name) // no two have one
+			want[i].Name = fmt.Sprint(i, want[i].Name) // unique
 			if want[i].Concurrency == "allow" {
 				want[i].Concurrency = ""
 			}
@@ -113,7 +113,7 @@ func TestWhatIsExportedIsAppliedAsItWas(t *testing.T) {
 	})
 }
 
-// TestPruneRefusesFilesWithoutJobs: a command that failed leaves such files.
+// A failed command can leave an empty file behind.
 func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 	agent := newFakeAgent(t)
 	folder := t.TempDir()
@@ -131,7 +131,7 @@ func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 	for name, c := range map[string]struct {
 		files []string
 		stdin string
-		blame string // "": it is done
+		blame string // "" if the prune succeeds
 	}{
 		"nothing at stdin":          {[]string{"-"}, "", "stdin"},
 		"comments":                  {[]string{write("comments.yml", "# none\n---\n# none\n")}, "", "comments.yml"},
@@ -162,8 +162,7 @@ func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 	}
 }
 
-// TestFoldersAsPeopleKeepThem: linked, and with names in capitals.
-func TestFoldersAsPeopleKeepThem(t *testing.T) {
+func TestFoldersWithLinksAndCapitals(t *testing.T) {
 	folder, other := t.TempDir(), t.TempDir()
 	for path, name := range map[string]string{filepath.Join(folder, "B.YML"): "b", filepath.Join(other, "c.yaml"): "c"} {
 		if err := os.WriteFile(path, []byte("name: "+name+"\nschedule: '@daily'\nexecutor: a-plugin\n"), 0o600); err != nil {
@@ -181,8 +180,8 @@ func TestFoldersAsPeopleKeepThem(t *testing.T) {
 	}
 }
 
-// One look at the answer is enough to repair a definition: no mistake hides another.
-func TestValidateNamesAllThatIsWrong(t *testing.T) {
+// No error hides another.
+func TestValidateReportsAllErrors(t *testing.T) {
 	_, stderr, code := run(t, `name: a
 schedule: "61 * * * *"
 executor: shell
@@ -200,8 +199,7 @@ notify: {slow_after: never, on: sometimes, after: {url: "ftp://x"}}
 	}
 }
 
-// TestFoldersWithOtherFiles: those that define no jobs are named and passed over, also those that are no YAML.
-// What was meant to be a job never is.
+// Files that define no jobs are listed and skipped, even if they are not valid YAML. A broken job is never skipped.
 func TestFoldersWithOtherFiles(t *testing.T) {
 	const job = "name: a\nschedule: '@daily'\nexecutor: shell\nexecutor_config: {command: date}\n"
 	for name, c := range map[string]struct {
@@ -228,7 +226,7 @@ func TestFoldersWithOtherFiles(t *testing.T) {
 			}
 		}
 		stdout, stderr, code := run(t, "", "job", "validate", "-f", folder)
-		switch named := strings.Contains(stderr, "passed over, as they define no jobs: "+filepath.Join(folder, name)+"\n"); {
+		switch named := strings.Contains(stderr, "skipped files that define no jobs: "+filepath.Join(folder, name)+"\n"); {
 		case c.pass && (code != exitOK || !named || !strings.Contains(stdout, "a ")):
 			t.Errorf("%s: exit code %d, %s%s", name, code, stdout, stderr)
 		case !c.pass && (code != exitUsage || !strings.Contains(stderr, name+":")):

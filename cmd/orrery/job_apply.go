@@ -46,10 +46,10 @@ func (d *applyFlags) read(cmd *cobra.Command) (_ api.Declaration, err error) {
 	if d.all, err = readDefinitions(cmd.InOrStdin(), d.files); err != nil {
 		return api.Declaration{}, err
 	}
-	d.all.tellPassed(cmd.ErrOrStderr())
+	d.all.printSkipped(cmd.ErrOrStderr())
 	for i := range d.all.jobs { // the agent never sees the files, so it cannot warn about their text
-		for _, doubt := range d.all.jobs[i].Warnings() {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", printer.Plain(d.all.jobs[i].Job.Name), printer.Plain(doubt))
+		for _, warning := range d.all.jobs[i].Warnings() {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", printer.Plain(d.all.jobs[i].Job.Name), printer.Plain(warning))
 		}
 	}
 	return d.all.declaration(d.scope, d.prune, d.allowEmpty)
@@ -81,9 +81,9 @@ func jobApplyCommand() *cobra.Command {
 			return err
 		}
 		if err := confirmPrune(cmd, c, wanted, yes); err != nil {
-			return d.all.located(err)
+			return d.all.withPositions(err)
 		}
-		return d.all.located(applyJobs(cmd, c, s, wanted))
+		return d.all.withPositions(applyJobs(cmd, c, s, wanted))
 	})
 	s.addFlags(cmd, false)
 	d.addFlags(cmd, "delete jobs of the scope that the files do not define")
@@ -172,7 +172,7 @@ func jobExportCommand() *cobra.Command {
 func warnIfRedacted(w io.Writer, jobs []api.Job) {
 	hidden := 0
 	for _, j := range jobs {
-		if words, _ := j.ToDomain(orrery.ClusterConfig{}); words.CheckShown() != nil {
+		if domain, _ := j.ToDomain(orrery.ClusterConfig{}); domain.CheckShown() != nil {
 			hidden++
 		}
 	}
@@ -269,7 +269,7 @@ func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags,
 	if diffs {
 		err = cmp.Or(diffPlan(cmd, c, plan), err)
 	}
-	return changes, d.all.located(err)
+	return changes, d.all.withPositions(err)
 }
 
 // diffPlan prints how each update changes the definition of its job.

@@ -181,7 +181,7 @@ func (i *imported) addCrontab(file, text string, o crontabOptions, taken map[str
 	problems = append(problems, more...)
 	slices.SortStableFunc(problems, func(a, b crontab.Problem) int { return cmp.Compare(a.Line, b.Line) })
 	for _, p := range problems {
-		i.note("%s:%d: %s", called(file), p.Line, p.Text)
+		i.note("%s:%d: %s", displayName(file), p.Line, p.Text)
 		if p.Lost {
 			i.skipped++
 		}
@@ -225,10 +225,10 @@ func (i *imported) hasUsers(file, text string) bool {
 	case column == crontab.ColumnPresent, column == crontab.ColumnAbsent:
 		return column == crontab.ColumnPresent
 	case column == crontab.ColumnLikely && file != "-":
-		i.note("%s: the word after each schedule is read as a user: --user-column no makes it part of the command", called(file))
+		i.note("%s: the word after each schedule is read as a user: --user-column no makes it part of the command", displayName(file))
 		return true
 	}
-	i.note("%s: the word after each schedule is read as part of the command: --user-column yes makes it the user", called(file))
+	i.note("%s: the word after each schedule is read as part of the command: --user-column yes makes it the user", displayName(file))
 	return false
 }
 

@@ -54,17 +54,17 @@ func readDkron(text []byte, zone string) (*imported, error) {
 	notes := remarks{}
 	for _, job := range jobs {
 		notes.convert(&job, zone)
-		words, err := job.ToDomain(orrery.ClusterConfig{Compat: orrery.CompatDkron})
+		domain, err := job.ToDomain(orrery.ClusterConfig{Compat: orrery.CompatDkron})
 		if err != nil {
 			found.note("job %q is skipped: %v", job.Name, err)
 			found.skipped++
 			notes.drop(job.Name)
 			continue
 		}
-		if notes.compare(words) {
+		if notes.compare(domain) {
 			job.Compat = orrery.CompatDkron.String()
 		}
-		notes.checkPlugins(words)
+		notes.checkPlugins(domain)
 		found.jobs = append(found.jobs, job)
 	}
 	notes.findCycles(found.jobs)

@@ -79,9 +79,9 @@ func storedSchedule(job api.Job) *orrery.Schedule {
 }
 
 // printSchedule prints the description of a schedule, if there is one, and its warnings.
-func printSchedule(cmd *cobra.Command, words string, s *orrery.Schedule) {
-	if words != "" {
-		fmt.Fprintln(cmd.ErrOrStderr(), words)
+func printSchedule(cmd *cobra.Command, description string, s *orrery.Schedule) {
+	if description != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), description)
 	}
 	if s == nil {
 		return
@@ -107,7 +107,7 @@ func preview(cmd *cobra.Command, s outputFlags, spec orrery.ScheduleSpec, after 
 	if err != nil {
 		return err
 	}
-	printSchedule(cmd, parsed.Words(), parsed)
+	printSchedule(cmd, parsed.Describe(), parsed)
 	return show(cmd, s, func(context.Context) ([]api.Occurrence, error) {
 		return httpapi.Occurrences(parsed, from, count), nil
 	}, dueTable(parsed.Zone()))
@@ -145,7 +145,7 @@ func jobValidateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all.tellPassed(cmd.ErrOrStderr())
+			all.printSkipped(cmd.ErrOrStderr())
 			jobs, err := validate(all, cfg)
 			if err != nil {
 				return err

@@ -36,7 +36,7 @@ func notifyTestCommand() *cobra.Command {
 	}
 	cmd.Flags().String("config", "", "configuration file (default: the agent's)")
 	cmd.Flags().StringVar(&to, "to", "", "address to send the test mail to (default: mail-from)")
-	cmd.Flags().StringSliceVar(&when, "when", orrery.News(orrery.NewsAll).Words(), "kinds of messages to send (default: all)")
+	cmd.Flags().StringSliceVar(&when, "when", orrery.News(orrery.NewsAll).Names(), "kinds of messages to send (default: all)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		news, err := orrery.ParseNews(when)
 		if err != nil {

@@ -43,7 +43,7 @@ func (c *changeFlags) apply(day rehearse.Rehearsal, cmd *cobra.Command) (_ rehea
 		if err != nil {
 			return day, err
 		}
-		all.tellPassed(cmd.ErrOrStderr())
+		all.printSkipped(cmd.ErrOrStderr())
 		jobs, err := validate(all, day.Config)
 		if err != nil {
 			return day, err

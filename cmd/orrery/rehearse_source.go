@@ -104,7 +104,7 @@ func (r *sourceFlags) readFiles(day *rehearse.Rehearsal, cmd *cobra.Command) err
 	if err != nil {
 		return err
 	}
-	all.tellPassed(cmd.ErrOrStderr())
+	all.printSkipped(cmd.ErrOrStderr())
 	day.Config.Zone = r.timezone
 	jobs, err := validate(all, day.Config)
 	*day = day.PutAll(jobs)
@@ -120,11 +120,11 @@ func (r *sourceFlags) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) 
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: lines skipped: %d; orrery job import crontab shows why\n", found.skipped)
 	}
 	for _, j := range found.jobs {
-		words, err := j.ToDomain(day.Config)
+		domain, err := j.ToDomain(day.Config)
 		if err != nil {
 			return fmt.Errorf("job %q: %w", j.Name, err)
 		}
-		day.Jobs = append(day.Jobs, rehearse.Job{Job: words})
+		day.Jobs = append(day.Jobs, rehearse.Job{Job: domain})
 	}
 	return nil
 }
@@ -269,7 +269,7 @@ func readMembers(stdin io.Reader, file string) ([]rehearse.Member, error) {
 	}
 	documents, err := yaml.Parse(data)
 	if err != nil {
-		return nil, text.In(called(file), err)
+		return nil, text.In(displayName(file), err)
 	}
 	if len(documents) > 0 && documents[0].Kind == yaml.Map {
 		documents = nil // probably definitions of jobs
@@ -278,12 +278,12 @@ func readMembers(stdin io.Reader, file string) ([]rehearse.Member, error) {
 	for i := range documents {
 		var some []api.Member
 		if err := documents[i].Decode(&some); err != nil {
-			return nil, text.In(called(file), err)
+			return nil, text.In(displayName(file), err)
 		}
 		all = append(all, some...)
 	}
 	if len(all) == 0 {
-		return nil, orrery.Invalidf("%s: expected a list of members, each with its name, and slots, tags and server: true where they apply", called(file))
+		return nil, orrery.Invalidf("%s: expected a list of members, each with its name, and slots, tags and server: true where they apply", displayName(file))
 	}
 	return rehearse.MembersOf(all), nil
 }

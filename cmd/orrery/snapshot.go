@@ -199,7 +199,7 @@ func snapshotRestoreCommand() *cobra.Command {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: cannot list the work missed since the snapshot: %v\n", err)
 		}
 		if !force {
-			return usagef("%s contains %d jobs as of index %d: add --force to replace the cluster's state with it", called(files[0]), info.Jobs, info.Index)
+			return usagef("%s contains %d jobs as of index %d: add --force to replace the cluster's state with it", displayName(files[0]), info.Jobs, info.Index)
 		}
 		f, err := os.Open(path)
 		if err != nil {

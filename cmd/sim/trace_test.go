@@ -119,7 +119,7 @@ func TestTraceErrors(t *testing.T) {
 		"causes and effects":  {[]string{"--cause", "5", "--effects", "5"}, "[cause effects]"},
 		"backwards":           {[]string{"--from", "5s", "--to", "4s"}, "want from <= to"},
 		"no such job, a note": {[]string{"--job", "no-such-job"}, "records matches"},
-		"at no time, a note":  {[]string{"--from", "10h"}, "they go from 00:00:00.000 to 00:0"},
+		"at no time, a note":  {[]string{"--from", "10h"}, "times: 00:00:00.000 to 00:0"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
