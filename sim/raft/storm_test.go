@@ -450,7 +450,7 @@ func TestKnobs(t *testing.T) {
 		voteTwice:           "election safety",
 		commitWithoutQuorum: "leader completeness",
 		deliverUnpersisted:  "leader completeness",
-		staleVerify:         "when a later term had a leader before it asked",
+		staleVerify:         "although a later term had a leader before the check",
 		gainedBeforeApplied: "gained leadership in term",
 	}
 	for _, knob := range Knobs {
