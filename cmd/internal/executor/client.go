@@ -1,3 +1,23 @@
+// Package executor runs attempts: shell commands, plugins and calls to other servers. Attempts
+// belong to a supervisor process, which the agent starts and controls through a socket in its data
+// directory. The supervisor outlives the agent, so attempts survive its crashes, hangs and upgrades.
+//
+// This package is the agent's side: [Client] implements actors.Supervisor. It knows nothing about
+// the cluster; the Executor actor decides whether an attempt starts, and under which fence.
+//
+// Each package in this list imports only packages below it:
+//
+//	executor      the agent's client of its supervisors
+//	supervisor    the process that owns attempts: timeouts, lease, journal
+//	call          the http, grpc, kafka, nats and rabbitmq executors
+//	shell         the shell executor and plugins: process groups and cgroups
+//	processor     the log, syslog and fluent processors
+//	task          what an executor implements, and the output and identity of an attempt
+//	platform      users and processes, by operating system
+//	spool         the output of attempts on disk
+//	supervisorpb  the messages between agent and supervisor
+//
+// The options of executors and processors are declared in the root package.
 package executor
 
 import (
@@ -13,18 +33,84 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
+// Options are an operator's settings for attempts on a member.
+type Options struct {
+	Member string // its name, which processors are told
+
+	DisableShell bool // no shell attempts
+	DisableSu    bool // reject attempts that name a user to run as
+
+	// RunAs is the user for all attempts, "user" or "user:group", each a name or number; "" is
+	// the agent's own. More may follow, separated by commas, which a job can select by su.
+	// Neither root nor the agent's own user is allowed. The agent needs CAP_SETUID, CAP_SETGID
+	// and CAP_KILL; otherwise Open fails.
+	//
+	// Files named by attempts are read and written with that user's permissions.
+	RunAs string
+
+	// JobEnv names variables of the agent that jobs get in addition to those that all get; NAME* is
+	// all that begin with NAME.
+	JobEnv []string
+
+	// OneSupervisor keeps new attempts under the first supervisor until [Client.Separate], even if an
+	// earlier agent has started it: agents of the first release find no other.
+	OneSupervisor bool
+
+	// OpenSecret decrypts a secret of the cluster. Its errors contain no value, and are
+	// reported as those of attempts. nil: there are no secrets.
+	OpenSecret func(name string, sealed []byte) (string, error)
+
+	Spool spool.Limits // for stored output
+
+	// Plugins are the plugin folders; the first one with a plugin counts.
+	Plugins []string
+}
+
+// Kinds returns the executors that a member with these options offers, by name.
+func Kinds(o Options) []string {
+	kinds := slices.Sorted(maps.Keys(call.Executors()))
+	if !hasProcesses {
+		return kinds
+	}
+	if !o.DisableShell {
+		kinds = append(kinds, orrery.ExecutorShell)
+	}
+	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
+		if set, ok := orrery.ExecutorOptions(name); !ok || set.Later || set.Plugin { // Dkron includes plugins for some of ours
+			kinds = append(kinds, name)
+		}
+	}
+	return kinds
+}
+
+func (o Options) settings() *supervisorpb.Settings {
+	return &supervisorpb.Settings{
+		DisableShell: o.DisableShell, DisableSu: o.DisableSu,
+		SpoolAttemptBytes: o.Spool.Attempt, SpoolMaxBytes: o.Spool.Total, SpoolMaxAgeNs: int64(o.Spool.Age),
+		RunAs: o.RunAs, PluginDirs: o.Plugins, Member: o.Member, JobEnv: o.JobEnv,
+	}
+}
+
 // ForgetOutput deletes what is stored of the output of attempts in a member's data directory. The folder
 // stays, as a supervisor may still use it.
 func ForgetOutput(dir string) error {
-	left, err := filepath.Glob(filepath.Join(dir, spoolDir, "*"))
+	left, err := filepath.Glob(filepath.Join(supervisor.SpoolDir(dir), "*"))
 	for _, file := range left {
 		err = errors.Join(err, os.Remove(file))
 	}
@@ -42,9 +128,9 @@ type Config struct {
 	// means this program with `supervise --dir Dir`.
 	Command []string
 
-	// Patience is how long a supervisor may be silent before it is replaced and its attempts
+	// HangTimeout is how long a supervisor may be silent before it is replaced and its attempts
 	// end; 0 is 20 seconds.
-	Patience time.Duration
+	HangTimeout time.Duration
 
 	// Deliver receives the supervisor's messages for the Executor, after Begin. It is never
 	// called concurrently.
@@ -59,20 +145,20 @@ type Config struct {
 // Each agent starts its own supervisor, so that new attempts get its program, environment and
 // limits. Those of earlier agents stay until their last attempt has ended and was forgotten.
 type Client struct {
-	cfg    Config
-	spool  *spool.Spool
-	post   *courier
-	former []uint64        // see Former
-	ctx    context.Context // ends with Close
-	cancel context.CancelFunc
+	cfg       Config
+	spool     *spool.Spool
+	forwarder *processor.Forwarder
+	former    []uint64        // see Former
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
 
-	telling sync.Mutex // held during deliveries
+	deliverMu sync.Mutex // held during deliveries
 
-	mu    sync.Mutex    // also protects the plugins in cfg.Options
-	lines []*line       // one per supervisor: the agent's own gets new attempts
-	lease time.Duration // 0: not set yet
-	began bool
-	bye   bool // the client is closing
+	mu      sync.Mutex    // also protects the plugins in cfg.Options
+	peers   []*peer       // one per supervisor: the agent's own gets new attempts
+	lease   time.Duration // 0: not set yet
+	began   bool
+	closing bool // the client is closing
 
 	tests    map[orrery.Fence]chan orrery.Result // test runs whose end is awaited
 	lastTest orrery.Fence
@@ -87,23 +173,23 @@ func Open(ctx context.Context, cfg Config) (*Client, []actors.ProcessFound, erro
 }
 
 // open is Open with a custom way to find supervisors.
-func open(ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*line, error)) (*Client, []actors.ProcessFound, error) {
-	cfg.Patience = cmp.Or(cfg.Patience, 20*time.Second)
+func open(ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*peer, error)) (*Client, []actors.ProcessFound, error) {
+	cfg.HangTimeout = cmp.Or(cfg.HangTimeout, 20*time.Second)
 	c := &Client{cfg: cfg, tests: map[orrery.Fence]chan orrery.Result{}}
-	c.spool = spool.Open(filepath.Join(cfg.Dir, spoolDir), c.Running)
-	c.post = newCourier(cfg.Log, c.spool, cfg.Options.RunAs)
+	c.spool = spool.Open(supervisor.SpoolDir(cfg.Dir), c.Running)
+	c.forwarder = processor.NewForwarder(cfg.Log, c.spool, cfg.Options.RunAs)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	err := cfg.Options.check()
+	err := platform.CheckRunAs(cfg.Options.RunAs)
 	if err == nil {
-		c.lines, err = find(c, ctx)
+		c.peers, err = find(c, ctx)
 	}
 	if err != nil {
 		c.cancel()
 		return nil, nil, fmt.Errorf("open executor: %w", err)
 	}
 	var found []actors.ProcessFound
-	for _, l := range c.lines {
-		found = append(found, l.found()...)
+	for _, p := range c.peers {
+		found = append(found, p.found()...)
 	}
 	slices.SortFunc(found, func(a, b actors.ProcessFound) int {
 		return cmp.Compare(a.Run.GetAttempt().GetFence(), b.Run.GetAttempt().GetFence())
@@ -115,10 +201,10 @@ func open(ctx context.Context, cfg Config, find func(c *Client, ctx context.Cont
 func (c *Client) Begin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.began && !c.bye {
+	if !c.began && !c.closing {
 		c.began = true
-		for _, l := range c.lines {
-			go l.run()
+		for _, p := range c.peers {
+			go p.run()
 		}
 	}
 }
@@ -135,9 +221,9 @@ func (c *Client) Former() []uint64 { return c.former }
 func (c *Client) Running(id orrery.AttemptID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, l := range c.lines {
-		for _, w := range l.wants {
-			if w.runs && wantID(w) == id {
+	for _, p := range c.peers {
+		for _, a := range p.attempts {
+			if a.running && attemptID(a) == id {
 				return true
 			}
 		}
@@ -150,8 +236,8 @@ func (c *Client) Count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := 0
-	for _, l := range c.lines {
-		n += l.count()
+	for _, p := range c.peers {
+		n += p.count()
 	}
 	return n
 }
@@ -161,9 +247,9 @@ func (c *Client) Held() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := 0
-	for _, l := range c.lines {
-		for _, w := range l.wants {
-			if !w.forget {
+	for _, p := range c.peers {
+		for _, a := range p.attempts {
+			if !a.forget {
 				n++
 			}
 		}
@@ -175,11 +261,11 @@ func (c *Client) Held() int {
 func (c *Client) EndAll(reason orrery.Reason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, l := range c.lines {
-		for _, fence := range slices.Sorted(maps.Keys(l.wants)) {
-			if w := l.wants[fence]; w.runs && w.end == "" {
-				w.end = reason
-				l.say(fence)
+	for _, p := range c.peers {
+		for _, fence := range slices.Sorted(maps.Keys(p.attempts)) {
+			if a := p.attempts[fence]; a.running && a.end == "" {
+				a.end = reason
+				p.markDirty(fence)
 			}
 		}
 	}
@@ -190,9 +276,9 @@ func (c *Client) SetPlugins(folders []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cfg.Options.Plugins = folders
-	for _, l := range c.lines {
-		l.change = true
-		l.rouse()
+	for _, p := range c.peers {
+		p.sendSettings = true
+		p.notify()
 	}
 }
 
@@ -203,29 +289,29 @@ func (c *Client) settings() *supervisorpb.Settings {
 }
 
 // Start starts a process. See actors.Supervisor for this and the following methods.
-func (c *Client) Start(p actors.StartProcess) {
+func (c *Client) Start(order actors.StartProcess) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, fence := wire.ToAttempt(p.Run.GetAttempt())
-	l, w := c.known(fence)
-	if w == nil {
-		l = c.lines[slices.IndexFunc(c.lines, func(l *line) bool { return !l.former })]
-		w = l.want(fence)
+	_, fence := wire.ToAttempt(order.Run.GetAttempt())
+	p, a := c.lookup(fence)
+	if a == nil {
+		p = c.peers[slices.IndexFunc(c.peers, func(p *peer) bool { return !p.retiring })]
+		a = p.attempt(fence)
 	}
-	if w.run != nil {
+	if a.run != nil {
 		return // a new supervisor might not know it
 	}
-	w.run, w.runs, w.leased = p.Run, true, p.Leased
-	w.start = &supervisorpb.Start{Run: p.Run, Leased: p.Leased, TimeoutNs: int64(p.Timeout), GraceNs: int64(p.Grace)}
-	l.say(fence)
+	a.run, a.running, a.leased = order.Run, true, order.Leased
+	a.start = &supervisorpb.Start{Run: order.Run, Leased: order.Leased, TimeoutNs: int64(order.Timeout), GraceNs: int64(order.Grace)}
+	p.markDirty(fence)
 }
 
 func (c *Client) End(fence orrery.Fence, reason orrery.Reason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l, w := c.known(fence); w != nil && w.end == "" { // the first reason counts
-		w.end = reason
-		l.say(fence)
+	if p, a := c.lookup(fence); a != nil && a.end == "" { // the first reason counts
+		a.end = reason
+		p.markDirty(fence)
 	}
 }
 
@@ -233,84 +319,187 @@ func (c *Client) SetLease(until time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lease = until
-	for _, l := range c.lines {
-		l.tell = true
-		l.rouse()
+	for _, p := range c.peers {
+		p.sendLease = true
+		p.notify()
 	}
 }
 
 func (c *Client) SetLeased(fence orrery.Fence, leased bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l, w := c.known(fence); w != nil {
-		w.leased, w.setLeased = leased, true
-		l.say(fence)
+	if p, a := c.lookup(fence); a != nil {
+		a.leased, a.setLeased = leased, true
+		p.markDirty(fence)
 	}
 }
 
 func (c *Client) Forget(fence orrery.Fence) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l, w := c.known(fence); w != nil && !w.runs {
-		w.forget = true
-		l.say(fence)
+	if p, a := c.lookup(fence); a != nil && !a.running {
+		a.forget = true
+		p.markDirty(fence)
 	}
 }
 
-// known returns what is wanted for a fence, with the line to its supervisor; nil: it is unknown.
-func (c *Client) known(fence orrery.Fence) (*line, *want) {
-	for _, l := range c.lines {
-		if w := l.wants[fence]; w != nil {
-			return l, w
+// lookup returns what is wanted for a fence, with the line to its supervisor; nil: it is unknown.
+func (c *Client) lookup(fence orrery.Fence) (*peer, *attempt) {
+	for _, p := range c.peers {
+		if a := p.attempts[fence]; a != nil {
+			return p, a
 		}
 	}
 	return nil, nil
 }
 
-// closeWithin is how long Close waits for pending orders to reach the supervisors.
-const closeWithin = 5 * time.Second
+// closeTimeout is how long Close waits for pending orders to reach the supervisors.
+const closeTimeout = 5 * time.Second
 
 // Close disconnects from the supervisors, whose attempts continue. Those without attempts end.
 // Nothing is delivered after it returns.
 func (c *Client) Close() error {
 	c.mu.Lock()
-	began, lines := c.began, slices.Clone(c.lines)
-	first := !c.bye
-	c.bye = true
+	began, peers := c.began, slices.Clone(c.peers)
+	first := !c.closing
+	c.closing = true
 	c.mu.Unlock()
-	deadline := time.After(closeWithin)
-	for _, l := range lines {
+	deadline := time.After(closeTimeout)
+	for _, p := range peers {
 		if !began && first {
-			go l.bye()
+			go p.closeUnstarted()
 		}
-		l.rouse()
+		p.notify()
 	}
-	for _, l := range lines {
+	for _, p := range peers {
 		select { // send pending orders first
-		case <-l.over:
+		case <-p.stopped:
 		case <-deadline:
 			c.cancel()
-			<-l.over
+			<-p.stopped
 		}
 	}
 	c.cancel()
 	if first {
-		c.post.close(closeWithin)
+		c.forwarder.Close(closeTimeout)
 	}
 	return nil
 }
 
-// process handles the processors that run in the agent. After a crash of the agent, this may
+// runProcessors handles the processors that run in the agent. After a crash of the agent, this may
 // happen twice.
-func (c *Client) process(run *orrerypb.RunAttempt, r orrery.Result) {
-	logOutput(c.cfg.Log, c.spool, run, r)
-	c.post.take(run, r)
+func (c *Client) runProcessors(run *orrerypb.RunAttempt, r orrery.Result) {
+	processor.Log(c.cfg.Log, c.spool, run, r)
+	c.forwarder.Forward(run, r)
 }
 
 func (c *Client) deliver(msg any) {
-	c.telling.Lock()
-	defer c.telling.Unlock()
-	if !c.takeTest(msg) {
+	c.deliverMu.Lock()
+	defer c.deliverMu.Unlock()
+	if !c.handleTest(msg) {
 		c.cfg.Deliver(msg)
 	}
+}
+
+// ForgetEnded forgets the results of all attempts that have ended, whoever still waits for them. For a member whose
+// cluster is gone.
+func (c *Client) ForgetEnded() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.peers {
+		for fence, a := range p.attempts {
+			if !a.running {
+				a.forget = true
+				p.markDirty(fence)
+			}
+		}
+	}
+}
+
+// A test run is an attempt that the cluster does not know. It runs under the member's supervisor like
+// any other, with the same user, limits and masks, but the Executor never hears of it.
+
+// TestRun runs one attempt and passes its output to each. It sets the attempt's numbers itself. If ctx ends
+// or each fails, the attempt is cancelled. It returns when the process has ended and its output is
+// deleted; the error is Unavailable if the client was closed before that.
+func (c *Client) TestRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
+	ended := make(chan orrery.Result, 1)
+	c.mu.Lock()
+	c.lastTest = max(c.lastTest+1, task.FirstTest+orrery.Fence(time.Now().UnixMicro())) // unique across restarts
+	fence := c.lastTest
+	c.tests[fence] = ended
+	c.mu.Unlock()
+
+	id := testID(fence)
+	run = proto.CloneOf(run)
+	run.Attempt = wire.FromAttempt(id, fence)
+	c.Start(actors.StartProcess{Run: run, Timeout: time.Duration(run.GetTimeoutNs()), Grace: time.Duration(run.GetKillGraceNs())})
+	_, err := c.spool.Follow(ctx, id, spool.Any, 0, each)
+	unwritten := orrery.CodeOf(err) == orrery.NotFound
+	if err != nil && !unwritten {
+		c.End(fence, orrery.ReasonUser)
+	}
+	select {
+	case r := <-ended:
+		if unwritten && len(r.Output) > 0 { // it never reached the supervisor
+			_ = each(spool.Record{Stream: spool.Stderr, At: r.Finished, Data: r.Output})
+		}
+		c.forgetTest(fence)
+		return r, nil
+	case <-c.ctx.Done():
+		return orrery.Result{}, orrery.Errorf(orrery.Unavailable, "the member stopped during the test run")
+	}
+}
+
+func testID(fence orrery.Fence) orrery.AttemptID {
+	return orrery.AttemptID{Execution: orrery.ExecutionID(fence), N: 1}
+}
+
+// handleTest handles a message of the supervisor and reports true if it is about a test run.
+func (c *Client) handleTest(msg any) bool {
+	switch m := msg.(type) {
+	case actors.ProcessStarted:
+		return task.IsTest(m.Fence)
+	case actors.ProcessEnded:
+		if !task.IsTest(m.Fence) {
+			return false
+		}
+		c.mu.Lock()
+		ended := c.tests[m.Fence]
+		c.mu.Unlock()
+		if ended == nil { // an earlier agent started it
+			c.forgetTest(m.Fence)
+		} else if len(ended) == 0 {
+			ended <- m.Result
+		}
+		return true
+	}
+	return false
+}
+
+func (c *Client) forgetTest(fence orrery.Fence) {
+	if err := c.spool.Remove(testID(fence)); err != nil {
+		c.cfg.Log.Warn("the output of a test run stays until it expires", "error", err)
+	}
+	c.mu.Lock()
+	delete(c.tests, fence)
+	c.mu.Unlock()
+	c.Forget(fence)
+}
+
+// dropTests ends the test runs of earlier agents, since their clients are gone, and returns the other
+// processes.
+func (c *Client) dropTests(found []actors.ProcessFound) []actors.ProcessFound {
+	return slices.DeleteFunc(found, func(p actors.ProcessFound) bool {
+		_, fence := wire.ToAttempt(p.Run.GetAttempt())
+		switch {
+		case !task.IsTest(fence):
+			return false
+		case p.Ended == nil:
+			c.End(fence, orrery.ReasonRestarted)
+		default:
+			c.forgetTest(fence)
+		}
+		return true
+	})
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,9 +17,12 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/supervisortest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	port "github.com/orrery-scheduler/orrery/cmd/internal/lab/sandbox/supervisor"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	model "github.com/orrery-scheduler/orrery/sim/process"
 )
 
 // TestConformanceToTheMoment runs the suite of the Supervisor port against the real client and supervisor
@@ -40,8 +45,8 @@ func TestConformanceToTheMoment(t *testing.T) {
 type machine struct {
 	t       *testing.T
 	start   time.Time
-	connect func(c *Client, ctx context.Context) (*link, error) // reaches the supervisor
-	cut     func()                                              // takes the power, and gives it back
+	connect func(c *Client, ctx context.Context) (*connection, error) // reaches the supervisor
+	cut     func()                                                    // takes the power, and gives it back
 	agents  uint64
 	agent   *Client
 	inbox   Inbox
@@ -93,12 +98,12 @@ func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessF
 	agent, found, err := open(m.t.Context(), Config{
 		Dir: m.t.TempDir(), Release: "r1", Incarnation: m.agents, Log: slog.New(slog.NewTextHandler(m.t.Output(), nil)),
 		Deliver: m.inbox.Deliver,
-	}, func(c *Client, ctx context.Context) ([]*line, error) {
-		lines, err := c.only(ctx, func(ctx context.Context) (*link, error) { return m.connect(c, ctx) })
-		for _, l := range lines {
-			l.end = func() error { return nil } // so it is pinged
+	}, func(c *Client, ctx context.Context) ([]*peer, error) {
+		peers, err := c.connectOnly(ctx, func(ctx context.Context) (*connection, error) { return m.connect(c, ctx) })
+		for _, p := range peers {
+			p.kill = func() error { return nil } // so it is pinged
 		}
-		return lines, err
+		return peers, err
 	})
 	if err != nil {
 		m.t.Fatal(err)
@@ -164,12 +169,12 @@ type powered struct {
 	*machine
 	dir        string
 	lives      int // of the machine
-	supervisor *supervisor
+	supervisor *supervisor.Supervisor
 }
 
 // powerOn starts a supervisor with what the one before it wrote until now.
 func (s *powered) powerOn() {
-	path := filepath.Join(s.dir, "journal")
+	path := filepath.Join(supervisor.Dir(s.dir, 1), "journal")
 	written, err := os.ReadFile(path)
 	if err == nil {
 		err = os.Remove(path) // which the former one may still write to
@@ -180,31 +185,30 @@ func (s *powered) powerOn() {
 	if err != nil && !os.IsNotExist(err) {
 		s.t.Fatal(err)
 	}
-	kept, err := spool.Create(filepath.Join(s.dir, "spool"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	j := reopen(s.t, path)
-	s.t.Cleanup(j.close)
 	s.mu.Lock()
 	s.lives++
 	s.mu.Unlock()
-	s.supervisor = newSupervisor("r1", slog.New(slog.DiscardHandler), map[string]kind{"suite": s.plan}, j, kept, 1000*time.Hour)
-	s.supervisor.boot = s.Now
+	s.supervisor, err = supervisor.New(supervisor.Config{
+		Dir: s.dir, Release: "r1", Executors: map[string]task.Planner{"suite": s.plan}, Idle: 1000 * time.Hour, Boot: s.Now, Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(s.supervisor.Close)
 }
 
-func (s *powered) connect(c *Client, ctx context.Context) (*link, error) {
+func (s *powered) connect(c *Client, ctx context.Context) (*connection, error) {
 	ours, theirs := net.Pipe()
-	go s.supervisor.serve(theirs)
-	l, err := c.hello(ctx, ours)
-	if l == nil && err == nil {
+	go s.supervisor.Serve(theirs)
+	conn, err := c.hello(ctx, ours)
+	if conn == nil && err == nil {
 		err = errors.New("no answer")
 	}
-	return l, err
+	return conn, err
 }
 
-func (s *powered) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (plan, error) {
-	return plan{begin: func(out *output, ended func(exit)) (task, error) {
+func (s *powered) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (task.Plan, error) {
+	return task.Plan{Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		fence := fenceIn(run)
@@ -214,7 +218,7 @@ func (s *powered) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (plan
 		}
 		s.began[fence]++
 		s.runs[fence] = true
-		out.writeAll([]byte(does.Output))
+		out.WriteAll([]byte(does.Output))
 		p := &played{s: s, life: s.lives, fence: fence, ignores: does.IgnoresTERM, ended: ended}
 		if !does.Hangs {
 			go p.end(does.ExitCode)
@@ -233,7 +237,7 @@ type played struct {
 	life    int // of the machine
 	fence   orrery.Fence
 	ignores bool // TERM
-	ended   func(exit)
+	ended   func(task.Exit)
 }
 
 func (p *played) Term() bool {
@@ -250,6 +254,122 @@ func (p *played) end(code int) {
 	defer p.s.mu.Unlock()
 	if p.life == p.s.lives && p.s.runs[p.fence] {
 		p.s.runs[p.fence] = false
-		go p.ended(exit{code: code})
+		go p.ended(task.Exit{Code: code})
+	}
+}
+
+// TestTheSandboxIsASupervisor runs the suite of the Supervisor port against the real client, which speaks
+// with the sandbox by the real protocol.
+func TestTheSandboxIsASupervisor(t *testing.T) {
+	supervisortest.Run(t, func(t *testing.T, test func(*testing.T, supervisortest.Machine)) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &sandboxed{machine: newMachine(t)}
+			s.machine.connect, s.cut = s.connect, s.powerLoss
+			s.processes = model.New(s, rand.New(rand.NewPCG(1, 2)), s.plan)
+			defer func() {
+				s.Crash()
+				if s.wrong != nil {
+					t.Error(s.wrong)
+				}
+			}()
+			test(t, s.machine)
+		})
+	})
+}
+
+// sandboxed is the sandbox's end of the protocol over the model of the processes. All of it is under the
+// machine's mu, which the model is called and calls with.
+type sandboxed struct {
+	*machine
+	processes *model.Supervisor
+	agents    *port.Port // of the newest connection
+	wrong     error      // what a port said of its agent
+}
+
+func (s *sandboxed) Boot() time.Duration { return s.Now() }
+func (s *sandboxed) Wall() time.Time     { return time.Now().Round(0) }
+func (s *sandboxed) Deliver(msg any)     { s.agents.Deliver(msg) }
+
+func (s *sandboxed) After(d time.Duration, f func()) func() {
+	t := time.AfterFunc(d, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		f()
+	})
+	return func() { t.Stop() }
+}
+
+func (s *sandboxed) Started(p *model.Process) {
+	s.began[fenceIn(p.Run)]++
+	s.runs[fenceIn(p.Run)] = true
+}
+
+func (s *sandboxed) Ended(p *model.Process) { s.runs[fenceIn(p.Run)] = false }
+
+func (s *sandboxed) plan(run *orrerypb.RunAttempt) model.Plan {
+	does := s.does[fenceIn(run)]
+	return model.Plan{StartFails: does.Missing, Output: []byte(does.Output), ExitCode: does.ExitCode, Hangs: does.Hangs, IgnoresTERM: does.IgnoresTERM}
+}
+
+func (s *sandboxed) powerLoss() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.processes.PowerLoss()
+}
+
+// connect is how an agent of the machine reaches the supervisor.
+func (s *sandboxed) connect(c *Client, ctx context.Context) (*connection, error) {
+	ours, theirs := net.Pipe()
+	answers := make(chan []byte, 1000)
+	s.mu.Lock()
+	end := port.New(s.processes, func(b []byte) { answers <- b })
+	s.agents = end
+	s.mu.Unlock()
+	gone := make(chan struct{})
+	go func() {
+		defer theirs.Close()
+		for {
+			select {
+			case b := <-answers:
+				if _, err := theirs.Write(b); err != nil {
+					return
+				}
+			case <-gone:
+				return
+			}
+		}
+	}()
+	go func() {
+		defer close(gone)
+		piece := make([]byte, 7) // orders come in pieces
+		for {
+			n, err := theirs.Read(piece)
+			s.mu.Lock()
+			if err != nil {
+				end.Close()
+			} else if err := end.Receive(piece[:n]); err != nil {
+				s.wrong = err
+			}
+			s.mu.Unlock()
+			if err != nil {
+				return
+			}
+		}
+	}()
+	conn, err := c.hello(ctx, ours)
+	if conn == nil && err == nil {
+		err = errors.New("no answer")
+	}
+	return conn, err
+}
+
+// Crash ends a client as the agent's sudden death does: what it had not sent is lost.
+func (c *Client) Crash() {
+	c.cancel()
+	c.mu.Lock()
+	peers := slices.Clone(c.peers)
+	c.mu.Unlock()
+	for _, p := range peers {
+		<-p.stopped
 	}
 }

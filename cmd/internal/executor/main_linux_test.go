@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strconv"
@@ -21,6 +22,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
@@ -55,14 +58,12 @@ func TestMain(m *testing.M) {
 			if err != nil {
 				idle = time.Minute
 			}
-			if limit, err := time.ParseDuration(os.Getenv("TEST_PROCESSOR_LIMIT")); err == nil {
-				executor.LimitProcessors(limit)
-			}
-			o := executor.SuperviseOptions{Dir: os.Args[2], Release: os.Args[3], Number: numberIn(os.Args[4:]), Idle: idle}
+			o := supervisor.Options{Dir: os.Args[2], Release: os.Args[3], Number: numberIn(os.Args[4:]), Idle: idle}
 			if os.Getenv(onAnyUnix) != "" {
-				o.AnyUnix()
+				o.System = platform.Portable{}
 			}
-			err = executor.Supervise(ctx, o)
+			o.ProcessorTimeout, _ = time.ParseDuration(os.Getenv("TEST_PROCESSOR_LIMIT"))
+			err = supervisor.Run(ctx, o)
 			if err != nil {
 				fmt.Fprintln(os.Stderr, err)
 				os.Exit(1)
@@ -327,3 +328,23 @@ func writeProgram(t testing.TB, path string, from io.Reader) {
 }
 
 func leaseIn(d time.Duration) time.Duration { return host.Boot() + d }
+
+// onlyLinux are tests of what other systems do not have: a hold on processes that leave their
+// group, and capabilities.
+var onlyLinux = []string{
+	"TestKeepChildren/apart", "TestAForcedEndKeepsNobody", "TestADaemonIsNotLostSightOf", "TestAnotherUserGetsNothingOfTheAgents",
+}
+
+// What holds on Linux holds by the means of any Unix: those are what macOS and FreeBSD have.
+func TestTheSameOnAnyUnix(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs other tests again")
+	}
+	t.Parallel()
+	again := exec.Command(os.Args[0], "-test.short", "-test.skip", strings.Join(onlyLinux, "|"),
+		"-test.run", "ShellE|WholeGroup|AttemptsOutlive|KillAfterGrace|MemoryLimit|SupervisorIsKilled|LeaseWithoutAgent|NewAttempts")
+	again.Env = append(os.Environ(), onAnyUnix+"=yes")
+	if out, err := again.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

@@ -94,10 +94,10 @@ func TestSecretsOfCommands(t *testing.T) {
 
 func TestSecretsOfCalls(t *testing.T) {
 	t.Parallel()
-	heard := make(chan string, 1)
+	alive := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		heard <- strings.Join([]string{r.URL.Query().Get("p"), r.Header.Get("X-Token"), string(body)}, "\n")
+		alive <- strings.Join([]string{r.URL.Query().Get("p"), r.Header.Get("X-Token"), string(body)}, "\n")
 		w.WriteHeader(http.StatusForbidden)
 		_, _ = io.WriteString(w, "no "+r.URL.RawQuery+" "+r.Header.Get("X-Token"))
 	}))
@@ -108,7 +108,7 @@ func TestSecretsOfCalls(t *testing.T) {
 	r := m.run(withSecret(t, order(1, "http", map[string]string{
 		"url": server.URL + `/?p={{secret "db"}}`, "method": "POST", "body": `{"p": "{{secret "db"}}"}`, "headers": `["X-Token: {{secret \"db\"}}"]`, "debug": "true",
 	}), password))
-	if got, want := <-heard, password+"\n"+password+"\n"+`{"p": "`+password+`"}`; got != want {
+	if got, want := <-alive, password+"\n"+password+"\n"+`{"p": "`+password+`"}`; got != want {
 		t.Errorf("heard %q, want %q", got, want)
 	}
 	if out := string(r.Output); r.Reason != orrery.ReasonExit || !strings.Contains(out, "no p=[redacted] [redacted]") || strings.Contains(out, password[:9]) {

@@ -1,0 +1,162 @@
+// Package call has the executors that call another server instead of starting a process: http,
+// grpc, kafka, nats and rabbitmq, one file each.
+//
+// To add an option, declare it with the executor's other options in the root package (see
+// [orrery.ExecutorOptions]), which validates and documents it. Then read it in the executor's plan
+// function here.
+package call
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// callFunc is an attempt without a process: the supervisor itself calls a server, until ctx ends.
+// The error is the reason of a failure, and must not contain secrets.
+type callFunc func(ctx context.Context, out *task.Output) error
+
+// start is that of a plan.
+func (e callFunc) start(out *task.Output, ended func(task.Exit)) (task.Task, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	t := &callTask{cancel: cancel}
+	go func() {
+		defer cancel()
+		err := e(ctx, out)
+		t.finish()
+		if err == nil {
+			ended(task.Exit{})
+			return
+		}
+		end := task.Exit{Code: 1, Message: err.Error()}
+		if step := (*stepError)(nil); errors.As(err, &step) {
+			end.Step = step.step
+		}
+		ended(end)
+	}()
+	return t, nil
+}
+
+// timeoutOf returns an errand's timeout option. The default only applies if the job has no
+// timeout.
+func timeoutOf(run *orrerypb.RunAttempt, o *orrery.OptionValues) time.Duration {
+	if !o.Has("timeout") && run.GetTimeoutNs() != 0 {
+		return 0
+	}
+	return o.Duration("timeout")
+}
+
+// callTask decides whether an errand ended by itself or was ended.
+type callTask struct {
+	mu       sync.Mutex
+	finished bool
+	cancel   context.CancelFunc
+}
+
+// Term ends the errand like Kill, as the server is not asked.
+func (e *callTask) Term() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.cancel()
+	return !e.finished
+}
+
+func (e *callTask) Kill() { e.Term() }
+
+// finish marks the errand as ended by itself.
+func (e *callTask) finish() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.finished = true
+}
+
+// stepError is the error of an errand with several steps. If the errand was ended, the record
+// names the current step.
+type stepError struct {
+	step  string // "connect to host:4222"
+	cause error
+}
+
+func (e *stepError) Error() string { return e.step + ": " + withoutAddress(e.cause).Error() }
+func (e *stepError) Unwrap() error { return e.cause }
+
+// stepFailed returns nil if cause is nil.
+func stepFailed(cause error, format string, args ...any) error {
+	if cause == nil {
+		return nil
+	}
+	return &stepError{step: fmt.Sprintf(format, args...), cause: cause}
+}
+
+// withoutAddress removes the address from a socket error, as it is already in the message.
+func withoutAddress(err error) error {
+	if op := (*net.OpError)(nil); errors.As(err, &op) {
+		err = op.Err
+	}
+	if call := (*os.SyscallError)(nil); errors.As(err, &call) {
+		err = call.Err
+	}
+	return err
+}
+
+// connectTimeout is the timeout for connecting to one server, which leaves time for the next one.
+const connectTimeout = 8 * time.Second
+
+// dialServer connects for an errand. The connection closes when the errand ends.
+func dialServer(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
+	if err == nil {
+		context.AfterFunc(ctx, func() { conn.Close() })
+	}
+	return conn, err
+}
+
+// connectFirst connects to the first server that accepts. The error contains the host, port and
+// reason for each.
+func connectFirst[C any](ctx context.Context, servers []server, connect func(server) (C, error)) (conn C, at server, err error) {
+	var tried []string
+	for _, at = range servers {
+		if conn, err = connect(at); err == nil {
+			return conn, at, nil
+		}
+		tried = append(tried, at.host+": "+withoutAddress(err).Error())
+		if ctx.Err() != nil {
+			return conn, at, stepFailed(err, "connect to %s", at.host)
+		}
+	}
+	return conn, at, fmt.Errorf("connect to %s", strings.Join(tried, "; "))
+}
+
+// server is a server that an attempt may connect to.
+type server struct {
+	address string // as written, possibly with a password
+	host    string // with the port, for people
+}
+
+// parseServers parses valid addresses. port is the default.
+func parseServers(addresses []string, port string) (all []server) {
+	for _, address := range addresses {
+		text := address
+		if !strings.Contains(text, "://") {
+			text = "host://" + text
+		}
+		host := ""
+		if u, err := url.Parse(text); err == nil {
+			if host = u.Host; u.Port() == "" {
+				host = net.JoinHostPort(u.Hostname(), port)
+			}
+		}
+		all = append(all, server{address: address, host: host})
+	}
+	return all
+}

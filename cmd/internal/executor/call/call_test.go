@@ -1,0 +1,54 @@
+package call
+
+import (
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The numbers of every cluster begin with 1, and receivers may serve several.
+func TestKeysAreUniqueAmongClusters(t *testing.T) {
+	run := func(cluster string, n int) *orrerypb.RunAttempt {
+		return &orrerypb.RunAttempt{Cluster: cluster, Job: "a", Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1, N: n}, 7)}
+	}
+	for _, c := range []struct {
+		run                  *orrerypb.RunAttempt
+		attempt, all, header string
+	}{
+		{run("c1", 1), "c1-1.0.1", "a//c1-1.0", "c1-1.0.1"},
+		{run("c1", 2), "c1-1.0.2", "a//c1-1.0", "c1-1.0.2"},
+		{run("c2", 1), "c2-1.0.1", "a//c2-1.0", "c2-1.0.1"},
+		{run("", 1), "1.0.1", "a//1.0", "1.0.1"}, // of an older leader
+	} {
+		i := task.IdentityOf(c.run)
+		if got := i.Key(orrery.KeyOfAttempt); got != c.attempt || task.MessageID(c.run) != c.all || i.Headers()["Idempotency-Key"] != c.header {
+			t.Errorf("%v: %s, %s, %s", c.run, got, task.MessageID(c.run), i.Headers()["Idempotency-Key"])
+		}
+		call, err := newRequest(c.run, httpOptions.Read(map[string]string{"url": "http://127.0.0.1/", "idempotencyKey": "execution"}))
+		if err != nil || call.Header.Get("Idempotency-Key") != i.Key(orrery.KeyOfExecution) || "a//"+i.Key(orrery.KeyOfExecution) != c.all {
+			t.Errorf("%v: for all attempts %s, %v", c.run, call.Header.Get("Idempotency-Key"), err)
+		}
+	}
+}
+
+func TestRedact(t *testing.T) {
+	for _, c := range []struct{ option, value, want string }{
+		{"command", "backup --all", "backup --all"},
+		{"env", "A=1,PGPASSWORD=x,y,B=2", "A=1, PGPASSWORD=[redacted], B=2"},
+		{"env", "A=1\nPGPASSWORD=x", "A=1, PGPASSWORD=[redacted]"},
+		{"headers", `["Accept: x","Authorization: Bearer z"]`, "Accept: x, Authorization: [redacted]"},
+		{"headers", "Accept: x\nAuthorization: Bearer z", "Accept: x, Authorization: [redacted]"},
+		{"headers", `{"Accept": "x", "Authorization": "Bearer z"}`, "Accept: x, Authorization: [redacted]"},
+		{"url", "https://me:pw@host/p?a=1&token=2", "https://[redacted]@host/p?a=[redacted]&token=[redacted]"},
+		{"api_key", "x", "[redacted]"},
+		{"tlsCertificateKeyFile", "/etc/key.pem", "/etc/key.pem"},
+		{"payload", "eA==", "[redacted]"},
+	} {
+		if got := redactOptions(map[string]string{c.option: c.value})[c.option]; got != c.want {
+			t.Errorf("%s: %q, want %q", c.option, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,19 @@
+//go:build !wasip1
+
+package call
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+)
+
+// Executors are the executors that call servers, and need no processes.
+func Executors() map[string]task.Planner {
+	return map[string]task.Planner{
+		orrery.ExecutorGRPC:     planGRPC,
+		orrery.ExecutorHTTP:     newHTTPExecutor().plan,
+		orrery.ExecutorKafka:    planKafka,
+		orrery.ExecutorNATS:     planNATS,
+		orrery.ExecutorRabbitMQ: planRabbitMQ,
+	}
+}

@@ -1,0 +1,335 @@
+package call
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// httpExecutor is the http executor. Calls with the same TLS options share connections, except those
+// that may change something: http.Transport repeats a request if a reused connection breaks,
+// although the first one may have been carried out. On a new connection it is only sent once.
+type httpExecutor struct {
+	mu         sync.Mutex
+	transports map[transportKey]*http.Transport
+}
+
+func newHTTPExecutor() *httpExecutor {
+	return &httpExecutor{transports: map[transportKey]*http.Transport{}}
+}
+
+// transportKey identifies calls that can share connections, including the current content of their TLS
+// files.
+type transportKey struct {
+	task.TLS
+	modified string
+	noReuse  bool // uses a new connection for each call
+}
+
+// maxTransports bounds the different TLS options with open connections. Jobs have a handful.
+const maxTransports = 64
+
+// idleConnTimeout is how long a connection is kept for other calls of the same burst. Servers close
+// idle ones after a few seconds, and a request sent at that moment is lost.
+const idleConnTimeout = time.Second
+
+// httpCall contains the parsed options of an HTTP call.
+type httpCall struct {
+	transport    *http.Transport
+	request      *http.Request
+	jobHeaders   []string // names of the job's own headers
+	expectCode   orrery.Codes
+	expectBody   *regexp.Regexp // nil: any
+	debug        bool
+	redirectPost bool // a POST goes on as a GET where a redirect leaves that open
+	config       map[string]string
+}
+
+var httpOptions, _ = orrery.ExecutorOptions(orrery.ExecutorHTTP)
+
+// plan parses the options of a call.
+func (c *httpExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+	o := httpOptions.Read(run.GetExecutorConfig())
+	h := &httpCall{
+		config: run.GetExecutorConfig(), debug: o.Switch("debug"), redirectPost: o.Switch("redirectPost"),
+		expectCode: o.Codes("expectCode"), expectBody: o.Regexp("expectBody"),
+	}
+	timeout := timeoutOf(run, o)
+	var err error
+	if h.request, err = newRequest(run, o); err != nil {
+		return task.Plan{}, err
+	}
+	h.setHeaders(o.Headers("headers"))
+	key := transportKey{TLS: task.ReadTLS(o, "tlsNoVerifyPeer", s), noReuse: !isSafe(h.request.Method)}
+	if err := o.Err(); err != nil {
+		return task.Plan{}, err
+	}
+	if h.transport, err = c.transport(key); err != nil {
+		return task.Plan{}, err
+	}
+	return task.Plan{Timeout: timeout, Start: callFunc(h.do).start}, nil
+}
+
+func newRequest(run *orrerypb.RunAttempt, o *orrery.OptionValues) (*http.Request, error) {
+	text := strings.TrimSpace(o.Text("url"))
+	where, err := url.Parse(text)
+	if err != nil || where.Scheme != "http" && where.Scheme != "https" || where.Host == "" {
+		return nil, orrery.Invalidf("url %q: expected one such as https://host/path", orrery.RedactURL(text))
+	}
+	r, err := http.NewRequest(o.Method("method"), text, strings.NewReader(o.Text("body")))
+	if err != nil {
+		return nil, orrery.Invalidf("method %q: expected one such as GET or POST", o.Text("method"))
+	}
+	i := task.IdentityOf(run)
+	for name, value := range i.Headers() {
+		r.Header.Set(name, value)
+	}
+	r.Header.Set("Idempotency-Key", i.Key(o.Word("idempotencyKey")))
+	return r, nil
+}
+
+// setHeaders replaces our headers with the job's own. Repeated names are sent repeatedly.
+func (c *httpCall) setHeaders(all []orrery.Pair) {
+	for _, h := range all {
+		name := http.CanonicalHeaderKey(h.Name)
+		switch {
+		case name == "Host":
+			c.request.Host = h.Value
+			continue
+		case name == "Accept-Encoding" && strings.Contains(strings.ToLower(h.Value), "gzip"):
+			continue // set by the client, which then decompresses the response
+		case !slices.Contains(c.jobHeaders, name):
+			c.jobHeaders = append(c.jobHeaders, name)
+			c.request.Header.Del(name)
+		case slices.Contains(singleHeaders, name):
+			c.request.Header.Del(name) // the last one wins
+		}
+		c.request.Header.Add(name, h.Value)
+	}
+}
+
+// singleHeaders are headers that may only occur once: some servers reject repetitions.
+var singleHeaders = []string{"Authorization", "Content-Length", "Content-Type", "From", "If-Modified-Since", "If-Unmodified-Since", "Range", "Referer", "User-Agent"}
+
+// isSafe reports whether a method only reads.
+func isSafe(method string) bool {
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+}
+
+// transport returns the transport for calls with these options.
+func (c *httpExecutor) transport(key transportKey) (*http.Transport, error) {
+	for _, path := range []string{key.CertFile, key.KeyFile, key.CAFile} {
+		if info, err := os.Stat(path); path != "" && err == nil {
+			key.modified += info.ModTime().String()
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t := c.transports[key]; t != nil {
+		return t, nil
+	}
+	config, err := key.Load()
+	if err != nil {
+		return nil, err
+	}
+	if len(c.transports) >= maxTransports {
+		clear(c.transports) // idle connections end by themselves
+	}
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.TLSClientConfig = config
+	t.MaxIdleConns, t.MaxIdleConnsPerHost = 1024, 256 // for bursts of jobs that call the same host
+	t.IdleConnTimeout, t.DisableKeepAlives = idleConnTimeout, key.noReuse
+	c.transports[key] = t
+	return t, nil
+}
+
+func (c *httpCall) do(ctx context.Context, out *task.Output) error {
+	if c.debug {
+		out.Note(fmt.Sprintf("request: %s %s, options %v", c.request.Method, orrery.RedactURL(c.config["url"]), redactOptions(c.config)))
+	}
+	policy := redirectPolicy{jobHeaders: c.jobHeaders, redirectPost: c.redirectPost, body: c.config["body"], out: out}
+	client := &http.Client{Transport: c.transport, CheckRedirect: policy.check}
+	response, err := client.Do(c.request.WithContext(ctx))
+	if err != nil {
+		return fmt.Errorf("call failed: %w", withoutURL(err))
+	}
+	defer response.Body.Close()
+	if c.debug {
+		out.Note(fmt.Sprintf("response: %s %s, headers %v", response.Proto, response.Status, headerNames(response.Header)))
+	}
+	matches, err := c.read(response.Body, out)
+	switch {
+	case err != nil:
+		return fmt.Errorf("answered %s, and broke off: %w", response.Status, withoutURL(err))
+	case !c.expectCode.Has(response.StatusCode):
+		return fmt.Errorf("answered %s%s: expected %s", response.Status, policy.explain(response), cmp.Or(c.config["expectCode"], "200 to 299"))
+	case !matches:
+		return fmt.Errorf("answer does not match %q", c.config["expectBody"])
+	}
+	return nil
+}
+
+// read reads a response to its end, whatever its length, and reports whether it matches.
+func (c *httpCall) read(body io.Reader, out *task.Output) (matches bool, err error) {
+	a := &responseWriter{out: out}
+	body = io.TeeReader(body, a)
+	matches = c.expectBody == nil || c.expectBody.MatchReader(bufio.NewReader(body))
+	_, err = io.Copy(io.Discard, body)
+	out.WriteAll(a.buffered)
+	return matches, err
+}
+
+// responseWriter buffers as much as fits into the record, which avoids a file.
+type responseWriter struct {
+	out      *task.Output
+	buffered []byte
+	spilled  bool
+}
+
+func (a *responseWriter) Write(p []byte) (int, error) {
+	if !a.spilled && len(a.buffered)+len(p) <= orrery.MaxOutputTail {
+		a.buffered = append(a.buffered, p...)
+		return len(p), nil
+	}
+	if len(a.buffered) > 0 {
+		a.out.Write(spool.Stdout, a.buffered)
+	}
+	a.buffered, a.spilled = nil, true
+	a.out.Write(spool.Stdout, p)
+	return len(p), nil
+}
+
+// withoutURL returns the cause only: a URL may contain secrets.
+func withoutURL(err error) error {
+	var e *url.Error
+	if errors.As(err, &e) {
+		err = e.Err
+	}
+	if errors.Is(err, io.EOF) {
+		return errors.New("the server hung up without an answer")
+	}
+	return err
+}
+
+func headerNames(h http.Header) []string { return slices.Sorted(maps.Keys(h)) }
+
+// maxRedirects is the maximum number of redirects, similar to browsers and curl.
+const maxRedirects = 10
+
+// publicHeaders are a job's headers that any host may see, and that its request needs.
+var publicHeaders = []string{"Accept", "Accept-Language", "Content-Language", "Content-Type", "User-Agent"}
+
+// redirectPolicy tracks the redirects of a call.
+type redirectPolicy struct {
+	jobHeaders   []string // names of the job's own headers
+	body         string
+	redirectPost bool // a POST may become a GET whatever the redirect says
+	out          *task.Output
+	foreignHost  string // the first other host that it came to, or http after https; "": none
+	withheld     string // why the body was not sent on; "": it was, or there is none
+}
+
+// check follows a redirect, more strictly than http.Client. Requests that may change something
+// never become a GET, unless the response says that they were carried out (303) or the job allows it. Data stays
+// with the host that the job names: another host gets only harmless headers, and the body only
+// if it has no secrets and does not lose encryption.
+func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
+	before := via[len(via)-1]
+	switch changed := next.Method != before.Method; {
+	case len(via) >= maxRedirects:
+		return fmt.Errorf("stopped after %d redirects", maxRedirects)
+	case changed && next.Response.StatusCode != http.StatusSeeOther && !p.redirectPost:
+		return http.ErrUseLastResponse
+	case changed:
+		p.out.Note(fmt.Sprintf("answered %s; what follows is the answer of %s %s", next.Response.Status, next.Method, orrery.RedactURL(next.URL.String())))
+	}
+	next.Header.Del("Referer") // would reveal the query
+	if p.foreignHost == "" && !sameHost(before.URL, next.URL) {
+		p.foreignHost = next.URL.Host
+	}
+	if p.foreignHost == "" {
+		return nil
+	}
+	maps.DeleteFunc(next.Header, func(name string, _ []string) bool { return !slices.Contains(publicHeaders, name) })
+	switch {
+	case next.ContentLength == 0:
+	case before.URL.Scheme == "https" && next.URL.Scheme == "http":
+		p.withheld = "where the body would be readable on its way"
+	case p.out.Masks.Match(p.body):
+		p.withheld = "another host, which the secrets in the body are not for"
+	}
+	if p.withheld != "" {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
+// sameHost reports whether one address may get the data for another: same host, no less
+// encrypted.
+func sameHost(from, to *url.URL) bool {
+	upgraded := from.Scheme == "http" && to.Scheme == "https" && portOf(from) == "80" && portOf(to) == "443"
+	return strings.EqualFold(from.Hostname(), to.Hostname()) && (upgraded || from.Scheme == to.Scheme && portOf(from) == portOf(to))
+}
+
+func portOf(u *url.URL) string {
+	switch {
+	case u.Port() != "":
+		return u.Port()
+	case u.Scheme == "https":
+		return "443"
+	}
+	return "80"
+}
+
+// explain explains an unsuccessful response by the redirects that led to it.
+func (p *redirectPolicy) explain(response *http.Response) string {
+	method := response.Request.Method
+	if where, err := response.Location(); err == nil && response.StatusCode/100 == 3 && (p.withheld != "" || !isSafe(method)) {
+		return fmt.Sprintf(" to %s, %s", orrery.RedactURL(where.String()), cmp.Or(p.withheld, "where a "+method+" is not repeated"))
+	}
+	if p.foreignHost != "" && slices.ContainsFunc(p.jobHeaders, func(name string) bool { return !slices.Contains(publicHeaders, name) }) {
+		return fmt.Sprintf(" by %s, which a redirect led to and which did not get the job's own headers", p.foreignHost)
+	}
+	return ""
+}
+
+// redactOptions returns an executor_config for logs: like [orrery.RedactOptions], with variables and
+// headers on one line.
+func redactOptions(config map[string]string) map[string]string {
+	shown := maps.Clone(orrery.RedactOptions(config))
+	if shown["env"] != "" {
+		shellOptions, _ := orrery.ExecutorOptions(orrery.ExecutorShell)
+		shown["env"] = joinPairs(shellOptions.Read(shown).Variables("env"), "=")
+	}
+	if shown["headers"] != "" {
+		shown["headers"] = joinPairs(httpOptions.Read(shown).Headers("headers"), ": ")
+	}
+	return shown
+}
+
+// joinPairs formats pairs for people, or returns "" if they cannot be parsed.
+func joinPairs(pairs []orrery.Pair, separator string) string {
+	var shown []string
+	for _, p := range pairs {
+		shown = append(shown, p.Name+separator+p.Value)
+	}
+	return strings.Join(shown, ", ")
+}

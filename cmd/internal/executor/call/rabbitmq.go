@@ -1,0 +1,227 @@
+//go:build !wasip1
+
+package call
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+var rabbitMQOptions, _ = orrery.ExecutorOptions(orrery.ExecutorRabbitMQ)
+
+// rabbitMQMessage is a message to a queue or an exchange.
+type rabbitMQMessage struct {
+	at        server
+	exchange  string // "": the default one, which has each queue under its name
+	queue     queue
+	mandatory bool // fail unless a queue accepts it
+	message   amqp.Publishing
+	config    amqp.Config
+	debug     bool
+}
+
+type queue struct {
+	name                                   string
+	create, durable, autoDelete, exclusive bool
+
+	durableUnset bool // the job does not say whether it is to be durable
+}
+
+func planRabbitMQ(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+	o := rabbitMQOptions.Read(run.GetExecutorConfig())
+	m := &rabbitMQMessage{
+		exchange: o.Text("exchange"), mandatory: o.Switch("mandatory"), debug: o.Switch("debug"),
+		queue: queue{
+			name: o.Text("queue.name"), create: o.Switch("queue.create"),
+			durable: o.Switch("queue.durable"), autoDelete: o.Switch("queue.auto_delete"), exclusive: o.Switch("queue.exclusive"),
+			durableUnset: !o.Has("queue.durable"),
+		},
+		message: amqp.Publishing{
+			ContentType: o.Text("message.content_type"), DeliveryMode: uint8(o.Number("message.delivery_mode")),
+			MessageId: o.Text("message.messageId"), Body: o.Bytes("message.base64Body"),
+		},
+	}
+	if m.exchange == "amq.default" { // only the management page uses this name
+		m.exchange = ""
+	}
+	if m.message.Body == nil {
+		m.message.Body = []byte(o.Text("message.body"))
+	}
+	if m.message.MessageId == "" {
+		m.message.MessageId = task.MessageID(run)
+	}
+	address, port := o.URL("url"), "5672"
+	if strings.HasPrefix(strings.ToLower(address), "amqps:") {
+		port = "5671"
+	}
+	m.at = parseServers([]string{address}, port)[0]
+	m.config.Properties = amqp.NewConnectionProperties()
+	m.config.Properties.SetClientConnectionName("orrery: " + run.GetJob())
+	timeout, files := timeoutOf(run, o), task.ReadTLS(o, "tlsNoVerifyPeer", s)
+	err := o.Err()
+	if err == nil && files.IsSet() {
+		m.config.TLSClientConfig, err = files.Load()
+	}
+	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start}, err
+}
+
+func (m *rabbitMQMessage) send(ctx context.Context, out *task.Output) error {
+	m.config.Dial = func(network, address string) (net.Conn, error) {
+		conn, err := dialServer(ctx, network, address)
+		if err == nil {
+			err = conn.SetDeadline(time.Now().Add(connectTimeout)) // for the handshake
+		}
+		return conn, err
+	}
+	conn, channel, err := m.open(out)
+	if err != nil {
+		return err
+	}
+	if m.queue.create {
+		err := m.queue.declare(channel)
+		if refused := (*amqp.Error)(nil); m.queue.durableUnset && errors.As(err, &refused) && m.queue.mayBeDurable(refused) {
+			closeSoon(conn) // as far as the server has not
+			if conn, channel, err = m.open(out); err != nil {
+				return err
+			}
+			m.queue.durable = true
+			if err = m.queue.declare(channel); err != nil && refused.Code == amqp.PreconditionFailed {
+				err = refused
+			}
+		}
+		if err != nil {
+			closeSoon(conn)
+			return stepFailed(m.queue.declareError(err), "create queue %s at %s", m.queue.name, m.at.host)
+		}
+	}
+	defer closeSoon(conn) // the message has already been sent
+	if err := m.publish(ctx, conn, channel); err != nil {
+		return err
+	}
+	out.Summarize("sent %d bytes to %s", len(m.message.Body), m.destination())
+	return nil
+}
+
+// open returns a channel that confirms messages, and its connection.
+func (m *rabbitMQMessage) open(out *task.Output) (*amqp.Connection, *amqp.Channel, error) {
+	conn, err := amqp.DialConfig(m.at.address, m.config)
+	if err != nil {
+		return nil, nil, stepFailed(amqpError(err), "connect to %s", m.at.host)
+	}
+	if m.debug {
+		out.Note(fmt.Sprintf("connected to %s: %v %v, virtual host %s", m.at.host, conn.Properties["product"], conn.Properties["version"], conn.Config.Vhost))
+	}
+	channel, err := conn.Channel()
+	if err == nil {
+		err = channel.Confirm(false)
+	}
+	if err != nil {
+		closeSoon(conn)
+		return nil, nil, stepFailed(amqpError(err), "open a channel to %s", m.at.host)
+	}
+	return conn, channel, nil
+}
+
+func closeSoon(conn *amqp.Connection) { _ = conn.CloseDeadline(time.Now().Add(time.Second)) }
+
+// declare creates the queue, or finds that it is there as it would be created.
+func (q queue) declare(channel *amqp.Channel) error {
+	_, err := channel.QueueDeclare(q.name, q.durable, q.autoDelete, q.exclusive, false, nil)
+	return err
+}
+
+// mayBeDurable reports whether the server may accept a durable queue after it has refused another: the queue is there
+// and durable, or the server creates no others. From 4.3 on, RabbitMQ refuses those that are neither durable nor
+// exclusive, and closes the connection.
+func (q queue) mayBeDurable(refused *amqp.Error) bool {
+	return refused.Code == amqp.PreconditionFailed || refused.Code == amqp.InternalError && !q.exclusive
+}
+
+// declareError returns a server's refusal to create the queue, with a cure if the server is too new for it.
+func (q queue) declareError(err error) error {
+	if e := (*amqp.Error)(nil); errors.As(err, &e) && strings.Contains(e.Reason, "transient_nonexcl_queues") {
+		return errors.New("this server takes no queues that are neither durable nor exclusive; write queue.durable: true")
+	}
+	return amqpError(err)
+}
+
+// publish returns when the server has confirmed or refused the message.
+func (m *rabbitMQMessage) publish(ctx context.Context, conn *amqp.Connection, channel *amqp.Channel) error {
+	// The library blocks on full channels, so these are large enough.
+	blocked := conn.NotifyBlocked(make(chan amqp.Blocking, 16))
+	returned := channel.NotifyReturn(make(chan amqp.Return, 1))
+	closed := channel.NotifyClose(make(chan *amqp.Error, 1))
+	step := "send to " + m.destination()
+	confirmed, err := channel.PublishWithDeferredConfirm(m.exchange, m.queue.name, m.mandatory, false, m.message)
+	if err != nil {
+		return stepFailed(amqpError(err), "%s", step)
+	}
+	for waiting := true; waiting; {
+		select {
+		case <-confirmed.Done():
+			waiting = false
+		case b := <-blocked:
+			if step = "send to " + m.destination(); b.Active {
+				step += ", which takes no messages now: " + b.Reason
+			}
+		case <-ctx.Done():
+			return stepFailed(ctx.Err(), "%s", step)
+		}
+	}
+	// A returned message arrives before its confirmation.
+	select {
+	case e, ok := <-closed:
+		if ok {
+			return stepFailed(amqpError(e), "%s", step)
+		}
+	default:
+	}
+	select {
+	case r, ok := <-returned:
+		if ok {
+			return stepFailed(m.returnError(r), "%s", step)
+		}
+	default:
+	}
+	if !confirmed.Acked() {
+		return stepFailed(errors.New("the server refused the message, as it does when a queue is full"), "%s", step)
+	}
+	return nil
+}
+
+func (m *rabbitMQMessage) destination() string {
+	if m.exchange != "" {
+		return fmt.Sprintf("exchange %s with key %s at %s", m.exchange, m.queue.name, m.at.host)
+	}
+	return fmt.Sprintf("queue %s at %s", m.queue.name, m.at.host)
+}
+
+// returnError explains what to do about a returned message.
+func (m *rabbitMQMessage) returnError(r amqp.Return) error {
+	switch {
+	case r.ReplyCode != amqp.NoRoute:
+		return fmt.Errorf("it came back: %d %s", r.ReplyCode, r.ReplyText)
+	case m.exchange == "":
+		return errors.New("there is no such queue; write queue.create: true to have it created")
+	}
+	return errors.New("no queue is bound there to take it; write mandatory: false if that is no failure")
+}
+
+// amqpError returns a server's error without the library's wrapping.
+func amqpError(err error) error {
+	if e := (*amqp.Error)(nil); errors.As(err, &e) {
+		return fmt.Errorf("%d %s", e.Code, e.Reason)
+	}
+	return err
+}

@@ -1,0 +1,331 @@
+//go:build unix
+
+package executor
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+)
+
+// hasProcesses reports whether this system has processes for jobs.
+const hasProcesses = true
+
+// maxSupervisors bounds the supervisors of a member: the agent's own, and those of earlier agents
+// that still have attempts.
+const maxSupervisors = 8
+
+// slot is the folder of a supervisor, with its lock, socket and journal. It may be empty.
+type slot struct {
+	c      *Client
+	number int
+	dir    string
+}
+
+// find returns lines to the supervisors of earlier agents that hold attempts, and to this
+// agent's own.
+func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
+	if err := platform.Conceal(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		for _, p := range peers {
+			if err != nil {
+				p.conn.Close()
+			}
+		}
+	}()
+	var own *peer
+	var free *slot
+	shared := false // with an earlier agent
+	for number := 1; number <= maxSupervisors; number++ {
+		s := &slot{c, number, supervisor.Dir(c.cfg.Dir, number)}
+		conn, err := s.connectExisting(ctx)
+		died := err == nil && conn == nil && supervisor.HasResults(s.dir)
+		if died { // another one reports how the attempts ended
+			conn, err = s.connectOrStart(ctx)
+		}
+		switch {
+		case err != nil:
+			return peers, err
+		case conn != nil:
+			peers = append(peers, s.peer(conn))
+			if one := c.cfg.Options.OneSupervisor; one && number == 1 && c.checkProtocol(conn) == nil || died && !one {
+				own, shared = peers[len(peers)-1], !died
+			}
+		case free == nil:
+			free = s
+		}
+	}
+	switch {
+	case own != nil:
+	case free != nil:
+		conn, err := free.connectOrStart(ctx)
+		if err != nil {
+			return peers, err
+		}
+		own = free.peer(conn)
+		peers = append(peers, own)
+	default: // earlier agents ended quickly and left long-running jobs
+		own, shared = peers[len(peers)-1], true
+		if err := c.checkProtocol(own.conn); err != nil {
+			return peers, err
+		}
+		c.cfg.Log.Warn("supervisors of earlier agents still have attempts: new ones run under one of them, with its environment and limits", "supervisors", maxSupervisors)
+	}
+	if shared {
+		supervisor.ForgetAgents(c.cfg.Dir) // that supervisor may be of a release that notes less
+	} else {
+		c.former = supervisor.RecordAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
+	}
+	for _, p := range peers {
+		p.retiring = p != own
+	}
+	return peers, nil
+}
+
+func (s *slot) peer(conn *connection) *peer {
+	p := s.c.newPeer(conn, s.connectOrStart)
+	p.kill = func() error { return supervisor.Kill(s.dir) }
+	return p
+}
+
+// connectExisting connects to an earlier agent's supervisor. It returns nil if there is none, or if it
+// holds nothing and has ended.
+func (s *slot) connectExisting(ctx context.Context) (*connection, error) {
+	if _, err := os.Stat(s.dir); err != nil {
+		return nil, nil
+	}
+	for {
+		conn, err := s.connect(ctx, false)
+		if conn == nil || len(conn.found) > 0 {
+			return conn, err
+		}
+		conn.dismiss()
+	}
+}
+
+// connectOrStart connects to the supervisor there. It starts one if none answers, or the existing
+// one is about to end.
+func (s *slot) connectOrStart(ctx context.Context) (*connection, error) {
+	conn, err := s.connect(ctx, true)
+	if err == nil {
+		if err = s.c.checkProtocol(conn); err != nil {
+			conn.Close()
+		}
+	}
+	return conn, err
+}
+
+// checkProtocol reports whether a supervisor may receive attempts: one of an earlier release would run
+// all as the agent's user. That can happen after a downgrade.
+func (c *Client) checkProtocol(conn *connection) error {
+	if c.cfg.Options.RunAs != "" && conn.protocol < supervisor.ProtocolUsers {
+		return fmt.Errorf("the supervisor speaks protocol %d, run-as needs %d: restart the agent with the program that is installed", conn.protocol, supervisor.ProtocolUsers)
+	}
+	return nil
+}
+
+// openTimeout is how long a new supervisor may take to answer, in addition to the client's
+// patience with the previous one: it first kills what that left behind.
+const openTimeout = 30 * time.Second
+
+// connect connects to the supervisor there, and ends one that is silent for longer than the
+// client's patience. If there is none, it starts one or returns nil.
+func (s *slot) connect(ctx context.Context, start bool) (*connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout+openTimeout)
+	defer cancel()
+	var started *startedSupervisor
+	var wait time.Duration
+	for since := time.Now(); ; {
+		conn, err := s.dial(ctx)
+		if conn != nil || err != nil {
+			return conn, err
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, fmt.Errorf("no supervisor answers in %s: %w", s.dir, context.Cause(ctx))
+		case supervisor.IsRunning(s.dir): // it is about to answer, or to end
+			if time.Since(since) < s.c.cfg.HangTimeout {
+				break
+			}
+			s.c.cfg.Log.Error("a supervisor does not answer: ending it and its attempts", "dir", s.dir)
+			if err := supervisor.Kill(s.dir); err != nil {
+				return nil, err
+			}
+			since = time.Now()
+		case started != nil && !started.ended():
+		case !start:
+			return nil, nil
+		default:
+			if err := started.failed(); err != nil {
+				return nil, err
+			}
+			if started, err = s.start(started); err != nil {
+				return nil, err
+			}
+			since = time.Now()
+		}
+		wait = min(wait+time.Millisecond, 50*time.Millisecond)
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+		}
+	}
+}
+
+// dial connects to the listening supervisor. It returns nil if there is none, or it is ending.
+func (s *slot) dial(ctx context.Context) (*connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout)
+	defer cancel()
+	raw, err := supervisor.Dial(ctx, s.dir)
+	if err != nil {
+		return nil, nil
+	}
+	conn, err := s.c.hello(ctx, raw)
+	if conn == nil {
+		raw.Close()
+	}
+	return conn, err
+}
+
+// startedSupervisor is a supervisor process that is starting.
+type startedSupervisor struct {
+	exited chan struct{}
+	err    error // valid once exited is closed
+	stderr *os.File
+	tries  int
+}
+
+// maxTries bounds the starts of a supervisor that ends before it answers.
+const maxTries = 3
+
+func (child *startedSupervisor) ended() bool {
+	select {
+	case <-child.exited:
+		return true
+	default:
+		return false
+	}
+}
+
+// failed returns why no supervisor can be started, if that is certain.
+func (child *startedSupervisor) failed() error {
+	if child == nil || child.tries < maxTries {
+		return nil
+	}
+	stderr, _ := os.ReadFile(child.stderr.Name())
+	return fmt.Errorf("supervisor ends at once (%v): %s", child.err, strings.TrimSpace(string(stderr)))
+}
+
+// start starts a supervisor in its own session, so that it does not receive the agent's
+// signals.
+func (s *slot) start(before *startedSupervisor) (*startedSupervisor, error) {
+	command := s.c.cfg.Command
+	if command == nil {
+		self, err := os.Executable()
+		if err != nil {
+			return nil, fmt.Errorf("find the supervisor's program: %w", err)
+		}
+		command = []string{self, "supervise", "--dir", s.c.cfg.Dir}
+	}
+	if s.number > 1 {
+		command = append(command[:len(command):len(command)], "--number", strconv.Itoa(s.number))
+	}
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return nil, err
+	}
+	stderr, err := os.OpenFile(filepath.Join(s.dir, "stderr"), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer stderr.Close()
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Env = withoutAgentVariables(os.Environ())
+	cmd.Stdout, cmd.Stderr = stderr, stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if err := cmd.Start(); err != nil {
+		return nil, fmt.Errorf("start supervisor: %w", err)
+	}
+	child := &startedSupervisor{exited: make(chan struct{}), stderr: stderr, tries: 1}
+	if before != nil {
+		child.tries += before.tries
+	}
+	go func() { // ends with the supervisor, possibly after the agent
+		child.err = cmd.Wait()
+		close(child.exited)
+	}()
+	return child, nil
+}
+
+// agentVariables are variables that are only meant for the agent, such as credentials, sockets and
+// folders from a service manager.
+var agentVariables = []string{
+	"ORRERY_", "DKRON_",
+	"CREDENTIALS_DIRECTORY", "STATE_DIRECTORY", "LOGS_DIRECTORY", "CACHE_DIRECTORY", "RUNTIME_DIRECTORY", "CONFIGURATION_DIRECTORY",
+	"NOTIFY_SOCKET", "LISTEN_", "WATCHDOG_", "INVOCATION_ID", "JOURNAL_STREAM", "SYSTEMD_EXEC_PID", "MEMORY_PRESSURE_", "MAINPID",
+}
+
+// withoutAgentVariables removes the agent's own configuration, including keys and tokens, from the
+// environment of jobs.
+func withoutAgentVariables(env []string) (rest []string) {
+next:
+	for _, v := range env {
+		for _, begin := range agentVariables {
+			if strings.HasPrefix(v, begin) {
+				continue next
+			}
+		}
+		rest = append(rest, v)
+	}
+	return rest
+}
+
+// Separate ends [Options.OneSupervisor]: it starts another supervisor for new attempts. The first one stays
+// until its attempts have ended. After an error nothing has changed. Calls must not overlap.
+func (c *Client) Separate(ctx context.Context) error {
+	for number := 2; number <= maxSupervisors; number++ {
+		s := &slot{c, number, supervisor.Dir(c.cfg.Dir, number)}
+		if supervisor.IsRunning(s.dir) || supervisor.HasResults(s.dir) {
+			continue
+		}
+		conn, err := s.connectOrStart(ctx)
+		if err != nil {
+			return err
+		}
+		if !c.prefer(s.peer(conn)) {
+			conn.dismiss()
+		}
+		return nil
+	}
+	return fmt.Errorf("all %d supervisors have attempts", maxSupervisors)
+}
+
+// prefer gives new attempts to a line, unless the client is closing.
+func (c *Client) prefer(own *peer) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing {
+		return false
+	}
+	for _, p := range c.peers {
+		p.retiring = true
+		p.notify()
+	}
+	own.sendLease, own.sendSettings = c.lease != 0, true // the settings may have changed since its Hello
+	c.peers = append(c.peers, own)
+	if c.began {
+		go own.run()
+	}
+	return true
+}

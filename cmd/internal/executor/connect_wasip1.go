@@ -1,0 +1,53 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+)
+
+// hasProcesses reports whether this system has processes for jobs; the sandbox does.
+const hasProcesses = true
+
+// device is the sandbox's supervisor.
+const device = "supervisor"
+
+// openTimeout is the timeout for its first answer.
+const openTimeout = 30 * time.Second
+
+// find returns a line to the machine's supervisor, which always exists.
+func (c *Client) find(ctx context.Context) ([]*peer, error) {
+	peers, err := c.connectOnly(ctx, c.connect)
+	if err == nil {
+		_ = os.MkdirAll(supervisor.Dir(c.cfg.Dir, 1), 0o700) // without it, no earlier agents are known
+		c.former = supervisor.RecordAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
+	}
+	return peers, err
+}
+
+func (c *Client) connect(ctx context.Context) (*connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	raw, err := network.Device(device)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := c.hello(ctx, raw)
+	switch {
+	case err != nil:
+		raw.Close()
+		return nil, err
+	case conn == nil:
+		raw.Close()
+		return nil, errors.Join(errors.New("the supervisor of the machine does not answer"), context.Cause(ctx))
+	}
+	return conn, nil
+}
+
+// Separate does nothing: this system has only one supervisor.
+func (c *Client) Separate(context.Context) error { return nil }

@@ -1,0 +1,529 @@
+package executor
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protodelim"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// peer connects a client to one of its supervisors. If the supervisor ends while the agent
+// runs, another one is started. Attempts without a recorded end are then reported as ended with
+// reason restarted.
+//
+// What it wants is protected by the client's mu.
+type peer struct {
+	c       *Client
+	connect func(ctx context.Context) (*connection, error) // finds or starts the supervisor
+	kill    func() error                                   // ends an unresponsive one; nil: not needed
+	conn    *connection                                    // used only by run, once that has started
+	stopped chan struct{}                                  // closed after the last delivery
+	wake    chan struct{}
+
+	retiring     bool // started by an earlier agent: it gets no new attempts
+	attempts     map[orrery.Fence]*attempt
+	dirty        []orrery.Fence // fences with unsent wants, in order
+	sendLease    bool           // the lease must be sent
+	sendSettings bool           // the settings must be sent, as they changed after the Hello
+	sendPing     bool           // a ping must be sent
+	done         bool           // it was told that it is no longer needed
+}
+
+// attempt is what the Executor wants for one fence. It is kept until the fence is forgotten, as a
+// new connection may need it again.
+type attempt struct {
+	run       *orrerypb.RunAttempt
+	start     *supervisorpb.Start // unsent
+	running   bool                // started or found, without a reported end
+	leased    bool                // the lease ends it, as far as known
+	setLeased bool                // unsent
+	end       orrery.Reason       // "": nothing
+	reported  bool                // its end was delivered
+	forget    bool
+	queued    bool // in dirty
+}
+
+func attemptID(a *attempt) orrery.AttemptID {
+	id, _ := wire.ToAttempt(a.run.GetAttempt())
+	return id
+}
+
+// connection is a connection to a supervisor that has reported what it holds.
+type connection struct {
+	net.Conn
+	r        *bufio.Reader
+	protocol uint32 // the supervisor's version
+	found    []*supervisorpb.Held
+}
+
+// newPeer returns a line with an existing connection.
+func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*connection, error)) *peer {
+	p := &peer{c: c, connect: connect, conn: conn, stopped: make(chan struct{}), wake: make(chan struct{}, 1), attempts: map[orrery.Fence]*attempt{}}
+	for _, h := range conn.found {
+		if h.GetEnded() == nil {
+			p.attempts[supervisor.FenceOf(h)] = &attempt{run: h.GetRun(), running: true, leased: true}
+		} else {
+			p.attempts[supervisor.FenceOf(h)] = &attempt{reported: true} // by found
+		}
+	}
+	return p
+}
+
+// connectOnly finds supervisors where there is only one, by reach.
+func (c *Client) connectOnly(ctx context.Context, connect func(ctx context.Context) (*connection, error)) ([]*peer, error) {
+	conn, err := connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return []*peer{c.newPeer(conn, connect)}, nil
+}
+
+// found returns what the supervisor held when the line was created.
+func (p *peer) found() (all []actors.ProcessFound) {
+	for _, h := range p.conn.found {
+		f := actors.ProcessFound{Run: h.GetRun()}
+		if h.GetEnded() != nil {
+			r := wire.ToResult(h.GetEnded())
+			f.Ended = &r
+			p.c.runProcessors(h.GetRun(), r)
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// count returns the number of running attempts. mu must be held, as for want and say.
+func (p *peer) count() (n int) {
+	for _, a := range p.attempts {
+		if a.running {
+			n++
+		}
+	}
+	return n
+}
+
+func (p *peer) attempt(fence orrery.Fence) *attempt {
+	a := p.attempts[fence]
+	if a == nil {
+		a = &attempt{}
+		p.attempts[fence] = a
+	}
+	return a
+}
+
+func (p *peer) markDirty(fence orrery.Fence) {
+	if a := p.attempts[fence]; !a.queued {
+		a.queued = true
+		p.dirty = append(p.dirty, fence)
+	}
+	p.notify()
+}
+
+func (p *peer) notify() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// closeUnstarted ends a line that never ran, when the client closes.
+func (p *peer) closeUnstarted() {
+	p.write(p.conn)
+	p.conn.waitForEnd(closeTimeout)
+	close(p.stopped)
+}
+
+// dismiss tells a supervisor without attempts that it is not needed, and waits for its end.
+func (c *connection) dismiss() {
+	_, _ = protodelim.MarshalTo(c, &supervisorpb.Order{Body: &supervisorpb.Order_Bye{Bye: &supervisorpb.Bye{}}})
+	c.waitForEnd(closeTimeout)
+}
+
+// waitForEnd waits until the supervisor closes the connection.
+func (c *connection) waitForEnd(atMost time.Duration) {
+	_ = c.SetReadDeadline(time.Now().Add(atMost))
+	_, _ = io.Copy(io.Discard, c.r)
+	c.Close()
+}
+
+// reconnectDelay is the delay between attempts to reach a supervisor.
+const reconnectDelay = time.Second
+
+// run serves one supervisor after another until the line is closed.
+func (p *peer) run() {
+	defer close(p.stopped)
+	log := p.c.cfg.Log
+	for {
+		replaced := p.exchange(p.conn)
+		switch {
+		case p.closed():
+			return
+		case replaced:
+			log.Error("a newer agent uses the supervisor; this one no longer does", "dir", p.c.cfg.Dir)
+			return
+		}
+		log.Warn("the supervisor is gone; starting another", "dir", p.c.cfg.Dir)
+		for {
+			conn, err := p.connect(p.c.ctx)
+			if err == nil {
+				p.conn = conn
+				p.resume(conn)
+				break
+			}
+			if p.closed() || errors.Is(err, errReplaced) {
+				return
+			}
+			log.Error("no supervisor", "error", err)
+			select {
+			case <-p.c.ctx.Done():
+				return
+			case <-time.After(reconnectDelay):
+			}
+		}
+	}
+}
+
+// closed reports whether nothing is left to send, and then closes the line for good.
+func (p *peer) closed() bool {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	if p.done && !p.c.closing {
+		p.c.peers = slices.DeleteFunc(p.c.peers, func(other *peer) bool { return other == p })
+	}
+	return p.done || p.c.closing
+}
+
+// exchange exchanges messages with a supervisor until it is gone, or reports a newer agent.
+func (p *peer) exchange(conn *connection) (replaced bool) {
+	written := make(chan struct{})
+	read := make(chan struct{})
+	go func() {
+		defer close(written)
+		defer conn.Close() // ends the reader
+		for more := p.write(conn); ; {
+			var wake <-chan struct{}
+			if more {
+				wake = p.wake
+			} // else the supervisor hangs up when it has heard all
+			select {
+			case <-wake:
+				more = p.write(conn)
+			case <-read:
+				return
+			case <-p.c.ctx.Done():
+				return
+			}
+		}
+	}()
+	heard := make(chan struct{}, 1)
+	if conn.protocol >= supervisor.ProtocolPings && p.kill != nil {
+		go p.watch(conn, heard, read)
+	}
+	defer func() { <-written }()
+	defer conn.Close()
+	defer close(read)
+	for {
+		var a supervisorpb.Answer
+		if err := supervisor.Delimited.UnmarshalFrom(conn.r, &a); err != nil {
+			return false
+		}
+		select {
+		case heard <- struct{}{}:
+		default:
+		}
+		switch a := a.GetBody().(type) {
+		case *supervisorpb.Answer_Started:
+			p.c.deliver(actors.ProcessStarted{Fence: orrery.Fence(a.Started.GetFence())})
+		case *supervisorpb.Answer_Ended:
+			p.ended(a.Ended)
+		case *supervisorpb.Answer_Replaced:
+			return true
+		}
+	}
+}
+
+// pingInterval is the interval of pings to a supervisor with attempts. A leased attempt must end
+// LeaseMargin before the leader's deadline: enough to notice a dead supervisor.
+const pingInterval = orrery.LeaseMargin / 4
+
+// watch ends a supervisor that is suspended or hangs, together with its attempts, as nothing
+// would enforce their timeouts and lease. It allows the client's patience, but only a moment if
+// the lease has expired and an attempt must be gone.
+func (p *peer) watch(conn *connection, heard, over <-chan struct{}) {
+	tick := time.NewTicker(pingInterval)
+	defer tick.Stop()
+	pinged := time.Time{} // the first unanswered ping; zero: none
+	for {
+		select {
+		case <-over:
+			return
+		case <-heard:
+			pinged = time.Time{}
+			continue
+		case <-tick.C:
+		}
+		silent := time.Since(pinged)
+		switch {
+		case pinged.IsZero():
+			if p.schedulePing() {
+				pinged = time.Now()
+			}
+		case silent > p.c.cfg.HangTimeout, silent > 2*pingInterval && p.leaseExpired():
+			p.c.cfg.Log.Error("the supervisor does not answer: ending it and its attempts", "dir", p.c.cfg.Dir, "silent", silent.Round(time.Millisecond))
+			if err := p.kill(); err != nil {
+				p.c.cfg.Log.Error("cannot end a supervisor", "dir", p.c.cfg.Dir, "error", err)
+				pinged = time.Now()
+				continue
+			}
+			conn.Close()
+			return
+		}
+	}
+}
+
+// schedulePing schedules a ping if the supervisor has attempts.
+func (p *peer) schedulePing() bool {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	if p.count() == 0 {
+		return false
+	}
+	p.sendPing = true
+	p.notify()
+	return true
+}
+
+// leaseExpired reports whether the lease should have ended an attempt whose end was not reported.
+func (p *peer) leaseExpired() bool {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	if host.Boot() < p.c.lease {
+		return false
+	}
+	for _, a := range p.attempts {
+		if a.running && a.leased {
+			return true
+		}
+	}
+	return false
+}
+
+// ended delivers an end.
+func (p *peer) ended(h *supervisorpb.Held) {
+	fence, r := supervisor.FenceOf(h), wire.ToResult(h.GetEnded())
+	p.c.mu.Lock()
+	a := p.attempt(fence)
+	first := !a.reported
+	forget, queued := a.forget, a.queued
+	*a = attempt{run: h.GetRun(), reported: true, forget: forget, queued: queued}
+	p.c.mu.Unlock()
+	if first {
+		p.c.runProcessors(h.GetRun(), r)
+	}
+	p.c.deliver(actors.ProcessEnded{Fence: fence, Result: r})
+}
+
+// resume continues with a new connection: attempts unknown to the supervisor have ended, and
+// messages that may be lost are sent again.
+func (p *peer) resume(conn *connection) {
+	known := map[orrery.Fence]*supervisorpb.Held{}
+	for _, h := range conn.found {
+		known[supervisor.FenceOf(h)] = h
+	}
+	var ends []*supervisorpb.Held
+	p.c.mu.Lock()
+	p.dirty, p.sendLease = nil, p.c.lease != 0
+	for _, fence := range slices.Sorted(maps.Keys(p.attempts)) {
+		a, h := p.attempts[fence], known[fence]
+		a.queued = false
+		switch {
+		case a.start != nil: // not sent yet
+			p.markDirty(fence)
+		case h == nil && a.running:
+			lost := supervisor.Lost(a.run)
+			lost.Ended.FinishedNs = wire.Nanos(time.Now())
+			ends = append(ends, lost)
+		case h == nil && (a.forget || !a.reported):
+			delete(p.attempts, fence)
+		case h == nil: // its end was delivered, and must not be repeated
+		case h.GetEnded() == nil:
+			p.markDirty(fence)
+		case a.forget:
+			p.markDirty(fence)
+		}
+	}
+	for _, h := range conn.found {
+		if a := p.attempts[supervisor.FenceOf(h)]; h.GetEnded() != nil && (a == nil || !a.reported || a.running) { // runs: it was started again
+			ends = append(ends, h)
+		}
+	}
+	p.c.mu.Unlock()
+	for _, h := range ends {
+		p.ended(h)
+	}
+}
+
+// write sends what is pending. It returns false if the connection has failed.
+func (p *peer) write(conn *connection) bool {
+	w := bufio.NewWriter(conn)
+	orders, refused, last := p.orders(conn)
+	for _, h := range refused {
+		p.ended(h)
+	}
+	for _, o := range orders {
+		if _, err := protodelim.MarshalTo(w, o); err != nil {
+			return false
+		}
+	}
+	return w.Flush() == nil && !last
+}
+
+// orders returns the pending messages. The lease comes first, as leased attempts need it.
+// refused contains attempts whose secrets are not available: the supervisor never receives
+// them.
+func (p *peer) orders(conn *connection) (all []proto.Message, refused []*supervisorpb.Held, last bool) {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	if p.sendLease {
+		p.sendLease = false
+		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Lease{Lease: &supervisorpb.Lease{UntilBootNs: int64(p.c.lease)}}})
+	}
+	if p.sendSettings {
+		p.sendSettings = false
+		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Settings{Settings: p.c.cfg.Options.settings()}})
+	}
+	if p.sendPing {
+		p.sendPing = false
+		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Ping{Ping: &supervisorpb.Ping{}}})
+	}
+	for _, fence := range p.dirty {
+		a := p.attempts[fence]
+		a.queued = false
+		if start := a.start; start != nil {
+			a.start = nil
+			if err := p.c.openSecrets(start, conn); err != nil {
+				refused = append(refused, notStarted(a.run, err))
+				continue
+			}
+			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Start{Start: start}})
+		}
+		if a.setLeased {
+			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Leased{Leased: &supervisorpb.Leased{Fence: uint64(fence), Leased: a.leased}}})
+		}
+		if a.end != "" {
+			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_End{End: &supervisorpb.End{Fence: uint64(fence), Reason: string(a.end)}}})
+		}
+		if a.forget {
+			all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Forget{Forget: &supervisorpb.Forget{Fence: uint64(fence)}}})
+			delete(p.attempts, fence)
+		}
+	}
+	p.dirty = nil
+	p.done = p.retiring && len(p.attempts) == 0
+	if p.done || p.c.closing {
+		all = append(all, &supervisorpb.Order{Body: &supervisorpb.Order_Bye{Bye: &supervisorpb.Bye{}}})
+		last = true
+	}
+	return all, refused, last
+}
+
+// hello starts a session and reads what the supervisor holds. It returns nil without an error
+// if the supervisor was about to end.
+func (c *Client) hello(ctx context.Context, raw net.Conn) (*connection, error) {
+	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	defer stop()
+	hello := &supervisorpb.Hello{
+		Protocol: supervisor.Protocol, Release: c.cfg.Release, Incarnation: c.cfg.Incarnation, Settings: c.settings(),
+	}
+	conn := &connection{Conn: raw, r: bufio.NewReader(raw)}
+	if _, err := protodelim.MarshalTo(raw, &supervisorpb.Order{Body: &supervisorpb.Order_Hello{Hello: hello}}); err != nil {
+		return nil, nil // it has ended in the meantime
+	}
+	for {
+		var a supervisorpb.Answer
+		if err := supervisor.Delimited.UnmarshalFrom(conn.r, &a); err != nil {
+			return nil, nil // likewise
+		}
+		switch a := a.GetBody().(type) {
+		case *supervisorpb.Answer_Welcome:
+			if a.Welcome.GetRetires() {
+				return nil, nil
+			}
+			conn.protocol = a.Welcome.GetProtocol()
+			if conn.protocol < supervisor.OldestProtocol {
+				return nil, fmt.Errorf("the supervisor (pid %d, release %s) speaks protocol %d, this agent needs %d to %d: let its attempts end, or stop it",
+					a.Welcome.GetPid(), a.Welcome.GetRelease(), conn.protocol, supervisor.OldestProtocol, supervisor.Protocol)
+			}
+			for _, left := range a.Welcome.GetLeft() {
+				c.cfg.Log.Warn("a process of an earlier attempt still runs: it belongs to another user, so this member may not end it", "process", left)
+			}
+		case *supervisorpb.Answer_Held:
+			conn.found = append(conn.found, a.Held)
+		case *supervisorpb.Answer_Ready:
+			return conn, nil
+		case *supervisorpb.Answer_Replaced:
+			return nil, errReplaced
+		}
+	}
+}
+
+var errReplaced = errors.New("the supervisor hears a newer agent of this member")
+
+// Attempts contain encrypted secrets. The agent decrypts them when it passes an attempt to the
+// supervisor through their socket. The supervisor keeps them in memory until the attempt has
+// ended; on disk they stay encrypted.
+
+// openSecrets decrypts the secrets in an attempt's options. An error ends the attempt and says
+// how to fix it. Secrets that are not set are reported later, when they are filled in.
+func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error {
+	run := start.GetRun()
+	open := c.cfg.Options.OpenSecret
+	names := orrery.Job{Executor: run.GetExecutor(), ExecutorConfig: run.GetExecutorConfig()}.SecretNames()
+	if len(names) > 0 && conn.protocol < supervisor.ProtocolUsers {
+		return orrery.Invalidf("the supervisor of this member is of a former release, which knows no secrets: another takes its place when its attempts have ended")
+	}
+	for _, name := range names {
+		sealed, set := run.GetSecrets()[name]
+		switch {
+		case !set:
+			continue
+		case len(sealed) == 0:
+			return orrery.Invalidf("secret %q: is for jobs alone that an admin wrote: have one write this one again", name)
+		case open == nil:
+			return orrery.Invalidf("secret %q: this member has no key to read it with", name)
+		}
+		value, err := open(name, sealed)
+		if err != nil {
+			return err
+		}
+		if start.Secrets == nil {
+			start.Secrets = map[string]string{}
+		}
+		start.Secrets[name] = value
+	}
+	return nil
+}
+
+// notStarted is the end of an attempt that never reached a supervisor.
+func notStarted(run *orrerypb.RunAttempt, err error) *supervisorpb.Held {
+	return &supervisorpb.Held{Run: run, Ended: wire.FromResult(orrery.Result{
+		Reason: orrery.ReasonStartFailed, ExitCode: task.ExitNotStarted, Finished: time.Now().Round(0), Output: []byte(task.OneLine(err.Error()) + "\n"),
+	})}
+}

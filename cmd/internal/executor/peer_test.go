@@ -1,0 +1,77 @@
+package executor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Whoever asks again for an attempt that has ended hears of its end again, also when the supervisor
+// was killed before it could answer and the next one knows the end. Else it would run for ever.
+func TestAnEndIsToldAgainByTheNextSupervisor(t *testing.T) {
+	run := &orrerypb.RunAttempt{Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 2, N: 1}, 2)}
+	found := []*supervisorpb.Held{{Run: run, Ended: wire.FromResult(orrery.Result{Succeeded: true})}}
+	told := 0
+	c := &Client{cfg: Config{Deliver: func(any) { told++ }}}
+	p := c.newPeer(&connection{found: found}, nil)
+	c.peers = []*peer{p}
+
+	p.resume(&connection{found: found})
+	if told != 0 {
+		t.Errorf("an end that was found is told %d times", told)
+	}
+	c.Start(actors.StartProcess{Run: run})
+	p.orders(&connection{}) // the order is on its way when the supervisor is killed
+	p.resume(&connection{found: found})
+	if told != 1 || c.Count() != 0 {
+		t.Errorf("the end is told %d times, and %d run", told, c.Count())
+	}
+}
+
+// The agent ends a supervisor that hangs sooner for an attempt that the lease should have ended, and for
+// no other.
+func TestWhatALeaseShouldHaveEnded(t *testing.T) {
+	for name, test := range map[string]struct {
+		lease time.Duration
+		want  attempt
+		ends  bool
+	}{
+		"it runs, and the lease is over": {1, attempt{running: true, leased: true}, true},
+		"the lease is not over":          {1 << 62, attempt{running: true, leased: true}, false},
+		"no lease holds it":              {1, attempt{running: true}, false},
+		"it has ended":                   {1, attempt{leased: true}, false},
+	} {
+		p := &peer{c: &Client{lease: test.lease}, attempts: map[orrery.Fence]*attempt{1: &test.want}}
+		if got := p.leaseExpired(); got != test.ends {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+// A supervisor of the former release would run an attempt with the references in place of the
+// secrets.
+func TestAFormerSupervisorGetsNoSecrets(t *testing.T) {
+	c := &Client{cfg: Config{Options: Options{OpenSecret: func(string, []byte) (string, error) { return "value", nil }}}}
+	start := func(env string) *supervisorpb.Start {
+		return &supervisorpb.Start{Run: &orrerypb.RunAttempt{
+			Executor: orrery.ExecutorShell, ExecutorConfig: map[string]string{"command": "true", "env": env}, Secrets: map[string][]byte{"db": {1}},
+		}}
+	}
+	former, ours := &connection{protocol: supervisor.ProtocolUsers - 1}, &connection{protocol: supervisor.Protocol}
+	if err := c.openSecrets(start("A=secret://db"), former); err == nil || !strings.Contains(err.Error(), "former release") {
+		t.Errorf("got %v", err)
+	}
+	if s := start("A=x"); c.openSecrets(s, former) != nil || len(s.GetSecrets()) > 0 {
+		t.Errorf("an attempt without: %v", s)
+	}
+	if s := start("A=secret://db"); c.openSecrets(s, ours) != nil || s.GetSecrets()["db"] != "value" {
+		t.Errorf("ours: %v", s)
+	}
+}

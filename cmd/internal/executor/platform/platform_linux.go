@@ -1,0 +1,237 @@
+package platform
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// Current returns the features of this system.
+func Current() System { return linux{} }
+
+// linux finds processes through /proc.
+type linux struct{}
+
+func (linux) AdoptOrphans() error {
+	return os.NewSyscallError("become the reaper of orphans", unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
+}
+
+func (linux) DieWithParent(a *syscall.SysProcAttr) { a.Pdeathsig = syscall.SIGKILL }
+
+func (linux) StartInCgroup(a *syscall.SysProcAttr, fd int) { a.UseCgroupFD, a.CgroupFD = true, fd }
+
+// DropCapabilities drops the inheritable capabilities: an agent that is not root needs them to run
+// jobs as other users, and its jobs must not have them.
+func (linux) DropCapabilities() {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData
+	err := unix.Capget(&header, &sets[0])
+	sets[0].Inheritable, sets[1].Inheritable = 0, 0 // this also drops the ambient ones
+	if err == nil {
+		err = unix.Capset(&header, &sets[0])
+	}
+	if err != nil {
+		panic("executor: drop capabilities: " + err.Error())
+	}
+}
+
+func (linux) HasCgroups() bool { return true }
+
+func (linux) Each(_ Runner, f func(Process)) {
+	proc, err := os.Open("/proc")
+	if err != nil {
+		return
+	}
+	defer proc.Close()
+	names, _ := proc.Readdirnames(-1)
+	for _, name := range names {
+		if name[0] < '0' || name[0] > '9' {
+			continue
+		}
+		stat, err := os.ReadFile("/proc/" + name + "/stat")
+		if err != nil {
+			continue // it has ended
+		}
+		// The program's name, in brackets, may contain anything.
+		begin, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')')
+		fields := bytes.Fields(stat[end+1:])
+		if len(fields) < 22 || fields[0][0] == 'Z' || fields[0][0] == 'X' {
+			continue
+		}
+		number := func(i int) int64 {
+			n, _ := strconv.ParseInt(string(fields[i]), 10, 64)
+			return n
+		}
+		pid, _ := strconv.Atoi(name)
+		f(Process{
+			PID: pid, PGID: int(number(2)), Session: int(number(3)), Name: string(stat[begin+1 : end]),
+			RSS: number(21) * int64(os.Getpagesize()),
+		})
+	}
+}
+
+func (linux) Adopted(variable string) (all []Process) {
+	children, _ := os.ReadFile(fmt.Sprintf("/proc/self/task/%d/children", os.Getpid()))
+	for pid := range strings.FieldsSeq(string(children)) {
+		env, _ := os.ReadFile("/proc/" + pid + "/environ")
+		if !bytes.Contains(append([]byte{0}, env...), []byte("\x00"+variable+"\x00")) {
+			continue
+		}
+		n, _ := strconv.Atoi(pid)
+		name, _ := os.ReadFile("/proc/" + pid + "/comm")
+		all = append(all, Process{PID: n, Name: strings.TrimSpace(string(name))})
+	}
+	return all
+}
+
+// capable reports whether this process has a capability.
+func capable(capability int) bool {
+	var sets [2]unix.CapUserData
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0])
+	return err == nil && sets[capability/32].Effective&(1<<(capability%32)) != 0
+}
+
+func canSetGroups() bool { return capable(unix.CAP_SETGID) }
+
+// shortPath returns a short path for a folder, valid until done is called.
+func shortPath(dir string) (name string, done func(), err error) {
+	d, err := os.Open(dir)
+	if err != nil {
+		return "", nil, err
+	}
+	return fmt.Sprintf("/proc/self/fd/%d", d.Fd()), func() { d.Close() }, nil
+}
+
+// Conceal protects this process from its jobs. Open files, such as a key file, are not
+// inherited. Its environment, memory and files cannot be read by processes of the same user,
+// except root.
+//
+// GOTRACEBACK=crash requests a core dump, which would then not be written: in that case
+// everything stays readable.
+func Conceal() error {
+	if os.Getenv("GOTRACEBACK") != "crash" {
+		if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
+			return os.NewSyscallError("keep the memory of this process from others", err)
+		}
+	}
+	if unix.CloseRange(3, math.MaxInt32, unix.CLOSE_RANGE_CLOEXEC) == nil {
+		return nil
+	}
+	return closeOnExec() // before Linux 5.11
+}
+
+// UserFor returns the user for an attempt. If the member restricts its users (run-as), it is the
+// first of them, or the one that the job selects by su: with a free choice, a job could select
+// the agent's user. Otherwise it is the job's choice, or the supervisor's own user.
+func UserFor(su, runAs string) (User, error) {
+	if runAs == "" {
+		if su == "" {
+			return currentUser(), nil
+		}
+		return findUser("su", su)
+	}
+	all, err := parseRunAs(runAs)
+	if err != nil || su == "" {
+		return all[0], err
+	}
+	wanted, err := findUser("su", su)
+	if err != nil {
+		return User{}, err
+	}
+	if !slices.ContainsFunc(all, func(u User) bool {
+		return u.Credential.Uid == wanted.Credential.Uid && u.Credential.Gid == wanted.Credential.Gid
+	}) {
+		return User{}, orrery.Invalidf("su %q: this member runs jobs as nobody but %s (run-as)", su, runAs)
+	}
+	return wanted, nil
+}
+
+// parseRunAs parses run-as. It always returns at least one user, even with an error.
+func parseRunAs(runAs string) ([]User, error) {
+	var all []User
+	for text := range strings.SplitSeq(runAs, ",") {
+		text = strings.TrimSpace(text)
+		u, err := findUser("run-as", text)
+		if err == nil && (u.Credential.Uid == 0 || int(u.Credential.Uid) == os.Geteuid()) {
+			err = orrery.Invalidf("run-as %q: jobs could do everything the agent can: expected a user other than root and the agent's own", text)
+		}
+		if all = append(all, u); err != nil {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+// CheckRunAs verifies that the agent can enforce run-as: the users exist, and it may start and
+// signal their processes.
+func CheckRunAs(runAs string) error {
+	if runAs == "" {
+		return nil
+	}
+	if _, err := parseRunAs(runAs); err != nil {
+		return err
+	}
+	var missing []string
+	for _, needed := range []struct {
+		name       string
+		capability int
+	}{{"CAP_KILL", unix.CAP_KILL}, {"CAP_SETGID", unix.CAP_SETGID}, {"CAP_SETUID", unix.CAP_SETUID}} {
+		if !capable(needed.capability) {
+			missing = append(missing, needed.name)
+		}
+	}
+	if missing != nil {
+		return orrery.Invalidf("run-as %q: the agent cannot run jobs as another user: it lacks %s: start it as root, or set AmbientCapabilities= in systemd",
+			runAs, strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+// Do calls f with the user's file permissions instead of the supervisor's.
+func (u User) Do(f func() error) error {
+	if u.Credential == nil {
+		return f()
+	}
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread() // never unlocked: the thread is useless afterwards and ends
+		err := u.assumeFileIdentity()
+		if err == nil {
+			err = f()
+		}
+		done <- err
+	}()
+	return <-done
+}
+
+// assumeFileIdentity gives this thread the user's file permissions only: with the user's identity,
+// it could receive signals from the user's processes.
+func (u User) assumeFileIdentity() error {
+	groups := make([]int, 0, len(u.Credential.Groups))
+	for _, id := range u.Credential.Groups {
+		groups = append(groups, int(id))
+	}
+	if err := unix.Setgroups(groups); err != nil && !u.Credential.NoSetGroups {
+		return fmt.Errorf("become %s: %w", u.Name, os.NewSyscallError("setgroups", err))
+	}
+	uid, gid := int(u.Credential.Uid), int(u.Credential.Gid)
+	_ = unix.Setfsgid(gid) // these only return the previous value, not an error
+	_ = unix.Setfsuid(uid)
+	isGid, _ := unix.SetfsgidRetGid(gid)
+	isUid, _ := unix.SetfsuidRetUid(uid)
+	if isGid != gid || isUid != uid {
+		return fmt.Errorf("become %s: %w", u.Name, os.NewSyscallError("setfsuid", unix.EPERM))
+	}
+	none := [2]unix.CapUserData{}
+	return unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0])
+}

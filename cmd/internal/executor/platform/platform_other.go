@@ -1,0 +1,22 @@
+//go:build !unix
+
+package platform
+
+import "github.com/orrery-scheduler/orrery"
+
+// User is the agent's own user, as there are no processes here.
+type User struct{}
+
+// UserFor returns the agent's own user.
+func UserFor(_, _ string) (User, error) { return User{}, nil }
+
+// Do calls f.
+func (User) Do(f func() error) error { return f() }
+
+// CheckRunAs rejects any run-as setting.
+func CheckRunAs(runAs string) error {
+	if runAs != "" {
+		return orrery.Invalidf("run-as %q: not supported on this system: leave it out", runAs)
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+//go:build unix && !linux
+
+package platform
+
+import (
+	"os"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// Current returns the features of this system.
+func Current() System { return Portable{} }
+
+func canSetGroups() bool { return os.Geteuid() == 0 }
+
+// shortPath returns a short path for a folder, valid until done is called.
+func shortPath(dir string) (name string, done func(), err error) { return linkTo(dir) }
+
+// Conceal prevents jobs from inheriting open files of this process, such as a key file.
+func Conceal() error { return closeOnExec() }
+
+// UserFor returns the user for an attempt: the job's choice, or else the supervisor's own.
+func UserFor(su, _ string) (User, error) {
+	if su == "" {
+		return currentUser(), nil
+	}
+	return findUser("su", su)
+}
+
+// Do calls f with the supervisor's file permissions: only Linux has permissions per thread.
+func (User) Do(f func() error) error { return f() }
+
+// CheckRunAs rejects any run-as setting: it needs Linux.
+func CheckRunAs(runAs string) error {
+	if runAs != "" {
+		return orrery.Invalidf("run-as %q: only supported on Linux: leave it out, and start the agent as the user for its jobs", runAs)
+	}
+	return nil
+}

@@ -1,0 +1,323 @@
+package processor
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha512"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/fluent/fluent-logger-golang/fluent"
+	"github.com/tinylib/msgp/msgp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+)
+
+// maxSyslogText bounds the text of one message; longer text continues in the next. With its
+// header, it fits the usual default limit of 8 KiB.
+const maxSyslogText = 7 << 10
+
+// syslogPort is the usual port without TLS.
+const syslogPort = "514"
+
+// The severities in use.
+const (
+	severityError = 3
+	severityInfo  = 6
+)
+
+// syslogReceiver sends each line as a message: in RFC 5424 format over the network, and in the
+// traditional format to the local syslog.
+type syslogReceiver struct {
+	address  *url.URL // nil: the local one
+	files    task.TLS
+	facility int
+	tag      string // "": the job's name
+	framing  string // lines or octets; "": as usual for the address
+}
+
+func newSyslog(o *orrery.OptionValues, files task.TLS) Receiver {
+	facility := slices.Index(orrery.SyslogFacilities, o.Word("facility"))
+	return &syslogReceiver{address: addressOf(o), files: files, facility: max(0, facility), tag: o.Text("tag"), framing: o.Word("framing")}
+}
+
+// framed returns a message as part of a stream. RFC 5425 wants lengths with TLS. Without it they are only common at
+// other ports than syslog's own, where a receiver that reads lines would take all messages for one.
+func (r *syslogReceiver) framed(message []byte) []byte {
+	framing := r.framing
+	if framing == "" && r.address.Scheme == "tcp" && cmp.Or(r.address.Port(), syslogPort) == syslogPort {
+		framing = "lines"
+	}
+	if framing == "lines" {
+		return append(message, '\n')
+	}
+	return fmt.Appendf(nil, "%d %s", len(message), message)
+}
+
+func (r *syslogReceiver) String() string {
+	if r.address == nil {
+		return "the member's syslog"
+	}
+	return "syslog at " + r.address.Redacted()
+}
+
+// LocalSyslog are the usual sockets of a local syslog or journal.
+var LocalSyslog = []string{"/dev/log", "/var/run/syslog", "/var/run/log"}
+
+func (r *syslogReceiver) connect(ctx context.Context) (net.Conn, error) {
+	if r.address != nil {
+		port := syslogPort
+		if r.address.Scheme == "tls" {
+			port = "6514"
+		}
+		return dialReceiver(ctx, r.address, r.files, port)
+	}
+	var all []error
+	for _, path := range LocalSyslog {
+		for _, network := range []string{"unixgram", "unix"} {
+			conn, err := (&net.Dialer{}).DialContext(ctx, network, path)
+			if err == nil {
+				return conn, nil
+			}
+			all = append(all, err)
+		}
+	}
+	return nil, fmt.Errorf("this machine has no syslog: %w", all[0])
+}
+
+// send writes all lines at once to a stream, and each separately as packets.
+func (r *syslogReceiver) send(conn net.Conn, o attemptOutput) error {
+	var stream bytes.Buffer
+	for _, line := range o.lines {
+		for text := range chunks(bytes.TrimRight(line.text, "\r\n"), maxSyslogText) {
+			message := r.message(o, line.at, text)
+			switch conn.LocalAddr().Network() {
+			case "unix":
+				stream.Write(append(message, '\n'))
+			case "tcp":
+				stream.Write(r.framed(message))
+			default:
+				if _, err := conn.Write(message); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	if stream.Len() == 0 {
+		return nil
+	}
+	if _, err := conn.Write(stream.Bytes()); err != nil {
+		return errors.Join(err, closeAndConfirm(conn, io.Discard)) // which returns the cause
+	}
+	return closeAndConfirm(conn, io.Discard)
+}
+
+func (r *syslogReceiver) message(o attemptOutput, at time.Time, text []byte) []byte {
+	priority := 8*r.facility + severityInfo
+	if !o.result.Succeeded {
+		priority = 8*r.facility + severityError
+	}
+	tag := headerField(cmp.Or(r.tag, o.job), 48)
+	if r.address == nil {
+		return fmt.Appendf(nil, "<%d>%s %s[%v]: %s", priority, at.Local().Format(time.Stamp), tag, o.attempt, text)
+	}
+	host, _ := os.Hostname()
+	return fmt.Appendf(nil, "<%d>1 %s %s %s %v - - %s", priority, at.Format("2006-01-02T15:04:05.000000Z07:00"), headerField(host, 255), tag, o.attempt, text)
+}
+
+// headerField returns text for an RFC 5424 header field: printable ASCII of limited length.
+func headerField(text string, limit int) string {
+	text = strings.Map(func(c rune) rune {
+		if c <= ' ' || c > '~' {
+			return '_'
+		}
+		return c
+	}, text)
+	return cmp.Or(text[:min(len(text), limit)], "-")
+}
+
+// chunks splits text into parts of at most n bytes, between characters if possible. Empty text
+// is one part.
+func chunks(text []byte, n int) func(yield func([]byte) bool) {
+	return func(yield func([]byte) bool) {
+		for len(text) > n {
+			end := n
+			for end > n-utf8.UTFMax && !utf8.RuneStart(text[end]) {
+				end--
+			}
+			if !yield(text[:end]) {
+				return
+			}
+			text = text[end:]
+		}
+		yield(text)
+	}
+}
+
+// fluentReceiver sends the whole output as one record of the forward protocol, with Dkron's
+// names for common fields.
+type fluentReceiver struct {
+	address *url.URL
+	files   task.TLS
+	tag     string // "": orrery. and the job's name
+	ack     bool
+	keyFile string // with the key that both sides know; "": none
+}
+
+func newFluent(o *orrery.OptionValues, files task.TLS) Receiver {
+	r := &fluentReceiver{address: addressOf(o), files: files, tag: cmp.Or(o.Text("tag"), os.Getenv("FLUENTBIT_TAG")), ack: o.Switch("requestAck"), keyFile: o.Text("sharedKeyFile")}
+	if r.address == nil {
+		r.address = &url.URL{Scheme: "tcp", Host: net.JoinHostPort(cmp.Or(os.Getenv("FLUENTBIT_HOST"), "127.0.0.1"), cmp.Or(os.Getenv("FLUENTBIT_PORT"), fluentPort))}
+	}
+	return r
+}
+
+const fluentPort = "24224"
+
+func (r *fluentReceiver) String() string { return "Fluentd at " + r.address.Redacted() }
+
+func (r *fluentReceiver) connect(ctx context.Context) (net.Conn, error) {
+	return dialReceiver(ctx, r.address, r.files, fluentPort)
+}
+
+func (r *fluentReceiver) send(conn net.Conn, o attemptOutput) error {
+	var text strings.Builder
+	for _, line := range o.lines {
+		text.Write(line.text)
+	}
+	host, _ := os.Hostname()
+	in := msgp.NewReader(conn)
+	if r.keyFile != "" {
+		key, err := r.key()
+		if err == nil {
+			err = handshake(conn, in, host, key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	m := fluent.MessageExt{Tag: cmp.Or(r.tag, "orrery."+o.job), Time: fluent.EventTime(o.result.Finished), Option: map[string]string{}, Record: map[string]any{
+		"host": host, "job_name": o.job, "message": strings.ToValidUTF8(text.String(), "\uFFFD"),
+		"execution": uint64(o.attempt.Execution), "attempt": o.attempt.String(), "success": o.result.Succeeded,
+	}}
+	if r.ack {
+		m.Option["chunk"] = rand.Text()
+	}
+	data, err := m.MarshalMsg(nil)
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Write(data); err != nil {
+		return err
+	}
+	if !r.ack {
+		var last bytes.Buffer
+		if err := closeAndConfirm(conn, &last); last.Len() == 0 {
+			return err
+		}
+		return errKeyRequired
+	}
+	if kind, _ := in.NextType(); kind == msgp.ArrayType {
+		return errKeyRequired
+	}
+	var ack fluent.AckResp
+	if err := ack.DecodeMsg(in); err != nil {
+		return fmt.Errorf("it did not say that it has the record: %w", err)
+	}
+	if ack.Ack != m.Option["chunk"] {
+		return fmt.Errorf("it says that it has another record")
+	}
+	return nil
+}
+
+// errKeyRequired is about a receiver that begins to speak: one that wants no key answers only.
+var errKeyRequired = errors.New("it takes no records without its shared key: name a file with it as sharedKeyFile")
+
+// maxKeyFile is the size of the largest file with a shared key.
+const maxKeyFile = 64 << 10
+
+// key reads the shared key, which may end with a line end.
+func (r *fluentReceiver) key() (key string, err error) {
+	err = r.files.AsUser(func() error {
+		data, err := text.ReadFile(r.keyFile, maxKeyFile)
+		key = strings.TrimRight(string(data), "\r\n")
+		return err
+	})
+	if err == nil && key == "" {
+		err = fmt.Errorf("%s is empty", r.keyFile)
+	}
+	if err != nil {
+		return "", fmt.Errorf("sharedKeyFile: %w", err)
+	}
+	return key, nil
+}
+
+// handshake shows a receiver that we know its key, and has it show the same:
+//
+//	it: HELO, {nonce}
+//	we: PING, our host, salt, digest of both with the nonce and the key, no user
+//	it: PONG, whether it accepts that, or why not, its host, its digest
+func handshake(conn net.Conn, in *msgp.Reader, host, key string) error {
+	helo, err := readHandshake(in, "HELO", 2)
+	if err != nil {
+		return err
+	}
+	options, _ := helo[1].(map[string]any)
+	nonce, salt := asString(options["nonce"]), rand.Text()
+	digest := func(host string) string {
+		sum := sha512.Sum512([]byte(salt + host + nonce + key))
+		return hex.EncodeToString(sum[:])
+	}
+	ping := msgp.AppendArrayHeader(nil, 6)
+	for _, field := range []string{"PING", host, salt, digest(host), "", ""} {
+		ping = msgp.AppendString(ping, field)
+	}
+	if _, err := conn.Write(ping); err != nil {
+		return err
+	}
+	pong, err := readHandshake(in, "PONG", 5)
+	switch {
+	case err != nil:
+		return err
+	case pong[1] != true:
+		return fmt.Errorf("it refuses our shared key: %s", asString(pong[2]))
+	case asString(pong[4]) != digest(asString(pong[3])):
+		return errors.New("it does not know the shared key itself")
+	}
+	return nil
+}
+
+// readHandshake reads a message of the greeting.
+func readHandshake(in *msgp.Reader, name string, length int) ([]any, error) {
+	message, err := in.ReadIntf()
+	if err != nil {
+		return nil, fmt.Errorf("no %s; it may want no shared key: %w", name, err)
+	}
+	fields, _ := message.([]any)
+	if len(fields) < length || asString(fields[0]) != name {
+		return nil, fmt.Errorf("it says something else than %s", name)
+	}
+	return fields, nil
+}
+
+// asString returns a text, which receivers write as text or as bytes.
+func asString(v any) string {
+	if data, is := v.([]byte); is {
+		return string(data)
+	}
+	s, _ := v.(string)
+	return s
+}

@@ -1,0 +1,311 @@
+package executor_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+)
+
+// What an agent is started with reaches its jobs, whatever an agent before it left running.
+func TestNewAttemptsHaveTheEnvironmentOfTheirAgent(t *testing.T) {
+	t.Setenv("LC_OF_THE_UNIT", "old")
+	m := newMember(t)
+	m.Start(startOf(1, "read line </dev/null; sleep 1000 & wait; echo $LC_OF_THE_UNIT"))
+	m.run(startOf(2, "exit 4"))
+	m.waitStarted(1)
+	m.Close()
+	first := supervisors(m.dir)
+
+	t.Setenv("LC_OF_THE_UNIT", "new")
+	m = boot(t, m.dir, "r1")
+	if len(m.found) != 2 || m.found[0].Ended != nil || m.found[1].Ended == nil {
+		t.Fatal(m.found)
+	}
+	if r := m.run(startOf(3, "echo $LC_OF_THE_UNIT")); string(r.Output) != "new\n" {
+		t.Errorf("%s", r.Output)
+	}
+	if all := supervisors(m.dir); len(all) != 2 || all[0] != first[0] {
+		t.Errorf("supervisors %v, before %v", all, first)
+	}
+	if m.Count() != 1 || m.Held() != 3 {
+		t.Errorf("%d run, %d are held", m.Count(), m.Held())
+	}
+
+	m.End(1, orrery.ReasonUser)
+	m.wait(1)
+	m.Forget(1)
+	m.Forget(2)
+	waitGone(t, first[0])
+	if r := m.run(startOf(4, "echo $LC_OF_THE_UNIT")); string(r.Output) != "new\n" {
+		t.Errorf("%s", r.Output)
+	}
+}
+
+// Where agents come and go and their jobs stay, there are not ever more supervisors.
+func TestSupervisorsBesideEachOtherAreBounded(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts ten supervisors")
+	}
+	m := newMember(t)
+	for fence := range uint64(10) {
+		m.Start(startOf(fence+1, "sleep 1000"))
+		m.waitStarted(orrery.Fence(fence + 1))
+		m.Close()
+		m = boot(t, m.dir, "r1")
+	}
+	if n := len(supervisors(m.dir)); n != 8 || m.Count() != 10 {
+		t.Errorf("%d supervisors, %d attempts", n, m.Count())
+	}
+	m.EndAll(orrery.ReasonUser)
+	eventually(t, "all ends", func() bool { return len(m.ends()) == 10 })
+}
+
+// What a supervisor had noted that was killed while no agent was there is told, also where one before it
+// has left its place.
+func TestEndsOfAKilledSupervisorAreTold(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	m.Start(startOf(1, "sleep 1000"))
+	m.waitStarted(1)
+	m.Close()
+	m = boot(t, m.dir, "r1")
+	m.run(startOf(2, "exit 4"))
+	first := supervisorPID(m.dir)
+	m.End(1, orrery.ReasonUser)
+	m.wait(1)
+	m.Forget(1)
+	waitGone(t, first)
+	m.Close()
+	for _, pid := range supervisors(m.dir) {
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+		waitGone(t, pid)
+	}
+	m = boot(t, m.dir, "r1")
+	if len(m.found) != 1 || m.found[0].Ended == nil || m.found[0].Ended.ExitCode != 4 {
+		t.Errorf("found %v", m.found)
+	}
+}
+
+// pause stops a process, and waits until it does nothing more.
+func pause(t *testing.T, pid int) {
+	t.Helper()
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the stop of the supervisor", func() bool {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+		return !slices.ContainsFunc(threads, func(path string) bool {
+			stat, _ := os.ReadFile(path)
+			return !strings.Contains(string(stat), ") T ")
+		})
+	})
+}
+
+// impatient agents wait as long as a supervisor may take to answer on a busy machine, no longer.
+func impatient(c *executor.Config) { c.HangTimeout = 2 * time.Second }
+
+// An agent that finds a supervisor stopped ends it, and what it ran.
+func TestAStoppedSupervisorIsReplacedAtTheStart(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	pids := filepath.Join(t.TempDir(), "pid")
+	m.Start(startOf(1, "echo $$ > "+pids+"; sleep 1000"))
+	job := readPID(t, pids)
+	m.waitStarted(1)
+	m.Close()
+	stopped := supervisorPID(m.dir)
+	pause(t, stopped)
+	m = boot(t, m.dir, "r1", impatient)
+	if slices.Contains(supervisors(m.dir), stopped) || len(m.found) != 1 || m.found[0].Ended == nil || m.found[0].Ended.Reason != orrery.ReasonRestarted {
+		t.Error("it is there still", m.found)
+	}
+	waitGone(t, job)
+	if r := m.run(startOf(2, "true")); !r.Succeeded {
+		t.Error(r)
+	}
+}
+
+// The same while it talks to it.
+func TestAStoppedSupervisorIsReplaced(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	m.Close()
+	m = boot(t, m.dir, "r1", impatient)
+	m.Start(startOf(1, "sleep 1000"))
+	m.waitStarted(1)
+	pause(t, supervisorPID(m.dir))
+	if r := m.wait(1); r.Reason != orrery.ReasonRestarted {
+		t.Error(r)
+	}
+	if r := m.run(startOf(2, "true")); !r.Succeeded {
+		t.Error(r)
+	}
+}
+
+// A lease that is over has ended its attempts, also where the supervisor cannot.
+func TestTheLeaseEndsWhatAStoppedSupervisorHas(t *testing.T) {
+	t.Parallel()
+	m := newMember(t) // with all its patience
+	m.SetLease(leaseIn(time.Hour))
+	pids := filepath.Join(t.TempDir(), "pid")
+	p := startOf(1, "echo $$ > "+pids+"; sleep 1000")
+	p.Leased = true
+	m.Start(p)
+	job := readPID(t, pids)
+	m.waitStarted(1)
+	pause(t, supervisorPID(m.dir))
+	m.SetLease(leaseIn(0))
+	if r := m.wait(1); r.Reason != orrery.ReasonRestarted {
+		t.Error(r)
+	}
+	waitGone(t, job)
+}
+
+// A supervisor whose files somebody cleared away is found all the same.
+func TestWhatWasClearedAwayComesBack(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	m.Start(startOf(1, "sleep 1000"))
+	m.waitStarted(1)
+	m.Close()
+	pid := supervisorPID(m.dir)
+	for _, name := range []string{"lock", "journal", "socket"} {
+		if err := os.Remove(filepath.Join(m.dir, "supervisor", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	eventually(t, "the lock", func() bool { return supervisorPID(m.dir) == pid })
+	m = boot(t, m.dir, "r1")
+	if len(m.found) != 1 || m.found[0].Ended != nil {
+		t.Fatal(m.found)
+	}
+	m.End(1, orrery.ReasonUser)
+	m.wait(1)
+	m.Close()
+	stopSupervisor(t, m.dir)
+	if m = boot(t, m.dir, "r1"); len(m.found) != 1 || m.found[0].Ended == nil {
+		t.Error("an end was noted nowhere", m.found)
+	}
+}
+
+// A supervisor whose data directory was deleted ends, and what it runs: nobody finds it again.
+func TestTheSupervisorGoesWithItsDirectory(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	m.Start(startOf(1, "sleep 1000"))
+	m.waitStarted(1)
+	m.Close()
+	pid := supervisorPID(m.dir)
+	if err := os.RemoveAll(m.dir); err != nil {
+		t.Fatal(err)
+	}
+	waitGone(t, pid)
+}
+
+// Ends that nobody asks for do not keep a supervisor: the next tells them.
+func TestASupervisorDoesNotWaitForEverWithAnEnd(t *testing.T) {
+	t.Setenv("TEST_IDLE", "100ms")
+	m := newMember(t)
+	m.run(startOf(1, "exit 4"))
+	m.Close()
+	waitGone(t, supervisorPID(m.dir))
+	if m = boot(t, m.dir, "r1"); len(m.found) != 1 || m.found[0].Ended == nil || m.found[0].Ended.ExitCode != 4 {
+		t.Error(m.found)
+	}
+}
+
+// A job that has become another user's is given up, and keeps no supervisor from starting.
+func TestAJobThatMayNotBeEnded(t *testing.T) {
+	t.Parallel()
+	needRoot(t)
+	data, ofDaemon := ofDaemon(t)
+	// As sudo does: a program that makes itself root's.
+	program := filepath.Join(filepath.Dir(data), "as-root")
+	copyProgram(t, program)
+	if err := os.Chmod(program, 0o755|os.ModeSetuid); err != nil {
+		t.Fatal(err)
+	}
+	m := boot(t, data, "r1", func(c *executor.Config) { ofDaemon(c); c.Command[1] = "supervise-as-plain-user" })
+	pids := filepath.Join(openDir(t), "pid")
+	if err := os.Chmod(filepath.Dir(pids), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	p := shellOf(1, map[string]string{"command": program + " as-root " + pids})
+	p.Grace = 100 * time.Millisecond
+	m.Start(p)
+	job := readPID(t, pids)
+	t.Cleanup(func() { _ = syscall.Kill(job, syscall.SIGKILL) })
+	m.waitStarted(1)
+	m.End(1, orrery.ReasonUser)
+	r := m.wait(1)
+	if out := string(r.Output); r.Reason != orrery.ReasonUser || !strings.Contains(out, "another user's") || !strings.Contains(out, fmt.Sprintf("pid %d", job)) {
+		t.Errorf("%v: %s", r, out)
+	}
+
+	m.Start(shellOf(2, map[string]string{"command": program + " as-root " + pids + "2"}))
+	other := readPID(t, pids+"2")
+	t.Cleanup(func() { _ = syscall.Kill(other, syscall.SIGKILL) })
+	m.waitStarted(2)
+	_ = syscall.Kill(supervisorPID(data), syscall.SIGKILL)
+	if r := m.wait(2); r.Reason != orrery.ReasonRestarted {
+		t.Error(r)
+	}
+	if r := m.run(startOf(3, "true")); !r.Succeeded || !runs(other) {
+		t.Error(r)
+	}
+}
+
+// sleepAsRoot is a job that makes itself root's.
+func sleepAsRoot(pids string) {
+	err := syscall.Setuid(0)
+	if err == nil {
+		err = os.WriteFile(pids, []byte(fmt.Sprintln(os.Getpid())), 0o644)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	time.Sleep(time.Hour)
+}
+
+// While a member may go back to a release that finds only the first supervisor, all attempts are there.
+func TestOneSupervisorUntilTheyAreSeparated(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	m.Start(startOf(1, "sleep 1000"))
+	m.waitStarted(1)
+	m.Close()
+	first := supervisorPID(m.dir)
+
+	m = boot(t, m.dir, "r2", func(c *executor.Config) { c.Options.OneSupervisor = true })
+	m.Start(startOf(2, "sleep 1000"))
+	m.waitStarted(2)
+	if all := supervisors(m.dir); len(all) != 1 || all[0] != first {
+		t.Errorf("supervisors %v, want only %d", all, first)
+	}
+	if err := m.Separate(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	m.Start(startOf(3, "sleep 1000"))
+	m.waitStarted(3)
+	for _, fence := range []orrery.Fence{1, 2} {
+		m.End(fence, orrery.ReasonUser)
+		m.wait(fence)
+		m.Forget(fence)
+	}
+	waitGone(t, first)
+	if m.Count() != 1 {
+		t.Errorf("%d attempts run, want the third", m.Count())
+	}
+	m.End(3, orrery.ReasonUser)
+	m.wait(3)
+}

@@ -1,0 +1,45 @@
+package shell
+
+import (
+	"log/slog"
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// A cgroup is empty until its attempt starts, and again when its processes have ended. Only then
+// does another attempt remove it.
+func TestAttemptsLeaveEachOtherTheirCgroups(t *testing.T) {
+	t.Parallel()
+	g := openCgroups(t.TempDir(), slog.New(slog.DiscardHandler))
+	if g == nil {
+		t.Skip("no cgroups here")
+	}
+	defer g.close()
+	exists := func(c *cgroup) bool {
+		_, err := os.Stat(c.path)
+		return err == nil
+	}
+	first := g.create(1, 0, true)
+	g.create(2, 0, true).remove()
+	if !exists(first) {
+		t.Fatal("an attempt that began removed the cgroup of another that was about to")
+	}
+	server := exec.Command("sleep", "1000")
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	if err := first.add(server.Process.Pid); err != nil {
+		t.Error(err)
+	}
+	first.release()
+	if !exists(first) {
+		t.Error("a cgroup went before its processes")
+	}
+	_ = server.Process.Kill()
+	_ = server.Wait()
+	g.create(3, 0, true).remove()
+	if exists(first) {
+		t.Error("a cgroup without processes stayed")
+	}
+}

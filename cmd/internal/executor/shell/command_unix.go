@@ -1,0 +1,331 @@
+//go:build unix
+
+package shell
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/kballard/go-shellquote"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// command contains the parsed options of a shell attempt.
+type command struct {
+	args     []string // the program first, by name or path
+	shell    bool     // args run a shell that reads the command
+	operator string   // in the command, for which it was given a shell; "": its definition asked for one
+	env      []orrery.Pair
+	cwd      string // "": where the supervisor is
+	su       string // user, or user:group; "": the supervisor's
+	payload  []byte // standard input; nil: none
+	timeout  time.Duration
+	memLimit int64 // bytes for all its processes; 0: none
+	keep     bool  // keep processes that it leaves running
+	detached bool  // it is not of the attempt, and may outlive it
+}
+
+var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)
+
+func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command, err error) {
+	o := shellOptions.Read(run.GetExecutorConfig())
+	if s.GetDisableShell() {
+		return c, orrery.Invalidf("executor shell is disabled on this member (disable-shell)")
+	}
+	if o.Has("su") && s.GetDisableSu() {
+		return c, orrery.Invalidf("su is disabled on this member (disable-su)")
+	}
+	c = command{
+		env: o.Variables("env"), cwd: o.Text("cwd"), su: o.Text("su"), payload: o.Bytes("payload"),
+		timeout: o.Duration("timeout"), memLimit: o.Size("mem_limit"), keep: o.Switch("keep_children"),
+	}
+	if err := c.parse(o.Text("command"), o.Shell("shell"), o.Has("shell")); err != nil {
+		return c, err
+	}
+	return c, o.Err()
+}
+
+// parse converts the command to arguments: for its shell, or its own words.
+func (c *command) parse(text, shell string, explicit bool) error {
+	text = strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), "\r")
+	if strings.TrimSpace(text) == "" {
+		return orrery.Invalidf("command: missing")
+	}
+	if !explicit {
+		if operator, ok := orrery.NeedsShell(text); ok {
+			shell, c.operator = orrery.DefaultShell, operator
+		}
+	}
+	if c.shell = shell != ""; c.shell {
+		c.args = []string{shell, "-c", text}
+		return nil
+	}
+	args, err := shellquote.Split(text)
+	if err != nil {
+		return orrery.Invalidf("command: %v: expected words as a shell splits them", err)
+	}
+	if len(args) == 0 || args[0] == "" {
+		return orrery.Invalidf("command: missing")
+	}
+	c.args = args
+	return nil
+}
+
+// newCmd returns a job's process, set up as by cron.
+func newCmd(c command, u platform.User, run *orrerypb.RunAttempt, s *supervisorpb.Settings) (*exec.Cmd, error) {
+	env := baseEnvironment(u, s.GetJobEnv())
+	for _, v := range task.Environment(run) {
+		env.set(v.Name, v.Value)
+	}
+	for _, v := range c.env {
+		env.define(v)
+	}
+	dir := u.DefaultDir()
+	if c.cwd != "" {
+		dir = c.cwd
+		if rest, ok := strings.CutPrefix(dir, "~"); ok && (rest == "" || rest[0] == '/') {
+			dir = env.get("HOME") + rest
+		}
+		dir, _ = filepath.Abs(dir) // fails without a working directory; so will the start
+	}
+	if dir != "" {
+		env.set("PWD", dir)
+	}
+	path, err := findProgram(c.args[0], dir, env.get("PATH"))
+	if err != nil {
+		return nil, err
+	}
+	return &exec.Cmd{Path: path, Args: c.args, Env: env.lines, Dir: dir, SysProcAttr: &syscall.SysProcAttr{
+		Setpgid: true, Credential: u.Credential,
+	}}, nil
+}
+
+// inheritedVariables are the variables of the agent that all jobs get. Others may be secret, such as
+// AWS_SECRET_ACCESS_KEY or OTEL_EXPORTER_OTLP_HEADERS.
+var inheritedVariables = []string{
+	"PATH", "HOME", "USER", "LOGNAME", "SHELL", "HOSTNAME", "TMPDIR", "TZ", "LANG", "LANGUAGE", "LC_*",
+	"SSL_CERT_FILE", "SSL_CERT_DIR", "GOOGLE_APPLICATION_CREDENTIALS",
+}
+
+// proxyVariables are variables that jobs get too, unless they contain a user or password.
+var proxyVariables = []string{"http_proxy", "https_proxy", "all_proxy", "no_proxy"}
+
+// isInherited reports whether jobs get a variable of the agent. more is as [Options.JobEnv].
+func isInherited(name, value string, more []string) bool {
+	named := func(pattern string) bool {
+		begin, all := strings.CutSuffix(pattern, "*")
+		return name == pattern || all && strings.HasPrefix(name, begin)
+	}
+	return slices.ContainsFunc(inheritedVariables, named) || slices.ContainsFunc(more, named) ||
+		slices.Contains(proxyVariables, strings.ToLower(name)) && !strings.Contains(value, "@")
+}
+
+// defaultPath is the default search path for programs.
+const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// baseEnvironment returns the variables that cron would set, and those of the supervisor that jobs get.
+// more is as [Options.JobEnv].
+func baseEnvironment(u platform.User, more []string) *variables {
+	env := &variables{}
+	for _, line := range os.Environ() {
+		if name, value, _ := strings.Cut(line, "="); isInherited(name, value, more) {
+			env.set(name, value)
+		}
+	}
+	for _, v := range []orrery.Pair{{Name: "HOME", Value: u.Home}, {Name: "LOGNAME", Value: u.Name}, {Name: "USER", Value: u.Name}, {Name: "SHELL", Value: orrery.DefaultShell}} {
+		if u.Credential != nil || env.get(v.Name) == "" {
+			env.set(v.Name, v.Value)
+		}
+	}
+	env.set("PATH", cmp.Or(env.get("PATH"), defaultPath))
+	return env
+}
+
+// variables builds an environment.
+type variables struct {
+	lines []string
+	index map[string]int
+}
+
+func (v *variables) get(name string) string {
+	i, ok := v.index[name]
+	if !ok {
+		return ""
+	}
+	return v.lines[i][len(name)+1:]
+}
+
+func (v *variables) set(name, value string) {
+	if v.index == nil {
+		v.index = map[string]int{}
+	}
+	i, ok := v.index[name]
+	if !ok {
+		i = len(v.lines)
+		v.index[name], v.lines = i, append(v.lines, "")
+	}
+	v.lines[i] = name + "=" + value
+}
+
+var reference = regexp.MustCompile(`\$(\w+|\{\w+\})`)
+
+// define sets a job's variable. A reference to itself in its value is replaced by the previous
+// value, as in PATH=/opt/bin:$PATH; everything else is literal.
+func (v *variables) define(p orrery.Pair) {
+	before := v.get(p.Name)
+	v.set(p.Name, reference.ReplaceAllStringFunc(p.Value, func(r string) string {
+		if strings.Trim(r, "${}") == p.Name {
+			return before
+		}
+		return r
+	}))
+}
+
+// findProgram looks for a program as a shell would, in the job's PATH and then the
+// supervisor's. A name with a slash is a path relative to the job's folder.
+func findProgram(name, dir, path string) (string, error) {
+	if strings.Contains(name, "/") {
+		return name, nil
+	}
+	for _, folder := range filepath.SplitList(path + ":" + os.Getenv("PATH")) {
+		if folder == "" {
+			continue // a shell would search the job's folder, which is never intended
+		}
+		if !filepath.IsAbs(folder) {
+			folder = filepath.Join(dir, folder)
+		}
+		found := filepath.Join(folder, name)
+		if info, err := os.Stat(found); err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0 {
+			return found, nil
+		}
+	}
+	hint := ""
+	if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
+		hint = fmt.Sprintf("; ./%s would be the one in its folder", name)
+	}
+	return "", orrery.Invalidf("command %q: executable file not found in $PATH%s", name, hint)
+}
+
+// asScript returns cmd run by a shell if it is a script without an interpreter line, or nil.
+func asScript(cmd *exec.Cmd, err error) *exec.Cmd {
+	if !errors.Is(err, syscall.ENOEXEC) {
+		return nil
+	}
+	if head := headOf(cmd); len(head) == 0 || bytes.IndexByte(head, 0) >= 0 {
+		return nil
+	}
+	script := cloneCmd(cmd)
+	script.Path, script.Args = orrery.DefaultShell, append([]string{orrery.DefaultShell, cmd.Path}, cmd.Args[1:]...)
+	return script
+}
+
+// cloneCmd returns a copy of cmd as before its start, since a command can only be started
+// once.
+func cloneCmd(cmd *exec.Cmd) *exec.Cmd {
+	attributes := *cmd.SysProcAttr
+	return &exec.Cmd{
+		Path: cmd.Path, Args: cmd.Args, Env: cmd.Env, Dir: cmd.Dir,
+		Stdin: cmd.Stdin, Stdout: cmd.Stdout, Stderr: cmd.Stderr, SysProcAttr: &attributes,
+	}
+}
+
+// pathOf returns the path of cmd's program as seen from this process.
+func pathOf(cmd *exec.Cmd) string {
+	if filepath.IsAbs(cmd.Path) {
+		return cmd.Path
+	}
+	return filepath.Join(cmd.Dir, cmd.Path)
+}
+
+// headOf returns the beginning of a program, to determine its type.
+func headOf(cmd *exec.Cmd) []byte {
+	f, err := os.Open(pathOf(cmd))
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	head := make([]byte, 256) // the kernel reads no more of an interpreter line
+	n, _ := io.ReadFull(f, head)
+	return head[:n]
+}
+
+// startError explains why a process did not start, and what would help.
+func startError(cmd *exec.Cmd, u platform.User, c command, err error) error {
+	if cmd.Dir != "" {
+		info, statErr := os.Stat(cmd.Dir)
+		switch {
+		case statErr != nil:
+			return orrery.Invalidf("cwd %q: %v", cmd.Dir, cause(statErr))
+		case !info.IsDir():
+			return orrery.Invalidf("cwd %q is no directory", cmd.Dir)
+		case !u.CanEnter(cmd.Dir):
+			return orrery.Invalidf("cwd %q: %s may not enter it", cmd.Dir, u.Name)
+		}
+	}
+	if errors.Is(err, syscall.EPERM) && u.Credential != nil {
+		return orrery.Invalidf("the agent may not run it as %s: it is not root, nor has it the capabilities for that", u.Name)
+	}
+	if c.shell && errors.Is(err, fs.ErrNotExist) {
+		if c.operator != "" {
+			return orrery.Invalidf("command: it needs a shell for %s, and %s is not on this member", c.operator, cmd.Path)
+		}
+		return orrery.Invalidf("shell %q is not on this member", cmd.Path)
+	}
+	return fmt.Errorf("command %q: %w%s", c.args[0], cause(err), startHint(cmd, u, err))
+}
+
+// startHint explains a system error about a program.
+func startHint(cmd *exec.Cmd, u platform.User, err error) string {
+	if errors.Is(err, syscall.E2BIG) {
+		return ": no word of a command, and no variable, may have more than 128 KB"
+	}
+	info, statErr := os.Stat(pathOf(cmd))
+	if statErr != nil {
+		return ""
+	}
+	first, _, _ := bytes.Cut(headOf(cmd), []byte("\n"))
+	interpreter, isScript := bytes.CutPrefix(first, []byte("#!"))
+	switch {
+	case errors.Is(err, syscall.EACCES) && info.IsDir():
+		return ": it is a folder"
+	case errors.Is(err, syscall.EACCES) && info.Mode()&0o111 == 0:
+		return ": it is not marked as executable (chmod +x)"
+	case errors.Is(err, syscall.EACCES) && u.Credential != nil:
+		return fmt.Sprintf(": %s may not run it", u.Name)
+	case errors.Is(err, syscall.ENOEXEC):
+		return ": it is made for another kind of machine"
+	case errors.Is(err, syscall.ENOENT) && isScript && bytes.HasSuffix(first, []byte("\r")):
+		return fmt.Sprintf(": its lines end as on Windows, so that it asks for an interpreter %q", bytes.TrimLeft(interpreter, " \t"))
+	case errors.Is(err, syscall.ENOENT) && isScript:
+		return fmt.Sprintf(": its interpreter %s is not on this member", bytes.TrimSpace(interpreter))
+	case errors.Is(err, syscall.ENOENT):
+		return ": its loader is not on this member: it is made for another system"
+	}
+	return ""
+}
+
+// cause returns the system's error without wrapping.
+func cause(err error) error {
+	var p *os.PathError
+	if errors.As(err, &p) {
+		return p.Err
+	}
+	return err
+}

@@ -1,0 +1,443 @@
+//go:build unix
+
+// Package shell is the shell executor. It also starts plugins, which run like commands.
+//
+// Processes that a command leaves running are killed with the attempt and listed in its output,
+// unless the job sets keep_children. Kept processes are independent: no timeout, lease or
+// supervisor kills them or waits for them. Without cgroups, which only Linux has, processes that
+// have left their process group cannot be killed; the output lists those too.
+package shell
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Executor is the shell executor. Each attempt is a process group, and a cgroup if possible. When
+// its first process ends, the rest is ended too, unless the job keeps it.
+type Executor struct {
+	Config
+	reaper  *reaper
+	cgroups *cgroups // nil: not available
+}
+
+// Config configures an [Executor].
+type Config struct {
+	Dir     string // identifies the supervisor; its cgroup is named after this path
+	System  platform.System
+	Sockets Sockets // for its plugins
+	Log     *slog.Logger
+
+	// RecordGroup stores an attempt's process group, so that the next supervisor can kill it.
+	RecordGroup func(fence orrery.Fence, pgid int) error
+}
+
+// New returns an executor that reaps child processes until ctx ends. Nothing else in the process
+// may wait for children.
+func New(ctx context.Context, cfg Config) (*Executor, error) {
+	reaper, err := startReaper(ctx, cfg.System)
+	if err != nil {
+		return nil, err
+	}
+	sh := &Executor{Config: cfg, reaper: reaper}
+	if cfg.System.HasCgroups() {
+		sh.cgroups = openCgroups(cfg.Dir, cfg.Log)
+	}
+	return sh, nil
+}
+
+// Close removes the executor's cgroup if it is empty.
+func (sh *Executor) Close() { sh.cgroups.close() }
+
+// KillOrphans kills the process groups that the previous supervisor left in its session. It returns
+// the names of the processes that survive.
+func (sh *Executor) KillOrphans(groups []*supervisorpb.Group, session int) (survivors []string) {
+	for _, g := range groups {
+		sh.cgroups.kill(orrery.Fence(g.GetFence()))
+	}
+	for _, p := range killGroups(sh.reaper, groups, session) {
+		survivors = append(survivors, p.String())
+	}
+	return survivors
+}
+
+func (sh *Executor) Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+	c, err := parseCommand(run, s)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	return sh.planCommand(c, run, s)
+}
+
+// planCommand plans an attempt that runs a command.
+func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+	u, err := platform.UserFor(c.su, s.GetRunAs())
+	if err != nil {
+		return task.Plan{}, err
+	}
+	cmd, err := newCmd(c, u, run, s)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	_, fence := wire.ToAttempt(run.GetAttempt())
+	sh.System.DieWithParent(cmd.SysProcAttr) // the job ends with the supervisor, as nobody would manage it
+	return task.Plan{Timeout: c.timeout, Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
+		return sh.run(fence, cmd, u, c, out, ended)
+	}}, nil
+}
+
+// job is a running shell attempt.
+type job struct {
+	reaper     *reaper
+	fence      orrery.Fence
+	group      *group
+	cgroup     *cgroup // nil: none
+	keep       bool
+	killed     atomic.Bool            // by Kill
+	killReason atomic.Pointer[string] // why it was killed; nil: it was not, or on request
+	unkillable chan struct{}          // signals that killing it was not permitted
+}
+
+// Term sends TERM to all processes of the job. If the first one has already ended, it does
+// nothing.
+func (j *job) Term() bool {
+	alive, _ := j.reaper.signal(j.group, unix.SIGTERM)
+	return alive
+}
+
+// Kill kills the job. Processes of another user, as after sudo, can only be killed through a
+// cgroup; without one, they are given up.
+func (j *job) Kill() {
+	j.killed.Store(true)
+	alive, err := j.reaper.signal(j.group, unix.SIGKILL)
+	if !j.cgroup.kill() && alive && errors.Is(err, unix.EPERM) {
+		select {
+		case j.unkillable <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c command, out *task.Output, ended func(task.Exit)) (_ task.Task, err error) {
+	var pipes pipes
+	defer pipes.closeChild()
+	defer func() {
+		if err != nil {
+			pipes.closeParent()
+		}
+	}()
+	if err := pipes.open(cmd, c.payload != nil); err != nil {
+		return nil, err
+	}
+	if u.Credential != nil {
+		pipes.chown(u.Credential)
+	}
+	j := &job{reaper: sh.reaper, fence: fence, keep: c.keep, unkillable: make(chan struct{}, 1)}
+	if !c.detached {
+		j.cgroup = sh.cgroups.create(fence, c.memLimit, c.keep)
+	}
+	err = sh.start(j, cmd)
+	if script := asScript(cmd, err); script != nil {
+		err = sh.start(j, script)
+	}
+	if err != nil {
+		j.cgroup.remove()
+		return nil, startError(cmd, u, c, err)
+	}
+	if err := sh.RecordGroup(fence, j.group.pgid); err != nil {
+		sh.Log.Warn("a process group was not recorded", "error", err)
+	}
+	pipes.closeChild()
+	drained := pipes.run(out, c.payload)
+	done := make(chan struct{})
+	if c.memLimit > 0 && !j.cgroup.limitsMemory() {
+		go watchMemory(j, c.memLimit, done)
+	}
+	go func() {
+		var e task.Exit
+		var left leftovers
+		select {
+		case status := <-j.group.exited:
+			left = j.cleanUp()
+			e = task.Exit{Code: exitCode(status), Message: cmp.Or(j.reason(), describeExit(status, c.shell))}
+		case <-j.unkillable:
+			j.reaper.each(func(m platform.Process) {
+				if m.PGID == j.group.pgid {
+					left.alive = append(left.alive, m)
+				}
+			})
+			e = task.Exit{Code: 128 + int(unix.SIGKILL), Survived: true}
+		}
+		close(done)
+		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
+		left.report(out)
+		j.remove(left)
+		ended(e)
+	}()
+	return j, nil
+}
+
+// start starts the first process of a job in its cgroup. That needs a system call that is
+// missing before Linux 5.7 and blocked by many filters, such as systemd's RestrictNamespaces;
+// in that case, the process is moved there afterwards.
+func (sh *Executor) start(j *job, cmd *exec.Cmd) (err error) {
+	if j.cgroup != nil {
+		inCgroup := cloneCmd(cmd)
+		sh.System.StartInCgroup(inCgroup.SysProcAttr, int(j.cgroup.dir.Fd()))
+		if j.group, err = sh.reaper.start(inCgroup); err == nil {
+			return nil
+		}
+	}
+	if j.group, err = sh.reaper.start(cmd); err != nil || j.cgroup == nil {
+		return err
+	}
+	if err := j.cgroup.add(j.group.pgid); err != nil {
+		sh.Log.Warn("an attempt runs without a cgroup", "error", err)
+		j.cgroup.remove()
+		j.cgroup = nil
+	}
+	return nil
+}
+
+func (j *job) reason() string {
+	if why := j.killReason.Load(); why != nil {
+		return *why
+	}
+	return j.cgroup.oomReason()
+}
+
+// exitCode returns the exit code that a shell would show: 128 plus the signal for a killed process.
+func exitCode(status unix.WaitStatus) int {
+	if status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return status.ExitStatus()
+}
+
+// describeExit says how a process ended by itself, including the meaning of a shell's exit codes.
+func describeExit(status unix.WaitStatus, shell bool) string {
+	if status.Signaled() {
+		return fmt.Sprintf("killed by signal %d (%v)", int(status.Signal()), status.Signal())
+	}
+	text := fmt.Sprintf("exit status %d", status.ExitStatus())
+	switch code := status.ExitStatus(); {
+	case !shell:
+	case code == 126:
+		text += " (a command may not be run)"
+	case code == 127:
+		text += " (a command was not found)"
+	case code > 128 && code < 128+32:
+		text += fmt.Sprintf(" (a command was killed by signal %d: %v)", code-128, syscall.Signal(code-128))
+	}
+	return text
+}
+
+// leftoverGrace is how long processes that a command leaves behind may take to end: a `tee` that its
+// shell did not wait for finishes quickly, a server does not.
+const leftoverGrace = time.Second
+
+// pollInterval is how often they are checked.
+const pollInterval = 5 * time.Millisecond
+
+// leftovers contains the processes that a command left running.
+type leftovers struct {
+	ended []platform.Process // ended with the job
+	alive []platform.Process // still running
+}
+
+// cleanUp ends the remaining processes, or lists those that may stay. They get the same grace as
+// the first process.
+func (j *job) cleanUp() (r leftovers) {
+	for deadline := time.Now().Add(leftoverGrace); j.reaper.hasOthers(j.group) && !j.killed.Load(); time.Sleep(pollInterval) {
+		if !j.group.signalled.Load() && time.Now().After(deadline) {
+			break
+		}
+	}
+	switch {
+	case j.group.signalled.Load(), j.killed.Load():
+		j.Kill()
+	case j.keep:
+		r.alive = j.others()
+	default:
+		r.ended = j.others()
+		j.reaper.signal(j.group, unix.SIGKILL)
+		j.cgroup.kill()
+		if j.cgroup == nil {
+			r.alive = j.strays(r.ended)
+		}
+	}
+	return r
+}
+
+// others returns the other processes of the job. If there are any, it reads all of /proc.
+func (j *job) others() (all []platform.Process) {
+	pids, left := j.cgroup.processes(), j.reaper.hasOthers(j.group)
+	if len(pids) > 0 || left {
+		j.reaper.each(func(m platform.Process) {
+			if left && m.PGID == j.group.pgid || slices.Contains(pids, m.PID) {
+				all = append(all, m)
+			}
+		})
+	}
+	if j.cgroup == nil && j.keep {
+		all = append(all, j.strays(all)...)
+	}
+	return all
+}
+
+// strays finds processes that have left the job's process group when there is no cgroup, by the
+// attempt's fence in their environment. Those in known are skipped.
+func (j *job) strays(known []platform.Process) []platform.Process {
+	return slices.DeleteFunc(j.reaper.system.Adopted(fmt.Sprintf("%s=%d", task.FenceVariable, j.fence)), func(m platform.Process) bool {
+		return slices.ContainsFunc(known, func(k platform.Process) bool { return k.PID == m.PID })
+	})
+}
+
+// report reports the remaining processes in the output.
+func (r leftovers) report(out *task.Output) {
+	if len(r.ended) > 0 {
+		out.Note(spool.Ended + formatProcesses(r.ended) + "; keep_children: true lets such processes live on")
+	}
+	if len(r.alive) > 0 {
+		out.Note(spool.StillRunning + formatProcesses(r.alive))
+	}
+}
+
+// maxNamed bounds the processes named in the output.
+const maxNamed = 10
+
+func formatProcesses(all []platform.Process) string {
+	var names []string
+	for _, m := range all[:min(len(all), maxNamed)] {
+		names = append(names, m.String())
+	}
+	if more := len(all) - maxNamed; more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(names, ", ")
+}
+
+// remove releases the job's resources. Processes that stay keep their cgroup.
+func (j *job) remove(r leftovers) {
+	j.reaper.forget(j.group)
+	if len(r.alive) > 0 {
+		j.cgroup.release()
+	} else {
+		j.cgroup.remove()
+	}
+}
+
+// memoryInterval is how often memory is checked, as in Dkron.
+const memoryInterval = time.Second
+
+// watchMemory kills j when its process group exceeds limit. It is used if no cgroup can enforce
+// that; memory that grows faster is left to the kernel.
+func watchMemory(j *job, limit int64, done <-chan struct{}) {
+	tick := time.NewTicker(memoryInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-tick.C:
+		}
+		var used int64
+		j.reaper.each(func(m platform.Process) {
+			if m.PGID == j.group.pgid {
+				used += m.RSS
+			}
+		})
+		if used > limit {
+			why := fmt.Sprintf("killed: it used %d bytes of memory, the limit is %d (mem_limit)", used, limit)
+			j.killReason.Store(&why)
+			j.Kill()
+			return
+		}
+	}
+}
+
+// PlanPlugin returns a command with which this program calls a plugin. The request is passed on
+// standard input, where no one else can read the secrets.
+func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return task.Plan{}, fmt.Errorf("find the program that calls plugins: %w", err)
+	}
+	call.Sockets = sh.Sockets.next()
+	request, err := json.Marshal(call)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	p, err := sh.planCommand(command{args: []string{self, "plugin", string(kind), path}, payload: request, detached: kind == plugin.Processor}, run, settings)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	return task.Plan{Timeout: p.Timeout, Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
+		return p.Start(out, func(e task.Exit) {
+			removeAsOwner(call.Sockets) // still there if the plugin was killed
+			ended(e)
+		})
+	}}, nil
+}
+
+// Sockets is the path prefix of the folders for one supervisor's plugin sockets. They are
+// temporary, so the jobs' users can access them and paths are short.
+type Sockets string
+
+func NewSockets() Sockets {
+	return Sockets(filepath.Join(os.TempDir(), "orrery-plugin-"+strconv.FormatUint(rand.Uint64(), 36)+"-"))
+}
+
+// next returns an unused folder name.
+func (s Sockets) next() string { return string(s) + strconv.FormatUint(uint64(rand.Uint32()), 36) }
+
+// Remove deletes remaining folders when they are no longer used.
+func (s Sockets) Remove() {
+	if s == "" { // from an earlier release
+		return
+	}
+	folders, _ := filepath.Glob(string(s) + "*")
+	for _, folder := range folders {
+		removeAsOwner(folder)
+	}
+}
+
+// removeAsOwner deletes a folder that may belong to another user, as attempts may run as one.
+func removeAsOwner(folder string) {
+	if err := os.RemoveAll(folder); !errors.Is(err, fs.ErrPermission) {
+		return
+	}
+	info, err := os.Lstat(folder)
+	if err != nil {
+		return
+	}
+	if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 { // attempts that this process may not end never run as root
+		_ = platform.User{Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}.Do(func() error { return os.RemoveAll(folder) })
+	}
+}

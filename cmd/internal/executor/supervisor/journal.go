@@ -1,0 +1,386 @@
+package supervisor
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/durable"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Dir returns the folder of a member's supervisor by number. All releases look for the
+// first one at the same path; the others are below it.
+func Dir(dataDir string, number int) string {
+	dir := filepath.Join(dataDir, "supervisor")
+	if number > 1 {
+		dir = filepath.Join(dir, strconv.Itoa(number))
+	}
+	return dir
+}
+
+// The files in a supervisor's directory.
+const (
+	lockFile    = "lock"
+	socketFile  = "socket"
+	journalFile = "journal"
+	logFile     = "log"
+)
+
+// SpoolDir returns the directory for the output of a member's attempts.
+func SpoolDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
+
+// journal stores what the next supervisor needs: the results of attempts that the agent has not
+// forgotten yet, and the process groups of others. It is a sequence of notes, each with its
+// length and checksum, and is rewritten when most of it is obsolete.
+//
+// Results are synced before ended returns; concurrent ones share a sync. The rest is only
+// needed until the machine reboots, and need not survive a power loss.
+type journal struct {
+	path string
+
+	// Found when the journal was opened.
+	found    []*supervisorpb.Held  // by fence
+	previous *supervisorpb.Life    // of the previous supervisor; nil: there was none
+	groups   []*supervisorpb.Group // of attempts without a recorded end
+
+	mu            sync.Mutex
+	file          *os.File
+	current       *supervisorpb.Life
+	records       map[orrery.Fence]fenceRecords // the content of a rewritten file
+	size          int64
+	rewrittenSize int64 // the size after the last rewrite
+	waiting       []chan error
+	syncing       bool
+	synced        time.Time // when the latest sync began
+}
+
+// fenceRecords are the current notes for one fence. An ended attempt may still have running
+// processors, in their own process group.
+type fenceRecords struct {
+	ended *supervisorpb.Note
+	group *supervisorpb.Note // started after the end
+}
+
+// maxRecord is far above the size of any attempt with its result.
+const maxRecord = 64 << 20
+
+// rewriteAt is the size of obsolete notes that a journal may contain: a second's worth on a
+// busy member.
+const rewriteAt = 4 << 20
+
+var checksums = crc32.MakeTable(crc32.Castagnoli)
+
+// openJournal reads a journal and prepares to rewrite its current notes. Reading stops at a
+// torn note: nothing after it was reported to anyone.
+func openJournal(path string, now *supervisorpb.Life) (*journal, error) {
+	j := &journal{path: path, current: now, records: map[orrery.Fence]fenceRecords{}}
+	if err := j.read(); err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	for _, fence := range slices.Sorted(maps.Keys(j.records)) {
+		if ended := j.records[fence].ended; ended != nil {
+			if result := ended.GetEnded().GetEnded(); result.GetFinishedNs() == 0 {
+				result.FinishedNs = wire.Nanos(time.Now())
+			}
+			j.found = append(j.found, ended.GetEnded())
+		}
+		if group := j.records[fence].group; group != nil {
+			j.groups = append(j.groups, group.GetGroup())
+		}
+	}
+	return j, nil
+}
+
+func (j *journal) read() error {
+	f, err := os.Open(j.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	r := bufio.NewReader(f)
+	for {
+		record, err := readRecord(r)
+		if err != nil {
+			return nil // the end, or a torn note
+		}
+		if life := record.GetLife(); life != nil {
+			j.previous = life
+		}
+		j.apply(record)
+	}
+}
+
+// apply applies a note.
+func (j *journal) apply(record *supervisorpb.Note) {
+	switch body := record.GetBody().(type) {
+	case *supervisorpb.Note_Group:
+		fence := orrery.Fence(body.Group.GetFence())
+		j.records[fence] = fenceRecords{ended: j.records[fence].ended, group: record}
+	case *supervisorpb.Note_Ended:
+		j.records[FenceOf(body.Ended)] = fenceRecords{ended: record}
+	case *supervisorpb.Note_Forget:
+		delete(j.records, orrery.Fence(body.Forget.GetFence()))
+	}
+}
+
+func readRecord(r io.Reader) (*supervisorpb.Note, error) {
+	var h [8]byte
+	if _, err := io.ReadFull(r, h[:]); err != nil {
+		return nil, err
+	}
+	n := binary.BigEndian.Uint32(h[:])
+	if n > maxRecord {
+		return nil, errors.New("too long")
+	}
+	var b bytes.Buffer // grows with the data, not to the claimed length
+	if _, err := io.CopyN(&b, r, int64(n)); err != nil {
+		return nil, err
+	}
+	if crc32.Checksum(b.Bytes(), checksums) != binary.BigEndian.Uint32(h[4:]) {
+		return nil, errors.New("wrong checksum")
+	}
+	record := &supervisorpb.Note{}
+	return record, proto.Unmarshal(b.Bytes(), record)
+}
+
+func appendRecord(to []byte, record *supervisorpb.Note) ([]byte, error) {
+	b, err := proto.Marshal(record)
+	if err != nil {
+		return to, err
+	}
+	to = binary.BigEndian.AppendUint32(to, uint32(len(b)))
+	to = binary.BigEndian.AppendUint32(to, crc32.Checksum(b, checksums))
+	return append(to, b...), nil
+}
+
+// reset rewrites the file. Call it once before adding notes, when the found process groups are
+// gone.
+func (j *journal) reset() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for fence, n := range j.records {
+		if n.ended == nil {
+			delete(j.records, fence)
+		} else {
+			j.records[fence] = fenceRecords{ended: n.ended}
+		}
+	}
+	return j.rewrite()
+}
+
+// renew recreates a deleted file.
+func (j *journal) renew() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.rewrite()
+}
+
+// rewrite replaces the file with one that only has current notes. On an error the old one
+// stays.
+func (j *journal) rewrite() error {
+	b, err := appendRecord(nil, &supervisorpb.Note{Body: &supervisorpb.Note_Life{Life: j.current}})
+	for _, fence := range slices.Sorted(maps.Keys(j.records)) {
+		for _, record := range []*supervisorpb.Note{j.records[fence].ended, j.records[fence].group} {
+			if err == nil && record != nil {
+				b, err = appendRecord(b, record)
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(j.path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		return fmt.Errorf("write journal: %w", err)
+	}
+	_, err = f.Write(b)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), j.path)
+	}
+	if err == nil {
+		err = durable.SyncFolder(filepath.Dir(j.path))
+	}
+	if err != nil {
+		f.Close()
+		return fmt.Errorf("write journal: %w", err)
+	}
+	if j.file != nil {
+		j.file.Close()
+	}
+	j.file, j.size, j.rewrittenSize = f, int64(len(b)), int64(len(b))
+	return nil
+}
+
+// add appends a note for a fence.
+func (j *journal) add(record *supervisorpb.Note) error {
+	j.apply(record)
+	b, err := appendRecord(nil, record)
+	if err != nil {
+		return err
+	}
+	n, err := j.file.Write(b)
+	if err != nil {
+		_ = j.file.Truncate(j.size) // a partial note would hide later ones
+		return fmt.Errorf("write journal: %w", err)
+	}
+	j.size += int64(n)
+	return nil
+}
+
+// recordGroup records the process group of an attempt.
+func (j *journal) recordGroup(fence orrery.Fence, pgid int) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Group{Group: &supervisorpb.Group{Fence: uint64(fence), Pgid: int64(pgid)}}})
+}
+
+// recordStart records an attempt that is about to begin, with the result that it has if nobody records
+// another one: it ended with its supervisor.
+func (j *journal) recordStart(run *orrerypb.RunAttempt) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Ended{Ended: Lost(run)}})
+}
+
+// Lost is an attempt that nobody knows more about.
+func Lost(run *orrerypb.RunAttempt) *supervisorpb.Held {
+	return &supervisorpb.Held{Run: run, Ended: wire.FromResult(orrery.Result{
+		Reason: orrery.ReasonRestarted, Output: []byte("killed: " + describeReason(orrery.ReasonRestarted) + "\n"),
+	})}
+}
+
+// forget records that a result is no longer needed.
+func (j *journal) forget(fence orrery.Fence) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Forget{Forget: &supervisorpb.Forget{Fence: uint64(fence)}}})
+}
+
+// recordEnd durably records a result. It replaces an earlier one.
+func (j *journal) recordEnd(h *supervisorpb.Held) error {
+	j.mu.Lock()
+	if err := j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Ended{Ended: h}}); err != nil {
+		j.mu.Unlock()
+		return err
+	}
+	done := make(chan error, 1)
+	j.waiting = append(j.waiting, done)
+	if !j.syncing {
+		j.syncing = true
+		go j.sync()
+	}
+	j.mu.Unlock()
+	return <-done
+}
+
+// syncInterval is the shortest time between two syncs. Nobody waits for an end as for a due time:
+// under load, ends share syncs, and leave the disk to the log.
+const syncInterval = 20 * time.Millisecond
+
+// sync syncs while there are waiting callers. Others may add notes in the meantime.
+func (j *journal) sync() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for len(j.waiting) > 0 {
+		if left := syncInterval - time.Since(j.synced); left > 0 {
+			j.mu.Unlock()
+			time.Sleep(left)
+			j.mu.Lock()
+		}
+		j.synced = time.Now()
+		waiting := j.waiting
+		j.waiting = nil
+		var err error
+		if j.size <= rewriteAt || j.size <= 4*j.rewrittenSize || j.rewrite() != nil { // if the disk is full, keep using the old file
+			file := j.file
+			j.mu.Unlock()
+			err = file.Sync()
+			j.mu.Lock()
+		}
+		for _, done := range waiting {
+			done <- err
+		}
+	}
+	j.syncing = false
+}
+
+func (j *journal) close() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.file.Close()
+}
+
+// The file of a member's agents has their incarnations since the machine started, below the name
+// of that start. Supervisors note each attempt before it begins, so what was assigned to one of
+// these agents and is in no journal never began. A power loss may take notes that were not
+// synced, and with them the name of the start.
+const agentsFile = "agents"
+
+// maxAgents is how many incarnations the file has at most: the newest.
+const maxAgents = 100
+
+// RecordAgent adds an agent to the file and returns those before it. Errors only mean that fewer
+// are known.
+func RecordAgent(dataDir, start string, incarnation uint64) (former []uint64) {
+	path := filepath.Join(Dir(dataDir, 1), agentsFile)
+	if start == "" {
+		ForgetAgents(dataDir)
+		return nil
+	}
+	if file, err := os.ReadFile(path); err == nil {
+		former = readAgents(string(file), start)
+	}
+	all := append(slices.Clone(former), incarnation)
+	var b bytes.Buffer
+	fmt.Fprintln(&b, start)
+	for _, agent := range all[max(0, len(all)-maxAgents):] {
+		fmt.Fprintln(&b, agent)
+	}
+	if err := os.WriteFile(path+".new", b.Bytes(), 0o600); err != nil || os.Rename(path+".new", path) != nil {
+		ForgetAgents(dataDir)
+	}
+	return former
+}
+
+// readAgents returns the agents in a file if they are of this start of the machine.
+func readAgents(file, start string) (agents []uint64) {
+	first, rest, _ := strings.Cut(file, "\n")
+	if first != start {
+		return nil
+	}
+	for _, line := range strings.Fields(rest) {
+		var agent uint64
+		if _, err := fmt.Sscan(line, &agent); err != nil {
+			return nil
+		}
+		agents = append(agents, agent)
+	}
+	return agents
+}
+
+func ForgetAgents(dataDir string) { _ = os.Remove(filepath.Join(Dir(dataDir, 1), agentsFile)) }

@@ -1,0 +1,33 @@
+package supervisor
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/nosync"
+)
+
+// The end of an attempt is told when it is durable, and a journal that takes another's place is
+// whole on the disk before.
+func TestAnEndIsSyncedBeforeItIsNoted(t *testing.T) {
+	nosync.Test(t, func(t *testing.T, fail func()) {
+		path := filepath.Join(t.TempDir(), "journal")
+		j := reopen(t, path)
+		if err := j.recordEnd(held(1, nil)); err != nil {
+			t.Fatal(err)
+		}
+		fail()
+		if err := j.recordEnd(held(2, nil)); err == nil {
+			t.Error("an end is noted on a disk that syncs nothing")
+		}
+		if err := j.renew(); err == nil {
+			t.Error("a journal is replaced by one that was not synced")
+		}
+		j.close()
+		next, err := openJournal(path, &supervisorpb.Life{})
+		if err != nil || len(next.found) == 0 || FenceOf(next.found[0]) != 1 {
+			t.Errorf("found %v, %v", next.found, err)
+		}
+	})
+}

@@ -1,0 +1,264 @@
+package supervisor
+
+import (
+	"bufio"
+	"net"
+	"os"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protodelim"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+)
+
+// Protocol is the version of the messages between agent and supervisor. It increases when an
+// older side would do something wrong with a message, not with each new field. Each side
+// accepts versions from oldest to its own.
+const (
+	Protocol       = 3
+	OldestProtocol = 1
+
+	ProtocolUsers = 2 // the first with users and secrets of attempts
+	ProtocolPings = 3 // the first that answers Ping
+)
+
+// helloTimeout is the timeout for an agent's Hello, which it sends at once.
+const helloTimeout = 10 * time.Second
+
+var Delimited = protodelim.UnmarshalOptions{MaxSize: 64 << 20} // far above the longest job
+
+// session is the connection of one agent. It queues only the fences to report, and looks up
+// their state when sending. So it stays small, however long the agent does not read.
+type session struct {
+	conn   net.Conn
+	queue  []orrery.Fence
+	queued map[orrery.Fence]bool // in queue
+	pinged bool                  // a ping must be answered
+	wake   chan struct{}
+}
+
+func (a *session) report(fence orrery.Fence) {
+	a.enqueue(fence)
+	a.notify()
+}
+
+// enqueue has a fence reported with the next answer, of which pings make sure.
+func (a *session) enqueue(fence orrery.Fence) {
+	if !a.queued[fence] {
+		a.queued[fence] = true
+		a.queue = append(a.queue, fence)
+	}
+}
+
+func (a *session) notify() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Serve serves an agent until it disconnects, or a newer one connects.
+func (s *Supervisor) Serve(conn net.Conn) {
+	if !s.trackConn(conn) {
+		return
+	}
+	defer s.dropConn(conn)
+	r := bufio.NewReader(conn)
+	_ = conn.SetReadDeadline(time.Now().Add(helloTimeout))
+	var first supervisorpb.Order
+	if err := Delimited.UnmarshalFrom(r, &first); err != nil || first.GetHello() == nil {
+		return // not an agent
+	}
+	_ = conn.SetReadDeadline(time.Time{})
+	hello := first.GetHello()
+	a := &session{conn: conn, queued: map[orrery.Fence]bool{}, wake: make(chan struct{}, 1)}
+	answers := s.attach(a, hello)
+	gone := make(chan struct{})
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		s.write(a, answers, gone)
+	}()
+	s.read(a, r)
+	close(gone)
+	conn.Close()
+	<-written
+	s.detach(a)
+}
+
+// trackConn registers a connection for hangUp.
+func (s *Supervisor) trackConn(conn net.Conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		conn.Close()
+		return false
+	}
+	s.conns[conn] = true
+	return true
+}
+
+func (s *Supervisor) dropConn(conn net.Conn) {
+	conn.Close()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, conn)
+}
+
+// closeConns closes all connections.
+func (s *Supervisor) closeConns() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	for conn := range s.conns {
+		conn.Close()
+	}
+}
+
+// attach makes a the current agent, and reports what exists. Unread orders of the previous
+// agent are ignored.
+func (s *Supervisor) attach(a *session, hello *supervisorpb.Hello) []proto.Message {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if hello.GetIncarnation() < s.incarnation {
+		return []proto.Message{replaced()}
+	}
+	welcome := &supervisorpb.Welcome{Protocol: Protocol, Release: s.release, Pid: int64(os.Getpid()), Left: s.survivors}
+	answers := []proto.Message{&supervisorpb.Answer{Body: &supervisorpb.Answer_Welcome{Welcome: welcome}}}
+	// A new supervisor stays, or an agent whose program was replaced would never get one.
+	if len(s.processes) == 0 && (s.stopping || s.served && hello.GetRelease() != s.release) {
+		welcome.Retires = true
+		s.stopping = true
+		s.checkIdle()
+		return answers
+	}
+	if before := s.agent; before != nil {
+		_ = before.conn.SetWriteDeadline(time.Now().Add(time.Second)) // a suspended one does not read
+		before.notify()
+	}
+	s.agent, s.incarnation, s.served = a, hello.GetIncarnation(), true
+	s.applySettings(hello.GetSettings())
+	s.checkIdle()
+	for _, fence := range s.fences() {
+		answers = append(answers, &supervisorpb.Answer{Body: &supervisorpb.Answer_Held{Held: s.processes[fence].held()}})
+	}
+	return append(answers, &supervisorpb.Answer{Body: &supervisorpb.Answer_Ready{Ready: &supervisorpb.Ready{}}})
+}
+
+// applySettings applies new settings. Running attempts keep theirs.
+func (s *Supervisor) applySettings(settings *supervisorpb.Settings) {
+	s.settings = settings
+	s.spool.Limit(spoolLimits(settings))
+}
+
+func replaced() *supervisorpb.Answer {
+	return &supervisorpb.Answer{Body: &supervisorpb.Answer_Replaced{Replaced: &supervisorpb.Replaced{}}}
+}
+
+func (s *Supervisor) detach(a *session) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.agent == a {
+		s.agent = nil
+		s.checkIdle()
+	}
+}
+
+// read carries out the orders of an agent while it is the current one.
+func (s *Supervisor) read(a *session, r *bufio.Reader) {
+	for {
+		var o supervisorpb.Order
+		if err := Delimited.UnmarshalFrom(r, &o); err != nil || !s.handle(a, &o) {
+			return
+		}
+	}
+}
+
+func (s *Supervisor) handle(a *session, o *supervisorpb.Order) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.agent != a {
+		return false
+	}
+	switch o := o.GetBody().(type) {
+	case *supervisorpb.Order_Start:
+		s.start(o.Start)
+	case *supervisorpb.Order_End:
+		s.stop(s.processes[orrery.Fence(o.End.GetFence())], orrery.Reason(o.End.GetReason()))
+	case *supervisorpb.Order_Lease:
+		s.setLease(time.Duration(o.Lease.GetUntilBootNs()))
+	case *supervisorpb.Order_Leased:
+		s.setLeased(orrery.Fence(o.Leased.GetFence()), o.Leased.GetLeased())
+	case *supervisorpb.Order_Forget:
+		s.forget(orrery.Fence(o.Forget.GetFence()))
+	case *supervisorpb.Order_Settings:
+		s.applySettings(o.Settings)
+	case *supervisorpb.Order_Ping:
+		a.pinged = true
+		a.notify()
+	case *supervisorpb.Order_Bye:
+		if len(s.processes) == 0 {
+			s.finish()
+		}
+		return false
+	}
+	return true
+}
+
+// write first reports what exists and then all changes, until another agent is current.
+func (s *Supervisor) write(a *session, answers []proto.Message, gone <-chan struct{}) {
+	defer a.conn.Close() // also ends read
+	w := bufio.NewWriter(a.conn)
+	for more := true; ; answers, more = s.answers(a) {
+		for _, m := range answers {
+			if _, err := protodelim.MarshalTo(w, m); err != nil {
+				return
+			}
+		}
+		if err := w.Flush(); err != nil || !more {
+			return
+		}
+		select {
+		case <-gone:
+			return
+		case <-a.wake:
+		}
+	}
+}
+
+// answers returns the state of each process to report. It returns nothing once another agent is
+// current.
+func (s *Supervisor) answers(a *session) (all []proto.Message, more bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.agent != a {
+		return []proto.Message{replaced()}, false
+	}
+	for _, fence := range a.queue {
+		p := s.processes[fence]
+		switch {
+		case p == nil: // forgotten
+		case p.step == ended:
+			all = append(all, &supervisorpb.Answer{Body: &supervisorpb.Answer_Ended{Ended: p.held()}})
+		case p.step == running:
+			all = append(all, &supervisorpb.Answer{Body: &supervisorpb.Answer_Started{Started: &supervisorpb.Started{Fence: uint64(fence)}}})
+		}
+	}
+	if a.pinged {
+		all = append(all, &supervisorpb.Answer{Body: &supervisorpb.Answer_Pong{Pong: &supervisorpb.Pong{}}})
+	}
+	a.queue, a.pinged = nil, false
+	clear(a.queued)
+	return all, true
+}
+
+func FenceOf(h *supervisorpb.Held) orrery.Fence {
+	return orrery.Fence(h.GetRun().GetAttempt().GetFence())
+}
+
+func spoolLimits(s *supervisorpb.Settings) spool.Limits {
+	return spool.Limits{Attempt: s.GetSpoolAttemptBytes(), Total: s.GetSpoolMaxBytes(), Age: time.Duration(s.GetSpoolMaxAgeNs())}
+}

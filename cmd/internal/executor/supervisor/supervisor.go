@@ -1,0 +1,598 @@
+// Package supervisor is the process that owns a member's attempts. It starts them, enforces their
+// timeouts and the lease, and keeps their results in a journal until the agent forgets them.
+//
+// Each agent starts its own supervisor, so that new attempts get its program and environment.
+// Those of earlier agents stay until their last attempt is forgotten. On Windows the supervisor is
+// part of the agent, only makes calls, and ends with it.
+//
+// # When the supervisor dies
+//
+// Nothing would manage its processes, and the leader may start them elsewhere. So the kernel kills
+// each when its supervisor exits (PR_SET_PDEATHSIG, on Linux), and the next supervisor kills the
+// rest of their process groups before it answers agents. For the same reason, the agent kills a
+// supervisor that is suspended or hangs. The attempts are reported with reason `restarted`: the
+// leader counts them as lost, and on_lost decides what follows.
+package supervisor
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/host"
+	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// process is an attempt in the supervisor.
+//
+//	          its turn          done           exited, noted
+//	waiting ──────────▶ starting ───▶ running ──────▶ noting ─────▶ ended ──Forget──▶
+//	   │                    │                           ▲
+//	   └── End, lease over ─┴── cannot be started ──────┘
+type process struct {
+	run     *orrerypb.RunAttempt
+	id      orrery.AttemptID
+	fence   orrery.Fence
+	leased  bool
+	timeout time.Duration // the shorter of its timeouts; 0: none
+	grace   time.Duration
+
+	settings *supervisorpb.Settings // of the agent that started it; nil: it ended before this supervisor started
+	secrets  map[string]string      // for run, until it has ended
+
+	step       step
+	reason     orrery.Reason // why it was told to end; the first reason counts
+	out        *task.Output
+	task       task.Task     // set once running
+	started    chan struct{} // closed when task is set
+	timers     []*time.Timer // for the timeout and KILL
+	leaseTimer *time.Timer   // the next check of the lease
+	result     orrery.Result // set once noting
+	failure    string        // why it failed, in one line; set once noting
+}
+
+// step is the progress of a process.
+type step uint8
+
+const (
+	waiting step = iota
+	starting
+	running
+	recording // it has ended; the result is being recorded on disk
+	ended
+)
+
+// leaseCheckInterval is the maximum interval between checks of the lease: timers stop while the machine
+// sleeps, but the lease does not.
+const leaseCheckInterval = 500 * time.Millisecond
+
+// maxStarting bounds the attempts that start concurrently. More would only compete for the
+// kernel.
+const maxStarting = 4
+
+// Supervisor manages the attempts of a member. Its state is protected by mu, which is not held
+// during slow operations.
+type Supervisor struct {
+	release      string
+	log          *slog.Logger
+	executors    map[string]task.Planner
+	journal      *journal
+	spool        *spool.Dir
+	startSlots   chan struct{} // for starting attempts
+	done         chan struct{} // closed when it should end
+	idle         time.Duration // how long it stays without an agent and processes
+	survivors    []string      // processes of an earlier supervisor that it may not end
+	boot         func() time.Duration
+	onUnrecorded func() // called when a later agent may not know all that began
+
+	processorTimeout time.Duration
+
+	// planPluginCall plans the call of a plugin; nil: there are no processes here.
+	planPluginCall func(plugin.Kind, string, plugin.Call, *orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error)
+
+	mu          sync.Mutex
+	processes   map[orrery.Fence]*process
+	settings    *supervisorpb.Settings
+	leaseEnd    time.Duration // end of the lease, by host.Boot; 0: not set yet
+	agent       *session      // nil: none is connected
+	incarnation uint64        // of the latest agent
+	served      bool          // an agent was connected before
+	idleTimer   *time.Timer   // runs while there is no agent and no running process
+	stopping    bool          // accepts no more attempts, and ends with the last one
+	finished    bool          // done is closed
+	conns       map[net.Conn]bool
+	closed      bool // accepts no more connections
+}
+
+// Config configures a supervisor that runs inside another program.
+type Config struct {
+	Dir       string // the member's data directory
+	Release   string
+	Executors map[string]task.Planner
+	Idle      time.Duration        // how long it stays without an agent and attempts
+	Boot      func() time.Duration // the clock of the lease, such as host.Boot
+	Log       *slog.Logger
+}
+
+// New returns a supervisor that starts no processes and does not listen: agents reach it through
+// [Supervisor.Serve].
+func New(cfg Config) (*Supervisor, error) {
+	dir := Dir(cfg.Dir, 1)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	j, err := openJournal(filepath.Join(dir, journalFile), &supervisorpb.Life{})
+	if err != nil {
+		return nil, err
+	}
+	if err := j.reset(); err != nil {
+		return nil, err
+	}
+	output, err := spool.Create(SpoolDir(cfg.Dir))
+	if err != nil {
+		j.close()
+		return nil, err
+	}
+	s := newSupervisor(cfg.Release, cfg.Log, cfg.Executors, j, output, cfg.Idle)
+	s.boot = cfg.Boot
+	return s, nil
+}
+
+// Stop terminates all attempts and waits until their results are recorded.
+func (s *Supervisor) Stop() {
+	s.shutdown()
+	<-s.done
+}
+
+// Close closes the journal.
+func (s *Supervisor) Close() { s.journal.close() }
+
+// newSupervisor returns a supervisor with the content of a journal. It does not listen yet.
+func newSupervisor(release string, log *slog.Logger, kinds map[string]task.Planner, j *journal, dir *spool.Dir, idle time.Duration) *Supervisor {
+	s := &Supervisor{
+		release: release, log: log, executors: kinds, journal: j, spool: dir, idle: idle, boot: host.Boot, onUnrecorded: func() {},
+		processorTimeout: defaultProcessorTimeout,
+		startSlots:       make(chan struct{}, maxStarting), done: make(chan struct{}),
+		processes: map[orrery.Fence]*process{}, settings: &supervisorpb.Settings{}, conns: map[net.Conn]bool{},
+	}
+	for _, held := range j.found {
+		id, fence := wire.ToAttempt(held.GetRun().GetAttempt())
+		s.processes[fence] = &process{run: held.GetRun(), id: id, fence: fence, step: ended, result: wire.ToResult(held.GetEnded())}
+	}
+	s.mu.Lock()
+	s.checkIdle()
+	s.mu.Unlock()
+	return s
+}
+
+// start handles an order. For a known fence it repeats the answer.
+func (s *Supervisor) start(o *supervisorpb.Start) {
+	id, fence := wire.ToAttempt(o.GetRun().GetAttempt())
+	if s.processes[fence] != nil {
+		s.report(fence)
+		return
+	}
+	p := &process{
+		run: o.GetRun(), id: id, fence: fence, leased: o.GetLeased(),
+		timeout: time.Duration(o.GetTimeoutNs()), grace: time.Duration(o.GetGraceNs()),
+		settings: s.settings, secrets: o.GetSecrets(), out: task.NewOutput(s.spool, id, o.GetRun(), o.GetSecrets()), started: make(chan struct{}),
+	}
+	s.processes[fence] = p
+	s.checkIdle()
+	switch {
+	case s.stopping:
+		s.end(p, orrery.ReasonShutdown, task.Exit{})
+	case s.leaseExpired(p):
+		s.end(p, orrery.ReasonCutOff, task.Exit{})
+	default:
+		go s.launch(p)
+	}
+}
+
+// leaseExpired reports whether the lease no longer allows p to run, as TERM would be due.
+func (s *Supervisor) leaseExpired(p *process) bool {
+	return p.leased && s.boot() >= s.leaseEnd-p.grace
+}
+
+// pastStartDeadline reports whether p may no longer begin: it waited too long, or this process was suspended.
+func (s *Supervisor) pastStartDeadline(p *process) bool {
+	by := time.Duration(p.run.GetStartByNs())
+	return by != 0 && s.boot() >= by
+}
+
+// launch starts p when its turn has come.
+func (s *Supervisor) launch(p *process) {
+	s.startSlots <- struct{}{}
+	defer func() { <-s.startSlots }()
+	plan, err := s.plan(p)
+
+	s.mu.Lock()
+	switch {
+	case p.step != waiting: // told to end
+	case s.leaseExpired(p):
+		s.end(p, orrery.ReasonCutOff, task.Exit{})
+	case s.pastStartDeadline(p):
+		s.end(p, orrery.ReasonStartDeadline, task.Exit{})
+	case err != nil:
+		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
+	default:
+		p.step = starting
+		p.result.Started = time.Now().Round(0)
+	}
+	proceed := p.step == starting
+	s.mu.Unlock()
+	if !proceed {
+		return
+	}
+
+	if err := s.journal.recordStart(p.run); err != nil {
+		s.log.Error("an attempt begins without a note", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+		s.onUnrecorded()
+	}
+	t, err := plan.Start(p.out, func(e task.Exit) { s.exited(p, e) })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil {
+		p.result.Started = time.Time{}
+		s.end(p, orrery.ReasonStartFailed, task.Exit{Code: task.ExitNotStarted, Message: err.Error()})
+		return
+	}
+	p.step, p.task = running, t
+	close(p.started)
+	if s.agent != nil {
+		s.agent.enqueue(p.fence) // nobody waits for it: it is told with the next answer
+	}
+	if reason := p.reason; reason != "" {
+		s.term(p, reason)
+	}
+	if p.timeout = shorter(p.timeout, plan.Timeout); p.timeout > 0 {
+		p.timers = append(p.timers, time.AfterFunc(p.timeout, func() { s.timedOut(p) }))
+	}
+	s.enforceLease(p)
+}
+
+// plan parses p's options. Only the plan contains the values of secrets: run is reported and
+// recorded without them.
+func (s *Supervisor) plan(p *process) (task.Plan, error) {
+	kind := s.executors[p.run.GetExecutor()]
+	if kind == nil {
+		kind = s.planPlugin
+	}
+	if _, err := processor.Parse(p.run.GetProcessors(), p.settings); err != nil {
+		return task.Plan{}, err
+	}
+	config, err := orrery.FillSecrets(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	run := proto.CloneOf(p.run)
+	run.ExecutorConfig = config
+	return kind(run, p.settings)
+}
+
+// shorter returns the shorter of two durations, where 0 means none.
+func shorter(a, b time.Duration) time.Duration {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}
+
+func (s *Supervisor) timedOut(p *process) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stop(p, orrery.ReasonTimeout)
+}
+
+// stop sends TERM, and KILL after the process's grace. A process that has not started never
+// will. The first reason counts; later orders have no effect.
+func (s *Supervisor) stop(p *process, reason orrery.Reason) {
+	if p == nil || p.step >= recording || p.reason != "" {
+		return
+	}
+	switch p.step {
+	case waiting:
+		s.end(p, reason, task.Exit{})
+	case starting:
+		p.reason = reason
+	case running:
+		s.term(p, reason)
+	}
+}
+
+// term sends TERM, and KILL later. If the process had already ended by itself, its result does
+// not change, however long its remaining output takes.
+func (s *Supervisor) term(p *process, reason orrery.Reason) {
+	p.reason = ""
+	if p.task.Term() {
+		p.reason = reason
+		p.timers = append(p.timers, time.AfterFunc(p.grace, p.task.Kill))
+	}
+}
+
+// setLease sets the time by which all leased processes must have ended. The latest call counts,
+// whether earlier or later; a TERM already sent cannot be undone.
+func (s *Supervisor) setLease(until time.Duration) {
+	earlier := until < s.leaseEnd
+	s.leaseEnd = until
+	if !earlier {
+		return // the existing checks will notice the extension
+	}
+	for _, fence := range s.fences() {
+		s.enforceLease(s.processes[fence])
+	}
+}
+
+// setLeased changes whether the lease ends a process.
+func (s *Supervisor) setLeased(fence orrery.Fence, leased bool) {
+	if p := s.processes[fence]; p != nil {
+		p.leased = leased
+		s.enforceLease(p)
+	}
+}
+
+// enforceLease applies the lease to p: TERM at its grace before the end, and KILL at the end, even if
+// another order allowed more time. It schedules the next check.
+func (s *Supervisor) enforceLease(p *process) {
+	if p.leaseTimer != nil {
+		p.leaseTimer.Stop()
+		p.leaseTimer = nil
+	}
+	if !p.leased || p.step != running {
+		return
+	}
+	left := s.leaseEnd - s.boot()
+	switch {
+	case left <= 0:
+		s.stop(p, orrery.ReasonCutOff)
+		p.task.Kill()
+		return
+	case left <= p.grace:
+		s.stop(p, orrery.ReasonCutOff)
+	default:
+		left -= p.grace
+	}
+	p.leaseTimer = time.AfterFunc(min(left, leaseCheckInterval), func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.enforceLease(p)
+	})
+}
+
+// exitForced is reported for a process that was told to end and exited with 0, as it did not
+// finish its work.
+const exitForced = 128 + 15
+
+// exited handles the end of a started process. If it was told to end, that is the reason,
+// whatever its exit code.
+func (s *Supervisor) exited(p *process, e task.Exit) {
+	<-p.started
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case p.reason != "":
+		e.Code = cmp.Or(e.Code, exitForced)
+		s.end(p, p.reason, e)
+	case e.Code == 0:
+		s.end(p, orrery.ReasonNone, e)
+	default:
+		s.end(p, orrery.ReasonExit, e)
+	}
+}
+
+// end handles any end of a process. The agent is informed once it is recorded.
+func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
+	for _, t := range p.timers {
+		t.Stop()
+	}
+	p.step = recording
+	p.result.Reason, p.result.ExitCode = reason, e.Code
+	p.result.Succeeded = reason == orrery.ReasonNone
+	p.result.Finished = time.Now().Round(0)
+	p.failure = p.failureLine(reason, e)
+	go s.finalize(p)
+}
+
+// finalize records on disk how p ended, and then reports it, even if the disk fails: the leader
+// records it too.
+func (s *Supervisor) finalize(p *process) {
+	p.out.Flush()
+	p.out.Spool.Failed(p.failure)
+	truncated, err := p.out.Spool.Close()
+	if err != nil {
+		s.log.Warn("the kept output is incomplete", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+	p.setOutput(p.out.Tail, truncated)
+	s.runProcessors(p, truncated)
+	s.recordEnd(p)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.step = ended
+	p.out, p.task, p.timers, p.secrets = nil, nil, nil, nil
+	s.report(p.fence)
+	s.checkIdle()
+}
+
+// recordEnd records how p ended for the next supervisor.
+func (s *Supervisor) recordEnd(p *process) {
+	if err := s.journal.recordEnd(&supervisorpb.Held{Run: p.run, Ended: wire.FromResult(p.result)}); err != nil {
+		s.log.Error("the end of an attempt was not recorded", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+}
+
+// setOutput sets the record's output from the end of what p wrote. It is not longer than what later
+// stages keep, so they never cut off the reason of a failure.
+func (p *process) setOutput(t *spool.Tail, truncated bool) {
+	n := orrery.MaxChainOutput
+	if p.failure != "" {
+		n = orrery.MaxOutputTail
+	}
+	p.result.Output, p.result.Truncated = t.Show(p.failure, n)
+	p.result.Truncated = p.result.Truncated || truncated
+}
+
+// forget drops what is known about an ended process.
+func (s *Supervisor) forget(fence orrery.Fence) {
+	p := s.processes[fence]
+	if p == nil || p.step != ended {
+		return
+	}
+	delete(s.processes, fence)
+	if err := s.journal.forget(fence); err != nil {
+		s.log.Error("the end of a forgotten attempt stays recorded", "attempt", p.id, "error", err) // told again to the next agent, which forgets it
+	}
+	s.checkIdle()
+}
+
+// checkIdle ends the supervisor when it is no longer needed: nothing runs, and no agent was
+// connected for a while.
+func (s *Supervisor) checkIdle() {
+	if s.idleTimer != nil {
+		s.idleTimer.Stop()
+		s.idleTimer = nil
+	}
+	switch {
+	case s.stopping && !s.busy():
+		s.finish()
+	case s.agent == nil && !s.busy(): // results that were not forgotten are in the journal
+		var t *time.Timer
+		t = time.AfterFunc(s.idle, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.idleTimer == t {
+				s.finish()
+			}
+		})
+		s.idleTimer = t
+	}
+}
+
+// busy reports whether any process has not ended.
+func (s *Supervisor) busy() bool {
+	for _, p := range s.processes {
+		if p.step != ended {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Supervisor) finish() {
+	if !s.finished {
+		s.finished = true
+		close(s.done)
+	}
+}
+
+// shutdown ends all processes with their grace, and then the supervisor.
+func (s *Supervisor) shutdown() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopping = true
+	for _, fence := range s.fences() {
+		s.stop(s.processes[fence], orrery.ReasonShutdown)
+	}
+	s.checkIdle()
+}
+
+// report schedules a report about a process to the agent.
+func (s *Supervisor) report(fence orrery.Fence) {
+	if s.agent != nil {
+		s.agent.report(fence)
+	}
+}
+
+// held returns the state of a process for an agent.
+func (p *process) held() *supervisorpb.Held {
+	h := &supervisorpb.Held{Run: p.run}
+	if p.step == ended {
+		h.Ended = wire.FromResult(p.result)
+	}
+	return h
+}
+
+// fences returns the known fences, oldest first.
+func (s *Supervisor) fences() []orrery.Fence { return slices.Sorted(maps.Keys(s.processes)) }
+
+// failureLine returns the first line in the record of a failed attempt.
+func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
+	text, end := "", "killed"
+	switch {
+	case e.Survived:
+		end = "told to end"
+	case orrery.IsCall(p.run.GetExecutor()):
+		end = "given up"
+	}
+	switch reason {
+	case orrery.ReasonNone:
+		return ""
+	case orrery.ReasonExit, orrery.ReasonStartFailed:
+		text = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
+	case orrery.ReasonTimeout:
+		text = end + " after its time-out of " + formatDuration(p.timeout)
+		if e.Step != "" {
+			text += ": could not " + e.Step
+		}
+	default:
+		text = end + ": " + describeReason(reason)
+		if p.result.Started.IsZero() {
+			text = "not started: " + describeReason(reason)
+		}
+	}
+	if e.Survived {
+		text += "; it runs on, for it has become another user's, whose processes this member may not end"
+	}
+	return task.OneLine(p.out.Masks.Apply(text))
+}
+
+// describeReason explains why an attempt was ended.
+func describeReason(reason orrery.Reason) string {
+	switch reason {
+	case orrery.ReasonUser:
+		return "it was cancelled"
+	case orrery.ReasonReplaced:
+		return "a newer execution took its place"
+	case orrery.ReasonDeadline:
+		return "its execution came to its deadline"
+	case orrery.ReasonStartDeadline:
+		return "it came to its start_deadline"
+	case orrery.ReasonDeleted:
+		return "its job was deleted"
+	case orrery.ReasonCutOff:
+		return "this member had lost the leader, which may start it elsewhere"
+	case orrery.ReasonShutdown:
+		return "this member was stopped"
+	case orrery.ReasonRestarted:
+		return "the supervisor of its member ended"
+	}
+	return strings.ReplaceAll(string(reason), "_", " ")
+}
+
+// formatDuration formats a duration as people write it: 1h30m, not 1h30m0s.
+func formatDuration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}

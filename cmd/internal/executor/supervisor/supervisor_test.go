@@ -1,0 +1,249 @@
+package supervisor
+
+import (
+	"log/slog"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+	"weak"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// bubble is a supervisor in a synctest bubble. Its attempts are no processes, and the machine can
+// sleep: then the clock of its boot goes on, and timers stand still.
+type bubble struct {
+	*Supervisor
+	slept atomic.Int64
+}
+
+// stubborn is an attempt that ends by KILL, or by TERM if heeds.
+type stubborn struct {
+	heeds bool
+	ended func(task.Exit)
+	once  sync.Once // it ends once, however often it is told to
+}
+
+func (s *stubborn) Term() bool {
+	if s.heeds {
+		s.end(exitForced)
+	}
+	return true
+}
+func (s *stubborn) Kill() { s.end(128 + 9) }
+
+func (s *stubborn) end(code int) { s.once.Do(func() { go s.ended(task.Exit{Code: code}) }) }
+
+func newBubble(t *testing.T) *bubble {
+	dir := t.TempDir()
+	kept, err := spool.Create(filepath.Join(dir, "spool"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	attempt := func(heeds bool) task.Planner {
+		return func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
+			return task.Plan{Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
+				return &stubborn{heeds: heeds, ended: ended}, nil
+			}}, nil
+		}
+	}
+	j := reopen(t, filepath.Join(dir, "journal"))
+	t.Cleanup(j.close)
+	b := &bubble{Supervisor: newSupervisor("r1", slog.New(slog.DiscardHandler), map[string]task.Planner{"heeds": attempt(true), "ignores": attempt(false)}, j, kept, time.Hour)}
+	began := time.Now()
+	b.boot = func() time.Duration { return time.Since(began) + time.Duration(b.slept.Load()) }
+	return b
+}
+
+// order has an agent order something.
+func (b *bubble) order(f func()) {
+	b.mu.Lock()
+	f()
+	b.mu.Unlock()
+	synctest.Wait()
+}
+
+func (b *bubble) run(fence uint64, executor string, timeout, grace time.Duration) {
+	b.order(func() {
+		b.start(&supervisorpb.Start{
+			Run:    &orrerypb.RunAttempt{Attempt: &orrerypb.AttemptRef{Execution: fence, N: 1, Fence: fence}, Job: "job", Executor: executor},
+			Leased: true, TimeoutNs: int64(timeout), GraceNs: int64(grace),
+		})
+	})
+}
+
+// reason is why an attempt has ended; "runs" while it does.
+func (b *bubble) reason(fence orrery.Fence) orrery.Reason {
+	time.Sleep(syncInterval) // an end may wait for the journal
+	synctest.Wait()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p := b.processes[fence]; p.step == ended {
+		return p.result.Reason
+	}
+	return "runs"
+}
+
+func (b *bubble) over() {
+	b.order(func() { b.stopping = true; b.checkIdle() })
+	b.order(func() {})
+}
+
+// No attempt outlives its lease, whether its machine is awake or sleeps meanwhile.
+func TestTheLeaseRunsOutWhileTheMachineSleeps(t *testing.T) {
+	for name, sleeps := range map[string]bool{"asleep": true, "awake": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBubble(t)
+				defer b.over()
+				const lease, grace = 10 * time.Minute, 20 * time.Second
+				b.order(func() { b.setLease(lease) })
+				b.run(1, "heeds", 0, grace)
+				b.run(2, "ignores", 0, grace)
+				time.Sleep(time.Minute)
+				if sleeps {
+					b.slept.Add(int64(lease - grace - 2*time.Minute))
+					time.Sleep(time.Minute - time.Second)
+				} else {
+					time.Sleep(lease - grace - time.Minute - time.Second)
+				}
+				if one, two := b.reason(1), b.reason(2); one != "runs" || two != "runs" {
+					t.Fatalf("ended a second before TERM was due: %q, %q", one, two)
+				}
+				time.Sleep(time.Second + leaseCheckInterval)
+				if one, two := b.reason(1), b.reason(2); one != orrery.ReasonCutOff || two != "runs" {
+					t.Fatalf("after TERM: %q, %q; want cut_off of the one that heeds it", one, two)
+				}
+				if sleeps {
+					b.slept.Add(int64(grace))
+					time.Sleep(leaseCheckInterval)
+				} else {
+					time.Sleep(grace)
+				}
+				if two := b.reason(2); two != orrery.ReasonCutOff {
+					t.Errorf("after the end of the lease: %q", two)
+				}
+			})
+		})
+	}
+}
+
+// done is an attempt that had ended by itself when it was told to.
+type done struct{}
+
+func (done) Term() bool { return false }
+func (done) Kill()      {}
+
+// An attempt that is told to end while it begins, and is done before it hears it, ended by itself.
+func TestToldToEndTooLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBubble(t)
+		defer b.over()
+		b.order(func() { b.setLease(time.Hour) })
+		begins := make(chan struct{})
+		b.executors["quick"] = func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
+			return task.Plan{Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
+				<-begins
+				go ended(task.Exit{})
+				return done{}, nil
+			}}, nil
+		}
+		b.run(1, "quick", 0, time.Second)
+		b.order(func() { b.stop(b.processes[1], orrery.ReasonUser) })
+		close(begins)
+		if why := b.reason(1); why != orrery.ReasonNone {
+			t.Errorf("it ended because of %q", why)
+		}
+	})
+}
+
+// A supervisor that has carried out many attempts has nothing of them when they are forgotten,
+// whatever time they had left.
+func TestWhatIsForgottenIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBubble(t)
+		defer b.over()
+		b.order(func() { b.setLease(1000 * time.Hour) })
+		const attempts = 200
+		var all []weak.Pointer[process]
+		for fence := range uint64(attempts) {
+			b.run(fence+1, "heeds", 100*time.Hour, 50*time.Hour)
+			all = append(all, weak.Make(b.processes[orrery.Fence(fence+1)]))
+			b.order(func() { b.stop(b.processes[orrery.Fence(fence+1)], orrery.ReasonUser) })
+			if why := b.reason(orrery.Fence(fence + 1)); why != orrery.ReasonUser {
+				t.Fatal(why)
+			}
+			b.order(func() { b.forget(orrery.Fence(fence + 1)) })
+		}
+		time.Sleep(40 * time.Hour) // timers that were stopped are dropped when no other comes before them
+		time.Sleep(time.Minute)
+		runtime.GC()
+		kept := 0
+		for _, p := range all {
+			if p.Value() != nil {
+				kept++
+			}
+		}
+		if kept > 1 { // the last one may be on somebody's stack
+			t.Errorf("%d of %d attempts are kept", kept, attempts)
+		}
+	})
+}
+
+// TestFailuresSayWhy in the first line of a record.
+func TestFailuresSayWhy(t *testing.T) {
+	started := orrery.Result{Started: time.Unix(1, 0)}
+	attempt := func(executor string) *process {
+		return &process{run: &orrerypb.RunAttempt{Executor: executor}, timeout: 90 * time.Minute, result: started, out: &task.Output{Masks: task.Masks{[]byte("hunter2")}}}
+	}
+	shell, call, waits := attempt(orrery.ExecutorShell), attempt(orrery.ExecutorHTTP), attempt(orrery.ExecutorShell)
+	waits.result = orrery.Result{}
+	for want, c := range map[string]struct {
+		p      *process
+		reason orrery.Reason
+		e      task.Exit
+	}{
+		"":              {shell, orrery.ReasonNone, task.Exit{Code: 1}},
+		"exit status 7": {shell, orrery.ReasonExit, task.Exit{Code: 7}},
+		"exit status 127 (a command was not found)":               {shell, orrery.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"}},
+		"no program [redacted] here":                              {shell, orrery.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "}},
+		"killed after its time-out of 1h30m":                      {shell, orrery.ReasonTimeout, task.Exit{}},
+		"given up after its time-out of 1h30m: could not connect": {call, orrery.ReasonTimeout, task.Exit{Step: "connect"}},
+		"killed: it was cancelled":                                {shell, orrery.ReasonUser, task.Exit{}},
+		"not started: it was cancelled":                           {waits, orrery.ReasonUser, task.Exit{}},
+		"told to end: a newer execution took its place; it runs on, for it has become another user's, whose processes this member may not end": {shell, orrery.ReasonReplaced, task.Exit{Survived: true}},
+	} {
+		if got := c.p.failureLine(c.reason, c.e); got != want {
+			t.Errorf("%s: %q\nwant %q", c.reason, got, want)
+		}
+	}
+	if got := shell.failureLine(orrery.ReasonExit, task.Exit{Message: strings.Repeat("ä", task.MaxLine)}); len(got) > task.MaxLine || !strings.HasSuffix(got, "ä…") {
+		t.Errorf("a long reason has %d bytes and ends in %q", len(got), got[len(got)-5:])
+	}
+	var told []string
+	for _, reason := range orrery.Reasons {
+		text := describeReason(reason)
+		if text == "" || slices.Contains(told, text) {
+			t.Errorf("%s is told as %q, as is another", reason, text)
+		}
+		told = append(told, text)
+	}
+}
+
+func TestSpansAsPeopleWriteThem(t *testing.T) {
+	for want, d := range map[string]time.Duration{"10s": 10 * time.Second, "1m": time.Minute, "1m30s": 90 * time.Second, "2h": 2 * time.Hour, "1h0m5s": time.Hour + 5*time.Second, "1h10m": 70 * time.Minute} {
+		if got := formatDuration(d); got != want {
+			t.Errorf("%v is %s, want %s", d, got, want)
+		}
+	}
+}

@@ -1,0 +1,264 @@
+package task
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Output receives an attempt's output: everything goes to the spool and the end to the result,
+// in the same order, with secrets masked.
+type Output struct {
+	canSkipSpool bool // output that fits into the record need not be in the spool
+	Masks        Masks
+
+	Closed chan struct{} // is closed when nothing writes any more; nil: nobody waits for that
+
+	mu      sync.Mutex
+	Spool   *spool.Writer // nil: only the end is kept
+	Tail    *spool.Tail
+	maskers [spool.Stderr + 1]masker // by stream
+}
+
+func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
+	o := TailOnly(MasksOf(secrets))
+	o.Spool, o.canSkipSpool = dir.Writer(id), len(run.GetProcessors()) == 0
+	return o
+}
+
+// TailOnly returns an output that only keeps the end, in memory.
+func TailOnly(m Masks) *Output {
+	o := &Output{Tail: spool.NewTail(orrery.MaxChainOutput), Masks: m}
+	for stream := range o.maskers {
+		o.maskers[stream].Masks = o.Masks
+	}
+	return o
+}
+
+func (o *Output) Write(stream spool.Stream, p []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.store(stream, o.maskers[stream].write(p))
+}
+
+// Flush flushes buffered data after the attempt's last write.
+func (o *Output) Flush() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for stream := range o.maskers {
+		o.store(spool.Stream(stream), o.maskers[stream].flush())
+	}
+}
+
+// Bytes returns the tail of the output so far. It may be called while the task still writes.
+func (o *Output) Bytes() []byte {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Clone(o.Tail.Bytes())
+}
+
+func (o *Output) store(stream spool.Stream, p []byte) {
+	_, _ = o.Tail.Write(p)
+	if o.Spool != nil {
+		o.Spool.Write(stream, p)
+	}
+}
+
+// WriteAll writes the complete rest of the output. If it is the only output and fits into the
+// record, no file is created: most HTTP responses are short, and there may be thousands a
+// second.
+func (o *Output) WriteAll(p []byte) {
+	if !o.recordAll(p) {
+		o.Write(spool.Stdout, p)
+	}
+}
+
+func (o *Output) recordAll(p []byte) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.canSkipSpool || len(p) > orrery.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
+		return false
+	}
+	_, _ = o.Tail.Write([]byte(o.Masks.Apply(string(p))))
+	return true
+}
+
+// Note adds one of our lines.
+func (o *Output) Note(text string) {
+	o.mu.Lock()
+	line := NoteLine(text, o.Tail)
+	o.mu.Unlock()
+	o.Write(spool.Stderr, line)
+}
+
+// NoteLine formats one of our lines after existing output.
+func NoteLine(text string, written *spool.Tail) []byte {
+	line := spool.Own(text)
+	if before := written.Bytes(); len(before) > 0 && before[len(before)-1] != '\n' {
+		line = append([]byte("\n"), line...)
+	}
+	return line
+}
+
+// Summarize writes the output of an attempt that has none of its own.
+func (o *Output) Summarize(format string, args ...any) {
+	o.WriteAll([]byte(OneLine(fmt.Sprintf(format, args...)) + "\n"))
+}
+
+// MaxLine bounds the line that explains a failure: half of a record's output is for the
+// attempt's own.
+const MaxLine = orrery.MaxOutputTail / 2
+
+func OneLine(text string) string {
+	text = strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(strings.TrimSpace(text), "?"))
+	if len(text) > MaxLine {
+		text = strings.ToValidUTF8(text[:MaxLine-len("…")], "") + "…"
+	}
+	return text
+}
+
+// MinMasked is the minimum length in bytes for a secret, or a line of one, to be masked in
+// output. Shorter ones occur in ordinary text, which masking would make unreadable.
+const MinMasked = 6
+
+// mask replaces secrets in output.
+var mask = []byte("[redacted]")
+
+// Masks are the texts to remove from an attempt's output: its secrets, in the forms in which
+// programs print them.
+type Masks [][]byte
+
+func MasksOf(secrets map[string]string) (all Masks) {
+	known := map[string]bool{}
+	add := func(texts ...string) {
+		for _, text := range texts {
+			if len(text) >= MinMasked && !known[text] {
+				known[text] = true
+				all = append(all, []byte(text))
+			}
+		}
+	}
+	for _, value := range secrets {
+		if len(value) >= MinMasked {
+			add(base64.StdEncoding.EncodeToString([]byte(value)))
+		}
+		for line := range strings.Lines(value) { // a key has several lines, and logs may separate them
+			if line = strings.TrimSpace(line); len(line) >= MinMasked {
+				add(line, inJSON(line), url.QueryEscape(line), url.PathEscape(line))
+			}
+		}
+	}
+	return all
+}
+
+// inJSON returns a text as it appears inside a JSON string.
+func inJSON(text string) string {
+	var quoted bytes.Buffer
+	e := json.NewEncoder(&quoted)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(text) // strings never fail
+	return strings.TrimSuffix(quoted.String(), "\"\n")[1:]
+}
+
+// byteRange is a part of a text, as byte offsets [from, to).
+type byteRange struct{ from, to int }
+
+// Match reports whether text contains a secret.
+func (m Masks) Match(text string) bool { return len(m.find([]byte(text))) > 0 }
+
+// find returns the positions of all secrets in a text, in order. Overlapping ones are merged.
+func (m Masks) find(text []byte) []byteRange {
+	var all []byteRange
+	for _, secret := range m {
+		for at := 0; ; at++ {
+			i := bytes.Index(text[at:], secret)
+			if i < 0 {
+				break
+			}
+			at += i
+			all = append(all, byteRange{at, at + len(secret)})
+		}
+	}
+	slices.SortFunc(all, func(a, b byteRange) int { return a.from - b.from })
+	joined := all[:0]
+	for _, s := range all {
+		if n := len(joined); n > 0 && s.from < joined[n-1].to {
+			joined[n-1].to = max(joined[n-1].to, s.to)
+		} else {
+			joined = append(joined, s)
+		}
+	}
+	return joined
+}
+
+// partialSuffix returns how much of a text's end may be the beginning of a secret.
+func (m Masks) partialSuffix(text []byte) (most int) {
+	for _, secret := range m {
+		for n := min(len(text), len(secret)-1); n > most; n-- {
+			if secret[n-1] == text[len(text)-1] && bytes.HasSuffix(text, secret[:n]) {
+				most = n
+			}
+		}
+	}
+	return most
+}
+
+// Apply masks a complete text.
+func (m Masks) Apply(text string) string {
+	s := masker{Masks: m}
+	return string(append(s.write([]byte(text)), s.flush()...))
+}
+
+// masker masks a text that arrives in pieces. It holds back what may be the beginning of a
+// secret.
+type masker struct {
+	Masks
+	held   []byte
+	hidden int // leading bytes of held that are already masked
+}
+
+// write returns what can be shown after another piece.
+func (s *masker) write(piece []byte) []byte {
+	if len(s.Masks) == 0 {
+		return piece
+	}
+	s.held = append(s.held, piece...)
+	return s.release(len(s.held) - s.partialSuffix(s.held))
+}
+
+// flush returns what was held back, at the end.
+func (s *masker) flush() []byte { return s.release(len(s.held)) }
+
+// release returns the held text up to an offset.
+func (s *masker) release(to int) (shown []byte) {
+	from := s.hidden
+	for _, secret := range s.find(s.held) {
+		if secret.from >= to {
+			break
+		}
+		if secret.from >= from {
+			shown = append(append(shown, s.held[from:secret.from]...), mask...)
+		}
+		from = max(from, secret.to)
+	}
+	if from < to {
+		shown = append(shown, s.held[from:to]...)
+	}
+	s.held, s.hidden = slices.Clone(s.held[to:]), max(0, from-to)
+	return shown
+}

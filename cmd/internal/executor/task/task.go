@@ -1,0 +1,217 @@
+// Package task defines what an executor implements, a [Planner], and what all executors share:
+// an attempt's output, its identity and its TLS options.
+package task
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Planner is a type of executor: it parses an attempt's options. The error says what is wrong and
+// what would be accepted.
+type Planner func(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (Plan, error)
+
+// Plan is an attempt with parsed options.
+type Plan struct {
+	Timeout time.Duration // from its options; 0: none
+
+	// Start starts it. If that succeeds, ended is called once, from another goroutine, when the
+	// attempt is over and all its output was written.
+	Start func(out *Output, ended func(Exit)) (Task, error)
+}
+
+// Task is a running attempt.
+type Task interface {
+	// Term asks it to end. It returns false if it had already ended by itself: then only its
+	// remaining output is awaited.
+	Term() bool
+	Kill() // ends it
+}
+
+// Exit is the result of a task. Code 0 is a success.
+type Exit struct {
+	Code    int
+	Message string // in words; "": the code says it
+
+	Step string // what it was doing when it ended; "": nobody can say
+
+	Survived bool // it continues, as it belongs to another user and may not be signalled
+}
+
+// ExitNotStarted is a shell's exit code for a command that it cannot run.
+const ExitNotStarted = 127
+
+// FirstTest is the lowest fence and execution number of a test run. The cluster's counters never reach it.
+const FirstTest = 1 << 62
+
+func IsTest(fence orrery.Fence) bool { return fence >= FirstTest }
+
+// Identity is what an attempt is told about itself, the same for every delivery.
+type Identity struct {
+	cluster                                    string // "": an older leader does not say
+	job, execution, due, attempt, fence, cause string
+	trace                                      string // its place in a trace; "": there is none
+}
+
+func IdentityOf(run *orrerypb.RunAttempt) Identity {
+	id, fence := wire.ToAttempt(run.GetAttempt())
+	i := Identity{
+		cluster:   run.GetCluster(),
+		job:       run.GetJob(),
+		execution: strconv.FormatUint(uint64(id.Execution), 10),
+		attempt:   id.String(),
+		fence:     strconv.FormatUint(uint64(fence), 10),
+		cause:     orrery.CauseKind(run.GetCause()).String(),
+		trace:     run.GetTraceparent(),
+	}
+	if IsTest(fence) { // a resource that keeps the highest fence must not lock out later runs
+		i.cause, i.fence = "test", "0"
+	}
+	if due := wire.Time(run.GetDueNs()); !due.IsZero() {
+		i.due = due.UTC().Format(time.RFC3339Nano)
+	}
+	return i
+}
+
+// Key identifies an attempt, or with [orrery.KeyOfExecution] all attempts of an execution on one member, to
+// receivers that serve several clusters: the numbers of each begin with 1.
+func (i Identity) Key(of string) string {
+	key := i.attempt
+	if of == orrery.KeyOfExecution {
+		key = key[:strings.LastIndexByte(key, '.')]
+	}
+	return strings.TrimPrefix(i.cluster+"-"+key, "-")
+}
+
+// Headers returns the identity as HTTP headers.
+func (i Identity) Headers() map[string]string {
+	all := map[string]string{
+		"Idempotency-Key": i.Key(orrery.KeyOfAttempt), "X-Orrery-Job": i.job, "X-Orrery-Execution": i.execution, "X-Orrery-Due": i.due,
+		"X-Orrery-Attempt": i.attempt, "X-Orrery-Fence": i.fence, "X-Orrery-Cause": i.cause, "traceparent": i.trace,
+	}
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
+	return all
+}
+
+// Environment returns the identity as environment variables, and the results of its parents in
+// a chain: ORRERY_PARENT_… is the one that ended last, ORRERY_PARENT_1_… and so on are all of
+// them, in the order in which they ended. ENV_JOB_NAME is Dkron's.
+func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
+	i := IdentityOf(run)
+	env := []orrery.Pair{
+		{Name: "ENV_JOB_NAME", Value: i.job},
+		{Name: "ORRERY_CLUSTER", Value: i.cluster},
+		{Name: "ORRERY_JOB", Value: i.job},
+		{Name: "ORRERY_EXECUTION", Value: i.execution},
+		{Name: "ORRERY_DUE", Value: i.due},
+		{Name: "ORRERY_ATTEMPT", Value: i.attempt},
+		{Name: FenceVariable, Value: i.fence},
+		{Name: "ORRERY_CAUSE", Value: i.cause},
+	}
+	if i.trace != "" {
+		env = append(env, orrery.Pair{Name: "TRACEPARENT", Value: i.trace})
+	}
+	parents := run.GetParents()
+	for n, p := range parents {
+		env = append(env, parentEnvironment(fmt.Sprintf("ORRERY_PARENT_%d_", n+1), p)...)
+	}
+	if len(parents) > 0 {
+		env = append(env, parentEnvironment("ORRERY_PARENT_", parents[len(parents)-1])...)
+		env = append(env, orrery.Pair{Name: "ORRERY_PARENTS", Value: strconv.Itoa(len(parents))})
+	}
+	return env
+}
+
+// FenceVariable lets the supervisor recognize processes that have left their group.
+const FenceVariable = "ORRERY_FENCE"
+
+func parentEnvironment(prefix string, p *orrerypb.Parent) []orrery.Pair {
+	output := string(spool.WrittenByAll(p.GetOutput(), orrery.Outcome(p.GetOutcome()) == orrery.OutcomeSucceeded))
+	return []orrery.Pair{
+		{Name: prefix + "JOB", Value: p.GetJob()},
+		{Name: prefix + "EXECUTION", Value: strconv.FormatUint(p.GetExecution(), 10)},
+		{Name: prefix + "OUTCOME", Value: orrery.Outcome(p.GetOutcome()).String()},
+		{Name: prefix + "OUTPUT", Value: strings.ReplaceAll(output, "\x00", "")}, // variables cannot contain zero bytes
+	}
+}
+
+// MessageID returns a unique id shared by all attempts of an execution on one member, so that receivers can
+// recognize duplicates.
+func MessageID(run *orrerypb.RunAttempt) string {
+	i := IdentityOf(run)
+	return fmt.Sprintf("%s/%s/%s", i.job, i.due, i.Key(orrery.KeyOfExecution))
+}
+
+// TLS are an attempt's trusted authorities and own certificate.
+type TLS struct {
+	noVerify                  bool
+	CertFile, KeyFile, CAFile string // files; "": none, and the authorities of the system
+	runAs                     string // for access to the files: see Options
+}
+
+// ReadTLS reads the TLS options of an executor. noVerify is its name for the option that skips
+// verification.
+func ReadTLS(o *orrery.OptionValues, noVerify string, s *supervisorpb.Settings) TLS {
+	return TLS{
+		noVerify: o.Switch(noVerify),
+		CertFile: o.Text("tlsCertificateFile"), KeyFile: o.Text("tlsCertificateKeyFile"), CAFile: o.Text("tlsRootCAsFile"),
+		runAs: s.GetRunAs(),
+	}
+}
+
+// IsSet reports whether the job has any of them.
+func (t TLS) IsSet() bool { return t != TLS{runAs: t.runAs} }
+
+// Load loads the files and returns the configuration.
+func (t TLS) Load() (config *tls.Config, err error) {
+	if t.CertFile == "" && t.CAFile == "" {
+		return t.config()
+	}
+	err = t.AsUser(func() (err error) { config, err = t.config(); return err })
+	return config, err
+}
+
+// AsUser runs a function that reads files of a job, with the rights of the user that it runs as.
+func (t TLS) AsUser(read func() error) error {
+	user, err := platform.UserFor("", t.runAs)
+	if err != nil {
+		return err
+	}
+	return user.Do(read)
+}
+
+func (t TLS) config() (*tls.Config, error) {
+	config := &tls.Config{InsecureSkipVerify: t.noVerify}
+	if t.CertFile != "" {
+		cert, err := text.ReadKeyPair(t.CertFile, cmp.Or(t.KeyFile, t.CertFile)) // one file often contains both
+		if err != nil {
+			return nil, orrery.Invalidf("tlsCertificateFile, tlsCertificateKeyFile: %v", err)
+		}
+		config.Certificates = []tls.Certificate{cert}
+	}
+	if t.CAFile != "" {
+		pem, err := text.ReadPEM(t.CAFile)
+		if err != nil {
+			return nil, orrery.Invalidf("tlsRootCAsFile: %v", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, orrery.Invalidf("tlsRootCAsFile: %s holds no certificate: expected PEM", t.CAFile)
+		}
+	}
+	return config, nil
+}
