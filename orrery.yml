@@ -18,7 +18,7 @@
 # value of this member's tag region
 #region: "global"
 
-# folder for the member's data
+# directory for the member's data
 #data-dir: "orrery.data"
 
 # key=value by which jobs select members (reloadable)
@@ -72,7 +72,7 @@
 # secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it
 #encrypt: ""
 
-# file that contains only the value of encrypt; should be readable by the agent's user alone
+# file that contains only the value of encrypt; only the agent's user should be able to read it
 #encrypt-file: ""
 
 # run without a shared secret and without API tokens: anyone who reaches the ports can run commands
@@ -96,13 +96,13 @@
 # private key of tls-http-cert-file (reloadable)
 #tls-http-key-file: ""
 
-# API token that is accepted, as name:scope+scope:sha256, printed by orrery token create (reloadable)
+# accepted API token, as name:scope+scope:sha256, printed by orrery token create (reloadable)
 #api-token: []
 
 # file with accepted API tokens, one per line (reloadable)
 #api-token-file: ""
 
-# host name under which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work (reloadable)
+# host name at which clients reach the API, such as a proxy's, or *.example.com; IP addresses, localhost and member names always work (reloadable)
 #http-hosts: []
 
 # origin of web pages that may use the API; * allows all, if tokens are configured
@@ -123,12 +123,12 @@
 # serve /metrics without a token
 #metrics-anonymous: false
 
-# maximum number of jobs with metrics of their own, the first by name; 0 is none
+# maximum number of jobs with per-job metrics, in name order; 0 disables them
 #metrics-jobs: 10000
 
 # ---- Jobs on this member
 
-# number of jobs that run here at once; an HTTP call counts as 1/32; 0 is four per core
+# number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core
 #slots: 0
 
 # do not run shell jobs
@@ -137,13 +137,13 @@
 # refuse shell jobs that run as another user
 #disable-su: false
 
-# user that jobs run as, user or user:group; further users, comma-separated, are those that a job may choose with su; the agent must have the right to switch to them
+# user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them
 #run-as: ""
 
-# variable of the agent's environment that jobs get, in addition to PATH, HOME, LANG, TZ and the like; NAME* stands for all that begin with NAME
+# environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix
 #job-env: []
 
-# additional folder of plugins; the folder plugins next to the configuration file and the program's own folder are always searched (reloadable)
+# additional plugin directory; plugins/ next to the configuration file and the program's directory are always searched (reloadable)
 #plugin-dir: []
 
 # what happens to running jobs when the agent stops: leave them running, wait for them, or end them
@@ -158,7 +158,7 @@
 # how long job output is kept on this member
 #spool-max-age: 168h
 
-# maximum size of the recording of this member's last decisions, for sim replay; 0 is none
+# maximum size of the recording of this member's latest decisions, for sim replay; 0 disables it
 #recording: 67108864
 
 # ---- Cluster-wide settings: use the same values on all servers
@@ -166,10 +166,10 @@
 # time zone of jobs that set none, such as Europe/Berlin; the leader's value applies to the cluster
 #timezone: UTC
 
-# dkron: run jobs as Dkron does, where it differs; a job's own compat comes first; the leader's value applies to the cluster
+# dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; the leader's value applies to the cluster
 #compat: ""
 
-# the part of compat: dkron about members: run a job on all that match its tags unless they give a count
+# place jobs as Dkron does (part of compat: dkron): on all members that match their tags, unless the tags give a count
 #dkron-placement: false
 
 # ---- Logs
@@ -208,7 +208,7 @@
 # service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks or cronitor (reloadable)
 #notify: []
 
-# what to tell people about jobs that do not set notify.when: failure, recovery, missed or slow (default: failure and recovery) (reloadable)
+# events to notify about for jobs that do not set notify.when: failure, recovery, missed or slow (default: failure and recovery) (reloadable)
 #notify-when: []
 
 # same as cronitor in notify: https://cronitor.link/p/KEY (reloadable)
@@ -232,7 +232,7 @@
 # template of the message, like webhook-payload (default: the reason and the last output) (reloadable)
 #mail-payload: ""
 
-# text before the subject (reloadable)
+# prefix of the subject (reloadable)
 #mail-subject-prefix: ""
 
 # send mail only over TLS, to a mail server with a valid certificate (reloadable)
@@ -241,10 +241,10 @@
 # send mail only about failures and recoveries (reloadable)
 #mail-only-on-failure: false
 
-# URL under which people reach the web interface, for links in messages (reloadable)
+# public URL of the web interface, for links in notifications (reloadable)
 #external-url: ""
 
-# name of this cluster in the alerts of Alertmanager and PagerDuty, where clusters may have jobs of the same name (default: the cluster's id) (reloadable)
+# name of this cluster in Alertmanager and PagerDuty alerts, to distinguish jobs of the same name (default: the cluster's id) (reloadable)
 #cluster-name: ""
 
 # ---- Metrics and traces, in addition to /metrics

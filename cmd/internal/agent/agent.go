@@ -1,5 +1,5 @@
-// Package agent assembles a member: the actors, and the implementations of their ports. It
-// knows all parts; they do not know it.
+// Package agent assembles a member from the actors and the implementations of their ports. It
+// imports all parts; none of them imports it.
 package agent
 
 import (
@@ -17,12 +17,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/network"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Options are the options of an agent.
@@ -36,7 +33,7 @@ type Options struct {
 
 	Reload <-chan config.Config // new configurations; nil: none
 	Orders <-chan Order         // orders from the operator; nil: none
-	Rejoin bool                 // rejoin at once if the member had left the cluster
+	Rejoin bool                 // rejoin on start if the member had left the cluster
 	Ready  func(api string)     // called with the API's address when it is ready; may be nil
 
 	// Reloaded is called once for each configuration from Reload: with the keys that changed and
@@ -50,13 +47,13 @@ type Options struct {
 type Order uint8
 
 const (
-	Leave    Order = iota + 1 // leave the cluster for good, and end all attempts
+	Leave    Order = iota + 1 // leave the cluster permanently, and end all attempts
 	HandOver                  // transfer leadership
 )
 
 // Run runs an agent until ctx ends, the member leaves, or an error prevents it from starting or
 // continuing. Its attempts continue afterwards, unless configured otherwise. A member that has
-// left stays idle until it is told to join again.
+// left stays idle until an operator makes it join again.
 func Run(ctx context.Context, o Options) (err error) {
 	if o.Network == nil {
 		o.Network = network.System()
@@ -69,21 +66,21 @@ func Run(ctx context.Context, o Options) (err error) {
 		o.Config.DataDir = dir
 		defer os.RemoveAll(dir) // after everything else is closed; errors do not matter
 	}
-	if joins, err := stayOut(ctx, &o); err != nil || !joins {
+	if joins, err := waitIfLeft(ctx, &o); err != nil || !joins {
 		return err
 	}
 	for {
-		if err := live(ctx, &o); !errors.Is(err, errMoved) {
+		if err := runOnce(ctx, &o); !errors.Is(err, errMoved) {
 			return err
 		}
 	}
 }
 
-// live is one life of a member. If another one follows, that gets the current configuration.
-func live(ctx context.Context, o *Options) (err error) {
+// runOnce runs one incarnation of a member, and leaves its last configuration in o for the next.
+func runOnce(ctx context.Context, o *Options) (err error) {
 	m := newMember(*o)
 	defer func() {
-		o.Config = *m.inForce.Load()
+		o.Config = *m.current.Load()
 		err = errors.Join(err, m.close())
 	}()
 	if err := m.open(ctx); err != nil {
@@ -101,20 +98,20 @@ func live(ctx context.Context, o *Options) (err error) {
 // serve handles operators' requests until the agent ends.
 func (m *member) serve(ctx context.Context) error {
 	for {
-		var look <-chan time.Time
-		if m.memo.get().Leaves {
+		var poll <-chan time.Time
+		if m.file.get().Leaves {
 			if m.mayLeave() {
 				m.leave()
 				return nil
 			}
-			look = time.After(lookEvery)
+			poll = time.After(leavePollInterval)
 		}
 		select {
 		case <-ctx.Done():
 			m.stop()
 			return nil
-		case <-look:
-		case <-m.minded:
+		case <-poll:
+		case <-m.leaveChanged:
 		case err := <-m.failures:
 			if err == errMoved {
 				m.move()
@@ -122,7 +119,7 @@ func (m *member) serve(ctx context.Context) error {
 			return err
 		case order := <-m.opts.Orders:
 			if order == Leave {
-				m.wantOut(true)
+				m.requestLeave(true)
 			} else {
 				m.loops.Go(m.handOver)
 			}
@@ -132,7 +129,7 @@ func (m *member) serve(ctx context.Context) error {
 	}
 }
 
-// fail ends the agent. Only the first reason is reported, as others follow from it.
+// fail stops the agent. Only the first error is reported, as others follow from it.
 func (m *member) fail(err error) {
 	select {
 	case m.failures <- err:
@@ -140,8 +137,8 @@ func (m *member) fail(err error) {
 	}
 }
 
-// handoverTakes is how long a stopping leader waits for a new one.
-const handoverTakes = 2 * time.Second
+// handoverTimeout is how long a stopping leader waits for a new one.
+const handoverTimeout = 2 * time.Second
 
 // stop stops the member in order: leadership is transferred, and attempts are left running,
 // awaited or ended, as configured.
@@ -157,8 +154,7 @@ func (m *member) stop() {
 	}
 }
 
-// openAddress determines once where the member listens for others. Gossip and RPC are equally
-// exposed.
+// openAddress resolves the host on which both gossip and RPC listen.
 func (m *member) openAddress(ctx context.Context) error {
 	address, err := config.Address(m.cfg.BindAddr, config.GossipPort)
 	if err != nil {
@@ -167,7 +163,7 @@ func (m *member) openAddress(ctx context.Context) error {
 	host, port, _ := net.SplitHostPort(address)
 	if host == "" && strings.Contains(m.cfg.BindAddr, "{{") {
 		host = "127.0.0.1"
-		m.log.Info("this machine has no address that matches bind-addr: other machines cannot reach it", "bind_addr", m.cfg.BindAddr, "listening_on", host)
+		m.log.Info("no address of this machine matches bind-addr: other machines cannot reach it", "bind_addr", m.cfg.BindAddr, "listening_on", host)
 	}
 	if host, err = resolve(ctx, host); err != nil {
 		return fmt.Errorf("bind-addr: %w", err)
@@ -195,7 +191,7 @@ func resolve(ctx context.Context, host string) (string, error) {
 // advertisedRPC returns the RPC address for other members, on the host of advertise-addr, or
 // else of gossip.
 func (m *member) advertisedRPC() string {
-	host := hostOf(m.cfg.AdvertiseAddr) // gossip says what is wrong with it
+	host := hostOf(m.cfg.AdvertiseAddr) // gossip reports an invalid one
 	return net.JoinHostPort(host, strconv.Itoa(cmp.Or(m.cfg.AdvertiseRPCPort, m.cfg.RPCPort)))
 }
 
@@ -206,8 +202,8 @@ func hostOf(address string) string {
 	return host
 }
 
-// whoMayRun says who can run commands without a secret or a token; "" means nobody.
-func (m *member) whoMayRun() string {
+// exposureWarning describes how commands can be run without a secret or a token, or returns "".
+func (m *member) exposureWarning() string {
 	api := m.apiAddress()
 	switch {
 	case m.cfg.Insecure:
@@ -220,18 +216,18 @@ func (m *member) whoMayRun() string {
 	return fmt.Sprintf("anyone who reaches %s may run commands on all members: allow-anonymous is set", api)
 }
 
-// warnOfTmp tells whoever has given this agent's unit a /tmp of its own by PrivateTmp: systemd empties it when the agent
-// stops, though jobs run on.
-func (m *member) warnOfTmp() {
+// warnPrivateTmp warns if the agent's unit has PrivateTmp: systemd empties that /tmp when the agent
+// stops, although jobs keep running.
+func (m *member) warnPrivateTmp() {
 	if runtime.GOOS != "linux" {
 		return
 	}
 	if mounts, err := os.ReadFile("/proc/self/mountinfo"); err == nil && hasPrivateTmp(string(mounts)) {
-		m.log.Warn("systemd takes the files in /tmp from jobs that run on while this agent restarts: in its unit, replace PrivateTmp=yes by TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777")
+		m.log.Warn("systemd deletes the files of running jobs in /tmp when this agent restarts: in its unit, replace PrivateTmp=yes with TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777")
 	}
 }
 
-// hasPrivateTmp reports whether /tmp is a folder that systemd removes with its unit, by the text of mountinfo.
+// hasPrivateTmp reports from mountinfo whether /tmp is a directory that systemd removes with its unit.
 func hasPrivateTmp(mounts string) bool {
 	for line := range strings.Lines(mounts) {
 		if fields := strings.Fields(line); len(fields) > 4 && fields[4] == "/tmp" && strings.Contains(fields[3], "/systemd-private-") {
@@ -239,10 +235,4 @@ func hasPrivateTmp(mounts string) bool {
 		}
 	}
 	return false
-}
-
-// testRun is the member's [httpapi.TestRun].
-func (m *member) testRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
-	run.Cluster = m.memo.get().Cluster
-	return m.executor.TestRun(ctx, run, each)
 }

@@ -23,7 +23,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
@@ -42,7 +42,14 @@ func TestMain(m *testing.M) {
 		if len(os.Args) > 5 { // --number N
 			number, _ = strconv.Atoi(os.Args[5])
 		}
-		if err := executor.Supervise(context.Background(), executor.SuperviseOptions{Dir: os.Args[3], Number: number, Release: "test"}); err != nil {
+		ctx, stop := context.WithCancel(context.Background())
+		go func() { // exit with the tests, even if they are killed
+			for tests := os.Getppid(); os.Getppid() == tests; {
+				time.Sleep(200 * time.Millisecond)
+			}
+			stop()
+		}()
+		if err := supervisor.Run(ctx, supervisor.Options{Dir: os.Args[3], Number: number, Release: "test"}); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -345,7 +352,7 @@ func TestAnAgentThatEndsItsAttempts(t *testing.T) {
 	if !exists(gone) {
 		t.Error("the attempt was not asked to end")
 	}
-	if strings.Contains(r.log.String(), "stopped waiting") {
+	if strings.Contains(r.log.String(), "timed out waiting") {
 		t.Errorf("attempts run on:\n%s", r.log)
 	}
 }
@@ -493,7 +500,7 @@ func TestAStateIsSavedAndRestored(t *testing.T) {
 	r.endsWell()
 }
 
-// TestAThrowawayServerKeepsNothing: its executions have the numbers of those before. A folder of its own goes with it.
+// TestAThrowawayServerKeepsNothing: its executions have the numbers of those before. A directory of its own goes with it.
 func TestAThrowawayServerKeepsNothing(t *testing.T) {
 	cfg := devConfig(t)
 	old := filepath.Join(cfg.DataDir, "spool", "1.0.1")

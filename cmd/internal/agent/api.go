@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// web serves the API to clients.
-type web struct {
+// apiServer serves the API to clients.
+type apiServer struct {
 	listener net.Listener
 	server   *http.Server
 	cert     atomic.Pointer[tls.Certificate] // nil: no TLS
@@ -28,15 +28,15 @@ type web struct {
 
 func (m *member) openAPI(ctx context.Context) error { return m.serveAPI(ctx, backend{m}, nil) }
 
-// serveAPI opens the API for b; out is why the member is not in a cluster.
+// serveAPI opens the API for b. out is why the member is not in a cluster, or nil.
 func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) error {
 	tokens, err := tokensOf(m.cfg)
 	if err != nil {
 		return err
 	}
 	m.api = httpapi.New(b, m.apiOptions(tokens, out))
-	m.web = &web{server: httpapi.Server(m.api), tokens: len(tokens)}
-	m.web.server.ErrorLog = slog.NewLogLogger(m.part("api").Handler(), slog.LevelDebug) // mostly failed handshakes of strangers
+	m.web = &apiServer{server: httpapi.Server(m.api), tokens: len(tokens)}
+	m.web.server.ErrorLog = slog.NewLogLogger(m.logger("api").Handler(), slog.LevelDebug) // mostly failed TLS handshakes
 	cert, err := certificateOf(m.cfg)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (m *member) serveAPI(ctx context.Context, b httpapi.Backend, out error) err
 	if m.web.listener, err = m.opts.Network.Listen(ctx, m.cfg.HTTPAddr); err != nil {
 		return fmt.Errorf("http-addr: %w", err)
 	}
-	m.closes(m.web.close)
+	m.onClose(m.web.close)
 	// The actual address counts, whatever the configuration says.
 	if err := httpapi.CheckExposure(m.web.listener.Addr().String(), len(tokens), m.cfg.Insecure, m.cfg.AllowAnonymous); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
 		Out:    out,
 		Tokens: tokens, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
-		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.part("api"), Vault: m.vault, Key: m.key, Rehearse: apart.Run, TestRun: m.testRun,
+		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.logger("api"), Vault: m.vault, Key: m.key, Rehearse: apart.Run, TestRun: m.testRun,
 	}
 }
 
@@ -110,7 +110,7 @@ func certificateOf(c config.Config) (*tls.Certificate, error) {
 	return &cert, nil
 }
 
-func (w *web) start(failed func(error)) {
+func (w *apiServer) start(failed func(error)) {
 	go func() {
 		if err := w.server.Serve(w.listener); !errors.Is(err, http.ErrServerClosed) {
 			failed(fmt.Errorf("serve the API: %w", err))
@@ -119,13 +119,13 @@ func (w *web) start(failed func(error)) {
 }
 
 // close lets requests finish briefly; streams would never end.
-func (w *web) close() error {
+func (w *apiServer) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if err := w.server.Shutdown(ctx); err != nil {
 		_ = w.server.Close()
 	}
-	_ = w.listener.Close() // Shutdown closes what was served
+	_ = w.listener.Close() // Shutdown only closes it if Serve was called
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -58,13 +59,13 @@ func memberOf(i gossip.Info, own string) api.Member {
 func (b backend) Leader() string { return b.leader.get() }
 
 func (b backend) Ready() error {
-	if err := b.unheard(); err != nil {
+	if err := b.rejection(); err != nil {
 		return orrery.Errorf(orrery.Unavailable, "%v", err)
 	}
-	switch is := b.Standing(); {
-	case is.Leader == "":
-		return orrery.Errorf(orrery.Unavailable, "no leader is known: %s", is.Waits)
-	case !is.CaughtUp:
+	switch s := b.Standing(); {
+	case s.Leader == "":
+		return orrery.Errorf(orrery.Unavailable, "no leader is known: %s", s.Waits)
+	case !s.CaughtUp:
 		return orrery.Errorf(orrery.Unavailable, "%s has just started and is still catching up with the cluster", b.name)
 	}
 	return nil
@@ -72,14 +73,14 @@ func (b backend) Ready() error {
 
 func (b backend) Standing() httpapi.Standing {
 	s := httpapi.Standing{CaughtUp: b.raft == nil || b.raft.CaughtUp(), ClockAhead: b.observer.ClockAhead()}
-	if s.Leader, s.Since = b.leader.seen(); s.Leader == "" {
-		s.Waits = b.waits()
+	if s.Leader, s.Since = b.leader.current(); s.Leader == "" {
+		s.Waits = b.noLeaderReason()
 	}
 	s.Bugs = b.observer.Bugs()
 	if s.Leader == b.name {
 		s.TooOld = b.versions.outdated()
 	}
-	if soon := b.endSoon(); len(soon) > 0 {
+	if soon := b.expiringCertificates(); len(soon) > 0 {
 		s.Certificate = soon[0].String()
 	}
 	if err := b.unwritable(); err != nil {
@@ -89,12 +90,12 @@ func (b backend) Standing() httpapi.Standing {
 }
 
 func (b backend) Leave(_ context.Context, now bool) error {
-	b.wantOut(now)
+	b.requestLeave(now)
 	return nil
 }
 
 func (b backend) Join(context.Context) error {
-	if !b.wantIn() {
+	if !b.cancelLeave() {
 		return orrery.Errorf(orrery.Conflict, "%s is a member of its cluster and is not leaving", b.name)
 	}
 	return nil
@@ -102,15 +103,15 @@ func (b backend) Join(context.Context) error {
 
 func (b backend) Leaves(member string) bool {
 	info, _ := b.gossip.Member(member)
-	return info.Internal[drainTag] == departs
+	return info.Internal[drainTag] == tagLeaving
 }
 
 func (b backend) Drain(_ context.Context, yes bool) error {
-	if !yes && b.memo.get().Leaves {
-		return orrery.Errorf(orrery.Conflict, "%s gets no new work because it leaves the cluster: to keep it, run orrery member join there", b.name)
+	if !yes && b.file.get().Leaves {
+		return orrery.Errorf(orrery.Conflict, "%s gets no new work because it is leaving the cluster: to keep it, run orrery member join there", b.name)
 	}
-	if err := b.wantDrained(yes); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "it is in effect until %s restarts, but could not be saved: %v", b.name, err)
+	if err := b.setDrain(yes); err != nil {
+		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and only lasts until %s restarts: %v", b.name, err)
 	}
 	return nil
 }
@@ -185,4 +186,10 @@ func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event
 
 func (b backend) RoundTripper(member string) http.RoundTripper {
 	return b.transport.RoundTripper(member)
+}
+
+// testRun is the member's [httpapi.TestRun].
+func (m *member) testRun(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
+	run.Cluster = m.file.get().Cluster
+	return m.executor.TestRun(ctx, run, each)
 }

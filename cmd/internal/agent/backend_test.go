@@ -27,7 +27,7 @@ func TestAMemberWithoutALog(t *testing.T) {
 	events, _, stop := b.Events(0, 0)
 	defer stop()
 	read := &orrerypb.ClientRequest{Request: &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}}
-	if events != nil || b.Lags() != nil || b.turnsAway(read) || b.retired(gossip.Info{Status: actors.MemberAlive}) {
+	if events != nil || b.Lags() != nil || b.refuseStaleRead(read) || b.retired(gossip.Info{Status: actors.MemberAlive}) {
 		t.Error("it acts as a server")
 	}
 	b.handOver() // has nothing to

@@ -8,64 +8,64 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
 )
 
-// warnedBefore is how long before its end a certificate is reported: enough for people who have to order a new one.
-const warnedBefore = 30 * 24 * time.Hour
+// expiryWarning is how long before its expiry a certificate is reported: enough to order a new one.
+const expiryWarning = 30 * 24 * time.Hour
 
-// certificate is one that the operator renews.
+// certificate is a certificate from a file, which the operator must renew.
 type certificate struct {
-	key  string // that names its file
-	file string
-	end  time.Time
+	key    string // the configuration key that names the file
+	file   string
+	expiry time.Time
 }
 
-// String says what is wrong with one that ends soon, without the path: anyone may ask whether a member is alive.
+// String returns a warning about the expiry. It omits the path, as health checks need no token.
 func (c certificate) String() string {
-	verb := "ends"
-	if time.Now().After(c.end) {
-		verb = "ended"
+	verb := "expires"
+	if time.Now().After(c.expiry) {
+		verb = "expired"
 	}
-	return fmt.Sprintf("the one in %s %s on %s: renew it, and reload the agent", c.key, verb, c.end.UTC().Format("2006-01-02 15:04 MST"))
+	return fmt.Sprintf("the certificate in %s %s on %s: renew it, and reload the agent", c.key, verb, c.expiry.UTC().Format("2006-01-02 15:04 MST"))
 }
 
-// certificates returns those in use that come from files.
+// certificates returns the certificates in use that come from files.
 func (m *member) certificates() (all []certificate) {
-	is := m.inForce.Load()
+	cfg := m.current.Load()
 	if end := m.trust.Expiry(); end.CA {
-		all = append(all, certificate{"tls-ca-file", is.TLSCAFile, end.At})
+		all = append(all, certificate{"tls-ca-file", cfg.TLSCAFile, end.At})
 	} else if !end.At.IsZero() {
-		all = append(all, certificate{"tls-cert-file", is.TLSCertFile, end.At})
+		all = append(all, certificate{"tls-cert-file", cfg.TLSCertFile, end.At})
 	}
 	if cert := m.web.cert.Load(); cert != nil && cert.Leaf != nil {
-		all = append(all, certificate{"tls-http-cert-file", is.TLSHTTPCertFile, cert.Leaf.NotAfter})
+		all = append(all, certificate{"tls-http-cert-file", cfg.TLSHTTPCertFile, cert.Leaf.NotAfter})
 	}
 	return all
 }
 
-// endSoon returns the certificates that are to be renewed now.
-func (m *member) endSoon() (soon []certificate) {
+// expiringCertificates returns the certificates that are due for renewal.
+func (m *member) expiringCertificates() (soon []certificate) {
 	for _, c := range m.certificates() {
-		if time.Until(c.end) < warnedBefore {
+		if time.Until(c.expiry) < expiryWarning {
 			soon = append(soon, c)
 		}
 	}
 	return soon
 }
 
-func (m *member) warnOfCertificates() {
-	for _, c := range m.endSoon() {
-		m.log.Warn("a certificate needs to be renewed: replace the file, and reload the agent", "key", c.key, "file", c.file, "ends", c.end.UTC())
+func (m *member) warnExpiring() {
+	for _, c := range m.expiringCertificates() {
+		m.log.Warn("certificate expires soon or has expired: replace the file and reload the agent", "key", c.key, "file", c.file, "ends", c.expiry.UTC())
 	}
 }
 
-// watchCertificates warns at once and every day, until ctx ends.
+// watchCertificates warns now and then daily, until ctx ends.
 func (m *member) watchCertificates(ctx context.Context) {
-	if len(m.certificates()) == 0 { // a reload brings none
+	if len(m.certificates()) == 0 { // a reload cannot turn TLS on
 		return
 	}
 	tick := time.NewTicker(24 * time.Hour)
 	defer tick.Stop()
 	for {
-		m.warnOfCertificates()
+		m.warnExpiring()
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -76,6 +76,6 @@ func (m *member) watchCertificates(ctx context.Context) {
 
 func (m *member) measureCertificates(set observe.Set) {
 	for _, c := range m.certificates() {
-		set("orrery_certificate_end_timestamp_seconds", "When a certificate from a file ends.", false, float64(c.end.Unix()), "key", c.key)
+		set("orrery_certificate_end_timestamp_seconds", "Expiry time of a certificate from a file.", false, float64(c.expiry.Unix()), "key", c.key)
 	}
 }

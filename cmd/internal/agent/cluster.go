@@ -11,44 +11,46 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 )
 
-// knowCluster records the id of this server's cluster, and tells the others. A server whose log was emptied has none. If
-// an earlier release has started the cluster, the one that its leader gave it counts until the log has one.
-func (m *member) knowCluster() {
-	was := m.memo.get().Cluster
-	of := m.raft.Cluster()
-	if of == "" && m.raft.Bootstrapped() {
-		of = was
+// syncClusterID records the id of this server's cluster and gossips it. A server whose log was wiped
+// has none. If an earlier release bootstrapped the cluster, the id from its leader counts until the
+// log has one.
+func (m *member) syncClusterID() {
+	was := m.file.get().Cluster
+	id := m.raft.Cluster()
+	if id == "" && m.raft.Bootstrapped() {
+		id = was
 	}
-	if of == was {
+	if id == was {
 		return
 	}
-	m.note("traces have another id after a restart", func(n *noted) { n.Cluster = of })
-	m.gossip.SetCluster(of)
+	m.save("trace ids will change after a restart", func(n *memberState) { n.Cluster = id })
+	m.gossip.SetCluster(id)
 }
 
-// logs reports whether a member is a server in the log.
-func (m *member) logs(name string) bool {
+// isRaftServer reports whether a member is in the raft configuration.
+func (m *member) isRaftServer(name string) bool {
 	return slices.ContainsFunc(m.raft.Peers(), func(p raftlog.Peer) bool { return p.Node == name })
 }
 
-// retired reports whether a member runs as an agent although the log has it as a server.
+// retired reports whether a member runs as an agent although it is still in the raft configuration.
 func (m *member) retired(info gossip.Info) bool {
-	return m.raft != nil && !info.Server && info.Status == actors.MemberAlive && m.logs(info.Name)
+	return m.raft != nil && !info.Server && info.Status == actors.MemberAlive && m.isRaftServer(info.Name)
 }
 
-// An agent without a log belongs to the cluster of the first leader that it hears of. Its servers may begin anew with
-// empty data directories. That is another cluster: it counts terms, fences and executions from the start, so nothing that
-// the agent remembers is true in it. Then the agent ends what it runs for the old one, and begins a new life.
+// An agent without a log belongs to the cluster of the first leader that it sees. If the servers
+// bootstrap again with empty data directories, that is another cluster: terms, fences and executions
+// count from the start, so the agent's state is invalid there. The agent then ends the attempts of
+// the old cluster and restarts as a new incarnation.
 
-// errMoved ends a life of an agent that is to begin another one at once.
+// errMoved ends an incarnation of the agent and makes Run start the next.
 var errMoved = errors.New("the servers belong to another cluster")
 
-// lostFor is how long the servers of an agent's cluster must have been away before it moves to another one, unless they
-// themselves belong to that: longer than a restart takes, as it ends what the agent runs.
-const lostFor = time.Minute
+// moveDelay is how long an agent's servers must be unreachable before it moves to another cluster,
+// unless they have moved there themselves. It is longer than a restart, as moving ends all attempts.
+const moveDelay = time.Minute
 
-// nextCluster returns the id of the cluster that an agent should belong to. away is how long no server of its own was
-// alive.
+// nextCluster returns the id of the cluster that an agent should belong to. away is how long the
+// current one has had no live server.
 func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 	next, listed := "", false
 	for _, m := range members {
@@ -60,14 +62,14 @@ func nextCluster(own string, members []gossip.Info, away time.Duration) string {
 			next = m.Cluster
 		}
 	}
-	if next == "" || listed && away < lostFor {
+	if next == "" || listed && away < moveDelay {
 		return own
 	}
 	return next
 }
 
-// serves reports whether a server of a cluster is alive.
-func serves(cluster string, members []gossip.Info) bool {
+// hasLiveServer reports whether a server of a cluster is alive.
+func hasLiveServer(cluster string, members []gossip.Info) bool {
 	for _, m := range members {
 		if m.Cluster == cluster && m.Status == actors.MemberAlive {
 			return true
@@ -76,43 +78,43 @@ func serves(cluster string, members []gossip.Info) bool {
 	return false
 }
 
-// continues reports whether a cluster is another one after a recovery from a lost quorum.
-func continues(before, after string) bool {
+// sameOrigin reports whether after is the cluster before, recovered from a lost quorum.
+func sameOrigin(before, after string) bool {
 	origin, _, _ := strings.Cut(before, "-")
 	same, _, _ := strings.Cut(after, "-")
 	return origin == same
 }
 
-// followCluster finds out which cluster an agent belongs to.
+// followCluster determines which cluster an agent belongs to.
 func (m *member) followCluster() {
-	own, members := m.memo.get().Cluster, m.gossip.Members()
+	own, members := m.file.get().Cluster, m.gossip.Members()
 	if own == "" {
 		leader, _ := m.gossip.Member(m.leader.get())
-		m.belongTo(leader.Cluster)
+		m.setCluster(leader.Cluster)
 		return
 	}
-	if serves(own, members) {
-		m.served = time.Now()
+	if hasLiveServer(own, members) {
+		m.serverSeen = time.Now()
 	}
-	switch next := nextCluster(own, members, time.Since(m.served)); {
+	switch next := nextCluster(own, members, time.Since(m.serverSeen)); {
 	case next == own:
-	case continues(own, next):
-		m.belongTo(next)
+	case sameOrigin(own, next):
+		m.setCluster(next)
 	default:
-		m.next = next
+		m.nextCluster = next
 		m.fail(errMoved)
 	}
 }
 
-func (m *member) belongTo(cluster string) {
-	m.note("after a restart this agent follows any cluster", func(n *noted) { n.Cluster = cluster })
+func (m *member) setCluster(cluster string) {
+	m.save("after a restart this agent will follow any cluster", func(n *memberState) { n.Cluster = cluster })
 }
 
-// move ends what an agent does for a cluster that is gone.
+// move ends and forgets the attempts of a cluster that is gone.
 func (m *member) move() {
-	m.log.Warn("the servers belong to another cluster now: this agent joins that, and ends what it runs for the old one",
-		"attempts", m.executor.Count(), "was", m.memo.get().Cluster, "is", m.next)
+	m.log.Warn("the servers now belong to another cluster: joining it and ending the attempts of the old one",
+		"attempts", m.executor.Count(), "was", m.file.get().Cluster, "is", m.nextCluster)
 	m.endAttempts()
 	m.executor.ForgetEnded()
-	m.belongTo(m.next)
+	m.setCluster(m.nextCluster)
 }

@@ -60,7 +60,7 @@ func TestServersThatExpectThemselvesOnly(t *testing.T) {
 	a.endsWell()
 }
 
-// TestAnAgentWhoseServerBeginsAnew with an empty folder works for the new cluster as it did for the old one, and ends what
+// TestAnAgentWhoseServerBeginsAnew with an empty directory works for the new cluster as it did for the old one, and ends what
 // that had it run.
 func TestAnAgentWhoseServerBeginsAnew(t *testing.T) {
 	t.Parallel()

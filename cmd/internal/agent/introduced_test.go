@@ -18,14 +18,14 @@ func (s *starts) Start(p actors.StartProcess) { s.run = p.Run }
 
 // TestAttemptsNameTheirCluster wherever they run. What the actors hold does not change.
 func TestAttemptsNameTheirCluster(t *testing.T) {
-	m := &member{name: "m1", memo: &memo{is: noted{Cluster: "c1"}}, telemetry: telemetry.New(telemetry.Config{})}
+	m := &member{name: "m1", file: &memberFile{state: memberState{Cluster: "c1"}}, telemetry: telemetry.New(telemetry.Config{})}
 	run := &orrerypb.RunAttempt{Job: "a"}
 	if sent, is := m.traced(run).(*orrerypb.RunAttempt); !is || sent.Cluster != "c1" || sent.Job != "a" || run.Cluster != "" {
 		t.Errorf("to another member: %v, of %v", sent, run)
 	}
-	m.leader.heard(1, "m1")
+	m.leader.update(1, "m1")
 	here := &starts{}
-	traces{here, m}.Start(actors.StartProcess{Run: run})
+	tracingSupervisor{here, m}.Start(actors.StartProcess{Run: run})
 	if here.run.GetCluster() != "c1" || run.Cluster != "" {
 		t.Errorf("here: %v, of %v", here.run, run)
 	}

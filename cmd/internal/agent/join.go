@@ -19,22 +19,22 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// stayOut keeps the agent of a member that has left its cluster running but idle, until its
-// operator makes it join again. joins is false if ctx ended first. Any other member joins at
-// once. A configuration reloaded in the meantime is in o.
+// waitIfLeft keeps the agent of a member that has left its cluster running but idle, until its
+// operator makes it join again. joins is false if ctx ended first. For other members it returns
+// immediately. A configuration reloaded in the meantime is stored in o.
 //
 // The agent does not exit: systemd with Restart=always or Docker with unless-stopped would
-// restart it for ever, whatever its exit code.
-func stayOut(ctx context.Context, o *Options) (joins bool, err error) {
+// restart it in a loop, whatever its exit code.
+func waitIfLeft(ctx context.Context, o *Options) (joins bool, err error) {
 	for {
-		kept, err := openMemo(keptIn(o.Config))
-		if err != nil || kept.get().Left.IsZero() {
+		file, err := openMemberFile(persistentDir(o.Config))
+		if err != nil || file.get().Left.IsZero() {
 			return err == nil, err
 		}
 		if o.Rejoin {
-			return true, kept.join(o.Config)
+			return true, file.join(o.Config)
 		}
-		next, err := awaitJoin(ctx, *o, kept)
+		next, err := awaitJoin(ctx, *o, file)
 		if err != nil || ctx.Err() != nil {
 			return false, err
 		}
@@ -44,8 +44,8 @@ func stayOut(ctx context.Context, o *Options) (joins bool, err error) {
 	}
 }
 
-// keptIn returns the data directory of a member that keeps data, or "".
-func keptIn(c config.Config) string {
+// persistentDir returns the data directory, or "" if the member persists nothing.
+func persistentDir(c config.Config) string {
 	if c.Dev {
 		return ""
 	}
@@ -54,7 +54,7 @@ func keptIn(c config.Config) string {
 
 // join records that the member has joined again. It may have a new name, unless it is the only
 // server that could remove the old one from its log.
-func (m *memo) join(c config.Config) error {
+func (m *memberFile) join(c config.Config) error {
 	was := m.get().Name
 	name := cmp.Or(c.NodeName, was)
 	if name != was && c.Server {
@@ -63,20 +63,20 @@ func (m *memo) join(c config.Config) error {
 			return err
 		}
 		if slices.Equal(servers, []string{was}) {
-			return fmt.Errorf("node-name %q: the log in %s has only the server %q, and no other to admit this one: expected that name", name, c.DataDir, was)
+			return fmt.Errorf("node-name %q: the raft log in %s has only one server, %q, so no other can admit a new name: expected that name", name, c.DataDir, was)
 		}
 	}
-	return m.note(func(n *noted) { n.Name, n.Left = name, time.Time{} })
+	return m.update(func(n *memberState) { n.Name, n.Left = name, time.Time{} })
 }
 
 // awaitJoin serves the API until the member may join, ctx ends, or the configuration changes.
-func awaitJoin(ctx context.Context, o Options, kept *memo) (next *config.Config, err error) {
+func awaitJoin(ctx context.Context, o Options, file *memberFile) (next *config.Config, err error) {
 	m := newMember(o)
-	m.memo, m.name, m.vault = kept, kept.get().Name, vault.New(nil)
+	m.file, m.name, m.vault = file, file.get().Name, vault.New(nil)
 	if m.key, err = o.Config.Key(); err != nil {
 		return nil, fmt.Errorf("encrypt %w", err)
 	}
-	out := away{self: m.name, left: kept.get().Left, join: make(chan struct{}, 1)}
+	out := leftBackend{self: m.name, left: file.get().Left, join: make(chan struct{}, 1)}
 	defer func() { err = errors.Join(err, m.close()) }()
 	if err := m.openDir(); err != nil { // locks the data
 		return nil, err
@@ -92,7 +92,7 @@ func awaitJoin(ctx context.Context, o Options, kept *memo) (next *config.Config,
 	select {
 	case <-out.join:
 		m.log.Info("this member is rejoining its cluster", "member", m.name)
-		return nil, kept.join(o.Config)
+		return nil, file.join(o.Config)
 	case cfg := <-o.Reload: // an idle member starts over, so all keys apply
 		applied, others := config.Changes(o.Config, cfg)
 		o.reloaded(append(applied, others...), nil, nil)
@@ -104,40 +104,40 @@ func awaitJoin(ctx context.Context, o Options, kept *memo) (next *config.Config,
 	}
 }
 
-// away is a member that has left, as its API sees it. The API uses no other methods.
-type away struct {
+// leftBackend is the API's backend for a member that has left. The API uses no other methods.
+type leftBackend struct {
 	httpapi.Backend
 	self string
 	left time.Time
 	join chan struct{}
 }
 
-func (a away) Self() httpapi.Self    { return httpapi.Self{Name: a.self} }
-func (a away) Leader() string        { return "" }
-func (a away) Members() []api.Member { return nil }
+func (a leftBackend) Self() httpapi.Self    { return httpapi.Self{Name: a.self} }
+func (a leftBackend) Leader() string        { return "" }
+func (a leftBackend) Members() []api.Member { return nil }
 
-func (a away) Ready() error {
+func (a leftBackend) Ready() error {
 	return orrery.Errorf(orrery.Unavailable, "%s left its cluster on %s; to bring it back: orrery member join", a.self, a.left.Format(time.RFC3339))
 }
 
-func (a away) Standing() httpapi.Standing {
+func (a leftBackend) Standing() httpapi.Standing {
 	return httpapi.Standing{Since: a.left, Waits: a.Ready().Error()}
 }
 
-func (a away) Join(context.Context) error {
+func (a leftBackend) Join(context.Context) error {
 	wake(a.join)
 	return nil
 }
 
-// turnsAway refuses the requests of other members while this server has just started and would
-// answer from an old or empty state, so they ask another one. The local API checks this itself.
-func (m *member) turnsAway(asked *orrerypb.ClientRequest) bool {
-	if m.raft == nil || !actors.IsLocalRead(asked.GetRequest()) || m.raft.CaughtUp() {
+// refuseStaleRead refuses reads of other members while this server is catching up and would answer
+// from an old or empty state, so they ask another one. The local API checks this itself.
+func (m *member) refuseStaleRead(request *orrerypb.ClientRequest) bool {
+	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || m.raft.CaughtUp() {
 		return false
 	}
-	refusal := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: m.name + " has just started, and does not know yet what the cluster knows"}
-	m.transport.Send(actors.Address{Member: asked.GetMember(), Actor: cmp.Or(asked.GetActor(), actors.GatewayName)}, &orrerypb.ClientReply{
-		Id: asked.GetId(), Incarnation: asked.GetIncarnation(), Response: &orrerypb.Response{Answer: refusal},
+	refusal := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: m.name + " has just started and is still catching up with the cluster"}
+	m.transport.Send(actors.Address{Member: request.GetMember(), Actor: cmp.Or(request.GetActor(), actors.GatewayName)}, &orrerypb.ClientReply{
+		Id: request.GetId(), Incarnation: request.GetIncarnation(), Response: &orrerypb.Response{Answer: refusal},
 	})
 	return true
 }

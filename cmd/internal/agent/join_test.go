@@ -174,7 +174,7 @@ func TestWhatCannotBeSavedIsSaid(t *testing.T) {
 	if err := r.hasEnded(); err != nil {
 		t.Error(err)
 	}
-	for _, what := range []string{"a restart forgets the request to leave", "after a restart this member leaves again"} {
+	for _, what := range []string{"a restart forgets the request to leave", "after a restart this member will leave again"} {
 		if !strings.Contains(r.log.String(), what) {
 			t.Errorf("does not say: %s", what)
 		}

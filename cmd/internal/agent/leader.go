@@ -16,17 +16,17 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// leaderSeen is the leader that this member last heard of. Later terms take precedence.
-type leaderSeen struct {
-	mu    sync.Mutex
-	term  uint64
-	name  string
-	since time.Time // of name
-	told  uint64    // the last term with a known leader
+// leaderTracker holds the latest known leader. Later terms take precedence.
+type leaderTracker struct {
+	mu         sync.Mutex
+	term       uint64
+	name       string
+	since      time.Time // when name last changed
+	leaderTerm uint64    // the last term with a known leader
 }
 
-// heard records news, and reports whether it names a leader that was not known in that term.
-func (l *leaderSeen) heard(term uint64, name string) (news bool) {
+// update records a leader, and reports whether it is the first known one of its term.
+func (l *leaderTracker) update(term uint64, name string) (first bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if term < l.term {
@@ -36,35 +36,35 @@ func (l *leaderSeen) heard(term uint64, name string) (news bool) {
 		l.since = time.Now()
 	}
 	l.term, l.name = term, name
-	news = name != "" && term != l.told
-	if news {
-		l.told = term
+	first = name != "" && term != l.leaderTerm
+	if first {
+		l.leaderTerm = term
 	}
-	return news
+	return first
 }
 
-func (l *leaderSeen) get() string {
-	name, _ := l.seen()
+func (l *leaderTracker) get() string {
+	name, _ := l.current()
 	return name
 }
 
-// seen returns the leader, and since when it is known.
-func (l *leaderSeen) seen() (name string, since time.Time) {
+// current returns the leader, and since when it is known.
+func (l *leaderTracker) current() (name string, since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.name, l.since
 }
 
 // never reports whether this member has not known any leader since it started.
-func (l *leaderSeen) never() bool {
+func (l *leaderTracker) never() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.told == 0
+	return l.leaderTerm == 0
 }
 
-// heardLeader handles news of the leader.
-func (m *member) heardLeader(term uint64, name string) {
-	if m.leader.heard(term, name) {
+// onLeader handles a report of the current leader.
+func (m *member) onLeader(term uint64, name string) {
+	if m.leader.update(term, name) {
 		m.log.Info("the cluster has a leader", "leader", name, "term", term)
 		if name == m.name {
 			m.telemetry.Lead()
@@ -73,16 +73,15 @@ func (m *member) heardLeader(term uint64, name string) {
 }
 
 const (
-	leaderless = 3 * time.Second // report a missing leader after this time: elections take less
-	saidAgain  = 5 * time.Minute // repeat the report this often
-	saidAnew   = 10 * time.Second
+	noLeaderGrace  = 3 * time.Second  // report a missing leader after this time: elections take less
+	repeatInterval = 5 * time.Minute  // repeat the report this often
+	changeInterval = 10 * time.Second // or this often, if the reason has changed
 )
 
-// watchWaits logs what the member waits for while it knows no leader, and again when that
-// changes.
-func watchWaits(ctx context.Context, leader *leaderSeen, waits func() string, log *slog.Logger) {
+// warnNoLeader logs why the member knows no leader, and again when the reason changes.
+func warnNoLeader(ctx context.Context, leader *leaderTracker, reason func() string, log *slog.Logger) {
 	tick := time.Tick(time.Second)
-	var said string
+	var logged string
 	var at time.Time
 	for {
 		select {
@@ -90,72 +89,71 @@ func watchWaits(ctx context.Context, leader *leaderSeen, waits func() string, lo
 		case <-ctx.Done():
 			return
 		}
-		name, since := leader.seen()
-		patience := leaderless
+		name, since := leader.current()
+		grace := noLeaderGrace
 		if leader.never() {
-			patience = time.Second
+			grace = time.Second
 		}
-		if name != "" || time.Since(since) < patience {
-			said = ""
+		if name != "" || time.Since(since) < grace {
+			logged = ""
 			continue
 		}
-		why := waits()
-		if quiet := time.Since(at); said == "" || why != said && quiet > saidAnew || quiet > saidAgain {
+		why := reason()
+		if quiet := time.Since(at); logged == "" || why != logged && quiet > changeInterval || quiet > repeatInterval {
 			log.Warn("no leader is known, so no jobs are started", "since", since.UTC().Truncate(time.Second), "why", why)
-			said, at = why, time.Now()
+			logged, at = why, time.Now()
 		}
 	}
 }
 
-// begunTag tells other servers that this one's log belongs to a cluster.
-const begunTag = "b"
+// bootstrappedTag is a gossip tag of servers whose log belongs to a cluster.
+const bootstrappedTag = "b"
 
-// outTag tells other servers that this one was removed from the log manually and waits for a
-// restart.
-const outTag = "out"
+// removedTag is a gossip tag of servers that were removed from raft manually and wait for a restart.
+const removedTag = "out"
 
 // gossipChanged is called by gossip.
-func (m *member) gossipChanged() { wake(m.changed) }
+func (m *member) gossipChanged() { wake(m.membersChanged) }
 
 // wake signals the waiter without blocking.
-func wake(news chan<- struct{}) {
+func wake(c chan<- struct{}) {
 	select {
-	case news <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
 
-// reconcile passes changes of the servers in gossip to the log, and repeats that periodically.
+// reconcile passes the servers known to gossip to raft, on every change and once a second.
 func (m *member) reconcile(ctx context.Context) {
 	tick := time.Tick(time.Second)
-	out := false
-	told := map[string]bool{}
+	removed := false
+	reported := map[string]bool{}
 	for {
 		if m.raft != nil {
-			begun := m.raft.Bootstrapped()
-			if begun {
-				m.gossip.SetInternal(begunTag, "1")
+			bootstrapped := m.raft.Bootstrapped()
+			if bootstrapped {
+				m.gossip.SetInternal(bootstrappedTag, "1")
 			}
-			if !out && m.raft.Removed() {
-				out = true
-				m.gossip.SetInternal(outTag, "1")
-				m.log.Warn("this server was removed from the log manually: it does not vote until it is restarted")
+			if !removed && m.raft.Removed() {
+				removed = true
+				m.gossip.SetInternal(removedTag, "1")
+				m.log.Warn("this server was removed from raft manually: it does not vote until it is restarted")
 			}
-			if begun || m.gossip.Asked() { // otherwise it might start a second cluster beside the one it should join
-				m.raft.Reconcile(m.versions.judge(m.heard(), m.raft.Servers(), m.name, m.state.Offers()))
+			if bootstrapped || m.gossip.Asked() { // otherwise it might start a second cluster beside the one it should join
+				m.raft.Reconcile(m.versions.markUnfit(m.knownServers(), m.raft.Servers(), m.name, m.state.Offers()))
 			}
-			m.knowCluster()
+			m.syncClusterID()
 			for _, name := range foreign(m.servers(), m.name) {
-				if !told[name] {
-					told[name] = true
-					m.log.Error("a server belongs to another cluster and takes no part in this one: to have it join, start it with an empty data-dir", "server", name)
+				if !reported[name] {
+					reported[name] = true
+					m.log.Error("ignoring a server of another cluster: to make it join, start it with an empty data-dir", "server", name)
 				}
 			}
 		} else {
 			m.followCluster()
 		}
 		select {
-		case <-m.changed:
+		case <-m.membersChanged:
 		case <-tick:
 		case <-ctx.Done():
 			return
@@ -173,11 +171,11 @@ func (m *member) servers() []raftlog.Server {
 	return servers
 }
 
-// serverOf returns what the log needs to know of a member.
+// serverOf converts a member for raftlog.
 func serverOf(info gossip.Info, retired bool) raftlog.Server {
 	return raftlog.Server{
 		Name: info.Name, Incarnation: info.Incarnation, Address: info.RPC, Expect: info.Expect,
-		Bootstrapped: info.Internal[begunTag] != "", Removed: info.Internal[outTag] != "",
+		Bootstrapped: info.Internal[bootstrappedTag] != "", Removed: info.Internal[removedTag] != "",
 		Cluster: info.Cluster, Retired: retired,
 		Alive: info.Status == actors.MemberAlive, Left: info.Status == actors.MemberLeft,
 	}
@@ -186,22 +184,22 @@ func serverOf(info gossip.Info, retired bool) raftlog.Server {
 // configure applies this member's settings to the cluster when it becomes the leader, and when
 // its configuration changes.
 func (m *member) configure(ctx context.Context) {
-	const again = 250 * time.Millisecond
-	var settled uint64 // term
-	var by *config.Config
+	const retryDelay = 250 * time.Millisecond
+	var appliedTerm uint64 // term
+	var applied *config.Config
 	for {
 		var retry <-chan time.Time
-		wanted := m.inForce.Load()
-		if name, term := m.raft.Leader(); name == m.name && (term != settled || wanted != by) {
-			if err := settle(ctx, wanted, m.ask); err != nil {
+		wanted := m.current.Load()
+		if name, term := m.raft.Leader(); name == m.name && (term != appliedTerm || wanted != applied) {
+			if err := applySettings(ctx, wanted, m.ask); err != nil {
 				m.log.Debug("the cluster is not configured yet", "error", err)
-				retry = time.After(again)
+				retry = time.After(retryDelay)
 			} else {
-				settled, by = term, wanted
+				appliedTerm, applied = term, wanted
 			}
 		}
 		select {
-		case <-m.led:
+		case <-m.leaderChanged:
 		case <-retry:
 		case <-ctx.Done():
 			return
@@ -209,16 +207,16 @@ func (m *member) configure(ctx context.Context) {
 	}
 }
 
-// settle writes this member's settings to the state if they differ from those that ask returns.
-func settle(ctx context.Context, c *config.Config, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error)) error {
+// applySettings writes this member's cluster-wide settings to the state if they differ from it.
+func applySettings(ctx context.Context, c *config.Config, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	response, err := ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}}})
 	if err != nil {
 		return err
 	}
-	is := wire.ToConfig(response.GetConfig())
-	wanted := is
+	current := wire.ToConfig(response.GetConfig())
+	wanted := current
 	if c.Timezone != "" {
 		wanted.Zone = c.Timezone
 	}
@@ -233,7 +231,7 @@ func settle(ctx context.Context, c *config.Config, ask func(context.Context, *or
 		return err
 	}
 	wanted.Notify = hooks.Wants()
-	if wanted == is {
+	if wanted == current {
 		return nil
 	}
 	_, err = ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(wanted)}}})
@@ -249,19 +247,19 @@ func (m *member) ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	if a := response.GetAnswer(); a.GetCode() != "" {
 		return nil, orrery.Errorf(orrery.Code(a.GetCode()), "%s", a.GetText())
 	}
-	if r.GetStatus().GetConsistent() { // a new leader asks that first
+	if r.GetStatus().GetConsistent() { // a new leader's first request
 		m.versions.setState(response.GetVersion())
 	}
 	return response, nil
 }
 
-// lateness is a Supervisor that measures how late first attempts start.
-type lateness struct {
+// latenessSupervisor is a Supervisor that measures how late first attempts start.
+type latenessSupervisor struct {
 	actors.Supervisor
 	metrics *observe.Metrics
 }
 
-func (l lateness) Start(p actors.StartProcess) {
+func (l latenessSupervisor) Start(p actors.StartProcess) {
 	if due := p.Run.GetDueNs(); due != 0 && p.Run.GetAttempt().GetN() == 1 {
 		l.metrics.Started(time.Unix(0, due), time.Now())
 	}

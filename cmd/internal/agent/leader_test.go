@@ -46,8 +46,8 @@ func TestServersAsTheLogSeesThem(t *testing.T) {
 		want    raftlog.Server
 	}{
 		"new":                {says(), false, sees(func(*raftlog.Server) {})},
-		"has a log":          {says(begunTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped = true })},
-		"was removed":        {says(begunTag, outTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped, s.Removed = true, true })},
+		"has a log":          {says(bootstrappedTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped = true })},
+		"was removed":        {says(bootstrappedTag, removedTag), false, sees(func(s *raftlog.Server) { s.Bootstrapped, s.Removed = true, true })},
 		"no longer a server": {says(), true, sees(func(s *raftlog.Server) { s.Retired = true })},
 		"left":               {left, false, sees(func(s *raftlog.Server) { s.Alive, s.Left = false, true })},
 		"failed":             {failed, false, sees(func(s *raftlog.Server) { s.Alive = false })},
@@ -61,7 +61,7 @@ func TestServersAsTheLogSeesThem(t *testing.T) {
 // TestWhoLeadsIsToldOnce for each term, and since when it is the same one.
 func TestWhoLeadsIsToldOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l leaderSeen
+		var l leaderTracker
 		begin := time.Now()
 		for i, c := range []struct {
 			term       uint64
@@ -80,8 +80,8 @@ func TestWhoLeadsIsToldOnce(t *testing.T) {
 			{3, "a", false, "a", 6, false}, // again
 			{4, "b", true, "b", 7, false},
 		} {
-			news := l.heard(c.term, c.name)
-			if leads, since := l.seen(); news != c.news || leads != c.leads || i > 0 && !since.Equal(begin.Add(time.Duration(c.since)*time.Hour)) || l.never() != c.neverKnown {
+			news := l.update(c.term, c.name)
+			if leads, since := l.current(); news != c.news || leads != c.leads || i > 0 && !since.Equal(begin.Add(time.Duration(c.since)*time.Hour)) || l.never() != c.neverKnown {
 				t.Errorf("after %+v: news %t, %q leads since %v", c, news, leads, since.Sub(begin))
 			}
 			time.Sleep(time.Hour)
@@ -94,9 +94,9 @@ func TestAMissingLeaderIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log witness.Log
 		began := time.Now()
-		leader := leaderSeen{since: began}
+		leader := leaderTracker{since: began}
 		why := func() string { return fmt.Sprint("reason ", min(2, time.Since(began)/(2500*time.Millisecond))) }
-		go watchWaits(t.Context(), &leader, why, slog.New(slog.NewTextHandler(&log, nil)))
+		go warnNoLeader(t.Context(), &leader, why, slog.New(slog.NewTextHandler(&log, nil)))
 		for i, c := range []struct {
 			change  func()
 			wait    time.Duration
@@ -106,10 +106,10 @@ func TestAMissingLeaderIsReported(t *testing.T) {
 			{func() {}, 2 * time.Second, "0"},
 			{func() {}, 5 * time.Second, "0"}, // it has changed, but just before something was said
 			{func() {}, 6 * time.Second, "02"},
-			{func() {}, saidAgain - 5*time.Second, "02"},
+			{func() {}, repeatInterval - 5*time.Second, "02"},
 			{func() {}, 6 * time.Second, "022"},
-			{func() { leader.heard(1, "a") }, time.Hour, "022"},
-			{func() { leader.heard(2, "") }, leaderless - time.Second, "022"}, // an election
+			{func() { leader.update(1, "a") }, time.Hour, "022"},
+			{func() { leader.update(2, "") }, noLeaderGrace - time.Second, "022"}, // an election
 			{func() {}, 2 * time.Second, "0222"},
 		} {
 			c.change()
@@ -135,14 +135,14 @@ func TestALifeThatIsOverEnds(t *testing.T) {
 			switch at := time.Since(began); {
 			case at < time.Hour:
 				return io.EOF
-			case at < time.Hour+overFor, at > time.Hour+overFor+2*time.Second:
+			case at < time.Hour+supersededGrace, at > time.Hour+supersededGrace+2*time.Second:
 				return transport.ErrOver
 			}
 			return nil
 		}
-		go outlive(t.Context(), refusal, func(err error) { failed <- err })
+		go exitIfSuperseded(t.Context(), refusal, func(err error) { failed <- err })
 		err := <-failed
-		if took := time.Since(began) - time.Hour - 2*overFor; !errors.Is(err, transport.ErrOver) || took < 2*time.Second || took > 5*time.Second {
+		if took := time.Since(began) - time.Hour - 2*supersededGrace; !errors.Is(err, transport.ErrOver) || took < 2*time.Second || took > 5*time.Second {
 			t.Errorf("after %v it ends with %v", time.Since(began), err)
 		}
 	})
@@ -164,7 +164,7 @@ func TestTheClusterKeepsItsSettings(t *testing.T) {
 		"its own are invalid": {&config.Config{Timezone: "Europe/Berlin", NotifyWhen: []string{"noon"}}, 0, "status", true},
 	} {
 		var asked []string
-		err := settle(t.Context(), c.wanted, func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+		err := applySettings(t.Context(), c.wanted, func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 			what := "status"
 			if r.GetConfig() != nil {
 				what = "config"
@@ -185,7 +185,7 @@ func TestOnlyFirstAttemptsAreLate(t *testing.T) {
 	o := observe.New(slog.New(slog.DiscardHandler))
 	for due, n := range map[int64]uint32{0: 1, 1: 1, 2: 2} {
 		run := &orrerypb.RunAttempt{DueNs: due, Attempt: &orrerypb.AttemptRef{N: n}}
-		lateness{still{}, o.Metrics}.Start(actors.StartProcess{Run: run})
+		latenessSupervisor{still{}, o.Metrics}.Start(actors.StartProcess{Run: run})
 	}
 	page := httptest.NewRecorder()
 	o.Metrics.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))

@@ -7,75 +7,75 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// drainTag tells other members that this one gets no new work, and whether it leaves after that, so that they can
-// show it.
+// drainTag is a gossip tag of members that get no new work. Its value says whether the member leaves
+// afterwards.
 const (
-	drainTag = "drain"
-	stays    = "1"
-	departs  = "2"
+	drainTag    = "drain"
+	tagDraining = "1"
+	tagLeaving  = "2"
 )
 
-// lookEvery is how often a leaving member checks whether its attempts have ended.
-const lookEvery = 100 * time.Millisecond
+// leavePollInterval is how often a leaving member checks whether its attempts have ended.
+const leavePollInterval = 100 * time.Millisecond
 
-// wantDrained starts or ends a drain, which survives restarts.
-func (m *member) wantDrained(yes bool) error {
-	err := m.memo.note(func(n *noted) { n.Drains = yes })
-	m.tellDrains()
+// setDrain starts or ends a drain, which survives restarts.
+func (m *member) setDrain(yes bool) error {
+	err := m.file.update(func(n *memberState) { n.Drains = yes })
+	m.announceDrain()
 	return err
 }
 
-// goOn resumes what an operator requested before a restart.
-func (m *member) goOn() {
-	switch was := m.memo.get(); {
+// resumeRequests resumes what an operator requested before a restart.
+func (m *member) resumeRequests() {
+	switch was := m.file.get(); {
 	case was.Leaves:
-		m.wantOut(false)
+		m.requestLeave(false)
 	case was.Drains:
 		m.log.Warn("this member is draining and gets no new work; to undo: orrery member drain --undo " + m.name)
-		m.tellDrains()
+		m.announceDrain()
 	}
 }
 
-// wantOut makes the member leave as soon as `stop` allows; now ends its attempts first.
-func (m *member) wantOut(now bool) {
-	m.note("a restart forgets the request to leave", func(n *noted) { n.Leaves = true })
+// requestLeave makes the member leave as soon as `stop` allows. With now, its attempts are ended.
+func (m *member) requestLeave(now bool) {
+	m.save("a restart forgets the request to leave", func(n *memberState) { n.Leaves = true })
 	m.mu.Lock()
-	m.hurry = m.hurry || now
+	m.leaveNow = m.leaveNow || now
 	if m.leaving.IsZero() {
 		m.leaving = time.Now()
-		m.log.Info("this member gets no new work, and leaves the cluster when its attempts have ended", "attempts", m.executor.Count(), "stop", m.cfg.Stop)
+		m.log.Info("this member gets no new work and will leave the cluster when its attempts have ended", "attempts", m.executor.Count(), "stop", m.cfg.Stop)
 	}
 	m.mu.Unlock()
-	m.tellDrains()
-	wake(m.minded)
+	m.announceDrain()
+	wake(m.leaveChanged)
 }
 
-// wantIn cancels a request to leave, and reports whether there was one.
-func (m *member) wantIn() bool {
+// cancelLeave cancels a request to leave, and reports whether there was one.
+func (m *member) cancelLeave() bool {
 	m.mu.Lock()
 	was := !m.leaving.IsZero()
-	m.leaving, m.hurry = time.Time{}, false
+	m.leaving, m.leaveNow = time.Time{}, false
 	m.mu.Unlock()
-	m.note("a restart forgets the request to stay", func(n *noted) { n.Leaves = false })
-	m.tellDrains()
-	wake(m.minded)
+	m.save("a restart forgets the request to stay", func(n *memberState) { n.Leaves = false })
+	m.announceDrain()
+	wake(m.leaveChanged)
 	return was
 }
 
-// drains reports whether the member should get no new work.
-func (m *member) drains() bool {
-	n := m.memo.get()
+// isDraining reports whether the member should get no new work.
+func (m *member) isDraining() bool {
+	n := m.file.get()
 	return n.Drains || n.Leaves
 }
 
-// tellDrains informs the leader and all other members.
-func (m *member) tellDrains() {
-	yes, tag := m.drains(), ""
+// announceDrain sends the drain state to the leader and all other members.
+func (m *member) announceDrain() {
+	yes, tag := m.isDraining(), ""
 	switch {
-	case m.memo.get().Leaves:
-		tag = departs
+	case m.file.get().Leaves:
+		tag = tagLeaving
 	case yes:
-		tag = stays
+		tag = tagDraining
 	default:
 		m.drained.Store(false)
 	}
@@ -87,28 +87,28 @@ func (m *member) tellDrains() {
 // leader knows that it drains and has all results, or `stop` allows it.
 func (m *member) mayLeave() bool {
 	m.mu.Lock()
-	hurry, since := m.hurry, time.Since(m.leaving)
+	now, since := m.leaveNow, time.Since(m.leaving)
 	m.mu.Unlock()
-	if hurry || m.cfg.Stop == "end" || m.cfg.Stop == "wait" && since > m.cfg.StopTimeout {
+	if now || m.cfg.Stop == "end" || m.cfg.Stop == "wait" && since > m.cfg.StopTimeout {
 		return true
 	}
-	return farewell{since, m.leader.get(), m.drained.Load(), m.executor.Count(), m.executor.Held()}.over()
+	return leaveProgress{since, m.leader.get(), m.drained.Load(), m.executor.Count(), m.executor.Held()}.done()
 }
 
-// farewell is how far a member is that leaves.
-type farewell struct {
-	since   time.Duration // it was told to
+// leaveProgress is the state of a leaving member.
+type leaveProgress struct {
+	since   time.Duration // since the request
 	leader  string        // "": none is known
-	drained bool          // the leader knows
-	runs    int           // attempts
-	held    int           // results that the leader does not have
+	drained bool          // the leader has confirmed the drain
+	running int           // running attempts
+	held    int           // results that the leader has not confirmed
 }
 
-func (f farewell) over() bool {
-	return f.runs == 0 && (f.drained && f.held == 0 || f.leader == "" && f.since > drainTakes)
+func (f leaveProgress) done() bool {
+	return f.running == 0 && (f.drained && f.held == 0 || f.leader == "" && f.since > drainTimeout)
 }
 
-// leave leaves the cluster for good, until the member is told to join again.
+// leave leaves the cluster until an operator makes the member join again.
 func (m *member) leave() {
 	m.log.Info("leaving the cluster")
 	m.drain()
@@ -116,17 +116,17 @@ func (m *member) leave() {
 	m.handOver()
 	m.gossip.Leave()
 	if m.raft != nil && !m.alone() {
-		m.await("removal from the log", handoverTakes, func() bool { return !m.votes() })
+		m.await("removal from raft", handoverTimeout, func() bool { return !m.isVoter() })
 	}
-	m.note("after a restart this member leaves again", func(n *noted) {
-		*n = noted{Name: n.Name, Cluster: n.Cluster, Left: time.Now().UTC().Truncate(time.Second)}
+	m.save("after a restart this member will leave again", func(n *memberState) {
+		*n = memberState{Name: n.Name, Cluster: n.Cluster, Left: time.Now().UTC().Truncate(time.Second)}
 	})
 	m.log.Info("this member has left the cluster; to bring it back: orrery member join")
 }
 
-// drainTakes is how long a stopping member waits until the leader knows: a round trip, and
+// drainTimeout is how long a stopping member waits until the leader knows: a round trip, and
 // possibly an election.
-const drainTakes = 3 * time.Second
+const drainTimeout = 3 * time.Second
 
 // drain stops new attempts for this member, and waits until the leader knows. A member that
 // never knew a leader has no attempts.
@@ -135,9 +135,9 @@ func (m *member) drain() {
 	if m.leader.never() {
 		return
 	}
-	for end := time.Now().Add(drainTakes); !m.drained.Load(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(drainTimeout); !m.drained.Load(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			m.log.Warn("no leader knows that this member is stopping: attempts it is still given are lost")
+			m.log.Warn("no leader confirmed that this member is stopping: attempts that are still assigned to it will be lost")
 			return
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestGossipHasRoomForTheAgentsMarks(t *testing.T) {
-	for mark, server := range map[string]bool{drainTag: false, begunTag: true, outTag: true} {
+	for mark, server := range map[string]bool{drainTag: false, bootstrappedTag: true, removedTag: true} {
 		if !slices.Contains(gossip.Marks(server), mark) {
 			t.Errorf("the limit of tags does not count %q", mark)
 		}

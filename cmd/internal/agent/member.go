@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -41,24 +42,24 @@ import (
 // slotsPerCore is the default number of concurrent attempts per core.
 const slotsPerCore = 4
 
-// member contains the parts of one life of an agent, in the order of opening. They are closed
+// member contains the parts of one incarnation of an agent, in the order of opening. They are closed
 // in reverse.
 type member struct {
 	opts        Options
 	cfg         config.Config // at the start
-	inForce     atomic.Pointer[config.Config]
-	contents    contents // of the files that inForce names; only reload uses it after the start
+	current     atomic.Pointer[config.Config]
+	hashes      fileHashes // of the files that the configuration names; only reload uses it after the start
 	log         *slog.Logger
 	name        string
 	incarnation uint64
 	key         []byte       // the cluster's secret; nil: none
 	vault       *vault.Vault // decrypts the secrets of jobs with that key
-	bindHost    string       // an IP address for the gossip and the RPC; "": all of the machine
-	bindPort    string       // of the gossip
+	bindHost    string       // IP address for gossip and RPC; "": all interfaces
+	bindPort    string       // for gossip
 
 	observer  *observe.Observer
 	dir       *disk.Dir
-	memo      *memo
+	file      *memberFile
 	trust     *trust.Trust
 	state     *store.State        // servers only, as are raft and notifier
 	recording *recording.Ring     // nil: recording is off
@@ -71,44 +72,44 @@ type member struct {
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
 	found     []actors.ProcessFound
-	former    []uint64 // agents before this one whose orders are all known
-	offers    []string // offered executors; only reload uses it after the start
+	former    []uint64 // see executor.Client.Former
+	executors []string // offered executors; only reload uses it after the start
 	api       *httpapi.API
-	web       *web
+	web       *apiServer
 
-	served time.Time // when a server of this agent's cluster was last alive
-	next   string    // the cluster that it moves to
+	serverSeen  time.Time // when a server of this agent's cluster was last alive
+	nextCluster string    // the cluster that it moves to
 
-	leader   leaderSeen
-	changed  chan struct{} // gossip has changed
-	led      chan struct{} // the log reports a change of leader
-	minded   chan struct{} // the operator wants the member to leave, or to stay
-	drained  atomic.Bool   // the leader assigns no more attempts
-	full     room
-	one      oneSupervisor
-	versions versions
-	failures chan error
+	leader         leaderTracker
+	membersChanged chan struct{} // gossip has changed
+	leaderChanged  chan struct{} // the log reports a change of leader
+	leaveChanged   chan struct{} // a request to leave was made or cancelled
+	drained        atomic.Bool   // the leader assigns no more attempts
+	disk           diskHealth
+	one            oneSupervisor
+	versions       versions
+	failures       chan error
 
-	mu      sync.Mutex
-	leaving time.Time // when it was told to leave; zero: it was not
-	hurry   bool      // leave without waiting for attempts
+	mu       sync.Mutex
+	leaving  time.Time // when leaving was requested; zero: it was not
+	leaveNow bool      // leave without waiting for attempts
 
-	closers []func() error
-	loops   sync.WaitGroup
-	ending  context.CancelFunc // of the loops
+	closers   []func() error
+	loops     sync.WaitGroup
+	stopLoops context.CancelFunc
 }
 
 func newMember(o Options) *member {
 	m := &member{
 		opts: o, cfg: o.Config, log: o.Log,
-		observer: observe.New(o.Log),
-		changed:  make(chan struct{}, 1), led: make(chan struct{}, 1), minded: make(chan struct{}, 1), failures: make(chan error, 1),
-		ending: func() {},
+		observer:       observe.New(o.Log),
+		membersChanged: make(chan struct{}, 1), leaderChanged: make(chan struct{}, 1), leaveChanged: make(chan struct{}, 1), failures: make(chan error, 1),
+		stopLoops: func() {},
 	}
 	m.leader.since = time.Now()
-	m.served = time.Now()
-	m.inForce.Store(&o.Config)
-	m.contents = contentsOf(o.Config)
+	m.serverSeen = time.Now()
+	m.current.Store(&o.Config)
+	m.hashes = hashFiles(o.Config)
 	return m
 }
 
@@ -125,11 +126,11 @@ func (m *member) open(ctx context.Context) error {
 	return nil
 }
 
-// closes registers how to close a part.
-func (m *member) closes(c func() error) { m.closers = append(m.closers, c) }
+// onClose registers how to close a part.
+func (m *member) onClose(c func() error) { m.closers = append(m.closers, c) }
 
 func (m *member) close() error {
-	m.ending()
+	m.stopLoops()
 	m.loops.Wait()
 	var errs []error
 	for i := len(m.closers) - 1; i >= 0; i-- {
@@ -142,7 +143,7 @@ func (m *member) close() error {
 // openDir locks the data directory for this agent.
 func (m *member) openDir() (err error) {
 	if m.dir, err = disk.Open(m.cfg.DataDir); err == nil {
-		m.closes(m.dir.Close)
+		m.onClose(m.dir.Close)
 	}
 	return err
 }
@@ -156,13 +157,13 @@ func (m *member) openDisk(context.Context) (err error) {
 			return err
 		}
 	}
-	if m.memo, err = openMemo(keptIn(m.cfg)); err != nil {
+	if m.file, err = openMemberFile(persistentDir(m.cfg)); err != nil {
 		return err
 	}
-	if !m.cfg.Dev && (m.dir.HasNotes() || m.dir.Used() && m.memo.get().Name == "") { // that release has no memo
-		m.note("after a restart, going back to the first release may run jobs twice", func(n *noted) { n.FirstRelease = true })
+	if !m.cfg.Dev && (m.dir.HasNotes() || m.dir.Used() && m.file.get().Name == "") { // that release has no member file
+		m.save("after a restart, a downgrade to the first release may run jobs twice", func(n *memberState) { n.FirstRelease = true })
 	}
-	m.one.yes = m.memo.get().FirstRelease
+	m.one.active = m.file.get().FirstRelease
 	m.incarnation, err = m.dir.Incarnation(time.Now())
 	return err
 }
@@ -197,7 +198,7 @@ func (m *member) trustOf(c config.Config) (*trust.Trust, error) {
 
 func (m *member) openHost(context.Context) error {
 	alarm := host.NewAlarm()
-	m.closes(alarm.Close)
+	m.onClose(alarm.Close)
 	cfg := host.Config{
 		Self: m.name, Incarnation: m.incarnation,
 		Send:   func(to actors.Address, msg proto.Message) { m.transport.Send(to, m.traced(msg)) },
@@ -215,9 +216,9 @@ func (m *member) openHost(context.Context) error {
 }
 
 func (m *member) openGossip(ctx context.Context) (err error) {
-	m.offers = executor.Kinds(m.executorOptions(m.cfg))
+	m.executors = executor.Kinds(m.executorOptions(m.cfg))
 	if m.gossip, err = gossip.Open(ctx, m.gossipConfig()); err == nil {
-		m.closes(m.gossip.Close)
+		m.onClose(m.gossip.Close)
 	}
 	return err
 }
@@ -225,12 +226,12 @@ func (m *member) openGossip(ctx context.Context) (err error) {
 func (m *member) gossipConfig() gossip.Config {
 	return gossip.Config{
 		Name: m.name, Incarnation: m.incarnation, Server: m.cfg.Server, Expect: m.cfg.BootstrapExpect,
-		Tags: m.cfg.Tags, Cluster: m.memo.get().Cluster, Datacenter: m.cfg.Datacenter, Region: m.cfg.Region,
-		Executors: m.offers, Slots: m.slots(), Version: m.opts.Version, RPC: m.advertisedRPC(),
+		Tags: m.cfg.Tags, Cluster: m.file.get().Cluster, Datacenter: m.cfg.Datacenter, Region: m.cfg.Region,
+		Executors: m.executors, Slots: m.slots(), Version: m.opts.Version, RPC: m.advertisedRPC(),
 		Bind: net.JoinHostPort(m.bindHost, m.bindPort), Advertise: m.cfg.AdvertiseAddr, Key: m.key, Profile: m.cfg.Profile,
 		Join: m.cfg.Join, RetryJoin: m.cfg.RetryJoin, RetryInterval: m.cfg.RetryInterval, RetryMax: m.cfg.RetryMax,
 		Lost: m.cfg.SerfReconnectTimeout, Remember: filepath.Join(m.cfg.DataDir, "members"),
-		Network: m.opts.Network, Deliver: m.host.Post, Changed: m.gossipChanged, Failed: m.fail, Log: m.part("gossip"),
+		Network: m.opts.Network, Deliver: m.host.Post, Changed: m.gossipChanged, Failed: m.fail, Log: m.logger("gossip"),
 	}
 }
 
@@ -240,7 +241,7 @@ func (m *member) openTransport(ctx context.Context) error {
 		return fmt.Errorf("rpc-port: %w", err)
 	}
 	m.transport = transport.New(m.transportConfig(listener))
-	m.closes(m.transport.Close)
+	m.onClose(m.transport.Close)
 	return nil
 }
 
@@ -248,9 +249,9 @@ func (m *member) transportConfig(listener net.Listener) transport.Config {
 	return transport.Config{
 		Self: m.name, Incarnation: m.incarnation,
 		Network: m.opts.Network, Trust: m.trust, Listener: listener,
-		Address: m.address, AwaitName: m.gossip.AwaitName, Cluster: func() string { return m.memo.get().Cluster }, Unknown: m.gossip.Introduce, Deliver: m.receive,
+		Address: m.address, AwaitName: m.gossip.AwaitName, Cluster: func() string { return m.file.get().Cluster }, Unknown: m.gossip.Introduce, Deliver: m.receive,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { m.api.Members().ServeHTTP(w, r) }),
-		Log:  m.part("transport"),
+		Log:  m.logger("transport"),
 	}
 }
 
@@ -263,12 +264,12 @@ func (m *member) address(name string) (address string, incarnation uint64, ok bo
 // receive handles a message from another member.
 func (m *member) receive(to string, msg proto.Message, _ *orrerypb.Envelope) {
 	if known, ok := msg.(*orrerypb.LeaderKnown); ok {
-		m.heardLeader(known.GetTerm(), known.GetLeader())
+		m.onLeader(known.GetTerm(), known.GetLeader())
 	}
-	if h, ok := msg.(*orrerypb.Heartbeat); ok && h.GetServer() && m.versions.hear(h) {
-		wake(m.changed)
+	if h, ok := msg.(*orrerypb.Heartbeat); ok && h.GetServer() && m.versions.recordHeartbeat(h) {
+		wake(m.membersChanged)
 	}
-	if asked, ok := msg.(*orrerypb.ClientRequest); ok && m.turnsAway(asked) {
+	if request, ok := msg.(*orrerypb.ClientRequest); ok && m.refuseStaleRead(request) {
 		return
 	}
 	m.host.Post(to, msg)
@@ -281,17 +282,17 @@ func (m *member) openServer(context.Context) (err error) {
 	if m.state, err = m.openState(); err != nil {
 		return err
 	}
-	m.closes(m.state.Close)
+	m.onClose(m.state.Close)
 	if m.raft, err = raftlog.Open(m.raftConfig()); err != nil {
 		return err
 	}
-	m.closes(m.raft.Close)
+	m.onClose(m.raft.Close)
 	hooks, err := m.cfg.Hooks()
 	if err != nil {
 		return err
 	}
 	m.notifier = notify.New(m.notifyConfig(hooks))
-	m.closes(func() error { m.notifier.Close(); return nil })
+	m.onClose(func() error { m.notifier.Close(); return nil })
 	return nil
 }
 
@@ -302,17 +303,17 @@ func (m *member) raftConfig() raftlog.Config {
 	}
 	return raftlog.Config{
 		Self: m.name, Address: m.gossip.Self().RPC, Dir: dir, Stream: m.transport.Raft(), Named: true,
-		Expect: m.cfg.BootstrapExpect, Multiplier: m.cfg.RaftMultiplier, DeadAfter: raftlog.DefaultDeadAfter, Cluster: m.memo.get().Cluster,
-		Deliver: m.committed, Failed: m.fail, Watch: m.watch(), SnapshotEvery: m.snapshotEvery(), Log: m.part("raft"),
+		Expect: m.cfg.BootstrapExpect, Multiplier: m.cfg.RaftMultiplier, DeadAfter: raftlog.DefaultDeadAfter, Cluster: m.file.get().Cluster,
+		Deliver: m.committed, Failed: m.fail, Watch: m.watch(), SnapshotEvery: m.snapshotEvery(), Log: m.logger("raft"),
 	}
 }
 
 func (m *member) notifyConfig(hooks notify.Hooks) notify.Config {
 	return notify.Config{
 		OpenSecret: m.vault.Open,
-		Self:       m.name, Network: m.opts.Network, Hooks: hooks, Log: m.part("notify"), Ask: m.host.Ask,
+		Self:       m.name, Network: m.opts.Network, Hooks: hooks, Log: m.logger("notify"), Ask: m.host.Ask,
 		Deliver: func(msg any) { m.host.Post(actors.NotifierName, msg) },
-		Cluster: func() string { return m.memo.get().Cluster },
+		Cluster: func() string { return m.file.get().Cluster },
 		Leads:   func() bool { return m.leader.get() == m.name },
 	}
 }
@@ -320,9 +321,9 @@ func (m *member) notifyConfig(hooks notify.Hooks) notify.Config {
 // committed handles a message from the log.
 func (m *member) committed(to string, msg any) {
 	if changed, ok := msg.(store.LeaderChanged); ok {
-		m.heardLeader(changed.Term, changed.Leader)
-		wake(m.led)
-		wake(m.changed) // the leader names the cluster
+		m.onLeader(changed.Term, changed.Leader)
+		wake(m.leaderChanged)
+		wake(m.membersChanged) // the leader names the cluster
 	}
 	if entry, ok := msg.(store.Committed); ok && m.opts.Simulation != nil {
 		m.opts.Simulation.Committed(entry)
@@ -333,7 +334,7 @@ func (m *member) committed(to string, msg any) {
 func (m *member) executorOptions(c config.Config) executor.Options {
 	return executor.Options{
 		Member: m.name, DisableShell: c.DisableShell, DisableSu: c.DisableSu, RunAs: c.RunAs, JobEnv: c.JobEnv,
-		OpenSecret: m.vault.Open, Plugins: m.pluginFolders(c), OneSupervisor: m.memo.get().FirstRelease,
+		OpenSecret: m.vault.Open, Plugins: m.pluginFolders(c), OneSupervisor: m.file.get().FirstRelease,
 		Spool: spool.Limits{Total: c.SpoolMaxBytes, Age: c.SpoolMaxAge},
 	}
 }
@@ -341,10 +342,10 @@ func (m *member) executorOptions(c config.Config) executor.Options {
 func (m *member) openExecutor(ctx context.Context) (err error) {
 	if m.executor, m.found, err = executor.Open(ctx, m.executorConfig()); err == nil {
 		m.former = m.executor.Former()
-		m.closes(m.executor.Close)
+		m.onClose(m.executor.Close)
 		return nil
 	}
-	if full := disk.Writable(m.cfg.DataDir); full != nil { // a supervisor can write down no better reason
+	if full := disk.Writable(m.cfg.DataDir); full != nil { // on a full disk, the supervisor cannot even log why it failed
 		return fmt.Errorf("data-dir %s: %w: free some space, and start again (%w)", m.cfg.DataDir, full, err)
 	}
 	return err
@@ -354,7 +355,7 @@ func (m *member) executorConfig() executor.Config {
 	return executor.Config{
 		Dir: m.cfg.DataDir, Release: m.opts.Version, Incarnation: m.incarnation, Options: m.executorOptions(m.cfg),
 		Deliver: func(msg any) { m.host.Post(actors.ExecutorName, msg) },
-		Log:     m.part("executor"),
+		Log:     m.logger("executor"),
 	}
 }
 
@@ -365,18 +366,18 @@ func (m *member) ports() actors.Ports {
 	info := m.gossip.Self()
 	p := actors.Ports{
 		Server:     m.cfg.Server,
-		Supervisor: lateness{traces{m.executor, m}, m.observer.Metrics},
+		Supervisor: latenessSupervisor{tracingSupervisor{m.executor, m}, m.observer.Metrics},
 		Membership: m.gossip,
 		Executor: actors.ExecutorBoot{
-			Processes: m.found, Former: m.former, Slots: m.slots(), Executors: m.offers,
-			Server: m.cfg.Server, Drains: m.drains(), Start: host.BootID(),
+			Processes: m.found, Former: m.former, Slots: m.slots(), Executors: m.executors,
+			Server: m.cfg.Server, Drains: m.isDraining(), Start: host.BootID(),
 		},
 		Roster: actors.RosterBoot{Member: actors.Member{
 			Name: m.name, Incarnation: m.incarnation, Status: actors.MemberAlive, Server: m.cfg.Server, Tags: info.Tags,
 		}},
 	}
-	if m.memo.get().FirstRelease {
-		p.Supervisor = sharing{p.Supervisor, m}
+	if m.file.get().FirstRelease {
+		p.Supervisor = sharingSupervisor{p.Supervisor, m}
 	}
 	if m.cfg.Server {
 		p.Executor.ApplyVersion = m.state.Offers()
@@ -390,9 +391,9 @@ func (m *member) start(ctx context.Context) error {
 	if err := m.host.Start(m.ports()); err != nil {
 		return err
 	}
-	m.closes(func() error { m.host.Stop(); return nil })
+	m.onClose(func() error { m.host.Stop(); return nil })
 	m.telemetry.Become(telemetryOf(m.cfg))
-	m.closes(func() error { m.telemetry.Close(); return nil })
+	m.onClose(func() error { m.telemetry.Close(); return nil })
 	m.executor.Begin()
 	m.transport.Start()
 	if m.raft != nil {
@@ -400,38 +401,38 @@ func (m *member) start(ctx context.Context) error {
 	}
 	m.gossip.Start()
 	m.web.start(m.fail)
-	m.goOn()
+	m.resumeRequests()
 	loops, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	m.ending = cancel
+	m.stopLoops = cancel
 	m.loops.Go(func() { m.reconcile(loops) })
-	m.loops.Go(func() { outlive(loops, m.unheard, m.fail) })
+	m.loops.Go(func() { exitIfSuperseded(loops, m.rejection, m.fail) })
 	m.loops.Go(func() { m.watchDisk(loops) })
-	m.loops.Go(func() { watchWaits(loops, &m.leader, m.waits, m.log) })
+	m.loops.Go(func() { warnNoLeader(loops, &m.leader, m.noLeaderReason, m.log) })
 	if m.raft != nil {
 		m.loops.Go(func() { m.configure(loops) })
 	}
-	if m.memo.get().FirstRelease {
+	if m.file.get().FirstRelease {
 		m.loops.Go(func() { m.awaitUpgrade(loops) })
 	}
 	m.log.Info("agent started", "member", m.name, "incarnation", m.incarnation, "server", m.cfg.Server, "version", m.opts.Version,
 		"gossip", m.gossip.Self().Address, "rpc", m.gossip.Self().RPC, "api", m.apiAddress())
-	if who := m.whoMayRun(); who != "" {
-		m.log.Warn(who)
+	if warning := m.exposureWarning(); warning != "" {
+		m.log.Warn(warning)
 	}
-	m.warnOfTmp()
+	m.warnPrivateTmp()
 	m.loops.Go(func() { m.watchCertificates(loops) })
 	return nil
 }
 
-// part returns the logger for one part.
-func (m *member) part(name string) *slog.Logger { return m.log.With("part", name) }
+// logger returns the logger for one part.
+func (m *member) logger(name string) *slog.Logger { return m.log.With("part", name) }
 
-// await polls until done returns true, or patience has passed.
-func (m *member) await(what string, patience time.Duration, done func() bool) {
-	const often = 20 * time.Millisecond
-	for end := time.Now().Add(patience); !done(); time.Sleep(often) {
+// await polls until done returns true, or the timeout has passed.
+func (m *member) await(what string, timeout time.Duration, done func() bool) {
+	const interval = 20 * time.Millisecond
+	for end := time.Now().Add(timeout); !done(); time.Sleep(interval) {
 		if time.Now().After(end) {
-			m.log.Warn("stopped waiting", "what", what, "waited", patience)
+			m.log.Warn("timed out waiting", "what", what, "waited", timeout)
 			return
 		}
 	}
@@ -442,25 +443,18 @@ func (m *member) handOver() {
 	if m.raft == nil || m.alone() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), handoverTakes)
+	ctx, cancel := context.WithTimeout(context.Background(), handoverTimeout)
 	defer cancel()
 	if err := m.raft.Leave(ctx); err != nil {
-		m.log.Warn("leadership not handed over", "error", err)
+		m.log.Warn("cannot transfer leadership", "error", err)
 	}
 }
 
-// alone reports whether the log has no other server.
+// alone reports whether this is the only raft server.
 func (m *member) alone() bool { return len(m.raft.Servers()) < 2 }
 
-// votes reports whether this server is in the log.
-func (m *member) votes() bool {
-	for _, name := range m.raft.Servers() {
-		if name == m.name {
-			return true
-		}
-	}
-	return false
-}
+// isVoter reports whether this server is in the raft configuration.
+func (m *member) isVoter() bool { return slices.Contains(m.raft.Servers(), m.name) }
 
 // emit handles what the actors emit.
 func (m *member) emit(actor string, event any) {

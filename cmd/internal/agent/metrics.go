@@ -2,16 +2,11 @@ package agent
 
 import (
 	"context"
-	"crypto/sha256"
-	"maps"
-	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/observe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -36,7 +31,7 @@ func (m *member) measure() {
 }
 
 func (m *member) measureMembers(set observe.Set) {
-	words := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
+	names := map[actors.MemberStatus]string{actors.MemberAlive: "alive", actors.MemberFailed: "failed", actors.MemberLeft: "left"}
 	count := map[actors.MemberStatus]int{}
 	for _, info := range m.gossip.Members() {
 		count[info.Status]++
@@ -44,8 +39,8 @@ func (m *member) measureMembers(set observe.Set) {
 			set("orrery_member_failed", "1 while gossip considers a member failed.", false, observe.Flag(info.Status == actors.MemberFailed), "member", info.Name)
 		}
 	}
-	for status, word := range words {
-		set("orrery_members_"+word, "Members that gossip considers "+word+".", false, float64(count[status]))
+	for status, name := range names {
+		set("orrery_members_"+name, "Members that gossip considers "+name+".", false, float64(count[status]))
 	}
 }
 
@@ -62,9 +57,9 @@ func (m *member) measureTransport(set observe.Set) {
 	}
 }
 
-// measureDisk measures the disk of the data folder: a server with a full disk cannot vote.
+// measureDisk measures the disk of the data directory: a server with a full disk cannot vote.
 func (m *member) measureDisk(set observe.Set) {
-	if free, size, ok := roomAt(m.cfg.DataDir); ok {
+	if free, size, ok := diskSpace(m.cfg.DataDir); ok {
 		set("orrery_disk_free_bytes", "Free space for this member on the disk of data-dir.", false, float64(free))
 		set("orrery_disk_size_bytes", "Size of the disk of data-dir.", false, float64(size))
 	}
@@ -104,14 +99,14 @@ func (m *member) read(r *orrerypb.Request) (response *orrerypb.Response, known b
 	return response, err == nil && m.raft.CaughtUp()
 }
 
-// jobsAtOnce is how many are read between two messages to the Store: four milliseconds' work.
-const jobsAtOnce = 1000
+// jobsPerPage is how many jobs one request reads. It occupies the Store for four milliseconds.
+const jobsPerPage = 1000
 
 // jobStates implements [observe.Jobs].
 func (m *member) jobStates(limit int) (states []*orrerypb.JobState, total int, known bool) {
 	for last := ""; ; last = states[len(states)-1].GetName() {
 		page, known := m.read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{
-			Brief: true, After: last, Limit: uint64(min(jobsAtOnce, limit-len(states))),
+			Brief: true, After: last, Limit: uint64(min(jobsPerPage, limit-len(states))),
 		}}})
 		if !known {
 			return nil, 0, false
@@ -119,35 +114,8 @@ func (m *member) jobStates(limit int) (states []*orrerypb.JobState, total int, k
 		for _, job := range page.GetJobs() {
 			states = append(states, job.GetState())
 		}
-		if len(page.GetJobs()) < jobsAtOnce || len(states) == limit {
+		if len(page.GetJobs()) < jobsPerPage || len(states) == limit {
 			return states, int(page.GetTotal()), true
 		}
 	}
-}
-
-// contents are the checksums of the files that a reload reads again, by the key that names them. Most tokens and
-// certificates are replaced in place, which changes no key.
-type contents map[string][sha256.Size]byte
-
-func contentsOf(c config.Config) contents {
-	all := contents{}
-	for key, path := range map[string]string{
-		"tls-ca-file": c.TLSCAFile, "tls-cert-file": c.TLSCertFile, "tls-key-file": c.TLSKeyFile,
-		"tls-http-cert-file": c.TLSHTTPCertFile, "tls-http-key-file": c.TLSHTTPKeyFile, "api-token-file": c.APITokenFile,
-	} {
-		if data, err := os.ReadFile(path); err == nil { // whoever uses the file reports errors
-			all[key] = sha256.Sum256(data)
-		}
-	}
-	return all
-}
-
-// changed returns the keys whose files differ from former ones, sorted.
-func (c contents) changed(was contents) (keys []string) {
-	for _, key := range slices.Sorted(maps.Keys(c)) {
-		if c[key] != was[key] {
-			keys = append(keys, key)
-		}
-	}
-	return keys
 }

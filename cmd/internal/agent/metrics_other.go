@@ -4,6 +4,6 @@ package agent
 
 import "context"
 
-func roomAt(string) (free, size uint64, ok bool) { return 0, 0, false }
+func diskSpace(string) (free, size uint64, ok bool) { return 0, 0, false }
 
 func (m *member) watchDisk(context.Context) {}

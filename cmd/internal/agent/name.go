@@ -19,10 +19,10 @@ import (
 // vote and its running attempts are tied to it. So a recreated container with another host name
 // keeps its name.
 func (m *member) openName(context.Context) error {
-	given, was := m.cfg.NodeName, m.memo.get()
+	given, was := m.cfg.NodeName, m.file.get()
 	host, err := os.Hostname()
 	if given == "" && was.Name == "" && err != nil {
-		return fmt.Errorf("node-name: missing, and the host does not tell its name: %w", err)
+		return fmt.Errorf("node-name: missing, and the host name is not available: %w", err)
 	}
 	if was.Name == "" && m.cfg.Server && !m.cfg.Dev {
 		if was.Name, err = m.nameInLog(given, host); err != nil {
@@ -47,7 +47,7 @@ func (m *member) openName(context.Context) error {
 	if err := config.CheckName(m.name); err != nil {
 		return fmt.Errorf("node-name %q: %w", m.name, err)
 	}
-	m.note("until it is, the member's name follows the host's", func(n *noted) { n.Name = m.name })
+	m.save("the member's name will change with the host name", func(n *memberState) { n.Name = m.name })
 	return nil
 }
 
@@ -61,36 +61,35 @@ func (m *member) nameInLog(given, host string) (string, error) {
 	if len(servers) == 1 {
 		return servers[0], nil
 	}
-	m.log.Warn("the log in the data directory does not name this server: if it was one of them under another host name, set that as node-name",
+	m.log.Warn("this server is not among the raft servers in its data directory: if its host name has changed, set node-name to the old one",
 		"servers", strings.Join(servers, ", "), "host", host, "data_dir", m.cfg.DataDir)
 	return "", nil
 }
 
-// unheard returns an error while another member has the same name, or the leader refuses this
-// one.
-func (m *member) unheard() error {
+// rejection returns an error while another member has the same name, or the leader refuses this one.
+func (m *member) rejection() error {
 	if err := m.gossip.NameConflict(); err != nil {
 		return err
 	}
 	return m.transport.Refusal(m.leader.get())
 }
 
-// overFor is how long the leader must consider this life over before it ends: long enough to
-// replace a leader that was wrong.
-const overFor = 10 * time.Second
+// supersededGrace is how long the leader must reject this incarnation before the agent exits: long
+// enough to replace a leader that was wrong.
+const supersededGrace = 10 * time.Second
 
-// outlive ends a life that the leader considers over for good, for example because another
-// machine used the name while this one was suspended: only its next life is accepted again.
-func outlive(ctx context.Context, unheard func() error, fail func(error)) {
+// exitIfSuperseded stops an incarnation that the leader rejects permanently, for example because
+// another machine used the name while this one was suspended. Only a new incarnation is accepted.
+func exitIfSuperseded(ctx context.Context, rejection func() error, fail func(error)) {
 	tick := time.Tick(time.Second)
-	heard := time.Now()
+	accepted := time.Now()
 	for {
 		select {
 		case now := <-tick:
-			err := unheard()
+			err := rejection()
 			if !errors.Is(err, transport.ErrOver) {
-				heard = now
-			} else if now.Sub(heard) > overFor {
+				accepted = now
+			} else if now.Sub(accepted) > supersededGrace {
 				fail(fmt.Errorf("%w: %w", err, transport.ErrOver))
 				return
 			}

@@ -27,14 +27,14 @@ func TestWhichServersMayVote(t *testing.T) {
 		v := versions{state: test.state}
 		for member, version := range map[string]uint32{"voter": test.voter, "new": test.offers} {
 			if version != 0 {
-				v.hear(&orrerypb.Heartbeat{Member: member, Incarnation: 1, ApplyVersion: version})
+				v.recordHeartbeat(&orrerypb.Heartbeat{Member: member, Incarnation: 1, ApplyVersion: version})
 			}
 		}
 		servers := []raftlog.Server{{Name: "self"}, {Name: "voter", Incarnation: 1}, {Name: "new", Incarnation: 1}}
 		if test.restarted {
 			servers[2].Incarnation++
 		}
-		got := v.judge(servers, []string{"self", "voter"}, "self", 6)[2]
+		got := v.markUnfit(servers, []string{"self", "voter"}, "self", 6)[2]
 		if tooOld := slices.Contains(v.outdated(), "new"); got.Unfit == test.fit || tooOld != test.tooOld {
 			t.Errorf("%s: unfit: %t, too old: %t", name, got.Unfit, tooOld)
 		}

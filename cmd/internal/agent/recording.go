@@ -45,7 +45,7 @@ func (m *member) openRecording(cfg *host.Config) {
 			m.log.Warn("recording has stopped", "error", err)
 		}
 	}()
-	m.closes(func() error {
+	m.onClose(func() error {
 		cancel()
 		<-done
 		return ring.Close()

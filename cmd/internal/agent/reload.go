@@ -1,9 +1,11 @@
 package agent
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,51 +20,51 @@ import (
 type setting struct {
 	keys []string
 
-	// ready prepares next without changing anything: apply does that, and cannot fail.
-	ready func(m *member, next config.Config) (apply func(), err error)
+	// prepare validates next without changing anything: apply does that, and cannot fail.
+	prepare func(m *member, next config.Config) (apply func(), err error)
 }
 
 // settings lists all keys that can change at run time, each once, in the order to apply them.
 var settings = []setting{
-	{[]string{"log-level"}, (*member).readyLevel},
+	{[]string{"log-level"}, (*member).prepareLevel},
 	{[]string{
 		"webhook-endpoint", "webhook-payload", "webhook-headers", "webhook-only-on-failure",
 		"pre-webhook-endpoint", "pre-webhook-payload", "pre-webhook-headers",
 		"notify", "notify-when", "cronitor-endpoint", "external-url", "cluster-name",
 		"mail-host", "mail-port", "mail-username", "mail-password", "mail-from", "mail-payload", "mail-subject-prefix", "mail-require-tls", "mail-only-on-failure",
-	}, (*member).readyHooks},
-	{[]string{"statsd-addr", "dog-statsd-addr", "dog-statsd-tags", "otel-endpoint"}, (*member).readyTelemetry},
-	{[]string{"tags"}, (*member).readyTags},
-	{[]string{"tls-ca-file", "tls-cert-file", "tls-key-file"}, (*member).readyTrust},
-	{[]string{"tls-http-cert-file", "tls-http-key-file"}, (*member).readyCertificate},
-	{[]string{"plugin-dir"}, (*member).readyPlugins},
-	{[]string{"http-hosts"}, (*member).readyHosts},
-	{[]string{"ui"}, (*member).readyPages},
-	{[]string{"api-token", "api-token-file"}, (*member).readyTokens},
+	}, (*member).prepareHooks},
+	{[]string{"statsd-addr", "dog-statsd-addr", "dog-statsd-tags", "otel-endpoint"}, (*member).prepareTelemetry},
+	{[]string{"tags"}, (*member).prepareTags},
+	{[]string{"tls-ca-file", "tls-cert-file", "tls-key-file"}, (*member).prepareTrust},
+	{[]string{"tls-http-cert-file", "tls-http-key-file"}, (*member).prepareCertificate},
+	{[]string{"plugin-dir"}, (*member).preparePlugins},
+	{[]string{"http-hosts"}, (*member).prepareHosts},
+	{[]string{"ui"}, (*member).prepareUI},
+	{[]string{"api-token", "api-token-file"}, (*member).prepareTokens},
 }
 
 // reload applies the changes that are possible at run time, and names those that need a
 // restart. If the resulting configuration has any error, nothing changes.
 func (m *member) reload(cfg config.Config) {
-	is := *m.inForce.Load()
-	applied, needRestart := config.Changes(is, cfg)
-	next := config.InForce(is, cfg)
-	if err := config.ExplainDenied(m.renew(next)); err != nil {
+	old := *m.current.Load()
+	applied, needRestart := config.Changes(old, cfg)
+	next := config.InForce(old, cfg)
+	if err := config.ExplainDenied(m.applyConfig(next)); err != nil {
 		m.log.Error("configuration not reloaded: nothing has changed", "error", err, "need_restart", needRestart)
 		m.opts.reloaded(nil, needRestart, err)
 		return
 	}
-	m.inForce.Store(&next)
-	now := contentsOf(next)
-	for _, key := range now.changed(m.contents) {
+	m.current.Store(&next)
+	now := hashFiles(next)
+	for _, key := range now.changed(m.hashes) {
 		if !slices.Contains(applied, key) {
 			applied = append(applied, key)
 		}
 	}
-	m.contents = now
-	wake(m.led) // the leader also configures the cluster
-	m.log.Info("configuration and the files it names reloaded", "changed", applied, "need_restart", needRestart)
-	m.warnOfCertificates()
+	m.hashes = now
+	wake(m.leaderChanged) // the leader also configures the cluster
+	m.log.Info("configuration reloaded", "changed", applied, "need_restart", needRestart)
+	m.warnExpiring()
 	m.opts.reloaded(applied, needRestart, nil)
 }
 
@@ -72,17 +74,17 @@ func (o *Options) reloaded(changed, needRestart []string, err error) {
 	}
 }
 
-// renew applies a configuration, or returns an error without changing anything.
-func (m *member) renew(next config.Config) error {
-	judged := next
-	judged.HTTPAddr = m.web.listener.Addr().String()
-	if err := judged.Check(); err != nil {
+// applyConfig applies a configuration, or returns an error without changing anything.
+func (m *member) applyConfig(next config.Config) error {
+	actual := next
+	actual.HTTPAddr = m.web.listener.Addr().String()
+	if err := actual.Check(); err != nil {
 		return fmt.Errorf("without the changes that need a restart: %w", err)
 	}
 	var all []func()
 	var errs []error
 	for _, s := range settings {
-		apply, err := s.ready(m, next)
+		apply, err := s.prepare(m, next)
 		all, errs = append(all, apply), append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -94,7 +96,7 @@ func (m *member) renew(next config.Config) error {
 	return nil
 }
 
-func (m *member) readyLevel(next config.Config) (func(), error) {
+func (m *member) prepareLevel(next config.Config) (func(), error) {
 	var level slog.Level
 	err := level.UnmarshalText([]byte(next.LogLevel))
 	return func() {
@@ -104,7 +106,7 @@ func (m *member) readyLevel(next config.Config) (func(), error) {
 	}, err
 }
 
-func (m *member) readyHooks(next config.Config) (func(), error) {
+func (m *member) prepareHooks(next config.Config) (func(), error) {
 	hooks, err := next.Hooks()
 	return func() {
 		if m.notifier != nil {
@@ -113,18 +115,18 @@ func (m *member) readyHooks(next config.Config) (func(), error) {
 	}, err
 }
 
-func (m *member) readyTelemetry(next config.Config) (func(), error) {
+func (m *member) prepareTelemetry(next config.Config) (func(), error) {
 	return func() { m.telemetry.Become(telemetryOf(next)) }, nil
 }
 
-func (m *member) readyTags(next config.Config) (func(), error) {
+func (m *member) prepareTags(next config.Config) (func(), error) {
 	return func() { m.gossip.SetTags(next.Tags) }, m.gossip.CheckTags(next.Tags)
 }
 
-// readyTrust makes members reconnect if this one's certificates have changed. Otherwise a
+// prepareTrust makes members reconnect if this one's certificates have changed. Otherwise a
 // certificate that others reject would only be noticed when a connection breaks, perhaps at
 // night.
-func (m *member) readyTrust(next config.Config) (func(), error) {
+func (m *member) prepareTrust(next config.Config) (func(), error) {
 	to, err := m.trustOf(next)
 	return func() {
 		if m.trust.Replace(to) {
@@ -133,22 +135,22 @@ func (m *member) readyTrust(next config.Config) (func(), error) {
 	}, err
 }
 
-func (m *member) readyCertificate(next config.Config) (func(), error) {
+func (m *member) prepareCertificate(next config.Config) (func(), error) {
 	cert, err := certificateOf(next)
 	return func() { m.web.cert.Store(cert) }, err
 }
 
-func (m *member) readyHosts(next config.Config) (func(), error) {
+func (m *member) prepareHosts(next config.Config) (func(), error) {
 	return func() { m.api.SetHosts(hostsOf(next)) }, nil
 }
 
-func (m *member) readyPages(next config.Config) (func(), error) {
+func (m *member) prepareUI(next config.Config) (func(), error) {
 	return func() { m.api.SetPages(next.UI) }, nil
 }
 
-// readyTokens refuses to remove the last token, even on loopback: a proxy may expose the API
+// prepareTokens refuses to remove the last token, even on loopback: a proxy may expose the API
 // because it was protected.
-func (m *member) readyTokens(next config.Config) (func(), error) {
+func (m *member) prepareTokens(next config.Config) (func(), error) {
 	tokens, err := tokensOf(next)
 	if err == nil && len(tokens) == 0 && m.web.tokens > 0 && !next.AllowAnonymous {
 		err = fmt.Errorf("api-token: without a token, anyone who reaches %s could run commands: expected one, or a restart of the agent if that is intended", m.apiAddress())
@@ -159,7 +161,7 @@ func (m *member) readyTokens(next config.Config) (func(), error) {
 	}, err
 }
 
-// pluginFolders returns the folders with this member's plugins: those in the configuration, and
+// pluginFolders returns the directories with this member's plugins: those in the configuration, and
 // the program's.
 func (m *member) pluginFolders(c config.Config) (folders []string) {
 	if m.opts.Simulation != nil {
@@ -179,20 +181,47 @@ func (m *member) pluginFolders(c config.Config) (folders []string) {
 	return folders
 }
 
-// readyPlugins looks for added and removed plugins, even if the folders are the same, and
-// informs the leader at once. Running attempts keep their program.
-func (m *member) readyPlugins(next config.Config) (func(), error) {
+// preparePlugins finds added and removed plugins, even if the directories are the same, and informs
+// the leader. Running attempts keep their program.
+func (m *member) preparePlugins(next config.Config) (func(), error) {
 	o := m.executorOptions(m.cfg)
 	o.Plugins = m.pluginFolders(next)
 	offers := executor.Kinds(o)
 	return func() {
 		m.executor.SetPlugins(o.Plugins)
-		if slices.Equal(offers, m.offers) {
+		if slices.Equal(offers, m.executors) {
 			return
 		}
-		m.log.Info("the executors of this member have changed", "now", offers, "before", m.offers)
-		m.offers = offers
+		m.log.Info("the executors of this member have changed", "now", offers, "before", m.executors)
+		m.executors = offers
 		m.gossip.SetExecutors(offers)
 		m.host.Post(actors.ExecutorName, actors.Offer{Executors: offers})
 	}, m.gossip.CheckExecutors(offers)
+}
+
+// fileHashes are the checksums of the files that a reload reads again, by the key that names them.
+// Most tokens and certificates are replaced in place, which changes no key.
+type fileHashes map[string][sha256.Size]byte
+
+func hashFiles(c config.Config) fileHashes {
+	all := fileHashes{}
+	for key, path := range map[string]string{
+		"tls-ca-file": c.TLSCAFile, "tls-cert-file": c.TLSCertFile, "tls-key-file": c.TLSKeyFile,
+		"tls-http-cert-file": c.TLSHTTPCertFile, "tls-http-key-file": c.TLSHTTPKeyFile, "api-token-file": c.APITokenFile,
+	} {
+		if data, err := os.ReadFile(path); err == nil { // errors are reported when the file is used
+			all[key] = sha256.Sum256(data)
+		}
+	}
+	return all
+}
+
+// changed returns the keys whose files have changed, sorted.
+func (c fileHashes) changed(was fileHashes) (keys []string) {
+	for _, key := range slices.Sorted(maps.Keys(c)) {
+		if c[key] != was[key] {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }

@@ -317,7 +317,7 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		r.until("effect of "+key, func() bool { return effects[key].seen(r) })
 	}
 
-	// Most plugins come into a folder that is known, and go from there.
+	// Most plugins come into a directory that is known, and go from there.
 	late := install("late")
 	r.reload <- cfg
 	r.until("plugin that came", func() bool { return offers("late")(r) })

@@ -57,7 +57,7 @@ func TestNothingIsLeftOfAMember(t *testing.T) {
 	if err := errors.Join(m.open(t.Context()), m.start(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); m.gossip.Self().Internal[begunTag] == ""; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); m.gossip.Self().Internal[bootstrappedTag] == ""; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("other servers are not told that this one has a cluster")
 		}
@@ -88,7 +88,7 @@ func TestEveryPartIsToldAllThatItCanBe(t *testing.T) {
 	if err := m.open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.memo.note(func(n *noted) { n.Cluster, n.Drains, n.FirstRelease = "c1", true, true }); err != nil {
+	if err := m.file.update(func(n *memberState) { n.Cluster, n.Drains, n.FirstRelease = "c1", true, true }); err != nil {
 		t.Fatal(err)
 	}
 	m.found, m.former = []actors.ProcessFound{{}}, []uint64{1}
@@ -138,9 +138,9 @@ func TestWhoAMemberIs(t *testing.T) {
 	}
 	for _, c := range []struct{ given, was, want string }{{"", "", host}, {"a", "", "a"}, {"", "b", "b"}, {"b", "b", "b"}, {"a", "b", ""}} {
 		m := newMember(Options{Log: slog.New(slog.DiscardHandler), Config: config.Config{NodeName: c.given}})
-		m.memo = &memo{is: noted{Name: c.was}}
-		if err := m.openName(t.Context()); (err != nil) != (c.want == "") || err == nil && (m.name != c.want || m.memo.get().Name != c.want) {
-			t.Errorf("%+v: it is %q, and will be %q; %v", c, m.name, m.memo.get().Name, err)
+		m.file = &memberFile{state: memberState{Name: c.was}}
+		if err := m.openName(t.Context()); (err != nil) != (c.want == "") || err == nil && (m.name != c.want || m.file.get().Name != c.want) {
+			t.Errorf("%+v: it is %q, and will be %q; %v", c, m.name, m.file.get().Name, err)
 		}
 	}
 }

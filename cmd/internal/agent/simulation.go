@@ -67,9 +67,9 @@ func (m *member) watch() raftlog.Watch {
 	return m.opts.Simulation
 }
 
-// heard returns the servers that gossip has told this one of. In a simulation, before there is a cluster, it is late with some
-// of them: servers hear of different ones.
-func (m *member) heard() []raftlog.Server {
+// knownServers returns the servers known to gossip. Before the bootstrap, a simulation may hide some,
+// so that servers see different sets.
+func (m *member) knownServers() []raftlog.Server {
 	servers := m.servers()
 	if s := m.opts.Simulation; s != nil && !m.raft.Bootstrapped() {
 		servers = slices.DeleteFunc(servers, func(other raftlog.Server) bool { return other.Name != m.name && s.Chance("gossip-late/"+other.Name) })

@@ -1,53 +1,58 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// outlook is what a member without a leader knows about the servers it waits for.
-type outlook struct {
-	self    string
-	server  bool
-	expect  int               // bootstrap-expect
-	voters  []string          // in its own log; nil: the log belongs to no cluster yet
-	abstain map[string]string // why voters that are here do not vote
-	out     bool              // it was removed from the log
-	unbegun error             // why it could not start the cluster
-	servers []raftlog.Server  // all in gossip, including this member
-	silent  []string          // addresses to join that did not answer, with the reason
-	mute    bool              // it has no addresses to join
+// clusterView is what a member without a leader knows about the servers.
+type clusterView struct {
+	self         string
+	server       bool
+	expect       int               // bootstrap-expect
+	voters       []string          // in its own log; nil: the log belongs to no cluster yet
+	abstain      map[string]string // why reachable voters do not vote
+	removed      bool              // it was removed from raft
+	bootstrapErr error             // why it could not bootstrap the cluster
+	servers      []raftlog.Server  // all in gossip, including this member
+	unanswered   []string          // addresses to join that did not answer, with the reason
+	noJoin       bool              // it has no addresses to join
 }
 
-// waits says what this member waits for while it knows no leader.
-func (m *member) waits() string {
-	if err := m.unheard(); err != nil {
+// noLeaderReason explains why this member knows no leader.
+func (m *member) noLeaderReason() string {
+	if err := m.rejection(); err != nil {
 		return err.Error()
 	}
-	o := outlook{self: m.name, server: m.raft != nil, expect: m.cfg.BootstrapExpect, servers: m.servers(), silent: m.gossip.Unanswered(), mute: len(m.cfg.Join)+len(m.cfg.RetryJoin) == 0}
-	if o.server {
-		o.voters, o.out, o.unbegun = m.raft.Servers(), m.raft.Removed(), m.raft.BootstrapError()
-		o.abstain = m.raft.Abstainers()
+	v := clusterView{self: m.name, server: m.raft != nil, expect: m.cfg.BootstrapExpect, servers: m.servers(), unanswered: m.gossip.Unanswered(), noJoin: len(m.cfg.Join)+len(m.cfg.RetryJoin) == 0}
+	if v.server {
+		v.voters, v.removed, v.bootstrapErr = m.raft.Servers(), m.raft.Removed(), m.raft.BootstrapError()
+		v.abstain = m.raft.Abstainers()
 	}
-	return o.String()
+	return v.String()
 }
 
-// String returns a sentence for people.
-func (o outlook) String() string {
-	text := o.who()
-	if others := foreign(o.servers, o.self); len(others) > 0 && len(o.voters) > 0 {
-		text += "; " + names(others) + " of another cluster: to join that, start this server with an empty data-dir"
+// String explains the situation in a sentence.
+func (v clusterView) String() string {
+	text := v.summary()
+	if others := foreign(v.servers, v.self); len(others) > 0 && len(v.voters) > 0 {
+		text += "; " + joinNames(others) + " in another cluster: to join it, start this server with an empty data-dir"
 	}
-	if len(o.silent) > 0 {
-		text += "; asked " + strings.Join(o.silent[:min(len(o.silent), shownNames)], ", ")
+	if len(v.unanswered) > 0 {
+		text += "; asked " + strings.Join(v.unanswered[:min(len(v.unanswered), maxNames)], ", ")
 	}
 	return text
 }
 
-// foreign returns the alive servers that belong to another cluster than the member itself.
+// foreign returns the live servers that belong to a different cluster than self.
 func foreign(servers []raftlog.Server, self string) (others []string) {
 	i := slices.IndexFunc(servers, func(s raftlog.Server) bool { return s.Name == self })
 	for _, s := range servers {
@@ -58,89 +63,139 @@ func foreign(servers []raftlog.Server, self string) (others []string) {
 	return others
 }
 
-// alone says why a member that knows no others does not ask any.
-func (o outlook) alone() string {
-	if !o.mute || slices.ContainsFunc(o.servers, func(s raftlog.Server) bool { return s.Name != o.self }) {
+// joinHint returns a hint if the member knows no others and has no address to join.
+func (v clusterView) joinHint() string {
+	if !v.noJoin || slices.ContainsFunc(v.servers, func(s raftlog.Server) bool { return s.Name != v.self }) {
 		return ""
 	}
-	return "; retry-join is empty: name a server there"
+	return "; retry-join is empty: add a server's address"
 }
 
-func (o outlook) who() string {
-	var here, begun, differ []string
-	for _, s := range o.servers {
+func (v clusterView) summary() string {
+	var here, bootstrapped, differ []string
+	for _, s := range v.servers {
 		if !s.Alive || s.Retired {
 			continue
 		}
 		if s.Bootstrapped {
-			begun = append(begun, s.Name)
+			bootstrapped = append(bootstrapped, s.Name)
 		}
-		if s.Expect == o.expect {
+		if s.Expect == v.expect {
 			here = append(here, s.Name)
 		} else if s.Expect > 0 {
 			differ = append(differ, fmt.Sprintf("%s has %d", s.Name, s.Expect))
 		}
 	}
 	switch {
-	case !o.server && len(here)+len(differ) == 0:
-		return "no server is known" + o.alone()
-	case !o.server:
+	case !v.server && len(here)+len(differ) == 0:
+		return "no server is known" + v.joinHint()
+	case !v.server:
 		return "no server has named a leader yet"
-	case o.out:
-		return "this server was removed from the log manually: restart it to bring it back"
-	case len(o.voters) > 0:
-		return o.quorum()
-	case len(begun) > 0:
-		return "waiting to be admitted to the cluster of " + names(begun)
-	case o.expect == 0:
-		return "waiting for a cluster to join: without bootstrap-expect, this server does not start one" + o.alone()
+	case v.removed:
+		return "this server was removed from raft manually: restart it to bring it back"
+	case len(v.voters) > 0:
+		return v.quorum()
+	case len(bootstrapped) > 0:
+		return "waiting to be admitted to the cluster of " + joinNames(bootstrapped)
+	case v.expect == 0:
+		return "waiting for a cluster to join: without bootstrap-expect, this server does not bootstrap one" + v.joinHint()
 	}
-	if len(here) >= o.expect {
-		text := "all servers are here, and the cluster is starting: " + names(here)
-		if o.unbegun != nil {
-			text += "; the last try failed: " + o.unbegun.Error()
+	if len(here) >= v.expect {
+		text := "all servers are reachable, and the cluster is bootstrapping: " + joinNames(here)
+		if v.bootstrapErr != nil {
+			text += "; the last try failed: " + v.bootstrapErr.Error()
 		}
 		return text
 	}
-	text := fmt.Sprintf("%d of %d servers here: %s; waiting for %d more", len(here), o.expect, names(here), o.expect-len(here))
+	text := fmt.Sprintf("%d of %d servers here: %s; waiting for %d more", len(here), v.expect, joinNames(here), v.expect-len(here))
 	if len(differ) > 0 {
-		text += fmt.Sprintf("; bootstrap-expect is %d here and must be the same on all servers: %s", o.expect, names(differ))
+		text += fmt.Sprintf("; bootstrap-expect is %d here and must be the same on all servers: %s", v.expect, joinNames(differ))
 	}
-	return text + o.alone()
+	return text + v.joinHint()
 }
 
-// quorum says which servers in the log are present.
-func (o outlook) quorum() string {
+// quorum says which voters are reachable.
+func (v clusterView) quorum() string {
 	var here, missing, why []string
-	for _, voter := range o.voters {
-		if voter == o.self || slices.ContainsFunc(o.servers, func(s raftlog.Server) bool { return s.Name == voter && s.Alive }) {
+	for _, voter := range v.voters {
+		if voter == v.self || slices.ContainsFunc(v.servers, func(s raftlog.Server) bool { return s.Name == voter && s.Alive }) {
 			here = append(here, voter)
-			if o.abstain[voter] != "" {
-				why = append(why, voter+" "+o.abstain[voter])
+			if v.abstain[voter] != "" {
+				why = append(why, voter+" "+v.abstain[voter])
 			}
 		} else {
 			missing = append(missing, voter)
 		}
 	}
-	switch wanted := len(o.voters)/2 + 1; {
+	switch wanted := len(v.voters)/2 + 1; {
 	case len(here) < wanted:
-		return fmt.Sprintf("%d of %d voting servers here, %d needed; missing: %s", len(here), len(o.voters), wanted, names(missing))
+		return fmt.Sprintf("%d of %d voting servers here, %d needed; missing: %s", len(here), len(v.voters), wanted, joinNames(missing))
 	case len(here)-len(why) < wanted:
-		text := fmt.Sprintf("nothing is being scheduled: %d of %d servers can vote, %d needed; %s", len(here)-len(why), len(o.voters), wanted, strings.Join(why, "; "))
+		text := fmt.Sprintf("nothing is being scheduled: %d of %d servers can vote, %d needed; %s", len(here)-len(why), len(v.voters), wanted, strings.Join(why, "; "))
 		if len(missing) > 0 {
-			text += "; missing: " + names(missing)
+			text += "; missing: " + joinNames(missing)
 		}
 		return text
 	}
-	return "an election is under way among " + names(here)
+	return "an election is under way among " + joinNames(here)
 }
 
-// shownNames bounds the names in a sentence.
-const shownNames = 5
+// maxNames bounds the names in a sentence.
+const maxNames = 5
 
-func names(list []string) string {
-	if more := len(list) - shownNames; more > 0 {
-		list = append(slices.Clone(list[:shownNames]), fmt.Sprintf("%d more", more))
+func joinNames(list []string) string {
+	if more := len(list) - maxNames; more > 0 {
+		list = append(slices.Clone(list[:maxNames]), fmt.Sprintf("%d more", more))
 	}
 	return strings.Join(list, ", ")
+}
+
+// diskHealth tracks whether this member can write to its data-dir.
+type diskHealth struct {
+	mu  sync.Mutex
+	err error // nil: it can
+}
+
+// record stores the result of a probe, and logs changes.
+func (r *diskHealth) record(err error, log *slog.Logger) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err != nil && r.err == nil:
+		log.Error("this member cannot write to its disk: job output is lost, and a server stops voting when its raft log cannot grow", "error", err)
+	case err == nil && r.err != nil:
+		log.Info("this member can write again")
+	}
+	r.err = withoutPath(err)
+}
+
+func (r *diskHealth) get() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err
+}
+
+// logUnwritable returns why this server cannot write its raft log, or nil. The log is preallocated:
+// it fails later than other files on a full disk, and needs more free space to recover.
+func (m *member) logUnwritable() error {
+	if m.raft == nil {
+		return nil
+	}
+	return m.raft.Unwritable()
+}
+
+// unwritable returns why this member cannot write to its disk, or nil.
+func (m *member) unwritable() error {
+	if err := m.logUnwritable(); err != nil {
+		return fmt.Errorf("%w%s", withoutPath(err), httpapi.OutOfMajority)
+	}
+	return m.disk.get()
+}
+
+// withoutPath removes the file name from an error, as health checks need no token.
+func withoutPath(err error) error {
+	if pathErr := new(fs.PathError); errors.As(err, &pathErr) {
+		return errors.New(strings.Replace(err.Error(), pathErr.Error(), pathErr.Err.Error(), 1))
+	}
+	return err
 }

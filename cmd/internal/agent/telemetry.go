@@ -19,7 +19,7 @@ func telemetryOf(c config.Config) telemetry.Options {
 }
 
 func (m *member) openTelemetry() {
-	cfg := telemetry.Config{Member: m.name, Version: m.opts.Version, Metrics: m.observer.Metrics, Log: m.part("telemetry")}
+	cfg := telemetry.Config{Member: m.name, Version: m.opts.Version, Metrics: m.observer.Metrics, Log: m.logger("telemetry")}
 	if m.raft != nil {
 		cfg.State = executions{m}
 	}
@@ -30,41 +30,41 @@ func (m *member) openTelemetry() {
 // traced adds the cluster and the trace context to an attempt that is sent to another member.
 func (m *member) traced(msg proto.Message) proto.Message {
 	if run, ok := msg.(*orrerypb.RunAttempt); ok {
-		return m.introduced(run)
+		return m.withTrace(run)
 	}
 	return msg
 }
 
-// introduced returns a copy of an attempt that says of which cluster and trace it is.
-func (m *member) introduced(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
+// withTrace returns a copy of an attempt with its cluster and trace context.
+func (m *member) withTrace(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	run = proto.CloneOf(run)
-	run.Cluster = m.memo.get().Cluster
+	run.Cluster = m.file.get().Cluster
 	return m.telemetry.Traced(run)
 }
 
-// traces is a Supervisor that adds the cluster and the trace context to attempts assigned by this member. Those
+// tracingSupervisor is a Supervisor that adds the cluster and the trace context to attempts assigned by this member. Those
 // of another leader already have it.
-type traces struct {
+type tracingSupervisor struct {
 	actors.Supervisor
 	member *member
 }
 
-func (t traces) Start(p actors.StartProcess) {
+func (t tracingSupervisor) Start(p actors.StartProcess) {
 	if t.member.leader.get() == t.member.name {
-		p.Run = t.member.introduced(p.Run)
+		p.Run = t.member.withTrace(p.Run)
 	}
 	t.Supervisor.Start(p)
 }
 
-// openRecalled bounds the open executions that are read when tracing is enabled.
-const openRecalled = 100_000
+// maxOpenExecutions bounds the open executions that are read when tracing is enabled.
+const maxOpenExecutions = 100_000
 
 // executions gives telemetry access to the state.
 type executions struct{ *member }
 
 var _ telemetry.State = executions{}
 
-func (e executions) Cluster() string              { return e.memo.get().Cluster }
+func (e executions) Cluster() string              { return e.file.get().Cluster }
 func (e executions) Leads() bool                  { return e.leader.get() == e.name }
 func (e executions) News(of *orrerypb.Event) bool { return e.observer.IsLive(of) }
 
@@ -80,16 +80,16 @@ func (e executions) Execution(ctx context.Context, id uint64) (*orrerypb.Executi
 }
 
 func (e executions) Open() ([]*orrerypb.ExecutionRecord, bool) {
-	response, known := e.read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Open: true, Limit: openRecalled}}})
+	response, known := e.read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Open: true, Limit: maxOpenExecutions}}})
 	return response.GetExecutions(), known
 }
 
-// latestAtOnce is how many are read between two messages to the Store.
-const latestAtOnce = 500
+// executionsPerPage is how many executions one request scans.
+const executionsPerPage = 500
 
 func (e executions) Latest(before uint64) (records []*orrerypb.ExecutionRecord, more uint64, known bool) {
 	response, known := e.read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{
-		Looks: latestAtOnce, Before: before,
+		Looks: executionsPerPage, Before: before,
 	}}})
 	return response.GetExecutions(), response.GetMore(), known
 }

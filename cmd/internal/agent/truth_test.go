@@ -104,7 +104,7 @@ func TestWhatMembersTellIsSo(t *testing.T) {
 	}
 }
 
-// TestAReplacementAtTheOldAddress has a new name and an empty folder, and is admitted when the former one is known to be
+// TestAReplacementAtTheOldAddress has a new name and an empty directory, and is admitted when the former one is known to be
 // gone.
 func TestAReplacementAtTheOldAddress(t *testing.T) {
 	cfgs := trio(t)

@@ -16,16 +16,17 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// versions decides, on the leader, which servers may join the log and vote. One whose release is too old for the state stops at the
-// entry that raised it. With a vote, it would count as a failed server from then on.
+// versions decides, on the leader, which servers may join raft and vote. A server whose release is
+// too old for the state stops at the entry that raised the version; as a voter it would count as
+// failed from then on.
 type versions struct {
 	mu     sync.Mutex
 	state  uint32           // version of Apply of the state; 0: not known yet
 	offers map[string]offer // by server
-	tooOld []string         // as of the latest judge
+	tooOld []string         // as of the latest markUnfit
 }
 
-// offer is the version of Apply in the heartbeats of one life of a server.
+// offer is the version of Apply in the heartbeats of one incarnation of a server.
 type offer struct {
 	incarnation uint64
 	version     uint32
@@ -38,24 +39,24 @@ func (v *versions) setState(version uint32) {
 	v.state = max(1, version)
 }
 
-// hear records the heartbeat of a server, and reports whether it says something new.
-func (v *versions) hear(h *orrerypb.Heartbeat) bool {
+// recordHeartbeat records a server's offer, and reports whether it has changed.
+func (v *versions) recordHeartbeat(h *orrerypb.Heartbeat) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	was, is := v.offers[h.GetMember()], offer{h.GetIncarnation(), max(1, h.GetApplyVersion())}
-	if was == is || was.incarnation > is.incarnation {
+	was, now := v.offers[h.GetMember()], offer{h.GetIncarnation(), max(1, h.GetApplyVersion())}
+	if was == now || was.incarnation > now.incarnation {
 		return false
 	}
 	if v.offers == nil {
 		v.offers = map[string]offer{}
 	}
-	v.offers[h.GetMember()] = is
+	v.offers[h.GetMember()] = now
 	return true
 }
 
-// judge marks the servers that are not known to offer what the state needs, or will need once it is raised to what
-// all voters offer. own is what this server, self, offers.
-func (v *versions) judge(servers []raftlog.Server, voters []string, self string, own uint32) []raftlog.Server {
+// markUnfit marks the servers that are not known to support the state's version, or the version
+// that all voters offer, to which it will be raised. own is the offer of this server, self.
+func (v *versions) markUnfit(servers []raftlog.Server, voters []string, self string, own uint32) []raftlog.Server {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	current := map[string]uint32{self: own}
@@ -89,32 +90,33 @@ func (v *versions) outdated() []string {
 	return v.tooOld
 }
 
-// An agent of the first release finds only the first supervisor of a member. It would report attempts under another one as
-// lost, and their retries would run beside them. So a member that comes from that release keeps all attempts under the
-// first supervisor for as long as it may go back: until the cluster's state has a later version.
+// An agent of the first release finds only the first supervisor of a member. It would report attempts
+// under another one as lost, and their retries would run concurrently with them. So a member that
+// was upgraded from that release keeps all attempts under the first supervisor for as long as it may
+// be downgraded: until the cluster's state has a later version.
 
-// oneSupervisor says whether the member still does that in this life.
+// oneSupervisor is whether this incarnation still does that.
 type oneSupervisor struct {
-	mu  sync.Mutex
-	yes bool
+	mu     sync.Mutex
+	active bool
 }
 
 // separate gives new attempts a supervisor of this release, and logs the reason.
 func (m *member) separate(ctx context.Context, why string) error {
 	m.one.mu.Lock()
 	defer m.one.mu.Unlock()
-	if !m.one.yes {
+	if !m.one.active {
 		return nil
 	}
 	if err := m.executor.Separate(ctx); err != nil {
 		return err
 	}
-	m.one.yes = false
-	m.log.Warn("from now on, drain this member and wait for its jobs before it goes back to the first release, or they may run twice", "why", why)
+	m.one.active = false
+	m.log.Warn("from now on, drain this member and wait for its jobs before downgrading it to the first release, or they may run twice", "why", why)
 	return nil
 }
 
-// awaitUpgrade separates the supervisors once the cluster cannot go back to the first release.
+// awaitUpgrade separates the supervisors once the cluster can no longer be downgraded.
 func (m *member) awaitUpgrade(ctx context.Context) {
 	tick := time.Tick(time.Second)
 	for {
@@ -122,7 +124,7 @@ func (m *member) awaitUpgrade(ctx context.Context) {
 		status, _ := m.ask(asking, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 		cancel()
 		if status.GetVersion() > store.FormerVersions[0] && m.separate(ctx, "all servers are upgraded") == nil {
-			m.note("after a restart it shares a supervisor for a moment", func(n *noted) { n.FirstRelease = false })
+			m.save("after a restart this member will briefly share a supervisor", func(n *memberState) { n.FirstRelease = false })
 			return
 		}
 		select {
@@ -133,22 +135,22 @@ func (m *member) awaitUpgrade(ctx context.Context) {
 	}
 }
 
-// sharing is a Supervisor that separates the supervisors before an attempt that the first release cannot run.
-type sharing struct {
+// sharingSupervisor separates the supervisors before an attempt that the first release cannot run.
+type sharingSupervisor struct {
 	actors.Supervisor
 	m *member
 }
 
-// separateWithin bounds the one time that the Executor waits for a supervisor to start, which takes milliseconds.
-const separateWithin = 2 * time.Second
+// separateTimeout bounds the Executor's single wait for a supervisor to start, which takes milliseconds.
+const separateTimeout = 2 * time.Second
 
-func (s sharing) Start(p actors.StartProcess) {
+func (s sharingSupervisor) Start(p actors.StartProcess) {
 	kind := p.Run.GetExecutor()
 	if kind != orrery.ExecutorShell && kind != orrery.ExecutorHTTP || len(p.Run.GetSecrets()) > 0 {
-		ctx, cancel := context.WithTimeout(context.Background(), separateWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), separateTimeout)
 		defer cancel()
 		if err := s.m.separate(ctx, "a job needs this release"); err != nil {
-			s.m.log.Warn("no supervisor of this release could be started", "error", err)
+			s.m.log.Warn("cannot start a supervisor of this release", "error", err)
 		}
 	}
 	s.Supervisor.Start(p)

@@ -29,7 +29,7 @@ func TestTheAgentEndsWithItsAPI(t *testing.T) {
 	}
 	l.Close()
 	m := newMember(Options{})
-	(&web{server: &http.Server{}, listener: l}).start(m.fail)
+	(&apiServer{server: &http.Server{}, listener: l}).start(m.fail)
 	if err := <-m.failures; !strings.Contains(err.Error(), "serve the API: ") {
 		t.Error(err)
 	}

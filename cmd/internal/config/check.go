@@ -113,7 +113,7 @@ func Address(text string, port int) (string, error) {
 // checks collects problems.
 type checks struct {
 	problems Problems
-	half     bool // some values are unreadable
+	partial  bool // some values could not be parsed
 }
 
 // add reports a value, or leaves it out if the key may contain a secret.
@@ -125,18 +125,18 @@ func (p *checks) add(key string, value any, format string, args ...any) {
 	p.problems = append(p.problems, Problem{Key: key, Value: text, Text: fmt.Sprintf(format, args...)})
 }
 
-// clash reports a value that does not go with those of other keys, if these are all known.
-func (p *checks) clash(key string, value any, format string, args ...any) {
-	if !p.half {
+// conflict reports a value that contradicts other keys, unless some could not be parsed.
+func (p *checks) conflict(key string, value any, format string, args ...any) {
+	if !p.partial {
 		p.add(key, value, format, args...)
 	}
 }
 
 // oneOf reports a value that is not in the list.
-func (p *checks) oneOf(key, value string, words ...string) {
-	if !slices.Contains(words, value) {
-		last := len(words) - 1
-		p.add(key, strconv.Quote(value), "expected %s or %s", strings.Join(words[:last], ", "), words[last])
+func (p *checks) oneOf(key, value string, allowed ...string) {
+	if !slices.Contains(allowed, value) {
+		last := len(allowed) - 1
+		p.add(key, strconv.Quote(value), "expected %s or %s", strings.Join(allowed[:last], ", "), allowed[last])
 	}
 }
 
@@ -161,11 +161,11 @@ func (c Config) checkMember(p *checks) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Tags)) {
 		if strings.ContainsAny(name, "= \t\n") {
-			p.add("tags", strconv.Quote(name), "invalid tag name: expected one without blanks and =")
+			p.add("tags", strconv.Quote(name), "invalid tag name: must not contain whitespace or =")
 		}
 	}
 	if c.DataDir == "" && !c.Dev {
-		p.add("data-dir", "", "missing: expected a folder")
+		p.add("data-dir", "", "missing: expected a directory")
 	}
 }
 
@@ -201,10 +201,10 @@ const maxServers = 99
 func (c Config) checkCluster(p *checks) {
 	between(p, "bootstrap-expect", c.BootstrapExpect, 0, maxServers)
 	if c.BootstrapExpect > 0 && !c.Server {
-		p.clash("bootstrap-expect", c.BootstrapExpect, "only for servers: set server or remove this")
+		p.conflict("bootstrap-expect", c.BootstrapExpect, "only for servers: set server or remove this")
 	}
 	if c.Dev && c.BootstrapExpect != 1 {
-		p.clash("bootstrap-expect", c.BootstrapExpect, "dev is a cluster of one: expected 1")
+		p.conflict("bootstrap-expect", c.BootstrapExpect, "dev is a cluster of one: expected 1")
 	}
 	atLeast(p, "retry-max", c.RetryMax, 0)
 	atLeast(p, "retry-interval", c.RetryInterval, time.Millisecond)
@@ -250,10 +250,10 @@ func (c Config) checkTokens(p *checks) {
 		}
 	}
 	if c.Insecure && len(tokens) > 0 {
-		p.clash("insecure", "", "API tokens do not protect the ports between members: set encrypt instead, or remove the tokens")
+		p.conflict("insecure", "", "API tokens do not protect the ports between members: set encrypt instead, or remove the tokens")
 	}
 	if slices.Contains(c.CORSOrigins, "*") && len(tokens) == 0 {
-		p.clash("cors-origin", "*", "without an API token, any web page could run commands: list the allowed origins or add an api-token")
+		p.conflict("cors-origin", "*", "without an API token, any web page could run commands: list the allowed origins or add an api-token")
 	}
 	for _, host := range c.HTTPHosts {
 		if err := httpapi.CheckHost(host); err != nil {
@@ -261,7 +261,7 @@ func (c Config) checkTokens(p *checks) {
 		}
 	}
 	if err := httpapi.CheckExposure(c.HTTPAddr, len(tokens), c.Insecure, c.AllowAnonymous); err != nil {
-		p.clash("http-addr", "", "%s", strings.TrimPrefix(err.Error(), "http-addr "))
+		p.conflict("http-addr", "", "%s", strings.TrimPrefix(err.Error(), "http-addr "))
 	}
 }
 
@@ -292,24 +292,24 @@ func (c Config) checkWork(p *checks) {
 		}
 	}
 	for _, name := range c.JobEnv {
-		if !variableOfJobs.MatchString(name) {
-			p.add("job-env", name, "expected the name of a variable, such as AWS_REGION, or its beginning, such as AWS_*")
+		if !jobEnvPattern.MatchString(name) {
+			p.add("job-env", name, "expected a variable name, such as AWS_REGION, or a prefix, such as AWS_*")
 		}
 	}
 	for _, dir := range c.PluginDirs {
 		if _, err := os.ReadDir(dir); err != nil {
-			p.add("plugin-dir", dir, "cannot be read: %v: expected a folder", err)
+			p.add("plugin-dir", dir, "cannot be read: %v: expected a directory", err)
 		}
 	}
 	p.oneOf("log-level", c.LogLevel, "debug", "info", "warn", "error")
 	p.oneOf("log-format", c.LogFormat, "text", "json")
 	checkWebhook(p, "webhook", c.WebhookEndpoint, c.WebhookHeaders, c.WebhookPayload)
 	checkWebhook(p, "pre-webhook", c.PreWebhookEndpoint, c.PreWebhookHeaders, c.PreWebhookPayload)
-	c.checkPeople(p)
+	c.checkNotifications(p)
 }
 
-// checkPeople checks the settings for mail and other services.
-func (c Config) checkPeople(p *checks) {
+// checkNotifications checks the settings for mail and other services.
+func (c Config) checkNotifications(p *checks) {
 	if !isURL(c.CronitorEndpoint) {
 		p.add("cronitor-endpoint", "", "expected a URL that begins with http:// or https://")
 		c.CronitorEndpoint = ""
@@ -322,7 +322,7 @@ func (c Config) checkPeople(p *checks) {
 	}
 	between(p, "mail-port", c.MailPort, 0, 65535)
 	if _, err := mail.ParseAddress(c.MailFrom); c.MailFrom != "" && err != nil {
-		p.add("mail-from", strconv.Quote(c.MailFrom), "expected a mail address, such as jobs@example.org")
+		p.add("mail-from", strconv.Quote(c.MailFrom), "expected an email address, such as jobs@example.org")
 	}
 	if err := notify.CheckPayload(c.MailPayload); err != nil {
 		p.add("mail-payload", "", "%v", err)
@@ -375,5 +375,5 @@ func checkWebhook(p *checks, prefix, endpoint string, headers []string, payload 
 	}
 }
 
-// variableOfJobs matches what job-env names.
-var variableOfJobs = regexp.MustCompile(`^(?:[A-Za-z_]\w*)?\*?$`)
+// jobEnvPattern matches the values of job-env.
+var jobEnvPattern = regexp.MustCompile(`^(?:[A-Za-z_]\w*)?\*?$`)

@@ -63,11 +63,11 @@ type Config struct {
 	MetricsAnonymous bool `koanf:"metrics-anonymous"` // /metrics without a token
 	MetricsJobs      int  `koanf:"metrics-jobs"`      // maximum number of jobs with their own metrics; 0: none
 
-	Slots         int           `koanf:"slots"` // attempts at once; 0: four per core
+	Slots         int           `koanf:"slots"` // concurrent attempts; 0: four per core
 	DisableShell  bool          `koanf:"disable-shell"`
 	DisableSu     bool          `koanf:"disable-su"`
 	RunAs         string        `koanf:"run-as"`     // default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's
-	JobEnv        []string      `koanf:"job-env"`    // variables of the agent that jobs get too; NAME* is all that begin with NAME
+	JobEnv        []string      `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
 	PluginDirs    []string      `koanf:"plugin-dir"` // in addition to the folder plugins next to the configuration file
 	Stop          string        `koanf:"stop"`       // what happens to running attempts on a graceful stop: leave, wait or end
 	StopTimeout   time.Duration `koanf:"stop-timeout"`
@@ -77,7 +77,7 @@ type Config struct {
 
 	Timezone       string `koanf:"timezone"`        // default zone of the cluster, set by the leader; "" does not change it
 	DkronPlacement bool   `koanf:"dkron-placement"` // run jobs without tags on every member
-	Compat         string `koanf:"compat"`          // of jobs without one; "": as the cluster has it
+	Compat         string `koanf:"compat"`          // default for jobs; "" keeps the cluster's value
 
 	LogLevel  string `koanf:"log-level"`
 	LogFormat string `koanf:"log-format"` // text or json
@@ -103,7 +103,7 @@ type Config struct {
 	MailSubjectPrefix string   `koanf:"mail-subject-prefix"`
 	MailOnlyFailure   bool     `koanf:"mail-only-on-failure"`
 	MailRequireTLS    bool     `koanf:"mail-require-tls"`
-	ExternalURL       string   `koanf:"external-url"` // URL of the API for people
+	ExternalURL       string   `koanf:"external-url"` // public URL of the API, for links
 	ClusterName       string   `koanf:"cluster-name"` // in alerts; "": the cluster's id
 
 	StatsdAddr    string   `koanf:"statsd-addr"`
@@ -143,10 +143,10 @@ func Changes(old, new Config) (applied, needRestart []string) {
 // InForce returns the configuration of a running agent after a reload: the new values of keys that can
 // change without a restart, and the old values of all others.
 func InForce(old, new Config) Config {
-	is, wanted := reflect.ValueOf(&old).Elem(), reflect.ValueOf(new)
-	for i := range is.NumField() {
-		if k, _ := lookup(is.Type().Field(i).Tag.Get("koanf")); k.applies(is.Field(i), wanted.Field(i)) {
-			is.Field(i).Set(wanted.Field(i))
+	current, wanted := reflect.ValueOf(&old).Elem(), reflect.ValueOf(new)
+	for i := range current.NumField() {
+		if k, _ := lookup(current.Type().Field(i).Tag.Get("koanf")); k.applies(current.Field(i), wanted.Field(i)) {
+			current.Field(i).Set(wanted.Field(i))
 		}
 	}
 	return old

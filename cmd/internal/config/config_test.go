@@ -111,12 +111,12 @@ func loadOnly(t *testing.T, file, environ string, args ...string) Config {
 
 func TestEachKeyIsReadFromEachSource(t *testing.T) {
 	for _, k := range keys {
-		if k.idle != "" {
+		if k.ignored != "" {
 			continue
 		}
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
-			means := cmp.Or(k.means, k.name)
+			means := cmp.Or(k.aliasOf, k.name)
 			low, high := sample(k)[0], sample(k)[1]
 			variable := func(prefix, value string) string { return prefix + variableName(k.name) + "=" + value }
 			read := func(file, environ string, args ...string) any {
@@ -213,8 +213,8 @@ func TestProblems(t *testing.T) {
 		"no duration":           {file: "retry-interval: 30\n", want: []string{`retry-interval: "30": expected a duration such as 90s, 10m, 1h30m or 2d (orrery.yml:1:17)`}},
 		"no bool":               {environ: []string{"ORRERY_SERVER=yes please"}, want: []string{`server: "yes please": expected true or false (ORRERY_SERVER)`}},
 		"no number":             {args: []string{"--rpc-port=http"}, want: []string{`rpc-port: "http": expected a whole number (--rpc-port)`}},
-		"a list in a list":      {file: "tags: [[a]]\n", want: []string{"tags: a list with items other than texts: expected a map or a list"}},
-		"a map in a map":        {file: "tags: {a: {b: c}}\n", want: []string{"tags: a: expected a single text"}},
+		"a list in a list":      {file: "tags: [[a]]\n", want: []string{"tags: a list with nested items: expected a map or a list"}},
+		"a map in a map":        {file: "tags: {a: {b: c}}\n", want: []string{"tags: a: expected a single value"}},
 		"half a pair of files":  {file: ok + "tls-http-cert-file: a\n", want: []string{"tls-http-key-file: missing"}},
 		"a pair without a name": {args: []string{"--tag==web"}, want: []string{`"=web": expected key=value`}},
 		"no pair":               {args: []string{"--tag=web"}, want: []string{`"web": expected key=value`}},

@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// ExplainDenied adds to a "permission denied" who owns the file, and how to give it to this process's user.
+// ExplainDenied adds the file's owner to a "permission denied", and how to give this process access.
 // It returns other errors unchanged.
 func ExplainDenied(err error) error { return explainDenied(err, uint32(os.Geteuid())) }
 

@@ -15,29 +15,29 @@ var dkronLevels = map[string]string{"trace": "debug", "warning": "warn", "fatal"
 // jobs refer to them that way.
 func (l *loader) fromDkron() {
 	tags, _ := l.given.Get("tags").(map[string]any)
-	small := map[string]any{}
+	lower := map[string]any{}
 	for name, value := range tags {
-		small[strings.ToLower(name)] = value
+		lower[strings.ToLower(name)] = value
 	}
 	l.given.Delete("tags")
-	l.merge(map[string]any{"tags": small})
+	l.merge(map[string]any{"tags": lower})
 }
 
 // rename moves the values of alternative names to their keys, unless these are set in the same source.
 func (l *loader) rename(values map[string]any) {
 	for _, k := range keys {
 		value, given := values[k.name]
-		if k.means == "" || !given {
+		if k.aliasOf == "" || !given {
 			continue
 		}
-		if _, both := values[k.means]; !both {
-			values[k.means], l.where[k.means] = value, l.where[k.name]
+		if _, both := values[k.aliasOf]; !both {
+			values[k.aliasOf], l.where[k.aliasOf] = value, l.where[k.name]
 		}
 	}
 }
 
-// setByItself are the tags that a Dkron member always sets itself.
-var setByItself = []string{"bootstrap", "expect", "port", "rpc_addr", "server", "version"}
+// dkronOwnTags are the tags that a Dkron member always sets itself.
+var dkronOwnTags = []string{"bootstrap", "expect", "port", "rpc_addr", "server", "version"}
 
 // ownTags moves tags that correspond to a key to that key.
 func (l *loader) ownTags(cfg *Config) {
@@ -62,7 +62,7 @@ func (l *loader) ownTags(cfg *Config) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Tags)) {
-		if slices.Contains(setByItself, name) {
+		if slices.Contains(dkronOwnTags, name) {
 			delete(cfg.Tags, name)
 			l.notice("tags: %s is ignored: each member sets it itself", name)
 		}
@@ -82,12 +82,12 @@ func (c Config) checkDkron(p *checks) {
 			}
 		}
 	}
-	// Both store their log and snapshots in the folder raft, and each would delete the other's.
+	// Both store their log and snapshots in the directory raft, and each would delete the other's.
 	if c.DataDir == "" {
 		return
 	}
 	if _, err := os.Stat(filepath.Join(c.DataDir, "raft", "raft.db")); err == nil {
-		p.add("data-dir", c.DataDir, "contains the state of a Dkron server, which Orrery cannot read: expected another folder.\n"+
+		p.add("data-dir", c.DataDir, "contains the state of a Dkron server, which Orrery cannot read: expected another directory.\n"+
 			"  To move the jobs, see docs/dkron.md")
 	}
 }

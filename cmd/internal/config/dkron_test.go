@@ -119,7 +119,7 @@ func TestWhatOfDkronsIsRefused(t *testing.T) {
 	}{
 		"auto-join in a list":  {"retry-join:\n  - provider=aws region=eu-west-1 secret_access_key=abc\n", []string{"retry-join provider=aws: cloud auto-join is not supported", "retry-join: [orrery.internal]", "(dkron.yml:"}},
 		"auto-join as one":     {`retry-join: provider=k8s label_selector="app=dkron"` + "\n", []string{"retry-join provider=k8s: ", "headless service"}},
-		"Dkron's data":         {"data-dir: " + folder + "\n", []string{"data-dir " + folder + ": contains the state of a Dkron server", "expected another folder"}},
+		"Dkron's data":         {"data-dir: " + folder + "\n", []string{"data-dir " + folder + ": contains the state of a Dkron server", "expected another directory"}},
 		"a value that matters": {"rpc-port: many\n", []string{`rpc-port: "many": expected a whole number`}},
 	} {
 		t.Run(name, func(t *testing.T) {

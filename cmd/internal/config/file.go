@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// folders are searched for a configuration file in this order.
+// directories are searched for a configuration file in this order.
 var folders = []string{"/etc/orrery", "$HOME/.orrery", "./config"}
 
 // dkronFolders are searched for a Dkron configuration if there is none of ours.
@@ -23,10 +23,10 @@ var dkronFolders = []string{"/etc/dkron", "$HOME/.dkron", "/etc/orrery", "$HOME/
 // findFile returns the configuration file to use and the others that it takes precedence over.
 func (s Source) findFile() (path string, hidden []string) {
 	var found []string
-	look := func(folders []string, names ...string) {
+	search := func(folders []string, names ...string) {
 		for _, folder := range folders {
 			folder = os.Expand(folder, s.lookup)
-			for _, name := range append(names, alike(folder, names)...) {
+			for _, name := range append(names, misnamed(folder, names)...) {
 				path := filepath.Join(folder, name)
 				if info, err := os.Stat(path); err == nil && !info.IsDir() {
 					found = append(found, path)
@@ -34,9 +34,9 @@ func (s Source) findFile() (path string, hidden []string) {
 			}
 		}
 	}
-	look(s.folders(folders), "orrery.yml", "orrery.yaml", "orrery.json")
+	search(s.folders(folders), "orrery.yml", "orrery.yaml", "orrery.json")
 	if len(found) == 0 {
-		look(s.folders(dkronFolders), "dkron.yml", "dkron.yaml", "dkron.json")
+		search(s.folders(dkronFolders), "dkron.yml", "dkron.yaml", "dkron.json")
 	}
 	if len(found) == 0 {
 		return "", nil
@@ -44,9 +44,9 @@ func (s Source) findFile() (path string, hidden []string) {
 	return found[0], found[1:]
 }
 
-// alike lists files whose names differ only in case or by an extra .txt, which editors on Windows add and
+// misnamed lists files whose names differ only in case or by an extra .txt, which editors on Windows add and
 // hide.
-func alike(folder string, names []string) (others []string) {
+func misnamed(folder string, names []string) (others []string) {
 	entries, _ := os.ReadDir(folder) // a missing folder has none
 	for _, entry := range entries {
 		name := strings.TrimSuffix(strings.ToLower(entry.Name()), ".txt")
@@ -93,7 +93,7 @@ func (l *loader) readFile(path string) {
 			}
 		}
 	}
-	if slices.ContainsFunc(keys, func(k key) bool { return k.tells() && values[k.name] != nil && values[k.name] != "" }) {
+	if slices.ContainsFunc(keys, func(k key) bool { return k.revealsSecret() && values[k.name] != nil && values[k.name] != "" }) {
 		l.noticeReaders(path)
 	}
 	l.merge(values)
@@ -119,21 +119,21 @@ func (l *loader) readPair(path string, name, value *yaml.Value, values map[strin
 	l.set(values, k, texts, value.In(path))
 }
 
-// texts returns the value of a key as texts, exactly as written: 007 stays 007.
+// texts returns the value of a key as strings, exactly as written: 007 stays 007.
 func (k key) texts(value *yaml.Value) (texts []string, err error) {
 	switch {
 	case value.Kind == yaml.Scalar:
 		return k.parts(value.Text), nil
 	case value.Kind == yaml.Map:
 		return k.pairs(value)
-	case !k.several():
-		return nil, fmt.Errorf("a list: expected %s", k.wanted())
+	case !k.isList():
+		return nil, fmt.Errorf("a list: expected %s", k.expected())
 	}
 	for _, item := range value.Items() {
 		more := []string{item.Text}
 		if item.Kind != yaml.Scalar {
 			if more, err = k.pairs(item); err != nil {
-				return nil, fmt.Errorf("a list with items other than texts: expected %s", k.wanted())
+				return nil, fmt.Errorf("a list with nested items: expected %s", k.expected())
 			}
 		}
 		texts = append(texts, more...)
@@ -143,25 +143,25 @@ func (k key) texts(value *yaml.Value) (texts []string, err error) {
 
 // pairs converts a map to texts of the form key=value.
 func (k key) pairs(value *yaml.Value) (texts []string, err error) {
-	between := map[kind]string{kindTags: "=", kindLines: ": "}[k.kind]
-	if value.Kind != yaml.Map || between == "" {
-		return nil, fmt.Errorf("a map: expected %s", k.wanted())
+	separator := map[kind]string{kindTags: "=", kindLines: ": "}[k.kind]
+	if value.Kind != yaml.Map || separator == "" {
+		return nil, fmt.Errorf("a map: expected %s", k.expected())
 	}
 	for name, value := range value.Pairs() {
 		if value.Kind != yaml.Scalar {
-			return nil, fmt.Errorf("%s: expected a single text", name.Text)
+			return nil, fmt.Errorf("%s: expected a single value", name.Text)
 		}
-		texts = append(texts, name.Text+between+value.Text)
+		texts = append(texts, name.Text+separator+value.Text)
 	}
 	return texts, nil
 }
 
-func (k key) wanted() string {
+func (k key) expected() string {
 	switch k.kind {
 	case kindTags:
 		return "a map or a list of key=value"
-	case kindWords, kindLines:
-		return "a text or a list of texts"
+	case kindList, kindLines:
+		return "a string or a list of strings"
 	}
 	return "one value"
 }
@@ -188,7 +188,7 @@ func readTokens(path string) (tokens []string, err error) {
 // parse parses the value of a key from one or, depending on its kind, several texts.
 func (k key) parse(texts []string) (any, error) {
 	switch k.kind {
-	case kindWords, kindLines:
+	case kindList, kindLines:
 		return texts, nil
 	case kindTags:
 		return parseTags(texts)
@@ -215,9 +215,9 @@ func (k key) parse(texts []string) (any, error) {
 	return text, nil
 }
 
-// several reports whether the key accepts several texts.
-func (k key) several() bool {
-	return k.kind == kindWords || k.kind == kindLines || k.kind == kindTags
+// isList reports whether the key accepts several texts.
+func (k key) isList() bool {
+	return k.kind == kindList || k.kind == kindLines || k.kind == kindTags
 }
 
 // split splits the value of a variable or a flag. It removes quotes and Windows line ends left over from
@@ -239,7 +239,7 @@ func (k key) split(value string) []string {
 // parts splits a text into its values.
 func (k key) parts(text string) []string {
 	switch k.kind {
-	case kindWords, kindTags:
+	case kindList, kindTags:
 		return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	case kindLines:
 		return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })

@@ -74,9 +74,9 @@ func Load(from Source) (Config, []string, error) {
 	l.readFlags()
 	cfg := l.finish()
 	if len(l.problems) > 0 {
-		return cfg, l.notices, append(l.problems, l.alsoWrong(cfg)...)
+		return cfg, l.notices, append(l.problems, l.rangeProblems(cfg)...)
 	}
-	l.noticeIdle()
+	l.noticeIgnored()
 	l.noticeLoopback(cfg)
 	if wrong := l.withSources(cfg.check(&checks{})); len(wrong) > 0 {
 		return cfg, l.notices, wrong
@@ -84,10 +84,10 @@ func Load(from Source) (Config, []string, error) {
 	return cfg, l.notices, nil
 }
 
-// alsoWrong returns the values out of range in a configuration that is partly unreadable. It leaves out
-// missing and contradictory values, which may only be consequences.
-func (l *loader) alsoWrong(cfg Config) Problems {
-	return slices.DeleteFunc(l.withSources(cfg.check(&checks{half: true})), func(p Problem) bool { return p.Where == "" })
+// rangeProblems returns the values out of range in a configuration that could only be parsed in part.
+// It leaves out missing and contradictory values, which may only be consequences.
+func (l *loader) rangeProblems(cfg Config) Problems {
+	return slices.DeleteFunc(l.withSources(cfg.check(&checks{partial: true})), func(p Problem) bool { return p.Where == "" })
 }
 
 // delimiter separates the levels of keys for koanf. Tag names never contain it.
@@ -126,7 +126,7 @@ func (l *loader) unknown(name, where string) {
 // set parses the value of a key in one source.
 func (l *loader) set(values map[string]any, k key, texts []string, where string) {
 	value, err := k.parse(texts)
-	if err != nil && k.idle == "" { // others are not used anyway
+	if err != nil && k.ignored == "" { // others are not used anyway
 		l.problem(k.name, where, err.Error())
 		return
 	}
@@ -223,7 +223,7 @@ func (l *loader) readFlags() {
 	l.source.Flags.Visit(func(f *pflag.Flag) {
 		if value, ok := f.Value.(*flagValue); ok {
 			l.set(values, value.key, value.texts, "--"+f.Name)
-			if value.key.tells() {
+			if value.key.revealsSecret() {
 				l.notice("--%s: visible to all users of this machine in the process list: use a file or ORRERY_%s instead", f.Name, variableName(value.key.name))
 			}
 		}
@@ -271,13 +271,13 @@ func (l *loader) finish() Config {
 
 const defaultHTTPPort = 8080
 
-// noticeIdle lists the keys without effect in one notice.
-func (l *loader) noticeIdle() {
+// noticeIgnored lists the keys without effect in one notice.
+func (l *loader) noticeIgnored() {
 	var parts []string
-	for _, why := range []string{nothingSent, keepsAsking} {
+	for _, why := range []string{ignoredStats, ignoredRetries} {
 		var names []string
 		for _, k := range keys {
-			if k.idle == why && l.given.Exists(k.name) {
+			if k.ignored == why && l.given.Exists(k.name) {
 				names = append(names, k.name)
 			}
 		}
@@ -315,7 +315,7 @@ func (l *loader) noticeLoopback(cfg Config) {
 	}
 }
 
-// isLoopback reports whether a host, with or without a port, is this machine's alone.
+// isLoopback reports whether a host, with or without a port, is a loopback address.
 func isLoopback(address string) bool {
 	if host, _, err := net.SplitHostPort(address); err == nil {
 		address = host

@@ -35,7 +35,7 @@ func sampleText() string {
 	b.WriteString("# /etc/orrery/orrery.yml: all keys, with their defaults. Each is also a flag (--rpc-port) and a variable\n" +
 		"# (ORRERY_RPC_PORT); flags override variables, which override this file. SIGHUP applies changes of keys marked (reloadable).\n")
 	for _, k := range keys {
-		if k.means != "" {
+		if k.aliasOf != "" {
 			continue
 		}
 		if heading, ok := headings[k.name]; ok {
@@ -56,16 +56,16 @@ func sampleValue(k key) string {
 		return "{role: web}"
 	case k.name == "timezone":
 		return "UTC"
-	case k.kind == kindWords || k.kind == kindLines:
+	case k.kind == kindList || k.kind == kindLines:
 		return "[]"
 	case k.kind == kindBool && k.preset == nil:
 		return "false"
 	case k.kind == kindInt && k.preset == nil:
 		return "0"
 	case k.kind == kindText:
-		return fmt.Sprintf("%q", show(k.preset))
+		return fmt.Sprintf("%q", formatDefault(k.preset))
 	}
-	return show(k.preset)
+	return formatDefault(k.preset)
 }
 
 func TestSampleConfigurationNamesAllKeys(t *testing.T) {

@@ -51,7 +51,7 @@ import (
 
 // Options are an operator's settings for attempts on a member.
 type Options struct {
-	Member string // its name, which processors are told
+	Member string // the member's name, passed to processors
 
 	DisableShell bool // no shell attempts
 	DisableSu    bool // reject attempts that name a user to run as
@@ -64,8 +64,7 @@ type Options struct {
 	// Files named by attempts are read and written with that user's permissions.
 	RunAs string
 
-	// JobEnv names variables of the agent that jobs get in addition to those that all get; NAME* is
-	// all that begin with NAME.
+	// JobEnv names additional variables of the agent that jobs inherit. NAME* matches a prefix.
 	JobEnv []string
 
 	// OneSupervisor keeps new attempts under the first supervisor until [Client.Separate], even if an
@@ -78,7 +77,7 @@ type Options struct {
 
 	Spool spool.Limits // for stored output
 
-	// Plugins are the plugin folders; the first one with a plugin counts.
+	// Plugins are the plugin directories, searched in order.
 	Plugins []string
 }
 
@@ -107,8 +106,8 @@ func (o Options) settings() *supervisorpb.Settings {
 	}
 }
 
-// ForgetOutput deletes what is stored of the output of attempts in a member's data directory. The folder
-// stays, as a supervisor may still use it.
+// ForgetOutput deletes all stored output in a member's data directory. The spool directory stays,
+// as a supervisor may still use it.
 func ForgetOutput(dir string) error {
 	left, err := filepath.Glob(filepath.Join(supervisor.SpoolDir(dir), "*"))
 	for _, file := range left {
@@ -158,7 +157,7 @@ type Client struct {
 	peers   []*peer       // one per supervisor: the agent's own gets new attempts
 	lease   time.Duration // 0: not set yet
 	began   bool
-	closing bool // the client is closing
+	closing bool
 
 	tests    map[orrery.Fence]chan orrery.Result // test runs whose end is awaited
 	lastTest orrery.Fence
@@ -212,8 +211,8 @@ func (c *Client) Begin() {
 // Spool returns the output of attempts on this member.
 func (c *Client) Spool() *spool.Spool { return c.spool }
 
-// Former returns the incarnations of earlier agents of which the supervisors knew all attempts
-// that had begun and were not forgotten, when this one opened them.
+// Former returns the incarnations of earlier agents whose attempts are fully accounted for: Open
+// found every attempt that they started and did not forget.
 func (c *Client) Former() []uint64 { return c.former }
 
 // Running reports whether an attempt was started or found and has not ended, as far as is
@@ -271,7 +270,7 @@ func (c *Client) EndAll(reason orrery.Reason) {
 	}
 }
 
-// SetPlugins sets the plugin folders for new attempts.
+// SetPlugins sets the plugin directories for new attempts.
 func (c *Client) SetPlugins(folders []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -343,7 +342,7 @@ func (c *Client) Forget(fence orrery.Fence) {
 	}
 }
 
-// lookup returns what is wanted for a fence, with the line to its supervisor; nil: it is unknown.
+// lookup returns the attempt with a fence and its supervisor, or nil.
 func (c *Client) lookup(fence orrery.Fence) (*peer, *attempt) {
 	for _, p := range c.peers {
 		if a := p.attempts[fence]; a != nil {
@@ -401,8 +400,8 @@ func (c *Client) deliver(msg any) {
 	}
 }
 
-// ForgetEnded forgets the results of all attempts that have ended, whoever still waits for them. For a member whose
-// cluster is gone.
+// ForgetEnded forgets the results of all ended attempts, even unconfirmed ones. It is for a member
+// whose cluster no longer exists.
 func (c *Client) ForgetEnded() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -417,7 +416,7 @@ func (c *Client) ForgetEnded() {
 }
 
 // A test run is an attempt that the cluster does not know. It runs under the member's supervisor like
-// any other, with the same user, limits and masks, but the Executor never hears of it.
+// any other, with the same user, limits and masks, but is not reported to the Executor.
 
 // TestRun runs one attempt and passes its output to each. It sets the attempt's numbers itself. If ctx ends
 // or each fails, the attempt is cancelled. It returns when the process has ended and its output is
@@ -479,7 +478,7 @@ func (c *Client) handleTest(msg any) bool {
 
 func (c *Client) forgetTest(fence orrery.Fence) {
 	if err := c.spool.Remove(testID(fence)); err != nil {
-		c.cfg.Log.Warn("the output of a test run stays until it expires", "error", err)
+		c.cfg.Log.Warn("cannot delete the output of a test run", "error", err)
 	}
 	c.mu.Lock()
 	delete(c.tests, fence)

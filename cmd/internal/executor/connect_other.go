@@ -35,7 +35,7 @@ func (c *Client) connect(ctx context.Context) (*connection, error) {
 	}()
 	conn, err := c.hello(ctx, ours)
 	if conn == nil && err == nil {
-		err = errors.New("the supervisor ended at once")
+		err = errors.New("the supervisor exited during startup")
 	}
 	return conn, err
 }

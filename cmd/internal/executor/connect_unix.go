@@ -25,15 +25,14 @@ const hasProcesses = true
 // that still have attempts.
 const maxSupervisors = 8
 
-// slot is the folder of a supervisor, with its lock, socket and journal. It may be empty.
+// slot is a numbered supervisor directory, with its lock, socket and journal. It may be empty.
 type slot struct {
 	c      *Client
 	number int
 	dir    string
 }
 
-// find returns lines to the supervisors of earlier agents that hold attempts, and to this
-// agent's own.
+// find connects to this agent's own supervisor, and to those of earlier agents that hold attempts.
 func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 	if err := platform.Conceal(); err != nil {
 		return nil, err
@@ -52,7 +51,7 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 		s := &slot{c, number, supervisor.Dir(c.cfg.Dir, number)}
 		conn, err := s.connectExisting(ctx)
 		died := err == nil && conn == nil && supervisor.HasResults(s.dir)
-		if died { // another one reports how the attempts ended
+		if died { // a new one reports how the attempts ended
 			conn, err = s.connectOrStart(ctx)
 		}
 		switch {
@@ -81,10 +80,10 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 		if err := c.checkProtocol(own.conn); err != nil {
 			return peers, err
 		}
-		c.cfg.Log.Warn("supervisors of earlier agents still have attempts: new ones run under one of them, with its environment and limits", "supervisors", maxSupervisors)
+		c.cfg.Log.Warn("too many supervisors of earlier agents still have attempts: reusing one, with its environment and limits", "supervisors", maxSupervisors)
 	}
 	if shared {
-		supervisor.ForgetAgents(c.cfg.Dir) // that supervisor may be of a release that notes less
+		supervisor.ForgetAgents(c.cfg.Dir) // a supervisor of an older release may not record every start
 	} else {
 		c.former = supervisor.RecordAgent(c.cfg.Dir, host.BootID(), c.cfg.Incarnation)
 	}
@@ -115,8 +114,8 @@ func (s *slot) connectExisting(ctx context.Context) (*connection, error) {
 	}
 }
 
-// connectOrStart connects to the supervisor there. It starts one if none answers, or the existing
-// one is about to end.
+// connectOrStart connects to the slot's supervisor. It starts one if none answers, or if the
+// existing one is about to exit.
 func (s *slot) connectOrStart(ctx context.Context) (*connection, error) {
 	conn, err := s.connect(ctx, true)
 	if err == nil {
@@ -127,21 +126,21 @@ func (s *slot) connectOrStart(ctx context.Context) (*connection, error) {
 	return conn, err
 }
 
-// checkProtocol reports whether a supervisor may receive attempts: one of an earlier release would run
-// all as the agent's user. That can happen after a downgrade.
+// checkProtocol returns an error if a supervisor must not receive attempts: one of an earlier
+// release would ignore run-as. That can happen after a downgrade.
 func (c *Client) checkProtocol(conn *connection) error {
 	if c.cfg.Options.RunAs != "" && conn.protocol < supervisor.ProtocolUsers {
-		return fmt.Errorf("the supervisor speaks protocol %d, run-as needs %d: restart the agent with the program that is installed", conn.protocol, supervisor.ProtocolUsers)
+		return fmt.Errorf("the supervisor speaks protocol %d, run-as needs %d: restart the agent with the installed version", conn.protocol, supervisor.ProtocolUsers)
 	}
 	return nil
 }
 
-// openTimeout is how long a new supervisor may take to answer, in addition to the client's
-// patience with the previous one: it first kills what that left behind.
+// openTimeout is how long a new supervisor may take to answer, in addition to the HangTimeout of
+// the previous one: it first kills the processes that were left behind.
 const openTimeout = 30 * time.Second
 
-// connect connects to the supervisor there, and ends one that is silent for longer than the
-// client's patience. If there is none, it starts one or returns nil.
+// connect connects to the slot's supervisor, and kills one that is silent for HangTimeout. If
+// there is none, it starts one if start is set, and otherwise returns nil.
 func (s *slot) connect(ctx context.Context, start bool) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout+openTimeout)
 	defer cancel()
@@ -159,7 +158,7 @@ func (s *slot) connect(ctx context.Context, start bool) (*connection, error) {
 			if time.Since(since) < s.c.cfg.HangTimeout {
 				break
 			}
-			s.c.cfg.Log.Error("a supervisor does not answer: ending it and its attempts", "dir", s.dir)
+			s.c.cfg.Log.Error("supervisor is not responding: killing it and its attempts", "dir", s.dir)
 			if err := supervisor.Kill(s.dir); err != nil {
 				return nil, err
 			}
@@ -225,7 +224,7 @@ func (child *startedSupervisor) failed() error {
 		return nil
 	}
 	stderr, _ := os.ReadFile(child.stderr.Name())
-	return fmt.Errorf("supervisor ends at once (%v): %s", child.err, strings.TrimSpace(string(stderr)))
+	return fmt.Errorf("supervisor exited during startup (%v): %s", child.err, strings.TrimSpace(string(stderr)))
 }
 
 // start starts a supervisor in its own session, so that it does not receive the agent's
@@ -269,7 +268,7 @@ func (s *slot) start(before *startedSupervisor) (*startedSupervisor, error) {
 }
 
 // agentVariables are variables that are only meant for the agent, such as credentials, sockets and
-// folders from a service manager.
+// directories from a service manager.
 var agentVariables = []string{
 	"ORRERY_", "DKRON_",
 	"CREDENTIALS_DIRECTORY", "STATE_DIRECTORY", "LOGS_DIRECTORY", "CACHE_DIRECTORY", "RUNTIME_DIRECTORY", "CONFIGURATION_DIRECTORY",
@@ -311,7 +310,7 @@ func (c *Client) Separate(ctx context.Context) error {
 	return fmt.Errorf("all %d supervisors have attempts", maxSupervisors)
 }
 
-// prefer gives new attempts to a line, unless the client is closing.
+// prefer directs new attempts to own, unless the client is closing.
 func (c *Client) prefer(own *peer) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

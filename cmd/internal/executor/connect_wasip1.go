@@ -20,7 +20,7 @@ const device = "supervisor"
 // openTimeout is the timeout for its first answer.
 const openTimeout = 30 * time.Second
 
-// find returns a line to the machine's supervisor, which always exists.
+// find connects to the machine's supervisor, which always exists.
 func (c *Client) find(ctx context.Context) ([]*peer, error) {
 	peers, err := c.connectOnly(ctx, c.connect)
 	if err == nil {
@@ -44,7 +44,7 @@ func (c *Client) connect(ctx context.Context) (*connection, error) {
 		return nil, err
 	case conn == nil:
 		raw.Close()
-		return nil, errors.Join(errors.New("the supervisor of the machine does not answer"), context.Cause(ctx))
+		return nil, errors.Join(errors.New("the supervisor is not responding"), context.Cause(ctx))
 	}
 	return conn, nil
 }

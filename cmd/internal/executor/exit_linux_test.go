@@ -34,14 +34,14 @@ func TestForcedEndsAreNoSuccess(t *testing.T) {
 		reason orrery.Reason
 		why    string
 	}{
-		"time-out":           {change: func(p *actors.StartProcess) { p.Timeout = 200 * time.Millisecond }, reason: "timeout", why: "killed after its time-out of 200ms"},
-		"time-out, option":   {change: func(p *actors.StartProcess) { p.Run.ExecutorConfig["timeout"] = "0.2" }, reason: "timeout", why: "killed after its time-out of 200ms"},
+		"time-out":           {change: func(p *actors.StartProcess) { p.Timeout = 200 * time.Millisecond }, reason: "timeout", why: "killed after its timeout of 200ms"},
+		"time-out, option":   {change: func(p *actors.StartProcess) { p.Run.ExecutorConfig["timeout"] = "0.2" }, reason: "timeout", why: "killed after its timeout of 200ms"},
 		"cancel":             {end: end("user"), reason: "user", why: "killed: it was cancelled"},
-		"deadline":           {end: end("deadline"), reason: "deadline", why: "killed: its execution came to its deadline"},
-		"replaced":           {end: end("replaced"), reason: "replaced", why: "killed: a newer execution took its place"},
+		"deadline":           {end: end("deadline"), reason: "deadline", why: "killed: its execution reached its deadline"},
+		"replaced":           {end: end("replaced"), reason: "replaced", why: "killed: a newer execution replaced it"},
 		"stop of the member": {end: end("shutdown"), reason: "shutdown", why: "killed: this member was stopped"},
 		"lease": {end: func(fence orrery.Fence) { m.SetLease(leaseIn(time.Second)); m.SetLeased(fence, true) },
-			reason: "cut_off", why: "killed: this member had lost the leader, which may start it elsewhere"},
+			reason: "cut_off", why: "killed: this member lost contact with the leader, which may start it elsewhere"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fence := nextFence()
@@ -122,7 +122,7 @@ func TestExitStatusOfAShell(t *testing.T) {
 	m := newMember(t)
 	for line, why := range map[string]string{
 		"no-such-command":                  "exit status 127 (a command was not found); output:\n",
-		"/etc/passwd":                      "exit status 126 (a command may not be run); output:\n",
+		"/etc/passwd":                      "exit status 126 (a command is not executable); output:\n",
 		"sh -c 'kill -KILL $$'; exit $?":   "exit status 137 (a command was killed by signal 9: killed)",
 		"kill -TERM $$":                    "killed by signal 15 (terminated)",
 		"exit 200":                         "exit status 200\n",
@@ -170,7 +170,7 @@ func withoutCgroups(t *testing.T, m *member) {
 	}
 }
 
-// ownCgroups is the folder of the cgroups that the supervisor of dir makes, if it does.
+// ownCgroups is the directory of the cgroups that the supervisor of dir makes, if it does.
 func ownCgroups(dir string) []string {
 	name := fmt.Sprintf("orrery-%x", sha256.Sum256([]byte(dir)))[:len("orrery-")+12]
 	direct, _ := filepath.Glob("/sys/fs/cgroup/" + name)

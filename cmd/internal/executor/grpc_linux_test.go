@@ -103,17 +103,17 @@ func TestGRPCCallsEndAsTheyAreAnswered(t *testing.T) {
 		"a status":             {map[string]string{"url": plain + check, "body": `{"service": "bank"}`}, "exit", "ended with NOT_FOUND, expected OK: unknown service\n"},
 		"an expected status":   {map[string]string{"url": plain + check, "body": `{"service": "bank"}`, "expectCode": "0,5"}, "", "orrery: ended with NOT_FOUND: unknown service\n"},
 		"another status":       {map[string]string{"url": plain + check, "expectCode": "NotFound"}, "exit", "ended with OK, expected NotFound; output:\n" + well},
-		"too slow":             {map[string]string{"url": plain + "/grpc.health.v1.Health/Watch", "timeout": "1"}, "timeout", "given up after its time-out of 1s"},
-		"a field, misspelt":    {map[string]string{"url": plain + check, "body": `{"servce": "shop"}`}, "exit", `body: is no grpc.health.v1.HealthCheckRequest: (line 1:2): unknown field "servce"`},
-		"a service, misspelt":  {map[string]string{"url": plain + "/grpc.health.v1.Helth/Check"}, "exit", "there is no service grpc.health.v1.Helth; did you mean grpc.health.v1.Health?"},
-		"a method, misspelt":   {map[string]string{"url": plain + "/grpc.health.v1.Health/Chek"}, "exit", "there is no method Chek in grpc.health.v1.Health; did you mean Check?"},
+		"too slow":             {map[string]string{"url": plain + "/grpc.health.v1.Health/Watch", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
+		"a field, misspelt":    {map[string]string{"url": plain + check, "body": `{"servce": "shop"}`}, "exit", `body: not a valid grpc.health.v1.HealthCheckRequest: (line 1:2): unknown field "servce"`},
+		"a service, misspelt":  {map[string]string{"url": plain + "/grpc.health.v1.Helth/Check"}, "exit", "unknown service grpc.health.v1.Helth; did you mean grpc.health.v1.Health?"},
+		"a method, misspelt":   {map[string]string{"url": plain + "/grpc.health.v1.Health/Chek"}, "exit", "unknown method Chek in grpc.health.v1.Health; did you mean Check?"},
 		"imports":              {map[string]string{"url": plain + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
 		"imports, one by one":  {map[string]string{"url": piecemeal + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
 		"reflection of old":    {map[string]string{"url": old + check}, "", well},
-		"no reflection":        {map[string]string{"url": silent + check}, "exit", "the server has no reflection, which says what its methods take: turn it on, or give protoset"},
+		"no reflection":        {map[string]string{"url": silent + check}, "exit", "the server does not support reflection: enable it, or set protoset"},
 		"a protoset":           {map[string]string{"url": silent + check, "protoset": protoset}, "", well},
-		"no protoset":          {map[string]string{"url": silent + check, "protoset": "/etc/passwd"}, "start_failed", "protoset: /etc/passwd: expected what protoc --include_imports"},
-		"not in the protoset":  {map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset}, "exit", "there is no service shop.Orders: expected one of grpc.health.v1.Health"},
+		"no protoset":          {map[string]string{"url": silent + check, "protoset": "/etc/passwd"}, "start_failed", "protoset: /etc/passwd: expected the output of protoc --include_imports"},
+		"not in the protoset":  {map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset}, "exit", "unknown service shop.Orders: expected one of grpc.health.v1.Health"},
 		"nobody there":         {map[string]string{"url": gone.Listener.Addr().String() + check}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp " + gone.Listener.Addr().String() + ": connect: connection refused\n"},
 		"nobody there, as if":  {map[string]string{"url": gone.Listener.Addr().String() + check, "protoset": protoset, "expectCode": "UNAVAILABLE"}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp "},
 		"no method":            {map[string]string{"url": plain}, "start_failed", "url: expected host:port/package.Service/Method"},
@@ -142,7 +142,7 @@ func TestStreamOfAGRPCCall(t *testing.T) {
 		return string(out) == "{\"status\":\"SERVING\"}\n"
 	})
 	m.End(1, orrery.ReasonUser)
-	if r := m.wait(1); r.Reason != orrery.ReasonUser || !strings.HasPrefix(string(r.Output), "given up: it was cancelled") {
+	if r := m.wait(1); r.Reason != orrery.ReasonUser || !strings.HasPrefix(string(r.Output), "aborted: it was cancelled") {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 }
@@ -152,7 +152,6 @@ func TestStreamOfAGRPCCall(t *testing.T) {
 func TestMetadataOfGRPCCalls(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", secretive(io.Discard))
 	got := make(chan metadata.MD, 1)
 	address := serving(t, reflects, grpc.UnaryInterceptor(func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any, error) {

@@ -88,16 +88,16 @@ func TestCallsEndAsTheyAreAnswered(t *testing.T) {
 		"an expected code":     {map[string]string{"url": "/status/404", "expectCode": "200, 404"}, "", ""},
 		"another code":         {map[string]string{"url": "/status/201", "expectCode": "200,404"}, "exit", "answered 201 Created: expected 200,404"},
 		"an expected body":     {map[string]string{"url": "/ok", "expectBody": "is w.ll$"}, "", "all is well"},
-		"another body":         {map[string]string{"url": "/ok", "expectBody": "^is"}, "exit", `answer does not match "^is"`},
+		"another body":         {map[string]string{"url": "/ok", "expectBody": "^is"}, "exit", `response does not match "^is"`},
 		"all of it, redirected": {map[string]string{"url": "/moved", "method": "PUT", "body": "b:c", "headers": `["X-Own: a:b", "Host: me"]`},
 			"", "PUT /echo host=me key=%[1]d.0.1 job=backup due=2026-03-01T02:00:00Z fence=%[1]d own=a:b: b:c"},
 		"a POST, redirected":           {map[string]string{"url": "/found", "method": "POST", "body": "b"}, "exit", "where a POST is not repeated"},
 		"a POST that goes on as a GET": {map[string]string{"url": "/found", "method": "POST", "body": "b", "redirectPost": "true"}, "", "GET /echo"},
 		"a circle":                     {map[string]string{"url": "/round"}, "exit", "call failed: stopped after 10 redirects"},
-		"too slow":                     {map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "given up after its time-out of 1s"},
+		"too slow":                     {map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
 		"nobody there":                 {map[string]string{"url": gone.URL + "/?password=hidden"}, "exit", "connection refused"},
-		"no url":                       {map[string]string{}, "start_failed", `url "": expected one such as https://host/path`},
-		"a url of a file":              {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected one such as https://host/path"},
+		"no url":                       {map[string]string{}, "start_failed", `url "": expected a URL such as https://host/path`},
+		"a url of a file":              {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected a URL such as https://host/path"},
 		"no such method":               {map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`},
 		"headers as lines":             {map[string]string{"url": "/echo", "headers": "X-Own: y"}, "", "own=y"},
 		"a header, no name":            {map[string]string{"url": "/ok", "headers": `[": y"]`}, "start_failed", "headers: entry 1 has no valid header name"},
@@ -238,7 +238,6 @@ func BenchmarkTrue(b *testing.B) {
 // benchmark keeps so many attempts under way as a member with two cores has slots.
 func benchmark(b *testing.B, attempt func(fence uint64) (string, map[string]string)) {
 	dir := b.TempDir()
-	b.Cleanup(func() { stopSupervisor(b, dir) })
 	ended := make(chan orrery.Fence, 1<<10)
 	m := boot(b, dir, "r1", func(c *executor.Config) { c.Deliver = func(msg any) { noteEnd(b, ended, msg) } })
 	fence := uint64(0)
@@ -311,7 +310,7 @@ func TestAPostIsSentOnce(t *testing.T) {
 	if r := m.run(order(1, "http", post)); !r.Succeeded {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
-	if r := m.run(order(2, "http", post)); string(r.Output) != "call failed: the server hung up without an answer\n" {
+	if r := m.run(order(2, "http", post)); string(r.Output) != "call failed: the server closed the connection without a response\n" {
 		t.Errorf("%+v: %q", r, r.Output)
 	}
 	mu.Lock()
@@ -371,9 +370,9 @@ func TestRedirects(t *testing.T) {
 		{"POST", "/301/end", "", false, "answered 301 Moved Permanently to " + s.URL + "/end, where a POST is not repeated: expected 200 to 299\n"},
 		{"DELETE", "/302/end", "", false, "answered 302 Found to " + s.URL + "/end, where a DELETE is not repeated: expected 200 to 299"},
 		{"POST", "/302/end", "2xx,302", true, ""},
-		{"POST", "/303/end", "", true, "orrery: answered 303 See Other; what follows is the answer of GET " + s.URL + "/end\nGET  Authorization=x"},
+		{"POST", "/303/end", "", true, "orrery: answered 303 See Other; the output is the response to GET " + s.URL + "/end\nGET  Authorization=x"},
 		{"GET", "/302/away/denied", "", false, "answered 401 Unauthorized by "},
-		{"GET", "/302/away/denied", "", false, ", which a redirect led to and which did not get the job's own headers: expected 200 to 299\n"},
+		{"GET", "/302/away/denied", "", false, ", a redirect target that did not get the job's headers: expected 200 to 299\n"},
 	} {
 		fence := nextFence()
 		m.Start(order(fence, "http", map[string]string{
@@ -395,7 +394,6 @@ func TestRedirects(t *testing.T) {
 func TestBodiesOfRedirects(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m, plain := boot(t, dir, "r1", secretive(io.Discard)), redirecting(t)
 	safe := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, plain.URL+"/end?token=hidden", http.StatusPermanentRedirect)
@@ -409,8 +407,8 @@ func TestBodiesOfRedirects(t *testing.T) {
 	}{
 		{plain.URL + "/307/away/end", "b", true, "POST b"},
 		{plain.URL + "/307/end", secret, true, "POST [redacted]"},
-		{plain.URL + "/307/away/end", secret, false, "/end, another host, which the secrets in the body are not for: expected 200 to 299"},
-		{safe.URL, "b", false, "answered 308 Permanent Redirect to " + plain.URL + "/end?token=[redacted], where the body would be readable on its way: expected"},
+		{plain.URL + "/307/away/end", secret, false, "/end, another host, which must not get the secrets in the body: expected 200 to 299"},
+		{safe.URL, "b", false, "answered 308 Permanent Redirect to " + plain.URL + "/end?token=[redacted], where the body would be sent unencrypted: expected"},
 		{safe.URL, "", true, "POST "},
 	} {
 		r := m.run(withSecret(t, order(nextFence(), "http", map[string]string{
@@ -458,10 +456,10 @@ func TestKindsOfAnswers(t *testing.T) {
 		{"packed", map[string]string{"url": "/packed", "expectBody": "^unpacked$"}, true, "unpacked"},
 		{"packed, by a copied header", map[string]string{"url": "/packed", "headers": "Accept-Encoding: gzip, deflate, br", "expectBody": "^unpacked$"}, true, "unpacked"},
 		{"empty", map[string]string{"url": "/empty"}, true, ""},
-		{"empty, not as expected", map[string]string{"url": "/empty", "expectBody": "."}, false, "answer does not match \".\"\n"},
+		{"empty, not as expected", map[string]string{"url": "/empty", "expectBody": "."}, false, "response does not match \".\"\n"},
 		{"a header twice", map[string]string{"url": "/types", "headers": "Content-Type: a/a\nX-Own: 1\ncontent-type: b/b\nX-Own: 2"}, true, "[b/b] [1 2]"},
 		{"no body asked for", map[string]string{"url": "/version", "method": "HEAD"}, true, ""},
-		{"in part", map[string]string{"url": "/half"}, false, "answered 200 OK, and broke off: "},
+		{"in part", map[string]string{"url": "/half"}, false, "answered 200 OK, but the body was cut short: "},
 		{"HTTP/2", map[string]string{"url": "/version"}, true, "GET HTTP/2.0"},
 		{"HTTP/2, alone", map[string]string{"url": "/version", "method": "POST"}, true, "POST HTTP/2.0"},
 	} {

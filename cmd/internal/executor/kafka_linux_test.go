@@ -45,7 +45,7 @@ func TestMessagesToKafka(t *testing.T) {
 		{"the second broker", map[string]string{"brokerAddress": away + ", " + at, "key": "a"}, "", "sent 0 bytes to topic there, partition 6, offset 1\n"},
 		{"no topic", map[string]string{"brokerAddress": at, "topic": "nowhere"}, "exit", "send to topic nowhere by " + at + ": UNKNOWN_TOPIC_OR_PARTITION"},
 		{"away", map[string]string{"brokerAddress": away}, "exit", "connect to " + away + ": connection refused\n"},
-		{"silent", map[string]string{"brokerAddress": mute, "timeout": "200ms"}, "timeout", "given up after its time-out of 200ms: could not connect to " + mute + "\n"},
+		{"silent", map[string]string{"brokerAddress": mute, "timeout": "200ms"}, "timeout", "aborted after its timeout of 200ms: could not connect to " + mute + "\n"},
 		{"logged in", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden/1", "saslMechanism": "sha512"}, "", "sent 0 bytes"},
 		{"logged in plainly", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden/1", "saslMechanism": "plain"}, "", "sent 0 bytes"},
 		{"another password", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden", "saslMechanism": "sha512"}, "exit", "connect to " + guarded + ": "},

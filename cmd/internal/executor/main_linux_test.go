@@ -54,6 +54,7 @@ func TestMain(m *testing.M) {
 		case "supervise":
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // as the program does
 			defer stop()
+			go func() { awaitEndOfTests(); stop() }()
 			idle, err := time.ParseDuration(os.Getenv("TEST_IDLE"))
 			if err != nil {
 				idle = time.Minute
@@ -79,8 +80,20 @@ func TestMain(m *testing.M) {
 			playAgent(os.Args[2])
 		}
 	}
+	os.Setenv(testProcess, strconv.Itoa(os.Getpid()))
 	longtest.SideBySide()
 	os.Exit(m.Run())
+}
+
+// testProcess is the variable with the id of the process that runs the tests.
+const testProcess = "TEST_PROCESS"
+
+// awaitEndOfTests returns when that process is gone. After a timeout, panic or kill it runs no
+// cleanups, and a supervisor with attempts would never exit.
+func awaitEndOfTests() {
+	for pid, _ := strconv.Atoi(os.Getenv(testProcess)); pid == 0 || runs(pid); {
+		time.Sleep(200 * time.Millisecond)
+	}
 }
 
 // onAnyUnix is the variable that has supervisors use nothing but what every Unix has.
@@ -104,7 +117,8 @@ func playAgent(dir string) {
 	c.Begin()
 	c.Start(startOf(1, "sleep 1000"))
 	c.Start(startOf(2, "echo done"))
-	select {}
+	awaitEndOfTests()
+	os.Exit(0)
 }
 
 func config(dir, release string, deliver func(any)) executor.Config {
@@ -130,14 +144,18 @@ type member struct {
 }
 
 func newMember(t testing.TB) *member {
-	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
-	return boot(t, dir, "r1")
+	return boot(t, t.TempDir(), "r1")
 }
 
-// boot is an agent's start.
+// inUse has the data directories whose supervisors a cleanup will stop.
+var inUse sync.Map
+
+// boot starts an agent. The supervisors in dir are stopped when the test that first used it ends.
 func boot(t testing.TB, dir, release string, change ...func(*executor.Config)) *member {
 	t.Helper()
+	if _, used := inUse.LoadOrStore(dir, true); !used {
+		t.Cleanup(func() { stopSupervisor(t, dir); inUse.Delete(dir) })
+	}
 	m := &member{t: t, dir: dir}
 	cfg := config(dir, release, m.hear)
 	for _, f := range change {
@@ -278,6 +296,7 @@ func supervisors(dir string) (pids []int) {
 func stopSupervisor(t testing.TB, dir string) {
 	for _, pid := range supervisors(dir) {
 		_ = syscall.Kill(pid, syscall.SIGTERM)
+		_ = syscall.Kill(pid, syscall.SIGCONT) // the test may have suspended it
 		waitGone(t, pid)
 	}
 }

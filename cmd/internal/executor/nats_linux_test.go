@@ -104,7 +104,7 @@ func TestMessagesToNATS(t *testing.T) {
 		{"too long", map[string]string{"url": at, "subject": "open.a", "message": strings.Repeat("x", 1<<11)}, "exit", "send to open.a at " + at + ": maximum payload exceeded"},
 		{"another password", map[string]string{"url": at, "subject": "open.a", "password": "hidden"}, "exit", "connect to " + at + ": Authorization Violation"},
 		{"away", map[string]string{"url": "nats://me:hidden@" + away, "subject": "open.a"}, "exit", "connect to " + away + ": connection refused"},
-		{"silent", map[string]string{"url": mute, "subject": "open.a", "timeout": "200ms"}, "timeout", "given up after its time-out of 200ms: could not connect to " + mute},
+		{"silent", map[string]string{"url": mute, "subject": "open.a", "timeout": "200ms"}, "timeout", "aborted after its timeout of 200ms: could not connect to " + mute},
 		{"no address", map[string]string{"url": "http://bob:hidden@host", "subject": "open.a"}, "start_failed", "url: expected nats://host:port or tls:// or ws:// or wss://…"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -148,7 +148,7 @@ func TestAStreamHasAMessageOnce(t *testing.T) {
 	again := order(2, "nats", first.Run.GetExecutorConfig())
 	again.Run.Attempt.Execution, again.Run.Attempt.N = first.Run.Attempt.Execution, 2
 	other := order(3, "nats", first.Run.GetExecutorConfig())
-	for i, want := range []string{"as number 1\n", "had the message already, as number 1\n", "as number 2\n"} {
+	for i, want := range []string{"as number 1\n", "already has the message, at sequence 1\n", "as number 2\n"} {
 		if r := m.run([]actors.StartProcess{first, again, other}[i]); !r.Succeeded || !strings.HasSuffix(string(r.Output), want) {
 			t.Errorf("%+v: %q, want %q", r, r.Output, want)
 		}
@@ -199,7 +199,7 @@ func TestEndOfAMessage(t *testing.T) {
 		m.Start(order(fence, kind, config))
 		m.waitStarted(orrery.Fence(fence))
 		m.End(orrery.Fence(fence), orrery.ReasonUser)
-		if r := m.wait(orrery.Fence(fence)); r.Reason != orrery.ReasonUser || string(r.Output) != "given up: it was cancelled\n" {
+		if r := m.wait(orrery.Fence(fence)); r.Reason != orrery.ReasonUser || string(r.Output) != "aborted: it was cancelled\n" {
 			t.Errorf("%s: %+v: %q", kind, r, r.Output)
 		}
 	}

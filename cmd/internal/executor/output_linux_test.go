@@ -56,7 +56,6 @@ func TestRecordAndSpoolAgree(t *testing.T) {
 func TestHugeOutputIsBounded(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.Spool.Attempt = 100_000 })
 	r := m.run(startOf(1, "head -c 50000000 /dev/zero | tr '\\0' x; printf end"))
 	if !r.Succeeded || !r.Truncated || len(r.Output) != orrery.MaxChainOutput || !strings.HasSuffix(string(r.Output), "xend") {
@@ -82,7 +81,6 @@ func TestDiskFull(t *testing.T) {
 func TestLogProcessor(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	var log witness.Log
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 	for fence, forward := range map[uint64]string{1: "", 2: "true"} {

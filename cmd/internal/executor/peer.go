@@ -24,11 +24,10 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// peer connects a client to one of its supervisors. If the supervisor ends while the agent
-// runs, another one is started. Attempts without a recorded end are then reported as ended with
-// reason restarted.
+// peer is a client's view of one supervisor. If the supervisor exits while the agent runs, another
+// one is started. Attempts without a recorded end are then reported as ended with reason restarted.
 //
-// What it wants is protected by the client's mu.
+// The fields from retiring on are protected by the client's mu.
 type peer struct {
 	c       *Client
 	connect func(ctx context.Context) (*connection, error) // finds or starts the supervisor
@@ -39,22 +38,22 @@ type peer struct {
 
 	retiring     bool // started by an earlier agent: it gets no new attempts
 	attempts     map[orrery.Fence]*attempt
-	dirty        []orrery.Fence // fences with unsent wants, in order
-	sendLease    bool           // the lease must be sent
-	sendSettings bool           // the settings must be sent, as they changed after the Hello
-	sendPing     bool           // a ping must be sent
-	done         bool           // it was told that it is no longer needed
+	dirty        []orrery.Fence // attempts with unsent changes, in order
+	sendLease    bool
+	sendSettings bool // they changed after the Hello
+	sendPing     bool
+	done         bool // Bye was sent, as it is no longer needed
 }
 
-// attempt is what the Executor wants for one fence. It is kept until the fence is forgotten, as a
-// new connection may need it again.
+// attempt is the state that the Executor wants for one fence. It is kept until the fence is
+// forgotten, as a new connection may need it again.
 type attempt struct {
 	run       *orrerypb.RunAttempt
 	start     *supervisorpb.Start // unsent
 	running   bool                // started or found, without a reported end
 	leased    bool                // the lease ends it, as far as known
 	setLeased bool                // unsent
-	end       orrery.Reason       // "": nothing
+	end       orrery.Reason       // why it must end; "": it may run
 	reported  bool                // its end was delivered
 	forget    bool
 	queued    bool // in dirty
@@ -73,7 +72,7 @@ type connection struct {
 	found    []*supervisorpb.Held
 }
 
-// newPeer returns a line with an existing connection.
+// newPeer returns a peer with an existing connection.
 func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*connection, error)) *peer {
 	p := &peer{c: c, connect: connect, conn: conn, stopped: make(chan struct{}), wake: make(chan struct{}, 1), attempts: map[orrery.Fence]*attempt{}}
 	for _, h := range conn.found {
@@ -86,7 +85,7 @@ func (c *Client) newPeer(conn *connection, connect func(ctx context.Context) (*c
 	return p
 }
 
-// connectOnly finds supervisors where there is only one, by reach.
+// connectOnly is find for systems with a single supervisor.
 func (c *Client) connectOnly(ctx context.Context, connect func(ctx context.Context) (*connection, error)) ([]*peer, error) {
 	conn, err := connect(ctx)
 	if err != nil {
@@ -95,7 +94,7 @@ func (c *Client) connectOnly(ctx context.Context, connect func(ctx context.Conte
 	return []*peer{c.newPeer(conn, connect)}, nil
 }
 
-// found returns what the supervisor held when the line was created.
+// found returns the attempts that the supervisor held when the peer was created.
 func (p *peer) found() (all []actors.ProcessFound) {
 	for _, h := range p.conn.found {
 		f := actors.ProcessFound{Run: h.GetRun()}
@@ -109,7 +108,7 @@ func (p *peer) found() (all []actors.ProcessFound) {
 	return all
 }
 
-// count returns the number of running attempts. mu must be held, as for want and say.
+// count returns the number of running attempts. mu must be held, as for attempt and markDirty.
 func (p *peer) count() (n int) {
 	for _, a := range p.attempts {
 		if a.running {
@@ -143,14 +142,14 @@ func (p *peer) notify() {
 	}
 }
 
-// closeUnstarted ends a line that never ran, when the client closes.
+// closeUnstarted disconnects a peer that never ran, when the client closes.
 func (p *peer) closeUnstarted() {
 	p.write(p.conn)
 	p.conn.waitForEnd(closeTimeout)
 	close(p.stopped)
 }
 
-// dismiss tells a supervisor without attempts that it is not needed, and waits for its end.
+// dismiss sends Bye to a supervisor without attempts, and waits until it exits.
 func (c *connection) dismiss() {
 	_, _ = protodelim.MarshalTo(c, &supervisorpb.Order{Body: &supervisorpb.Order_Bye{Bye: &supervisorpb.Bye{}}})
 	c.waitForEnd(closeTimeout)
@@ -166,7 +165,7 @@ func (c *connection) waitForEnd(atMost time.Duration) {
 // reconnectDelay is the delay between attempts to reach a supervisor.
 const reconnectDelay = time.Second
 
-// run serves one supervisor after another until the line is closed.
+// run serves one supervisor after another until the peer is closed.
 func (p *peer) run() {
 	defer close(p.stopped)
 	log := p.c.cfg.Log
@@ -176,10 +175,10 @@ func (p *peer) run() {
 		case p.closed():
 			return
 		case replaced:
-			log.Error("a newer agent uses the supervisor; this one no longer does", "dir", p.c.cfg.Dir)
+			log.Error("a newer agent has taken over the supervisor", "dir", p.c.cfg.Dir)
 			return
 		}
-		log.Warn("the supervisor is gone; starting another", "dir", p.c.cfg.Dir)
+		log.Warn("supervisor exited; starting a new one", "dir", p.c.cfg.Dir)
 		for {
 			conn, err := p.connect(p.c.ctx)
 			if err == nil {
@@ -190,7 +189,7 @@ func (p *peer) run() {
 			if p.closed() || errors.Is(err, errReplaced) {
 				return
 			}
-			log.Error("no supervisor", "error", err)
+			log.Error("cannot connect to the supervisor", "error", err)
 			select {
 			case <-p.c.ctx.Done():
 				return
@@ -200,7 +199,7 @@ func (p *peer) run() {
 	}
 }
 
-// closed reports whether nothing is left to send, and then closes the line for good.
+// closed reports whether the peer is finished, and removes a retired one from the client.
 func (p *peer) closed() bool {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
@@ -221,7 +220,7 @@ func (p *peer) exchange(conn *connection) (replaced bool) {
 			var wake <-chan struct{}
 			if more {
 				wake = p.wake
-			} // else the supervisor hangs up when it has heard all
+			} // else the supervisor disconnects after the last order
 			select {
 			case <-wake:
 				more = p.write(conn)
@@ -263,9 +262,9 @@ func (p *peer) exchange(conn *connection) (replaced bool) {
 // LeaseMargin before the leader's deadline: enough to notice a dead supervisor.
 const pingInterval = orrery.LeaseMargin / 4
 
-// watch ends a supervisor that is suspended or hangs, together with its attempts, as nothing
-// would enforce their timeouts and lease. It allows the client's patience, but only a moment if
-// the lease has expired and an attempt must be gone.
+// watch kills a supervisor that is suspended or hangs, together with its attempts, as nothing
+// would enforce their timeouts and lease. It waits for HangTimeout, but only for two pings if the
+// lease of a running attempt has expired.
 func (p *peer) watch(conn *connection, heard, over <-chan struct{}) {
 	tick := time.NewTicker(pingInterval)
 	defer tick.Stop()
@@ -286,9 +285,9 @@ func (p *peer) watch(conn *connection, heard, over <-chan struct{}) {
 				pinged = time.Now()
 			}
 		case silent > p.c.cfg.HangTimeout, silent > 2*pingInterval && p.leaseExpired():
-			p.c.cfg.Log.Error("the supervisor does not answer: ending it and its attempts", "dir", p.c.cfg.Dir, "silent", silent.Round(time.Millisecond))
+			p.c.cfg.Log.Error("supervisor is not responding: killing it and its attempts", "dir", p.c.cfg.Dir, "silent", silent.Round(time.Millisecond))
 			if err := p.kill(); err != nil {
-				p.c.cfg.Log.Error("cannot end a supervisor", "dir", p.c.cfg.Dir, "error", err)
+				p.c.cfg.Log.Error("cannot kill the supervisor", "dir", p.c.cfg.Dir, "error", err)
 				pinged = time.Now()
 				continue
 			}
@@ -325,7 +324,7 @@ func (p *peer) leaseExpired() bool {
 	return false
 }
 
-// ended delivers an end.
+// ended reports the end of an attempt to the Executor.
 func (p *peer) ended(h *supervisorpb.Held) {
 	fence, r := supervisor.FenceOf(h), wire.ToResult(h.GetEnded())
 	p.c.mu.Lock()
@@ -370,7 +369,7 @@ func (p *peer) resume(conn *connection) {
 		}
 	}
 	for _, h := range conn.found {
-		if a := p.attempts[supervisor.FenceOf(h)]; h.GetEnded() != nil && (a == nil || !a.reported || a.running) { // runs: it was started again
+		if a := p.attempts[supervisor.FenceOf(h)]; h.GetEnded() != nil && (a == nil || !a.reported || a.running) { // running: it was started again
 			ends = append(ends, h)
 		}
 	}
@@ -472,7 +471,7 @@ func (c *Client) hello(ctx context.Context, raw net.Conn) (*connection, error) {
 					a.Welcome.GetPid(), a.Welcome.GetRelease(), conn.protocol, supervisor.OldestProtocol, supervisor.Protocol)
 			}
 			for _, left := range a.Welcome.GetLeft() {
-				c.cfg.Log.Warn("a process of an earlier attempt still runs: it belongs to another user, so this member may not end it", "process", left)
+				c.cfg.Log.Warn("cannot kill a process of an earlier attempt: it belongs to another user", "process", left)
 			}
 		case *supervisorpb.Answer_Held:
 			conn.found = append(conn.found, a.Held)
@@ -484,7 +483,7 @@ func (c *Client) hello(ctx context.Context, raw net.Conn) (*connection, error) {
 	}
 }
 
-var errReplaced = errors.New("the supervisor hears a newer agent of this member")
+var errReplaced = errors.New("a newer agent has taken over the supervisor")
 
 // Attempts contain encrypted secrets. The agent decrypts them when it passes an attempt to the
 // supervisor through their socket. The supervisor keeps them in memory until the attempt has
@@ -497,7 +496,7 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 	open := c.cfg.Options.OpenSecret
 	names := orrery.Job{Executor: run.GetExecutor(), ExecutorConfig: run.GetExecutorConfig()}.SecretNames()
 	if len(names) > 0 && conn.protocol < supervisor.ProtocolUsers {
-		return orrery.Invalidf("the supervisor of this member is of a former release, which knows no secrets: another takes its place when its attempts have ended")
+		return orrery.Invalidf("this member's supervisor is from an older release without secrets: it is replaced when its attempts have ended")
 	}
 	for _, name := range names {
 		sealed, set := run.GetSecrets()[name]
@@ -505,9 +504,9 @@ func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error 
 		case !set:
 			continue
 		case len(sealed) == 0:
-			return orrery.Invalidf("secret %q: is for jobs alone that an admin wrote: have one write this one again", name)
+			return orrery.Invalidf("secret %q: restricted to jobs written by an admin: ask an admin to save this job again", name)
 		case open == nil:
-			return orrery.Invalidf("secret %q: this member has no key to read it with", name)
+			return orrery.Invalidf("secret %q: this member has no key to decrypt it", name)
 		}
 		value, err := open(name, sealed)
 		if err != nil {

@@ -65,7 +65,7 @@ func TestAFormerSupervisorGetsNoSecrets(t *testing.T) {
 		}}
 	}
 	former, ours := &connection{protocol: supervisor.ProtocolUsers - 1}, &connection{protocol: supervisor.Protocol}
-	if err := c.openSecrets(start("A=secret://db"), former); err == nil || !strings.Contains(err.Error(), "former release") {
+	if err := c.openSecrets(start("A=secret://db"), former); err == nil || !strings.Contains(err.Error(), "older release") {
 		t.Errorf("got %v", err)
 	}
 	if s := start("A=x"); c.openSecrets(s, former) != nil || len(s.GetSecrets()) > 0 {

@@ -27,7 +27,7 @@ func waitForFile(path string) {
 	}
 }
 
-// installPlugin puts a plugin into a folder, or in the place of the one that is there.
+// installPlugin puts a plugin into a directory, or in the place of the one that is there.
 func installPlugin(t testing.TB, folder, file, is string) {
 	t.Helper()
 	self, err := os.Executable()
@@ -47,7 +47,6 @@ func newMemberWithPlugins(t *testing.T, change ...func(*executor.Config)) (m *me
 	installPlugin(t, folder, "dkron-executor-odd", "executor 1")
 	installPlugin(t, folder, "orrery-processor-loud", "processor")
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	return boot(t, dir, "r1", append(change, func(c *executor.Config) {
 		c.Options.Plugins = []string{filepath.Join(folder, "none"), folder}
 		c.Options.Spool.Attempt = 1 << 20
@@ -206,7 +205,7 @@ func TestTheEndOutlivesItsProcessors(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := m.wait(orrery.Fence(p.Run.GetAttempt().GetFence()))
-	const want = "hello\norrery: processor loud: not finished: the supervisor ended meanwhile\n"
+	const want = "hello\norrery: processor loud: interrupted: the supervisor exited\n"
 	if r.Reason != orrery.ReasonExit || r.ExitCode != 3 || !strings.HasSuffix(string(r.Output), want) {
 		t.Errorf("%+v: %q, want %q", r, r.Output, want)
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/fluent/fluent-logger-golang/fluent"
+	"github.com/leodido/go-syslog/v4"
 	"github.com/leodido/go-syslog/v4/octetcounting"
 	"github.com/leodido/go-syslog/v4/rfc3164"
 	"github.com/leodido/go-syslog/v4/rfc5424"
@@ -263,7 +264,6 @@ func TestUndelivered(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	var log bytes.Buffer
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 	address := "tcp://" + gone.Listener.Addr().String()
@@ -333,7 +333,7 @@ func TestFluentWithASharedKey(t *testing.T) {
 	}
 	for _, c := range []struct{ keyFile, ack, refused string }{
 		{"key", "true", ""}, {"key", "false", ""},
-		{"other", "true", "it refuses our shared key: shared_key mismatch"}, {"empty", "true", "empty is empty"}, {"none", "true", "no such file"},
+		{"other", "true", "the receiver rejected the shared key: shared_key mismatch"}, {"empty", "true", "empty is empty"}, {"none", "true", "no such file"},
 		{"", "true", "name a file with it as sharedKeyFile"}, {"", "false", "name a file with it as sharedKeyFile"},
 	} {
 		for _, asText := range []bool{false, true} {
@@ -375,7 +375,6 @@ func TestAReceiverThatClosesWithAReset(t *testing.T) {
 			}
 		})
 		dir := t.TempDir()
-		t.Cleanup(func() { stopSupervisor(t, dir) })
 		var log bytes.Buffer
 		m := boot(t, dir, "r1", func(c *executor.Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 		m.run(processed(nextFence(), "echo the output", processor, config))
@@ -485,7 +484,6 @@ func TestARealRsyslog(t *testing.T) {
 			s := newRsyslog(t, driver)
 			useLocalSyslog(t, s.socket)
 			dir := t.TempDir()
-			t.Cleanup(func() { stopSupervisor(t, dir) })
 			var log bytes.Buffer
 			m := boot(t, dir, "r1", func(c *executor.Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 			for name, config := range map[string]map[string]string{

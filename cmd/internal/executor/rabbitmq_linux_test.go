@@ -107,11 +107,11 @@ func TestMessagesToRabbitMQ(t *testing.T) {
 		{"a queue of its own", map[string]string{"queue.name": "made", "queue.create": "true", "queue.durable": "true"}, "", "sent 0 bytes to queue made at " + at},
 		{"a queue that is there", map[string]string{"queue.name": "there", "queue.create": "true"}, "", "sent 0 bytes to queue there at " + at},
 		{"a queue of another kind", map[string]string{"queue.name": "there", "queue.create": "true", "queue.durable": "false"}, "exit", "create queue there at " + at + ": 406 PRECONDITION_FAILED - inequivalent arg 'durable' for queue 'there' in vhost '/': received 'false' but current is 'true'"},
-		{"no queue", map[string]string{"queue.name": "nowhere"}, "exit", "send to queue nowhere at " + at + ": there is no such queue; write queue.create: true to have it created"},
+		{"no queue", map[string]string{"queue.name": "nowhere"}, "exit", "send to queue nowhere at " + at + ": no such queue; set queue.create: true to create it"},
 		{"no exchange", map[string]string{"queue.name": "there", "exchange": "nowhere"}, "exit", "send to exchange nowhere with key there at " + at + ": 404 NOT_FOUND - no exchange 'nowhere' in vhost '/'"},
-		{"nobody listens", map[string]string{"queue.name": "x", "exchange": "amq.topic"}, "exit", "send to exchange amq.topic with key x at " + at + ": no queue is bound there to take it; write mandatory: false if that is no failure"},
+		{"nobody listens", map[string]string{"queue.name": "x", "exchange": "amq.topic"}, "exit", "send to exchange amq.topic with key x at " + at + ": no queue is bound to this key; set mandatory: false to ignore this"},
 		{"nobody need listen", map[string]string{"queue.name": "x", "exchange": "amq.topic", "mandatory": "false"}, "", "sent 0 bytes to exchange amq.topic with key x at " + at},
-		{"a full queue", map[string]string{"queue.name": "full"}, "exit", "send to queue full at " + at + ": the server refused the message, as it does when a queue is full"},
+		{"a full queue", map[string]string{"queue.name": "full"}, "exit", "send to queue full at " + at + ": the server rejected the message; a queue may be full"},
 		{"another password", map[string]string{"queue.name": "there", "url": "amqp://guest:hidden@" + at + "/"}, "exit", "connect to " + at + ": 403 username or password not allowed"},
 		{"another virtual host", map[string]string{"queue.name": "there", "url": url + "shop"}, "exit", "connect to " + at + ": 530 NOT_ALLOWED - vhost shop not found"},
 		{"away", map[string]string{"queue.name": "there", "url": "amqp://me:hidden@" + away}, "exit", "connect to " + away + ": connection refused"},
@@ -237,7 +237,7 @@ func TestRabbitMQTakesOnlyDurableQueues(t *testing.T) {
 		{"made", "", "sent 2 bytes to queue made at " + at},
 		{"made", "", "sent 2 bytes to queue made at " + at}, // it is there now
 		{"made", "true", "sent 2 bytes to queue made at " + at},
-		{"other", "false", "create queue other at " + at + ": this server takes no queues that are neither durable nor exclusive; write queue.durable: true"},
+		{"other", "false", "create queue other at " + at + ": this server only accepts durable or exclusive queues; set queue.durable: true"},
 	} {
 		config := map[string]string{"url": "amqp://guest:guest@" + at + "/", "queue.name": c.name, "queue.create": "true", "message.body": "hi"}
 		if c.durable != "" {

@@ -24,7 +24,7 @@ func needRoot(t *testing.T) {
 	}
 }
 
-// openDir is a folder that every user may enter, unlike those of t.TempDir.
+// openDir is a directory that every user may enter, unlike those of t.TempDir.
 func openDir(t *testing.T) string {
 	dir, err := os.MkdirTemp("", "orrery-users-")
 	if err == nil {
@@ -46,7 +46,6 @@ func TestJobsRunAsTheMembersUser(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
 	dir := openDir(t)
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", runAs("nobody, daemon:daemon"))
 	if r := m.run(startOf(nextFence(), "echo written by another job")); !r.Succeeded {
 		t.Fatalf("%+v: %q", r, r.Output)
@@ -61,7 +60,7 @@ func TestJobsRunAsTheMembersUser(t *testing.T) {
 		{map[string]string{"command": "id -un"}, "nobody\n", true},
 		{map[string]string{"command": "id -un", "keep_children": "true"}, "nobody\n", true},
 		{map[string]string{"command": "id -un", "su": "daemon"}, "daemon\n", true},
-		{map[string]string{"command": "id -un", "su": "root"}, `su "root": this member runs jobs as nobody but nobody, daemon:daemon (run-as)`, false},
+		{map[string]string{"command": "id -un", "su": "root"}, `su "root": this member only runs jobs as nobody, daemon:daemon (run-as)`, false},
 		{map[string]string{"command": "id -un", "su": "0:0"}, "(run-as)", false},
 		{map[string]string{"command": "id -un", "su": "nobody:root"}, "(run-as)", false},
 		{map[string]string{"command": "grep Cap /proc/self/status | grep -v Bnd | grep [1-9a-f]$", "shell": "true"}, "exit status 1", false},
@@ -121,9 +120,9 @@ func TestUsersThatCannotBe(t *testing.T) {
 	for user, want := range map[string]string{
 		"root":           "expected a user other than root and the agent's own",
 		"nobody,0:0":     "expected a user other than root and the agent's own",
-		"no-such-user":   `run-as "no-such-user": there is no user "no-such-user"`,
-		"nobody:no-such": `there is no group "no-such"`,
-		"nobody,":        `run-as "": there is no user ""`,
+		"no-such-user":   `run-as "no-such-user": unknown user "no-such-user"`,
+		"nobody:no-such": `unknown group "no-such"`,
+		"nobody,":        `run-as "": unknown user ""`,
 	} {
 		cfg := config(t.TempDir(), "r1", func(any) {})
 		runAs(user)(&cfg)

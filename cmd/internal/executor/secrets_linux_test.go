@@ -45,7 +45,6 @@ func secretive(log io.Writer) func(*executor.Config) {
 func TestSecretsOfCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	var log bytes.Buffer
 	m := boot(t, dir, "r1", secretive(&log))
 	said := make(chan string, 1)
@@ -103,7 +102,6 @@ func TestSecretsOfCalls(t *testing.T) {
 	}))
 	defer server.Close()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", secretive(io.Discard))
 	r := m.run(withSecret(t, order(1, "http", map[string]string{
 		"url": server.URL + `/?p={{secret "db"}}`, "method": "POST", "body": `{"p": "{{secret "db"}}"}`, "headers": `["X-Token: {{secret \"db\"}}"]`, "debug": "true",
@@ -120,16 +118,15 @@ func TestSecretsOfCalls(t *testing.T) {
 func TestSecretsThatAreNotThere(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", secretive(io.Discard))
 	elsewhere, err := vault.New([]byte("another")).Seal("db", password)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for want, sealed := range map[string]map[string][]byte{
-		"set it with `orrery secret set db`":                                   nil,
-		"another `encrypt` key: set it again with `orrery secret set db`":      {"db": elsewhere},
-		"is for jobs alone that an admin wrote: have one write this one again": {"db": {}},
+		"set it with `orrery secret set db`":                                          nil,
+		"another `encrypt` key: set it again with `orrery secret set db`":             {"db": elsewhere},
+		"restricted to jobs written by an admin: ask an admin to save this job again": {"db": {}},
 	} {
 		p := shellOf(nextFence(), map[string]string{"command": "true", "env": `A={{secret "db"}}`})
 		p.Run.Secrets = sealed

@@ -45,14 +45,14 @@ func TestShellEndsAsItsProcess(t *testing.T) {
 		"no command":              {map[string]string{"command": " "}, 127, "start_failed", "command: missing"},
 		"open quotes":             {map[string]string{"command": "echo 'x"}, 127, "start_failed", "command: Unterminated single-quoted string"},
 		"no such folder":          {map[string]string{"command": "true", "cwd": "/no/such"}, 127, "start_failed", `cwd "/no/such": no such file or directory`},
-		"a folder that is none":   {map[string]string{"command": "true", "cwd": "/etc/passwd"}, 127, "start_failed", `cwd "/etc/passwd" is no directory`},
-		"no such user":            {map[string]string{"command": "true", "su": "no-such-user"}, 127, "start_failed", `su "no-such-user": there is no user "no-such-user"`},
-		"no such group":           {map[string]string{"command": "true", "su": "root:no-such-group"}, 127, "start_failed", `there is no group "no-such-group"`},
+		"a folder that is none":   {map[string]string{"command": "true", "cwd": "/etc/passwd"}, 127, "start_failed", `cwd "/etc/passwd" is not a directory`},
+		"no such user":            {map[string]string{"command": "true", "su": "no-such-user"}, 127, "start_failed", `su "no-such-user": unknown user "no-such-user"`},
+		"no such group":           {map[string]string{"command": "true", "su": "root:no-such-group"}, 127, "start_failed", `unknown group "no-such-group"`},
 		"payload is no base64":    {map[string]string{"command": "true", "payload": "%"}, 127, "start_failed", "payload: expected base64: illegal base64 data at input byte 0"},
 		"timeout is no duration":  {map[string]string{"command": "true", "timeout": "soon"}, 127, "start_failed", `timeout "soon": expected a duration`},
 		"mem_limit is no size":    {map[string]string{"command": "true", "mem_limit": "-1MB"}, 127, "start_failed", `mem_limit "-1MB": expected`},
 		"a variable without name": {map[string]string{"command": "true", "env": "=1"}, 127, "start_failed", "env: variable 1 has no name"},
-		"timeout of its options":  {map[string]string{"command": "sleep 1000", "timeout": "50ms"}, 128 + 15, "timeout", "killed after its time-out of 50ms\n"},
+		"timeout of its options":  {map[string]string{"command": "sleep 1000", "timeout": "50ms"}, 128 + 15, "timeout", "killed after its timeout of 50ms\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fence := nextFence()
@@ -106,7 +106,6 @@ func TestShellRunsAsAnotherUser(t *testing.T) {
 func TestMembersMayDisable(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.DisableSu = true })
 	if r := m.run(shellOf(1, map[string]string{"command": "true", "su": "root"})); r.Reason != orrery.ReasonStartFailed ||
 		string(r.Output) != "su is disabled on this member (disable-su)\n" {
@@ -231,7 +230,7 @@ func TestFilesProcessor(t *testing.T) {
 }
 
 // Whatever the job is called, and whatever stands there already, its file is a new one in the
-// folder.
+// directory.
 func TestFilesStayInTheirFolder(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -335,13 +334,13 @@ func TestPrograms(t *testing.T) {
 		"a script without #!":      {map[string]string{"command": "./plain 1"}, "./plain 1\n", true},
 		"by its path":              {map[string]string{"command": dir + "/own-script"}, "script\n", true},
 		"only a name":              {map[string]string{"command": "own-script"}, `command "own-script": executable file not found in $PATH; ./own-script would be the one in its folder`, false},
-		"lines from Windows":       {map[string]string{"command": "./windows"}, `command "./windows": no such file or directory: its lines end as on Windows, so that it asks for an interpreter "/bin/sh\r"`, false},
-		"no interpreter":           {map[string]string{"command": "./python"}, `command "./python": no such file or directory: its interpreter /opt/none/python3 -u is not on this member`, false},
+		"lines from Windows":       {map[string]string{"command": "./windows"}, `command "./windows": no such file or directory: it has Windows line endings, so it asks for the interpreter "/bin/sh\r"`, false},
+		"no interpreter":           {map[string]string{"command": "./python"}, `command "./python": no such file or directory: its interpreter /opt/none/python3 -u does not exist on this member`, false},
 		"not marked":               {map[string]string{"command": "./no-mode"}, `command "./no-mode": permission denied: it is not marked as executable (chmod +x)`, false},
-		"a folder":                 {map[string]string{"command": "./bin"}, `command "./bin": permission denied: it is a folder`, false},
-		"another machine's":        {map[string]string{"command": "./other"}, `command "./other": exec format error: it is made for another kind of machine`, false},
+		"a folder":                 {map[string]string{"command": "./bin"}, `command "./bin": permission denied: it is a directory`, false},
+		"another machine's":        {map[string]string{"command": "./other"}, `command "./other": exec format error: it was built for another architecture`, false},
 		"nothing":                  {map[string]string{"command": "./none"}, `command "./none": no such file or directory`, false},
-		"no such shell":            {map[string]string{"command": "true", "shell": "/bin/none"}, `shell "/bin/none" is not on this member`, false},
+		"no such shell":            {map[string]string{"command": "true", "shell": "/bin/none"}, `shell "/bin/none" does not exist on this member`, false},
 		"a PATH of its own":        {map[string]string{"command": "tool", "env": "PATH=" + dir + "/bin:$PATH"}, "tool\nfound\n", true},
 		"a PATH that lacks it":     {map[string]string{"command": "env", "env": "PATH=/none"}, "PATH=/none\n", true},
 		"a relative PATH":          {map[string]string{"command": "tool", "env": "PATH=bin:${PATH}"}, "tool\nfound\n", true},
@@ -375,7 +374,7 @@ func TestEnvironmentOfCron(t *testing.T) {
 	}
 }
 
-// Another user has his own home and name, an output that he can open by name, and a folder
+// Another user has his own home and name, an output that he can open by name, and a directory
 // that he may be in.
 func TestAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
@@ -402,7 +401,7 @@ func TestAnotherUser(t *testing.T) {
 		{"nobody:daemon", "id -gn", "", "daemon\n", true},
 		{"65534:1", "id -un; id -g", "", "nobody\n1\n", true},
 		{"54321:54322", "echo $(id -u) $(id -g) $HOME", "", "54321 54322 /\n", true},
-		{"54321", "id", "", `su "54321": no user has this number here: expected its group too, such as 54321:54321`, false},
+		{"54321", "id", "", `su "54321": unknown user id: add a group, such as 54321:54321`, false},
 		{"nobody", "pwd", closed, fmt.Sprintf("cwd %q: nobody may not enter it", closed), false},
 		{"nobody", closed + "/x", "", `permission denied: nobody may not run it`, false},
 	} {
@@ -455,7 +454,6 @@ func refuseClone3(errno unix.Errno) {
 func TestStartWithoutClone3(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Command[1] = "supervise-filtered" })
 	if r := m.run(shellOf(1, map[string]string{"command": "sh -c 'exit 3'"})); r.ExitCode != 3 || r.Reason != orrery.ReasonExit {
 		t.Error(r)

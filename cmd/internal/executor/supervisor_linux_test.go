@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 )
 
 // An agent that is killed leaves its attempts running, and the next finds them.
@@ -208,7 +209,6 @@ func TestIdleSupervisorOfAnotherReleaseIsReplaced(t *testing.T) {
 func TestFreshSupervisorOfAnotherRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Command[3] = "r2" })
 	if r := m.run(startOf(1, "true")); !r.Succeeded {
 		t.Error(r)
@@ -229,7 +229,7 @@ func TestSupervisorThatCannotBeStarted(t *testing.T) {
 	cfg := config(t.TempDir(), "r1", func(any) {})
 	cfg.Command = []string{"/bin/sh", "-c", "echo no disk >&2; exit 3"}
 	_, _, err := executor.Open(context.Background(), cfg)
-	if err == nil || !strings.Contains(err.Error(), "supervisor ends at once (exit status 3): no disk") {
+	if err == nil || !strings.Contains(err.Error(), "supervisor exited during startup (exit status 3): no disk") {
 		t.Error(err)
 	}
 }
@@ -240,7 +240,6 @@ func TestLongDataDirectory(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { stopSupervisor(t, dir) })
 	if r := boot(t, dir, "r1").run(startOf(1, "true")); !r.Succeeded {
 		t.Error(r)
 	}

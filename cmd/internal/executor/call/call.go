@@ -26,7 +26,7 @@ import (
 // The error is the reason of a failure, and must not contain secrets.
 type callFunc func(ctx context.Context, out *task.Output) error
 
-// start is that of a plan.
+// start implements [task.Plan.Start].
 func (e callFunc) start(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &callTask{cancel: cancel}
@@ -47,7 +47,7 @@ func (e callFunc) start(out *task.Output, ended func(task.Exit)) (task.Task, err
 	return t, nil
 }
 
-// timeoutOf returns an errand's timeout option. The default only applies if the job has no
+// timeoutOf returns a call's timeout option. The default only applies if the job has no
 // timeout.
 func timeoutOf(run *orrerypb.RunAttempt, o *orrery.OptionValues) time.Duration {
 	if !o.Has("timeout") && run.GetTimeoutNs() != 0 {
@@ -56,14 +56,14 @@ func timeoutOf(run *orrerypb.RunAttempt, o *orrery.OptionValues) time.Duration {
 	return o.Duration("timeout")
 }
 
-// callTask decides whether an errand ended by itself or was ended.
+// callTask is a running call. It tracks whether the call finished by itself or was cancelled.
 type callTask struct {
 	mu       sync.Mutex
 	finished bool
 	cancel   context.CancelFunc
 }
 
-// Term ends the errand like Kill, as the server is not asked.
+// Term cancels the call, like Kill: there is no graceful way to stop it.
 func (e *callTask) Term() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -73,14 +73,14 @@ func (e *callTask) Term() bool {
 
 func (e *callTask) Kill() { e.Term() }
 
-// finish marks the errand as ended by itself.
+// finish marks the call as finished by itself.
 func (e *callTask) finish() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.finished = true
 }
 
-// stepError is the error of an errand with several steps. If the errand was ended, the record
+// stepError is the error of a call with several steps. If the call was cancelled, the record
 // names the current step.
 type stepError struct {
 	step  string // "connect to host:4222"
@@ -112,7 +112,7 @@ func withoutAddress(err error) error {
 // connectTimeout is the timeout for connecting to one server, which leaves time for the next one.
 const connectTimeout = 8 * time.Second
 
-// dialServer connects for an errand. The connection closes when the errand ends.
+// dialServer opens a connection that closes when ctx ends.
 func dialServer(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
 	if err == nil {
@@ -140,7 +140,7 @@ func connectFirst[C any](ctx context.Context, servers []server, connect func(ser
 // server is a server that an attempt may connect to.
 type server struct {
 	address string // as written, possibly with a password
-	host    string // with the port, for people
+	host    string // host:port, safe to show
 }
 
 // parseServers parses valid addresses. port is the default.

@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
 
-// Executors are the executors that call servers, and need no processes.
+// Executors returns the executors of this package, by name.
 func Executors() map[string]task.Planner {
 	return map[string]task.Planner{
 		orrery.ExecutorGRPC:     planGRPC,

@@ -5,7 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
 
-// Executors is what the sandbox's supervisor has.
+// Executors returns the executors that the sandbox supports.
 func Executors() map[string]task.Planner {
 	return map[string]task.Planner{orrery.ExecutorHTTP: newHTTPExecutor().plan}
 }

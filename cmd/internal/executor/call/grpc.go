@@ -155,7 +155,7 @@ func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
 	types := dynamicpb.NewTypes(files)
 	request := dynamicpb.NewMessage(method.Input())
 	if err := (protojson.UnmarshalOptions{Resolver: types}).Unmarshal([]byte(c.body), request); err != nil {
-		return fmt.Errorf("body: is no %s: %s", method.Input().FullName(), protoErrorText(err))
+		return fmt.Errorf("body: not a valid %s: %s", method.Input().FullName(), protoErrorText(err))
 	}
 
 	// This works for all kinds of methods: one request, then responses until the end.
@@ -185,7 +185,7 @@ func writeResponse(out *task.Output, form protojson.MarshalOptions, response pro
 		err = json.Compact(&line, text) // protojson's spacing varies
 	}
 	if err != nil {
-		out.Note("the answer cannot be shown: " + protoErrorText(err))
+		out.Note("cannot display the response: " + protoErrorText(err))
 		return
 	}
 	line.WriteByte('\n')
@@ -224,7 +224,7 @@ func (c *grpcCall) connectError(err error) error {
 		}
 	}
 	if strings.Contains(text, "reading server preface") {
-		text += " (one with TLS wants tlsEnable: true)"
+		text += " (if the server uses TLS, set tlsEnable: true)"
 	}
 	return stepFailed(errors.New(text), "call %s", c.Address)
 }
@@ -234,7 +234,7 @@ func protoErrorText(err error) string {
 	return strings.TrimLeftFunc(strings.TrimPrefix(err.Error(), "proto:"), unicode.IsSpace)
 }
 
-// maxDescriptors bounds the descriptions from one server: a hundred times the usual size.
+// maxDescriptors bounds the descriptors from one server: a hundred times the usual size.
 const maxDescriptors = 16 << 20
 
 // reflectionMethods are the names of the reflection service. Servers from before 2023 only know the
@@ -265,7 +265,7 @@ func readProtoset(path, runAs string) (*descriptorpb.FileDescriptorSet, error) {
 	}
 	set := &descriptorpb.FileDescriptorSet{}
 	if len(text) > maxDescriptors || proto.Unmarshal(text, set) != nil || len(set.GetFile()) == 0 {
-		return nil, fmt.Errorf("%s: expected what protoc --include_imports --descriptor_set_out=%s writes, of at most %d MiB", path, path, maxDescriptors>>20)
+		return nil, fmt.Errorf("%s: expected the output of protoc --include_imports --descriptor_set_out=%s, at most %d MiB", path, path, maxDescriptors>>20)
 	}
 	return set, nil
 }
@@ -279,7 +279,7 @@ func (c *grpcCall) descriptors(ctx context.Context, conn *grpc.ClientConn) (*pro
 			continue
 		}
 		if status.Code(err) == codes.Unimplemented {
-			return nil, errors.New("the server has no reflection, which says what its methods take: turn it on, or give protoset")
+			return nil, errors.New("the server does not support reflection: enable it, or set protoset")
 		}
 		if err != nil {
 			return nil, err
@@ -288,7 +288,7 @@ func (c *grpcCall) descriptors(ctx context.Context, conn *grpc.ClientConn) (*pro
 	}
 	files, err := protodesc.FileOptions{AllowUnresolvable: true}.NewFiles(set)
 	if err != nil {
-		return nil, fmt.Errorf("the description of %s is not valid: %s", c.Service, protoErrorText(err))
+		return nil, fmt.Errorf("invalid descriptor of %s: %s", c.Service, protoErrorText(err))
 	}
 	return files, nil
 }
@@ -310,7 +310,7 @@ func (c *grpcCall) fetchDescriptors(ctx context.Context, conn *grpc.ClientConn, 
 	case server.Addr == nil:
 		return nil, c.connectError(err)
 	default:
-		return nil, fmt.Errorf("the server did not say what %s takes: %w", c.Service, state.Err())
+		return nil, fmt.Errorf("reflection request for %s failed: %w", c.Service, state.Err())
 	}
 }
 
@@ -326,14 +326,14 @@ func (r *reflection) roundTrip(request *reflectpb.ServerReflectionRequest) (*ref
 	}
 	response := &reflectpb.ServerReflectionResponse{}
 	if err := r.stream.RecvMsg(response); errors.Is(err, io.EOF) {
-		return nil, status.Error(codes.Unavailable, "it hung up")
+		return nil, status.Error(codes.Unavailable, "the server closed the stream")
 	} else if err != nil {
 		return nil, err
 	}
 	return response, nil
 }
 
-// files collects the file of a service and all its imports. Most servers send them at once.
+// files collects the file of a service and all its imports. Most servers send them together.
 // Missing ones are skipped: they only define unused options.
 func (r *reflection) files(service string) (*descriptorpb.FileDescriptorSet, error) {
 	response, err := r.roundTrip(&reflectpb.ServerReflectionRequest{MessageRequest: &reflectpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service}})
@@ -360,10 +360,10 @@ func (r *reflection) add(set *descriptorpb.FileDescriptorSet, response *reflectp
 	for _, text := range response.GetFileDescriptorResponse().GetFileDescriptorProto() {
 		f := &descriptorpb.FileDescriptorProto{}
 		if err := proto.Unmarshal(text, f); err != nil {
-			return fmt.Errorf("the server describes itself in no readable way: %s", protoErrorText(err))
+			return fmt.Errorf("the server sent an invalid descriptor: %s", protoErrorText(err))
 		}
 		if r.size += len(text); r.size > maxDescriptors {
-			return fmt.Errorf("the server describes itself in more than %d MiB: give protoset", maxDescriptors>>20)
+			return fmt.Errorf("the server's descriptors exceed %d MiB: set protoset", maxDescriptors>>20)
 		}
 		if !slices.ContainsFunc(set.GetFile(), func(has *descriptorpb.FileDescriptorProto) bool { return has.GetName() == f.GetName() }) {
 			set.File = append(set.File, f)
@@ -425,10 +425,10 @@ func findMethod(files *protoregistry.Files, call orrery.Call) (protoreflect.Meth
 func notFoundError(what, name string, known []string) error {
 	slices.Sort(known)
 	if near := orrery.Nearest(name, known); near != "" {
-		return fmt.Errorf("there is no %s; did you mean %s?", what, near)
+		return fmt.Errorf("unknown %s; did you mean %s?", what, near)
 	}
 	if len(known) == 0 {
-		return fmt.Errorf("there is no %s", what)
+		return fmt.Errorf("unknown %s", what)
 	}
-	return fmt.Errorf("there is no %s: expected one of %s", what, strings.Join(known, ", "))
+	return fmt.Errorf("unknown %s: expected one of %s", what, strings.Join(known, ", "))
 }

@@ -59,7 +59,7 @@ type httpCall struct {
 	expectCode   orrery.Codes
 	expectBody   *regexp.Regexp // nil: any
 	debug        bool
-	redirectPost bool // a POST goes on as a GET where a redirect leaves that open
+	redirectPost bool // a POST may continue as a GET after a 301 or 302
 	config       map[string]string
 }
 
@@ -92,11 +92,11 @@ func newRequest(run *orrerypb.RunAttempt, o *orrery.OptionValues) (*http.Request
 	text := strings.TrimSpace(o.Text("url"))
 	where, err := url.Parse(text)
 	if err != nil || where.Scheme != "http" && where.Scheme != "https" || where.Host == "" {
-		return nil, orrery.Invalidf("url %q: expected one such as https://host/path", orrery.RedactURL(text))
+		return nil, orrery.Invalidf("url %q: expected a URL such as https://host/path", orrery.RedactURL(text))
 	}
 	r, err := http.NewRequest(o.Method("method"), text, strings.NewReader(o.Text("body")))
 	if err != nil {
-		return nil, orrery.Invalidf("method %q: expected one such as GET or POST", o.Text("method"))
+		return nil, orrery.Invalidf("method %q: expected an HTTP method such as GET or POST", o.Text("method"))
 	}
 	i := task.IdentityOf(run)
 	for name, value := range i.Headers() {
@@ -178,11 +178,11 @@ func (c *httpCall) do(ctx context.Context, out *task.Output) error {
 	matches, err := c.read(response.Body, out)
 	switch {
 	case err != nil:
-		return fmt.Errorf("answered %s, and broke off: %w", response.Status, withoutURL(err))
+		return fmt.Errorf("answered %s, but the body was cut short: %w", response.Status, withoutURL(err))
 	case !c.expectCode.Has(response.StatusCode):
 		return fmt.Errorf("answered %s%s: expected %s", response.Status, policy.explain(response), cmp.Or(c.config["expectCode"], "200 to 299"))
 	case !matches:
-		return fmt.Errorf("answer does not match %q", c.config["expectBody"])
+		return fmt.Errorf("response does not match %q", c.config["expectBody"])
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func withoutURL(err error) error {
 		err = e.Err
 	}
 	if errors.Is(err, io.EOF) {
-		return errors.New("the server hung up without an answer")
+		return errors.New("the server closed the connection without a response")
 	}
 	return err
 }
@@ -243,14 +243,14 @@ type redirectPolicy struct {
 	body         string
 	redirectPost bool // a POST may become a GET whatever the redirect says
 	out          *task.Output
-	foreignHost  string // the first other host that it came to, or http after https; "": none
-	withheld     string // why the body was not sent on; "": it was, or there is none
+	foreignHost  string // the first redirect target on another host, or on http after https; "": none
+	withheld     string // why the body was not forwarded; "": it was, or there is none
 }
 
-// check follows a redirect, more strictly than http.Client. Requests that may change something
-// never become a GET, unless the response says that they were carried out (303) or the job allows it. Data stays
-// with the host that the job names: another host gets only harmless headers, and the body only
-// if it has no secrets and does not lose encryption.
+// check follows a redirect, more strictly than http.Client. An unsafe request never becomes a GET
+// unless the response says that it was carried out (303) or the job allows it. Data stays with the
+// host that the job names: another host gets only publicHeaders, and the body only if it has no
+// secrets and stays encrypted.
 func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
 	before := via[len(via)-1]
 	switch changed := next.Method != before.Method; {
@@ -259,7 +259,7 @@ func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
 	case changed && next.Response.StatusCode != http.StatusSeeOther && !p.redirectPost:
 		return http.ErrUseLastResponse
 	case changed:
-		p.out.Note(fmt.Sprintf("answered %s; what follows is the answer of %s %s", next.Response.Status, next.Method, orrery.RedactURL(next.URL.String())))
+		p.out.Note(fmt.Sprintf("answered %s; the output is the response to %s %s", next.Response.Status, next.Method, orrery.RedactURL(next.URL.String())))
 	}
 	next.Header.Del("Referer") // would reveal the query
 	if p.foreignHost == "" && !sameHost(before.URL, next.URL) {
@@ -272,9 +272,9 @@ func (p *redirectPolicy) check(next *http.Request, via []*http.Request) error {
 	switch {
 	case next.ContentLength == 0:
 	case before.URL.Scheme == "https" && next.URL.Scheme == "http":
-		p.withheld = "where the body would be readable on its way"
+		p.withheld = "where the body would be sent unencrypted"
 	case p.out.Masks.Match(p.body):
-		p.withheld = "another host, which the secrets in the body are not for"
+		p.withheld = "another host, which must not get the secrets in the body"
 	}
 	if p.withheld != "" {
 		return http.ErrUseLastResponse
@@ -299,14 +299,14 @@ func portOf(u *url.URL) string {
 	return "80"
 }
 
-// explain explains an unsuccessful response by the redirects that led to it.
+// explain says how redirects led to an unsuccessful response, or returns "".
 func (p *redirectPolicy) explain(response *http.Response) string {
 	method := response.Request.Method
 	if where, err := response.Location(); err == nil && response.StatusCode/100 == 3 && (p.withheld != "" || !isSafe(method)) {
 		return fmt.Sprintf(" to %s, %s", orrery.RedactURL(where.String()), cmp.Or(p.withheld, "where a "+method+" is not repeated"))
 	}
 	if p.foreignHost != "" && slices.ContainsFunc(p.jobHeaders, func(name string) bool { return !slices.Contains(publicHeaders, name) }) {
-		return fmt.Sprintf(" by %s, which a redirect led to and which did not get the job's own headers", p.foreignHost)
+		return fmt.Sprintf(" by %s, a redirect target that did not get the job's headers", p.foreignHost)
 	}
 	return ""
 }
@@ -325,7 +325,7 @@ func redactOptions(config map[string]string) map[string]string {
 	return shown
 }
 
-// joinPairs formats pairs for people, or returns "" if they cannot be parsed.
+// joinPairs formats pairs on one line.
 func joinPairs(pairs []orrery.Pair, separator string) string {
 	var shown []string
 	for _, p := range pairs {

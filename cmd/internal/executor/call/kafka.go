@@ -108,13 +108,13 @@ func (m *kafkaMessage) produce(ctx context.Context, out *task.Output) error {
 		e.err = ctx.Err()
 	}
 	if e.err != nil {
-		return stepFailed(e.err, "send to topic %s by %s", m.record.Topic, at.host)
+		return stepFailed(e.err, "send to topic %s via %s", m.record.Topic, at.host)
 	}
 	out.Summarize("sent %d bytes to topic %s, partition %d, offset %d", len(m.record.Value), m.record.Topic, e.record.Partition, e.record.Offset)
 	return nil
 }
 
-// connect asks a broker for all others.
+// connect connects to a seed broker, through which the client discovers the others.
 func (m *kafkaMessage) connect(ctx context.Context, s server, out *task.Output) (*kgo.Client, error) {
 	options := append([]kgo.Opt{kgo.SeedBrokers(s.host), kgo.WithContext(ctx)}, m.options...)
 	if m.debug {

@@ -27,7 +27,7 @@ type natsMessage struct {
 	servers        []server
 	subject        string
 	body           []byte
-	jetStream      bool   // in a stream
+	jetStream      bool   // wait until a stream has stored it
 	id             string // lets a stream recognize duplicates
 	user, password string
 	tls            *tls.Config // nil: as the address says
@@ -89,13 +89,13 @@ func (m *natsMessage) store(ctx context.Context, conn *nats.Conn, at server, out
 	case errors.Is(err, jetstream.ErrNoStreamResponse):
 		err = errors.New("no stream has this subject")
 	case err == nil && ack.Duplicate:
-		out.Summarize("stream %s at %s had the message already, as number %d", ack.Stream, at.host, ack.Sequence)
+		out.Summarize("stream %s at %s already has the message, at sequence %d", ack.Stream, at.host, ack.Sequence)
 		return nil
 	}
 	if err != nil {
 		return stepFailed(trimNATSPrefix(err), "store to %s at %s", m.subject, at.host)
 	}
-	out.Summarize("stored %d bytes to %s in stream %s at %s, as number %d", len(m.body), m.subject, ack.Stream, at.host, ack.Sequence)
+	out.Summarize("stored %d bytes to %s in stream %s at %s, sequence %d", len(m.body), m.subject, ack.Stream, at.host, ack.Sequence)
 	return nil
 }
 

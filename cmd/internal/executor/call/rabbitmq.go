@@ -23,7 +23,7 @@ var rabbitMQOptions, _ = orrery.ExecutorOptions(orrery.ExecutorRabbitMQ)
 // rabbitMQMessage is a message to a queue or an exchange.
 type rabbitMQMessage struct {
 	at        server
-	exchange  string // "": the default one, which has each queue under its name
+	exchange  string // "": the default exchange, which routes by queue name
 	queue     queue
 	mandatory bool // fail unless a queue accepts it
 	message   amqp.Publishing
@@ -35,7 +35,7 @@ type queue struct {
 	name                                   string
 	create, durable, autoDelete, exclusive bool
 
-	durableUnset bool // the job does not say whether it is to be durable
+	durableUnset bool // the job does not set queue.durable
 }
 
 func planRabbitMQ(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
@@ -91,7 +91,7 @@ func (m *rabbitMQMessage) send(ctx context.Context, out *task.Output) error {
 	if m.queue.create {
 		err := m.queue.declare(channel)
 		if refused := (*amqp.Error)(nil); m.queue.durableUnset && errors.As(err, &refused) && m.queue.mayBeDurable(refused) {
-			closeSoon(conn) // as far as the server has not
+			closeSoon(conn) // unless the server already has
 			if conn, channel, err = m.open(out); err != nil {
 				return err
 			}
@@ -135,23 +135,23 @@ func (m *rabbitMQMessage) open(out *task.Output) (*amqp.Connection, *amqp.Channe
 
 func closeSoon(conn *amqp.Connection) { _ = conn.CloseDeadline(time.Now().Add(time.Second)) }
 
-// declare creates the queue, or finds that it is there as it would be created.
+// declare creates the queue, or verifies that an equivalent one exists.
 func (q queue) declare(channel *amqp.Channel) error {
 	_, err := channel.QueueDeclare(q.name, q.durable, q.autoDelete, q.exclusive, false, nil)
 	return err
 }
 
-// mayBeDurable reports whether the server may accept a durable queue after it has refused another: the queue is there
-// and durable, or the server creates no others. From 4.3 on, RabbitMQ refuses those that are neither durable nor
-// exclusive, and closes the connection.
+// mayBeDurable reports whether a server that refused a transient queue may accept a durable one:
+// either the queue exists and is durable, or the server allows no other kind. From 4.3 on, RabbitMQ
+// refuses queues that are neither durable nor exclusive, and closes the connection.
 func (q queue) mayBeDurable(refused *amqp.Error) bool {
 	return refused.Code == amqp.PreconditionFailed || refused.Code == amqp.InternalError && !q.exclusive
 }
 
-// declareError returns a server's refusal to create the queue, with a cure if the server is too new for it.
+// declareError returns a server's refusal to create the queue, with a fix if it needs to be durable.
 func (q queue) declareError(err error) error {
 	if e := (*amqp.Error)(nil); errors.As(err, &e) && strings.Contains(e.Reason, "transient_nonexcl_queues") {
-		return errors.New("this server takes no queues that are neither durable nor exclusive; write queue.durable: true")
+		return errors.New("this server only accepts durable or exclusive queues; set queue.durable: true")
 	}
 	return amqpError(err)
 }
@@ -173,7 +173,7 @@ func (m *rabbitMQMessage) publish(ctx context.Context, conn *amqp.Connection, ch
 			waiting = false
 		case b := <-blocked:
 			if step = "send to " + m.destination(); b.Active {
-				step += ", which takes no messages now: " + b.Reason
+				step += ", which is blocking publishers: " + b.Reason
 			}
 		case <-ctx.Done():
 			return stepFailed(ctx.Err(), "%s", step)
@@ -195,7 +195,7 @@ func (m *rabbitMQMessage) publish(ctx context.Context, conn *amqp.Connection, ch
 	default:
 	}
 	if !confirmed.Acked() {
-		return stepFailed(errors.New("the server refused the message, as it does when a queue is full"), "%s", step)
+		return stepFailed(errors.New("the server rejected the message; a queue may be full"), "%s", step)
 	}
 	return nil
 }
@@ -211,11 +211,11 @@ func (m *rabbitMQMessage) destination() string {
 func (m *rabbitMQMessage) returnError(r amqp.Return) error {
 	switch {
 	case r.ReplyCode != amqp.NoRoute:
-		return fmt.Errorf("it came back: %d %s", r.ReplyCode, r.ReplyText)
+		return fmt.Errorf("the message was returned: %d %s", r.ReplyCode, r.ReplyText)
 	case m.exchange == "":
-		return errors.New("there is no such queue; write queue.create: true to have it created")
+		return errors.New("no such queue; set queue.create: true to create it")
 	}
-	return errors.New("no queue is bound there to take it; write mandatory: false if that is no failure")
+	return errors.New("no queue is bound to this key; set mandatory: false to ignore this")
 }
 
 // amqpError returns a server's error without the library's wrapping.

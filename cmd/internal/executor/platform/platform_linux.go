@@ -23,7 +23,7 @@ func Current() System { return linux{} }
 type linux struct{}
 
 func (linux) AdoptOrphans() error {
-	return os.NewSyscallError("become the reaper of orphans", unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
+	return os.NewSyscallError("prctl PR_SET_CHILD_SUBREAPER", unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
 }
 
 func (linux) DieWithParent(a *syscall.SysProcAttr) { a.Pdeathsig = syscall.SIGKILL }
@@ -103,7 +103,7 @@ func capable(capability int) bool {
 
 func canSetGroups() bool { return capable(unix.CAP_SETGID) }
 
-// shortPath returns a short path for a folder, valid until done is called.
+// shortPath returns a short path for a directory, valid until done is called.
 func shortPath(dir string) (name string, done func(), err error) {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -121,7 +121,7 @@ func shortPath(dir string) (name string, done func(), err error) {
 func Conceal() error {
 	if os.Getenv("GOTRACEBACK") != "crash" {
 		if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-			return os.NewSyscallError("keep the memory of this process from others", err)
+			return os.NewSyscallError("prctl PR_SET_DUMPABLE", err)
 		}
 	}
 	if unix.CloseRange(3, math.MaxInt32, unix.CLOSE_RANGE_CLOEXEC) == nil {
@@ -130,9 +130,9 @@ func Conceal() error {
 	return closeOnExec() // before Linux 5.11
 }
 
-// UserFor returns the user for an attempt. If the member restricts its users (run-as), it is the
-// first of them, or the one that the job selects by su: with a free choice, a job could select
-// the agent's user. Otherwise it is the job's choice, or the supervisor's own user.
+// UserFor returns the user for an attempt. With run-as, that is the first user listed, or the one
+// among them that su selects: with a free choice, a job could select the agent's user. Without
+// run-as it is su, or else the supervisor's own user.
 func UserFor(su, runAs string) (User, error) {
 	if runAs == "" {
 		if su == "" {
@@ -151,7 +151,7 @@ func UserFor(su, runAs string) (User, error) {
 	if !slices.ContainsFunc(all, func(u User) bool {
 		return u.Credential.Uid == wanted.Credential.Uid && u.Credential.Gid == wanted.Credential.Gid
 	}) {
-		return User{}, orrery.Invalidf("su %q: this member runs jobs as nobody but %s (run-as)", su, runAs)
+		return User{}, orrery.Invalidf("su %q: this member only runs jobs as %s (run-as)", su, runAs)
 	}
 	return wanted, nil
 }

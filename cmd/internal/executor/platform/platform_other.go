@@ -16,7 +16,7 @@ func (User) Do(f func() error) error { return f() }
 // CheckRunAs rejects any run-as setting.
 func CheckRunAs(runAs string) error {
 	if runAs != "" {
-		return orrery.Invalidf("run-as %q: not supported on this system: leave it out", runAs)
+		return orrery.Invalidf("run-as %q: not supported on this system: remove it", runAs)
 	}
 	return nil
 }

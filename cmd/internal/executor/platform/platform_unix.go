@@ -13,7 +13,7 @@ func Current() System { return Portable{} }
 
 func canSetGroups() bool { return os.Geteuid() == 0 }
 
-// shortPath returns a short path for a folder, valid until done is called.
+// shortPath returns a short path for a directory, valid until done is called.
 func shortPath(dir string) (name string, done func(), err error) { return linkTo(dir) }
 
 // Conceal prevents jobs from inheriting open files of this process, such as a key file.
@@ -33,7 +33,7 @@ func (User) Do(f func() error) error { return f() }
 // CheckRunAs rejects any run-as setting: it needs Linux.
 func CheckRunAs(runAs string) error {
 	if runAs != "" {
-		return orrery.Invalidf("run-as %q: only supported on Linux: leave it out, and start the agent as the user for its jobs", runAs)
+		return orrery.Invalidf("run-as %q: only supported on Linux: remove it, and start the agent as the user for its jobs", runAs)
 	}
 	return nil
 }

@@ -35,14 +35,14 @@ esac`,
 			t.Errorf("%s: %+v, %+v", text, u, c)
 		}
 	}
-	for text, want := range map[string]string{"bob@corp": "there is no user", "--help": "there is no user", "alice@corp:wheel@corp": "there is no group"} {
+	for text, want := range map[string]string{"bob@corp": "unknown user", "--help": "unknown user", "alice@corp:wheel@corp": "unknown group"} {
 		if _, err := findUser("run_as", text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
 }
 
-// A folder whose name is too long for the address of a socket has a short one.
+// A directory whose name is too long for the address of a socket has a short one.
 func TestAShortNameOfAFolder(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), strings.Repeat("long/", 30))
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -25,7 +25,7 @@ type System interface {
 	AdoptOrphans() error
 	// DieWithParent ends a process with the thread that starts it.
 	DieWithParent(a *syscall.SysProcAttr)
-	// StartInCgroup starts a process in the cgroup whose folder is open as fd.
+	// StartInCgroup starts a process in the cgroup whose directory is open as fd.
 	StartInCgroup(a *syscall.SysProcAttr, fd int)
 	// DropCapabilities prevents child processes of this thread from inheriting the right to become
 	// another user.
@@ -102,7 +102,7 @@ func closeOnExec() error {
 // maxSocketPath is safely below the limit for socket paths on all systems.
 const maxSocketPath = 100
 
-// SocketPath returns the path of a folder's socket, through a link if it would be too long. It
+// SocketPath returns the path of a directory's socket, through a link if it would be too long. It
 // is valid until done is called.
 func SocketPath(dir, name string) (path string, done func(), err error) {
 	path = filepath.Join(dir, name)
@@ -117,7 +117,7 @@ func SocketPath(dir, name string) (path string, done func(), err error) {
 	return filepath.Join(short, name), done, err
 }
 
-// linkTo returns a short path for a folder: a link in a temporary folder.
+// linkTo returns a short path for a directory: a link in a temporary directory.
 func linkTo(dir string) (name string, done func(), err error) {
 	temporary, err := os.MkdirTemp("", "orrery")
 	if err != nil {

@@ -49,13 +49,13 @@ func findUser(key, text string) (User, error) {
 	case isNumber && group != "":
 		u = &user.User{Username: name}
 	case isNumber:
-		return User{}, orrery.Invalidf("%s %q: no user has this number here: expected its group too, such as %s:%s", key, text, name, name)
+		return User{}, orrery.Invalidf("%s %q: unknown user id: add a group, such as %s:%s", key, text, name, name)
 	default:
-		return User{}, orrery.Invalidf("%s %q: there is no user %q", key, text, name)
+		return User{}, orrery.Invalidf("%s %q: unknown user %q", key, text, name)
 	}
 	gid, err := findGroup(cmp.Or(group, u.Gid))
 	if err != nil {
-		return User{}, orrery.Invalidf("%s %q: there is no group %q", key, text, group)
+		return User{}, orrery.Invalidf("%s %q: unknown group %q", key, text, group)
 	}
 	credential := &syscall.Credential{Uid: uid, Gid: gid}
 	for _, id := range groups {
@@ -83,7 +83,7 @@ func parseID(id string) (uint32, bool) {
 	return uint32(n), err == nil
 }
 
-// CanEnter reports whether the user may enter a folder, by the modes of it and its parents.
+// CanEnter reports whether the user may enter a directory, by its mode and those of its parents.
 func (u User) CanEnter(dir string) bool {
 	c := u.Credential
 	if c == nil || c.Uid == 0 {
@@ -127,10 +127,10 @@ func (u User) DefaultDir() string {
 	return "/"
 }
 
-// Packages are built without cgo, and then os/user only knows /etc/passwd and /etc/group. Accounts that come from
-// elsewhere, such as LDAP or Active Directory, are looked up by getent and id, which ask as the C library does.
+// Releases are built without cgo, so os/user only knows /etc/passwd and /etc/group. Other accounts,
+// such as those of LDAP or Active Directory, are looked up with getent and id, which use NSS.
 
-// lookupTimeout bounds the time of a look-up, as a directory may be away.
+// lookupTimeout bounds a lookup, as a directory service may be unreachable.
 const lookupTimeout = 5 * time.Second
 
 // lookupAccount returns a user by name or number, and the numbers of its groups.

@@ -30,7 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// MaxOutput bounds the output of one attempt in the log: its end, as in Dkron.
+// MaxOutput bounds the output of one attempt that a processor gets: its tail, as in Dkron.
 const MaxOutput = 250 << 10
 
 // Config is a job's request to one processor. All have Dkron's option `forward`: without
@@ -41,7 +41,7 @@ type Config struct {
 	Dir      string   // of files
 	Receiver Receiver // for syslog and fluent
 
-	Plugin  string            // its program; "": it is one of ours
+	Plugin  string            // its program; "": it is built in
 	Options map[string]string // for a plugin
 }
 
@@ -95,7 +95,7 @@ func Log(log *slog.Logger, from *spool.Spool, run *orrerypb.RunAttempt, r orrery
 		if orrery.CodeOf(err) == orrery.NotFound && stream == spool.Stderr && !r.Succeeded {
 			tail.Write([]byte(spool.Why(r.Output))) // no output: use the reason
 		} else if err != nil && orrery.CodeOf(err) != orrery.NotFound {
-			log.Warn("output cannot be read", "job", run.GetJob(), "attempt", id, "error", err)
+			log.Warn("cannot read output", "job", run.GetJob(), "attempt", id, "error", err)
 		}
 		for line := range bytes.Lines(tail.Bytes()) {
 			log.Log(context.Background(), level, strings.TrimRight(string(line), "\r\n"),
@@ -142,7 +142,7 @@ type delivery struct {
 
 // Receiver takes output over a connection.
 type Receiver interface {
-	fmt.Stringer // its address, for people
+	fmt.Stringer // its address, safe to show
 
 	// connect returns a connection that is used once.
 	connect(ctx context.Context) (net.Conn, error)
@@ -162,6 +162,7 @@ type outputLine struct {
 	text []byte // includes its line end, except for the last
 }
 
+// NewForwarder returns a forwarder that reads certificates and keys as the user runAs.
 func NewForwarder(log *slog.Logger, from *spool.Spool, runAs string) *Forwarder {
 	f := &Forwarder{log: log, spool: from, runAs: runAs, closing: make(chan struct{}), queues: map[string][]delivery{}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
@@ -217,12 +218,12 @@ func (f *Forwarder) queue(receiver string, d delivery) {
 	waiting := len(f.queues[receiver])
 	select {
 	case <-f.closing:
-		f.logLost(d, errors.New("the agent ends"))
+		f.logLost(d, errors.New("the agent is stopping"))
 		return
 	default:
 	}
 	if waiting >= maxUndelivered {
-		f.logLost(d, fmt.Errorf("%d attempts wait before it", waiting))
+		f.logLost(d, fmt.Errorf("the queue is full: %d attempts", waiting))
 		return
 	}
 	f.queues[receiver] = append(f.queues[receiver], d)
@@ -231,7 +232,7 @@ func (f *Forwarder) queue(receiver string, d delivery) {
 	}
 }
 
-// serve sends what waits for a receiver, until nothing does.
+// serve sends a receiver's queue until it is empty.
 func (f *Forwarder) serve(receiver string) {
 	for more := true; more; {
 		f.mu.Lock()
@@ -259,7 +260,7 @@ func (f *Forwarder) deliver(d delivery) {
 			return
 		}
 		if pause == time.Second {
-			f.log.Warn("output is not delivered yet", "receiver", d.to.String(), "job", d.run.GetJob(), "error", err)
+			f.log.Warn("cannot deliver output; retrying", "receiver", d.to.String(), "job", d.run.GetJob(), "error", err)
 		}
 		select {
 		case <-time.After(pause):

@@ -32,7 +32,7 @@ func TestSlowReceiver(t *testing.T) {
 	for range maxUndelivered + 2 {
 		f.queue("nobody", delivery{run: &orrerypb.RunAttempt{Job: "a"}, result: orrery.Result{Succeeded: true}, to: mute{}})
 	}
-	if n := strings.Count(log.String(), "1000 attempts wait before it"); n != 2 {
+	if n := strings.Count(log.String(), "the queue is full: 1000 attempts"); n != 2 {
 		t.Errorf("%d were refused: %s", n, log.String())
 	}
 	f.Close(0)
@@ -40,7 +40,7 @@ func TestSlowReceiver(t *testing.T) {
 		t.Errorf("%d were not delivered", n)
 	}
 	f.queue("late", delivery{run: &orrerypb.RunAttempt{Job: "a"}, to: mute{}})
-	if !strings.Contains(log.String(), "the agent ends") || f.queues["late"] != nil {
+	if !strings.Contains(log.String(), "the agent is stopping") || f.queues["late"] != nil {
 		t.Errorf("what comes after that is not told of, or waits: %s", log.String())
 	}
 }

@@ -54,8 +54,8 @@ func newSyslog(o *orrery.OptionValues, files task.TLS) Receiver {
 	return &syslogReceiver{address: addressOf(o), files: files, facility: max(0, facility), tag: o.Text("tag"), framing: o.Word("framing")}
 }
 
-// framed returns a message as part of a stream. RFC 5425 wants lengths with TLS. Without it they are only common at
-// other ports than syslog's own, where a receiver that reads lines would take all messages for one.
+// framed frames a message for a stream. RFC 5425 requires octet counting with TLS. Plain TCP on
+// port 514 gets newlines, as receivers there usually read lines and would merge all messages.
 func (r *syslogReceiver) framed(message []byte) []byte {
 	framing := r.framing
 	if framing == "" && r.address.Scheme == "tcp" && cmp.Or(r.address.Port(), syslogPort) == syslogPort {
@@ -74,7 +74,7 @@ func (r *syslogReceiver) String() string {
 	return "syslog at " + r.address.Redacted()
 }
 
-// LocalSyslog are the usual sockets of a local syslog or journal.
+// LocalSyslog lists the usual sockets of a local syslog or journal. Only tests change it.
 var LocalSyslog = []string{"/dev/log", "/var/run/syslog", "/var/run/log"}
 
 func (r *syslogReceiver) connect(ctx context.Context) (net.Conn, error) {
@@ -98,7 +98,7 @@ func (r *syslogReceiver) connect(ctx context.Context) (net.Conn, error) {
 	return nil, fmt.Errorf("this machine has no syslog: %w", all[0])
 }
 
-// send writes all lines at once to a stream, and each separately as packets.
+// send writes all lines in one piece to a stream, or one datagram each.
 func (r *syslogReceiver) send(conn net.Conn, o attemptOutput) error {
 	var stream bytes.Buffer
 	for _, line := range o.lines {
@@ -174,7 +174,7 @@ type fluentReceiver struct {
 	files   task.TLS
 	tag     string // "": orrery. and the job's name
 	ack     bool
-	keyFile string // with the key that both sides know; "": none
+	keyFile string // contains the shared key; "": none
 }
 
 func newFluent(o *orrery.OptionValues, files task.TLS) Receiver {
@@ -235,16 +235,16 @@ func (r *fluentReceiver) send(conn net.Conn, o attemptOutput) error {
 	}
 	var ack fluent.AckResp
 	if err := ack.DecodeMsg(in); err != nil {
-		return fmt.Errorf("it did not say that it has the record: %w", err)
+		return fmt.Errorf("the receiver did not acknowledge the record: %w", err)
 	}
 	if ack.Ack != m.Option["chunk"] {
-		return fmt.Errorf("it says that it has another record")
+		return errors.New("the receiver acknowledged a different record")
 	}
 	return nil
 }
 
-// errKeyRequired is about a receiver that begins to speak: one that wants no key answers only.
-var errKeyRequired = errors.New("it takes no records without its shared key: name a file with it as sharedKeyFile")
+// errKeyRequired means that the receiver spoke first, which only one with a shared key does.
+var errKeyRequired = errors.New("the receiver requires a shared key: set sharedKeyFile")
 
 // maxKeyFile is the size of the largest file with a shared key.
 const maxKeyFile = 64 << 10
@@ -265,11 +265,11 @@ func (r *fluentReceiver) key() (key string, err error) {
 	return key, nil
 }
 
-// handshake shows a receiver that we know its key, and has it show the same:
+// handshake proves to a receiver that we know its key, and verifies that it does too:
 //
-//	it: HELO, {nonce}
-//	we: PING, our host, salt, digest of both with the nonce and the key, no user
-//	it: PONG, whether it accepts that, or why not, its host, its digest
+//	server: HELO, {nonce}
+//	client: PING, host, salt, digest of both with the nonce and the key, no user
+//	server: PONG, accepted, reason if not, host, digest
 func handshake(conn net.Conn, in *msgp.Reader, host, key string) error {
 	helo, err := readHandshake(in, "HELO", 2)
 	if err != nil {
@@ -293,27 +293,27 @@ func handshake(conn net.Conn, in *msgp.Reader, host, key string) error {
 	case err != nil:
 		return err
 	case pong[1] != true:
-		return fmt.Errorf("it refuses our shared key: %s", asString(pong[2]))
+		return fmt.Errorf("the receiver rejected the shared key: %s", asString(pong[2]))
 	case asString(pong[4]) != digest(asString(pong[3])):
-		return errors.New("it does not know the shared key itself")
+		return errors.New("the receiver failed to prove that it knows the shared key")
 	}
 	return nil
 }
 
-// readHandshake reads a message of the greeting.
+// readHandshake reads one message of the handshake.
 func readHandshake(in *msgp.Reader, name string, length int) ([]any, error) {
 	message, err := in.ReadIntf()
 	if err != nil {
-		return nil, fmt.Errorf("no %s; it may want no shared key: %w", name, err)
+		return nil, fmt.Errorf("no %s from the receiver, which may not use a shared key: %w", name, err)
 	}
 	fields, _ := message.([]any)
 	if len(fields) < length || asString(fields[0]) != name {
-		return nil, fmt.Errorf("it says something else than %s", name)
+		return nil, fmt.Errorf("unexpected message from the receiver: expected %s", name)
 	}
 	return fields, nil
 }
 
-// asString returns a text, which receivers write as text or as bytes.
+// asString returns a msgpack str or bin value; receivers use either.
 func asString(v any) string {
 	if data, is := v.([]byte); is {
 		return string(data)

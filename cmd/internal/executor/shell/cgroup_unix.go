@@ -51,8 +51,8 @@ func openCgroups(dir string, log *slog.Logger) *cgroups {
 		log.Info("attempts run without cgroups", "reason", err)
 		return nil
 	}
-	// Memory limits require delegation by the parents, which no cgroup with processes of its
-	// own supports. Otherwise the process group is monitored.
+	// Memory limits need the controller to be delegated, which a cgroup that contains processes
+	// cannot do. If this fails, the process group is polled instead.
 	_ = os.WriteFile(filepath.Join(own, "cgroup.subtree_control"), []byte("+memory"), 0)
 	_ = os.WriteFile(filepath.Join(g.dir, "cgroup.subtree_control"), []byte("+memory"), 0)
 	left, _ := filepath.Glob(filepath.Join(g.dir, "[0-9]*"))
@@ -93,7 +93,7 @@ func (g *cgroups) release(paths ...string) {
 	})
 }
 
-// ownCgroup returns the folder of this process's cgroup.
+// ownCgroup returns the directory of this process's cgroup.
 func ownCgroup() (string, error) {
 	b, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -116,7 +116,7 @@ func ownCgroup() (string, error) {
 			return filepath.Join(fields[4], path), nil
 		}
 	}
-	return "", errors.New("no cgroup of version 2 here")
+	return "", errors.New("cgroup v2 is not available")
 }
 
 func (g *cgroups) close() {
@@ -193,7 +193,7 @@ func (c *cgroup) processes() (pids []int) {
 // instead.
 func (c *cgroup) kill() bool { return c != nil && c.set("cgroup.kill", "1") == nil }
 
-// oomReason reports that an attempt reached its memory limit.
+// oomReason returns a message if the kernel killed the attempt at its memory limit, else "".
 func (c *cgroup) oomReason() string {
 	if !c.limitsMemory() {
 		return ""
@@ -201,7 +201,7 @@ func (c *cgroup) oomReason() string {
 	events, _ := os.ReadFile(filepath.Join(c.path, "memory.events"))
 	for line := range strings.Lines(string(events)) {
 		if n, ok := strings.CutPrefix(strings.TrimSpace(line), "oom_kill "); ok && n != "0" {
-			return "killed: it came to the limit of its memory (mem_limit)"
+			return "killed: out of memory (mem_limit)"
 		}
 	}
 	return ""

@@ -31,7 +31,7 @@ import (
 type command struct {
 	args     []string // the program first, by name or path
 	shell    bool     // args run a shell that reads the command
-	operator string   // in the command, for which it was given a shell; "": its definition asked for one
+	operator string   // the shell syntax that made a shell necessary; "": the job asked for one
 	env      []orrery.Pair
 	cwd      string // "": where the supervisor is
 	su       string // user, or user:group; "": the supervisor's
@@ -39,7 +39,7 @@ type command struct {
 	timeout  time.Duration
 	memLimit int64 // bytes for all its processes; 0: none
 	keep     bool  // keep processes that it leaves running
-	detached bool  // it is not of the attempt, and may outlive it
+	detached bool  // runs outside the attempt's cgroup, and may outlive it
 }
 
 var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)
@@ -62,7 +62,7 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 	return c, o.Err()
 }
 
-// parse converts the command to arguments: for its shell, or its own words.
+// parse converts the command to arguments: a call of its shell, or its split words.
 func (c *command) parse(text, shell string, explicit bool) error {
 	text = strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), "\r")
 	if strings.TrimSpace(text) == "" {
@@ -79,7 +79,7 @@ func (c *command) parse(text, shell string, explicit bool) error {
 	}
 	args, err := shellquote.Split(text)
 	if err != nil {
-		return orrery.Invalidf("command: %v: expected words as a shell splits them", err)
+		return orrery.Invalidf("command: %v: check its quotes and escapes", err)
 	}
 	if len(args) == 0 || args[0] == "" {
 		return orrery.Invalidf("command: missing")
@@ -127,7 +127,7 @@ var inheritedVariables = []string{
 // proxyVariables are variables that jobs get too, unless they contain a user or password.
 var proxyVariables = []string{"http_proxy", "https_proxy", "all_proxy", "no_proxy"}
 
-// isInherited reports whether jobs get a variable of the agent. more is as [Options.JobEnv].
+// isInherited reports whether jobs inherit a variable of the agent. more is the job-env setting.
 func isInherited(name, value string, more []string) bool {
 	named := func(pattern string) bool {
 		begin, all := strings.CutSuffix(pattern, "*")
@@ -140,8 +140,8 @@ func isInherited(name, value string, more []string) bool {
 // defaultPath is the default search path for programs.
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-// baseEnvironment returns the variables that cron would set, and those of the supervisor that jobs get.
-// more is as [Options.JobEnv].
+// baseEnvironment returns the variables that cron would set, and those that jobs inherit. more is
+// the job-env setting.
 func baseEnvironment(u platform.User, more []string) *variables {
 	env := &variables{}
 	for _, line := range os.Environ() {
@@ -199,7 +199,7 @@ func (v *variables) define(p orrery.Pair) {
 }
 
 // findProgram looks for a program as a shell would, in the job's PATH and then the
-// supervisor's. A name with a slash is a path relative to the job's folder.
+// supervisor's. A name with a slash is a path relative to the job's directory.
 func findProgram(name, dir, path string) (string, error) {
 	if strings.Contains(name, "/") {
 		return name, nil
@@ -218,7 +218,7 @@ func findProgram(name, dir, path string) (string, error) {
 	}
 	hint := ""
 	if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
-		hint = fmt.Sprintf("; ./%s would be the one in its folder", name)
+		hint = fmt.Sprintf("; use ./%s for the file in the working directory", name)
 	}
 	return "", orrery.Invalidf("command %q: executable file not found in $PATH%s", name, hint)
 }
@@ -274,19 +274,19 @@ func startError(cmd *exec.Cmd, u platform.User, c command, err error) error {
 		case statErr != nil:
 			return orrery.Invalidf("cwd %q: %v", cmd.Dir, cause(statErr))
 		case !info.IsDir():
-			return orrery.Invalidf("cwd %q is no directory", cmd.Dir)
+			return orrery.Invalidf("cwd %q is not a directory", cmd.Dir)
 		case !u.CanEnter(cmd.Dir):
 			return orrery.Invalidf("cwd %q: %s may not enter it", cmd.Dir, u.Name)
 		}
 	}
 	if errors.Is(err, syscall.EPERM) && u.Credential != nil {
-		return orrery.Invalidf("the agent may not run it as %s: it is not root, nor has it the capabilities for that", u.Name)
+		return orrery.Invalidf("the agent cannot run it as %s: that needs root, or CAP_SETUID and CAP_SETGID", u.Name)
 	}
 	if c.shell && errors.Is(err, fs.ErrNotExist) {
 		if c.operator != "" {
-			return orrery.Invalidf("command: it needs a shell for %s, and %s is not on this member", c.operator, cmd.Path)
+			return orrery.Invalidf("command: needs a shell for %s, and %s does not exist on this member", c.operator, cmd.Path)
 		}
-		return orrery.Invalidf("shell %q is not on this member", cmd.Path)
+		return orrery.Invalidf("shell %q does not exist on this member", cmd.Path)
 	}
 	return fmt.Errorf("command %q: %w%s", c.args[0], cause(err), startHint(cmd, u, err))
 }
@@ -294,7 +294,7 @@ func startError(cmd *exec.Cmd, u platform.User, c command, err error) error {
 // startHint explains a system error about a program.
 func startHint(cmd *exec.Cmd, u platform.User, err error) string {
 	if errors.Is(err, syscall.E2BIG) {
-		return ": no word of a command, and no variable, may have more than 128 KB"
+		return ": each argument and variable is limited to 128 KB"
 	}
 	info, statErr := os.Stat(pathOf(cmd))
 	if statErr != nil {
@@ -304,19 +304,19 @@ func startHint(cmd *exec.Cmd, u platform.User, err error) string {
 	interpreter, isScript := bytes.CutPrefix(first, []byte("#!"))
 	switch {
 	case errors.Is(err, syscall.EACCES) && info.IsDir():
-		return ": it is a folder"
+		return ": it is a directory"
 	case errors.Is(err, syscall.EACCES) && info.Mode()&0o111 == 0:
 		return ": it is not marked as executable (chmod +x)"
 	case errors.Is(err, syscall.EACCES) && u.Credential != nil:
 		return fmt.Sprintf(": %s may not run it", u.Name)
 	case errors.Is(err, syscall.ENOEXEC):
-		return ": it is made for another kind of machine"
+		return ": it was built for another architecture"
 	case errors.Is(err, syscall.ENOENT) && isScript && bytes.HasSuffix(first, []byte("\r")):
-		return fmt.Sprintf(": its lines end as on Windows, so that it asks for an interpreter %q", bytes.TrimLeft(interpreter, " \t"))
+		return fmt.Sprintf(": it has Windows line endings, so it asks for the interpreter %q", bytes.TrimLeft(interpreter, " \t"))
 	case errors.Is(err, syscall.ENOENT) && isScript:
-		return fmt.Sprintf(": its interpreter %s is not on this member", bytes.TrimSpace(interpreter))
+		return fmt.Sprintf(": its interpreter %s does not exist on this member", bytes.TrimSpace(interpreter))
 	case errors.Is(err, syscall.ENOENT):
-		return ": its loader is not on this member: it is made for another system"
+		return ": its loader does not exist on this member: it was built for another system"
 	}
 	return ""
 }

@@ -112,7 +112,7 @@ func (r *reaper) signal(g *group, sig syscall.Signal) (alive bool, err error) {
 	defer r.mu.Unlock()
 	r.reap()
 	if !g.reaped {
-		g.signalled.Store(true) // before anybody can see the end that follows
+		g.signalled.Store(true) // before the resulting exit can be seen
 	}
 	if !g.reaped || r.hasOthersLocked(g) {
 		err = unix.Kill(-g.pgid, sig)
@@ -156,7 +156,7 @@ func (r *reaper) reap() {
 			return // no children, or all are running
 		}
 		if g := r.groups[pid]; g != nil && !g.reaped {
-			g.reaped, g.hasOthers = true, exists(-pid) // checked at once, as an unused id is soon reused
+			g.reaped, g.hasOthers = true, exists(-pid) // checked now, as a free id is soon reused
 			g.exited <- status
 		}
 	}

@@ -87,6 +87,7 @@ func (sh *Executor) KillOrphans(groups []*supervisorpb.Group, session int) (surv
 	return survivors
 }
 
+// Plan is the [task.Planner] of shell attempts.
 func (sh *Executor) Plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
 	c, err := parseCommand(run, s)
 	if err != nil {
@@ -106,7 +107,7 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		return task.Plan{}, err
 	}
 	_, fence := wire.ToAttempt(run.GetAttempt())
-	sh.System.DieWithParent(cmd.SysProcAttr) // the job ends with the supervisor, as nobody would manage it
+	sh.System.DieWithParent(cmd.SysProcAttr) // nothing would manage the job without its supervisor
 	return task.Plan{Timeout: c.timeout, Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 		return sh.run(fence, cmd, u, c, out, ended)
 	}}, nil
@@ -249,7 +250,7 @@ func describeExit(status unix.WaitStatus, shell bool) string {
 	switch code := status.ExitStatus(); {
 	case !shell:
 	case code == 126:
-		text += " (a command may not be run)"
+		text += " (a command is not executable)"
 	case code == 127:
 		text += " (a command was not found)"
 	case code > 128 && code < 128+32:
@@ -319,10 +320,10 @@ func (j *job) strays(known []platform.Process) []platform.Process {
 	})
 }
 
-// report reports the remaining processes in the output.
+// report lists the remaining processes in the output.
 func (r leftovers) report(out *task.Output) {
 	if len(r.ended) > 0 {
-		out.Note(spool.Ended + formatProcesses(r.ended) + "; keep_children: true lets such processes live on")
+		out.Note(spool.Ended + formatProcesses(r.ended) + "; set keep_children: true to keep them running")
 	}
 	if len(r.alive) > 0 {
 		out.Note(spool.StillRunning + formatProcesses(r.alive))
@@ -406,18 +407,19 @@ func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, 
 	}}, nil
 }
 
-// Sockets is the path prefix of the folders for one supervisor's plugin sockets. They are
+// Sockets is the path prefix of the directories for one supervisor's plugin sockets. They are
 // temporary, so the jobs' users can access them and paths are short.
 type Sockets string
 
+// NewSockets returns a random prefix.
 func NewSockets() Sockets {
 	return Sockets(filepath.Join(os.TempDir(), "orrery-plugin-"+strconv.FormatUint(rand.Uint64(), 36)+"-"))
 }
 
-// next returns an unused folder name.
+// next returns an unused directory name.
 func (s Sockets) next() string { return string(s) + strconv.FormatUint(uint64(rand.Uint32()), 36) }
 
-// Remove deletes remaining folders when they are no longer used.
+// Remove deletes remaining directories when they are no longer used.
 func (s Sockets) Remove() {
 	if s == "" { // from an earlier release
 		return
@@ -428,7 +430,7 @@ func (s Sockets) Remove() {
 	}
 }
 
-// removeAsOwner deletes a folder that may belong to another user, as attempts may run as one.
+// removeAsOwner deletes a directory that may belong to another user, as attempts may run as one.
 func removeAsOwner(folder string) {
 	if err := os.RemoveAll(folder); !errors.Is(err, fs.ErrPermission) {
 		return

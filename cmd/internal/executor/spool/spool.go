@@ -1,5 +1,5 @@
 // Package spool stores the output of attempts: one file for each that wrote anything, in a
-// folder of the member's data directory. The supervisor writes, the agent reads. The package is
+// directory of the member's data directory. The supervisor writes, the agent reads. The package is
 // independent of processes and clusters.
 //
 // A file is a sequence of records: the stream (1 byte), the time (8 bytes, Unix nanoseconds), a
@@ -61,7 +61,7 @@ type End struct {
 
 const (
 	header    = 1 + 8 + 4
-	maxRecord = 64 << 10 // the writers' maximum; a longer one is damage
+	maxRecord = 64 << 10 // the writers' maximum; a longer record is corrupt
 	ended     = Stream(0)
 )
 
@@ -116,7 +116,7 @@ func (s *Spool) Read(a orrery.AttemptID, stream Stream, offset int64, each func(
 	return end, each(why)
 }
 
-// ownLine formats one of our lines after existing output.
+// ownLine formats a line from Orrery that follows existing output.
 func ownLine(text string, last []byte) []byte {
 	if bytes.HasSuffix(last, []byte("\n")) {
 		return Own(text)
@@ -128,7 +128,7 @@ func ownLine(text string, last []byte) []byte {
 func (s *Spool) open(a orrery.AttemptID) (*os.File, error) {
 	f, err := os.Open(file(s.dir, a))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, orrery.Errorf(orrery.NotFound, "output of attempt %v: there is none on this member", a)
+		return nil, orrery.Errorf(orrery.NotFound, "output of attempt %v: not found on this member", a)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read output of attempt %v: %w", a, err)
@@ -145,7 +145,7 @@ func (s *Spool) read(a orrery.AttemptID, stream Stream, offset int64, each func(
 	}
 	defer f.Close()
 	if _, err := f.Seek(offset, io.SeekStart); err != nil {
-		return end, why, orrery.Invalidf("output of attempt %v: offset %d: expected 0 or what was told before", a, offset)
+		return end, why, orrery.Invalidf("output of attempt %v: offset %d: expected 0 or an offset from an earlier response", a, offset)
 	}
 	r := bufio.NewReaderSize(f, maxRecord)
 	for {
@@ -197,7 +197,7 @@ func nextHeader(r io.Reader) (stream Stream, at time.Time, n int, err error) {
 	return stream, time.Unix(0, int64(binary.BigEndian.Uint64(h[1:]))), int(length), nil
 }
 
-// pollEvery is how often to check for new output: fast enough for people.
+// pollEvery is how often Follow checks for new output: fast enough for a terminal.
 const pollEvery = 100 * time.Millisecond
 
 // Follow is like Read, but waits for more output, even for the first, until the attempt has
@@ -269,20 +269,20 @@ func (t *Tail) Write(p []byte) (int, error) {
 // Bytes returns the kept data, which must not be modified.
 func (t *Tail) Bytes() []byte { return t.bytes[max(0, len(t.bytes)-t.n):] }
 
-// own begins lines that were not written by attempts.
+// own is the prefix of lines from Orrery.
 const own = "orrery: "
 
 // follows ends the first line of a failure's output, if the attempt's own output comes after
 // it.
 const follows = "; output:\n"
 
-// Prefixes of our lines about processes that a job left behind.
+// Prefixes of the lines about processes that a job left behind.
 const (
 	Ended        = "ended with the job: "
 	StillRunning = "still running: "
 )
 
-// Own formats one of our lines within an attempt's output.
+// Own formats a line from Orrery within an attempt's output.
 func Own(text string) []byte { return []byte(own + text + "\n") }
 
 // Show returns the output for a record, in at most n bytes: the reason of a failure, and as

@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-// So does a folder that somebody has cleared away, and the error says so.
+// So does a directory that somebody has cleared away, and the error says so.
 func TestFolderGone(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	if err := os.RemoveAll(path); err != nil {

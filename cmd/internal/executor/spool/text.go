@@ -98,7 +98,7 @@ func (t *Text) Seek(offset int64, whence int) (int64, error) {
 		offset += t.Size()
 	}
 	if offset < 0 {
-		return 0, errors.New("seek: before the begin")
+		return 0, errors.New("seek: negative position")
 	}
 	if offset != t.at {
 		t.at, t.from = offset, nil

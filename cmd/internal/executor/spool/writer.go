@@ -36,7 +36,7 @@ func (l Limits) withDefaults() Limits {
 // block is the minimum size that a file counts as, which also bounds the number of files.
 const block = 4 << 10
 
-// Dir is the folder for writing. Other supervisors may use it too, until their last attempt has
+// Dir is the directory for writing. Other supervisors may use it too, until their last attempt has
 // ended: each counts the files it found and wrote, and never deletes one that another is
 // writing.
 type Dir struct {
@@ -54,7 +54,7 @@ type closed struct {
 	at   time.Time
 }
 
-// Create creates or opens the folder.
+// Create creates or opens the directory.
 func Create(path string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("create spool: %w", err)
@@ -206,7 +206,7 @@ func (d *Dir) ended(a orrery.AttemptID, size int64) {
 	d.Sweep()
 }
 
-// Reader returns a reader of the folder that considers all attempts ended.
+// Reader returns a reader of the directory that considers all attempts ended.
 func (d *Dir) Reader() *Spool {
 	return Open(d.path, func(orrery.AttemptID) bool { return false })
 }

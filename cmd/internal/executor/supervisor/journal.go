@@ -27,7 +27,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Dir returns the folder of a member's supervisor by number. All releases look for the
+// Dir returns the directory of a member's supervisor by number. All releases look for the
 // first one at the same path; the others are below it.
 func Dir(dataDir string, number int) string {
 	dir := filepath.Join(dataDir, "supervisor")
@@ -49,10 +49,10 @@ const (
 func SpoolDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
 
 // journal stores what the next supervisor needs: the results of attempts that the agent has not
-// forgotten yet, and the process groups of others. It is a sequence of notes, each with its
-// length and checksum, and is rewritten when most of it is obsolete.
+// forgotten yet, and the process groups of others. It is a sequence of records, each with its
+// length and checksum, and is rewritten when most of them are obsolete.
 //
-// Results are synced before ended returns; concurrent ones share a sync. The rest is only
+// Results are synced before recordEnd returns; concurrent ones share a sync. The rest is only
 // needed until the machine reboots, and need not survive a power loss.
 type journal struct {
 	path string
@@ -73,7 +73,7 @@ type journal struct {
 	synced        time.Time // when the latest sync began
 }
 
-// fenceRecords are the current notes for one fence. An ended attempt may still have running
+// fenceRecords are the current records for one fence. An ended attempt may still have running
 // processors, in their own process group.
 type fenceRecords struct {
 	ended *supervisorpb.Note
@@ -83,14 +83,14 @@ type fenceRecords struct {
 // maxRecord is far above the size of any attempt with its result.
 const maxRecord = 64 << 20
 
-// rewriteAt is the size of obsolete notes that a journal may contain: a second's worth on a
+// rewriteAt is the size of obsolete records that a journal may contain: a second's worth on a
 // busy member.
 const rewriteAt = 4 << 20
 
 var checksums = crc32.MakeTable(crc32.Castagnoli)
 
-// openJournal reads a journal and prepares to rewrite its current notes. Reading stops at a
-// torn note: nothing after it was reported to anyone.
+// openJournal reads a journal and prepares to rewrite its current records. Reading stops at a
+// torn record: nothing after it was reported to anyone.
 func openJournal(path string, now *supervisorpb.Life) (*journal, error) {
 	j := &journal{path: path, current: now, records: map[orrery.Fence]fenceRecords{}}
 	if err := j.read(); err != nil {
@@ -123,7 +123,7 @@ func (j *journal) read() error {
 	for {
 		record, err := readRecord(r)
 		if err != nil {
-			return nil // the end, or a torn note
+			return nil // the end, or a torn record
 		}
 		if life := record.GetLife(); life != nil {
 			j.previous = life
@@ -132,7 +132,7 @@ func (j *journal) read() error {
 	}
 }
 
-// apply applies a note.
+// apply updates the state in memory.
 func (j *journal) apply(record *supervisorpb.Note) {
 	switch body := record.GetBody().(type) {
 	case *supervisorpb.Note_Group:
@@ -175,7 +175,7 @@ func appendRecord(to []byte, record *supervisorpb.Note) ([]byte, error) {
 	return append(to, b...), nil
 }
 
-// reset rewrites the file. Call it once before adding notes, when the found process groups are
+// reset rewrites the file. Call it once before adding records, when the found process groups are
 // gone.
 func (j *journal) reset() error {
 	j.mu.Lock()
@@ -197,7 +197,7 @@ func (j *journal) renew() error {
 	return j.rewrite()
 }
 
-// rewrite replaces the file with one that only has current notes. On an error the old one
+// rewrite replaces the file with one that only has current records. On an error the old one
 // stays.
 func (j *journal) rewrite() error {
 	b, err := appendRecord(nil, &supervisorpb.Note{Body: &supervisorpb.Note_Life{Life: j.current}})
@@ -236,7 +236,7 @@ func (j *journal) rewrite() error {
 	return nil
 }
 
-// add appends a note for a fence.
+// add appends a record for a fence.
 func (j *journal) add(record *supervisorpb.Note) error {
 	j.apply(record)
 	b, err := appendRecord(nil, record)
@@ -245,7 +245,7 @@ func (j *journal) add(record *supervisorpb.Note) error {
 	}
 	n, err := j.file.Write(b)
 	if err != nil {
-		_ = j.file.Truncate(j.size) // a partial note would hide later ones
+		_ = j.file.Truncate(j.size) // a partial record would hide later ones
 		return fmt.Errorf("write journal: %w", err)
 	}
 	j.size += int64(n)
@@ -259,15 +259,15 @@ func (j *journal) recordGroup(fence orrery.Fence, pgid int) error {
 	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Group{Group: &supervisorpb.Group{Fence: uint64(fence), Pgid: int64(pgid)}}})
 }
 
-// recordStart records an attempt that is about to begin, with the result that it has if nobody records
-// another one: it ended with its supervisor.
+// recordStart records an attempt that is about to start as lost. That result stands if the
+// supervisor dies before it records another.
 func (j *journal) recordStart(run *orrerypb.RunAttempt) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Ended{Ended: Lost(run)}})
 }
 
-// Lost is an attempt that nobody knows more about.
+// Lost returns the result of an attempt whose supervisor died.
 func Lost(run *orrerypb.RunAttempt) *supervisorpb.Held {
 	return &supervisorpb.Held{Run: run, Ended: wire.FromResult(orrery.Result{
 		Reason: orrery.ReasonRestarted, Output: []byte("killed: " + describeReason(orrery.ReasonRestarted) + "\n"),
@@ -298,11 +298,11 @@ func (j *journal) recordEnd(h *supervisorpb.Held) error {
 	return <-done
 }
 
-// syncInterval is the shortest time between two syncs. Nobody waits for an end as for a due time:
-// under load, ends share syncs, and leave the disk to the log.
+// syncInterval is the shortest time between two syncs. Results are less urgent than due times:
+// under load they share syncs, which leaves the disk to the raft log.
 const syncInterval = 20 * time.Millisecond
 
-// sync syncs while there are waiting callers. Others may add notes in the meantime.
+// sync syncs while there are waiting callers. Others may add records in the meantime.
 func (j *journal) sync() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -335,13 +335,13 @@ func (j *journal) close() {
 	j.file.Close()
 }
 
-// The file of a member's agents has their incarnations since the machine started, below the name
-// of that start. Supervisors note each attempt before it begins, so what was assigned to one of
-// these agents and is in no journal never began. A power loss may take notes that were not
-// synced, and with them the name of the start.
+// agentsFile lists the boot id and then the incarnations of the member's agents since that boot.
+// Supervisors record each attempt before it starts, so an attempt that was assigned to one of
+// these agents and is in no journal never started. A power loss may drop unsynced records, but it
+// also changes the boot id.
 const agentsFile = "agents"
 
-// maxAgents is how many incarnations the file has at most: the newest.
+// maxAgents is how many incarnations the file keeps: the newest.
 const maxAgents = 100
 
 // RecordAgent adds an agent to the file and returns those before it. Errors only mean that fewer
@@ -367,7 +367,7 @@ func RecordAgent(dataDir, start string, incarnation uint64) (former []uint64) {
 	return former
 }
 
-// readAgents returns the agents in a file if they are of this start of the machine.
+// readAgents returns the agents in a file if they belong to this boot.
 func readAgents(file, start string) (agents []uint64) {
 	first, rest, _ := strings.Cut(file, "\n")
 	if first != start {
@@ -383,4 +383,5 @@ func readAgents(file, start string) (agents []uint64) {
 	return agents
 }
 
+// ForgetAgents deletes the file of agents, when the journals may be incomplete.
 func ForgetAgents(dataDir string) { _ = os.Remove(filepath.Join(Dir(dataDir, 1), agentsFile)) }

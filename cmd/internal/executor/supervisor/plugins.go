@@ -75,7 +75,7 @@ func (s *Supervisor) recordUnprocessed(p *process, all []processor.Config, trunc
 	}
 	without := spool.NewTail(orrery.MaxChainOutput)
 	without.Write(p.out.Tail.Bytes())
-	without.Write(task.NoteLine(fmt.Sprintf("processor %s: not finished: the supervisor ended meanwhile", strings.Join(slow, ", ")), without))
+	without.Write(task.NoteLine(fmt.Sprintf("processor %s: interrupted: the supervisor exited", strings.Join(slow, ", ")), without))
 	p.setOutput(without, truncated)
 	s.recordEnd(p)
 	p.setOutput(p.out.Tail, truncated)
@@ -110,9 +110,9 @@ func (s *Supervisor) copyOutput(p *process, to io.Writer) error {
 	return err
 }
 
-// createIn creates a new file, and its folder if necessary. An existing file is replaced, as it
+// createIn creates a new file, and its directory if necessary. An existing file is replaced, as it
 // may be a link or a pipe set up by someone else. Only the owner may read the file, and the group
-// of a folder with the set-group-ID bit, which hands its group on to files.
+// of a directory with the set-group-ID bit, which hands its group on to files.
 func createIn(dir, name string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func answerOf(out *task.Output) (answer *spool.Tail, ok bool) {
 // callProcessor returns the end of a plugin's processed output.
 func (s *Supervisor) callProcessor(p *process, proc processor.Config, output []byte) (*spool.Tail, error) {
 	host, _ := os.Hostname()
-	member := cmp.Or(p.settings.GetMember(), host)        // agents of former releases do not say it
+	member := cmp.Or(p.settings.GetMember(), host)        // older agents do not send it
 	config := map[string]string{"reporting_node": member} // as Dkron does
 	maps.Copy(config, proc.Options)
 	request := plugin.Call{Job: p.run.GetJob(), Config: config, Linger: processorLinger, Execution: &plugin.Execution{
@@ -223,13 +223,13 @@ func (s *Supervisor) callProcessor(p *process, proc processor.Config, output []b
 			t.Kill()
 			<-ended
 		}
-		return nil, fmt.Errorf("it took longer than %v and was ended", s.processorTimeout)
+		return nil, fmt.Errorf("timed out after %v", s.processorTimeout)
 	}
 	out.Flush()
 	if e.Code != 0 {
 		text := strings.TrimSpace(string(out.Tail.Bytes()))
-		s.log.Warn("a processor says", "processor", proc.Name, "attempt", p.id, "text", text)
-		last := text[strings.LastIndexByte(text, '\n')+1:] // the record has room for this and the output
+		s.log.Warn("processor output", "processor", proc.Name, "attempt", p.id, "text", text)
+		last := text[strings.LastIndexByte(text, '\n')+1:] // the record must also fit the output
 		return nil, errors.New(cmp.Or(strings.TrimPrefix(last, "orrery: "), e.Message))
 	}
 	return out.Tail, nil

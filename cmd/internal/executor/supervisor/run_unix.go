@@ -85,9 +85,9 @@ func Run(ctx context.Context, o Options) error {
 	if e.listener, err = listen(dir); err != nil {
 		return fmt.Errorf("supervise: %w", err)
 	}
-	log.Info("supervisor began", "pid", os.Getpid(), "release", o.Release, "found", len(s.processes))
+	log.Info("supervisor started", "pid", os.Getpid(), "release", o.Release, "found", len(s.processes))
 	s.run(ctx, e)
-	log.Info("supervisor ended", "pid", os.Getpid())
+	log.Info("supervisor stopped", "pid", os.Getpid())
 	return nil
 }
 
@@ -146,7 +146,7 @@ func sameBoot(before, now string) bool {
 	return before != "" && (before == now || strings.HasPrefix(now, before+"/"))
 }
 
-// sweepInterval is how often old output is deleted; excess output is deleted at once.
+// sweepInterval is how often expired output is deleted; excess output is deleted immediately.
 const sweepInterval = 10 * time.Minute
 
 // run serves agents until the supervisor is done.
@@ -185,7 +185,7 @@ func (s *Supervisor) run(ctx context.Context, e *endpoint) {
 				accept()
 			}
 			if err != nil {
-				s.log.Error("agents can no longer find this supervisor: it ends", "error", err)
+				s.log.Error("agents can no longer reach this supervisor: stopping", "error", err)
 				s.shutdown()
 				check.Stop()
 			}
@@ -221,7 +221,7 @@ type endpoint struct {
 }
 
 // restore recreates files that were deleted, for example by a cleanup of temporary files.
-// opened reports whether there is a new listener. The error means that the folder is gone, or
+// opened reports whether there is a new listener. The error means that the directory is gone, or
 // belongs to another supervisor.
 func (e *endpoint) restore(j *journal) (opened bool, err error) {
 	if _, err := os.Stat(e.dir); err != nil {
@@ -237,7 +237,7 @@ func (e *endpoint) restore(j *journal) (opened bool, err error) {
 		case err != nil:
 			return false, nil // the disk is full: retry next time
 		case lock == nil:
-			return false, errors.New("another supervisor has its folder")
+			return false, errors.New("another supervisor has locked its directory")
 		}
 		_, _ = fmt.Fprintln(lock, os.Getpid())
 		e.lock.Close()
@@ -279,7 +279,7 @@ func lockDir(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// tryLock locks a supervisor's folder until the file is closed. It returns nil if another
+// tryLock locks a supervisor's directory until the file is closed. It returns nil if another
 // process has the lock.
 func tryLock(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
@@ -312,7 +312,7 @@ func openLog(dir string) (*slog.Logger, *os.File, error) {
 	return slog.New(slog.NewTextHandler(f, nil)), f, nil
 }
 
-// listen opens the socket in a private folder.
+// listen opens the socket in a private directory.
 func listen(dir string) (net.Listener, error) {
 	path, done, err := platform.SocketPath(dir, socketFile)
 	if err != nil {
@@ -347,7 +347,7 @@ func HasResults(dir string) bool {
 	return err != nil || len(j.records) > 0
 }
 
-// IsRunning reports whether the folder has a running supervisor, even an unresponsive one.
+// IsRunning reports whether the directory has a running supervisor, even an unresponsive one.
 func IsRunning(dir string) bool {
 	lock, err := tryLock(dir)
 	if lock != nil {
@@ -364,12 +364,12 @@ func Kill(dir string) error {
 		return err
 	}
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
-	// The lock's owner wrote its process id there at once, and leads its own session.
+	// The lock's owner wrote its process id there right after locking, and leads its own session.
 	if session, err := unix.Getsid(pid); pid <= 1 || err != nil || session != pid || !IsRunning(dir) {
 		return nil
 	}
 	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
-		return fmt.Errorf("end the supervisor in %s, pid %d: %w", dir, pid, err)
+		return fmt.Errorf("kill the supervisor in %s, pid %d: %w", dir, pid, err)
 	}
 	return nil
 }

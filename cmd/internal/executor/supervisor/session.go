@@ -16,7 +16,7 @@ import (
 
 // Protocol is the version of the messages between agent and supervisor. It increases when an
 // older side would do something wrong with a message, not with each new field. Each side
-// accepts versions from oldest to its own.
+// accepts versions from OldestProtocol to its own.
 const (
 	Protocol       = 3
 	OldestProtocol = 1
@@ -25,10 +25,11 @@ const (
 	ProtocolPings = 3 // the first that answers Ping
 )
 
-// helloTimeout is the timeout for an agent's Hello, which it sends at once.
+// helloTimeout is the timeout for an agent's Hello, its first message.
 const helloTimeout = 10 * time.Second
 
-var Delimited = protodelim.UnmarshalOptions{MaxSize: 64 << 20} // far above the longest job
+// Delimited reads messages of the protocol. Its limit is far above the largest job.
+var Delimited = protodelim.UnmarshalOptions{MaxSize: 64 << 20}
 
 // session is the connection of one agent. It queues only the fences to report, and looks up
 // their state when sending. So it stays small, however long the agent does not read.
@@ -45,7 +46,7 @@ func (a *session) report(fence orrery.Fence) {
 	a.notify()
 }
 
-// enqueue has a fence reported with the next answer, of which pings make sure.
+// enqueue reports a fence with the next answer. Pings ensure that there is one.
 func (a *session) enqueue(fence orrery.Fence) {
 	if !a.queued[fence] {
 		a.queued[fence] = true
@@ -89,7 +90,7 @@ func (s *Supervisor) Serve(conn net.Conn) {
 	s.detach(a)
 }
 
-// trackConn registers a connection for hangUp.
+// trackConn registers a connection for closeConns.
 func (s *Supervisor) trackConn(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -255,6 +256,7 @@ func (s *Supervisor) answers(a *session) (all []proto.Message, more bool) {
 	return all, true
 }
 
+// FenceOf returns the fence of an attempt.
 func FenceOf(h *supervisorpb.Held) orrery.Fence {
 	return orrery.Fence(h.GetRun().GetAttempt().GetFence())
 }

@@ -42,8 +42,8 @@ import (
 
 // process is an attempt in the supervisor.
 //
-//	          its turn          done           exited, noted
-//	waiting ──────────▶ starting ───▶ running ──────▶ noting ─────▶ ended ──Forget──▶
+//	         free slot          started        exited
+//	waiting ──────────▶ starting ───▶ running ────▶ recording ───▶ ended ──Forget──▶
 //	   │                    │                           ▲
 //	   └── End, lease over ─┴── cannot be started ──────┘
 type process struct {
@@ -58,14 +58,14 @@ type process struct {
 	secrets  map[string]string      // for run, until it has ended
 
 	step       step
-	reason     orrery.Reason // why it was told to end; the first reason counts
+	reason     orrery.Reason // why it is being terminated; the first reason counts
 	out        *task.Output
 	task       task.Task     // set once running
 	started    chan struct{} // closed when task is set
 	timers     []*time.Timer // for the timeout and KILL
 	leaseTimer *time.Timer   // the next check of the lease
-	result     orrery.Result // set once noting
-	failure    string        // why it failed, in one line; set once noting
+	result     orrery.Result // set once recording
+	failure    string        // why it failed, in one line; set once recording
 }
 
 // step is the progress of a process.
@@ -100,7 +100,7 @@ type Supervisor struct {
 	idle         time.Duration // how long it stays without an agent and processes
 	survivors    []string      // processes of an earlier supervisor that it may not end
 	boot         func() time.Duration
-	onUnrecorded func() // called when a later agent may not know all that began
+	onUnrecorded func() // called when the start of an attempt is missing from the journal
 
 	processorTimeout time.Duration
 
@@ -217,7 +217,7 @@ func (s *Supervisor) pastStartDeadline(p *process) bool {
 	return by != 0 && s.boot() >= by
 }
 
-// launch starts p when its turn has come.
+// launch starts p as soon as a start slot is free.
 func (s *Supervisor) launch(p *process) {
 	s.startSlots <- struct{}{}
 	defer func() { <-s.startSlots }()
@@ -225,7 +225,7 @@ func (s *Supervisor) launch(p *process) {
 
 	s.mu.Lock()
 	switch {
-	case p.step != waiting: // told to end
+	case p.step != waiting: // already stopped
 	case s.leaseExpired(p):
 		s.end(p, orrery.ReasonCutOff, task.Exit{})
 	case s.pastStartDeadline(p):
@@ -243,7 +243,7 @@ func (s *Supervisor) launch(p *process) {
 	}
 
 	if err := s.journal.recordStart(p.run); err != nil {
-		s.log.Error("an attempt begins without a note", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+		s.log.Error("cannot record the start of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 		s.onUnrecorded()
 	}
 	t, err := plan.Start(p.out, func(e task.Exit) { s.exited(p, e) })
@@ -257,7 +257,7 @@ func (s *Supervisor) launch(p *process) {
 	p.step, p.task = running, t
 	close(p.started)
 	if s.agent != nil {
-		s.agent.enqueue(p.fence) // nobody waits for it: it is told with the next answer
+		s.agent.enqueue(p.fence) // not urgent: reported with the next answer
 	}
 	if reason := p.reason; reason != "" {
 		s.term(p, reason)
@@ -376,11 +376,11 @@ func (s *Supervisor) enforceLease(p *process) {
 	})
 }
 
-// exitForced is reported for a process that was told to end and exited with 0, as it did not
-// finish its work.
+// exitForced is reported for a terminated process that exited with 0, as it did not finish its
+// work.
 const exitForced = 128 + 15
 
-// exited handles the end of a started process. If it was told to end, that is the reason,
+// exited handles the exit of a started process. If it was terminated, the reason for that counts,
 // whatever its exit code.
 func (s *Supervisor) exited(p *process, e task.Exit) {
 	<-p.started
@@ -417,7 +417,7 @@ func (s *Supervisor) finalize(p *process) {
 	p.out.Spool.Failed(p.failure)
 	truncated, err := p.out.Spool.Close()
 	if err != nil {
-		s.log.Warn("the kept output is incomplete", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+		s.log.Warn("stored output is incomplete", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 	}
 	p.setOutput(p.out.Tail, truncated)
 	s.runProcessors(p, truncated)
@@ -433,7 +433,7 @@ func (s *Supervisor) finalize(p *process) {
 // recordEnd records how p ended for the next supervisor.
 func (s *Supervisor) recordEnd(p *process) {
 	if err := s.journal.recordEnd(&supervisorpb.Held{Run: p.run, Ended: wire.FromResult(p.result)}); err != nil {
-		s.log.Error("the end of an attempt was not recorded", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+		s.log.Error("cannot record the result of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 	}
 }
 
@@ -456,7 +456,7 @@ func (s *Supervisor) forget(fence orrery.Fence) {
 	}
 	delete(s.processes, fence)
 	if err := s.journal.forget(fence); err != nil {
-		s.log.Error("the end of a forgotten attempt stays recorded", "attempt", p.id, "error", err) // told again to the next agent, which forgets it
+		s.log.Error("cannot remove a result from the journal", "attempt", p.id, "error", err) // reported again to the next agent, which forgets it
 	}
 	s.checkIdle()
 }
@@ -536,9 +536,9 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	text, end := "", "killed"
 	switch {
 	case e.Survived:
-		end = "told to end"
+		end = "asked to stop"
 	case orrery.IsCall(p.run.GetExecutor()):
-		end = "given up"
+		end = "aborted"
 	}
 	switch reason {
 	case orrery.ReasonNone:
@@ -546,7 +546,7 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	case orrery.ReasonExit, orrery.ReasonStartFailed:
 		text = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
 	case orrery.ReasonTimeout:
-		text = end + " after its time-out of " + formatDuration(p.timeout)
+		text = end + " after its timeout of " + formatDuration(p.timeout)
 		if e.Step != "" {
 			text += ": could not " + e.Step
 		}
@@ -557,7 +557,7 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 		}
 	}
 	if e.Survived {
-		text += "; it runs on, for it has become another user's, whose processes this member may not end"
+		text += "; it is still running as another user, whose processes this member cannot kill"
 	}
 	return task.OneLine(p.out.Masks.Apply(text))
 }
@@ -568,15 +568,15 @@ func describeReason(reason orrery.Reason) string {
 	case orrery.ReasonUser:
 		return "it was cancelled"
 	case orrery.ReasonReplaced:
-		return "a newer execution took its place"
+		return "a newer execution replaced it"
 	case orrery.ReasonDeadline:
-		return "its execution came to its deadline"
+		return "its execution reached its deadline"
 	case orrery.ReasonStartDeadline:
-		return "it came to its start_deadline"
+		return "its start_deadline passed"
 	case orrery.ReasonDeleted:
 		return "its job was deleted"
 	case orrery.ReasonCutOff:
-		return "this member had lost the leader, which may start it elsewhere"
+		return "this member lost contact with the leader, which may start it elsewhere"
 	case orrery.ReasonShutdown:
 		return "this member was stopped"
 	case orrery.ReasonRestarted:

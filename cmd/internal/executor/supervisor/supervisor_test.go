@@ -215,13 +215,13 @@ func TestFailuresSayWhy(t *testing.T) {
 	}{
 		"":              {shell, orrery.ReasonNone, task.Exit{Code: 1}},
 		"exit status 7": {shell, orrery.ReasonExit, task.Exit{Code: 7}},
-		"exit status 127 (a command was not found)":               {shell, orrery.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"}},
-		"no program [redacted] here":                              {shell, orrery.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "}},
-		"killed after its time-out of 1h30m":                      {shell, orrery.ReasonTimeout, task.Exit{}},
-		"given up after its time-out of 1h30m: could not connect": {call, orrery.ReasonTimeout, task.Exit{Step: "connect"}},
-		"killed: it was cancelled":                                {shell, orrery.ReasonUser, task.Exit{}},
-		"not started: it was cancelled":                           {waits, orrery.ReasonUser, task.Exit{}},
-		"told to end: a newer execution took its place; it runs on, for it has become another user's, whose processes this member may not end": {shell, orrery.ReasonReplaced, task.Exit{Survived: true}},
+		"exit status 127 (a command was not found)":             {shell, orrery.ReasonExit, task.Exit{Code: 127, Message: "exit status 127 (a command was not found)"}},
+		"no program [redacted] here":                            {shell, orrery.ReasonStartFailed, task.Exit{Message: " no program hunter2\nhere "}},
+		"killed after its timeout of 1h30m":                     {shell, orrery.ReasonTimeout, task.Exit{}},
+		"aborted after its timeout of 1h30m: could not connect": {call, orrery.ReasonTimeout, task.Exit{Step: "connect"}},
+		"killed: it was cancelled":                              {shell, orrery.ReasonUser, task.Exit{}},
+		"not started: it was cancelled":                         {waits, orrery.ReasonUser, task.Exit{}},
+		"asked to stop: a newer execution replaced it; it is still running as another user, whose processes this member cannot kill": {shell, orrery.ReasonReplaced, task.Exit{Survived: true}},
 	} {
 		if got := c.p.failureLine(c.reason, c.e); got != want {
 			t.Errorf("%s: %q\nwant %q", c.reason, got, want)

@@ -22,7 +22,7 @@ type Output struct {
 	canSkipSpool bool // output that fits into the record need not be in the spool
 	Masks        Masks
 
-	Closed chan struct{} // is closed when nothing writes any more; nil: nobody waits for that
+	Closed chan struct{} // closed after the last write; may be nil
 
 	mu      sync.Mutex
 	Spool   *spool.Writer // nil: only the end is kept
@@ -30,6 +30,7 @@ type Output struct {
 	maskers [spool.Stderr + 1]masker // by stream
 }
 
+// NewOutput returns the output of an attempt, in which secrets are masked.
 func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
 	o := TailOnly(MasksOf(secrets))
 	o.Spool, o.canSkipSpool = dir.Writer(id), len(run.GetProcessors()) == 0
@@ -45,6 +46,7 @@ func TailOnly(m Masks) *Output {
 	return o
 }
 
+// Write appends p to a stream. It is safe for concurrent use.
 func (o *Output) Write(stream spool.Stream, p []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -93,7 +95,7 @@ func (o *Output) recordAll(p []byte) bool {
 	return true
 }
 
-// Note adds one of our lines.
+// Note adds a line from Orrery to stderr.
 func (o *Output) Note(text string) {
 	o.mu.Lock()
 	line := NoteLine(text, o.Tail)
@@ -101,7 +103,7 @@ func (o *Output) Note(text string) {
 	o.Write(spool.Stderr, line)
 }
 
-// NoteLine formats one of our lines after existing output.
+// NoteLine formats a line from Orrery that follows existing output.
 func NoteLine(text string, written *spool.Tail) []byte {
 	line := spool.Own(text)
 	if before := written.Bytes(); len(before) > 0 && before[len(before)-1] != '\n' {
@@ -110,15 +112,15 @@ func NoteLine(text string, written *spool.Tail) []byte {
 	return line
 }
 
-// Summarize writes the output of an attempt that has none of its own.
+// Summarize writes one line as the whole output of an attempt, such as the send of a message.
 func (o *Output) Summarize(format string, args ...any) {
 	o.WriteAll([]byte(OneLine(fmt.Sprintf(format, args...)) + "\n"))
 }
 
-// MaxLine bounds the line that explains a failure: half of a record's output is for the
-// attempt's own.
+// MaxLine bounds the line that explains a failure, leaving half of a record for the output.
 const MaxLine = orrery.MaxOutputTail / 2
 
+// OneLine returns text as a single line of valid UTF-8, of at most MaxLine bytes.
 func OneLine(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -143,6 +145,7 @@ var mask = []byte("[redacted]")
 // programs print them.
 type Masks [][]byte
 
+// MasksOf returns the masks for the values of secrets.
 func MasksOf(secrets map[string]string) (all Masks) {
 	known := map[string]bool{}
 	add := func(texts ...string) {

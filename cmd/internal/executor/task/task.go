@@ -21,15 +21,15 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Planner is a type of executor: it parses an attempt's options. The error says what is wrong and
-// what would be accepted.
+// Planner is an executor: it parses an attempt's options. The error says what is wrong and what
+// would be accepted.
 type Planner func(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (Plan, error)
 
 // Plan is an attempt with parsed options.
 type Plan struct {
 	Timeout time.Duration // from its options; 0: none
 
-	// Start starts it. If that succeeds, ended is called once, from another goroutine, when the
+	// Start starts the attempt. If that succeeds, ended is called once, from another goroutine, when the
 	// attempt is over and all its output was written.
 	Start func(out *Output, ended func(Exit)) (Task, error)
 }
@@ -45,9 +45,9 @@ type Task interface {
 // Exit is the result of a task. Code 0 is a success.
 type Exit struct {
 	Code    int
-	Message string // in words; "": the code says it
+	Message string // why it failed; "": the code says it all
 
-	Step string // what it was doing when it ended; "": nobody can say
+	Step string // what it was doing when it ended; "": unknown
 
 	Survived bool // it continues, as it belongs to another user and may not be signalled
 }
@@ -55,18 +55,21 @@ type Exit struct {
 // ExitNotStarted is a shell's exit code for a command that it cannot run.
 const ExitNotStarted = 127
 
-// FirstTest is the lowest fence and execution number of a test run. The cluster's counters never reach it.
+// FirstTest is the lowest fence and execution number of a test run. The cluster never reaches it.
 const FirstTest = 1 << 62
 
+// IsTest reports whether a fence belongs to a test run.
 func IsTest(fence orrery.Fence) bool { return fence >= FirstTest }
 
-// Identity is what an attempt is told about itself, the same for every delivery.
+// Identity describes an attempt to the program or server that it calls. It is the same for every
+// delivery.
 type Identity struct {
-	cluster                                    string // "": an older leader does not say
+	cluster                                    string // "": the leader is too old to send it
 	job, execution, due, attempt, fence, cause string
-	trace                                      string // its place in a trace; "": there is none
+	trace                                      string // W3C traceparent; "": none
 }
 
+// IdentityOf returns the identity of an attempt.
 func IdentityOf(run *orrerypb.RunAttempt) Identity {
 	id, fence := wire.ToAttempt(run.GetAttempt())
 	i := Identity{
@@ -87,8 +90,8 @@ func IdentityOf(run *orrerypb.RunAttempt) Identity {
 	return i
 }
 
-// Key identifies an attempt, or with [orrery.KeyOfExecution] all attempts of an execution on one member, to
-// receivers that serve several clusters: the numbers of each begin with 1.
+// Key returns an idempotency key for the attempt or, with [orrery.KeyOfExecution], for all attempts
+// of its execution on one member. It includes the cluster, since every cluster counts from 1.
 func (i Identity) Key(of string) string {
 	key := i.attempt
 	if of == orrery.KeyOfExecution {
@@ -156,11 +159,11 @@ func MessageID(run *orrerypb.RunAttempt) string {
 	return fmt.Sprintf("%s/%s/%s", i.job, i.due, i.Key(orrery.KeyOfExecution))
 }
 
-// TLS are an attempt's trusted authorities and own certificate.
+// TLS contains the TLS options of an attempt.
 type TLS struct {
 	noVerify                  bool
-	CertFile, KeyFile, CAFile string // files; "": none, and the authorities of the system
-	runAs                     string // for access to the files: see Options
+	CertFile, KeyFile, CAFile string // "": no client certificate, and the system's CAs
+	runAs                     string // the user who reads the files
 }
 
 // ReadTLS reads the TLS options of an executor. noVerify is its name for the option that skips
@@ -173,7 +176,7 @@ func ReadTLS(o *orrery.OptionValues, noVerify string, s *supervisorpb.Settings) 
 	}
 }
 
-// IsSet reports whether the job has any of them.
+// IsSet reports whether the job sets any TLS option.
 func (t TLS) IsSet() bool { return t != TLS{runAs: t.runAs} }
 
 // Load loads the files and returns the configuration.
@@ -185,7 +188,7 @@ func (t TLS) Load() (config *tls.Config, err error) {
 	return config, err
 }
 
-// AsUser runs a function that reads files of a job, with the rights of the user that it runs as.
+// AsUser calls read with the file permissions of the user that jobs run as.
 func (t TLS) AsUser(read func() error) error {
 	user, err := platform.UserFor("", t.runAs)
 	if err != nil {
@@ -210,7 +213,7 @@ func (t TLS) config() (*tls.Config, error) {
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, orrery.Invalidf("tlsRootCAsFile: %s holds no certificate: expected PEM", t.CAFile)
+			return nil, orrery.Invalidf("tlsRootCAsFile: %s contains no PEM certificate", t.CAFile)
 		}
 	}
 	return config, nil

@@ -10,18 +10,18 @@ import (
 // A member that says it drains, or has left, says so after a power loss, too.
 func TestWhatAMemberNotesOfItselfIsDurable(t *testing.T) {
 	nosync.Test(t, func(t *testing.T, fail func()) {
-		m, err := openMemo(t.TempDir())
+		m, err := openMemberFile(t.TempDir())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.note(func(n *noted) { n.Name = "a" }); err != nil {
+		if err := m.update(func(n *memberState) { n.Name = "a" }); err != nil {
 			t.Fatal(err)
 		}
 		fail()
-		if err := m.note(func(n *noted) { n.Drains = true }); err == nil {
+		if err := m.update(func(n *memberState) { n.Drains = true }); err == nil {
 			t.Error("a member notes that it drains on a disk that syncs nothing")
 		}
-		if again, err := openMemo(m.path[:len(m.path)-len(memoName)]); err != nil || again.get() != (noted{Name: "a"}) {
+		if again, err := openMemberFile(m.path[:len(m.path)-len(memberFileName)]); err != nil || again.get() != (memberState{Name: "a"}) {
 			t.Errorf("it is known as %+v, %v", again, err)
 		}
 	})
@@ -30,11 +30,11 @@ func TestWhatAMemberNotesOfItselfIsDurable(t *testing.T) {
 func TestNotesAreClosed(t *testing.T) {
 	dir := t.TempDir()
 	witness.ClosesFiles(t, dir)
-	m, err := openMemo(dir)
+	m, err := openMemberFile(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := m.note(func(n *noted) { n.Name = "a" }); err != nil {
+	if err := m.update(func(n *memberState) { n.Name = "a" }); err != nil {
 		t.Fatal(err)
 	}
 }
