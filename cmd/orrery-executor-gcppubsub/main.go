@@ -1,7 +1,6 @@
 // Command orrery-executor-gcppubsub is a plugin: the executor gcppubsub, which sends a message to a
-// topic of Google Cloud Pub/Sub. It is a module of its own, so that Google's libraries are part of
-// neither the agent nor its modules; it is built of a checkout, with the options that the agent of
-// that checkout knows.
+// topic of Google Cloud Pub/Sub. It is a separate module, which keeps Google's libraries out of the
+// agent. Build it from the same checkout as the agent, which declares its options.
 package main
 
 import (
@@ -30,7 +29,7 @@ func main() {
 	})
 }
 
-// executor serves execute as docs/plugins.md shows it.
+// executor serves execute as described in docs/plugins.md.
 type executor struct{ plugin.NetRPCUnsupportedPlugin }
 
 func (executor) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
@@ -49,22 +48,22 @@ func (executor) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 }
 
 func (executor) GRPCClient(context.Context, *plugin.GRPCBroker, *grpc.ClientConn) (any, error) {
-	return nil, nil // is the agent's
+	return nil, nil // only the agent needs a client
 }
 
 func execute(ctx context.Context, r *pluginpb.ExecuteRequest) *pluginpb.ExecuteResponse {
-	said, err := send(ctx, r.GetConfig())
+	summary, err := send(ctx, r.GetConfig())
 	if err != nil {
 		return &pluginpb.ExecuteResponse{Error: err.Error()}
 	}
-	return &pluginpb.ExecuteResponse{Output: []byte(said + "\n")}
+	return &pluginpb.ExecuteResponse{Output: []byte(summary + "\n")}
 }
 
-// traceAttribute is where Google's client libraries look for the trace that a message is part of.
+// traceAttribute is where Google's client libraries expect a message's trace context.
 const traceAttribute = "googclient_traceparent"
 
-// send sends the message that the options of a job describe, and says under which id the topic has it.
-func send(ctx context.Context, options map[string]string) (said string, err error) {
+// send publishes the message that a job's options describe, and returns a summary with its id.
+func send(ctx context.Context, options map[string]string) (summary string, err error) {
 	set, _ := orrery.ExecutorOptions("gcppubsub")
 	if err := set.Check(options); err != nil {
 		return "", err

@@ -31,7 +31,7 @@ func TestACertificateThatEndsSoonIsTold(t *testing.T) {
 	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, problem) {
 		t.Errorf("status: %s", text)
 	}
-	warnings := func() int { return strings.Count(r.log.String(), "a certificate needs to be renewed") }
+	warnings := func() int { return strings.Count(r.log.String(), "certificate expires soon or has expired") }
 	r.until("a warning", func() bool { return warnings() == 1 })
 	r.reload <- cfg
 	r.until("a warning at the reload", func() bool { return warnings() == 2 })

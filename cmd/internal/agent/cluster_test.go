@@ -105,7 +105,7 @@ func TestAnAgentWhoseServerBeginsAnew(t *testing.T) {
 	if !exists(gone) {
 		t.Error("what the old cluster had it run goes on")
 	}
-	if !strings.Contains(w.log.String(), "the servers belong to another cluster now") {
+	if !strings.Contains(w.log.String(), "the servers now belong to another cluster") {
 		t.Errorf("the agent does not say what happens:\n%s", w.log)
 	}
 	w.opens()

@@ -392,7 +392,7 @@ func (m *member) start(ctx context.Context) error {
 		return err
 	}
 	m.onClose(func() error { m.host.Stop(); return nil })
-	m.telemetry.Become(telemetryOf(m.cfg))
+	m.telemetry.Configure(telemetryOf(m.cfg))
 	m.onClose(func() error { m.telemetry.Close(); return nil })
 	m.executor.Begin()
 	m.transport.Start()
@@ -463,7 +463,7 @@ func (m *member) emit(actor string, event any) {
 	}
 	m.observer.Emit(actor, event)
 	if e, ok := event.(*orrerypb.Event); ok {
-		m.telemetry.Hear(e)
+		m.telemetry.Handle(e)
 		if e.GetKind() == store.EventVersionRaised {
 			m.versions.setState(uint32(e.GetVersion()))
 		}

@@ -75,7 +75,7 @@ func TestAMemberThatHasLeftMayComeBackUnderAnotherName(t *testing.T) {
 	server = begin(t, agent.Options{Config: one})
 	server.opens()
 	server.must("POST", "/v1/join", nil)
-	if err := server.hasEnded(); err == nil || !strings.Contains(err.Error(), `has only the server "n1"`) {
+	if err := server.hasEnded(); err == nil || !strings.Contains(err.Error(), `has only one server, "n1"`) {
 		t.Errorf("it ended with %v", err)
 	}
 }

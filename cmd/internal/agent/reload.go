@@ -116,7 +116,7 @@ func (m *member) prepareHooks(next config.Config) (func(), error) {
 }
 
 func (m *member) prepareTelemetry(next config.Config) (func(), error) {
-	return func() { m.telemetry.Become(telemetryOf(next)) }, nil
+	return func() { m.telemetry.Configure(telemetryOf(next)) }, nil
 }
 
 func (m *member) prepareTags(next config.Config) (func(), error) {

@@ -72,7 +72,7 @@ func TestPluginsBesideTheFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := Load(Source{Environ: []string{"ORRERY_DEV=true", "ORRERY_PLUGIN_DIR=" + file}}); err == nil || !strings.Contains(err.Error(), "expected a folder") {
+	if _, _, err := Load(Source{Environ: []string{"ORRERY_DEV=true", "ORRERY_PLUGIN_DIR=" + file}}); err == nil || !strings.Contains(err.Error(), "expected a directory") {
 		t.Errorf("a file in its place: %v", err)
 	}
 }

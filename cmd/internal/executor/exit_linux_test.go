@@ -209,7 +209,7 @@ func TestWhatIsEndedWithTheJobIsNamed(t *testing.T) {
 	pid := readPID(t, pids)
 	waitGone(t, pid)
 	want := fmt.Sprintf("orrery: ended with the job: server (pid %d)", pid)
-	if !r.Succeeded || !strings.Contains(string(r.Output), want) || !strings.HasSuffix(string(r.Output), "keep_children: true lets such processes live on\n") {
+	if !r.Succeeded || !strings.Contains(string(r.Output), want) || !strings.HasSuffix(string(r.Output), "set keep_children: true to keep them running\n") {
 		t.Errorf("%+v: %q, want %q", r, r.Output, want)
 	}
 }

@@ -107,7 +107,7 @@ func TestCallsEndAsTheyAreAnswered(t *testing.T) {
 		"code, no number":              {map[string]string{"url": "/ok", "expectCode": "ok"}, "start_failed", `expectCode "ok": expected codes`},
 		"body, no pattern":             {map[string]string{"url": "/ok", "expectBody": "("}, "start_failed", `expectBody "(": expected a regular expression`},
 		"no certificate":               {map[string]string{"url": "/ok", "tlsCertificateFile": "/no/such", "tlsCertificateKeyFile": "/no"}, "start_failed", "tlsCertificateFile, tlsCertificateKeyFile: open /no/such"},
-		"no authorities":               {map[string]string{"url": "/ok", "tlsRootCAsFile": "/etc/passwd"}, "start_failed", "tlsRootCAsFile: /etc/passwd holds no certificate"},
+		"no authorities":               {map[string]string{"url": "/ok", "tlsRootCAsFile": "/etc/passwd"}, "start_failed", "tlsRootCAsFile: /etc/passwd contains no PEM certificate"},
 		"debug":                        {map[string]string{"url": "/ok?token=hidden", "debug": "true", "headers": `["Authorization: hidden"]`}, "", "response: HTTP/1.1 200 OK"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -97,7 +97,7 @@ func TestMessagesToNATS(t *testing.T) {
 		{"sent", map[string]string{"url": "nats://" + at, "subject": "open.a", "message": "hello"}, "", "sent 5 bytes to open.a at " + at},
 		{"the second server", map[string]string{"url": away + ", " + at, "subject": "open.b"}, "", "sent 0 bytes to open.b at " + at},
 		{"user in the address", map[string]string{"url": "nats://bob:hidden%2F1@" + at, "subject": "open.c", "userName": ""}, "", "sent 0 bytes to open.c at " + at},
-		{"stored", map[string]string{"url": at, "subject": "orders.new", "message": "hello", "jetStream": "true"}, "", "stored 5 bytes to orders.new in stream ORDERS at " + at + ", as number 1"},
+		{"stored", map[string]string{"url": at, "subject": "orders.new", "message": "hello", "jetStream": "true"}, "", "stored 5 bytes to orders.new in stream ORDERS at " + at + ", sequence 1"},
 		{"no stream", map[string]string{"url": at, "subject": "nowhere", "jetStream": "true"}, "exit", "store to nowhere at " + at + ": no stream has this subject"},
 		{"a full stream", map[string]string{"url": at, "subject": "full", "jetStream": "true"}, "exit", "store to full at " + at + ": API error: code=503 err_code=10077 description=maximum messages exceeded"},
 		{"not allowed", map[string]string{"url": at, "subject": "closed.a"}, "exit", "send to closed.a at " + at + `: permissions violation: Permissions Violation for Publish to "closed.a"`},

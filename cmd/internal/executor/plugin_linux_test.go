@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,7 +82,7 @@ func TestExecutorsThatArePlugins(t *testing.T) {
 		"it works":                    {"odd", "work", 0, orrery.ReasonNone, []string{"one\n", "two\n"}},
 		"it answers in the end":       {"odd", "answer", 0, orrery.ReasonNone, []string{"of backup\n"}},
 		"it fails":                    {"odd", "fail", 0, orrery.ReasonExit, []string{"tried\norrery: the queue is full\n"}},
-		"it crashes":                  {"odd", "crash", 0, orrery.ReasonExit, []string{"dkron-executor-odd ended before it had answered: exit status 2\n"}},
+		"it crashes":                  {"odd", "crash", 0, orrery.ReasonExit, []string{"dkron-executor-odd exited without answering: exit status 2\n"}},
 		"it hangs until the time-out": {"odd", "hang", 300 * time.Millisecond, orrery.ReasonTimeout, nil},
 		"it floods":                   {"odd", "flood", 0, orrery.ReasonNone, []string{"the end\n"}},
 		"there is none of that name":  {"even", "", 0, orrery.ReasonStartFailed, []string{`executor "even": expected one of `, `, shell, or a program orrery-executor-even in `}},
@@ -164,7 +165,7 @@ func TestProcessorsThatArePlugins(t *testing.T) {
 	}{
 		"what it returns is shown": {"shout", "HELLO\nbackup true 1\n"},
 		"it changes nothing":       {"", "hello\n"},
-		"it crashes":               {"crash", "hello\norrery: processor loud: orrery-processor-loud ended before it had answered: exit status 2\n"},
+		"it crashes":               {"crash", "hello\norrery: processor loud: orrery-processor-loud exited without answering: exit status 2\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := startOf(nextFence(), "echo hello")
@@ -190,6 +191,20 @@ func TestAProcessorSendsLater(t *testing.T) {
 	if text, err := os.ReadFile(file); err != nil || string(text) != "m7 m7" {
 		t.Errorf("sent %q, %v", text, err)
 	}
+}
+
+// A processor that lingers after its answer does not outlive the supervisor.
+func TestLingeringProcessorExitsWithSupervisor(t *testing.T) {
+	t.Parallel()
+	m, _ := newMemberWithPlugins(t)
+	r := m.run(processed(nextFence(), "true", "loud", map[string]string{"do": "pid"}))
+	pid, err := strconv.Atoi(string(r.Output))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Close()
+	stopSupervisor(t, m.dir)
+	waitGone(t, pid)
 }
 
 // An attempt that has ended has ended, whatever becomes of the supervisor while its processors work.
@@ -297,7 +312,7 @@ func TestAProcessorHangs(t *testing.T) {
 	})
 	p := startOf(nextFence(), "echo hello")
 	p.Run.Processors = map[string]*orrerypb.Processor{"loud": {Config: map[string]string{"do": "hang"}}}
-	want := "hello\norrery: processor loud: it took longer than 300ms and was ended\n"
+	want := "hello\norrery: processor loud: timed out after 300ms\n"
 	if r := m.run(p); !r.Succeeded || string(r.Output) != want {
 		t.Errorf("%+v: %q, want %q", r, r.Output, want)
 	}

@@ -334,7 +334,7 @@ func TestFluentWithASharedKey(t *testing.T) {
 	for _, c := range []struct{ keyFile, ack, refused string }{
 		{"key", "true", ""}, {"key", "false", ""},
 		{"other", "true", "the receiver rejected the shared key: shared_key mismatch"}, {"empty", "true", "empty is empty"}, {"none", "true", "no such file"},
-		{"", "true", "name a file with it as sharedKeyFile"}, {"", "false", "name a file with it as sharedKeyFile"},
+		{"", "true", "set sharedKeyFile"}, {"", "false", "set sharedKeyFile"},
 	} {
 		for _, asText := range []bool{false, true} {
 			h := &heard{t: t}

@@ -333,7 +333,7 @@ func TestPrograms(t *testing.T) {
 	}{
 		"a script without #!":      {map[string]string{"command": "./plain 1"}, "./plain 1\n", true},
 		"by its path":              {map[string]string{"command": dir + "/own-script"}, "script\n", true},
-		"only a name":              {map[string]string{"command": "own-script"}, `command "own-script": executable file not found in $PATH; ./own-script would be the one in its folder`, false},
+		"only a name":              {map[string]string{"command": "own-script"}, `command "own-script": executable file not found in $PATH; use ./own-script for the file in the working directory`, false},
 		"lines from Windows":       {map[string]string{"command": "./windows"}, `command "./windows": no such file or directory: it has Windows line endings, so it asks for the interpreter "/bin/sh\r"`, false},
 		"no interpreter":           {map[string]string{"command": "./python"}, `command "./python": no such file or directory: its interpreter /opt/none/python3 -u does not exist on this member`, false},
 		"not marked":               {map[string]string{"command": "./no-mode"}, `command "./no-mode": permission denied: it is not marked as executable (chmod +x)`, false},
@@ -345,7 +345,7 @@ func TestPrograms(t *testing.T) {
 		"a PATH that lacks it":     {map[string]string{"command": "env", "env": "PATH=/none"}, "PATH=/none\n", true},
 		"a relative PATH":          {map[string]string{"command": "tool", "env": "PATH=bin:${PATH}"}, "tool\nfound\n", true},
 		"other variables, to word": {map[string]string{"command": "env", "env": "A=$B ${C} $AB"}, "A=$B ${C} $AB\n", true},
-		"a word that is too long":  {map[string]string{"command": "echo " + strings.Repeat("x", 200_000)}, "no word of a command, and no variable, may have more than 128 KB", false},
+		"a word that is too long":  {map[string]string{"command": "echo " + strings.Repeat("x", 200_000)}, "each argument and variable is limited to 128 KB", false},
 		"a home":                   {map[string]string{"command": "pwd", "cwd": "~/bin", "env": "HOME=" + dir}, dir + "/bin\n", true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Alertmanager forgets an alert that is not repeated, five minutes after the last time unless its
-// resolve_timeout says otherwise, and all alerts when it restarts. So alerts have no end of their own: it would be by
-// another clock, and a recovery that seems to come after it, or from the future, is discarded. The leader repeats what
-// stands, see standing.go.
+// Alertmanager drops an alert that is not repeated within its resolve_timeout, five minutes by
+// default, and all alerts when it restarts. Firing alerts are sent without an end time: it would come
+// from a different clock, and Alertmanager discards a recovery that seems to be after the end or in
+// the future. Instead the leader repeats all firing alerts; see repeatAlerts.
 
 // alert is an alert as Alertmanager's API accepts it. Its labels identify it.
 type alert struct {
@@ -38,15 +38,15 @@ var alertKinds = []struct {
 	{orrery.NewsSlow, "OrreryJobSlow", "warning"},
 }
 
-func alertmanager(s Service, t *story, m message) orrery.Webhook {
-	return s.alerts(s.alertsOf(t, m))
+func alertmanager(s Service, r *report, m message) orrery.Webhook {
+	return s.alerts(s.alertsOf(r, m))
 }
 
-// alertsOf returns the alerts that a report raises, or ends.
-func (s Service) alertsOf(t *story, m message) (all []alert) {
-	about := t.news
-	if !t.bad() {
-		if about = t.recovers; about == 0 {
+// alertsOf returns the alerts that a report raises or resolves.
+func (s Service) alertsOf(r *report, m message) (all []alert) {
+	about := r.event
+	if !r.bad() {
+		if about = r.recovers; about == 0 {
 			about = orrery.NewsFailure
 		}
 	}
@@ -55,22 +55,22 @@ func (s Service) alertsOf(t *story, m message) (all []alert) {
 			continue
 		}
 		a := alert{
-			Labels:       map[string]string{"alertname": kind.name, "job_name": t.JobName, "severity": kind.severity},
+			Labels:       map[string]string{"alertname": kind.name, "job_name": r.JobName, "severity": kind.severity},
 			Annotations:  map[string]string{"summary": m.title, "description": m.body()},
 			GeneratorURL: m.link,
 		}
 		if s.cluster != "" {
 			a.Labels["cluster"] = s.cluster
 		}
-		if !t.bad() {
-			a.EndsAt = inSeconds(t.at)
+		if !r.bad() {
+			a.EndsAt = toSeconds(r.at)
 		}
 		all = append(all, a)
 	}
 	return all
 }
 
-func inSeconds(t time.Time) *time.Time { return new(t.UTC().Truncate(time.Second)) }
+func toSeconds(t time.Time) *time.Time { return new(t.UTC().Truncate(time.Second)) }
 
 // alerts returns the request that posts alerts.
 func (s Service) alerts(all []alert) orrery.Webhook {
@@ -87,28 +87,28 @@ func (s Service) alerts(all []alert) orrery.Webhook {
 }
 
 const (
-	// repeatEvery is the interval at which alerts are repeated. Prometheus takes as long.
-	repeatEvery = time.Minute
+	// repeatInterval is how often firing alerts are repeated, as in Prometheus.
+	repeatInterval = time.Minute
 
-	// alertsAtOnce bounds the alerts in one request.
-	alertsAtOnce = 100
+	// alertsPerRequest bounds the alerts in one request.
+	alertsPerRequest = 100
 
-	// jobsAtOnce is how many jobs are read between two messages to the Store.
-	jobsAtOnce = 1000
+	// jobsPerPage is how many jobs one request to the Store reads.
+	jobsPerPage = 1000
 
-	// missedAmong is how many of a job's latest executions may have the one that was missed.
-	missedAmong = 50
+	// missedLookback is how many of a job's latest executions are searched for the missed one.
+	missedLookback = 50
 )
 
-// repeat repeats the alerts that stand, until the Sender is closed.
+// repeat repeats the firing alerts until the Sender is closed.
 func (s *Sender) repeat() {
-	ticker := time.NewTicker(repeatEvery)
+	ticker := time.NewTicker(repeatInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
 			if err := s.repeatAlerts(s.ctx); err != nil && s.ctx.Err() == nil {
-				s.cfg.Log.Debug("alerts were not repeated", "error", err)
+				s.cfg.Log.Debug("cannot repeat alerts", "error", err)
 			}
 		case <-s.ctx.Done():
 			return
@@ -116,22 +116,22 @@ func (s *Sender) repeat() {
 	}
 }
 
-// repeatAlerts tells the services that forget alerts of all that stand, if this member leads. What stands follows from
-// the state, so it does not matter who has led and which service was restarted.
+// repeatAlerts sends all firing alerts to the services that let them expire, if this member leads.
+// They are derived from the state, so changes of leader and restarts of a service do not matter.
 func (s *Sender) repeatAlerts(ctx context.Context) error {
 	hooks := s.hooks.Load()
-	services := slices.DeleteFunc(slices.Clone(hooks.Services), func(s Service) bool { return !s.kind.forgets })
+	services := slices.DeleteFunc(slices.Clone(hooks.Services), func(s Service) bool { return !s.kind.expires })
 	if len(services) == 0 || !s.cfg.Leads() {
 		return nil
 	}
-	stand, err := s.standing(ctx, hooks.Wants())
+	firing, err := s.firing(ctx, hooks.Wants())
 	if err != nil {
 		return err
 	}
 	for _, service := range services {
-		for some := range slices.Chunk(stand, alertsAtOnce) {
-			if err := s.repeatTo(ctx, service, some, hooks.Link); err != nil {
-				s.cfg.Log.Debug("alerts were not repeated", "error", err)
+		for batch := range slices.Chunk(firing, alertsPerRequest) {
+			if err := s.repeatTo(ctx, service, batch, hooks.Link); err != nil {
+				s.cfg.Log.Debug("cannot repeat alerts", "error", err)
 				break
 			}
 		}
@@ -139,35 +139,34 @@ func (s *Sender) repeatAlerts(ctx context.Context) error {
 	return nil
 }
 
-// repeatTo repeats some alerts. Those of jobs that have recovered meanwhile are taken back.
-func (s *Sender) repeatTo(ctx context.Context, service Service, some []*story, link string) error {
+// repeatTo repeats some alerts, and resolves those of jobs that have recovered meanwhile.
+func (s *Sender) repeatTo(ctx context.Context, service Service, batch []*report, link string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	service.cluster = s.clusterName()
 	var all []alert
-	for _, t := range some {
-		for _, a := range service.alertsOf(t, t.message(nil, link)) {
-			a.StartsAt = inSeconds(t.at) // a service that was restarted has forgotten
+	for _, r := range batch {
+		for _, a := range service.alertsOf(r, r.message(nil, link)) {
+			a.StartsAt = toSeconds(r.at) // a service that was restarted has forgotten
 			all = append(all, a)
 		}
 	}
 	err := s.exchange(ctx, orrery.Webhook{URL: service.url}, nil, func() (*http.Request, error) {
 		return newRequest(ctx, service.alerts(all))
 	})
-	for _, t := range some {
+	for _, r := range batch {
 		if err == nil {
-			err = s.takeBack(ctx, service, t, link)
+			err = s.resolveIfRecovered(ctx, service, r, link)
 		}
 	}
 	return err
 }
 
-// standing returns a report of each problem that no success has made up for, if its alert is wanted. A disabled job has
-// none.
-func (s *Sender) standing(ctx context.Context, wants orrery.ClusterNotify) (all []*story, err error) {
+// firing returns a report of each unresolved problem that should alert. Disabled jobs have none.
+func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify) (all []*report, err error) {
 	for after := ""; ; {
 		page, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListJobs{
-			ListJobs: &orrerypb.ListJobsRequest{Brief: true, After: after, Limit: jobsAtOnce},
+			ListJobs: &orrerypb.ListJobsRequest{Brief: true, After: after, Limit: jobsPerPage},
 		}})
 		if err != nil {
 			return nil, err
@@ -178,36 +177,36 @@ func (s *Sender) standing(ctx context.Context, wants orrery.ClusterNotify) (all 
 			if state.GetDisabled() {
 				continue
 			}
-			for _, news := range []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow} {
-				if store.TroubleOf(state)&news == 0 {
+			for _, event := range []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow} {
+				if store.TroubleOf(state)&event == 0 {
 					continue
 				}
-				t, err := s.stands(ctx, state, news, wants)
+				r, err := s.firingReport(ctx, state, event, wants)
 				if err != nil {
 					return nil, err
 				}
-				if t != nil {
-					all = append(all, t)
+				if r != nil {
+					all = append(all, r)
 				}
 			}
 		}
-		if len(page.GetJobs()) < jobsAtOnce {
+		if len(page.GetJobs()) < jobsPerPage {
 			return all, nil
 		}
 	}
 }
 
-// stands returns a report of one problem of a job, or nil if it is over or nobody wants an alert.
-func (s *Sender) stands(ctx context.Context, of *orrerypb.JobState, news orrery.News, wants orrery.ClusterNotify) (*story, error) {
-	x, err := s.culprit(ctx, of, news)
+// firingReport returns a report of one problem of a job, or nil if it is over or should not alert.
+func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event orrery.News, wants orrery.ClusterNotify) (*report, error) {
+	x, err := s.culprit(ctx, job, event)
 	if x == nil || err != nil {
 		return nil, err
 	}
-	occasion := orrery.Occasion{News: news}
-	n := &orrerypb.Notification{Job: of.GetName(), Uid: of.GetUid(), Execution: x.GetId(), Reason: x.GetReason(), Record: x}
-	switch news {
+	occasion := orrery.Occasion{News: event}
+	n := &orrerypb.Notification{Job: job.GetName(), Uid: job.GetUid(), Execution: x.GetId(), Reason: x.GetReason(), Record: x}
+	switch event {
 	case orrery.NewsMissed:
-		n.Kind, n.AtNs = store.NotificationMissed, of.GetMissedNs()
+		n.Kind, n.AtNs = store.NotificationMissed, job.GetMissedNs()
 		if n.Reason == "" {
 			n.Reason = string(orrery.ReasonUnplaced) // it still waits
 		}
@@ -225,19 +224,19 @@ func (s *Sender) stands(ctx context.Context, of *orrerypb.JobState, news orrery.
 	if _, members := notify.Tells(wants, occasion); members != orrery.AudienceAll {
 		return nil, nil
 	}
-	return s.storyOf(ctx, n)
+	return s.reportOf(ctx, n)
 }
 
 // culprit returns the execution that a problem is about, or nil if there is none.
-func (s *Sender) culprit(ctx context.Context, of *orrerypb.JobState, news orrery.News) (*orrerypb.ExecutionRecord, error) {
-	if news == orrery.NewsFailure {
-		return s.record(ctx, &orrerypb.Notification{Execution: of.GetLastFailure()})
+func (s *Sender) culprit(ctx context.Context, job *orrerypb.JobState, event orrery.News) (*orrerypb.ExecutionRecord, error) {
+	if event == orrery.NewsFailure {
+		return s.record(ctx, &orrerypb.Notification{Execution: job.GetLastFailure()})
 	}
-	slow := news == orrery.NewsSlow
-	if !slow && of.GetMissedNs() == 0 { // nobody was to be told
+	slow := event == orrery.NewsSlow
+	if !slow && job.GetMissedNs() == 0 { // notifications were off
 		return nil, nil
 	}
-	latest := &orrerypb.ListExecutionsRequest{Job: of.GetName(), Limit: missedAmong}
+	latest := &orrerypb.ListExecutionsRequest{Job: job.GetName(), Limit: missedLookback}
 	if slow {
 		latest.Open, latest.Limit = true, 0
 	}
@@ -253,10 +252,10 @@ func (s *Sender) culprit(ctx context.Context, of *orrerypb.JobState, news orrery
 	if slow {
 		return nil, nil
 	}
-	return &orrerypb.ExecutionRecord{Uid: of.GetUid(), Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonMisfire)}, nil
+	return &orrerypb.ExecutionRecord{Uid: job.GetUid(), Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonMisfire)}, nil
 }
 
-// read queries the state. An answer that is an error counts as one.
+// read queries the state. A refusal is returned as an error.
 func (s *Sender) read(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	response, err := s.cfg.Ask(ctx, r)
 	if err != nil {

@@ -245,7 +245,7 @@ func TestAlertsAreRepeatedWhileTheyStand(t *testing.T) {
 		"OrreryJobFailed: fails failed on m2. Attempt 1 of 1 failed on m2.",
 		"OrreryJobMissed: missed did not begin. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
 		"OrreryJobMissed: missed-long-ago did not begin. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
-		"OrreryJobSlow: slow is slow. It has run for more than 1h0m0s, which is its slow_after. It still runs.",
+		"OrreryJobSlow: slow is slow. It has run for more than 1h0m0s, its slow_after limit. It is still running.",
 	}
 	if !slices.Equal(stand, want) {
 		t.Errorf("repeated\n%s\nwant\n%s", strings.Join(stand, "\n"), strings.Join(want, "\n"))
@@ -273,7 +273,7 @@ func TestARecoveryOvertakesARepetition(t *testing.T) {
 // TestThousandsOfAlerts come in requests that a service takes.
 func TestThousandsOfAlerts(t *testing.T) {
 	b := &board{jobs: map[string]*troubled{}}
-	for i := range uint64(alertsAtOnce + 1) {
+	for i := range uint64(alertsPerRequest + 1) {
 		b.jobs[fmt.Sprintf("job-%04d", i)] = failing(i + 1)
 	}
 	url, got := listen(t, nil)
@@ -282,7 +282,7 @@ func TestThousandsOfAlerts(t *testing.T) {
 	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
 		t.Fatalf("%v, received %d requests", err, len(got()))
 	}
-	if first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body); len(first) != alertsAtOnce || len(second) != 1 {
+	if first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body); len(first) != alertsPerRequest || len(second) != 1 {
 		t.Errorf("%d and %d alerts", len(first), len(second))
 	}
 }

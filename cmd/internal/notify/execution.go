@@ -19,25 +19,25 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 	outcome := orrery.Outcome(n.GetOutcome())
 	e := orrery.Notice{
 		JobName: n.GetJob(), ReportingNode: self, Success: outcome == orrery.OutcomeSucceeded,
-		Kind: kindOf(n), News: newsOf(n).String(), Execution: n.GetExecution(), Outcome: outcome.String(), Reason: n.GetReason(),
+		Kind: kindOf(n), News: eventOf(n).String(), Execution: n.GetExecution(), Outcome: outcome.String(), Reason: n.GetReason(),
 		Cause: orrery.CauseKind(record.GetCause()).String(), Due: wire.Time(record.GetDueNs()), StartTime: wire.Time(record.GetStartedNs()),
 	}
 	if outcome != orrery.OutcomeNone {
 		e.FinishedAt = wire.Time(n.GetAtNs())
 	}
-	if slot := telling(record, n.GetOutcome()); slot != nil {
+	if slot := reportedSlot(record, n.GetOutcome()); slot != nil {
 		e.NodeName, e.Attempt = slot.GetMember(), int(slot.GetN())
-		if last := lastOf(slot); last != nil && outcome != orrery.OutcomeNone {
+		if last := lastAttempt(slot); last != nil && outcome != orrery.OutcomeNone {
 			e.Output, e.ExitCode = string(last.GetResult().GetOutput()), int(last.GetResult().GetExitCode())
 		}
 	}
 	if outcome != orrery.OutcomeNone && len(record.GetSlots()) > 1 {
-		e.Members, e.Output = endsOf(record), outputOf(record, outcome)
+		e.Members, e.Output = outcomesByMember(record), outputOf(record, outcome)
 	}
 	if e.ExitCode == 0 && !e.Success && e.Kind != store.NotificationBefore {
 		e.ExitCode = unknownExit
 	}
-	e.Report = report(e, record)
+	e.Report = dkronReport(e, record)
 	return e
 }
 
@@ -45,7 +45,7 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 // exited with 0 after its timeout. Many receivers check nothing else.
 const unknownExit = 255
 
-// kindOf returns before, after, missed or slow. Version 1 of Apply had another word for after.
+// kindOf returns before, after, missed or slow. Version 1 of Apply had another name for after.
 func kindOf(n *orrerypb.Notification) string {
 	if n.GetKind() == store.NotificationClosed {
 		return store.NotificationAfter
@@ -53,8 +53,8 @@ func kindOf(n *orrerypb.Notification) string {
 	return n.GetKind()
 }
 
-// newsOf returns the news in a notification, or 0.
-func newsOf(n *orrerypb.Notification) orrery.News {
+// eventOf returns the event that a notification is about, or 0.
+func eventOf(n *orrerypb.Notification) orrery.News {
 	switch outcome := orrery.Outcome(n.GetOutcome()); {
 	case n.GetKind() == store.NotificationMissed:
 		return orrery.NewsMissed
@@ -68,10 +68,10 @@ func newsOf(n *orrerypb.Notification) orrery.News {
 	return 0
 }
 
-const newsBad = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow
+const problems = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow
 
-// telling returns the slot to report: the first with the outcome of the execution.
-func telling(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.SlotRecord {
+// reportedSlot returns the slot to report: the first with the outcome of the execution.
+func reportedSlot(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.SlotRecord {
 	slots := record.GetSlots()
 	for _, slot := range slots {
 		if slot.GetOutcome() == outcome {
@@ -84,13 +84,13 @@ func telling(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.SlotRec
 	return nil
 }
 
-// report formats the same fields as Dkron, in the same order.
-func report(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
+// dkronReport formats the same fields as Dkron, in the same order.
+func dkronReport(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Executed: %s\nReporting node: %s\nStart time: %s\nEnd time: %s\nSuccess: %t\nNode: %s\nOutput: %s\nExecution group: %d\n",
 		e.JobName, e.ReportingNode, e.StartTime, e.FinishedAt, e.Success, e.NodeName, e.Output, e.Execution)
 	for _, slot := range record.GetSlots() {
-		last := lastOf(slot)
+		last := lastAttempt(slot)
 		if last == nil {
 			continue
 		}
@@ -100,11 +100,11 @@ func report(e orrery.Notice, record *orrerypb.ExecutionRecord) string {
 	return b.String()
 }
 
-// partsNamed is how many members a report names for each way in which their parts ended.
-const partsNamed = 50
+// maxMembersNamed is how many members a report names per outcome.
+const maxMembersNamed = 50
 
-// partEnds are the ways in which the part of a member ends, the worst first.
-var partEnds = []struct {
+// outcomePhrases are the outcomes of a member's part, the worst first.
+var outcomePhrases = []struct {
 	outcome orrery.Outcome
 	words   string
 }{
@@ -115,20 +115,20 @@ var partEnds = []struct {
 	{orrery.OutcomeSucceeded, "succeeded on "},
 }
 
-// endsOf says how an execution ended on each of its members: failed on m2 (exit code 3); succeeded on m1, m3.
-// It returns "" if it ran on one.
-func endsOf(record *orrerypb.ExecutionRecord) string {
+// outcomesByMember says how an execution ended on each of its members, such as "failed on m2 (exit
+// code 3); succeeded on m1, m3". It returns "" if it ran on only one.
+func outcomesByMember(record *orrerypb.ExecutionRecord) string {
 	if len(record.GetSlots()) < 2 {
 		return ""
 	}
 	var ends []string
-	for _, end := range partEnds {
+	for _, end := range outcomePhrases {
 		var members []string
 		for _, slot := range withOutcome(record, end.outcome) {
-			members = append(members, slot.GetMember()+whyPart(slot))
+			members = append(members, slot.GetMember()+failureSuffix(slot))
 		}
-		if left := len(members) - partsNamed; left > 0 {
-			members = append(members[:partsNamed], fmt.Sprintf("and %d more", left))
+		if left := len(members) - maxMembersNamed; left > 0 {
+			members = append(members[:maxMembersNamed], fmt.Sprintf("and %d more", left))
 		}
 		if members != nil {
 			ends = append(ends, end.words+strings.Join(members, ", "))
@@ -146,11 +146,11 @@ func withOutcome(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) (slot
 	return slots
 }
 
-// partsExplained is how many parts [explain.FromRecord] explains one by one.
-const partsExplained = 4
+// maxPartsExplained is how many parts [explain.FromRecord] explains one by one.
+const maxPartsExplained = 4
 
-// amongOf returns how many of the members ended like the execution, or "" if it was one, whose name says more.
-func amongOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+// memberCount says how many members share the execution's outcome, or "" if only one does.
+func countMembers(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 	alike, all := len(withOutcome(record, outcome)), len(record.GetSlots())
 	if alike < 2 {
 		return ""
@@ -161,9 +161,9 @@ func amongOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 	return fmt.Sprintf("%d of %d members", alike, all)
 }
 
-// whyPart returns the reason for the failure of a part, in brackets.
-func whyPart(slot *orrerypb.SlotRecord) string {
-	last := lastOf(slot)
+// failureSuffix returns the reason for the failure of a part, in parentheses.
+func failureSuffix(slot *orrerypb.SlotRecord) string {
+	last := lastAttempt(slot)
 	switch reason := orrery.Reason(last.GetReason()); {
 	case orrery.Outcome(slot.GetOutcome()) != orrery.OutcomeFailed || last == nil:
 		return ""
@@ -174,23 +174,23 @@ func whyPart(slot *orrerypb.SlotRecord) string {
 	}
 }
 
-// lastOf returns the last attempt of a part, or nil.
-func lastOf(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
+// lastAttempt returns the last attempt of a part, or nil.
+func lastAttempt(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
 	if all := slot.GetAttempts(); len(all) > 0 {
 		return all[len(all)-1]
 	}
 	return nil
 }
 
-// partsQuoted is how many outputs a report has at most. Each is as long as what a record keeps.
-const partsQuoted = 16
+// maxOutputs is how many outputs a report quotes. Each is as long as a record's.
+const maxOutputs = 16
 
-// outputOf returns the output of the parts that ended like the execution. Several have the names of their
-// members above them.
+// outputOf returns the output of the parts that share the execution's outcome. If there are several,
+// each is headed by its member's name.
 func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 	var names, outputs []string
 	for _, slot := range withOutcome(record, outcome) {
-		if output := lastOf(slot).GetResult().GetOutput(); len(output) > 0 {
+		if output := lastAttempt(slot).GetResult().GetOutput(); len(output) > 0 {
 			names, outputs = append(names, slot.GetMember()), append(outputs, string(output))
 		}
 	}
@@ -198,10 +198,10 @@ func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
 		return strings.Join(outputs, "")
 	}
 	var all strings.Builder
-	for i, output := range outputs[:min(len(outputs), partsQuoted)] {
+	for i, output := range outputs[:min(len(outputs), maxOutputs)] {
 		fmt.Fprintf(&all, "%s:\n%s\n\n", names[i], strings.TrimRight(output, "\n"))
 	}
-	if left := len(outputs) - partsQuoted; left > 0 {
+	if left := len(outputs) - maxOutputs; left > 0 {
 		fmt.Fprintf(&all, "and the output of %d more members", left)
 	}
 	return strings.TrimRight(all.String(), "\n")

@@ -116,7 +116,7 @@ func TestAMessageTellsOfAllMembers(t *testing.T) {
 	}
 	n.Record = record
 	s := &Sender{cfg: Config{Ask: gone}}
-	story, err := s.storyOf(t.Context(), n)
+	story, err := s.reportOf(t.Context(), n)
 	if err != nil || story.headline() != "backup failed on 3 of 6 members" || story.why != "It "+ends+"." {
 		t.Errorf("%v: %s. %s", err, story.headline(), story.why)
 	}
@@ -135,10 +135,10 @@ func TestWhatIsNews(t *testing.T) {
 		"a failure":           {outcome: orrery.OutcomeFailed, want: orrery.NewsFailure},
 		"a loss":              {outcome: orrery.OutcomeLost, want: orrery.NewsFailure},
 		"what was cancelled":  {outcome: orrery.OutcomeCancelled},
-		"what did not begin":  {kind: store.NotificationMissed, outcome: orrery.OutcomeSkipped, want: orrery.NewsMissed},
+		"what did not start":  {kind: store.NotificationMissed, outcome: orrery.OutcomeSkipped, want: orrery.NewsMissed},
 		"what takes too long": {kind: store.NotificationSlow, want: orrery.NewsSlow},
 	} {
-		if got := newsOf(&orrerypb.Notification{Kind: c.kind, Outcome: uint32(c.outcome), Recovers: uint32(c.recovers)}); got != c.want {
+		if got := eventOf(&orrerypb.Notification{Kind: c.kind, Outcome: uint32(c.outcome), Recovers: uint32(c.recovers)}); got != c.want {
 			t.Errorf("%s is news of kind %v, want %v", name, got, c.want)
 		}
 	}

@@ -27,23 +27,23 @@ type Mail struct {
 	Port          int // 0: 587 with a user, else 25
 	Username      string
 	Password      string
-	From          string // "": orrery at this machine
-	Payload       string // template of the text; "": ours
+	From          string // "": orrery@ and this host
+	Payload       string // template of the body; "": the default
 	SubjectPrefix string
-	OnlyFailure   bool // of the ends, only failures, losses and recoveries
+	OnlyFailure   bool // only report failures, losses and recoveries
 	RequireTLS    bool // send only over TLS, to a server whose certificate is valid for Host
 
 	secure bool // use TLS from the start on any port
 }
 
 const (
-	portTLS     = 465 // uses TLS from the start
-	portSubmit  = 587
-	portRelay   = 25
-	mostSubject = 250 // bytes of a subject; mail clients show fewer
+	portTLS    = 465 // uses TLS from the start
+	portSubmit = 587
+	portRelay  = 25
+	maxSubject = 250 // bytes of a subject; mail clients show fewer
 
-	// mailTimeout is how long a mail server may take, as RFC 5321 allows for the end of the data:
-	// a client that gives up earlier sends mail twice that was accepted.
+	// mailTimeout is how long a mail server may take, as RFC 5321 allows for the end of the data. A
+	// client that gives up earlier may send an accepted mail twice.
 	mailTimeout = 10 * time.Minute
 )
 
@@ -66,7 +66,7 @@ func (m Mail) sender() string {
 	return "orrery@" + cmp.Or(host, "localhost")
 }
 
-// owners parses the addresses in owner_email. One without a domain is at that of the sender.
+// owners parses the addresses in owner_email. One without a domain gets the sender's.
 func (m Mail) owners(text string) ([]*mail.Address, error) {
 	texts, err := orrery.MailAddresses(text)
 	if err != nil {
@@ -83,75 +83,74 @@ func (m Mail) owners(text string) ([]*mail.Address, error) {
 	return all, nil
 }
 
-// letter creates the mail for a report. A retry has the same id, so that mail servers can
+// compose creates the mail for a report. A retry has the same id, so that mail servers can
 // recognize it.
-func (m Mail) letter(t *story, recipients []*mail.Address, others []string, link string) (*gomail.Msg, error) {
+func (m Mail) compose(r *report, recipients []*mail.Address, others []string, link string) (*gomail.Msg, error) {
 	from, err := mail.ParseAddress(m.sender())
 	if err != nil {
-		return nil, fmt.Errorf("mail-from is no address of mail")
+		return nil, fmt.Errorf("mail-from: invalid email address")
 	}
-	text := t.message(others, link)
-	letter := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
-	letter.FromMailAddress(from)
-	letter.ToMailAddress(recipients...)
-	letter.Subject(m.subject(t, len(others)))
-	letter.SetDate()
-	letter.SetMessageIDWithValue(fmt.Sprintf("%d.%d.%d.orrery@%s", t.id, t.Execution, t.at.UnixNano(), from.Address[strings.LastIndexByte(from.Address, '@')+1:]))
-	letter.SetGenHeader("Auto-Submitted", "auto-generated") // prevents automatic replies
-	body, err := m.text(t, text)
+	text := r.message(others, link)
+	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
+	msg.FromMailAddress(from)
+	msg.ToMailAddress(recipients...)
+	msg.Subject(m.subject(r, len(others)))
+	msg.SetDate()
+	msg.SetMessageIDWithValue(fmt.Sprintf("%d.%d.%d.orrery@%s", r.id, r.Execution, r.at.UnixNano(), from.Address[strings.LastIndexByte(from.Address, '@')+1:]))
+	msg.SetGenHeader("Auto-Submitted", "auto-generated") // prevents automatic replies
+	body, err := m.text(r, text)
 	if err != nil {
 		return nil, err
 	}
-	letter.SetBodyString(gomail.TypeTextPlain, body)
-	return letter, nil
+	msg.SetBodyString(gomail.TypeTextPlain, body)
+	return msg, nil
 }
 
 // subject follows Dkron's format, which people use to sort their mail.
-func (m Mail) subject(t *story, others int) string {
+func (m Mail) subject(r *report, others int) string {
 	how := "Failed"
 	switch {
-	case t.Success:
+	case r.Success:
 		how = "Success"
-	case t.news == orrery.NewsMissed:
+	case r.event == orrery.NewsMissed:
 		how = "Missed"
-	case t.news == orrery.NewsSlow:
+	case r.event == orrery.NewsSlow:
 		how = "Slow"
 	}
-	subject := fmt.Sprintf("%s%s %s execution report", m.SubjectPrefix, how, t.JobName)
+	subject := fmt.Sprintf("%s%s %s execution report", m.SubjectPrefix, how, r.JobName)
 	if others > 0 {
-		subject = fmt.Sprintf("%s%s %s and %d more, execution report", m.SubjectPrefix, how, cut(t.JobName, 100), others)
+		subject = fmt.Sprintf("%s%s %s and %d more, execution report", m.SubjectPrefix, how, cut(r.JobName, 100), others)
 	}
-	return oneLine(subject, mostSubject)
+	return oneLine(subject, maxSubject)
 }
 
-func (m Mail) text(t *story, text message) (string, error) {
+func (m Mail) text(r *report, text message) (string, error) {
 	if m.Payload == "" {
 		return text.title + "\n\n" + text.body() + "\n", nil
 	}
-	filled, err := orrery.Webhook{Payload: m.Payload}.Fill(t.Notice)
+	filled, err := orrery.Webhook{Payload: m.Payload}.Fill(r.Notice)
 	if err != nil {
 		return "", fmt.Errorf("mail-%w", err)
 	}
 	body := plain(filled.Payload)
 	if len(text.others) > 0 {
-		body += "\n\n" + text.told("Likewise:", strings.Join(text.others, "\n"))
+		body += "\n\n" + text.section("Also affected:", strings.Join(text.others, "\n"))
 	}
 	return body, nil
 }
 
-// send sends a mail, with TLS if the server offers it. Its certificate only counts where that
-// protects something: a password, or all mail if RequireTLS says so. Otherwise the mail would
-// go unencrypted to a server without TLS. An error with code Invalid is final.
-// reached reports whether the server answered.
-func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPool, letter *gomail.Msg) (reached bool, err error) {
+// send sends a mail, with TLS if the server offers it. The certificate is only verified where that
+// protects something: a password, or all mail with RequireTLS. Otherwise an attacker could simply
+// not offer TLS. An error with code Invalid is final. reached reports whether the server answered.
+func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPool, msg *gomail.Msg) (reached bool, err error) {
 	config := &tls.Config{ServerName: m.Host, RootCAs: roots, MinVersion: tls.VersionTLS12}
-	fromStart := m.Port == portTLS || m.secure
-	config.InsecureSkipVerify = !m.RequireTLS && !fromStart && (m.Username == "" || m.isHere())
+	implicitTLS := m.Port == portTLS || m.secure
+	config.InsecureSkipVerify = !m.RequireTLS && !implicitTLS && (m.Username == "" || m.isLocal())
 	policy := gomail.TLSOpportunistic
-	if m.RequireTLS && !fromStart {
+	if m.RequireTLS && !implicitTLS {
 		policy = gomail.TLSMandatory
 	}
-	hangUp := func() bool { return true }
+	stop := func() bool { return true }
 	options := []gomail.Option{
 		gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(config), gomail.WithTimeout(mailTimeout), gomail.WithoutNoop(),
 		gomail.WithDialContextFunc(func(dialing context.Context, _, _ string) (net.Conn, error) {
@@ -162,8 +161,8 @@ func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPo
 				return nil, err
 			}
 			reached = true
-			hangUp = context.AfterFunc(ctx, func() { _ = conn.Close() }) // the library waits for answers without a timeout
-			if !fromStart {
+			stop = context.AfterFunc(ctx, func() { _ = conn.Close() }) // the library waits for answers without a timeout
+			if !implicitTLS {
 				return conn, nil
 			}
 			return handshake(dialing, tls.Client(conn, config))
@@ -176,9 +175,9 @@ func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPo
 	if err != nil {
 		return false, err
 	}
-	err = deliver(ctx, client, letter)
-	hangUp()
-	return reached, m.judge(ctx, err)
+	err = deliver(ctx, client, msg)
+	stop()
+	return reached, m.classify(ctx, err)
 }
 
 func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, error) {
@@ -191,12 +190,12 @@ func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, error) {
 
 // deliver sends a mail. Errors after the server has accepted it are ignored, or it would be
 // sent twice.
-func deliver(ctx context.Context, client *gomail.Client, letter *gomail.Msg) error {
+func deliver(ctx context.Context, client *gomail.Client, msg *gomail.Msg) error {
 	conn, err := client.DialToSMTPClientWithContext(ctx)
 	if err != nil {
 		return err
 	}
-	err = client.SendWithSMTPClient(conn, letter)
+	err = client.SendWithSMTPClient(conn, msg)
 	_ = client.CloseWithSMTPClient(conn)
 	_ = conn.Close()
 	return err
@@ -204,20 +203,20 @@ func deliver(ctx context.Context, client *gomail.Client, letter *gomail.Msg) err
 
 // auth selects the authentication method. A plain-text password is only sent to this machine.
 func (m Mail) auth() gomail.SMTPAuthType {
-	if m.isHere() {
+	if m.isLocal() {
 		return gomail.SMTPAuthPlainNoEnc
 	}
 	return gomail.SMTPAuthAutoDiscover
 }
 
-// isHere reports whether the mail server is on this machine.
-func (m Mail) isHere() bool {
+// isLocal reports whether the mail server is on this machine.
+func (m Mail) isLocal() bool {
 	ip, err := netip.ParseAddr(m.Host)
 	return m.Host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// judge describes an error without the password. If the server rejects a mail, that is final.
-func (m Mail) judge(ctx context.Context, err error) error {
+// classify describes an error without the password. If the server rejects a mail, that is final.
+func (m Mail) classify(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -230,9 +229,9 @@ func (m Mail) judge(ctx context.Context, err error) error {
 	case ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("%s: no answer within %s", m.receiver(), mailTimeout)
 	case errors.Is(err, gomail.ErrNoSupportedAuthDiscovered):
-		return fmt.Errorf("%s takes no password in a way that keeps it secret: expected one that offers STARTTLS, or port %d", m.receiver(), portTLS)
+		return fmt.Errorf("%s offers no secure way to send the password: expected a server with STARTTLS, or port %d", m.receiver(), portTLS)
 	case isRefused && refused.ErrorCode() >= 500:
-		return orrery.Invalidf("%s refuses the mail: %s", m.receiver(), oneLine(text, 300))
+		return orrery.Invalidf("%s rejected the mail: %s", m.receiver(), oneLine(text, 300))
 	}
 	return fmt.Errorf("%s: %s", m.receiver(), oneLine(text, 300))
 }

@@ -49,9 +49,9 @@ func end(id uint64, how orrery.Outcome) *orrerypb.Notification {
 }
 
 // again is the first success after bad news.
-func again(id uint64, news orrery.News) *orrerypb.Notification {
+func again(id uint64, event orrery.News) *orrerypb.Notification {
 	n := end(id, orrery.OutcomeSucceeded)
-	n.Recovers = uint32(news)
+	n.Recovers = uint32(event)
 	return n
 }
 
@@ -93,7 +93,7 @@ func TestTheOwnerIsMailed(t *testing.T) {
 				t.Errorf("secure %t, login %q", l.Secure, l.Login)
 			}
 			subject := test.mail.SubjectPrefix + "Failed backup execution report"
-			text := "backup failed on m2\n\nIt succeeded on m1 with attempt 2 of 2. Attempt 2 of 2 failed on m2.\n\nIts last output:\ndisk full <@everyone>\n\n" +
+			text := "backup failed on m2\n\nIt succeeded on m1 with attempt 2 of 2. Attempt 2 of 2 failed on m2.\n\nLast output:\ndisk full <@everyone>\n\n" +
 				"https://orrery.example.org/ui/#/executions/42\n"
 			if test.mail.Payload != "" {
 				text = "backup has 3\n"
@@ -193,12 +193,12 @@ func TestASilentMailServerIsGivenUp(t *testing.T) {
 	for _, at := range []string{"GREETING", "EHLO", "DATA", "TEXT"} {
 		server := mailtest.New(t, mailtest.Options{Answers: map[string]string{at: "-"}})
 		m := Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}
-		letter, err := m.letter(&story{}, []*mail.Address{{Address: "ann@example.org"}}, nil, "")
+		msg, err := m.compose(&report{}, []*mail.Address{{Address: "ann@example.org"}}, nil, "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, err := m.send(ctx, network.System(), nil, letter); err == nil || !strings.Contains(err.Error(), "no answer") {
+		if _, err := m.send(ctx, network.System(), nil, msg); err == nil || !strings.Contains(err.Error(), "no answer") {
 			t.Errorf("silent at %s: %v", at, err)
 		}
 		cancel()
@@ -211,7 +211,7 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	o := mailer(t, server, Mail{}, owned("ann@example.org"))
 	now := time.Now()
-	o.gathered.now = func() time.Time { return now }
+	o.batcher.now = func() time.Time { return now }
 	var left []uint64
 	for id := range uint64(failures) {
 		if done := o.told(end(id, orrery.OutcomeFailed)); done.Wait > 0 {
@@ -221,7 +221,7 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 	if len(left) != failures-1 || len(server.Letters()) != 1 {
 		t.Fatalf("%d wait, %d mails", len(left), len(server.Letters()))
 	}
-	now = now.Add(gatherFor)
+	now = now.Add(batchWindow)
 	for _, id := range left {
 		if done := o.told(end(id, orrery.OutcomeFailed)); done.Err != "" {
 			t.Errorf("%d: %+v", id, done)
@@ -241,11 +241,11 @@ func TestGoodNewsComesAfterTheBad(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	o := mailer(t, server, Mail{OnlyFailure: true}, owned("ann@example.org"))
 	now := ended
-	o.gathered.now = func() time.Time { return now }
-	if done := o.told(again(8, orrery.NewsFailure)); done.Wait <= gatherFor || len(server.Letters()) != 0 {
+	o.batcher.now = func() time.Time { return now }
+	if done := o.told(again(8, orrery.NewsFailure)); done.Wait <= batchWindow || len(server.Letters()) != 0 {
 		t.Fatalf("told at once: %+v", done)
 	}
-	now = now.Add(goodNewsAfter)
+	now = now.Add(recoveryDelay)
 	if done := o.told(again(8, orrery.NewsFailure)); done.Err != "" || len(server.Letters()) != 1 {
 		t.Errorf("not told: %+v", done)
 	}
@@ -253,25 +253,25 @@ func TestGoodNewsComesAfterTheBad(t *testing.T) {
 
 // What a message did not reach is told by the next, and by nobody else meanwhile.
 func TestGatheredFailuresSurviveAServerThatFails(t *testing.T) {
-	g := newGatherer()
+	b := newBatcher()
 	now := time.Now()
-	g.now = func() time.Time { return now }
-	if _, told, err := g.join("a", 1, "one"); told || err != nil {
+	b.now = func() time.Time { return now }
+	if _, told, err := b.join("a", 1, "one"); told || err != nil {
 		t.Fatal(told, err)
 	}
-	if _, _, err := g.join("a", 2, "two"); err == nil {
+	if _, _, err := b.join("a", 2, "two"); err == nil {
 		t.Fatal("two messages at once")
 	}
-	g.over("a", false)
-	if others, _, err := g.join("a", 1, "one"); err != nil || !slices.Equal(others, []string{"two"}) {
+	b.finish("a", false)
+	if others, _, err := b.join("a", 1, "one"); err != nil || !slices.Equal(others, []string{"two"}) {
 		t.Fatal(others, err)
 	}
-	g.over("a", true)
-	if _, told, err := g.join("a", 2, "two"); !told || err != nil {
+	b.finish("a", true)
+	if _, told, err := b.join("a", 2, "two"); !told || err != nil {
 		t.Error(told, err)
 	}
-	now = now.Add(gatherFor)
-	if others, told, err := g.join("a", 3, "three"); told || err != nil || len(others) > 0 {
+	now = now.Add(batchWindow)
+	if others, told, err := b.join("a", 3, "three"); told || err != nil || len(others) > 0 {
 		t.Errorf("told again of %q, %t, %v", others, told, err)
 	}
 }
@@ -371,13 +371,13 @@ func TestOneReceiverDoesNotHoldUpTheOthers(t *testing.T) {
 
 // However much there is to say, no service is sent more than it takes.
 func TestMessagesKeepToTheLimits(t *testing.T) {
-	long := story{Notice: orrery.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)}, why: strings.Repeat("why ", 500), news: orrery.NewsFailure}
+	long := report{Notice: orrery.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)}, why: strings.Repeat("why ", 500), event: orrery.NewsFailure}
 	var others []string
 	for range 100 {
 		others = append(others, strings.Repeat("o", 300))
 	}
 	m := long.message(others, "https://o")
-	for name, most := range map[string]int{"slack": 4000, "discord": 2000, "teams": 28 << 10, "ntfy": 4096, "pagerduty": 512 << 10} {
+	for name, limit := range map[string]int{"slack": 4000, "discord": 2000, "teams": 28 << 10, "ntfy": 4096, "pagerduty": 512 << 10} {
 		s := services(t, name+" http://h KEY")[0]
 		body := s.hook(&long, m).Payload
 		var said struct{ Text, Content string }
@@ -385,8 +385,8 @@ func TestMessagesKeepToTheLimits(t *testing.T) {
 		if text := said.Text + said.Content; text != "" {
 			body = text
 		}
-		if len(body) > most {
-			t.Errorf("%s is sent %d bytes: at most %d", name, len(body), most)
+		if len(body) > limit {
+			t.Errorf("%s is sent %d bytes: at most %d", name, len(body), limit)
 		}
 	}
 }
@@ -404,10 +404,10 @@ func TestServicesThatAreRefused(t *testing.T) {
 			t.Errorf("%q: %v, want %q", line, err, want)
 		}
 	}
-	most := slices.Repeat([]string{"pagerduty KEY"}, mostServices)
-	services(t, most...)
-	if _, err := ParseServices(append(most, most[0])); err == nil {
-		t.Errorf("%d services are taken", len(most)+1)
+	limit := slices.Repeat([]string{"pagerduty KEY"}, maxServices)
+	services(t, limit...)
+	if _, err := ParseServices(append(limit, limit[0])); err == nil {
+		t.Errorf("%d services are taken", len(limit)+1)
 	}
 	if s := services(t, "pagerduty KEY")[0]; s.url != "https://events.pagerduty.com/v2/enqueue" || s.key != "KEY" {
 		t.Errorf("read %+v", s)
@@ -477,11 +477,11 @@ func TestServicesAreToldOfNews(t *testing.T) {
 func TestAnAlarmThatComesLateIsTakenBack(t *testing.T) {
 	url, got := listen(t, nil)
 	ask := state(owned(""))
-	is := &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
+	ok := &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
 	o := open(t, Hooks{Services: services(t, "pagerduty "+url+"/v2 KEY")}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response, err := ask(ctx, r)
 		for _, job := range response.GetJobs() {
-			job.State = is
+			job.State = ok
 		}
 		return response, err
 	})
@@ -492,7 +492,7 @@ func TestAnAlarmThatComesLateIsTakenBack(t *testing.T) {
 		t.Errorf("the last it hears is %s", last)
 	}
 	for i, now := range []*orrerypb.JobState{{LastOutcome: uint32(orrery.OutcomeSucceeded), Trouble: 1}, {LastOutcome: uint32(orrery.OutcomeFailed)}} {
-		is = now
+		ok = now
 		if done := o.told(end(8+uint64(i), orrery.OutcomeFailed)); done.Err != "" || len(got()) != 3+i {
 			t.Errorf("of a job that fails still: %+v, received %v", done, got()[2:])
 		}

@@ -9,24 +9,24 @@ import (
 )
 
 const (
-	// failuresUntilRest is the number of consecutive failures after which a receiver is paused.
-	failuresUntilRest = 3
+	// failuresUntilPause is the number of consecutive failures after which a receiver is paused.
+	failuresUntilPause = 3
 
-	// firstRest is the first pause, doubled each time up to longestRest: a receiver that is
-	// gone costs one request a minute, however many notifications it should get.
-	firstRest   = time.Second
-	longestRest = time.Minute
+	// firstPause is doubled each time up to maxPause: a receiver that is gone costs one request a
+	// minute, however many notifications it should get.
+	firstPause = time.Second
+	maxPause   = time.Minute
 
-	// longestAsked is the longest pause that a receiver may request.
-	longestAsked = time.Hour
+	// maxRetryAfter is the longest pause that a receiver may request.
+	maxRetryAfter = time.Hour
 
-	// receiversKept bounds the number of failing receivers that are remembered.
-	receiversKept = 1000
+	// maxReceivers bounds the number of failing receivers that are remembered.
+	maxReceivers = 1000
 )
 
-// receivers tracks failing receivers, so that they do not block working ones. A receiver is a
-// scheme, host and port, or a single address there: if the host answers, an error only concerns
-// the address.
+// receivers is a circuit breaker for each failing receiver, so that it does not block working ones.
+// A receiver is a scheme, host and port, or a single URL there: if the host answers, an error only
+// concerns the URL.
 type receivers struct {
 	now func() time.Time
 
@@ -37,29 +37,29 @@ type receivers struct {
 type receiver struct {
 	failures int       // consecutive
 	until    time.Time // end of the pause
-	why      error     // the last failure
+	lastErr  error     // the last failure
 }
 
 func newReceivers() *receivers {
 	return &receivers{now: time.Now, failing: map[string]*receiver{}}
 }
 
-// leftAlone means that a receiver is paused.
-type leftAlone struct {
+// pausedError means that a receiver is paused.
+type pausedError struct {
 	name     string
 	wait     time.Duration // until the next request is allowed
 	failures int
-	why      error
+	lastErr  error
 }
 
-func (e *leftAlone) Error() string {
-	return fmt.Sprintf("%s is left alone for another %s after %d failures, the last: %v", e.name, e.wait.Round(time.Millisecond), e.failures, e.why)
+func (e *pausedError) Error() string {
+	return fmt.Sprintf("%s is paused for another %s after %d failures; last error: %v", e.name, e.wait.Round(time.Millisecond), e.failures, e.lastErr)
 }
 
-func (e *leftAlone) rest() time.Duration { return e.wait }
+func (e *pausedError) delay() time.Duration { return e.wait }
 
-// admit returns a [leftAlone] if a receiver is paused. After a pause, only one of several
-// requests is admitted. The ticket is for [receivers.answered].
+// admit returns a [pausedError] if a receiver is paused. After a pause, only one of several requests
+// is admitted. The ticket is for [receivers.record].
 func (r *receivers) admit(name string) (ticket int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,110 +67,110 @@ func (r *receivers) admit(name string) (ticket int, err error) {
 	if failing == nil {
 		return 0, nil
 	}
-	if failing.failures >= failuresUntilRest {
-		if rest := failing.until.Sub(r.now()); rest > 0 {
-			return 0, &leftAlone{name, rest, failing.failures, failing.why}
+	if failing.failures >= failuresUntilPause {
+		if pause := failing.until.Sub(r.now()); pause > 0 {
+			return 0, &pausedError{name, pause, failing.failures, failing.lastErr}
 		}
 		failing.until = r.now().Add(requestTimeout)
 	}
 	return failing.failures, nil
 }
 
-// answered records the result of a request; a nil error means success. rest is the pause that
-// the receiver requested, or 0. It reports whether the receiver has started to fail, or works
-// again. Failures of requests from before a pause are ignored.
-func (r *receivers) answered(name string, ticket int, err error, rest time.Duration) (turned bool) {
+// record records the result of a request; a nil error means success. pause is what the receiver
+// requested, or 0. It reports whether the receiver has started to fail, or works again. Failures of
+// requests from before a pause are ignored.
+func (r *receivers) record(name string, ticket int, err error, pause time.Duration) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	failing := r.failing[name]
 	if err == nil {
 		delete(r.failing, name)
-		return failing != nil && failing.failures >= failuresUntilRest
+		return failing != nil && failing.failures >= failuresUntilPause
 	}
 	if failing == nil {
-		if len(r.failing) >= receiversKept {
+		if len(r.failing) >= maxReceivers {
 			clear(r.failing) // they will be detected again
 		}
 		failing = &receiver{}
 		r.failing[name] = failing
 	}
-	if failing.failures >= failuresUntilRest && ticket < failing.failures {
+	if failing.failures >= failuresUntilPause && ticket < failing.failures {
 		return false
 	}
 	failing.failures++
-	failing.why = err
-	turned = failing.failures == failuresUntilRest
-	if rest > 0 {
-		turned = failing.failures <= failuresUntilRest
-		failing.failures = max(failing.failures, failuresUntilRest)
+	failing.lastErr = err
+	changed = failing.failures == failuresUntilPause
+	if pause > 0 {
+		changed = failing.failures <= failuresUntilPause
+		failing.failures = max(failing.failures, failuresUntilPause)
 	}
-	if over := failing.failures - failuresUntilRest; over >= 0 {
-		failing.until = r.now().Add(max(min(firstRest<<min(over, 20), longestRest), min(rest, longestAsked)))
+	if over := failing.failures - failuresUntilPause; over >= 0 {
+		failing.until = r.now().Add(max(min(firstPause<<min(over, 20), maxPause), min(pause, maxRetryAfter)))
 	}
-	return turned
+	return changed
 }
 
 const (
-	// gatherFor is the time after a message during which others with the same cause are
+	// batchWindow is the time after a message during which others with the same cause are
 	// collected for the next one.
-	gatherFor = time.Minute
+	batchWindow = time.Minute
 
-	// gatherRetry is the retry delay while a message is being sent.
-	gatherRetry = time.Second
+	// batchRetry is the retry delay while a message is being sent.
+	batchRetry = time.Second
 
-	// goodNewsAfter delays the report of a recovery: the failure may have been collected with
-	// others, and must arrive first.
-	goodNewsAfter = gatherFor + 5*time.Second
+	// recoveryDelay delays the report of a recovery: the failure may have been batched, and must
+	// arrive first.
+	recoveryDelay = batchWindow + 5*time.Second
 
-	// gatherKept exceeds any pause of a notification that will be retried.
-	gatherKept = 10 * time.Minute
+	// batchTTL exceeds any pause of a notification that will be retried.
+	batchTTL = 10 * time.Minute
 
-	// gatheringsKept is the number above which finished ones are removed.
-	gatheringsKept = 1000
+	// maxBatches is the number above which finished batches are removed.
+	maxBatches = 1000
 )
 
-// gatherer combines executions that end with the same cause within a minute. The first is
-// reported at once. The others stay in the outbox until a message reports them, so none is lost
-// when the leader changes.
-type gatherer struct {
+// batcher combines executions that end with the same cause within a minute. The first is reported
+// immediately. The others stay in the outbox until a message reports them, so none is lost when the
+// leader changes.
+type batcher struct {
 	now func() time.Time
 
-	mu   sync.Mutex
-	sets map[string]*gathering // by receiver and cause
+	mu      sync.Mutex
+	batches map[string]*batch // by receiver and cause
 }
 
-type gathering struct {
+type batch struct {
 	until   time.Time         // the earliest time for another message
 	sending []uint64          // notifications in the current message; nil: there is none
 	waiting map[uint64]string // a line for each notification in the next message
-	told    map[uint64]bool   // already reported, but not requested again since
+	sent    map[uint64]bool   // sent in a batch, but not yet confirmed to the Notifier
 }
 
-func newGatherer() *gatherer { return &gatherer{now: time.Now, sets: map[string]*gathering{}} }
+func newBatcher() *batcher { return &batcher{now: time.Now, batches: map[string]*batch{}} }
 
-// gathered means that a notification waits to be combined with others.
-type gathered struct{ wait time.Duration }
+// batchedError means that a notification waits for its batch.
+type batchedError struct{ wait time.Duration }
 
-func (e *gathered) Error() string {
-	return fmt.Sprintf("it is told with others in %s", e.wait.Round(time.Second))
+func (e *batchedError) Error() string {
+	return fmt.Sprintf("batched with others; will be sent in %s", e.wait.Round(time.Second))
 }
-func (e *gathered) rest() time.Duration { return e.wait }
+func (e *batchedError) delay() time.Duration { return e.wait }
 
-// join adds a notification. If a message has already reported it, told is true. If err is a
-// [gathered], it says when to retry. Otherwise the caller must send a message now, with the
-// returned lines of the others, and then call over.
-func (g *gatherer) join(key string, id uint64, line string) (others []string, told bool, err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	set := g.set(key)
-	wait := set.until.Sub(g.now())
+// join adds a notification. If a message has already reported it, sent is true. A [batchedError] says
+// when to retry. Otherwise the caller must send a message now, with the returned lines of the
+// others, and then call finish.
+func (b *batcher) join(key string, id uint64, line string) (others []string, sent bool, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	set := b.set(key)
+	wait := set.until.Sub(b.now())
 	switch {
-	case set.told[id]:
-		delete(set.told, id)
+	case set.sent[id]:
+		delete(set.sent, id)
 		return nil, true, nil
 	case set.sending != nil || wait > 0:
 		set.waiting[id] = line
-		return nil, false, &gathered{max(wait, gatherRetry)}
+		return nil, false, &batchedError{max(wait, batchRetry)}
 	}
 	delete(set.waiting, id)
 	set.sending = []uint64{id}
@@ -181,37 +181,37 @@ func (g *gatherer) join(key string, id uint64, line string) (others []string, to
 	return others, false, nil
 }
 
-// over records the result of a message that join let the caller send.
-func (g *gatherer) over(key string, went bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	set := g.set(key)
+// finish records the result of a message that join let the caller send.
+func (b *batcher) finish(key string, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	set := b.set(key)
 	sent := set.sending
-	if set.sending = nil; !went || len(sent) == 0 {
+	if set.sending = nil; !ok || len(sent) == 0 {
 		return
 	}
-	set.until = g.now().Add(gatherFor)
+	set.until = b.now().Add(batchWindow)
 	for _, id := range sent {
 		delete(set.waiting, id)
-		set.told[id] = true
+		set.sent[id] = true
 	}
 }
 
-// heard forgets that a notification was reported: its caller knows.
-func (g *gatherer) heard(key string, id uint64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	delete(g.set(key).told, id)
+// confirm forgets a sent notification once its caller knows the result.
+func (b *batcher) confirm(key string, id uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.set(key).sent, id)
 }
 
-func (g *gatherer) set(key string) *gathering {
-	if len(g.sets) >= gatheringsKept {
-		maps.DeleteFunc(g.sets, func(_ string, s *gathering) bool { return s.sending == nil && g.now().Sub(s.until) > gatherKept })
+func (b *batcher) set(key string) *batch {
+	if len(b.batches) >= maxBatches {
+		maps.DeleteFunc(b.batches, func(_ string, s *batch) bool { return s.sending == nil && b.now().Sub(s.until) > batchTTL })
 	}
-	set := g.sets[key]
+	set := b.batches[key]
 	if set == nil {
-		set = &gathering{until: g.now(), waiting: map[uint64]string{}, told: map[uint64]bool{}}
-		g.sets[key] = set
+		set = &batch{until: b.now(), waiting: map[uint64]string{}, sent: map[uint64]bool{}}
+		b.batches[key] = set
 	}
 	return set
 }

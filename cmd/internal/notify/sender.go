@@ -33,9 +33,9 @@ const (
 	// Notifier's.
 	requestTimeout = 8 * time.Second
 
-	// maxUnderWay bounds the concurrent requests to twice those of a Notifier, as some may
+	// maxInFlight bounds the concurrent requests to twice those of a Notifier, as some may
 	// remain from an earlier leadership.
-	maxUnderWay = 128
+	maxInFlight = 128
 
 	// maxRedirects allows a redirect to another host name, and one to a path.
 	maxRedirects = 3
@@ -45,26 +45,26 @@ const (
 // leader. Idempotency-Key is also shared by the job's own webhook and those of the members.
 const HeaderNotification = "X-Orrery-Notification"
 
-// Hooks are the member's own receivers, for the executions of all jobs.
+// Hooks are the receivers in the member's configuration, for the executions of all jobs.
 type Hooks struct {
 	Before, After orrery.Webhook
 	OnlyFailure   bool // After only gets failures and losses
 	Mail          Mail
 	Services      []Service
-	When          orrery.News // news for people; 0: failures and recoveries
+	When          orrery.News // events to notify about; 0: failures and recoveries
 	Cluster       string      // name of the cluster in alerts; "": its id
-	Link          string      // URL that people reach the API under, for links in what they are told; "": none
+	Link          string      // public URL of the API, for links in messages; "": none
 }
 
-// tellsMore reports whether there are receivers other than webhooks.
-func (h Hooks) tellsMore() bool { return h.Mail.Host != "" || len(h.Services) > 0 }
+// hasMailOrServices reports whether there are receivers other than webhooks.
+func (h Hooks) hasMailOrServices() bool { return h.Mail.Host != "" || len(h.Services) > 0 }
 
 // Wants returns what the cluster must put into the outbox while this member leads.
 func (h Hooks) Wants() orrery.ClusterNotify {
 	pings := slices.ContainsFunc(h.Services, func(s Service) bool { return s.kind.pings })
 	wants := orrery.ClusterNotify{Before: h.Before.URL != "" || pings, When: h.When}
 	switch {
-	case h.tellsMore(): // receivers of failures also get the recoveries
+	case h.hasMailOrServices(): // receivers of failures also get the recoveries
 		wants.After = orrery.NotifyEndsAll
 	case h.After.URL == "":
 	case h.OnlyFailure:
@@ -117,20 +117,20 @@ type Config struct {
 	// Cluster returns the id of the cluster, or "" until it is known. nil: there is none.
 	Cluster func() string
 
-	// Leads reports whether this member leads, and so repeats the alerts that stand. nil: it never does.
+	// Leads reports whether this member leads, and so repeats firing alerts. nil: it never does.
 	Leads func() bool
 }
 
-// Sender implements actors.Notify: it calls webhooks, and informs people and services.
+// Sender implements actors.Notify: it calls webhooks and services, and sends mail.
 type Sender struct {
 	cfg       Config
 	hooks     atomic.Pointer[Hooks]
 	client    *http.Client
 	roots     *x509.CertPool // for mail servers; nil: the system's
 	receivers *receivers
-	gathered  *gatherer
-	partly    partly
-	underWay  chan struct{}
+	batcher   *batcher
+	progress  progress
+	inFlight  chan struct{}
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -140,7 +140,7 @@ type Sender struct {
 
 // New returns a Sender. Close it when done.
 func New(cfg Config) *Sender {
-	s := &Sender{cfg: cfg, receivers: newReceivers(), gathered: newGatherer(), underWay: make(chan struct{}, maxUnderWay)}
+	s := &Sender{cfg: cfg, receivers: newReceivers(), batcher: newBatcher(), inFlight: make(chan struct{}, maxInFlight)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Reload(cfg.Hooks)
 	s.client = &http.Client{
@@ -150,7 +150,7 @@ func New(cfg Config) *Sender {
 			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 				return cfg.Network.Dial(ctx, address)
 			},
-			ForceAttemptHTTP2: true, MaxIdleConns: maxUnderWay, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
+			ForceAttemptHTTP2: true, MaxIdleConns: maxInFlight, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
 			MaxResponseHeaderBytes: 64 << 10,
 		},
 	}
@@ -164,12 +164,12 @@ func New(cfg Config) *Sender {
 func (s *Sender) clusterName() string {
 	name := s.hooks.Load().Cluster
 	if name == "" && s.cfg.Cluster != nil {
-		name, _, _ = strings.Cut(s.cfg.Cluster(), "-") // what follows changes when a majority was lost
+		name, _, _ = strings.Cut(s.cfg.Cluster(), "-") // the suffix changes with a recovery from a lost quorum
 	}
 	return name
 }
 
-// Reload replaces the member's own receivers. Requests in progress are not affected.
+// Reload replaces the configured receivers. Requests in progress are not affected.
 func (s *Sender) Reload(h Hooks) { s.hooks.Store(&h) }
 
 // Close cancels requests in progress; the next leader repeats them.
@@ -190,25 +190,25 @@ func (s *Sender) Notify(n *orrerypb.Notification) {
 		return
 	}
 	select {
-	case s.underWay <- struct{}{}:
+	case s.inFlight <- struct{}{}:
 	default:
-		s.cfg.Deliver(actors.NotifyDone{ID: n.GetId(), Err: fmt.Sprintf("%d notifications are under way", maxUnderWay)})
+		s.cfg.Deliver(actors.NotifyDone{ID: n.GetId(), Err: fmt.Sprintf("too many notifications in progress (%d)", maxInFlight)})
 		return
 	}
 	s.work.Go(func() {
-		defer func() { <-s.underWay }()
-		s.tell(n)
+		defer func() { <-s.inFlight }()
+		s.deliver(n)
 	})
 }
 
-func (s *Sender) tell(n *orrerypb.Notification) {
+func (s *Sender) deliver(n *orrerypb.Notification) {
 	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 	defer cancel()
 	done := actors.NotifyDone{ID: n.GetId()}
-	if err := s.tellAll(ctx, n); err != nil {
+	if err := s.dispatch(ctx, n); err != nil {
 		done.Err, done.Final = err.Error(), orrery.CodeOf(err) == orrery.Invalid
-		if rests, is := errors.AsType[resting](err); is {
-			done.Wait = rests.rest()
+		if retry, ok := errors.AsType[retryAfter](err); ok {
+			done.Wait = retry.delay()
 		}
 		s.cfg.Log.Debug("notification not delivered", "job", n.GetJob(), "execution", n.GetExecution(), "kind", n.GetKind(), "error", err)
 	}
@@ -217,11 +217,11 @@ func (s *Sender) tell(n *orrerypb.Notification) {
 	}
 }
 
-// tellAll notifies the job's own webhook, if the notification contains it, or the member's
+// dispatch notifies the job's own webhook, if the notification contains it, or else the configured
 // receivers. An error with code Invalid is final.
-func (s *Sender) tellAll(ctx context.Context, n *orrerypb.Notification) error {
+func (s *Sender) dispatch(ctx context.Context, n *orrerypb.Notification) error {
 	if n.GetWebhook() == nil {
-		return s.tellMembers(ctx, n)
+		return s.notifyConfigured(ctx, n)
 	}
 	return s.send(ctx, n, wire.ToWebhook(n.GetWebhook()))
 }
@@ -231,20 +231,20 @@ func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook orrery
 	return s.exchange(ctx, hook, nil, func() (*http.Request, error) { return s.request(ctx, n, hook) })
 }
 
-// post makes the request that reports a story to a service.
-func (s *Sender) post(ctx context.Context, service Service, t *story, m message) error {
-	return s.exchange(ctx, orrery.Webhook{URL: service.url}, service.taken, func() (*http.Request, error) {
+// post sends a report to a service.
+func (s *Sender) post(ctx context.Context, service Service, r *report, m message) error {
+	return s.exchange(ctx, orrery.Webhook{URL: service.url}, service.accepts, func() (*http.Request, error) {
 		service.cluster = s.clusterName()
-		return s.requestOf(ctx, service.hook(t, m), t.id, t.Execution, t.Kind)
+		return s.requestOf(ctx, service.hook(r, m), r.id, r.Execution, r.Kind)
 	})
 }
 
-// exchange makes a request unless the receiver is paused. taken, which may be nil, reports
-// which other responses count as success. An error with code Invalid is final. Errors only show
-// the host of an address, as the rest may be secret.
-func (s *Sender) exchange(ctx context.Context, hook orrery.Webhook, taken func(status int) bool, build func() (*http.Request, error)) error {
+// exchange makes a request unless the receiver is paused. accepted, which may be nil, reports which
+// other statuses count as success. An error with code Invalid is final. Errors only show the host
+// of a URL, as the rest may be secret.
+func (s *Sender) exchange(ctx context.Context, hook orrery.Webhook, accepted func(status int) bool, build func() (*http.Request, error)) error {
 	host, address := hook.Receiver(), nameOf(hook)
-	there, err := s.receivers.admit(address)
+	addressTicket, err := s.receivers.admit(address)
 	if err != nil {
 		return err
 	}
@@ -270,39 +270,39 @@ func (s *Sender) exchange(ctx context.Context, hook orrery.Webhook, taken func(s
 		switch {
 		case s.ctx.Err() != nil:
 		case reached: // other addresses there may work
-			s.answered(host, ticket, nil, 0)
-			s.answered(address, there, err, 0)
+			s.recordResult(host, ticket, nil, 0)
+			s.recordResult(address, addressTicket, err, 0)
 		default:
-			s.answered(host, ticket, err, 0)
+			s.recordResult(host, ticket, err, 0)
 		}
 		return err
 	}
 	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10) // so the connection can be reused
-	if err = judge(host, response); err != nil && taken != nil && taken(response.StatusCode) {
+	if err = statusError(host, response); err != nil && accepted != nil && accepted(response.StatusCode) {
 		err = nil
 	}
-	s.answered(host, ticket, nil, 0) // the host works, whatever it answered
+	s.recordResult(host, ticket, nil, 0) // the host works, whatever it answered
 	if orrery.CodeOf(err) == orrery.Invalid {
-		s.answered(address, there, nil, 0) // the request is at fault, not the address
+		s.recordResult(address, addressTicket, nil, 0) // the request is at fault, not the address
 	} else {
-		s.answered(address, there, err, restOf(response))
+		s.recordResult(address, addressTicket, err, parseRetryAfter(response))
 	}
 	return err
 }
 
-// nameOf identifies an address of a receiver without revealing it.
+// nameOf identifies the URL of a receiver without revealing it.
 func nameOf(hook orrery.Webhook) string {
 	h := fnv.New32a()
 	_, _ = io.WriteString(h, hook.URL)
 	return fmt.Sprintf("%s/… (%08x)", hook.Receiver(), h.Sum32())
 }
 
-// restOf returns the pause that a response requests, in seconds or as a date; 0: none.
-func restOf(r *http.Response) time.Duration {
+// parseRetryAfter returns the pause that a response requests, in seconds or as a date; 0: none.
+func parseRetryAfter(r *http.Response) time.Duration {
 	text := r.Header.Get("Retry-After")
 	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > 0 { // some servers send fractions
-		return time.Duration(min(seconds, longestAsked.Seconds()) * float64(time.Second))
+		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
 	}
 	if at, err := http.ParseTime(text); err == nil {
 		return max(0, time.Until(at))
@@ -310,12 +310,12 @@ func restOf(r *http.Response) time.Duration {
 	return 0
 }
 
-func (s *Sender) answered(name string, ticket int, err error, rest time.Duration) {
-	switch turned := s.receivers.answered(name, ticket, err, rest); {
-	case turned && err != nil:
-		s.cfg.Log.Warn("a receiver of notifications keeps failing and is paused", "receiver", name, "error", err)
-	case turned:
-		s.cfg.Log.Info("a receiver of notifications works again", "receiver", name)
+func (s *Sender) recordResult(name string, ticket int, err error, pause time.Duration) {
+	switch changed := s.receivers.record(name, ticket, err, pause); {
+	case changed && err != nil:
+		s.cfg.Log.Warn("notification receiver keeps failing: pausing it", "receiver", name, "error", err)
+	case changed:
+		s.cfg.Log.Info("notification receiver has recovered", "receiver", name)
 	}
 }
 
@@ -335,8 +335,8 @@ func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orr
 	return s.requestOf(ctx, hook, n.GetId(), n.GetExecution(), kindOf(n))
 }
 
-// requestOf returns the request for the filled-in webhook of a notification. Its key names the cluster, as the
-// executions of each are numbered from 1.
+// requestOf returns the request for the filled-in webhook of a notification. Its idempotency key
+// includes the cluster, since every cluster numbers its executions from 1.
 func (s *Sender) requestOf(ctx context.Context, hook orrery.Webhook, id, execution uint64, kind string) (*http.Request, error) {
 	request, err := newRequest(ctx, hook)
 	if err == nil {
@@ -354,7 +354,7 @@ func (s *Sender) requestOf(ctx context.Context, hook orrery.Webhook, id, executi
 func newRequest(ctx context.Context, hook orrery.Webhook) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, hook.URL, strings.NewReader(hook.Payload))
 	if err != nil {
-		return nil, orrery.Invalidf("the address of the webhook cannot be read")
+		return nil, orrery.Invalidf("invalid webhook URL")
 	}
 	header := request.Header
 	for key, value := range hook.Headers {
@@ -394,7 +394,7 @@ func (s *Sender) secrets(n *orrerypb.Notification, hook orrery.Webhook) (map[str
 		case !isSet || s.cfg.OpenSecret == nil:
 			continue // reported when the webhook is filled in
 		case len(sealed) == 0:
-			return nil, fmt.Errorf("secret %q is only for jobs that an admin wrote", name)
+			return nil, fmt.Errorf("secret %q is restricted to jobs written by an admin", name)
 		}
 		value, err := s.cfg.OpenSecret(name, sealed)
 		if err != nil {
@@ -411,21 +411,21 @@ func setDefault(header http.Header, key, value string) {
 	}
 }
 
-// judge returns the error for a response that is not 2xx. It is final if the request itself is
+// statusError returns the error for a response that is not 2xx. It is final if the request itself is
 // wrong. Wrong settings, here or at the receiver, can be fixed, so those errors are not final.
-func judge(name string, r *http.Response) error {
+func statusError(name string, r *http.Response) error {
 	switch status := r.StatusCode; {
 	case status >= 200 && status < 300:
 		return nil
 	case status >= 300 && status < 400:
-		return fmt.Errorf("%s answers %s: only 307 and 308 to the same host are followed, %d times", name, r.Status, maxRedirects)
-	case status < 500 && !mended(status):
-		return orrery.Invalidf("%s answers %s", name, r.Status)
+		return fmt.Errorf("%s answered %s: only 307 and 308 to the same host are followed, up to %d times", name, r.Status, maxRedirects)
+	case status < 500 && !isRetryable(status):
+		return orrery.Invalidf("%s answered %s", name, r.Status)
 	}
-	return fmt.Errorf("%s answers %s", name, r.Status)
+	return fmt.Errorf("%s answered %s", name, r.Status)
 }
 
-func mended(status int) bool {
+func isRetryable(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,
 		http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
@@ -460,13 +460,13 @@ func withoutAddress(err error) error {
 
 // withoutHost removes the host from a client error if it is secret.
 func withoutHost(err error) error {
-	if dns, is := errors.AsType[*net.DNSError](err); is {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
 		return errors.New(dns.Err)
 	}
-	if op, is := errors.AsType[*net.OpError](err); is {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err
 	}
-	if _, is := errors.AsType[x509.HostnameError](err); is {
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
 		return errors.New("its certificate is for another host")
 	}
 	return err

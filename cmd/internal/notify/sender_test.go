@@ -217,7 +217,7 @@ func TestAReceiverThatAsksForAPause(t *testing.T) {
 		busy := orrery.Webhook{URL: url + "/busy"}
 		tries := 1
 		if test.wait == 0 {
-			tries = failuresUntilRest
+			tries = failuresUntilPause
 		}
 		for range tries {
 			if done := o.post(busy); done.Err == "" || done.Final || done.Wait != 0 {
@@ -225,7 +225,7 @@ func TestAReceiverThatAsksForAPause(t *testing.T) {
 			}
 		}
 		if test.wait > 0 { // else the rest is a second, in which a slow machine does not come here
-			if done := o.post(busy); done.Wait < test.wait || done.Wait > longestAsked || len(got()) != tries {
+			if done := o.post(busy); done.Wait < test.wait || done.Wait > maxRetryAfter || len(got()) != tries {
 				t.Errorf("%s: then %+v after %d requests", name, done, len(got()))
 			}
 		}
@@ -343,18 +343,18 @@ func TestAReceiverThatHangs(t *testing.T) {
 	o.receivers.now = func() time.Time { return begin.Add(time.Duration(rested.Load())) }
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: hanging} // shared from here on, and not to be changed
-	for range failuresUntilRest {
+	for range failuresUntilPause {
 		o.Notify(n)
 	}
 	if done := o.post(orrery.Webhook{URL: works}); done.Err != "" {
 		t.Errorf("another address there: %+v", done)
 	}
-	for range failuresUntilRest {
+	for range failuresUntilPause {
 		if done := o.next(); !strings.Contains(done.Err, "no answer within 8s") || done.Final {
 			t.Errorf("delivered %+v", done)
 		}
 	}
-	if done := o.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is left alone") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilRest+1 {
+	if done := o.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is left alone") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
 		t.Errorf("then: %+v after %d requests", done, len(got()))
 	}
 	if done := o.post(orrery.Webhook{URL: works}); done.Err != "" {
@@ -364,11 +364,11 @@ func TestAReceiverThatHangs(t *testing.T) {
 		t.Errorf("logged %s", log)
 	}
 	close(release)
-	rested.Store(int64(firstRest))
+	rested.Store(int64(firstPause))
 	if done := o.post(orrery.Webhook{URL: hanging}); done.Err != "" {
 		t.Errorf("after the rest: %+v", done)
 	}
-	if log := o.log.String(); strings.Count(log, "works again") != 1 {
+	if log := o.log.String(); strings.Count(log, "has recovered") != 1 {
 		t.Errorf("logged %s", log)
 	}
 }
@@ -383,13 +383,13 @@ func TestAHostIsBackForAllItsAddresses(t *testing.T) {
 	o := open(t, Hooks{}, nil)
 	now := time.Now()
 	o.receivers.now = func() time.Time { return now }
-	for range failuresUntilRest {
-		o.receivers.answered(orrery.Webhook{URL: host}.Receiver(), 0, errors.New("refused"), 0)
+	for range failuresUntilPause {
+		o.receivers.record(orrery.Webhook{URL: host}.Receiver(), 0, errors.New("refused"), 0)
 	}
 	if done := o.post(orrery.Webhook{URL: host + "/works"}); !strings.Contains(done.Err, "is left alone") {
 		t.Fatalf("while it is gone: %+v", done)
 	}
-	now = now.Add(firstRest)
+	now = now.Add(firstPause)
 	if done := o.post(orrery.Webhook{URL: host + "/breaks"}); done.Err == "" {
 		t.Fatalf("delivered %+v", done)
 	}
@@ -405,16 +405,16 @@ func TestRests(t *testing.T) {
 	r := newReceivers()
 	r.now = func() time.Time { return now }
 	bad := errors.New("503")
-	for range failuresUntilRest {
+	for range failuresUntilPause {
 		ticket, err := r.admit("h")
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.answered("h", ticket, bad, 0)
+		r.record("h", ticket, bad, 0)
 	}
-	for rest := firstRest; rest < 4*longestRest; rest *= 2 {
-		now = now.Add(min(rest, longestRest) - 1)
-		alone, ok := errors.AsType[*leftAlone](admitted(r))
+	for rest := firstPause; rest < 4*maxPause; rest *= 2 {
+		now = now.Add(min(rest, maxPause) - 1)
+		alone, ok := errors.AsType[*pausedError](admitted(r))
 		if !ok || alone.wait != 1 {
 			t.Fatalf("before %v have passed: %+v", rest, alone)
 		}
@@ -423,15 +423,15 @@ func TestRests(t *testing.T) {
 		if err != nil || admitted(r) == nil {
 			t.Fatalf("after %v: %v; and then one more", rest, err)
 		}
-		r.answered("h", ticket, bad, 0)
+		r.record("h", ticket, bad, 0)
 	}
-	if !r.answered("h", 0, nil, 0) || admitted(r) != nil || r.answered("h", 0, nil, 0) {
+	if !r.record("h", 0, nil, 0) || admitted(r) != nil || r.record("h", 0, nil, 0) {
 		t.Error("one that is back is not asked")
 	}
-	for i := range 3 * receiversKept {
-		r.answered(string(rune(i)), 0, bad, 0)
+	for i := range 3 * maxReceivers {
+		r.record(string(rune(i)), 0, bad, 0)
 	}
-	if len(r.failing) > receiversKept {
+	if len(r.failing) > maxReceivers {
 		t.Errorf("%d receivers are remembered", len(r.failing))
 	}
 }
@@ -447,14 +447,14 @@ func TestFailuresAtOnceAreNotARow(t *testing.T) {
 	now := time.Unix(0, 0)
 	r := newReceivers()
 	r.now = func() time.Time { return now }
-	tickets := make([]int, maxUnderWay)
+	tickets := make([]int, maxInFlight)
 	for i := range tickets {
 		tickets[i], _ = r.admit("h")
 	}
 	for _, ticket := range tickets {
-		r.answered("h", ticket, errors.New("503"), 0)
+		r.record("h", ticket, errors.New("503"), 0)
 	}
-	now = now.Add(firstRest)
+	now = now.Add(firstPause)
 	if err := admitted(r); err != nil {
 		t.Errorf("after the first rest: %v", err)
 	}
@@ -491,7 +491,7 @@ func TestAPayloadThatIsNoneIsFinal(t *testing.T) {
 
 // Requests at once are bounded, and Close ends them without a word.
 func TestBoundAndClose(t *testing.T) {
-	asked := make(chan struct{}, 2*maxUnderWay)
+	asked := make(chan struct{}, 2*maxInFlight)
 	o := open(t, Hooks{}, func(ctx context.Context, _ *orrerypb.Request) (*orrerypb.Response, error) {
 		asked <- struct{}{}
 		<-ctx.Done()
@@ -499,7 +499,7 @@ func TestBoundAndClose(t *testing.T) {
 	})
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: "http://127.0.0.1:1"}
-	for range maxUnderWay + 1 {
+	for range maxInFlight + 1 {
 		o.Notify(n)
 	}
 	if done := o.next(); done.Err != "128 notifications are under way" || done.Final {
@@ -508,7 +508,7 @@ func TestBoundAndClose(t *testing.T) {
 	o.Close()
 	o.Notify(n)
 	o.Close()
-	if len(o.done) != 0 || len(asked) > maxUnderWay {
+	if len(o.done) != 0 || len(asked) > maxInFlight {
 		t.Errorf("%d were delivered after the end, %d asked", len(o.done), len(asked))
 	}
 }

@@ -25,32 +25,32 @@ type Service struct {
 	key  string // "": none
 	kind *serviceKind
 
-	cluster string // that it is told about; "": unknown
+	cluster string // name of this cluster; "": unknown
 }
 
 // serviceKind describes how to notify a service.
 type serviceKind struct {
 	name    string
-	preset  string // its address; "": each has an own one
+	preset  string // its URL; "": the user must give one
 	needKey bool
 
 	// pings means that it monitors each job itself, and gets every start and end.
 	pings bool
 	// alerts means that it groups alerts and closes them on recovery.
 	alerts bool
-	// forgets means that it closes alerts that are not repeated.
-	forgets bool
+	// expires means that it resolves alerts that are not repeated.
+	expires bool
 
 	// request returns the request to post. Its URL defaults to that of the service.
-	request func(s Service, t *story, m message) orrery.Webhook
+	request func(s Service, r *report, m message) orrery.Webhook
 }
 
 // Limits of the services, from their documentation.
 const (
-	slackText       = 4000  // characters of a text that it recommends
-	discordText     = 2000  // characters of a content
+	slackText       = 4000  // recommended characters of a text
+	discordText     = 2000  // characters of the content
 	teamsText       = 20000 // of 28 KB for a whole message
-	ntfyText        = 4096  // bytes; what is longer becomes a file
+	ntfyText        = 4096  // bytes; a longer message becomes an attachment
 	pagerDutyTitle  = 1024  // characters of a summary
 	pagerDutyKey    = 255   // characters of a dedup_key
 	cronitorMessage = 2000  // characters
@@ -62,19 +62,19 @@ var serviceKinds = []*serviceKind{
 	{name: "discord", request: discord},
 	{name: "ntfy", request: ntfy},
 	{name: "pagerduty", preset: "https://events.pagerduty.com/v2/enqueue", needKey: true, alerts: true, request: pagerDuty},
-	{name: "alertmanager", alerts: true, forgets: true, request: alertmanager},
+	{name: "alertmanager", alerts: true, expires: true, request: alertmanager},
 	{name: "healthchecks", pings: true, request: healthchecks},
 	{name: "cronitor", pings: true, request: cronitor},
 }
 
-// mostServices exceeds any real need, and is low enough to notify all at once.
-const mostServices = 20
+// maxServices exceeds any real need, and is low enough to notify all concurrently.
+const maxServices = 20
 
 // ParseServices parses services in the form "NAME URL" or "NAME URL KEY". Errors omit URLs and
 // keys, which are secret.
 func ParseServices(lines []string) ([]Service, error) {
-	if len(lines) > mostServices {
-		return nil, orrery.Invalidf("%d services: expected at most %d", len(lines), mostServices)
+	if len(lines) > maxServices {
+		return nil, orrery.Invalidf("%d services: expected at most %d", len(lines), maxServices)
 	}
 	var all []Service
 	for i, line := range lines {
@@ -87,19 +87,19 @@ func ParseServices(lines []string) ([]Service, error) {
 	return all, nil
 }
 
-func parseService(words []string) (Service, error) {
+func parseService(fields []string) (Service, error) {
 	var names []string
 	for _, kind := range serviceKinds {
 		names = append(names, kind.name)
 	}
-	if len(words) == 0 {
+	if len(fields) == 0 {
 		return Service{}, fmt.Errorf(`expected "NAME URL", such as "ntfy https://ntfy.sh/topic"`)
 	}
-	at := slices.Index(names, strings.ToLower(words[0]))
+	at := slices.Index(names, strings.ToLower(fields[0]))
 	if at < 0 {
 		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(names, ", "))
 	}
-	s, rest := Service{Name: names[at], kind: serviceKinds[at]}, words[1:]
+	s, rest := Service{Name: names[at], kind: serviceKinds[at]}, fields[1:]
 	if s.url = s.kind.preset; len(rest) > 0 && (s.url == "" || strings.Contains(rest[0], "://")) {
 		s.url, rest = rest[0], rest[1:]
 	}
@@ -119,8 +119,8 @@ func parseService(words []string) (Service, error) {
 }
 
 // hook returns the filled-in request for a report.
-func (s Service) hook(t *story, m message) orrery.Webhook {
-	h := s.kind.request(s, t, m)
+func (s Service) hook(r *report, m message) orrery.Webhook {
+	h := s.kind.request(s, r, m)
 	h.URL = cmp.Or(h.URL, s.url)
 	if h.Headers == nil {
 		h.Headers = map[string]string{}
@@ -131,9 +131,9 @@ func (s Service) hook(t *story, m message) orrery.Webhook {
 	return h
 }
 
-// taken reports whether a response is acceptable although it is not a success: jobs without a
+// accepts reports whether a response is acceptable although it is not a success: jobs without a
 // check are not monitored.
-func (s Service) taken(status int) bool {
+func (s Service) accepts(status int) bool {
 	return s.Name == "healthchecks" && status == http.StatusNotFound
 }
 
@@ -145,36 +145,35 @@ func payload(value any) orrery.Webhook {
 	return orrery.Webhook{Payload: string(text)}
 }
 
-// within returns the body of a message, shortening the output first.
-func (m message) within(most int) string {
-	if over := len(m.body()) - most; over > 0 {
+// truncated returns the body of a message, shortening the output first.
+func (m message) truncated(limit int) string {
+	if over := len(m.body()) - limit; over > 0 {
 		m.output = cut(m.output, max(0, len(m.output)-over-len("…")))
 	}
-	return cut(m.body(), most)
+	return cut(m.body(), limit)
 }
 
-// slackEscapes are Slack's special characters, escaped so that a job's output cannot notify
-// anybody.
+// slackEscapes escapes Slack's special characters, so that a job's output cannot mention users.
 var slackEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-func slack(_ Service, _ *story, m message) orrery.Webhook {
+func slack(_ Service, _ *report, m message) orrery.Webhook {
 	sign := ":red_circle:"
 	if m.good {
 		sign = ":large_green_circle:"
 	}
 	// Escaping makes a text up to five times longer.
-	text := slackEscapes.Replace(m.title + "\n" + m.within(slackText/2))
+	text := slackEscapes.Replace(m.title + "\n" + m.truncated(slackText/2))
 	return payload(map[string]any{"text": sign + " " + cut(text, slackText), "unfurl_links": false})
 }
 
-func discord(_ Service, _ *story, m message) orrery.Webhook {
+func discord(_ Service, _ *report, m message) orrery.Webhook {
 	return payload(map[string]any{
-		"content":          m.title + "\n" + m.within(discordText-len(m.title)-1),
-		"allowed_mentions": map[string]any{"parse": []string{}}, // a job's output must not notify anybody
+		"content":          m.title + "\n" + m.truncated(discordText-len(m.title)-1),
+		"allowed_mentions": map[string]any{"parse": []string{}}, // a job's output must not mention users
 	})
 }
 
-func teams(_ Service, _ *story, m message) orrery.Webhook {
+func teams(_ Service, _ *report, m message) orrery.Webhook {
 	colour := "Attention"
 	if m.good {
 		colour = "Good"
@@ -185,7 +184,7 @@ func teams(_ Service, _ *story, m message) orrery.Webhook {
 		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.4",
 		"body": []any{
 			map[string]any{"type": "TextBlock", "text": m.title, "weight": "Bolder", "color": colour, "wrap": true},
-			map[string]any{"type": "TextBlock", "text": strings.ReplaceAll(m.within(teamsText/2), "\n", "\n\n"), "wrap": true},
+			map[string]any{"type": "TextBlock", "text": strings.ReplaceAll(m.truncated(teamsText/2), "\n", "\n\n"), "wrap": true},
 		},
 	}
 	if link != "" {
@@ -196,7 +195,7 @@ func teams(_ Service, _ *story, m message) orrery.Webhook {
 	}})
 }
 
-func ntfy(s Service, _ *story, m message) orrery.Webhook {
+func ntfy(s Service, _ *report, m message) orrery.Webhook {
 	h := orrery.Webhook{Headers: map[string]string{
 		"Content-Type": "text/plain; charset=utf-8", "Title": mime.BEncoding.Encode("utf-8", m.title), "Tags": "rotating_light", "Priority": "high",
 	}}
@@ -209,11 +208,12 @@ func ntfy(s Service, _ *story, m message) orrery.Webhook {
 	if s.key != "" {
 		h.Headers["Authorization"] = "Bearer " + s.key
 	}
-	h.Payload = m.within(ntfyText)
+	h.Payload = m.truncated(ntfyText)
 	return h
 }
 
-// incident returns PagerDuty's key for the incident of a job. Clusters with an account in common may have jobs of one name.
+// incident returns PagerDuty's key for the incident of a job. Clusters that share an account may have
+// jobs of the same name.
 func (s Service) incident(job string) string {
 	if s.cluster != "" {
 		job = s.cluster + "/" + job
@@ -221,11 +221,11 @@ func (s Service) incident(job string) string {
 	return cut("orrery/"+job, pagerDutyKey)
 }
 
-func pagerDuty(s Service, t *story, m message) orrery.Webhook {
-	event := map[string]any{"routing_key": s.key, "dedup_key": s.incident(t.JobName), "event_action": "resolve"}
-	if t.bad() {
+func pagerDuty(s Service, r *report, m message) orrery.Webhook {
+	event := map[string]any{"routing_key": s.key, "dedup_key": s.incident(r.JobName), "event_action": "resolve"}
+	if r.bad() {
 		severity := "error"
-		if t.news == orrery.NewsSlow {
+		if r.event == orrery.NewsSlow {
 			severity = "warning"
 		}
 		event["event_action"] = "trigger"
@@ -234,8 +234,8 @@ func pagerDuty(s Service, t *story, m message) orrery.Webhook {
 			event["client_url"] = m.link
 		}
 		event["payload"] = map[string]any{
-			"summary": cut(m.title+": "+m.why, pagerDutyTitle), "source": cmp.Or(t.member, t.ReportingNode), "severity": severity, "component": t.JobName, "group": s.cluster,
-			"timestamp": t.at.Format(time.RFC3339), "custom_details": map[string]any{"why": m.why, "output": m.output, "execution": t.Execution},
+			"summary": cut(m.title+": "+m.why, pagerDutyTitle), "source": cmp.Or(r.member, r.ReportingNode), "severity": severity, "component": r.JobName, "group": s.cluster,
+			"timestamp": r.at.Format(time.RFC3339), "custom_details": map[string]any{"why": m.why, "output": m.output, "execution": r.Execution},
 		}
 	}
 	return payload(event)
@@ -245,7 +245,7 @@ func pagerDuty(s Service, t *story, m message) orrery.Webhook {
 func (s Service) at(parts ...string) *url.URL {
 	u, err := url.Parse(s.url)
 	if err != nil {
-		panic("notify: an address that was read before: " + s.Name)
+		panic("notify: cannot parse a validated URL: " + s.Name)
 	}
 	for i, part := range parts {
 		parts[i] = url.PathEscape(part)
@@ -254,27 +254,27 @@ func (s Service) at(parts ...string) *url.URL {
 }
 
 // healthchecks notifies the check whose slug is the name of the job.
-func healthchecks(s Service, t *story, m message) orrery.Webhook {
-	parts := []string{slug(t.JobName)}
+func healthchecks(s Service, r *report, m message) orrery.Webhook {
+	parts := []string{slug(r.JobName)}
 	switch {
-	case t.Kind == store.NotificationBefore:
+	case r.Kind == store.NotificationBefore:
 		parts = append(parts, "start")
-	case !t.Success:
+	case !r.Success:
 		parts = append(parts, "fail")
 	}
 	u := s.at(parts...)
 	query := u.Query()
-	query.Set("rid", fmt.Sprintf("%08x-0000-4000-8000-%012x", uint32(t.Execution>>48), t.Execution&(1<<48-1))) // distinguishes overlapping runs
+	query.Set("rid", fmt.Sprintf("%08x-0000-4000-8000-%012x", uint32(r.Execution>>48), r.Execution&(1<<48-1))) // distinguishes overlapping runs
 	u.RawQuery = query.Encode()
 	h := orrery.Webhook{URL: u.String(), Headers: map[string]string{"Content-Type": "text/plain; charset=utf-8"}}
-	if t.Kind != store.NotificationBefore {
+	if r.Kind != store.NotificationBefore {
 		h.Payload = m.body()
 	}
 	return h
 }
 
 // slug converts a name to the characters allowed in a slug. Names in other scripts would all be
-// dashes, so a checksum tells them apart.
+// dashes, so a checksum distinguishes them.
 func slug(name string) string {
 	foreign := false
 	slug := strings.Map(func(r rune) rune {
@@ -292,22 +292,22 @@ func slug(name string) string {
 
 // cronitor notifies the monitor whose key is the name of the job; Cronitor creates it if
 // necessary.
-func cronitor(s Service, t *story, m message) orrery.Webhook {
-	u := s.at(t.JobName)
+func cronitor(s Service, r *report, m message) orrery.Webhook {
+	u := s.at(r.JobName)
 	query := u.Query()
-	query.Set("series", strconv.FormatUint(t.Execution, 10))
+	query.Set("series", strconv.FormatUint(r.Execution, 10))
 	switch {
-	case t.Kind == store.NotificationBefore:
+	case r.Kind == store.NotificationBefore:
 		query.Set("state", "run")
-	case t.Success:
+	case r.Success:
 		query.Set("state", "complete")
 	default:
 		query.Set("state", "fail")
-		query.Set("status_code", strconv.Itoa(t.ExitCode))
+		query.Set("status_code", strconv.Itoa(r.ExitCode))
 		query.Set("message", cut(m.why, cronitorMessage))
 	}
-	if t.member != "" {
-		query.Set("host", t.member)
+	if r.member != "" {
+		query.Set("host", r.member)
 	}
 	u.RawQuery = query.Encode()
 	return orrery.Webhook{URL: u.String()}

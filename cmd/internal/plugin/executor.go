@@ -43,34 +43,34 @@ type executor struct {
 }
 
 func execute(path string, call Call, stdout, stderr io.Writer) error {
-	c, speaks, err := start(Executor, path, call, remoteExecutor{}, stdout, stderr)
+	c, client, err := start(Executor, path, call, remoteExecutor{}, stdout, stderr)
 	if err != nil {
 		return err
 	}
-	out := &updates{stdout: stdout, stderr: stderr, end: spool.NewTail(maxCompared)}
-	answer, err := speaks.(*executor).execute(call, out)
-	if !speaks.(*executor).stops() {
+	out := &updates{stdout: stdout, stderr: stderr, tail: spool.NewTail(maxCompared)}
+	answer, err := client.(*executor).execute(call, out)
+	if !client.(*executor).shutdown() {
 		_ = c.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
 	}
 	c.end()
 	if err == nil {
-		err = out.rest(answer.GetOutput())
+		err = out.writeFinal(answer.GetOutput())
 	}
 	if answer.GetError() != "" {
 		err = errors.New(answer.GetError())
 	}
 	if err != nil {
-		out.endLine() // what is said of it begins one
+		out.endLine() // the error starts on a new line
 	}
 	return c.explain(err)
 }
 
 // execute runs an attempt in the plugin, which may send output through the broker.
 func (e *executor) execute(call Call, out *updates) (*pluginpb.ExecuteResponse, error) {
-	asked := &pluginpb.ExecuteRequest{JobName: call.Job, Config: call.Config}
+	request := &pluginpb.ExecuteRequest{JobName: call.Job, Config: call.Config}
 	id := e.broker.NextId()
 	if listener, err := e.broker.Accept(id); err == nil { // otherwise it has no broker, and sends nothing before its answer
-		asked.StatusServer = id
+		request.StatusServer = id
 		server := grpc.NewServer()
 		for _, s := range services {
 			server.RegisterService(s.statusHelper(), out)
@@ -85,46 +85,47 @@ func (e *executor) execute(call Call, out *updates) (*pluginpb.ExecuteResponse, 
 	}
 	var err error
 	for _, s := range services {
-		err = e.conn.Invoke(ctx, "/"+s.executor+"/Execute", asked, answer, grpc.MaxCallRecvMsgSize(maxAnswer))
+		err = e.conn.Invoke(ctx, "/"+s.executor+"/Execute", request, answer, grpc.MaxCallRecvMsgSize(maxAnswer))
 		if status.Code(err) != codes.Unimplemented {
 			break
 		}
 	}
-	switch said := status.Convert(err); said.Code() {
+	switch s := status.Convert(err); s.Code() {
 	case codes.OK:
 		return answer, nil
 	case codes.Unavailable:
 		return nil, errGone
 	default:
-		return nil, errors.New(said.Message())
+		return nil, errors.New(s.Message())
 	}
 }
 
-// stops asks the plugin to end, and reports whether it knows how. go-plugin's own do; others only know signals.
-func (e *executor) stops() bool {
+// shutdown asks the plugin to exit, and reports whether it supports that. Plugins built with go-plugin
+// do; others need a signal.
+func (e *executor) shutdown() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	return status.Code(e.conn.Invoke(ctx, "/plugin.GRPCController/Shutdown", &emptypb.Empty{}, &emptypb.Empty{})) != codes.Unimplemented
 }
 
-// services are the names of the same interface: today's, and that of plugins built for Dkron up to 4.0.8.
-var services = []names{{"types.v1.ExecutorService", "types.v1.StatusHelperService"}, {"types.Executor", "types.StatusHelper"}}
+// services are the names of the same interface: the current ones, and those of Dkron up to 4.0.8.
+var services = []serviceNames{{"types.v1.ExecutorService", "types.v1.StatusHelperService"}, {"types.Executor", "types.StatusHelper"}}
 
-type names struct{ executor, helper string }
+type serviceNames struct{ executor, helper string }
 
 // updates receives the output that a plugin sends while it works.
 type updates struct {
 	mu             sync.Mutex
 	stdout, stderr io.Writer
-	end            *spool.Tail // end of everything it sent, in order
-	told           int
+	tail           *spool.Tail // of everything that it sent, in order
+	total          int         // bytes in total
 }
 
 func (u *updates) update(m *pluginpb.UpdateRequest) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	_, _ = u.end.Write(m.GetOutput())
-	u.told += len(m.GetOutput())
+	_, _ = u.tail.Write(m.GetOutput())
+	u.total += len(m.GetOutput())
 	to := u.stdout
 	if m.GetError() {
 		to = u.stderr
@@ -137,19 +138,19 @@ func (u *updates) update(m *pluginpb.UpdateRequest) error {
 // executors return 256 000 bytes at most.
 const maxCompared = 1 << 20
 
-// rest writes a plugin's final result. Many return output that they have already sent, or the
+// writeFinal writes a plugin's final result. Many return output that they have already sent, or the
 // end of it; that is not written twice.
-func (u *updates) rest(output []byte) error {
+func (u *updates) writeFinal(output []byte) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	told := u.end.Bytes()
+	sent := u.tail.Bytes()
 	switch {
-	case bytes.HasSuffix(told, output):
+	case bytes.HasSuffix(sent, output):
 		return nil
-	case u.told == len(told) && bytes.HasPrefix(output, told):
-		output = output[len(told):]
+	case u.total == len(sent) && bytes.HasPrefix(output, sent):
+		output = output[len(sent):]
 	}
-	_, _ = u.end.Write(output)
+	_, _ = u.tail.Write(output)
 	_, err := u.stdout.Write(output)
 	return err
 }
@@ -157,13 +158,13 @@ func (u *updates) rest(output []byte) error {
 func (u *updates) endLine() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if told := u.end.Bytes(); len(told) > 0 && told[len(told)-1] != '\n' {
+	if sent := u.tail.Bytes(); len(sent) > 0 && sent[len(sent)-1] != '\n' {
 		_, _ = u.stderr.Write([]byte("\n")) // end the current line
 	}
 }
 
 // statusHelper is the service for a plugin's output.
-func (n names) statusHelper() *grpc.ServiceDesc {
+func (n serviceNames) statusHelper() *grpc.ServiceDesc {
 	return &grpc.ServiceDesc{
 		ServiceName: n.helper,
 		HandlerType: (*any)(nil),

@@ -26,13 +26,13 @@ func TestAnOutputIsWrittenOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var stdout, stderr strings.Builder
-			u := &updates{stdout: &stdout, stderr: &stderr, end: spool.NewTail(most)}
+			u := &updates{stdout: &stdout, stderr: &stderr, tail: spool.NewTail(most)}
 			for _, b := range []byte(c.told) {
 				if err := u.update(&pluginpb.UpdateRequest{Output: []byte{b}}); err != nil {
 					t.Error(err)
 				}
 			}
-			if err := u.rest([]byte(c.answer)); err != nil {
+			if err := u.writeFinal([]byte(c.answer)); err != nil {
 				t.Error(err)
 			}
 			u.endLine()

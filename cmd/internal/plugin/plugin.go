@@ -23,16 +23,16 @@ type Call struct {
 	Job       string            `json:"job"`
 	Config    map[string]string `json:"config"`              // the options, with secrets filled in
 	Trace     string            `json:"trace,omitempty"`     // for an executor: its trace context
-	Sockets   string            `json:"sockets,omitempty"`   // folder to make, for its sockets; "": any
+	Sockets   string            `json:"sockets,omitempty"`   // directory to create for its sockets; "": any
 	Execution *Execution        `json:"execution,omitempty"` // for a processor: the attempt that has ended
 
-	// Linger is how long a processor may go on after it has answered, as many send what they were given
-	// in the background. With it, Run ends its standard output with Answered and closes its outputs when
-	// there is an answer, and returns when the plugin has ended. 0: the answer is the end.
+	// Linger is how long a processor may keep running after it has answered, as many send their data
+	// in the background. If set, Run ends its standard output with Answered and closes its outputs as
+	// soon as there is an answer, and returns when the plugin exits. 0: the plugin is stopped then.
 	Linger time.Duration `json:"linger,omitempty"`
 }
 
-// Answered follows a processor's answer: see Call.
+// Answered marks the end of a processor's answer; see [Call.Linger].
 const Answered = '\x04'
 
 // Execution is an attempt as processors see it. Its field names and types are Dkron's wire
@@ -61,13 +61,13 @@ const (
 // (dkron-executor-nats.old) and files that are still being written.
 var fileName = regexp.MustCompile(`^(orrery|dkron)-(executor|processor)-([A-Za-z0-9_-]+)$`)
 
-// Find returns the path of a plugin, or "". The first folder that has one counts; within it,
-// ours comes before Dkron's.
-func Find(folders []string, kind Kind, name string) (path string) {
-	for _, folder := range folders {
+// Find returns the path of a plugin, or "". Directories are searched in order; within one, orrery-
+// takes precedence over dkron-.
+func Find(dirs []string, kind Kind, name string) (path string) {
+	for _, dir := range dirs {
 		for _, prefix := range []string{"orrery-", "dkron-"} {
 			file := prefix + string(kind) + "-" + name
-			if path := filepath.Join(folder, file); fileName.MatchString(file) && isProgram(path) {
+			if path := filepath.Join(dir, file); fileName.MatchString(file) && isProgram(path) {
 				return path
 			}
 		}
@@ -76,12 +76,12 @@ func Find(folders []string, kind Kind, name string) (path string) {
 }
 
 // Names lists the plugins of a kind, sorted. Missing folders are ignored.
-func Names(folders []string, kind Kind) (names []string) {
-	for _, folder := range folders {
-		entries, _ := os.ReadDir(folder)
+func Names(dirs []string, kind Kind) (names []string) {
+	for _, dir := range dirs {
+		entries, _ := os.ReadDir(dir)
 		for _, entry := range entries {
 			parts := fileName.FindStringSubmatch(entry.Name())
-			if parts != nil && Kind(parts[2]) == kind && isProgram(filepath.Join(folder, entry.Name())) {
+			if parts != nil && Kind(parts[2]) == kind && isProgram(filepath.Join(dir, entry.Name())) {
 				names = append(names, parts[3])
 			}
 		}

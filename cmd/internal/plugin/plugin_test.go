@@ -21,7 +21,7 @@ func TestPluginsAreFoundByTheirNames(t *testing.T) {
 	if err := os.Mkdir(first+"/orrery-executor-folder", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	folders := []string{filepath.Join(first, "none"), first, second}
+	dirs := []string{filepath.Join(first, "none"), first, second}
 	for _, c := range []struct {
 		kind       Kind
 		name, want string
@@ -29,11 +29,11 @@ func TestPluginsAreFoundByTheirNames(t *testing.T) {
 		{Executor, "nats", first + "/orrery-executor-nats"}, {Executor, "a", second + "/orrery-executor-a"}, {Processor, "slack", second + "/orrery-processor-slack"},
 		{Executor, "slack", ""}, {Executor, "notes", ""}, {Executor, "folder", ""}, {Executor, "old.bak", ""}, {Executor, "none", ""},
 	} {
-		if got := Find(folders, c.kind, c.name); got != c.want {
+		if got := Find(dirs, c.kind, c.name); got != c.want {
 			t.Errorf("%s %s is %q, want %q", c.kind, c.name, got, c.want)
 		}
 	}
-	if got, want := Names(folders, Executor), []string{"a", "nats"}; !slices.Equal(got, want) {
+	if got, want := Names(dirs, Executor), []string{"a", "nats"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

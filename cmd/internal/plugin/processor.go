@@ -34,13 +34,13 @@ const maxLog = 4 << 10
 
 func process(path string, call Call, stdout, stderr io.Writer) error {
 	if call.Execution == nil {
-		return errors.New("read what to ask of the plugin: a processor needs an execution")
+		return errors.New("read the plugin request: a processor needs an execution")
 	}
-	log := &locked{to: spool.NewTail(maxLog)}
-	c, speaks, err := start(Processor, path, call, remoteProcessor{}, log, log)
+	log := &lockedTail{to: spool.NewTail(maxLog)}
+	c, client, err := start(Processor, path, call, remoteProcessor{}, log, log)
 	var returned Execution
 	if err == nil {
-		returned, err = processBy(c, speaks.(*rpc.Client), call)
+		returned, err = callProcessor(c, client.(*rpc.Client), call)
 	}
 	if err != nil {
 		_, _ = stderr.Write(log.bytes())
@@ -48,29 +48,29 @@ func process(path string, call Call, stdout, stderr io.Writer) error {
 	}
 	_, err = stdout.Write(returned.Output)
 	if call.Linger > 0 {
-		err = errors.Join(err, answered(stdout, stderr))
+		err = errors.Join(err, closeOutputs(stdout, stderr))
 		c.linger(call.Linger)
 	}
 	c.end()
 	return err
 }
 
-// processBy asks a processor, and ends it if it gives no answer.
-func processBy(c *child, speaks *rpc.Client, call Call) (returned Execution, err error) {
-	err = speaks.Call("Plugin.Process", processorArgs{*call.Execution, call.Config}, &returned)
+// callProcessor calls a processor, and stops it if that fails.
+func callProcessor(c *child, client *rpc.Client, call Call) (returned Execution, err error) {
+	err = client.Call("Plugin.Process", processorArgs{*call.Execution, call.Config}, &returned)
 	if err == nil {
 		return returned, nil
 	}
 	c.end()
-	if told := rpc.ServerError(""); !errors.As(err, &told) {
+	if serverErr := rpc.ServerError(""); !errors.As(err, &serverErr) {
 		err = errGone
 	}
 	return returned, c.explain(err)
 }
 
-// answered tells the reader of stdout that the answer is complete. Both files are closed, and their numbers
-// taken by the null device.
-func answered(stdout, stderr io.Writer) error {
+// closeOutputs marks the answer as complete and closes both files. The null device takes over their
+// descriptors.
+func closeOutputs(stdout, stderr io.Writer) error {
 	_, err := stdout.Write([]byte{Answered})
 	for _, w := range []io.Writer{stdout, stderr} {
 		if f, ok := w.(io.Closer); ok {
@@ -81,9 +81,9 @@ func answered(stdout, stderr io.Writer) error {
 	return err
 }
 
-// linger waits until a plugin ends by itself, but not for long.
-func (c *child) linger(most time.Duration) {
-	for until := time.Now().Add(most); !c.client.Exited() && time.Now().Before(until); {
-		time.Sleep(min(most, 50*time.Millisecond))
+// linger waits until the plugin exits or the timeout has passed.
+func (c *child) linger(timeout time.Duration) {
+	for until := time.Now().Add(timeout); !c.client.Exited() && time.Now().Before(until); {
+		time.Sleep(min(timeout, 50*time.Millisecond))
 	}
 }

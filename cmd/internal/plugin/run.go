@@ -18,10 +18,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/go-plugin"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
-// handshake is Dkron's. Programs that are not plugins do not know the cookie and end at once.
+// handshake is Dkron's. Plugins exit if they are started without the cookie.
 var handshake = plugin.HandshakeConfig{
 	ProtocolVersion:  1,
 	MagicCookieKey:   "DKRON_PLUGIN_MAGIC_COOKIE",
@@ -36,13 +37,13 @@ var handshake = plugin.HandshakeConfig{
 func Run(kind Kind, path string, in io.Reader, stdout, stderr io.Writer) error {
 	// Messages of go-plugin and yamux do not help the readers of a job's output.
 	log.SetOutput(io.Discard)
-	if nowhere, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0); err == nil {
-		defer func(was *os.File) { os.Stderr = was; nowhere.Close() }(os.Stderr)
-		os.Stderr = nowhere
+	if null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0); err == nil {
+		defer func(was *os.File) { os.Stderr = was; null.Close() }(os.Stderr)
+		os.Stderr = null
 	}
 	var call Call
 	if err := json.NewDecoder(in).Decode(&call); err != nil {
-		return fmt.Errorf("read what to ask of the plugin: %w", err)
+		return fmt.Errorf("read the plugin request: %w", err)
 	}
 	switch kind {
 	case Executor:
@@ -55,11 +56,11 @@ func Run(kind Kind, path string, in io.Reader, stdout, stderr io.Writer) error {
 
 // child is a running plugin.
 type child struct {
-	name      string
-	cmd       *exec.Cmd
-	client    *plugin.Client
-	sockets   string // folder of its sockets and ours, removed with it
-	temporary string // where ours would be otherwise
+	name    string
+	cmd     *exec.Cmd
+	client  *plugin.Client
+	sockets string // directory of its sockets and ours, removed when it exits
+	tmpDir  string // the original TMPDIR
 }
 
 // start starts a plugin and returns the client that remote created.
@@ -68,13 +69,14 @@ func start(kind Kind, path string, call Call, remote plugin.Plugin, stdout, stde
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &child{name: filepath.Base(path), cmd: exec.Command(path), sockets: sockets, temporary: os.Getenv("TMPDIR")}
+	c := &child{name: filepath.Base(path), cmd: exec.Command(path), sockets: sockets, tmpDir: os.Getenv("TMPDIR")}
 	c.cmd.Env = append(os.Environ(), plugin.EnvUnixSocketDir+"="+sockets)
+	platform.KillWithParent(c.cmd)   // a lingering processor belongs to no attempt, so nothing else would kill it
 	_ = os.Setenv("TMPDIR", sockets) // where go-plugin creates our socket
 	c.client = plugin.NewClient(&plugin.ClientConfig{
 		HandshakeConfig: handshake, Plugins: plugin.PluginSet{string(kind): remote}, Cmd: c.cmd,
 		SkipHostEnv: true, AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC, plugin.ProtocolNetRPC},
-		SyncStdout: stdout, SyncStderr: stderr, Stderr: &withoutDebug{to: stderr}, Logger: hclog.NewNullLogger(),
+		SyncStdout: stdout, SyncStderr: stderr, Stderr: &debugFilter{to: stderr}, Logger: hclog.NewNullLogger(),
 	})
 	protocol, err := c.client.Client()
 	if err != nil {
@@ -82,17 +84,17 @@ func start(kind Kind, path string, call Call, remote plugin.Plugin, stdout, stde
 		if c.cmd.Process == nil { // it could not be started
 			return nil, nil, fmt.Errorf("start %s: %w", c.name, err)
 		}
-		return nil, nil, fmt.Errorf("%s does not answer as a plugin does (%s)", c.name, c.cmd.ProcessState)
+		return nil, nil, fmt.Errorf("%s failed the plugin handshake (%s)", c.name, c.cmd.ProcessState)
 	}
-	speaks, err := protocol.Dispense(string(kind))
+	client, err := protocol.Dispense(string(kind))
 	if err != nil {
 		c.end()
 		return nil, nil, fmt.Errorf("%s: %w", c.name, err)
 	}
-	return c, speaks, nil
+	return c, client, nil
 }
 
-func (c Call) makeSockets() (folder string, err error) {
+func (c Call) makeSockets() (dir string, err error) {
 	if c.Sockets == "" {
 		return os.MkdirTemp("", "orrery-plugin-")
 	}
@@ -102,53 +104,53 @@ func (c Call) makeSockets() (folder string, err error) {
 // end stops the plugin and waits for it. It is killed after two seconds.
 func (c *child) end() {
 	c.client.Kill()
-	_ = os.Setenv("TMPDIR", c.temporary)
+	_ = os.Setenv("TMPDIR", c.tmpDir)
 	_ = os.RemoveAll(c.sockets)
 }
 
 // errGone means that a plugin no longer answers.
-var errGone = errors.New("it has ended")
+var errGone = errors.New("the plugin has exited")
 
 // explain adds the exit state of an ended plugin to the error of a call.
 func (c *child) explain(err error) error {
 	if errors.Is(err, errGone) {
-		return fmt.Errorf("%s ended before it had answered: %s", c.name, c.cmd.ProcessState)
+		return fmt.Errorf("%s exited without answering: %s", c.name, c.cmd.ProcessState)
 	}
 	return err
 }
 
-// locked is a tail for concurrent writers.
-type locked struct {
+// lockedTail is a tail for concurrent writers.
+type lockedTail struct {
 	mu sync.Mutex
 	to *spool.Tail
 }
 
-func (l *locked) Write(p []byte) (int, error) {
+func (l *lockedTail) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.to.Write(p)
 }
 
-func (l *locked) bytes() []byte {
+func (l *lockedTail) bytes() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.to.Bytes())
 }
 
-// withoutDebug filters out the debug lines that go-plugin writes to a plugin's standard error,
-// at least one at each start. go-plugin passes on a line first, and then its end.
-type withoutDebug struct {
+// debugFilter filters out the debug lines that go-plugin writes to a plugin's standard error,
+// at least one at each start. go-plugin writes a line and its newline separately.
+type debugFilter struct {
 	to      io.Writer
-	leftOut bool // the line whose end is next
+	dropped bool // the last line was dropped, so drop its newline too
 }
 
-func (w *withoutDebug) Write(p []byte) (int, error) {
+func (w *debugFilter) Write(p []byte) (int, error) {
 	if bytes.HasPrefix(p, []byte(`{"@level":"debug"`)) || bytes.HasPrefix(p, []byte(`{"@level":"trace"`)) {
-		w.leftOut = true
+		w.dropped = true
 		return len(p), nil
 	}
-	if w.leftOut && string(p) == "\n" {
-		w.leftOut = false
+	if w.dropped && string(p) == "\n" {
+		w.dropped = false
 		return len(p), nil
 	}
 	return w.to.Write(p)

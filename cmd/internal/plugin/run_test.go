@@ -48,13 +48,13 @@ func TestCalls(t *testing.T) {
 		"it is in another language": {plugin.Executor, "executor foreign", self, "", nil, "of morning\n", "", ""},
 		"it is traced":              {plugin.Executor, "executor", self, "trace", nil, " [00-1-2-01]\n", "", ""},
 		"it fails":                  {plugin.Executor, "executor", self, "fail", nil, "tried", "\n", "the queue is full"},
-		"it crashes":                {plugin.Executor, "executor", self, "crash", nil, "begun\n", "a bug of the plugin", name + " ended before it had answered: exit status 2"},
+		"it crashes":                {plugin.Executor, "executor", self, "crash", nil, "begun\n", "a bug of the plugin", name + " exited without answering: exit status 2"},
 		"it processes":              {plugin.Processor, "processor", self, "shout", ended, "DONE\nmorning true 3\n", "", ""},
-		"it crashes on an output":   {plugin.Processor, "processor", self, "crash", ended, "", "a bug of the processor", name + " ended before it had answered: exit status 2"},
+		"it crashes on an output":   {plugin.Processor, "processor", self, "crash", ended, "", "a bug of the processor", name + " exited without answering: exit status 2"},
 		"it refuses an output":      {plugin.Processor, "processor", self, "refuse", ended, "", "", "there is no such channel"},
-		"there is no output":        {plugin.Processor, "processor", self, "shout", nil, "", "", "read what to ask of the plugin: a processor needs an execution"},
+		"there is no output":        {plugin.Processor, "processor", self, "shout", nil, "", "", "read the plugin request: a processor needs an execution"},
 		"it is of another kind":     {plugin.Executor, "processor", self, "work", nil, "", "", name + ": unknown plugin type: executor"},
-		"it is no plugin":           {plugin.Executor, "", "/usr/bin/yes", "", nil, "", "", "yes does not answer as a plugin does (signal: "},
+		"it is no plugin":           {plugin.Executor, "", "/usr/bin/yes", "", nil, "", "", "yes failed the plugin handshake (signal: "},
 		"it is not there":           {plugin.Processor, "", "/none", "", ended, "", "", "start none: fork/exec /none: no such file or directory"},
 		"there is no such kind":     {"tailor", "", self, "", nil, "", "", `plugin of kind "tailor": expected executor or processor`},
 	} {
@@ -99,7 +99,7 @@ func TestCalls(t *testing.T) {
 			}
 		})
 	}
-	for call, want := range map[string]string{"{": "read what to ask of the plugin: ", `{"sockets":"/none/s"}`: "mkdir /none/s: "} {
+	for call, want := range map[string]string{"{": "read the plugin request: ", `{"sockets":"/none/s"}`: "mkdir /none/s: "} {
 		if err := plugin.Run(plugin.Executor, self, strings.NewReader(call), nil, nil); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("error %v for %s, want %s", err, call, want)
 		}

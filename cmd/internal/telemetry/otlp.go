@@ -70,32 +70,32 @@ func (e Endpoint) metrics(ctx context.Context) (metric.Exporter, error) {
 func (t *Telemetry) openOTel(to string) {
 	endpoint, err := ParseEndpoint(to)
 	if err != nil {
-		panic("telemetry: an endpoint that was not checked: " + err.Error())
+		panic("telemetry: unvalidated endpoint: " + err.Error())
 	}
-	of := t.resource()
+	res := t.resource()
 	ctx := context.Background() // does not connect yet
 	metrics, err := endpoint.metrics(ctx)
 	if err == nil {
-		t.closes(metrics.Shutdown)
-		t.push("otel", otlpMetrics{metrics, of}, otelEvery, &t.counts.otel)
+		t.onStop(metrics.Shutdown)
+		t.push("otel", otlpMetrics{metrics, res}, otelInterval, &t.counts.otel)
 	}
 	if t.cfg.State != nil {
 		exporter, traceErr := endpoint.traces(ctx)
 		if traceErr == nil {
-			t.closes(exporter.Shutdown)
-			t.openTraces(exporter, of)
+			t.onStop(exporter.Shutdown)
+			t.openTraces(exporter, res)
 		}
 		err = errors.Join(err, traceErr)
 	}
 	if err != nil { // caused by OTEL_… variables, such as missing certificate files
-		t.cfg.Log.Error("some data is not sent to the collector", "to", "otel", "error", err)
+		t.cfg.Log.Error("cannot set up the exporter: some data will not be sent", "to", "otel", "error", err)
 	}
 }
 
-// closes closes an exporter when the options change. It does not wait for the collector.
-func (t *Telemetry) closes(shutdown func(context.Context) error) {
+// onStop closes an exporter when the options change. It does not wait for the collector.
+func (t *Telemetry) onStop(shutdown func(context.Context) error) {
 	t.stops = append(t.stops, func() {
-		ctx, cancel := context.WithTimeout(context.Background(), flushTakes)
+		ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 		defer cancel()
 		_ = shutdown(ctx) // everything was sent, or is dropped
 	})
@@ -116,23 +116,23 @@ func (t *Telemetry) resource() *resource.Resource {
 	return merged
 }
 
-// seriesAtOnce is how many are sent in one message: collectors accept 4 MiB.
-const seriesAtOnce = 10_000
+// seriesPerMessage keeps a message below the 4 MiB that collectors accept.
+const seriesPerMessage = 10_000
 
 // otlpMetrics sends metrics in pieces that a collector accepts.
 type otlpMetrics struct {
-	to metric.Exporter
-	of *resource.Resource
+	exporter metric.Exporter
+	resource *resource.Resource
 }
 
 func (s otlpMetrics) send(ctx context.Context, families []*dto.MetricFamily) error {
-	for _, piece := range pieces(families, seriesAtOnce) {
+	for _, piece := range pieces(families, seriesPerMessage) {
 		gatherer := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return piece, nil })
 		scopes, err := bridge.NewMetricProducer(bridge.WithGatherer(gatherer)).Produce(ctx)
 		if len(scopes) == 0 && err != nil {
 			return fmt.Errorf("convert the metrics: %w", err)
 		}
-		if err := s.to.Export(ctx, &metricdata.ResourceMetrics{Resource: s.of, ScopeMetrics: scopes}); err != nil {
+		if err := s.exporter.Export(ctx, &metricdata.ResourceMetrics{Resource: s.resource, ScopeMetrics: scopes}); err != nil {
 			return err
 		}
 	}
@@ -142,14 +142,14 @@ func (s otlpMetrics) send(ctx context.Context, families []*dto.MetricFamily) err
 // pieces splits families into pieces of at most limit series.
 func pieces(families []*dto.MetricFamily, limit int) (all [][]*dto.MetricFamily) {
 	var piece []*dto.MetricFamily
-	room := limit
+	free := limit
 	for _, f := range families {
 		for rest := f.GetMetric(); len(rest) > 0; {
-			n := min(room, len(rest))
+			n := min(free, len(rest))
 			piece = append(piece, &dto.MetricFamily{Name: f.Name, Help: f.Help, Type: f.Type, Unit: f.Unit, Metric: rest[:n]})
-			rest, room = rest[n:], room-n
-			if room == 0 {
-				all, piece, room = append(all, piece), nil, limit
+			rest, free = rest[n:], free-n
+			if free == 0 {
+				all, piece, free = append(all, piece), nil, limit
 			}
 		}
 	}

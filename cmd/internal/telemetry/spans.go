@@ -18,23 +18,23 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// drawer converts records to spans. It is not safe for concurrent use.
-type drawer struct {
+// spanBuilder converts records to spans. It is not safe for concurrent use.
+type spanBuilder struct {
 	tracer trace.Tracer
-	drawn  *drawn
+	ended  *spanCollector
 }
 
-func newDrawer(of *resource.Resource) *drawer {
-	d := &drawer{drawn: &drawn{}}
-	provider := sdk.NewTracerProvider(sdk.WithResource(of), sdk.WithIDGenerator(given{}), sdk.WithSampler(sdk.AlwaysSample()), sdk.WithSpanProcessor(d.drawn))
-	d.tracer = provider.Tracer("github.com/orrery-scheduler/orrery")
-	return d
+func newSpanBuilder(res *resource.Resource) *spanBuilder {
+	b := &spanBuilder{ended: &spanCollector{}}
+	provider := sdk.NewTracerProvider(sdk.WithResource(res), sdk.WithIDGenerator(fixedIDs{}), sdk.WithSampler(sdk.AlwaysSample()), sdk.WithSpanProcessor(b.ended))
+	b.tracer = provider.Tracer("github.com/orrery-scheduler/orrery")
+	return b
 }
 
 // take returns the spans created since the last call.
-func (d *drawer) take() []sdk.ReadOnlySpan {
-	spans := d.drawn.spans
-	d.drawn.spans = nil
+func (b *spanBuilder) take() []sdk.ReadOnlySpan {
+	spans := b.ended.spans
+	b.ended.spans = nil
 	return spans
 }
 
@@ -51,11 +51,11 @@ type span struct {
 
 // execution creates the spans of an ended execution: its wait, attempts and back-off delays.
 // All times are the leader's, so no span begins before its cause.
-func (d *drawer) execution(n names, x *orrerypb.ExecutionRecord) {
+func (b *spanBuilder) execution(n idSource, x *orrerypb.ExecutionRecord) {
 	id := n.trace(x.Root)
-	above := trace.SpanID{}
+	parent := trace.SpanID{}
 	if x.Parent != 0 {
-		above = n.execution(x.Parent)
+		parent = n.execution(x.Parent)
 	}
 	whole := span{
 		id: n.execution(x.Id), name: x.JobName, from: x.CreatedNs, to: x.ClosedNs, outcome: x.Outcome, reason: x.Reason,
@@ -72,20 +72,20 @@ func (d *drawer) execution(n names, x *orrerypb.ExecutionRecord) {
 			whole.links = append(whole.links, trace.Link{SpanContext: spanContext(id, n.execution(p.Execution))})
 		}
 	}
-	d.draw(id, above, whole)
+	b.add(id, parent, whole)
 	for i, slot := range x.Slots {
-		d.slot(n, x, uint64(i), slot)
+		b.slot(n, x, uint64(i), slot)
 	}
 	if len(x.Slots) == 0 {
-		d.draw(id, whole.id, span{id: n.span("wait", x.Id), name: "wait", from: x.CreatedNs, to: x.ClosedNs})
+		b.add(id, whole.id, span{id: n.span("wait", x.Id), name: "wait", from: x.CreatedNs, to: x.ClosedNs})
 	}
 }
 
-func (d *drawer) slot(n names, x *orrerypb.ExecutionRecord, i uint64, slot *orrerypb.SlotRecord) {
+func (b *spanBuilder) slot(n idSource, x *orrerypb.ExecutionRecord, i uint64, slot *orrerypb.SlotRecord) {
 	id, whole := n.trace(x.Root), n.execution(x.Id)
 	before, name := x.CreatedNs, "wait"
 	for _, a := range slot.Attempts {
-		d.draw(id, whole, span{id: n.span(name, x.Id, i, uint64(a.N)), name: name, from: before, to: a.AssignedNs})
+		b.add(id, whole, span{id: n.span(name, x.Id, i, uint64(a.N)), name: name, from: before, to: a.AssignedNs})
 		ended := a.EndedNs
 		if ended == 0 || ended > x.ClosedNs { // its end was reported late, or not at all
 			ended = x.ClosedNs
@@ -97,92 +97,92 @@ func (d *drawer) slot(n names, x *orrerypb.ExecutionRecord, i uint64, slot *orre
 		if r := a.Result; r != nil {
 			s.attributes = append(s.attributes, attribute.Int64("process.exit.code", r.ExitCode))
 		}
-		d.draw(id, whole, s)
+		b.add(id, whole, s)
 		before, name = ended, "backoff"
 	}
 }
 
-// draw creates a span, unless it is an empty pause.
-func (d *drawer) draw(id trace.TraceID, above trace.SpanID, s span) {
+// add creates a span, unless it is an empty pause.
+func (b *spanBuilder) add(id trace.TraceID, parent trace.SpanID, s span) {
 	if s.outcome == 0 && s.to <= s.from {
 		return
 	}
-	ctx := context.WithValue(context.Background(), givenKey{}, ids{id, s.id})
-	if above.IsValid() {
-		ctx = trace.ContextWithRemoteSpanContext(ctx, spanContext(id, above))
+	ctx := context.WithValue(context.Background(), idsKey{}, ids{id, s.id})
+	if parent.IsValid() {
+		ctx = trace.ContextWithRemoteSpanContext(ctx, spanContext(id, parent))
 	}
-	_, drawn := d.tracer.Start(ctx, s.name, trace.WithTimestamp(time.Unix(0, s.from)), trace.WithAttributes(s.attributes...), trace.WithLinks(s.links...))
+	_, started := b.tracer.Start(ctx, s.name, trace.WithTimestamp(time.Unix(0, s.from)), trace.WithAttributes(s.attributes...), trace.WithLinks(s.links...))
 	if s.outcome != 0 {
 		outcome := orrery.Outcome(s.outcome)
-		drawn.SetAttributes(attribute.String("orrery.outcome", outcome.String()))
+		started.SetAttributes(attribute.String("orrery.outcome", outcome.String()))
 		if s.reason != "" {
-			drawn.SetAttributes(attribute.String("orrery.reason", s.reason))
+			started.SetAttributes(attribute.String("orrery.reason", s.reason))
 		}
 		if outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost {
-			drawn.SetStatus(codes.Error, outcome.String()+": "+s.reason)
+			started.SetStatus(codes.Error, outcome.String()+": "+s.reason)
 		}
 	}
-	drawn.End(trace.WithTimestamp(time.Unix(0, max(s.from, s.to))))
+	started.End(trace.WithTimestamp(time.Unix(0, max(s.from, s.to))))
 }
 
 func spanContext(id trace.TraceID, span trace.SpanID) trace.SpanContext {
 	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: id, SpanID: span, TraceFlags: trace.FlagsSampled, Remote: true})
 }
 
-// given generates the ids that a span's context specifies.
-type given struct{}
+// fixedIDs is an id generator that returns the ids in a span's context.
+type fixedIDs struct{}
 
-type givenKey struct{}
+type idsKey struct{}
 
 type ids struct {
 	trace trace.TraceID
 	span  trace.SpanID
 }
 
-func (given) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
-	i := ctx.Value(givenKey{}).(ids)
+func (fixedIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
+	i := ctx.Value(idsKey{}).(ids)
 	return i.trace, i.span
 }
 
-func (given) NewSpanID(ctx context.Context, _ trace.TraceID) trace.SpanID {
-	return ctx.Value(givenKey{}).(ids).span
+func (fixedIDs) NewSpanID(ctx context.Context, _ trace.TraceID) trace.SpanID {
+	return ctx.Value(idsKey{}).(ids).span
 }
 
-// drawn collects ended spans.
-type drawn struct{ spans []sdk.ReadOnlySpan }
+// spanCollector collects ended spans.
+type spanCollector struct{ spans []sdk.ReadOnlySpan }
 
-func (*drawn) OnStart(context.Context, sdk.ReadWriteSpan) {}
-func (d *drawn) OnEnd(s sdk.ReadOnlySpan)                 { d.spans = append(d.spans, s) }
-func (*drawn) Shutdown(context.Context) error             { return nil }
-func (*drawn) ForceFlush(context.Context) error           { return nil }
+func (*spanCollector) OnStart(context.Context, sdk.ReadWriteSpan) {}
+func (d *spanCollector) OnEnd(s sdk.ReadOnlySpan)                 { d.spans = append(d.spans, s) }
+func (*spanCollector) Shutdown(context.Context) error             { return nil }
+func (*spanCollector) ForceFlush(context.Context) error           { return nil }
 
-// names derives the ids of traces and spans from the state: all servers of a cluster compute
-// the same, at any time.
-type names string // of the cluster
+// idSource derives the ids of traces and spans from the cluster's id, so that all servers compute
+// the same ones at any time.
+type idSource string
 
-func (n names) sum(what string, numbers ...uint64) [sha256.Size]byte {
+func (n idSource) sum(what string, numbers ...uint64) [sha256.Size]byte {
 	return sha256.Sum256(fmt.Appendf(nil, "orrery %s %q %d", what, string(n), numbers))
 }
 
 // trace returns the id shared by all executions with the same root.
-func (n names) trace(root uint64) trace.TraceID {
+func (n idSource) trace(root uint64) trace.TraceID {
 	sum := n.sum("trace", root)
 	return trace.TraceID(sum[:len(trace.TraceID{})])
 }
 
-func (n names) span(what string, numbers ...uint64) trace.SpanID {
+func (n idSource) span(what string, numbers ...uint64) trace.SpanID {
 	sum := n.sum(what, numbers...)
 	return trace.SpanID(sum[:len(trace.SpanID{})])
 }
 
-func (n names) execution(id uint64) trace.SpanID { return n.span("execution", id) }
+func (n idSource) execution(id uint64) trace.SpanID { return n.span("execution", id) }
 
-func (n names) attempt(execution, slot, number uint64) trace.SpanID {
+func (n idSource) attempt(execution, slot, number uint64) trace.SpanID {
 	return n.span("attempt", execution, slot, number)
 }
 
 // parent returns an attempt as a W3C traceparent header.
-func (n names) parent(root, execution, slot, number uint64) string {
+func (n idSource) parent(root, execution, slot, number uint64) string {
 	return fmt.Sprintf("00-%s-%s-01", n.trace(root), n.attempt(execution, slot, number))
 }
 

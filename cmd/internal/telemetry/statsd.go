@@ -11,9 +11,9 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// packet is the maximum size of a datagram in bytes, which fits every network without
+// maxPacket is the maximum size of a datagram in bytes, which fits every network without
 // fragmentation.
-const packet = 1432
+const maxPacket = 1432
 
 // statsd sends metrics as statsd lines, or with tags as Datadog does. Counters are sent as
 // increments. The address is resolved each time, as collectors may move.
@@ -60,7 +60,7 @@ func (s *statsd) write(w *lines, now map[string]float64, f *dto.MetricFamily, m 
 		}
 	}
 	switch {
-	case m.Counter != nil && ofJob(m):
+	case m.Counter != nil && isJobMetric(m):
 		// This counter is in the state and outlives all members, so it is not this member's
 		// increment.
 		w.add(name, m.GetCounter().GetValue(), "g", tags)
@@ -77,7 +77,7 @@ func (s *statsd) write(w *lines, now map[string]float64, f *dto.MetricFamily, m 
 	}
 }
 
-func ofJob(m *dto.Metric) bool {
+func isJobMetric(m *dto.Metric) bool {
 	return len(m.GetLabel()) == 1 && m.GetLabel()[0].GetName() == "job_name"
 }
 
@@ -127,7 +127,7 @@ func (w *lines) add(name string, value float64, kind, tags string) {
 	if tags != "" {
 		line += "|" + tags
 	}
-	if len(w.buf)+len(line)+1 > packet {
+	if len(w.buf)+len(line)+1 > maxPacket {
 		w.flush()
 	}
 	w.buf = append(append(w.buf, line...), '\n')
@@ -160,7 +160,7 @@ func CheckStatsd(address string, dog bool) error {
 // CheckTag checks a tag for DogStatsD.
 func CheckTag(tag string) error {
 	if tag == "" || strings.ContainsAny(tag, ",|#\n") {
-		return fmt.Errorf("tag %q: expected words such as env:prod, without a comma, | or #", tag)
+		return fmt.Errorf("tag %q: expected a tag such as env:prod, without a comma, | or #", tag)
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func received(t *testing.T, server net.PacketConn) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n > packet {
+	if n > maxPacket {
 		t.Errorf("a datagram of %d bytes", n)
 	}
 	lines := strings.Split(strings.TrimSuffix(string(buf[:n]), "\n"), "\n")
@@ -163,17 +163,17 @@ func TestDatagramsFitEveryNetwork(t *testing.T) {
 	const name, each = "orrery_x", len("orrery.n1.x.0000:-1|g\n") + len("orrery.n1.x.0000:0|g\n")
 	values, registry := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name}, []string{"n"}), prometheus.NewRegistry()
 	registry.MustRegister(values)
-	for i := range 4 * packet / each {
+	for i := range 4 * maxPacket / each {
 		values.WithLabelValues(fmt.Sprintf("%04d", i)).Set(-1) // which is 0, and then less
 	}
 	values.WithLabelValues("none").Set(math.NaN())
 	values.WithLabelValues("endless").Set(math.Inf(1))
 	lines := sent(t, &statsd{member: "n1", address: server.LocalAddr().String()}, registry, server)
-	for len(lines) < 2*(4*packet/each) {
+	for len(lines) < 2*(4*maxPacket/each) {
 		lines = append(lines, received(t, server)...)
 	}
 	slices.Sort(lines)
-	if lines[0] != "orrery.n1.x.0000:-1|g" || lines[1] != "orrery.n1.x.0000:0|g" || len(slices.Compact(lines)) != 2*(4*packet/each) {
+	if lines[0] != "orrery.n1.x.0000:-1|g" || lines[1] != "orrery.n1.x.0000:0|g" || len(slices.Compact(lines)) != 2*(4*maxPacket/each) {
 		t.Errorf("received %q", lines)
 	}
 }

@@ -43,7 +43,7 @@ type State interface {
 	// Cluster returns an identifier of the cluster, the same on all servers; "" until known.
 	Cluster() string
 
-	// News reports whether an event happened after the server started.
+	// News reports whether an event happened after the server started, rather than being replayed.
 	News(e *orrerypb.Event) bool
 
 	// Leads reports whether this server is the leader, which sends the traces.
@@ -67,9 +67,9 @@ type Telemetry struct {
 	counts counts
 	traces atomic.Pointer[traces] // nil: tracing is off
 
-	is atomic.Pointer[Options]
+	options atomic.Pointer[Options]
 
-	mu    sync.Mutex // of Become
+	mu    sync.Mutex // held by Configure
 	stops []func()   // stop functions of the current exporters, last one first
 }
 
@@ -79,24 +79,24 @@ type counts struct{ statsd, dogStatsd, otel, traces atomic.Uint64 }
 // New returns a Telemetry that sends nothing yet.
 func New(cfg Config) *Telemetry {
 	t := &Telemetry{cfg: cfg}
-	t.is.Store(&Options{})
+	t.options.Store(&Options{})
 	return t
 }
 
-// Become switches to other collectors. Unsent data for the previous ones is dropped.
-func (t *Telemetry) Become(o Options) {
+// Configure switches to other collectors. Unsent data for the previous ones is dropped.
+func (t *Telemetry) Configure(o Options) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.is.Load().equal(o) {
+	if t.options.Load().equal(o) {
 		return
 	}
 	t.end()
-	t.is.Store(&o)
+	t.options.Store(&o)
 	if o.Statsd != "" {
-		t.push("statsd", &statsd{address: o.Statsd, member: t.cfg.Member}, statsdEvery, &t.counts.statsd)
+		t.push("statsd", &statsd{address: o.Statsd, member: t.cfg.Member}, statsdInterval, &t.counts.statsd)
 	}
 	if o.DogStatsd != "" {
-		t.push("dog-statsd", &statsd{address: o.DogStatsd, member: t.cfg.Member, tags: o.DogStatsdTags, tagged: true}, statsdEvery, &t.counts.dogStatsd)
+		t.push("dog-statsd", &statsd{address: o.DogStatsd, member: t.cfg.Member, tags: o.DogStatsdTags, tagged: true}, statsdInterval, &t.counts.dogStatsd)
 	}
 	if o.OTel != "" {
 		t.openOTel(o.OTel)
@@ -104,7 +104,7 @@ func (t *Telemetry) Become(o Options) {
 }
 
 // Close stops all sending. It may be called twice.
-func (t *Telemetry) Close() { t.Become(Options{}) }
+func (t *Telemetry) Close() { t.Configure(Options{}) }
 
 func (t *Telemetry) end() {
 	t.traces.Store(nil)
@@ -124,24 +124,24 @@ func (t *Telemetry) run(fn func(context.Context)) {
 
 // Measure reports the failures of the enabled exporters.
 func (t *Telemetry) Measure(set func(name, help string, counter bool, value float64, labels ...string)) {
-	is := t.is.Load()
+	o := t.options.Load()
 	for _, to := range []struct {
 		key, address string
 		count        *atomic.Uint64
-	}{{"statsd-addr", is.Statsd, &t.counts.statsd}, {"dog-statsd-addr", is.DogStatsd, &t.counts.dogStatsd}, {"otel-endpoint", is.OTel, &t.counts.otel}} {
+	}{{"statsd-addr", o.Statsd, &t.counts.statsd}, {"dog-statsd-addr", o.DogStatsd, &t.counts.dogStatsd}, {"otel-endpoint", o.OTel, &t.counts.otel}} {
 		if to.address != "" {
 			set("orrery_metrics_unsent_total", "Failures to send metrics to a collector.", true, float64(to.count.Load()), "to", to.key)
 		}
 	}
-	if is.OTel != "" {
-		set("orrery_traces_dropped_total", "Traces dropped because the collector was away or slow.", true, float64(t.counts.traces.Load()))
+	if o.OTel != "" {
+		set("orrery_traces_dropped_total", "Traces dropped because the collector was unreachable or slow.", true, float64(t.counts.traces.Load()))
 	}
 }
 
 const (
-	statsdEvery = 10 * time.Second // the interval at which statsd and Datadog's agent forward data
-	otelEvery   = time.Minute      // OpenTelemetry's default
-	sendTakes   = 10 * time.Second // timeout for sending
+	statsdInterval = 10 * time.Second // the interval at which statsd and Datadog's agent forward data
+	otelInterval   = time.Minute      // OpenTelemetry's default
+	sendTimeout    = 10 * time.Second // timeout for sending
 )
 
 // sink accepts a snapshot of all metrics.
@@ -149,15 +149,15 @@ type sink interface {
 	send(ctx context.Context, families []*dto.MetricFamily) error
 }
 
-// push sends the metrics to a sink periodically, the first time at once.
+// push sends the metrics to a sink now and then periodically.
 func (t *Telemetry) push(name string, to sink, every time.Duration, unsent *atomic.Uint64) {
 	t.run(func(ctx context.Context) {
 		ticker := time.NewTicker(every)
 		defer ticker.Stop()
-		says := outage{log: t.cfg.Log, to: name, what: "metrics"}
+		health := outage{log: t.cfg.Log, to: name, what: "metrics"}
 		for {
 			families, _ := t.cfg.Metrics.Gather() // errors affect single metrics, and /metrics reports them
-			limited, cancel := context.WithTimeout(ctx, sendTakes)
+			limited, cancel := context.WithTimeout(ctx, sendTimeout)
 			err := to.send(limited, families)
 			cancel()
 			if ctx.Err() != nil {
@@ -166,7 +166,7 @@ func (t *Telemetry) push(name string, to sink, every time.Duration, unsent *atom
 			if err != nil {
 				unsent.Add(1)
 			}
-			says.heard(err)
+			health.record(err)
 			select {
 			case <-ticker.C:
 			case <-ctx.Done():
@@ -180,15 +180,15 @@ func (t *Telemetry) push(name string, to sink, every time.Duration, unsent *atom
 type outage struct {
 	log      *slog.Logger
 	to, what string
-	is       bool
+	failing  bool
 }
 
-func (o *outage) heard(err error) {
+func (o *outage) record(err error) {
 	switch {
-	case err != nil && !o.is:
-		o.log.Warn("a collector does not accept data, which is dropped until it does", "to", o.to, "what", o.what, "error", err)
-	case err == nil && o.is:
-		o.log.Info("a collector accepts data again", "to", o.to, "what", o.what)
+	case err != nil && !o.failing:
+		o.log.Warn("collector is not accepting data: dropping it until it recovers", "to", o.to, "what", o.what, "error", err)
+	case err == nil && o.failing:
+		o.log.Info("collector has recovered", "to", o.to, "what", o.what)
 	}
-	o.is = err != nil
+	o.failing = err != nil
 }

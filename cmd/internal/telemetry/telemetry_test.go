@@ -117,7 +117,7 @@ func (s state) Latest(before uint64) (records []*orrerypb.ExecutionRecord, more 
 func open(t *testing.T, s State, log io.Writer, o Options) *Telemetry {
 	registry, _ := figures()
 	tel := New(Config{Member: "n1", Version: "test", Metrics: registry, Log: slog.New(slog.NewTextHandler(log, nil)), State: s})
-	tel.Become(o)
+	tel.Configure(o)
 	t.Cleanup(tel.Close)
 	return tel
 }
@@ -157,8 +157,8 @@ func drawing(r *tracespb.ExportTraceServiceRequest, known map[string]string) (li
 				id := hex.EncodeToString(s.SpanId)
 				known[id] = s.Name
 				line := fmt.Sprintf("%s %d-%d", s.Name, s.StartTimeUnixNano, s.EndTimeUnixNano)
-				if above := hex.EncodeToString(s.ParentSpanId); above != "" {
-					line += " in " + known[above]
+				if parent := hex.EncodeToString(s.ParentSpanId); parent != "" {
+					line += " in " + known[parent]
 				}
 				if len(s.Links) > 0 {
 					line += fmt.Sprintf(", after %d more", len(s.Links))
@@ -220,7 +220,7 @@ func TestOTLP(t *testing.T) {
 				}
 			}
 			known := map[string]string{}
-			tel.Hear(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7})
+			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7})
 			first := next(t, c.traces)
 			want := []string{"backup 1001-1100", "wait 1001-1005 in backup", "attempt 1005-1020 in backup, failed: exit", "backoff 1020-1050 in backup", "attempt 1050-1100 in backup"}
 			if diff := cmp.Diff(want, drawing(first, known)); diff != "" {
@@ -230,7 +230,7 @@ func TestOTLP(t *testing.T) {
 			if diff := cmp.Diff(want, attributes(first)); diff != "" {
 				t.Errorf("of the first execution is said (-want +got):\n%s", diff)
 			}
-			tel.Hear(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9})
+			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9})
 			second := next(t, c.traces)
 			want = []string{"upload 1101-1200 in backup, after 1 more, lost: silent", "attempt 1101-1200 in upload, lost: silent"}
 			if diff := cmp.Diff(want, drawing(second, known)); diff != "" {
@@ -245,7 +245,7 @@ func TestOTLP(t *testing.T) {
 			}
 			var others []string
 			for _, id := range []uint64{11, 12} {
-				tel.Hear(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: id})
+				tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: id})
 				others = append(others, drawing(next(t, c.traces), known)...)
 			}
 			want = []string{"homeless 1300-1400, failed: unplaced", "wait 1300-1400 in homeless", "gone 1500-1500"}
@@ -273,7 +273,7 @@ func TestANewLeaderTellsWhatTheFormerMayHaveKept(t *testing.T) {
 		2: ended(2, time.Minute, orrery.OutcomeSucceeded),
 		3: ended(3, 10*time.Minute, orrery.OutcomeSkipped),
 		4: {Id: 4, Root: 4, JobName: "job4", CreatedNs: 1},
-		5: ended(5, 10*time.Minute-untoldFor, orrery.OutcomeFailed),
+		5: ended(5, 10*time.Minute-resendWindow, orrery.OutcomeFailed),
 	}, io.Discard, Options{OTel: server.URL})
 	tel.Lead()
 	var told []string
@@ -308,7 +308,7 @@ func (p partly) Cluster() string {
 func TestWhoTellsOfWhat(t *testing.T) {
 	ended := func(tel *Telemetry, ids ...uint64) {
 		for _, id := range ids {
-			tel.Hear(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: id})
+			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: id})
 		}
 	}
 	for name, test := range map[string]struct {
@@ -338,8 +338,8 @@ func TestACollectorThatHangsHoldsNobodyUp(t *testing.T) {
 	defer close(hangs)
 	tel := open(t, chain, io.Discard, Options{OTel: server.URL})
 	const beyond = 50
-	for range tracesWaiting + tracesAtOnce + beyond {
-		tel.Hear(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7})
+	for range maxQueuedTraces + tracesPerMessage + beyond {
+		tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7})
 	}
 	if got := tel.counts.traces.Load(); got < beyond {
 		t.Errorf("%d were dropped, want %d or more", got, beyond)
@@ -364,7 +364,7 @@ func TestACollectorThatIsAwayIsToldOnce(t *testing.T) {
 	var log bytes.Buffer
 	tel := open(t, chain, &log, Options{OTel: server.URL})
 	ended := &orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 7}
-	tel.Hear(ended)
+	tel.Handle(ended)
 	for end := time.Now().Add(patience); tel.counts.traces.Load() != 1 || tel.counts.otel.Load() != 1; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%d traces and %d times metrics are counted as dropped, want 1 and 1", tel.counts.traces.Load(), tel.counts.otel.Load())
@@ -380,7 +380,7 @@ func TestACollectorThatIsAwayIsToldOnce(t *testing.T) {
 	mu.Lock()
 	away = false
 	mu.Unlock()
-	tel.Hear(ended)
+	tel.Handle(ended)
 	next(t, c.traces)
 	tel.Close()
 	if text := log.String(); strings.Count(text, "what=metrics") != 1 || strings.Count(text, "what=traces") != 2 || !strings.Contains(text, "accepts data again") {
@@ -392,7 +392,7 @@ func TestAnOutageIsToldOnce(t *testing.T) {
 	var log bytes.Buffer
 	o := outage{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for _, err := range []error{nil, io.EOF, io.EOF, nil, nil} {
-		o.heard(err)
+		o.record(err)
 	}
 	if text := log.String(); strings.Count(text, "\n") != 2 || strings.Count(text, "level=WARN") != 1 || strings.Count(text, "accepts data again") != 1 {
 		t.Errorf("the log says:\n%s", text)
@@ -404,8 +404,8 @@ func TestAJobIsToldItsTrace(t *testing.T) {
 	server := httptest.NewServer(c)
 	defer server.Close()
 	tel := open(t, state{}, io.Discard, Options{OTel: server.URL})
-	tel.Hear(&orrerypb.Event{Kind: store.EventExecutionCreated, Execution: 9, Root: 7})
-	n := names("abc")
+	tel.Handle(&orrerypb.Event{Kind: store.EventExecutionCreated, Execution: 9, Root: 7})
+	n := idSource("abc")
 	first, child := n.parent(7, 7, 0, 1), n.parent(7, 9, 0, 1)
 	if first[:35] != child[:35] || first == child || len(first) != 55 {
 		t.Errorf("an execution is of %s, and one that follows from it of %s", first, child)
@@ -428,14 +428,14 @@ func TestAJobIsToldItsTrace(t *testing.T) {
 		}
 	}
 	for _, kind := range []string{store.EventSkipped, store.EventExecutionClosed} {
-		tel.Hear(&orrerypb.Event{Kind: store.EventExecutionCreated, Execution: 9, Root: 7})
-		tel.Hear(&orrerypb.Event{Kind: kind, Execution: 9})
+		tel.Handle(&orrerypb.Event{Kind: store.EventExecutionCreated, Execution: 9, Root: 7})
+		tel.Handle(&orrerypb.Event{Kind: kind, Execution: 9})
 		if known := len(tel.traces.Load().roots); known != 0 {
 			t.Errorf("%d executions are known after %s", known, kind)
 		}
 	}
 	tel.Close()
-	tel.Hear(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9}) // nobody wants to know
+	tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9}) // nobody wants to know
 	run := &orrerypb.RunAttempt{Executor: "shell", Attempt: &orrerypb.AttemptRef{Execution: 7, N: 1}}
 	if tel.Traced(run) != run {
 		t.Error("a job is told of a trace that nobody asked for")
@@ -448,7 +448,7 @@ func TestWhatRanBeforeHasItsTrace(t *testing.T) {
 	defer server.Close()
 	tel := open(t, chain, io.Discard, Options{OTel: server.URL})
 	run := &orrerypb.RunAttempt{Cause: uint32(orrery.CauseChain), Attempt: &orrerypb.AttemptRef{Execution: 9, N: 1}}
-	want := names("abc").parent(7, 9, 0, 1)
+	want := idSource("abc").parent(7, 9, 0, 1)
 	for end := time.Now().Add(patience); tel.Traced(run).GetTraceparent() != want; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("it is told %q, want %q", tel.Traced(run).GetTraceparent(), want)
@@ -483,7 +483,7 @@ func TestAServerThatCatchesUp(t *testing.T) {
 			tr := &traces{state: late{chain, time.Now().Add(begins)}, ended: make(chan uint64, 9), leads: make(chan struct{}, 1), dropped: new(atomic.Uint64), roots: map[uint64]uint64{}}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			tr.leads <- struct{}{}
-			go tr.recall(ctx)
+			go tr.loadRoots(ctx)
 			tr.takeOver(ctx)
 			cancel()
 			synctest.Wait()
@@ -533,7 +533,7 @@ func TestARestartIsNoNews(t *testing.T) {
 	tel := New(Config{Member: "n1", Log: slog.New(slog.DiscardHandler), Metrics: prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		return []*dto.MetricFamily{{Name: &name, Type: dto.MetricType_COUNTER.Enum(), Metric: []*dto.Metric{of(1_700_000_000), of(0)}}}, nil
 	})})
-	tel.Become(Options{OTel: server.URL})
+	tel.Configure(Options{OTel: server.URL})
 	defer tel.Close()
 	points := next(t, c.metrics).ResourceMetrics[0].ScopeMetrics[0].Metrics[0].GetSum().GetDataPoints()
 	if len(points) != 2 || points[0].StartTimeUnixNano != 1_700_000_000_000_000_000 || points[1].StartTimeUnixNano != 0 {

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// tracesWaiting is the maximum number of ended executions whose trace is not sent yet:
+	// maxQueuedTraces is the maximum number of ended executions whose trace is not sent yet:
 	// those of some seconds of a busy cluster.
-	tracesWaiting = 10_000
+	maxQueuedTraces = 10_000
 
-	// tracesAtOnce is how many are sent in one message.
-	tracesAtOnce = 100
+	// tracesPerMessage is how many are sent in one message.
+	tracesPerMessage = 100
 
-	// childrenKnown bounds the open executions whose root is remembered.
-	childrenKnown = 100_000
+	// maxRoots bounds the open executions whose root is remembered.
+	maxRoots = 100_000
 
-	// flushTakes is the time for sending the remaining traces when the member stops.
-	flushTakes = time.Second
+	// flushTimeout is the time for sending the remaining traces when the member stops.
+	flushTimeout = time.Second
 )
 
 // traces sends the traces of ended executions.
@@ -42,24 +42,24 @@ type traces struct {
 	roots map[uint64]uint64 // of open executions
 }
 
-func (t *Telemetry) openTraces(to *otlptrace.Exporter, of *resource.Resource) {
-	tr := &traces{state: t.cfg.State, ended: make(chan uint64, tracesWaiting), leads: make(chan struct{}, 1), dropped: &t.counts.traces, roots: map[uint64]uint64{}}
+func (t *Telemetry) openTraces(to *otlptrace.Exporter, res *resource.Resource) {
+	tr := &traces{state: t.cfg.State, ended: make(chan uint64, maxQueuedTraces), leads: make(chan struct{}, 1), dropped: &t.counts.traces, roots: map[uint64]uint64{}}
 	t.traces.Store(tr)
-	says := outage{log: t.cfg.Log, to: "otel", what: "traces"}
-	t.run(tr.recall)
+	health := outage{log: t.cfg.Log, to: "otel", what: "traces"}
+	t.run(tr.loadRoots)
 	t.run(tr.takeOver)
 	t.run(func(ctx context.Context) {
-		d := newDrawer(of)
+		b := newSpanBuilder(res)
 		last, cancel := context.WithCancel(context.Background()) // ends after the remaining traces are sent
 		defer cancel()
-		context.AfterFunc(ctx, func() { time.AfterFunc(flushTakes, cancel) })
+		context.AfterFunc(ctx, func() { time.AfterFunc(flushTimeout, cancel) })
 		for {
 			select {
 			case id := <-tr.ended:
-				tr.tell(last, d, to, id, &says)
+				tr.export(last, b, to, id, &health)
 			case <-ctx.Done():
 				for len(tr.ended) > 0 && last.Err() == nil {
-					tr.tell(last, d, to, <-tr.ended, &says)
+					tr.export(last, b, to, <-tr.ended, &health)
 				}
 				return
 			}
@@ -67,8 +67,8 @@ func (t *Telemetry) openTraces(to *otlptrace.Exporter, of *resource.Resource) {
 	})
 }
 
-// Hear handles an event of the state. It does not block.
-func (t *Telemetry) Hear(e *orrerypb.Event) {
+// Handle handles an event of the state. It does not block.
+func (t *Telemetry) Handle(e *orrerypb.Event) {
 	tr := t.traces.Load()
 	if tr == nil {
 		return
@@ -83,12 +83,12 @@ func (t *Telemetry) Hear(e *orrerypb.Event) {
 		if !tr.state.Leads() || !tr.state.News(e) {
 			return
 		}
-		tr.wait(e.GetExecution())
+		tr.enqueue(e.GetExecution())
 	}
 }
 
-// wait queues an ended execution.
-func (tr *traces) wait(id uint64) {
+// enqueue queues an ended execution.
+func (tr *traces) enqueue(id uint64) {
 	select {
 	case tr.ended <- id:
 	default:
@@ -99,7 +99,7 @@ func (tr *traces) wait(id uint64) {
 func (tr *traces) created(id, root uint64) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	if len(tr.roots) < childrenKnown {
+	if len(tr.roots) < maxRoots {
 		tr.roots[id] = root
 	}
 }
@@ -110,8 +110,8 @@ func (tr *traces) forget(id uint64) {
 	delete(tr.roots, id)
 }
 
-// recall finds the roots of executions that were open before tracing was enabled.
-func (tr *traces) recall(ctx context.Context) {
+// loadRoots finds the roots of executions that were open before tracing was enabled.
+func (tr *traces) loadRoots(ctx context.Context) {
 	for {
 		open, known := tr.state.Open()
 		for _, x := range open {
@@ -124,13 +124,13 @@ func (tr *traces) recall(ctx context.Context) {
 }
 
 const (
-	// untoldFor is how long before its last known end the previous leader may have left traces
-	// unsent: the queue, and one message at its timeout. Traces that were sent are then
-	// repeated with the same ids.
-	untoldFor = 3 * sendTakes
+	// resendWindow is how far before its last known end the previous leader may have left traces
+	// unsent: the queue, and one message at its timeout. Traces that it did send are repeated with the
+	// same ids.
+	resendWindow = 3 * sendTimeout
 
-	// untoldAmong is how many of the newest executions are examined for that.
-	untoldAmong = tracesWaiting
+	// resendLookback is how many of the newest executions are examined for that.
+	resendLookback = maxQueuedTraces
 )
 
 // Lead reports that this server is now the leader. It does not block.
@@ -152,10 +152,10 @@ func (tr *traces) takeOver(ctx context.Context) {
 			return
 		}
 		for known := false; !known; {
-			var untold []uint64
-			if untold, known = tr.untold(); known {
-				for _, id := range slices.Backward(untold) {
-					tr.wait(id)
+			var ids []uint64
+			if ids, known = tr.maybeUnsent(); known {
+				for _, id := range slices.Backward(ids) {
+					tr.enqueue(id)
 				}
 			} else if !pause(ctx) {
 				return
@@ -164,10 +164,10 @@ func (tr *traces) takeOver(ctx context.Context) {
 	}
 }
 
-// untold returns the executions that ended last, newest first.
-func (tr *traces) untold() (ids []uint64, known bool) {
+// maybeUnsent returns the executions that ended last, newest first.
+func (tr *traces) maybeUnsent() (ids []uint64, known bool) {
 	ends, last := map[uint64]int64{}, int64(0)
-	for before, looked := uint64(0), 0; looked < untoldAmong; {
+	for before, scanned := uint64(0), 0; scanned < resendLookback; {
 		page, more, known := tr.state.Latest(before)
 		if !known {
 			return nil, false
@@ -180,9 +180,9 @@ func (tr *traces) untold() (ids []uint64, known bool) {
 		if more == 0 {
 			break
 		}
-		before, looked = more, looked+len(page)
+		before, scanned = more, scanned+len(page)
 	}
-	return slices.DeleteFunc(ids, func(id uint64) bool { return ends[id] < last-int64(untoldFor) }), true
+	return slices.DeleteFunc(ids, func(id uint64) bool { return ends[id] < last-int64(resendWindow) }), true
 }
 
 // pause waits while a server catches up. It returns false if ctx has ended.
@@ -195,33 +195,33 @@ func pause(ctx context.Context) bool {
 	}
 }
 
-// tell sends the trace of an execution, and of others that wait.
-func (tr *traces) tell(ctx context.Context, d *drawer, to *otlptrace.Exporter, id uint64, says *outage) {
-	ctx, cancel := context.WithTimeout(ctx, sendTakes)
+// export sends the trace of an execution, and of others in the queue.
+func (tr *traces) export(ctx context.Context, b *spanBuilder, to *otlptrace.Exporter, id uint64, health *outage) {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	told := uint64(0)
+	count := uint64(0)
 	for {
 		cluster := tr.state.Cluster()
 		if x, err := tr.state.Execution(ctx, id); err != nil || x == nil || cluster == "" {
 			tr.dropped.Add(1)
 		} else {
-			d.execution(names(cluster), x)
-			told++
+			b.execution(idSource(cluster), x)
+			count++
 		}
-		if told == tracesAtOnce || len(tr.ended) == 0 {
+		if count == tracesPerMessage || len(tr.ended) == 0 {
 			break
 		}
 		id = <-tr.ended
 	}
-	if told == 0 {
+	if count == 0 {
 		return
 	}
-	err := to.ExportSpans(ctx, d.take())
+	err := to.ExportSpans(ctx, b.take())
 	if err != nil {
-		tr.dropped.Add(told)
+		tr.dropped.Add(count)
 	}
 	if !errors.Is(ctx.Err(), context.Canceled) {
-		says.heard(err)
+		health.record(err)
 	}
 }
 
@@ -237,5 +237,5 @@ func (tr *traces) parent(run *orrerypb.RunAttempt) string {
 	if cluster == "" || !child && orrery.CauseKind(run.GetCause()) == orrery.CauseChain {
 		return ""
 	}
-	return names(cluster).parent(root, a.GetExecution(), uint64(a.GetSlot()), uint64(a.GetN()))
+	return idSource(cluster).parent(root, a.GetExecution(), uint64(a.GetSlot()), uint64(a.GetN()))
 }

@@ -2,7 +2,11 @@
 
 package platform
 
-import "github.com/orrery-scheduler/orrery"
+import (
+	"os/exec"
+
+	"github.com/orrery-scheduler/orrery"
+)
 
 // User is the agent's own user, as there are no processes here.
 type User struct{}
@@ -12,6 +16,9 @@ func UserFor(_, _ string) (User, error) { return User{}, nil }
 
 // Do calls f.
 func (User) Do(f func() error) error { return f() }
+
+// KillWithParent does nothing.
+func KillWithParent(*exec.Cmd) {}
 
 // CheckRunAs rejects any run-as setting.
 func CheckRunAs(runAs string) error {

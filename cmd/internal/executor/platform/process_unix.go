@@ -38,6 +38,12 @@ type System interface {
 	Adopted(variable string) []Process
 }
 
+// KillWithParent arranges that cmd is killed when this process dies, if the system supports that.
+func KillWithParent(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{}
+	Current().DieWithParent(cmd.SysProcAttr)
+}
+
 // Runner runs a helper program and returns its output.
 type Runner func(*exec.Cmd) ([]byte, error)
 

@@ -22,7 +22,7 @@ import (
 // Letter is a received mail.
 type Letter struct {
 	To      []string // of the envelope
-	Login   string   // "user:password"; "": nobody logged in
+	Login   string   // "user:password"; "": no login
 	Secure  bool     // received over TLS
 	Header  mail.Header
 	Subject string
@@ -33,9 +33,9 @@ type Letter struct {
 type Options struct {
 	StartTLS bool              // offer it
 	TLS      bool              // from the start
-	Password string            // that it wants; "": it takes any, and none
-	Answers  map[string]string // to a command, such as RCPT, RCPT a@example.org or DATA, instead of what it would say; "-": none ever comes
-	Accept   chan bool         // it accepts a mail only once this is closed; nil: at once
+	Password string            // required password; "": any, or none
+	Answers  map[string]string // replace the answer to a command, such as RCPT, RCPT a@example.org or DATA; "-": never answer
+	Accept   chan bool         // mail is only accepted once this is closed; nil: immediately
 }
 
 // Server is a mail server.
@@ -160,7 +160,7 @@ func (s *session) obey(command, rest string) bool {
 		}
 		return s.say(command, answer)
 	case "STARTTLS":
-		if !s.say(command, "220 go on") {
+		if !s.say(command, "220 ready for TLS") {
 			return false
 		}
 		s.conn = tls.Server(s.conn, s.config)
@@ -194,7 +194,7 @@ func (s *session) data() bool {
 	if s.options.Answers["DATA"] != "" {
 		return s.say("DATA", "")
 	}
-	if !s.say("DATA", "354 go on") {
+	if !s.say("DATA", "354 send the data") {
 		return false
 	}
 	message, err := mail.ReadMessage(s.text.DotReader())

@@ -33,15 +33,15 @@ type greeter struct {
 func (g *greeter) execute(ctx context.Context, r *pluginpb.ExecuteRequest) (*pluginpb.ExecuteResponse, error) {
 	name := r.Config["name"]
 	if name == "" {
-		return &pluginpb.ExecuteResponse{Error: "name: missing: expected who is to be greeted"}, nil
+		return &pluginpb.ExecuteResponse{Error: "name: missing: expected a name to greet"}, nil
 	}
 	agent, err := g.broker.Dial(r.StatusServer)
 	if err != nil {
 		return nil, err
 	}
 	defer agent.Close()
-	said := &pluginpb.UpdateRequest{Output: fmt.Appendf(nil, "Hello %s, says %s.\n", name, r.JobName)}
-	err = agent.Invoke(ctx, "/types.v1.StatusHelperService/Update", said, &pluginpb.UpdateResponse{})
+	update := &pluginpb.UpdateRequest{Output: fmt.Appendf(nil, "Hello %s, says %s.\n", name, r.JobName)}
+	err = agent.Invoke(ctx, "/types.v1.StatusHelperService/Update", update, &pluginpb.UpdateResponse{})
 	return &pluginpb.ExecuteResponse{}, err
 }
 
@@ -64,5 +64,5 @@ func (g *greeter) GRPCServer(broker *plugin.GRPCBroker, s *grpc.Server) error {
 }
 
 func (g *greeter) GRPCClient(context.Context, *plugin.GRPCBroker, *grpc.ClientConn) (any, error) {
-	return nil, nil // is the agent's
+	return nil, nil // only the agent needs a client
 }

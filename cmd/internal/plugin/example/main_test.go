@@ -28,7 +28,7 @@ func TestExample(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ call, output, err string }{
 		"it greets":          {`{"job": "morning", "config": {"name": "Ada"}}`, "Hello Ada, says morning.\n", ""},
-		"an option is wrong": {`{"job": "morning"}`, "", "name: missing: expected who is to be greeted"},
+		"an option is wrong": {`{"job": "morning"}`, "", "name: missing: expected a name to greet"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer

@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package plugintest is a plugin as Dkron's published interface makes them, for tests of what calls plugins.
+// Package plugintest is a plugin that follows Dkron's published interface, for tests.
 package plugintest
 
 import (
@@ -25,12 +25,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/plugin/pluginpb"
 )
 
-// Cookie is the variable that only plugins are started with.
+// Cookie is the variable that is only set for plugins.
 const Cookie = "DKRON_PLUGIN_MAGIC_COOKIE"
 
-// Play is the plugin, until it is told to end. The variable TEST_PLUGIN says what it is: an executor, or
-// else a processor. An executor may be a former one, as built for Dkron up to 4.0.8, or a foreign one, written
-// in another language by our page alone. What it does is up to the option do of a call.
+// Play runs the plugin until it is stopped. The variable TEST_PLUGIN selects its kind: "executor",
+// "executor former" (as built for Dkron up to 4.0.8), "executor foreign" (as written in another
+// language from the docs alone), or else a processor. The option "do" of a call selects what it does.
 func Play() {
 	if os.Getenv("TEST_PLUGIN") == "executor foreign" {
 		playForeign()
@@ -46,7 +46,7 @@ func Play() {
 	goplugin.Serve(served)
 }
 
-// playForeign serves what docs/plugins.md asks of an executor in any language, and nothing else.
+// playForeign implements only what docs/plugins.md requires of an executor.
 func playForeign() {
 	path := filepath.Join(os.Getenv("PLUGIN_UNIX_SOCKET_DIR"), "plugin")
 	listener, err := net.Listen("unix", path)
@@ -77,7 +77,7 @@ func executorService(name string, execute func(context.Context, *pluginpb.Execut
 type playedExecutor struct {
 	goplugin.NetRPCUnsupportedPlugin
 	broker *goplugin.GRPCBroker
-	helper string // the service that takes its output
+	helper string // the service that receives its output
 }
 
 func (p *playedExecutor) GRPCClient(context.Context, *goplugin.GRPCBroker, *grpc.ClientConn) (any, error) {
@@ -132,7 +132,7 @@ func (p *playedExecutor) execute(ctx context.Context, r *pluginpb.ExecuteRequest
 			time.Sleep(time.Millisecond)
 		}
 		say(os.Getenv("TEST_PLUGIN")+"\n", false)
-	case "print": // where a program would, until it was heard
+	case "print": // to stdout and stderr, then wait until the test has seen it
 		fmt.Println("printed")
 		fmt.Fprintln(os.Stderr, "warned", os.Getenv("TMPDIR"))
 		for _, file := range strings.Fields(config["files"]) {
@@ -140,7 +140,7 @@ func (p *playedExecutor) execute(ctx context.Context, r *pluginpb.ExecuteRequest
 				time.Sleep(time.Millisecond)
 			}
 		}
-	case "stay": // whatever it is told
+	case "stay": // ignore TERM
 		signal.Ignore(syscall.SIGTERM)
 		say("begun\n", false)
 		select {}
@@ -171,11 +171,13 @@ func (*processorServer) Process(args *ProcessorArgs, returned *plugin.Execution)
 	switch args.Config["do"] {
 	case "shout":
 		returned.Output = append(bytes.ToUpper(args.Execution.Output), fmt.Sprintf("%s %v %d\n", args.Execution.JobName, args.Execution.Success, args.Execution.Attempt)...)
+	case "pid":
+		returned.Output = fmt.Append(nil, os.Getpid())
 	case "refuse":
 		return errors.New("there is no such channel")
 	case "crash":
 		panic("a bug of the processor")
-	case "later": // send what it was given, once it has answered
+	case "later": // send the data after answering
 		go func() {
 			time.Sleep(100 * time.Millisecond)
 			_ = os.WriteFile(args.Config["file"]+".", []byte(args.Execution.NodeName+" "+args.Config["reporting_node"]), 0o600)

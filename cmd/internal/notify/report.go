@@ -20,34 +20,34 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// story is the report of an execution for people and services.
-type story struct {
+// report describes an execution for mail and services.
+type report struct {
 	orrery.Notice
-	id       uint64      // of the notification
-	uid      uint64      // of the job
-	at       time.Time   // time of the event
-	news     orrery.News // 0: none
-	recovers orrery.News // what the success resolves
-	why      string      // sentences
-	member   string      // that it is about; "": none
-	owner    string      // owner_email of its job; "": none, or the job is gone
-	always   bool        // the job reports everything
-	among    string      // how many of its members ended like the execution; "": one did
+	id          uint64      // of the notification
+	uid         uint64      // of the job
+	at          time.Time   // time of the event
+	event       orrery.News // 0: none
+	recovers    orrery.News // the problems that this success resolves
+	why         string      // the explanation, in sentences
+	member      string      // where it ran; "": nowhere
+	owner       string      // owner_email of its job; "": none, or the job is gone
+	always      bool        // the job reports everything
+	memberCount string      // how many members share the outcome; "": only one
 }
 
-// where says on which members it is about; "" if that is unknown.
-func (t *story) where() string {
-	if t.among != "" {
-		return " on " + t.among
+// where returns " on " and the member or members, or "" if they are unknown.
+func (r *report) where() string {
+	if r.memberCount != "" {
+		return " on " + r.memberCount
 	}
-	if t.member != "" {
-		return " on " + t.member
+	if r.member != "" {
+		return " on " + r.member
 	}
 	return ""
 }
 
-// storyOf collects the data for a report. Its errors are temporary.
-func (s *Sender) storyOf(ctx context.Context, n *orrerypb.Notification) (*story, error) {
+// reportOf collects the data for a report. Its errors are temporary.
+func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*report, error) {
 	record, err := s.record(ctx, n)
 	if err != nil {
 		return nil, err
@@ -63,25 +63,25 @@ func (s *Sender) storyOf(ctx context.Context, n *orrerypb.Notification) (*story,
 	if view != nil {
 		job, then = wire.ToJob(view.GetRecord().GetJob()), explain.JobThen(view, record)
 	}
-	t := &story{
+	r := &report{
 		Notice: noticeOf(n, record, s.cfg.Self), id: n.GetId(), uid: n.GetUid(), at: wire.Time(n.GetAtNs()),
-		news: newsOf(n), recovers: orrery.News(n.GetRecovers()),
+		event: eventOf(n), recovers: orrery.News(n.GetRecovers()),
 		owner: job.OwnerEmail, always: job.Notify.On == orrery.NotifyAlways,
 	}
-	t.member = t.NodeName
-	switch t.news {
+	r.member = r.NodeName
+	switch r.event {
 	case orrery.NewsMissed:
-		t.why = whyMissed(n, record, then)
+		r.why = whyMissed(n, record, then)
 	case orrery.NewsSlow:
-		t.why = whySlow(n.GetRecord().GetWatch())
+		r.why = whySlow(n.GetRecord().GetWatch())
 	default:
-		t.why = whyOf(record, then)
-		if t.Members != "" && (t.why == "" || len(record.GetSlots()) > partsExplained) {
-			t.why = "It " + t.Members + "."
+		r.why = whyOf(record, then)
+		if r.Members != "" && (r.why == "" || len(record.GetSlots()) > maxPartsExplained) {
+			r.why = "It " + r.Members + "."
 		}
-		t.among = amongOf(record, orrery.Outcome(n.GetOutcome()))
+		r.memberCount = countMembers(record, orrery.Outcome(n.GetOutcome()))
 	}
-	return t, nil
+	return r, nil
 }
 
 // job returns a job with its former versions, or nil if it is gone.
@@ -105,20 +105,20 @@ func whyMissed(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, job o
 	text := ""
 	switch {
 	case last > due:
-		text = fmt.Sprintf("It was due from %s to %s. ", clock(due), clock(last))
+		text = fmt.Sprintf("It was due from %s to %s. ", formatTime(due), formatTime(last))
 	case due != 0:
-		text = fmt.Sprintf("It was due at %s. ", clock(due))
+		text = fmt.Sprintf("It was due at %s. ", formatTime(due))
 	}
 	if orrery.Reason(n.GetReason()) == orrery.ReasonUnplaced {
 		return text + whyUnplaced(job)
 	}
-	if record == n.GetRecord() { // as it was before that was decided
+	if record == n.GetRecord() { // the notification's copy predates the decision
 		record = &orrerypb.ExecutionRecord{Outcome: uint32(orrery.OutcomeSkipped), Reason: n.GetReason()}
 	}
 	return text + explain.FromRecord(record, job).Text
 }
 
-// whyUnplaced says which members were missing. Who is alive now is not known here.
+// whyUnplaced says which members the job needs. Which are alive is not known here.
 func whyUnplaced(job orrery.Job) string {
 	var tags []string
 	for _, name := range slices.Sorted(maps.Keys(job.Tags)) {
@@ -131,68 +131,67 @@ func whyUnplaced(job orrery.Job) string {
 	return "No member with " + strings.Join(tags, ", ") + " was available in time."
 }
 
-func clock(ns int64) string { return wire.Time(ns).UTC().Format("2006-01-02 15:04:05Z") }
+func formatTime(ns int64) string { return wire.Time(ns).UTC().Format("2006-01-02 15:04:05Z") }
 
 func whySlow(w *orrerypb.Watch) string {
 	text := fmt.Sprintf("It has run for more than %s", time.Duration(w.GetForNs()).Round(time.Second))
 	if w.GetUsual() {
-		return text + ", which is longer than usual. It still runs."
+		return text + ", which is longer than usual. It is still running."
 	}
-	return text + ", which is its slow_after. It still runs."
+	return text + ", its slow_after limit. It is still running."
 }
 
 // whyOf explains how an execution ended, if its record still says.
 func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
-	untold := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
-	if record == nil || slices.ContainsFunc(record.GetSlots(), untold) {
+	noAttempts := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
+	if record == nil || slices.ContainsFunc(record.GetSlots(), noAttempts) {
 		return ""
 	}
 	return explain.FromRecord(record, job).Text
 }
 
-// matters reports whether this may interest people who only want news of problems and
-// recoveries.
-func (t *story) matters() bool { return t.news != 0 || t.always }
+// matters reports whether receivers of only problems and recoveries should get this.
+func (r *report) matters() bool { return r.event != 0 || r.always }
 
 // bad reports whether something went wrong.
-func (t *story) bad() bool { return t.news&newsBad != 0 }
+func (r *report) bad() bool { return r.event&problems != 0 }
 
 // cause returns the key by which executions are combined in one message.
-func (t *story) cause() string {
-	if t.news == orrery.NewsFailure || t.news == 0 {
-		return t.Outcome + " " + t.Reason
+func (r *report) cause() string {
+	if r.event == orrery.NewsFailure || r.event == 0 {
+		return r.Outcome + " " + r.Reason
 	}
-	return t.News + " " + t.Reason
+	return r.News + " " + r.Reason
 }
 
 // headline describes the event in one line.
-func (t *story) headline() string {
-	how := t.Outcome
+func (r *report) headline() string {
+	how := r.Outcome
 	switch {
-	case t.news == orrery.NewsMissed:
-		return oneLine(t.JobName+" did not begin", 200)
-	case t.news == orrery.NewsSlow:
+	case r.event == orrery.NewsMissed:
+		return oneLine(r.JobName+" did not start", 200)
+	case r.event == orrery.NewsSlow:
 		how = "is slow"
-	case t.news == orrery.NewsRecovery && t.recovers == orrery.NewsSlow:
-		how = "succeeded after all"
-	case t.news == orrery.NewsRecovery:
-		how = "works again"
-	case t.Outcome == orrery.OutcomeLost.String(), t.Outcome == orrery.OutcomeCancelled.String():
+	case r.event == orrery.NewsRecovery && r.recovers == orrery.NewsSlow:
+		how = "finished successfully"
+	case r.event == orrery.NewsRecovery:
+		how = "has recovered"
+	case r.Outcome == orrery.OutcomeLost.String(), r.Outcome == orrery.OutcomeCancelled.String():
 		how = "was " + how
 	}
-	return oneLine(t.JobName+" "+how+t.where(), 200)
+	return oneLine(r.JobName+" "+how+r.where(), 200)
 }
 
 // line describes this execution in a message about several.
-func (t *story) line() string {
-	text := fmt.Sprintf("%s, execution %d", t.headline(), t.Execution)
-	if lines := strings.Split(strings.TrimSpace(plain(t.Output)), "\n"); t.news == orrery.NewsFailure && lines[len(lines)-1] != "" {
+func (r *report) line() string {
+	text := fmt.Sprintf("%s, execution %d", r.headline(), r.Execution)
+	if lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n"); r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
 	}
 	return oneLine(text, 300)
 }
 
-// message is a text for people about an execution, and those combined with it.
+// message is the text about an execution and those batched with it.
 type message struct {
 	title  string // one line
 	good   bool
@@ -202,45 +201,45 @@ type message struct {
 	link   string   // to the web interface; "": none
 }
 
-// othersListed is the maximum number of others in a message.
-const othersListed = 20
+// maxOthers is the maximum number of others in a message.
+const maxOthers = 20
 
 // message formats a report. link is the public address of the API.
-func (t *story) message(others []string, link string) message {
-	m := message{title: t.headline(), good: !t.bad(), why: t.why, output: t.written(), link: t.link(link)}
+func (r *report) message(others []string, link string) message {
+	m := message{title: r.headline(), good: !r.bad(), why: r.why, output: r.ownOutput(), link: r.link(link)}
 	if len(others) > 0 {
 		m.title = fmt.Sprintf("%s, and %d more", m.title, len(others))
 	}
-	m.others = others[:min(len(others), othersListed)]
+	m.others = others[:min(len(others), maxOthers)]
 	if left := len(others) - len(m.others); left > 0 {
 		m.others = append(slices.Clone(m.others), fmt.Sprintf("and %d more", left))
 	}
 	return m
 }
 
-// written returns the end of the job's own output, without the exit status that why already tells.
-func (t *story) written() string {
-	if t.Success {
-		return strings.TrimRight(plain(t.Output), "\n ")
+// ownOutput returns the end of the job's own output, without the exit status that why already has.
+func (r *report) ownOutput() string {
+	if r.Success {
+		return strings.TrimRight(plain(r.Output), "\n ")
 	}
-	text := strings.TrimRight(plain(string(spool.Written([]byte(t.Output)))), "\n ")
-	if text == fmt.Sprintf("exit status %d", t.ExitCode) {
+	text := strings.TrimRight(plain(string(spool.Written([]byte(r.Output)))), "\n ")
+	if text == fmt.Sprintf("exit status %d", r.ExitCode) {
 		return ""
 	}
 	return text
 }
 
-func (t *story) link(address string) string {
-	if address == "" || t.Execution == 0 {
+func (r *report) link(address string) string {
+	if address == "" || r.Execution == 0 {
 		return address
 	}
-	return fmt.Sprintf("%s/ui/#/executions/%d", strings.TrimRight(address, "/"), t.Execution)
+	return fmt.Sprintf("%s/ui/#/executions/%d", strings.TrimRight(address, "/"), r.Execution)
 }
 
 // body returns the message without its title.
 func (m message) body() string {
 	var parts []string
-	for _, part := range []string{m.why, m.told("Its last output:", m.output), m.told("Likewise:", strings.Join(m.others, "\n")), m.link} {
+	for _, part := range []string{m.why, m.section("Last output:", m.output), m.section("Also affected:", strings.Join(m.others, "\n")), m.link} {
 		if part != "" {
 			parts = append(parts, part)
 		}
@@ -248,7 +247,7 @@ func (m message) body() string {
 	return strings.Join(parts, "\n\n")
 }
 
-func (message) told(head, text string) string {
+func (message) section(head, text string) string {
 	if text == "" {
 		return ""
 	}
@@ -273,16 +272,16 @@ func plain(text string) string {
 }
 
 // oneLine returns a text for a header or a title.
-func oneLine(text string, most int) string {
-	return cut(strings.Join(strings.Fields(plain(text)), " "), most)
+func oneLine(text string, limit int) string {
+	return cut(strings.Join(strings.Fields(plain(text)), " "), limit)
 }
 
 // cut shortens a text to the given number of bytes, and marks that.
-func cut(s string, most int) string {
-	if len(s) <= most {
+func cut(s string, limit int) string {
+	if len(s) <= limit {
 		return s
 	}
-	return text.Shorten(s, max(0, most-len("…")))
+	return text.Shorten(s, max(0, limit-len("…")))
 }
 
 // Tried is the result of sending examples to one receiver.
@@ -296,17 +295,17 @@ type Tried struct {
 const TriedJob = "orrery-notify-test"
 
 const (
-	triedWhy    = "Nothing is wrong: somebody ran orrery notify test."
-	triedOutput = "These would be the last lines of its output."
+	exampleWhy    = "This is a test from orrery notify test. Nothing is wrong."
+	exampleOutput = "The last lines of the job's output appear here."
 )
 
-// triedNews are the news for which there are examples. The recovery comes last and ends the
-// alerts raised by the others.
-var triedNews = []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsRecovery}
+// exampleEvents are the events for which there are examples. The recovery comes last and resolves
+// the alerts raised by the others.
+var exampleEvents = []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsRecovery}
 
-// Try sends examples to each receiver in turn: some news to people, and a start and a success
-// to services that monitor jobs. Mail goes to the address to, or to the sender if it is "".
-func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, news orrery.News) []Tried {
+// Try sends examples to each receiver in turn: the given events, or a start and a success to services
+// that monitor jobs. Mail goes to the address to, or to the sender if it is "".
+func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, events orrery.News) []Tried {
 	s := New(Config{
 		Self: self, Network: net, Hooks: hooks, Log: slog.New(slog.DiscardHandler),
 		Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
@@ -315,21 +314,21 @@ func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string,
 	})
 	defer s.Close()
 	var all []Tried
-	try := func(name, of string, examples []*orrerypb.Notification, tell func(ctx context.Context, n *orrerypb.Notification) error) {
+	try := func(name, of string, examples []*orrerypb.Notification, send func(ctx context.Context, n *orrerypb.Notification) error) {
 		tried := Tried{Receiver: name, Of: of}
 		for _, n := range examples {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-			tried.Err = tell(ctx, n)
+			tried.Err = send(ctx, n)
 			if cancel(); tried.Err != nil {
 				break
 			}
 		}
 		all = append(all, tried)
 	}
-	var ofNews []*orrerypb.Notification
-	for _, one := range triedNews {
-		if news&one != 0 {
-			ofNews = append(ofNews, example(one, self))
+	var ofEvents []*orrerypb.Notification
+	for _, one := range exampleEvents {
+		if events&one != 0 {
+			ofEvents = append(ofEvents, example(one, self))
 		}
 	}
 	start := &orrerypb.Notification{Kind: store.NotificationBefore, Job: TriedJob, AtNs: time.Now().UnixNano()}
@@ -339,40 +338,40 @@ func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string,
 		})
 	}
 	if hook := hooks.After; hook.URL != "" {
-		try("webhook-endpoint "+hook.Receiver(), news.String(), ofNews, func(ctx context.Context, n *orrerypb.Notification) error { return s.send(ctx, n, hook) })
+		try("webhook-endpoint "+hook.Receiver(), events.String(), ofEvents, func(ctx context.Context, n *orrerypb.Notification) error { return s.send(ctx, n, hook) })
 	}
 	if m := hooks.Mail; m.Host != "" {
 		if to == "" {
 			to = m.sender()
 		}
-		try("mail "+m.receiver()+" to "+to, news.String(), ofNews, func(ctx context.Context, n *orrerypb.Notification) error {
-			t := s.exampleStory(ctx, n)
-			t.owner = to
-			return s.mail(ctx, m, t, hooks.Link)
+		try("mail "+m.receiver()+" to "+to, events.String(), ofEvents, func(ctx context.Context, n *orrerypb.Notification) error {
+			r := s.exampleReport(ctx, n)
+			r.owner = to
+			return s.mail(ctx, m, r, hooks.Link)
 		})
 	}
 	for _, service := range hooks.Services {
-		of, examples := news.String(), ofNews
+		of, examples := events.String(), ofEvents
 		if service.kind.pings { // a failure would raise an alert that somebody must resolve
 			of, examples = "a start and a success", []*orrerypb.Notification{start, example(orrery.NewsRecovery, self)}
 		}
 		try(service.Name+" "+orrery.Webhook{URL: service.url}.Receiver(), of, examples, func(ctx context.Context, n *orrerypb.Notification) error {
-			return s.serve(ctx, service, s.exampleStory(ctx, n), hooks.Link)
+			return s.notifyService(ctx, service, s.exampleReport(ctx, n), hooks.Link)
 		})
 	}
 	return all
 }
 
 // example returns a notification as the leader would find it in the outbox.
-func example(news orrery.News, self string) *orrerypb.Notification {
+func example(event orrery.News, self string) *orrerypb.Notification {
 	now := time.Now().UnixNano()
 	n := &orrerypb.Notification{Kind: store.NotificationAfter, Job: TriedJob, AtNs: now}
-	result := &orrerypb.Result{Output: []byte(triedOutput)}
-	switch news {
+	result := &orrerypb.Result{Output: []byte(exampleOutput)}
+	switch event {
 	case orrery.NewsFailure:
 		n.Outcome, n.Reason = uint32(orrery.OutcomeFailed), "test"
 	case orrery.NewsRecovery:
-		n.Outcome, n.Recovers = uint32(orrery.OutcomeSucceeded), uint32(newsBad)
+		n.Outcome, n.Recovers = uint32(orrery.OutcomeSucceeded), uint32(problems)
 	case orrery.NewsMissed:
 		n.Kind, n.Reason = store.NotificationMissed, "test"
 		return n
@@ -385,9 +384,9 @@ func example(news orrery.News, self string) *orrerypb.Notification {
 	return n
 }
 
-func (s *Sender) exampleStory(ctx context.Context, n *orrerypb.Notification) *story {
-	t, _ := s.storyOf(ctx, n) // only the state could fail
-	t.why = triedWhy
-	t.FinishedAt = t.FinishedAt.Add(-goodNewsAfter) // otherwise good news would wait
-	return t
+func (s *Sender) exampleReport(ctx context.Context, n *orrerypb.Notification) *report {
+	r, _ := s.reportOf(ctx, n) // only the state could fail
+	r.why = exampleWhy
+	r.FinishedAt = r.FinishedAt.Add(-recoveryDelay) // otherwise the recovery would be delayed
+	return r
 }

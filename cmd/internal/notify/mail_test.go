@@ -27,16 +27,16 @@ func TestPortsOfMail(t *testing.T) {
 }
 
 func TestSubjectsAndTexts(t *testing.T) {
-	for want, s := range map[string]story{
-		"Success a execution report": {Notice: orrery.Notice{Success: true}}, "Failed a execution report": {news: orrery.NewsFailure},
-		"Missed a execution report": {news: orrery.NewsMissed}, "Slow a execution report": {news: orrery.NewsSlow},
+	for want, s := range map[string]report{
+		"Success a execution report": {Notice: orrery.Notice{Success: true}}, "Failed a execution report": {event: orrery.NewsFailure},
+		"Missed a execution report": {event: orrery.NewsMissed}, "Slow a execution report": {event: orrery.NewsSlow},
 	} {
 		if s.JobName = "a"; (Mail{}).subject(&s, 0) != want {
 			t.Errorf("%q, want %q", Mail{}.subject(&s, 0), want)
 		}
 	}
-	s := story{Notice: orrery.Notice{JobName: "a"}}
-	if text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, s.message([]string{"b failed"}, "")); err != nil || text != "a ended\n\nLikewise:\nb failed" {
+	s := report{Notice: orrery.Notice{JobName: "a"}}
+	if text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, s.message([]string{"b failed"}, "")); err != nil || text != "a ended\n\nAlso affected:\nb failed" {
 		t.Errorf("%q, %v", text, err)
 	}
 	many := strings.Repeat("ann@example.org,", orrery.MaxOwners-1)
@@ -53,7 +53,7 @@ func TestSubjectsAndTexts(t *testing.T) {
 	} {
 		to, err := test.mail.owners(test.to)
 		if err == nil {
-			_, err = test.mail.letter(&s, to, nil, "")
+			_, err = test.mail.compose(&s, to, nil, "")
 		}
 		if (err == nil) != (test.want == "") || err != nil && (!strings.Contains(err.Error(), test.want) || (orrery.CodeOf(err) == orrery.Invalid) != test.final) {
 			t.Errorf("%s: %v, want %q, final %t", name, err, test.want, test.final)
@@ -84,7 +84,7 @@ func TestWhenAMissedRunWasDue(t *testing.T) {
 // TestLinks lead to the execution, or to the first page if there is none.
 func TestLinks(t *testing.T) {
 	for execution, want := range map[uint64]string{0: "https://o/", 7: "https://o/ui/#/executions/7"} {
-		s := story{Notice: orrery.Notice{Execution: execution}}
+		s := report{Notice: orrery.Notice{Execution: execution}}
 		if got := s.link("https://o/"); got != want || s.link("") != "" {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -97,9 +97,9 @@ func TestWhatOnlyTerminalsShow(t *testing.T) {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
-	for most, want := range map[int]string{6: "üüü", 5: "ü…", 4: "…", 0: "…"} {
-		if got := cut("üüü", most); got != want {
-			t.Errorf("in %d bytes: %q, want %q", most, got, want)
+	for limit, want := range map[int]string{6: "üüü", 5: "ü…", 4: "…", 0: "…"} {
+		if got := cut("üüü", limit); got != want {
+			t.Errorf("in %d bytes: %q, want %q", limit, got, want)
 		}
 	}
 }
@@ -146,23 +146,23 @@ func TestErrorsHideSecretHosts(t *testing.T) {
 
 // TestCausesAreForgotten that no message is about any more, and no other.
 func TestCausesAreForgotten(t *testing.T) {
-	g, now := newGatherer(), time.Now()
-	g.now = func() time.Time { return now }
-	_, _, _ = g.join("is being sent", 1, "")
-	now = now.Add(gatherKept)
-	for i := range gatheringsKept - 1 {
-		_, _, _ = g.join(fmt.Sprint(i), 1, "")
-		g.over(fmt.Sprint(i), i > 0)
+	b, now := newBatcher(), time.Now()
+	b.now = func() time.Time { return now }
+	_, _, _ = b.join("is being sent", 1, "")
+	now = now.Add(batchTTL)
+	for i := range maxBatches - 1 {
+		_, _, _ = b.join(fmt.Sprint(i), 1, "")
+		b.finish(fmt.Sprint(i), i > 0)
 	}
-	now = now.Add(gatherKept + time.Nanosecond)
-	g.set("0")
-	if g.set("is being sent").sending == nil || len(g.sets) != gatheringsKept {
-		t.Errorf("%d causes are known", len(g.sets))
+	now = now.Add(batchTTL + time.Nanosecond)
+	b.set("0")
+	if b.set("is being sent").sending == nil || len(b.batches) != maxBatches {
+		t.Errorf("%d causes are known", len(b.batches))
 	}
-	now = now.Add(gatherFor)
-	g.set("another")
-	if g.set("is being sent").sending == nil || len(g.sets) != 3 {
-		t.Errorf("%d causes are known, want the one that is being sent and the new ones", len(g.sets))
+	now = now.Add(batchWindow)
+	b.set("another")
+	if b.set("is being sent").sending == nil || len(b.batches) != 3 {
+		t.Errorf("%d causes are known, want the one that is being sent and the new ones", len(b.batches))
 	}
 }
 
@@ -171,7 +171,7 @@ func TestTryAllNews(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	url, got := listen(t, nil)
 	hooks := Hooks{Before: orrery.Webhook{URL: url + "/before"}, Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}}
-	for _, tried := range Try(t.Context(), network.System(), hooks, "here", "", newsBad|orrery.NewsRecovery) {
+	for _, tried := range Try(t.Context(), network.System(), hooks, "here", "", problems|orrery.NewsRecovery) {
 		if tried.Err != nil {
 			t.Errorf("%+v", tried)
 		}
@@ -207,7 +207,7 @@ func TestASlowMailServer(t *testing.T) {
 	slow := make(chan bool)
 	server := mailtest.New(t, mailtest.Options{Accept: slow})
 	o := mailer(t, server, Mail{}, owned("ann@example.org"))
-	view, err := o.storyOf(t.Context(), end(7, orrery.OutcomeFailed))
+	view, err := o.reportOf(t.Context(), end(7, orrery.OutcomeFailed))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,11 +239,11 @@ func TestWhoseCertificateCounts(t *testing.T) {
 		"required":      {Mail{RequireTLS: true}, false},
 	} {
 		test.mail.Host, test.mail.Port, test.mail.From = server.Host, server.Port, "jobs@example.org"
-		letter, err := test.mail.letter(&story{}, []*mail.Address{{Address: "ann@example.org"}}, nil, "")
+		msg, err := test.mail.compose(&report{}, []*mail.Address{{Address: "ann@example.org"}}, nil, "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err = test.mail.send(t.Context(), network.System(), nil, letter); (err == nil) != test.sent {
+		if _, err = test.mail.send(t.Context(), network.System(), nil, msg); (err == nil) != test.sent {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

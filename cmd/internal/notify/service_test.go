@@ -21,15 +21,15 @@ var update = flag.Bool("update", false, "rewrite what services are sent, in test
 // TestWhatServicesAreSent of each kind of news: testdata/services.txt has all of it.
 func TestWhatServicesAreSent(t *testing.T) {
 	const path = "testdata/services.txt"
-	stories := []story{
+	stories := []report{
 		{Notice: orrery.Notice{Kind: store.NotificationBefore, Outcome: "none"}},
 		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, always: true},
-		{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"}, news: orrery.NewsFailure, why: "Attempt 1 of 1 failed."},
-		{Notice: orrery.Notice{Outcome: "lost", ExitCode: 255}, news: orrery.NewsFailure, why: "m2 was silent."},
-		{Notice: orrery.Notice{Outcome: "skipped"}, news: orrery.NewsMissed, why: "No member was available."},
-		{Notice: orrery.Notice{Outcome: "none"}, news: orrery.NewsSlow, why: "It still runs."},
-		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, news: orrery.NewsRecovery, recovers: orrery.NewsFailure | orrery.NewsMissed},
-		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, news: orrery.NewsRecovery, recovers: orrery.NewsSlow},
+		{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"}, event: orrery.NewsFailure, why: "Attempt 1 of 1 failed."},
+		{Notice: orrery.Notice{Outcome: "lost", ExitCode: 255}, event: orrery.NewsFailure, why: "m2 was silent."},
+		{Notice: orrery.Notice{Outcome: "skipped"}, event: orrery.NewsMissed, why: "No member was available."},
+		{Notice: orrery.Notice{Outcome: "none"}, event: orrery.NewsSlow, why: "It still runs."},
+		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, event: orrery.NewsRecovery, recovers: orrery.NewsFailure | orrery.NewsMissed},
+		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, event: orrery.NewsRecovery, recovers: orrery.NewsSlow},
 	}
 	var got strings.Builder
 	for _, kind := range serviceKinds {
@@ -78,12 +78,12 @@ func TestWhatAJobWrote(t *testing.T) {
 		"cwd \"/x\": no such file or directory\n":   "cwd \"/x\": no such file or directory",
 		"a\nexit status 3; output:\nnot our line\n": "a\nexit status 3; output:\nnot our line",
 	} {
-		s := story{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: output}, news: orrery.NewsFailure}
+		s := report{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: output}, event: orrery.NewsFailure}
 		if got := s.message(nil, "").output; got != want {
 			t.Errorf("%q: quotes %q, want %q", output, got, want)
 		}
 	}
-	s := story{Notice: orrery.Notice{Success: true, Output: "exit status 0; output:\nx"}}
+	s := report{Notice: orrery.Notice{Success: true, Output: "exit status 0; output:\nx"}}
 	if got := s.message(nil, "").output; got != s.Output {
 		t.Errorf("of a success it quotes %q", got)
 	}
@@ -93,7 +93,7 @@ func TestWhatAJobWrote(t *testing.T) {
 func TestRefusalsThatAreNone(t *testing.T) {
 	for _, kind := range serviceKinds {
 		for status, want := range map[int]bool{404: kind.name == "healthchecks", 403: false, 500: false} {
-			if got := (Service{Name: kind.name}).taken(status); got != want {
+			if got := (Service{Name: kind.name}).accepts(status); got != want {
 				t.Errorf("%s answers %d, and that is taken: %t", kind.name, status, got)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 // TestManyReceiversAreOneResult: it says whether any is to be told again, and when.
 func TestManyReceiversAreOneResult(t *testing.T) {
 	refused, broken := orrery.Invalidf("refused"), errors.New("broken")
-	short, long := &gathered{time.Second}, &gathered{time.Minute}
+	short, long := &batchedError{time.Second}, &batchedError{time.Minute}
 	for name, c := range map[string]struct {
 		errs  []error
 		code  orrery.Code // "": all were told
@@ -25,13 +25,13 @@ func TestManyReceiversAreOneResult(t *testing.T) {
 		"the first one's turn is next": {[]error{short, long}, orrery.Internal, time.Second},
 		"the last one's turn is next":  {[]error{long, short}, orrery.Internal, time.Second},
 		"one failed":                   {[]error{broken, nil}, orrery.Internal, 0},
-		"one failed, and one waits":    {[]error{broken, long}, orrery.Internal, soonAgain},
+		"one failed, and one waits":    {[]error{broken, long}, orrery.Internal, shortRetry},
 		"one failed, and is not first": {[]error{broken, short}, orrery.Internal, time.Second},
 	} {
-		err := together(c.errs)
+		err := combine(c.errs)
 		var again time.Duration
-		if rests, is := errors.AsType[resting](err); is {
-			again = rests.rest()
+		if retry, ok := errors.AsType[retryAfter](err); ok {
+			again = retry.delay()
 		}
 		if err == nil && c.code != "" || err != nil && (c.code == "" || (orrery.CodeOf(err) == orrery.Invalid) != (c.code == orrery.Invalid)) || again != c.again {
 			t.Errorf("%s: %v, again in %v; want code %q and %v", name, err, again, c.code, c.again)
@@ -41,18 +41,18 @@ func TestManyReceiversAreOneResult(t *testing.T) {
 
 // TestWhoWasToldIsRemembered until the notification is settled, and of no more than can wait.
 func TestWhoWasToldIsRemembered(t *testing.T) {
-	var p partly
+	var p progress
 	refused := errors.New("refused")
-	p.note(7, "mail", nil)
-	p.note(7, "slack", refused)
-	if done := p.of(7); len(done) != 2 || done["mail"] != nil || !errors.Is(done["slack"], refused) || len(p.of(8)) != 0 {
-		t.Errorf("told are %v, and of another one %v", done, p.of(8))
+	p.set(7, "mail", nil)
+	p.set(7, "slack", refused)
+	if done := p.get(7); len(done) != 2 || done["mail"] != nil || !errors.Is(done["slack"], refused) || len(p.get(8)) != 0 {
+		t.Errorf("told are %v, and of another one %v", done, p.get(8))
 	}
-	if p.forget(7); len(p.of(7)) != 0 {
-		t.Errorf("of what is settled %v are told", p.of(7))
+	if p.forget(7); len(p.get(7)) != 0 {
+		t.Errorf("of what is settled %v are told", p.get(7))
 	}
-	for id := range uint64(2 * partlyKept) {
-		if p.note(id, "mail", nil); len(p.rows) > partlyKept {
+	for id := range uint64(2 * maxProgress) {
+		if p.set(id, "mail", nil); len(p.rows) > maxProgress {
 			t.Fatalf("%d notifications are remembered", len(p.rows))
 		}
 	}

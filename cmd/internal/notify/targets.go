@@ -1,0 +1,281 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/mail"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// target is a receiver from the member's configuration.
+type target struct {
+	name string // stable for the same receiver; never shown
+	send func(ctx context.Context) error
+}
+
+// notifyConfigured notifies all configured receivers that have not been notified yet. A nil error,
+// or one with code Invalid, means that none remain.
+func (s *Sender) notifyConfigured(ctx context.Context, n *orrerypb.Notification) error {
+	targets, err := s.targets(ctx, n)
+	if err != nil {
+		return err
+	}
+	done := s.progress.get(n.GetId())
+	errs := make([]error, len(targets))
+	var work sync.WaitGroup
+	for i, target := range targets {
+		if err, ok := done[target.name]; ok {
+			errs[i] = err
+			continue
+		}
+		work.Go(func() { errs[i] = target.send(ctx) })
+	}
+	work.Wait()
+	err = combine(errs)
+	if err == nil || orrery.CodeOf(err) == orrery.Invalid {
+		s.progress.forget(n.GetId())
+		return err
+	}
+	for i, target := range targets {
+		if errs[i] == nil || orrery.CodeOf(errs[i]) == orrery.Invalid {
+			s.progress.set(n.GetId(), target.name, errs[i])
+		}
+	}
+	return err
+}
+
+// targets returns the receivers of a notification. Its details are only read if there are
+// receivers other than webhooks, as the state has already decided for those.
+func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]target, error) {
+	hooks, before, audience := s.hooks.Load(), kindOf(n) == store.NotificationBefore, orrery.Audience(n.GetAudience())
+	var r *report
+	if hooks.hasMailOrServices() {
+		var err error
+		if r, err = s.reportOf(ctx, n); err != nil {
+			return nil, err
+		}
+	}
+	var all []target
+	hook := hooks.After
+	if before {
+		hook = hooks.Before
+	}
+	if hook.URL != "" && audience <= orrery.AudienceRegular && (r == nil || before || !hooks.OnlyFailure || r.bad() || r.always) {
+		all = append(all, target{"webhook " + hook.URL, func(ctx context.Context) error { return s.send(ctx, n, hook) }})
+	}
+	if r == nil {
+		return all, nil
+	}
+	if mail := hooks.Mail; mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular && (!mail.OnlyFailure || r.matters()) {
+		all = append(all, target{"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link) }})
+	}
+	for _, service := range hooks.Services {
+		if service.kind.pings || !before && audience == orrery.AudienceAll && r.matters() {
+			all = append(all, target{service.Name + " " + service.url + " " + service.key, func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) }})
+		}
+	}
+	return all, nil
+}
+
+// mail notifies the owner of a job, combining simultaneous ends.
+func (s *Sender) mail(ctx context.Context, m Mail, r *report, link string) error {
+	recipients, err := m.owners(r.owner)
+	if err != nil {
+		return err
+	}
+	return s.sendBatched(ctx, r, "mail "+r.owner, func(others []string) error {
+		err := s.mailTo(recipients, m, r, others, link)
+		if orrery.CodeOf(err) != orrery.Invalid || len(recipients) == 1 {
+			return err
+		}
+		// The server may have refused one of the addresses only.
+		var refused []error
+		for i := range recipients {
+			if err := s.mailTo(recipients[i:i+1], m, r, others, link); err != nil {
+				refused = append(refused, err)
+			}
+		}
+		if len(refused) == 0 {
+			return nil
+		}
+		return orrery.Invalidf("%s", joinErrors(refused)) // a retry would send the others a duplicate
+	})
+}
+
+// mailTo sends one mail. It takes as long as the mail server, however long the Notifier waits.
+func (s *Sender) mailTo(recipients []*mail.Address, m Mail, r *report, others []string, link string) error {
+	msg, err := m.compose(r, recipients, others, link)
+	if err != nil {
+		return err
+	}
+	name := m.receiver()
+	ticket, err := s.receivers.admit(name)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, mailTimeout)
+	defer cancel()
+	_, err = m.send(ctx, s.cfg.Network, s.roots, msg)
+	switch {
+	case s.ctx.Err() != nil:
+	case orrery.CodeOf(err) == orrery.Invalid:
+		s.recordResult(name, ticket, nil, 0)
+	default:
+		s.recordResult(name, ticket, err, 0)
+	}
+	return err
+}
+
+// notifyService notifies a service.
+func (s *Sender) notifyService(ctx context.Context, service Service, r *report, link string) error {
+	post := func(others []string) error { return s.post(ctx, service, r, r.message(others, link)) }
+	if service.kind.pings || service.kind.alerts {
+		if err := post(nil); err != nil || !r.bad() {
+			return err
+		}
+		return s.resolveIfRecovered(ctx, service, r, link)
+	}
+	return s.sendBatched(ctx, r, service.Name+" "+service.url, post)
+}
+
+// resolveIfRecovered repeats the recovery for a service that keeps alerts open, in case it was sent
+// before the service accepted the problem. Otherwise the alert would never be resolved.
+func (s *Sender) resolveIfRecovered(ctx context.Context, service Service, r *report, link string) error {
+	view, err := s.job(ctx, r.JobName, r.uid)
+	state := view.GetState()
+	if err != nil || state.GetTrouble() != 0 || orrery.Outcome(state.GetLastOutcome()) != orrery.OutcomeSucceeded {
+		return err
+	}
+	again := *r
+	again.Success, again.Outcome, again.ExitCode, again.Kind = true, orrery.OutcomeSucceeded.String(), 0, store.NotificationAfter
+	again.event, again.recovers, again.why = orrery.NewsRecovery, r.event, "It has succeeded since."
+	return s.post(ctx, service, &again, again.message(nil, link))
+}
+
+// sendBatched sends a report together with those batched with it. It returns a [retryAfter] if the
+// report must wait for its batch, or if the answer takes longer than ctx.
+func (s *Sender) sendBatched(ctx context.Context, r *report, to string, send func(others []string) error) error {
+	if wait := r.FinishedAt.Add(recoveryDelay).Sub(s.batcher.now()); r.event == orrery.NewsRecovery && wait > 0 {
+		return &batchedError{min(wait, recoveryDelay)}
+	}
+	key := to + " " + r.cause()
+	others, alreadySent, err := s.batcher.join(key, r.id, r.line())
+	if alreadySent || err != nil {
+		return err
+	}
+	sent := make(chan error, 1)
+	s.work.Go(func() {
+		err := send(others)
+		s.batcher.finish(key, err == nil || orrery.CodeOf(err) == orrery.Invalid)
+		sent <- err
+	})
+	select {
+	case err := <-sent:
+		s.batcher.confirm(key, r.id)
+		return err
+	case <-ctx.Done():
+		return &batchedError{batchRetry}
+	}
+}
+
+// retryAfter is an error that says when to retry.
+type retryAfter interface {
+	error
+	delay() time.Duration
+}
+
+// delayedError combines the errors of several receivers that are not notified yet.
+type delayedError struct {
+	error
+	wait time.Duration
+}
+
+func (e *delayedError) delay() time.Duration { return e.wait }
+
+// shortRetry is the retry delay for a failed receiver while others have their own delays, which the
+// Notifier's growing backoff would hold up.
+const shortRetry = 5 * time.Second
+
+// combine combines the results for several receivers. An error with code Invalid means that all were
+// notified, except those that failed permanently.
+func combine(errs []error) error {
+	var pending, final []error
+	wait, failed := time.Duration(0), false
+	for _, err := range errs {
+		retry, hasDelay := errors.AsType[retryAfter](err)
+		switch {
+		case err == nil:
+			continue
+		case orrery.CodeOf(err) == orrery.Invalid:
+			final = append(final, err)
+			continue
+		case hasDelay && (wait == 0 || retry.delay() < wait):
+			wait = retry.delay()
+		case !hasDelay:
+			failed = true
+		}
+		pending = append(pending, err)
+	}
+	switch {
+	case len(pending) == 1:
+		return pending[0]
+	case len(pending) > 0 && wait > 0 && failed:
+		return &delayedError{errors.New(joinErrors(pending)), min(wait, shortRetry)}
+	case len(pending) > 0 && wait > 0:
+		return &delayedError{errors.New(joinErrors(pending)), wait}
+	case len(pending) > 0:
+		return errors.New(joinErrors(pending))
+	case len(final) > 0:
+		return orrery.Invalidf("%s", joinErrors(final))
+	}
+	return nil
+}
+
+func joinErrors(errs []error) string {
+	texts := make([]string, len(errs))
+	for i, err := range errs {
+		texts[i] = err.Error()
+	}
+	return strings.Join(texts, "; ")
+}
+
+// maxProgress exceeds the number of pending notifications. One that is forgotten is sent again.
+const maxProgress = 20_000
+
+// progress remembers which receivers of a pending notification have been notified.
+type progress struct {
+	mu   sync.Mutex
+	rows map[uint64]map[string]error // nil: notified; otherwise the final error
+}
+
+// get returns the results of a notification so far.
+func (p *progress) get(id uint64) map[string]error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.rows[id])
+}
+
+func (p *progress) set(id uint64, name string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.rows == nil || len(p.rows) >= maxProgress {
+		p.rows = map[uint64]map[string]error{}
+	}
+	if p.rows[id] == nil {
+		p.rows[id] = map[string]error{}
+	}
+	p.rows[id][name] = err
+}
+
+func (p *progress) forget(id uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.rows, id)
+}
