@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestMessages has the agent's side of plugins call this one, which sends to Google's own fake of the
+// TestMessages calls this plugin through the agent's side of plugins. It sends to Google's fake of the
 // service.
 func TestMessages(t *testing.T) {
 	const topic, trace = "projects/shop/topics/orders", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"

@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// facade is the system's network, but that what would listen on all addresses of the machine
-// listens on loopback and does not know. It notes what was asked for.
+// facade is the system's network, except that a listener on all addresses silently listens on
+// loopback. It records the requested addresses.
 type facade struct {
 	network.Network
 	mu    sync.Mutex
@@ -58,9 +58,8 @@ const token = "Authorization: Bearer of a test"
 
 var tokenLine = httpapi.TokenLine("test", "admin", "of a test")
 
-// TestAReloadOpensNothing: what would be in force after it is judged by the address that is
-// open, and as a whole.
-func TestAReloadOpensNothing(t *testing.T) {
+// The configuration after a reload is validated as a whole, against the address that is really open.
+func TestReloadCannotExposeAPI(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "tokens")
 	for name, address := range map[string]string{"open to others": "0.0.0.0:0", "on loopback": "127.0.0.1:0"} {
@@ -107,7 +106,7 @@ func save(t *testing.T, path, text string) {
 	}
 }
 
-// TestGossipAndRPCListenOnOneHost, whatever bind-addr comes to.
+// Gossip and RPC listen on the same host, whatever bind-addr resolves to.
 func TestGossipAndRPCListenOnOneHost(t *testing.T) {
 	t.Parallel()
 	for _, host := range []string{`{{ "" }}`, `{{ "127.0.0.1" }}`, "localhost"} {
@@ -130,8 +129,8 @@ func TestGossipAndRPCListenOnOneHost(t *testing.T) {
 	}
 }
 
-// TestWhatNobodyAskedForIsNotOpened by a configuration that was put together by a program.
-func TestWhatNobodyAskedForIsNotOpened(t *testing.T) {
+// A configuration that was built in code and never validated cannot open the ports without a secret.
+func TestUnvalidatedConfigCannotExposePorts(t *testing.T) {
 	t.Parallel()
 	cfg := devConfig(t, "--bind-addr", "0.0.0.0:0")
 	cfg.Dev = false // no secret, then
@@ -141,8 +140,8 @@ func TestWhatNobodyAskedForIsNotOpened(t *testing.T) {
 	}
 }
 
-// TestWhoMayRunCommandsIsSaid at the start, in a line.
-func TestWhoMayRunCommandsIsSaid(t *testing.T) {
+// At the start, one log line says how commands can be run without credentials.
+func TestExposureWarning(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		flags []string
@@ -164,8 +163,8 @@ func TestWhoMayRunCommandsIsSaid(t *testing.T) {
 	}
 }
 
-// TestNamesThatAreGivenLeadToTheAPI, and no others.
-func TestNamesThatAreGivenLeadToTheAPI(t *testing.T) {
+// The API accepts the configured host names, and no others.
+func TestOnlyConfiguredHostsReachAPI(t *testing.T) {
 	t.Parallel()
 	cfg := devConfig(t, "--insecure", "--http-hosts", "orrery.example.com")
 	r := start(t, cfg)

@@ -29,13 +29,13 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// patience is longer than anything here takes on a machine that is busy with other things.
+// patience is the timeout for anything here, generous for a busy machine.
 const patience = 3 * time.Minute
 
-// client asks agents under test, whatever certificate they show.
+// client talks to agents under test without verifying their certificates.
 var client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 
-// TestMain makes this program the supervisor too, as the agent's own program is.
+// TestMain lets the test binary act as the supervisor, like the real program.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 3 && os.Args[1] == "supervise" {
 		number := 1
@@ -56,7 +56,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if len(os.Args) > 1 && os.Args[1] == "plugin" {
-		os.Exit(1) // no plugin is one here
+		os.Exit(1) // plugins are not run here
 	}
 	longtest.SideBySide()
 	os.Exit(m.Run())
@@ -71,10 +71,10 @@ type running struct {
 	reload chan config.Config
 	stop   context.CancelFunc
 	ended  chan error
-	owners int // that runOwned made up
+	owners int // addresses that runOwned has generated
 }
 
-// devConfig is what `orrery agent --dev` and these flags make.
+// devConfig returns the configuration of `orrery agent --dev` with these flags.
 func devConfig(t *testing.T, flags ...string) config.Config {
 	t.Helper()
 	fs := pflag.NewFlagSet("agent", pflag.ContinueOnError)
@@ -141,21 +141,21 @@ func (r *running) opens() {
 	}
 }
 
-// answers waits until the agent's API does, and knows a leader.
+// answers waits until the agent's API answers and knows a leader.
 func (r *running) answers(headers ...string) {
 	r.t.Helper()
 	r.opens()
 	r.until("leader", func() bool { code, _ := r.ask("GET", "/v1/leader", nil, headers...); return code == 200 })
 }
 
-// ends waits for the end of the agent, which is asked for where it was not yet.
+// ends stops the agent, if it still runs, and waits for it.
 func (r *running) ends() error {
 	r.t.Helper()
 	r.stop()
 	return r.hasEnded()
 }
 
-// endsWell ends the agent, which must not fail.
+// endsWell stops the agent, which must not fail.
 func (r *running) endsWell() {
 	r.t.Helper()
 	if err := r.ends(); err != nil {
@@ -163,7 +163,7 @@ func (r *running) endsWell() {
 	}
 }
 
-// hasEnded waits for the end of an agent that ends by itself.
+// hasEnded waits for an agent that exits by itself.
 func (r *running) hasEnded() error {
 	r.t.Helper()
 	select {
@@ -179,7 +179,7 @@ func (r *running) until(what string, done func() bool) {
 	r.t.Helper()
 	for end := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			r.t.Fatalf("after %v there is no %s", patience, what)
+			r.t.Fatalf("timed out after %v waiting for: %s", patience, what)
 		}
 	}
 }
@@ -208,8 +208,8 @@ func (r *running) ask(method, path string, body any, headers ...string) (int, st
 	return response.StatusCode, string(text)
 }
 
-// must asks for what has to be done, again where it certainly was not: by an agent that was
-// held up, say.
+// must makes a request that has to succeed. It retries if the request certainly had no effect, for
+// example because the agent was stalled.
 func (r *running) must(method, path string, body any) string {
 	r.t.Helper()
 	var code int
@@ -234,7 +234,7 @@ func (r *running) executions(job string) (list []struct {
 	return list
 }
 
-// figure is what the metrics say under a name that has no labels; 0: nothing.
+// figure returns a metric without labels, or 0.
 func (r *running) figure(name string) float64 {
 	r.t.Helper()
 	for line := range strings.Lines(r.must("GET", "/metrics", nil)) {
@@ -261,7 +261,7 @@ func shell(name, schedule, command string) map[string]any {
 	}
 }
 
-func TestADevAgentRunsJobs(t *testing.T) {
+func TestDevAgentRunsJobs(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	r.must("POST", "/v1/jobs", shell("tick", "@every 1s", "echo $ORRERY_JOB"))
@@ -291,7 +291,7 @@ func TestADevAgentRunsJobs(t *testing.T) {
 	}
 }
 
-func TestAnAgentFindsWhatItLeftRunning(t *testing.T) {
+func TestRestartedAgentFindsItsAttempts(t *testing.T) {
 	t.Parallel()
 	cfg := devConfig(t, "--stop", "leave")
 	cfg.Dev = false // the log is kept
@@ -316,8 +316,8 @@ func TestAnAgentFindsWhatItLeftRunning(t *testing.T) {
 	again.endsWell()
 }
 
-// TestWhatHelpsAMemberThatLeaves is told while its job runs: it is to join, and the end of a drain would not keep it.
-func TestWhatHelpsAMemberThatLeaves(t *testing.T) {
+// Undoing the drain of a leaving member is refused, with the advice to join instead.
+func TestUndoDrainOfLeavingMember(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--stop", "leave"))
 	begun := filepath.Join(t.TempDir(), "begun")
@@ -339,7 +339,7 @@ func TestWhatHelpsAMemberThatLeaves(t *testing.T) {
 	}
 }
 
-func TestAnAgentThatEndsItsAttempts(t *testing.T) {
+func TestStopEndsAttempts(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	dir := t.TempDir()
@@ -357,7 +357,7 @@ func TestAnAgentThatEndsItsAttempts(t *testing.T) {
 	}
 }
 
-func TestAnAgentThatWaitsForItsAttempts(t *testing.T) {
+func TestStopWaitsForAttempts(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--stop", "wait"))
 	dir := t.TempDir()
@@ -371,8 +371,8 @@ func TestAnAgentThatWaitsForItsAttempts(t *testing.T) {
 	}
 }
 
-// TestTheLeaderSetsTheCluster as its own configuration says.
-func TestTheLeaderSetsTheCluster(t *testing.T) {
+// The leader applies the cluster-wide settings of its own configuration.
+func TestLeaderAppliesClusterSettings(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--timezone", "Europe/Berlin", "--dkron-placement", "--pre-webhook-endpoint", "http://127.0.0.1:1"))
 	for _, want := range []string{`"zone":"Europe/Berlin"`, `"dkron_placement":true`, `"notify_before":true`} {
@@ -402,7 +402,7 @@ func TestReload(t *testing.T) {
 	r.endsWell()
 }
 
-// TestLeaveEndsTheAgent, and before it the attempts.
+// Leaving ends the attempts and then the agent.
 func TestLeaveEndsTheAgent(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--stop", "leave"))
@@ -420,7 +420,7 @@ func TestLeaveEndsTheAgent(t *testing.T) {
 	}
 }
 
-func TestWhatAnAgentCannotBeginWith(t *testing.T) {
+func TestStartErrors(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -479,8 +479,8 @@ func TestWhatAnAgentCannotBeginWith(t *testing.T) {
 	}
 }
 
-// TestAStateIsSavedAndRestored by the server that has it, which cannot be removed.
-func TestAStateIsSavedAndRestored(t *testing.T) {
+// A single server saves and restores its state, and cannot be removed.
+func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	r.must("POST", "/v1/jobs", shell("kept", "@manually", "true"))
@@ -500,8 +500,8 @@ func TestAStateIsSavedAndRestored(t *testing.T) {
 	r.endsWell()
 }
 
-// TestAThrowawayServerKeepsNothing: its executions have the numbers of those before. A directory of its own goes with it.
-func TestAThrowawayServerKeepsNothing(t *testing.T) {
+// A dev server numbers its executions from 1 again, and removes its temporary directory.
+func TestDevServerKeepsNothing(t *testing.T) {
 	cfg := devConfig(t)
 	old := filepath.Join(cfg.DataDir, "spool", "1.0.1")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(old), 0o700), os.WriteFile(old, []byte("of another cluster"), 0o600)); err != nil {

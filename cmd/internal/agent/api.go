@@ -14,7 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/apart"
+	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
@@ -69,7 +69,7 @@ func (m *member) apiOptions(tokens []httpapi.Token, out error) httpapi.Options {
 		Out:    out,
 		Tokens: tokens, Hosts: hostsOf(m.cfg), CORSOrigins: m.cfg.CORSOrigins,
 		MaxBody: int64(m.cfg.HTTPMaxBody), Rate: m.cfg.HTTPRate, Pages: m.cfg.UI,
-		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.logger("api"), Vault: m.vault, Key: m.key, Rehearse: apart.Run, TestRun: m.testRun,
+		Metrics: metrics, OpenMetrics: m.cfg.MetricsAnonymous, Log: m.logger("api"), Vault: m.vault, Key: m.key, Rehearse: worker.Run, TestRun: m.testRun,
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestAMemberWithoutALog says so to those who ask for it, and goes about all else as others do.
-func TestAMemberWithoutALog(t *testing.T) {
+// A member that is not a server refuses raft requests, and handles all others.
+func TestBackendWithoutRaft(t *testing.T) {
 	b := backend{&member{}}
 	_, peers := b.Peers()
 	for what, err := range map[string]error{
@@ -30,11 +30,11 @@ func TestAMemberWithoutALog(t *testing.T) {
 	if events != nil || b.Lags() != nil || b.refuseStaleRead(read) || b.retired(gossip.Info{Status: actors.MemberAlive}) {
 		t.Error("it acts as a server")
 	}
-	b.handOver() // has nothing to
+	b.handOver() // does nothing
 }
 
-// TestMembersAreShownWithAllThatIsKnown of them.
-func TestMembersAreShownWithAllThatIsKnown(t *testing.T) {
+// Every field of a member is shown.
+func TestMemberOfSetsAllFields(t *testing.T) {
 	shown := memberOf(gossip.Info{
 		Name: "a", Address: "127.0.0.1:1", Incarnation: 1, Status: actors.MemberAlive, Server: true, Tags: map[string]string{"a": "b"}, Internal: map[string]string{drainTag: "1"},
 		Protocol: [6]uint8{1, 2, 3, 4, 5, 6}, Executors: []string{"shell"}, Slots: 1, Version: "1", Cluster: "two",

@@ -8,8 +8,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 )
 
-// TestABugInACommandEndsNoAgent: it costs that command, whose client is told so, and whoever looks at the agent hears of it.
-func TestABugInACommandEndsNoAgent(t *testing.T) {
+// A bug in a command only fails that command. Its client gets an error, and the agent's status reports
+// it.
+func TestPanicInCommandSparesAgent(t *testing.T) {
 	t.Parallel()
 	j := newJudged()
 	j.knobs = []string{"apply-panics"}

@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
-// TestACertificateThatEndsSoonIsTold until it is renewed in its place.
-func TestACertificateThatEndsSoonIsTold(t *testing.T) {
+// A certificate that expires soon is reported until its file is replaced.
+func TestCertificateExpiryWarning(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ca, _, err := trust.WriteCA(dir, 365*24*time.Hour)

@@ -9,8 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
-// TestTwoClustersStayTwo: a server with a cluster of its own that is to join another one says why
-// it does not; neither loses what it has.
+// A server that already has a cluster does not join another one, and says why. Neither loses data.
 func TestTwoClustersStayTwo(t *testing.T) {
 	t.Parallel()
 	one, two := kept(t), kept(t, "--node-name", "n2")
@@ -32,9 +31,9 @@ func TestTwoClustersStayTwo(t *testing.T) {
 	}
 }
 
-// TestServersThatExpectThemselvesOnly, as when all have the configuration of the first one, join
-// whom they find rather than begin beside him.
-func TestServersThatExpectThemselvesOnly(t *testing.T) {
+// Servers that all have bootstrap-expect 1, copied from the first, join the cluster that they find
+// instead of bootstrapping another.
+func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
 	one, two := kept(t), kept(t, "--node-name", "n2")
 	one.RetryJoin, two.RetryJoin = []string{two.BindAddr}, []string{one.BindAddr}
 	a := start(t, one)
@@ -60,9 +59,9 @@ func TestServersThatExpectThemselvesOnly(t *testing.T) {
 	a.endsWell()
 }
 
-// TestAnAgentWhoseServerBeginsAnew with an empty directory works for the new cluster as it did for the old one, and ends what
-// that had it run.
-func TestAnAgentWhoseServerBeginsAnew(t *testing.T) {
+// If its server bootstraps again with an empty directory, an agent works for the new cluster and ends
+// the attempts of the old one.
+func TestAgentMovesToNewCluster(t *testing.T) {
 	t.Parallel()
 	server := kept(t)
 	worker := kept(t, "--node-name", "w1", "--tag", "role=worker")
@@ -96,14 +95,14 @@ func TestAnAgentWhoseServerBeginsAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start(t, server)
-	s.must("POST", "/v1/jobs", on("anew", "echo hello"))
-	s.must("POST", "/v1/jobs/anew/run", nil)
+	s.must("POST", "/v1/jobs", on("fresh", "echo hello"))
+	s.must("POST", "/v1/jobs/fresh/run", nil)
 	s.until("run for the new cluster", func() bool {
-		x := s.executions("anew")
+		x := s.executions("fresh")
 		return len(x) == 1 && x[0].State == "succeeded" && x[0].Output == "hello\n"
 	})
 	if !exists(gone) {
-		t.Error("what the old cluster had it run goes on")
+		t.Error("an attempt of the old cluster is still running")
 	}
 	if !strings.Contains(w.log.String(), "the servers now belong to another cluster") {
 		t.Errorf("the agent does not say what happens:\n%s", w.log)

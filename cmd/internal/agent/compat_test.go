@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// With compat: dkron, jobs of the cluster run as they do there, but for those that say otherwise.
-func TestAClusterWithTheRulesOfDkron(t *testing.T) {
+// With compat: dkron, jobs run as in Dkron unless they set their own compat.
+func TestDkronCompat(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--compat", "dkron"))
 	r.until("rules", func() bool { return strings.Contains(r.must("GET", "/v1/cluster/config", nil), `"compat":"dkron"`) })
@@ -35,8 +35,8 @@ func TestAClusterWithTheRulesOfDkron(t *testing.T) {
 	r.endsWell()
 }
 
-// The rules of a cluster can change while it has jobs: what they are due at next follows.
-func TestAClusterTakesTheRulesOfDkron(t *testing.T) {
+// The cluster's compat can change while it has jobs; their next due times follow.
+func TestCompatChangeMovesDueTimes(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	r.must("POST", "/v1/jobs", shell("invoice", "0 0 6 ~ * *", "true"))

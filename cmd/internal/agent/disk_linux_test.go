@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 )
 
-// smallDisk returns a new disk, and functions that fill it and make room again.
+// smallDisk returns a new disk, and functions that fill it and free it again.
 func smallDisk(t *testing.T, size string) (dir string, fill, free func()) {
 	t.Helper()
 	dir = t.TempDir()
@@ -41,8 +41,8 @@ func smallDisk(t *testing.T, size string) (dir string, fill, free func()) {
 	return dir, fill, func() { _ = os.Remove(filler) }
 }
 
-// TestAFullDiskIsTold by all that people and machines look at, and no longer once there is room.
-func TestAFullDiskIsTold(t *testing.T) {
+// A full disk shows in the log, the status and the metrics, until there is space again.
+func TestFullDiskIsReported(t *testing.T) {
 	t.Parallel()
 	disk, fill, free := smallDisk(t, "48m")
 	cfg := devConfig(t, "--insecure", "--profile", "local")

@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// starts is a Supervisor that knows what was started last.
+// starts is a Supervisor that records the last start.
 type starts struct {
 	actors.Supervisor
 	run *orrerypb.RunAttempt
@@ -16,7 +16,7 @@ type starts struct {
 
 func (s *starts) Start(p actors.StartProcess) { s.run = p.Run }
 
-// TestAttemptsNameTheirCluster wherever they run. What the actors hold does not change.
+// Attempts carry their cluster's id on every member, without changing the actors' copy.
 func TestAttemptsNameTheirCluster(t *testing.T) {
 	m := &member{name: "m1", file: &memberFile{state: memberState{Cluster: "c1"}}, telemetry: telemetry.New(telemetry.Config{})}
 	run := &orrerypb.RunAttempt{Job: "a"}

@@ -12,15 +12,15 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// kept is the configuration of a server of one that keeps what it has.
+// kept returns the configuration of a single server with persistent data.
 func kept(t *testing.T, flags ...string) config.Config {
 	cfg := devConfig(t, flags...)
 	cfg.Dev, cfg.Insecure = false, true
 	return cfg
 }
 
-// TestWhoHasLeftStaysOut however often it is started, says so, and comes back when it is told to.
-func TestWhoHasLeftStaysOut(t *testing.T) {
+// A member that has left stays out across restarts, says so, and rejoins on request.
+func TestLeftMemberStaysOut(t *testing.T) {
 	t.Parallel()
 	cfg := kept(t)
 	r := start(t, cfg)
@@ -78,8 +78,9 @@ func TestWhoHasLeftStaysOut(t *testing.T) {
 	startWith(t, agent.Options{Config: cfg, Rejoin: true}).endsWell()
 }
 
-// TestLeavingWaitsForWhatRuns unless `stop` says otherwise, also over a restart; and the operator may change his mind.
-func TestLeavingWaitsForWhatRuns(t *testing.T) {
+// Leaving waits for running attempts unless `stop` says otherwise, also across a restart, and can be
+// cancelled.
+func TestLeavingWaitsForAttempts(t *testing.T) {
 	t.Parallel()
 	cfg := kept(t, "--stop", "leave")
 	r := start(t, cfg)
@@ -113,8 +114,8 @@ func TestLeavingWaitsForWhatRuns(t *testing.T) {
 	}
 }
 
-// TestADrainedMemberGetsNoWork until that is undone, whatever is started again meanwhile.
-func TestADrainedMemberGetsNoWork(t *testing.T) {
+// A drained member gets no work until the drain is undone, even across restarts.
+func TestDrainedMemberGetsNoWork(t *testing.T) {
 	t.Parallel()
 	cfg := kept(t)
 	r := start(t, cfg)
@@ -136,8 +137,8 @@ func TestADrainedMemberGetsNoWork(t *testing.T) {
 	r.endsWell()
 }
 
-// TestTheLogNamesWhoLeadsAndWhoIsWaitedFor in one line each.
-func TestTheLogNamesWhoLeadsAndWhoIsWaitedFor(t *testing.T) {
+// The log has one line for the leader and one for the missing servers.
+func TestLogNamesLeaderAndMissingServers(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	r.until("line that names the leader", func() bool { return strings.Contains(r.log.String(), `msg="the cluster has a leader" leader=n1`) })
@@ -158,13 +159,13 @@ func TestTheLogNamesWhoLeadsAndWhoIsWaitedFor(t *testing.T) {
 	r.endsWell()
 }
 
-// TestWhatCannotBeSavedIsSaid when it is asked for, and done all the same.
-func TestWhatCannotBeSavedIsSaid(t *testing.T) {
+// A request that cannot be saved takes effect anyway, and the error says so.
+func TestUnsavedRequestIsReported(t *testing.T) {
 	t.Parallel()
 	cfg := kept(t)
 	r := start(t, cfg)
 	r.until("name of the cluster", func() bool { return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster") })
-	if err := os.Mkdir(cfg.DataDir+"/member.json.next", 0o700); err != nil { // in the way of what comes next
+	if err := os.Mkdir(cfg.DataDir+"/member.json.next", 0o700); err != nil { // blocks the temporary file
 		t.Fatal(err)
 	}
 	if code, text := r.ask("POST", "/v1/members/n1/drain", nil); code != http.StatusServiceUnavailable || !strings.Contains(text, "could not be saved") {
@@ -181,8 +182,8 @@ func TestWhatCannotBeSavedIsSaid(t *testing.T) {
 	}
 }
 
-// TestANameIsOfOneMember: a second one hears who has it, and waits.
-func TestANameIsOfOneMember(t *testing.T) {
+// A second member with the same name learns which one has it, and waits.
+func TestDuplicateName(t *testing.T) {
 	t.Parallel()
 	one, two := kept(t), kept(t)
 	r := start(t, one)

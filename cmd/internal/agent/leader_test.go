@@ -24,8 +24,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestServersAsTheLogSeesThem: what another server says of itself decides whether it may vote.
-func TestServersAsTheLogSeesThem(t *testing.T) {
+// Another server's gossip tags decide whether it may vote.
+func TestServerOf(t *testing.T) {
 	says := func(tags ...string) gossip.Info {
 		info := gossip.Info{Name: "s2", RPC: "10.0.0.2:6868", Incarnation: 7, Server: true, Expect: 3, Cluster: "c1", Internal: map[string]string{}}
 		for _, tag := range tags {
@@ -58,8 +58,8 @@ func TestServersAsTheLogSeesThem(t *testing.T) {
 	}
 }
 
-// TestWhoLeadsIsToldOnce for each term, and since when it is the same one.
-func TestWhoLeadsIsToldOnce(t *testing.T) {
+// The leader is reported once per term, and the time since its name last changed is tracked.
+func TestLeaderIsReportedOncePerTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l leaderTracker
 		begin := time.Now()
@@ -89,8 +89,8 @@ func TestWhoLeadsIsToldOnce(t *testing.T) {
 	})
 }
 
-// TestAMissingLeaderIsReported soon, again when the reason changes, and now and then.
-func TestAMissingLeaderIsReported(t *testing.T) {
+// A missing leader is reported soon, again when the reason changes, and periodically.
+func TestMissingLeaderIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log witness.Log
 		began := time.Now()
@@ -104,7 +104,7 @@ func TestAMissingLeaderIsReported(t *testing.T) {
 		}{
 			{func() {}, 500 * time.Millisecond, ""},
 			{func() {}, 2 * time.Second, "0"},
-			{func() {}, 5 * time.Second, "0"}, // it has changed, but just before something was said
+			{func() {}, 5 * time.Second, "0"}, // it has changed, but too soon after the last report
 			{func() {}, 6 * time.Second, "02"},
 			{func() {}, repeatInterval - 5*time.Second, "02"},
 			{func() {}, 6 * time.Second, "022"},
@@ -126,8 +126,8 @@ func TestAMissingLeaderIsReported(t *testing.T) {
 	})
 }
 
-// TestALifeThatIsOverEnds once the leader has said so for long, without a break.
-func TestALifeThatIsOverEnds(t *testing.T) {
+// The agent exits once the leader has rejected its incarnation for long enough without a break.
+func TestSupersededIncarnationExits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		failed := make(chan error, 1)
@@ -148,13 +148,13 @@ func TestALifeThatIsOverEnds(t *testing.T) {
 	})
 }
 
-// TestTheClusterKeepsItsSettings if they are not known, or the leader's own cannot be read, or are the same.
-func TestTheClusterKeepsItsSettings(t *testing.T) {
+// The cluster's settings stay if they cannot be read, or if the leader's own are invalid or the same.
+func TestApplySettingsWritesOnlyChanges(t *testing.T) {
 	berlin := &config.Config{Timezone: "Europe/Berlin"}
 	for name, c := range map[string]struct {
 		wanted *config.Config
-		fails  int    // this question
-		want   string // what is asked
+		fails  int    // the request that fails
+		want   string // the requests
 		err    bool
 	}{
 		"they are not known":  {berlin, 1, "status", true},
@@ -180,7 +180,7 @@ func TestTheClusterKeepsItsSettings(t *testing.T) {
 	}
 }
 
-// TestOnlyFirstAttemptsAreLate, of what was due: others start when somebody wants it.
+// Lateness is only measured for first attempts of scheduled executions.
 func TestOnlyFirstAttemptsAreLate(t *testing.T) {
 	o := observe.New(slog.New(slog.DiscardHandler))
 	for due, n := range map[int64]uint32{0: 1, 1: 1, 2: 2} {

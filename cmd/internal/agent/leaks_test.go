@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// TestSecretsOfJobsStayInTheirDefinitions: whatever the API hides from readers is in no log line, event,
-// metric, audit entry or masked recording either, even if the job is refused.
+// Values that the API hides from readers appear in no log line, event, metric, audit entry or masked
+// recording, even if the job is refused.
 func TestSecretsOfJobsStayInTheirDefinitions(t *testing.T) {
 	t.Parallel()
 	const s = "Zq7Wk3Jx9Vb5"
@@ -48,7 +48,7 @@ func TestSecretsOfJobsStayInTheirDefinitions(t *testing.T) {
 		events.WriteString(lines.Text() + "\n")
 	}
 
-	const recording = "/v1/members/n1/recording/file" // compressed, which leaves the first copy of a text as it is
+	const recording = "/v1/members/n1/recording/file" // compressed, but the first occurrence of a text stays literal
 	if !strings.Contains(r.must("GET", recording+"?plain", nil), s) {
 		t.Error("this test cannot find the secret in a recording")
 	}

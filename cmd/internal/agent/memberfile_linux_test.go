@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-// A member that says it drains, or has left, says so after a power loss, too.
-func TestWhatAMemberNotesOfItselfIsDurable(t *testing.T) {
+// A member that is draining or has left still is after a power loss.
+func TestMemberFileIsDurable(t *testing.T) {
 	nosync.Test(t, func(t *testing.T, fail func()) {
 		m, err := openMemberFile(t.TempDir())
 		if err != nil {
@@ -27,7 +27,7 @@ func TestWhatAMemberNotesOfItselfIsDurable(t *testing.T) {
 	})
 }
 
-func TestNotesAreClosed(t *testing.T) {
+func TestMemberFileIsClosed(t *testing.T) {
 	dir := t.TempDir()
 	witness.ClosesFiles(t, dir)
 	m, err := openMemberFile(dir)

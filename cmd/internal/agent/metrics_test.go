@@ -19,8 +19,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
-// TestARestartIsNoNews: what was told before is not told again, and no counter of a job falls or grows.
-func TestARestartIsNoNews(t *testing.T) {
+// After a restart no notification or log line is repeated, and no job's counter changes.
+func TestRestartRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	var told atomic.Int32
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { told.Add(1) }))
@@ -42,7 +42,7 @@ func TestARestartIsNoNews(t *testing.T) {
 	counted := func(r *running) bool {
 		return r.figure(`dkron_job_executions_failed_total{job_name="bad"}`) == 1 && r.figure(`dkron_job_executions_succeeded_total{job_name="good"}`) == 1
 	}
-	r.until("end of both, told", func() bool { return counted(r) && told.Load() == begin+2 && quiet() })
+	r.until("notifications of both ends", func() bool { return counted(r) && told.Load() == begin+2 && quiet() })
 	if n := r.figure(`orrery_state_executions_total{outcome="failed"}`); n != 1 {
 		t.Errorf("%v failures are counted, want 1", n)
 	}
@@ -54,7 +54,7 @@ func TestARestartIsNoNews(t *testing.T) {
 	again := start(t, cfg)
 	again.until("counters as they were", func() bool { return counted(again) })
 	again.must("POST", "/v1/jobs/good/run", nil)
-	again.until("end that is news", func() bool { return told.Load() > begin+2 })
+	again.until("notification of a new end", func() bool { return told.Load() > begin+2 })
 	if n := again.figure(`orrery_state_executions_total{outcome="failed"}`); n != 0 {
 		t.Errorf("%v failures of before are counted again", n)
 	}
@@ -62,7 +62,7 @@ func TestARestartIsNoNews(t *testing.T) {
 		t.Errorf("%v successes are counted, want the one since the start", n)
 	}
 	if log := again.log.String(); strings.Contains(log, "job=bad") {
-		t.Errorf("the log tells of what was before:\n%s", log)
+		t.Errorf("the log repeats earlier events:\n%s", log)
 	}
 	again.endsWell()
 	if n := told.Load() - begin; n != 3 {
@@ -70,8 +70,8 @@ func TestARestartIsNoNews(t *testing.T) {
 	}
 }
 
-// TestMetricsAskForATokenUnlessToldOtherwise: one that may read will do.
-func TestMetricsAskForATokenUnlessToldOtherwise(t *testing.T) {
+// Metrics need a token unless configured otherwise; read access is enough.
+func TestMetricsNeedTokenByDefault(t *testing.T) {
 	t.Parallel()
 	token := strings.Repeat("read", 8)
 	line := httpapi.TokenLine("prometheus", "read", token)
@@ -86,7 +86,7 @@ func TestMetricsAskForATokenUnlessToldOtherwise(t *testing.T) {
 			header []string
 			want   int
 		}{
-			"nobody":                        {"/metrics", nil, anonymous},
+			"no token":                      {"/metrics", nil, anonymous},
 			"Prometheus with authorization": {"/metrics", []string{"Authorization: Bearer " + token}, 200},
 			"jobs":                          {"/v1/jobs", nil, 401},
 		} {
@@ -106,8 +106,8 @@ func TestMetricsCanBeTurnedOff(t *testing.T) {
 	}
 }
 
-// TestManyJobsHaveFigures: each once, however many are read at a time, and no more than asked for.
-func TestManyJobsHaveFigures(t *testing.T) {
+// Each job has its metrics once, across pages, up to the configured limit.
+func TestMetricsOfManyJobs(t *testing.T) {
 	t.Parallel()
 	const shown, all = 2050, 2100
 	r := start(t, devConfig(t, "--metrics-jobs", fmt.Sprint(shown)))
@@ -128,8 +128,8 @@ func TestManyJobsHaveFigures(t *testing.T) {
 	}
 }
 
-// TestAlertsAndDashboardKnowTheMetrics: each one that they name is on the page of an agent on which a job
-// succeeds and another one fails.
+// Every metric that the alerts and the dashboard use is exported by an agent on which one job succeeds
+// and another fails.
 func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
 	t.Parallel()
 	ca, _, _ := trust.WriteCA(t.TempDir(), time.Hour)
@@ -150,7 +150,7 @@ func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		if strings.HasSuffix(file, ".json") && !json.Valid(text) {
-			t.Errorf("%s is no JSON", file)
+			t.Errorf("%s is not JSON", file)
 		}
 		names := regexp.MustCompile(`\b(orrery|dkron|process|go)_[a-z0-9_]+`).FindAllString(string(text), -1)
 		slices.Sort(names)

@@ -11,9 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 )
 
-// TestAMemberIsItsData: under another host name it goes on as who it was, also on data of a
-// release that noted no name; and it refuses to be somebody else.
-func TestAMemberIsItsData(t *testing.T) {
+// A member keeps its name under another host name, also with data from a release that did not store
+// it, and refuses a different name.
+func TestNameBelongsToData(t *testing.T) {
 	t.Parallel()
 	for name, old := range map[string]bool{"this release": false, "a release without notes": true} {
 		t.Run(name, func(t *testing.T) {
@@ -45,8 +45,8 @@ func TestAMemberIsItsData(t *testing.T) {
 	}
 }
 
-// TestAMemberThatHasLeftMayComeBackUnderAnotherName, but for one whose log is its own alone.
-func TestAMemberThatHasLeftMayComeBackUnderAnotherName(t *testing.T) {
+// A member that has left may rejoin under another name, unless it is the only server in its log.
+func TestRejoinUnderAnotherName(t *testing.T) {
 	t.Parallel()
 	one, two := kept(t), kept(t, "--node-name", "n2")
 	two.Server, two.BootstrapExpect, two.RetryJoin = false, 0, []string{one.BindAddr}

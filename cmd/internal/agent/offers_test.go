@@ -14,15 +14,15 @@ func TestWhichServersMayVote(t *testing.T) {
 		restarted            bool   // the new one, since its heartbeat
 		fit, tooOld          bool
 	}{
-		"of this release":                 {state: 6, voter: 6, offers: 6, fit: true},
-		"of a later one":                  {state: 6, voter: 6, offers: 7, fit: true},
-		"too old":                         {state: 6, voter: 6, offers: 5, tooOld: true},
-		"too old, and a voter is down":    {state: 6, offers: 5, tooOld: true},
-		"half-way through an upgrade":     {state: 5, voter: 5, offers: 5, fit: true},
-		"the state is about to be raised": {state: 5, voter: 6, offers: 5},
-		"the state is not known yet":      {voter: 5, offers: 5},
-		"not heard yet":                   {state: 6, voter: 6},
-		"heard in an earlier life":        {state: 6, voter: 6, offers: 6, restarted: true},
+		"of this release":                     {state: 6, voter: 6, offers: 6, fit: true},
+		"of a later one":                      {state: 6, voter: 6, offers: 7, fit: true},
+		"too old":                             {state: 6, voter: 6, offers: 5, tooOld: true},
+		"too old, and a voter is down":        {state: 6, offers: 5, tooOld: true},
+		"half-way through an upgrade":         {state: 5, voter: 5, offers: 5, fit: true},
+		"the state is about to be raised":     {state: 5, voter: 6, offers: 5},
+		"the state is not known yet":          {voter: 5, offers: 5},
+		"no heartbeat yet":                    {state: 6, voter: 6},
+		"heartbeat of an earlier incarnation": {state: 6, voter: 6, offers: 6, restarted: true},
 	} {
 		v := versions{state: test.state}
 		for member, version := range map[string]uint32{"voter": test.voter, "new": test.offers} {

@@ -2,9 +2,9 @@ package agent_test
 
 import "testing"
 
-// Every tag that a member is shown with is one to choose it by, also one that the leader's own
-// member was given while it runs.
-func TestEveryTagThatIsShownMatches(t *testing.T) {
+// Jobs can select a member by every tag that it is shown with, including one added to the leader by a
+// reload.
+func TestEveryShownTagMatches(t *testing.T) {
 	t.Parallel()
 	cfg := devConfig(t)
 	r := start(t, cfg)

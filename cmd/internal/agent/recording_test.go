@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestAMemberIsRecorded unless its configuration says no, and a bug names the recording of what led to it.
-func TestAMemberIsRecorded(t *testing.T) {
+// A member is recorded unless that is disabled, and the error of a bug names the recording.
+func TestRecording(t *testing.T) {
 	dir := t.TempDir()
 	opens := func(dir string, limit int64) (*member, host.Config) {
 		m := newMember(Options{Version: "test", Log: slog.New(slog.DiscardHandler), Config: config.Config{DataDir: dir, Recording: limit}})
@@ -77,7 +77,7 @@ func TestAMemberIsRecorded(t *testing.T) {
 	}
 }
 
-// still are the ports of a member on which nothing happens.
+// still implements the ports of an idle member.
 type still struct {
 	actors.Supervisor
 	actors.Membership

@@ -25,13 +25,13 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
-// effect is how one key shows that a running agent has gone over to what it says now.
+// effect changes one key, and checks that a running agent has applied it.
 type effect struct {
 	change func(*config.Config)
 	seen   func(*running) bool
 }
 
-// receiver takes webhooks.
+// receiver collects webhooks.
 type receiver struct {
 	*httptest.Server
 	mu    sync.Mutex
@@ -50,7 +50,7 @@ func newReceiver(t *testing.T) *receiver {
 	return r
 }
 
-// hears reports whether a call came of which all parts are known, after a job was run.
+// hears runs a job and reports whether a call with all these parts arrived.
 func (r *receiver) hears(parts ...string) func(*running) bool {
 	return func(a *running) bool {
 		a.ask("POST", "/v1/jobs/job/run", nil, token)
@@ -62,8 +62,8 @@ func (r *receiver) hears(parts ...string) func(*running) bool {
 	}
 }
 
-// runOwned runs a job whose owner nobody has mailed yet, and returns him: of his next jobs he would
-// hear a minute later.
+// runOwned runs a job with a new owner and returns the address: further mail to the same one would be
+// batched for a minute.
 func (r *running) runOwned() (owner string) {
 	r.owners++
 	owner = fmt.Sprintf("owner%d@example.org", r.owners)
@@ -75,7 +75,7 @@ func (r *running) runOwned() (owner string) {
 	return owner
 }
 
-// mailed reports whether a mail came that has the part, after a job was run.
+// mailed runs a job and reports whether a mail with this part arrived.
 func mailed(server *mailtest.Server, part string) func(*running) bool {
 	return func(r *running) bool {
 		r.runOwned()
@@ -85,11 +85,11 @@ func mailed(server *mailtest.Server, part string) func(*running) bool {
 	}
 }
 
-// notMailed reports whether a job ended, and all were told who are to be, without a mail.
+// notMailed reports whether a job ended and all its notifications were sent without a mail.
 func notMailed(server *mailtest.Server) func(*running) bool {
 	return func(r *running) bool {
 		owner := r.runOwned()
-		r.until("that all are told", func() bool {
+		r.until("an empty outbox", func() bool {
 			_, page := r.ask("GET", "/metrics", nil, token)
 			return strings.Contains(page, "\norrery_executions_open 0\n") && strings.Contains(page, "\norrery_notifications_waiting 0\n")
 		})
@@ -97,7 +97,7 @@ func notMailed(server *mailtest.Server) func(*running) bool {
 	}
 }
 
-// shows reports whether whoever connects anew is shown the certificate of that file.
+// shows reports whether a new connection gets the certificate in that file.
 func shows(t *testing.T, address func(*running) string, cert tls.Certificate, protocol string) func(*running) bool {
 	return func(r *running) bool {
 		c, err := tls.Dial("tcp", address(r), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}, Certificates: []tls.Certificate{cert}})
@@ -110,7 +110,7 @@ func shows(t *testing.T, address func(*running) string, cert tls.Certificate, pr
 	}
 }
 
-// hearsMember reports whether the member at the address takes a request of who has the certificate.
+// hearsMember reports whether the member at the address accepts a request with that certificate.
 func hearsMember(address string, cert tls.Certificate) bool {
 	c, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}, Certificates: []tls.Certificate{cert}})
 	if err != nil {
@@ -146,8 +146,8 @@ func (r *running) replays(headers ...string) {
 	}
 }
 
-// TestAReloadNamesFilesThatWereReplaced, though no key has changed.
-func TestAReloadNamesFilesThatWereReplaced(t *testing.T) {
+// A reload reports replaced files although no key has changed.
+func TestReloadReportsReplacedFiles(t *testing.T) {
 	t.Parallel()
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	save(t, tokens, tokenLine)
@@ -160,8 +160,8 @@ func TestAReloadNamesFilesThatWereReplaced(t *testing.T) {
 	r.until("the name of the file that has changed", func() bool { return strings.Contains(r.log.String(), "changed=[api-token-file] ") })
 }
 
-// TestReloadableKeysAreReloaded changes every key that SIGHUP is to put into force, on an agent that
-// leads, and looks for the effect. What was recorded meanwhile replays.
+// TestReloadableKeysAreReloaded changes every reloadable key on a leading agent and checks its effect.
+// The recording of all that must replay.
 func TestReloadableKeysAreReloaded(t *testing.T) {
 	t.Parallel()
 	hooks := newReceiver(t)
@@ -317,7 +317,7 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		r.until("effect of "+key, func() bool { return effects[key].seen(r) })
 	}
 
-	// Most plugins come into a directory that is known, and go from there.
+	// Plugins are usually added to and removed from a known directory.
 	late := install("late")
 	r.reload <- cfg
 	r.until("plugin that came", func() bool { return offers("late")(r) })
@@ -330,7 +330,7 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		return !strings.Contains(members, `"late"`)
 	})
 
-	// Most certificates are renewed in their place.
+	// Certificates are usually renewed in place.
 	save(t, apiCert, read(t, cert))
 	save(t, apiKey, read(t, key))
 	save(t, memberCert, read(t, cert))

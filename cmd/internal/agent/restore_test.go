@@ -36,7 +36,7 @@ func (r *running) restore(snapshot []byte, runMissed bool) {
 	r.must("GET", "/v1/jobs?consistent=true", nil)
 }
 
-func TestARestoreRepeatsNoRun(t *testing.T) {
+func TestRestoreRepeatsNoRun(t *testing.T) {
 	t.Parallel()
 	ledger := filepath.Join(t.TempDir(), "ledger")
 	billed := func() []string { text, _ := os.ReadFile(ledger); return strings.Fields(string(text)) }

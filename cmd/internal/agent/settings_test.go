@@ -23,7 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 )
 
-// TestSettingsAreTheReloadableKeys: a key that the documentation calls reloadable has somebody who sees to it.
+// Every key that is documented as reloadable has a handler.
 func TestSettingsAreTheReloadableKeys(t *testing.T) {
 	var keys []string
 	for _, s := range settings {
@@ -49,8 +49,8 @@ func full(t *testing.T) *member {
 	}})
 }
 
-// TestNothingIsLeftOfAMember that has ended: no goroutine, and no open file.
-func TestNothingIsLeftOfAMember(t *testing.T) {
+// A closed member leaves no goroutine and no open file.
+func TestClosedMemberLeaksNothing(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	m := full(t)
 	witness.ClosesFiles(t, m.cfg.DataDir)
@@ -59,13 +59,14 @@ func TestNothingIsLeftOfAMember(t *testing.T) {
 	}
 	for end := time.Now().Add(time.Minute); m.gossip.Self().Internal[bootstrappedTag] == ""; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("other servers are not told that this one has a cluster")
+			t.Fatal("gossip does not show that this server is bootstrapped")
 		}
 	}
 	if err := m.close(); err != nil {
 		t.Fatal(err)
 	}
-	// Raft never answers what is in its queues when it ends, so who waits for that answer stays.
+	// Raft never answers what is in its queues at shutdown, so goroutines that wait for such an answer
+	// remain.
 	unanswered := goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*deferError).Error")
 	var left error
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
@@ -76,8 +77,8 @@ func TestNothingIsLeftOfAMember(t *testing.T) {
 	t.Error(left)
 }
 
-// TestEveryPartIsToldAllThatItCanBe by a member whose configuration sets everything.
-func TestEveryPartIsToldAllThatItCanBe(t *testing.T) {
+// If the configuration sets everything, so do the configurations of all parts.
+func TestEveryPartIsFullyConfigured(t *testing.T) {
 	t.Parallel()
 	m := full(t)
 	defer func() {
@@ -93,10 +94,10 @@ func TestEveryPartIsToldAllThatItCanBe(t *testing.T) {
 	}
 	m.found, m.former = []actors.ProcessFound{{}}, []uint64{1}
 	runs := m.executorConfig()
-	runs.Options.RunAs = m.executorOptions(config.Config{RunAs: "nobody"}).RunAs // to open it so takes root
+	runs.Options.RunAs = m.executorOptions(config.Config{RunAs: "nobody"}).RunAs // opening it this way would need root
 	for part, c := range map[string]struct {
 		told any
-		not  []string // what only tests and simulations set, or nobody
+		not  []string // fields that only tests and simulations set, or nothing
 	}{
 		"gossip":    {m.gossipConfig(), []string{"Claim"}},
 		"transport": {m.transportConfig(new(net.TCPListener)), []string{"Fault"}},
@@ -110,13 +111,13 @@ func TestEveryPartIsToldAllThatItCanBe(t *testing.T) {
 	} {
 		for _, name := range unset(reflect.ValueOf(c.told)) {
 			if !slices.Contains(c.not, name) {
-				t.Errorf("%s is not told its %s", part, name)
+				t.Errorf("%s lacks %s", part, name)
 			}
 		}
 	}
 }
 
-// unset are the exported fields of a struct that say nothing, and those of structs in it.
+// unset returns the exported fields with zero values in a struct and its nested structs.
 func unset(v reflect.Value) (names []string) {
 	for i := range v.NumField() {
 		switch field := v.Type().Field(i); {
@@ -130,8 +131,8 @@ func unset(v reflect.Value) (names []string) {
 	return names
 }
 
-// TestWhoAMemberIs: who it was, unless it is new and named.
-func TestWhoAMemberIs(t *testing.T) {
+// A member keeps its name, unless it is new and has one configured.
+func TestMemberName(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Skip(err)
@@ -145,8 +146,8 @@ func TestWhoAMemberIs(t *testing.T) {
 	}
 }
 
-// TestTheSecretOfAThrowawayServer is its own, unless it is told one.
-func TestTheSecretOfAThrowawayServer(t *testing.T) {
+// A dev server generates its secret unless one is configured.
+func TestDevServerSecret(t *testing.T) {
 	const secret = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	for want, cfg := range map[string]config.Config{
 		"its own": {Dev: true}, "that": {Dev: true, Encrypt: secret}, "none": {Dev: true, Insecure: true},

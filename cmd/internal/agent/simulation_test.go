@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// judged is a simulation that notes what it hears.
+// judged is a Simulation that records what it observes.
 type judged struct {
 	knobs   []string
 	version uint32
@@ -66,7 +66,7 @@ func (j *judged) Raft(kind raftlog.RaftEvent, _ uint64, _ string) {
 	j.note(func() { j.raft = append(j.raft, string(kind)) })
 }
 
-func TestASimulationSeesAndBreaks(t *testing.T) {
+func TestSimulationObservesAndBreaksRules(t *testing.T) {
 	t.Parallel()
 	j := newJudged()
 	j.knobs = []string{"no-overlap-check"} // a rule of the state
@@ -81,7 +81,7 @@ func TestASimulationSeesAndBreaks(t *testing.T) {
 				running++
 			}
 		}
-		return running >= 2 // a look may come too late to see two alone
+		return running >= 2 // a poll may be too late to see exactly two
 	})
 	r.endsWell()
 	if !j.asked[actors.KnobForgetDue] {
@@ -100,7 +100,7 @@ func TestASimulationSeesAndBreaks(t *testing.T) {
 	}
 }
 
-func TestAnAgentOfAnOlderVersion(t *testing.T) {
+func TestOlderApplyVersion(t *testing.T) {
 	t.Parallel()
 	j := newJudged()
 	j.version = store.Version + 1
@@ -121,7 +121,7 @@ func TestAnAgentOfAnOlderVersion(t *testing.T) {
 	r.endsWell()
 }
 
-func TestASimulationHasSnapshotsSoon(t *testing.T) {
+func TestSimulationSnapshotsEarly(t *testing.T) {
 	t.Parallel()
 	j := newJudged()
 	j.every = 8
@@ -138,7 +138,7 @@ func TestOrders(t *testing.T) {
 	t.Parallel()
 	orders := make(chan agent.Order)
 	r := startWith(t, agent.Options{Config: devConfig(t), Orders: orders})
-	orders <- agent.HandOver // to nobody: it is alone
+	orders <- agent.HandOver // no effect: it is the only server
 	orders <- agent.Leave
 	if err := r.hasEnded(); err != nil {
 		t.Error(err)

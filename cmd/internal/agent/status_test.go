@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 )
 
-func TestWhoIsWaitedForIsSaid(t *testing.T) {
+func TestNoLeaderReason(t *testing.T) {
 	one := raftlog.Server{Name: "s1", Expect: 3, Alive: true}
 	two, gone := raftlog.Server{Name: "s2", Expect: 3, Alive: true}, raftlog.Server{Name: "s3", Expect: 3}
 	five, begun := raftlog.Server{Name: "s5", Expect: 5, Alive: true}, raftlog.Server{Name: "s9", Expect: 3, Alive: true, Bootstrapped: true}
@@ -54,8 +54,8 @@ func TestWhoIsWaitedForIsSaid(t *testing.T) {
 	}
 }
 
-// TestWhenAFarewellIsOver: nothing runs, and the leader knows of all, if there is one.
-func TestWhenAFarewellIsOver(t *testing.T) {
+// A member may leave when nothing runs and the leader, if there is one, has all results.
+func TestLeaveProgressDone(t *testing.T) {
 	for name, c := range map[string]struct {
 		leaveProgress
 		over bool
@@ -64,9 +64,9 @@ func TestWhenAFarewellIsOver(t *testing.T) {
 		"something runs":               {leaveProgress{time.Hour, "s1", true, 1, 0}, false},
 		"the leader lacks a result":    {leaveProgress{time.Hour, "s1", true, 0, 1}, false},
 		"the leader does not know yet": {leaveProgress{time.Hour, "s1", false, 0, 0}, false},
-		"nobody leads for now":         {leaveProgress{drainTimeout, "", false, 0, 0}, false},
-		"nobody leads":                 {leaveProgress{drainTimeout + 1, "", false, 0, 1}, true},
-		"nobody leads what runs":       {leaveProgress{time.Hour, "", false, 1, 0}, false},
+		"briefly no leader":            {leaveProgress{drainTimeout, "", false, 0, 0}, false},
+		"no leader":                    {leaveProgress{drainTimeout + 1, "", false, 0, 1}, true},
+		"no leader, still running":     {leaveProgress{time.Hour, "", false, 1, 0}, false},
 	} {
 		if c.leaveProgress.done() != c.over {
 			t.Errorf("%s: over is not %t", name, c.over)

@@ -26,9 +26,9 @@ import (
 // endpoints are where a member listens.
 type endpoints struct{ name, gossip, rpc string }
 
-// TestAClusterIsClosedToStrangers by one secret and no further step: each port of three members
-// is tried as a stranger, and as one who has the secret, so that the trials are known to be good.
-func TestAClusterIsClosedToStrangers(t *testing.T) {
+// One secret is enough to close a cluster. Each port of three members is tried without the secret, and
+// with it to show that the probes work.
+func TestClusterRejectsStrangers(t *testing.T) {
 	key := bytes.Repeat([]byte{7}, 32)
 	cluster := []endpoints{{name: "n1"}, {name: "n2"}, {name: "n3"}}
 	for i := range cluster {
@@ -103,8 +103,8 @@ func derived(t *testing.T, key []byte) []byte {
 	return own
 }
 
-// gossipWith asks a member for a sign of life over UDP, and as a stranger for its list of members
-// over TCP, too. The error says that it got neither.
+// gossipWith pings a member over UDP and, as a stranger, also requests its member list over TCP. The
+// error means that neither was answered.
 func gossipWith(t *testing.T, at endpoints, key []byte, stranger bool) error {
 	t.Helper()
 	c := memberlist.DefaultLocalConfig()
@@ -131,7 +131,7 @@ func gossipWith(t *testing.T, at endpoints, key []byte, stranger bool) error {
 	}
 }
 
-// member is how one connects who has the key.
+// member returns how a client with the key connects.
 func member(t *testing.T, key []byte) *tls.Config {
 	t.Helper()
 	of, err := trust.FromKey(key, "stranger")
@@ -141,17 +141,17 @@ func member(t *testing.T, key []byte) *tls.Config {
 	return of.Client("")
 }
 
-const alertOfTLS = 0x15 // how a record begins that says why a connection ends
+const alertOfTLS = 0x15 // the first byte of a TLS alert record
 
-// openings are what a client of each protocol begins with.
+// openings are the first bytes that a client of each protocol sends.
 var openings = map[string]string{
 	"http/1.1":    "GET /v1/members HTTP/1.1\r\nHost: member\r\nOrrery-Who: boss\r\nOrrery-Scope: admin\r\n\r\n",
 	"h2":          "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00",
-	"orrery-raft": "\x02", // answers to no less than a whole message
+	"orrery-raft": "\x02", // only answers a complete message
 }
 
-// speak connects to the RPC port and returns nil when it gets an answer. Without TLS it begins
-// as members do that are configured to be insecure.
+// speak connects to the RPC port and returns nil if it gets an answer. Without TLS it starts like a
+// member in insecure mode.
 func speak(at endpoints, config *tls.Config, protocol string) error {
 	conn, err := net.Dial("tcp", at.rpc)
 	if err != nil {

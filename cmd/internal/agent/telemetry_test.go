@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// datagrams takes metrics as statsd does.
+// datagrams is a fake statsd.
 type datagrams struct {
 	address string
 	mu      sync.Mutex
@@ -54,7 +54,7 @@ func (d *datagrams) hears(line string) func(*running) bool {
 	}
 }
 
-// collector takes traces by OTLP over HTTP.
+// collector receives traces by OTLP over HTTP.
 type collector struct {
 	*httptest.Server
 	mu    sync.Mutex
@@ -85,7 +85,7 @@ func newCollector(t *testing.T) *collector {
 	return c
 }
 
-// named are the spans of a name.
+// named returns the spans with a name.
 func (c *collector) named(name string) (found []*tracepb.Span) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,9 +97,9 @@ func (c *collector) named(name string) (found []*tracepb.Span) {
 	return found
 }
 
-// TestAJobsTraceGoesOnInWhatFollowsFromIt: what the job of the last of three executions is told names
-// the span of its attempt, in the trace of the first.
-func TestAJobsTraceGoesOnInWhatFollowsFromIt(t *testing.T) {
+// In a chain of three executions, the last job's trace context names the span of its attempt, in the
+// trace of the first.
+func TestTraceSpansChain(t *testing.T) {
 	t.Parallel()
 	c := newCollector(t)
 	r := start(t, devConfig(t, "--otel-endpoint", c.URL))
@@ -127,7 +127,7 @@ func TestAJobsTraceGoesOnInWhatFollowsFromIt(t *testing.T) {
 	for _, s := range c.named("attempt") {
 		if string(s.ParentSpanId) == string(third.SpanId) {
 			if want := fmt.Sprintf("trace=00-%s-%s-01=", hex.EncodeToString(first.TraceId), hex.EncodeToString(s.SpanId)); !strings.Contains(output, want) {
-				t.Errorf("the job was not told %s:\n%s", want, output)
+				t.Errorf("the job did not get %s:\n%s", want, output)
 			}
 			return
 		}

@@ -2,7 +2,7 @@ package agent
 
 import "testing"
 
-func TestATmpThatGoesWithTheAgent(t *testing.T) {
+func TestHasPrivateTmp(t *testing.T) {
 	for mounts, want := range map[string]bool{
 		"": false,
 		"35 24 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n41 35 0:33 / /tmp rw,nosuid - tmpfs tmpfs rw\n": false,

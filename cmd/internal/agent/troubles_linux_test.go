@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// prometheus evaluates the alerts of deploy/monitoring on what agents say.
+// prometheus evaluates the alerts of deploy/monitoring on the agents' metrics.
 type prometheus struct {
 	t               *testing.T
 	promtool, rules string
@@ -91,9 +91,9 @@ func (r *running) says(path string, texts ...string) {
 	}
 }
 
-// TestTroublesFireAlerts causes each trouble on real agents with disks of their own, and checks what status, health and
-// the alerts say. .ci/monitoring runs it.
-func TestTroublesFireAlerts(t *testing.T) {
+// TestProblemsFireAlerts causes each problem on real agents with separate disks, and checks status,
+// health and the alerts. .ci/monitoring runs it.
+func TestProblemsFireAlerts(t *testing.T) {
 	rules, err := filepath.Abs("../../../deploy/monitoring/alerts.yml")
 	p := prometheus{t, os.Getenv("PROMTOOL"), rules, map[string]*running{}}
 	if p.promtool == "" || err != nil {
@@ -176,8 +176,8 @@ func TestTroublesFireAlerts(t *testing.T) {
 	m1.says("/v1/status", "the clock of m4 is", "member m4 needs a new certificate")
 }
 
-// TestAServerOfAnOlderReleaseGetsNoVote: it would stop at the raised state, and leave a dead voter.
-func TestAServerOfAnOlderReleaseGetsNoVote(t *testing.T) {
+// A server of a too old release would stop at the raised state version and remain a dead voter.
+func TestOutdatedServerGetsNoVote(t *testing.T) {
 	t.Parallel()
 	cfgs := trio(t)
 	cfgs[0].BootstrapExpect, cfgs[1].BootstrapExpect = 1, 0
@@ -196,8 +196,8 @@ func TestAServerOfAnOlderReleaseGetsNoVote(t *testing.T) {
 	second.until("its vote after the upgrade", func() bool { return second.figure("orrery_voting") == 1 })
 }
 
-// TestTheOnlyServerOutlivesItsDataDir if a snapshot is saved before the restart.
-func TestTheOnlyServerOutlivesItsDataDir(t *testing.T) {
+// A single server survives the loss of its data-dir if a snapshot is saved before the restart.
+func TestSingleServerSurvivesDeletedDataDir(t *testing.T) {
 	t.Parallel()
 	cfg := kept(t, "--profile", "local")
 	cfg.Server, cfg.BootstrapExpect = true, 1

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
-// trio are the configurations of three servers of one cluster, and of a member that keeps no state.
+// trio returns the configurations of three servers of one cluster, and of one agent.
 func trio(t *testing.T) (all [4]config.Config) {
 	for i := range all {
 		cfg := devConfig(t, "--node-name", fmt.Sprintf("m%d", i+1), "--insecure", "--profile", "local")
@@ -38,16 +38,16 @@ func (r *running) becomesReady() {
 	r.until("readiness", func() bool { ready, _ := r.isReady(); return ready })
 }
 
-// begins is begin for a member that nobody leads.
+// begins is begin for a member without a leader.
 func begins(t *testing.T, cfg config.Config) *running {
 	r := begin(t, agent.Options{Config: cfg})
 	r.opens()
 	return r
 }
 
-// What a member does not know it does not tell, and what it has told to be done every read shows.
-// It has the machine to itself, as all tests whose servers elect one of several.
-func TestWhatMembersTellIsSo(t *testing.T) {
+// A member does not answer with what it does not know yet, and every read shows confirmed changes. The
+// test is not parallel, like all whose servers hold a real election.
+func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 	cfgs := trio(t)
 	cannotTell := func(r *running, why string) {
 		t.Helper()
@@ -70,7 +70,7 @@ func TestWhatMembersTellIsSo(t *testing.T) {
 		m.becomesReady()
 	}
 
-	for i, m := range members { // on all members the figures would be quadratic
+	for i, m := range members { // on all members, the number of series would be quadratic
 		m.until("figures of all", func() bool {
 			page := m.must("GET", "/metrics", nil)
 			return strings.Contains(page, "orrery_members_alive 4") && strings.Contains(page, `orrery_member_failed{member="m1"} 0`) == (i < 3)
@@ -82,7 +82,7 @@ func TestWhatMembersTellIsSo(t *testing.T) {
 		m, other := members[i%4], members[(i+1)%4]
 		m.must("POST", "/v1/jobs:apply", []any{shell(name, "@manually", "true")})
 		if code, text := m.ask("GET", "/v1/jobs/"+name, nil); code != http.StatusOK {
-			t.Errorf("m%d does not know what it was told to be done: %d %s", i%4+1, code, text)
+			t.Errorf("m%d does not show a confirmed change: %d %s", i%4+1, code, text)
 		}
 		if code, text := other.ask("GET", "/v1/jobs/"+name+"?consistent", nil); code != http.StatusOK {
 			t.Errorf("the next one does not find out: %d %s", code, text)
@@ -104,9 +104,9 @@ func TestWhatMembersTellIsSo(t *testing.T) {
 	}
 }
 
-// TestAReplacementAtTheOldAddress has a new name and an empty directory, and is admitted when the former one is known to be
-// gone.
-func TestAReplacementAtTheOldAddress(t *testing.T) {
+// A replacement has a new name and an empty directory, and is admitted once the old server is known to
+// be gone.
+func TestReplacementAtOldAddress(t *testing.T) {
 	cfgs := trio(t)
 	first, second, third := begins(t, cfgs[0]), begins(t, cfgs[1]), begins(t, cfgs[2])
 	for _, m := range []*running{first, second, third} {

@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 )
 
-// TestNamesByWhichTheOperatorCallsMembers are also those of their APIs.
-func TestNamesByWhichTheOperatorCallsMembers(t *testing.T) {
+// The host names in addresses of members are accepted by their APIs.
+func TestHostsOf(t *testing.T) {
 	got := hostsOf(config.Config{
 		HTTPHosts: []string{"proxy.example"}, HTTPAddr: ":8080", AdvertiseAddr: "{{ \"s1.example\" }}",
 		Join: []string{"s2.example:8946"}, RetryJoin: []string{"orrery.default.svc", "10.0.0.1", "a:b:c"},
@@ -21,8 +21,8 @@ func TestNamesByWhichTheOperatorCallsMembers(t *testing.T) {
 	}
 }
 
-// TestTheAgentEndsWithItsAPI: nobody could tell that it still runs.
-func TestTheAgentEndsWithItsAPI(t *testing.T) {
+// An agent whose API has failed exits: it could not be monitored.
+func TestAgentExitsWithItsAPI(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// happening has something happen to an execution, and holds what orrery execution why prints.
+// happening is a scenario for an execution, with the expected output of orrery execution why.
 type happening struct {
 	about     string // the reason or the state
 	scenario  string // what happens to a cluster of the server m1 and the agent m2, whose tag is x=y
@@ -29,7 +29,7 @@ type happening struct {
 	want      string
 }
 
-// byChance finds the numbers that depend on latencies and random numbers.
+// byChance matches the numbers that depend on latencies and randomness.
 var byChance = regexp.MustCompile(`(:\d\d:|again |code )[\d.]+`)
 
 var happenings = []happening{
@@ -110,7 +110,7 @@ func (s *simulated) Members() (all []api.Member) {
 	return all
 }
 
-// TestWhyKnowsEveryReason: the simulator has the production code decide, in virtual time.
+// Every reason has an explanation. The simulator runs the production code in virtual time.
 func TestWhyKnowsEveryReason(t *testing.T) {
 	t.Parallel()
 	told := map[string]bool{}
@@ -150,7 +150,8 @@ func TestWhyKnowsEveryReason(t *testing.T) {
 	}
 }
 
-// whyForReal has happen what the simulator does not know: by reason, what an agent says and should say.
+// whyForReal causes the reasons that the simulator cannot, and returns the actual and expected
+// explanation of each.
 func whyForReal(t *testing.T) map[string][2]string {
 	t.Helper()
 	cfg := kept(t)
@@ -188,7 +189,7 @@ func whyForReal(t *testing.T) map[string][2]string {
 	}
 }
 
-// reasonConstant is how the sources define a reason.
+// reasonConstant matches the definition of a reason in the sources.
 var reasonConstant = regexp.MustCompile(`(?m)^(?:const |\t)Reason\w+ +(?:orrery\.)?Reason += "(\w+)"`)
 
 // allReasons returns the reasons that the sources define.

@@ -95,7 +95,7 @@ func field(c Config, name string) any {
 	return nil
 }
 
-// loadOnly reads without judging, for values that cannot stand alone.
+// loadOnly parses without validating, for values that need other keys.
 func loadOnly(t *testing.T, file, environ string, args ...string) Config {
 	t.Helper()
 	var env []string
@@ -120,7 +120,7 @@ func TestEachKeyIsReadFromEachSource(t *testing.T) {
 			low, high := sample(k)[0], sample(k)[1]
 			variable := func(prefix, value string) string { return prefix + variableName(k.name) + "=" + value }
 			read := func(file, environ string, args ...string) any {
-				if k.name != "bind-addr" { // to find out the private address takes a process
+				if k.name != "bind-addr" { // finding the private address starts a process
 					args = append(args, "--bind-addr=127.0.0.1:1")
 				}
 				return field(loadOnly(t, file, environ, args...), means)
@@ -263,7 +263,7 @@ func TestProblems(t *testing.T) {
 				}
 			}
 			if strings.Contains(err.Error(), "c2hvcnQ") {
-				t.Errorf("tells the secret:\n%v", err)
+				t.Errorf("reveals the secret:\n%v", err)
 			}
 		})
 	}
@@ -310,7 +310,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-func TestWithoutTokensTheAPIStaysAtHome(t *testing.T) {
+func TestAPIDefaultsToLoopbackWithoutTokens(t *testing.T) {
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	write(t, tokens, "# of the machines\n\nci:run:"+strings.Repeat("0", 64)+"\n")
 	token := httpapi.TokenLine("a", "read", "x")
@@ -333,7 +333,7 @@ func TestWithoutTokensTheAPIStaysAtHome(t *testing.T) {
 	}
 }
 
-func TestShortKeysAreDrawnOut(t *testing.T) {
+func TestShortKeysAreStretched(t *testing.T) {
 	seen := map[string]bool{}
 	for _, encrypt := range []string{secret, secret[:22] + "==", secret[:32]} {
 		key, err := Config{Encrypt: encrypt}.Key()
@@ -358,7 +358,7 @@ func TestAddress(t *testing.T) {
 	}
 }
 
-func TestAddressesThatAreNone(t *testing.T) {
+func TestInvalidAddresses(t *testing.T) {
 	for text, want := range map[string]string{
 		"host:65536": "expected 0 to 65535", "host:-1": "expected 0 to 65535", "host:http": "expected 0 to 65535", "a:b:c": "expected host:port",
 		`{{ "10.1.1.1 10.1.1.2" }}`: "matches several addresses", "{{": "not a go-sockaddr template",
@@ -369,8 +369,8 @@ func TestAddressesThatAreNone(t *testing.T) {
 	}
 }
 
-// TestWhatAKeyAccepts: of each key the first value is accepted and the one after it is not, and so on.
-func TestWhatAKeyAccepts(t *testing.T) {
+// For each key, the values alternate between accepted and rejected.
+func TestValueRanges(t *testing.T) {
 	urls := []string{"https://a", "a", "http://a/b?c", "ftp://a", "", "http://"}
 	payloads := []string{"{{.JobName}}", "{{.Nothing}}"}
 	for key, values := range map[string][]string{
@@ -394,8 +394,8 @@ func TestWhatAKeyAccepts(t *testing.T) {
 	}
 }
 
-// TestWhatGoesTogether is refused without the other.
-func TestWhatGoesTogether(t *testing.T) {
+// A key that requires another is rejected without it.
+func TestKeysThatRequireEachOther(t *testing.T) {
 	for _, args := range []string{
 		"--tls-ca-file=a --tls-cert-file=b --tls-key-file=c --tls-http-cert-file=d --tls-http-key-file=e",
 		"--cors-origin=* --api-token=" + httpapi.TokenLine("a", "read", "x"),
@@ -407,8 +407,8 @@ func TestWhatGoesTogether(t *testing.T) {
 	}
 }
 
-// TestOneMistakeIsSaidOnce, and not what follows from it.
-func TestOneMistakeIsSaidOnce(t *testing.T) {
+// A mistake is reported once, without its consequences.
+func TestMistakeIsReportedOnce(t *testing.T) {
 	for file, want := range map[string]string{
 		"servr: true\nbootstrap-expect: 3\ndev: true\n":                                         "servr: unknown key; did you mean server? (orrery.yml:1:1)",
 		"data-dir: [a]\ncors-origin: '*'\nhttp-addr: :8080\n":                                   "data-dir: a list: expected one value (orrery.yml:1:11)",
@@ -439,7 +439,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestEveryKeyIsReloadableOrNeedsARestart: no change goes unsaid.
+// Every change is either applied or reported as needing a restart.
 func TestEveryKeyIsReloadableOrNeedsARestart(t *testing.T) {
 	for i := range reflect.TypeFor[Config]().NumField() {
 		name := reflect.TypeFor[Config]().Field(i).Tag.Get("koanf")
@@ -467,11 +467,11 @@ func TestEveryKeyIsReloadableOrNeedsARestart(t *testing.T) {
 	}
 }
 
-// TestWhatAReloadPutsIntoForce: keys that need a restart are as they were, whatever the file says.
-func TestWhatAReloadPutsIntoForce(t *testing.T) {
+// Keys that need a restart keep their values, whatever the file says.
+func TestInForce(t *testing.T) {
 	old := Config{HTTPAddr: ":8080", APITokens: []string{"a"}, TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "info"}
 	new := Config{HTTPAddr: "127.0.0.1:8080", AllowAnonymous: true, Insecure: true, LogLevel: "debug", TLSCAFile: "b"}
-	want := Config{HTTPAddr: ":8080", TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "debug"} // TLS neither ends nor begins
+	want := Config{HTTPAddr: ":8080", TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "debug"} // TLS is turned neither off nor on
 	if diff := gocmp.Diff(want, InForce(old, new)); diff != "" {
 		t.Error("(-want +got):\n" + diff)
 	}
@@ -495,7 +495,7 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// What Dkron knows and has no effect here is taken, and stands in nobody's way.
+// Dkron's flags without effect are accepted, but hidden.
 func TestFlagsWithoutEffectAreNotShown(t *testing.T) {
 	fs := pflag.NewFlagSet("agent", pflag.ContinueOnError)
 	Flags(fs)

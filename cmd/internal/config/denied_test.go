@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// The errors are made up, since root is denied nothing. .ci/unit-test causes a real one.
+// The errors are synthetic, since root is denied nothing. .ci/unit-test causes a real one.
 func TestDeniedNamesTheOwner(t *testing.T) {
 	const other = 54321
 	dir, me := t.TempDir(), uint32(os.Geteuid())

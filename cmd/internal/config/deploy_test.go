@@ -11,9 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 )
 
-// TestDeploymentsSetWhatThereIs holds that the variables in the files by which people deploy
-// are keys: a misspelt one would do nothing in a container.
-func TestDeploymentsSetWhatThereIs(t *testing.T) {
+// All variables in the deployment files are keys: a misspelt one would silently do nothing.
+func TestDeploymentsUseKnownKeys(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	files, err := filepath.Glob(filepath.Join(root, "deploy", "kubernetes", "*.yaml"))
 	if err != nil {
@@ -35,7 +34,7 @@ func TestDeploymentsSetWhatThereIs(t *testing.T) {
 		for _, m := range regexp.MustCompile(`(?m)^[^#]*?\b(ORRERY_[A-Z_]+)(?:,|:|=)`).FindAllSubmatch(text, -1) {
 			set++
 			if !slices.Contains(known, string(m[1])) {
-				t.Errorf("%s sets %s, which is no key", file, m[1])
+				t.Errorf("%s sets %s, which is not a key", file, m[1])
 			}
 		}
 	}

@@ -23,8 +23,8 @@ func loadDkron(t *testing.T, text string, environ ...string) (Config, string, er
 	return cfg, strings.ReplaceAll(strings.Join(notices, "\n"), folder+"/", ""), err
 }
 
-// TestAFileOfDkronsStarts: what Dkron reads without a word ends nobody here, and is told.
-func TestAFileOfDkronsStarts(t *testing.T) {
+// What Dkron silently accepts is accepted here too, with a notice.
+func TestDkronFileLoads(t *testing.T) {
 	const safe = "encrypt: " + secret + "\nhttp-addr: 127.0.0.1:8080\n"
 	for name, c := range map[string]struct {
 		file    string
@@ -61,7 +61,7 @@ func TestAFileOfDkronsStarts(t *testing.T) {
 		"keys in capitals": {
 			file: "Log-Level: debug\n", want: func(c Config) any { return c.LogLevel }, value: "debug",
 		},
-		"keys that nobody knows": {
+		"unknown keys": {
 			file: "backend: etcd\nmail_host: mail\n", want: func(c Config) any { return c.DataDir }, value: "orrery.data",
 			notice: "backend is ignored: unknown key (dkron.yml:3:1)\nmail_host is ignored: unknown key; did you mean mail-host? (dkron.yml:4:1)",
 		},
@@ -75,7 +75,7 @@ func TestAFileOfDkronsStarts(t *testing.T) {
 			file: "bootstrap-expect: 3\n", want: func(c Config) any { return c.BootstrapExpect }, value: 0,
 			notice: "bootstrap-expect is ignored: this member is not a server",
 		},
-		"a wrong value that nobody will use": {
+		"an invalid value of an ignored key": {
 			file: "agent-run-max-retries: none\nenable-prometheus: true\n", want: func(c Config) any { return c.RPCPort }, value: 6868,
 			notice: "without effect: agent-run-max-retries (members are retried until they answer or are lost)",
 		},
@@ -95,15 +95,15 @@ func TestAFileOfDkronsStarts(t *testing.T) {
 	}
 }
 
-func TestALevelInCapitals(t *testing.T) {
+func TestUpperCaseLogLevel(t *testing.T) {
 	cfg, _, err := load(t, "", nil, "--dev", "--log-level=INFO")
 	if err != nil || cfg.LogLevel != "info" {
 		t.Errorf("level %q, %v", cfg.LogLevel, err)
 	}
 }
 
-// TestWhatOfDkronsIsRefused names the cure, where going on would do harm.
-func TestWhatOfDkronsIsRefused(t *testing.T) {
+// Settings that would do harm are rejected, with the fix.
+func TestUnsupportedDkronSettings(t *testing.T) {
 	folder := t.TempDir()
 	if err := os.Mkdir(filepath.Join(folder, "raft"), 0o700); err != nil {
 		t.Fatal(err)
@@ -133,14 +133,14 @@ func TestWhatOfDkronsIsRefused(t *testing.T) {
 				}
 			}
 			if strings.Contains(err.Error(), "abc") {
-				t.Errorf("tells the secret:\n%v", err)
+				t.Errorf("reveals the secret:\n%v", err)
 			}
 		})
 	}
 }
 
-// TestEveryFlagOfDkronsIsKnown: a command line that starts Dkron starts a member.
-func TestEveryFlagOfDkronsIsKnown(t *testing.T) {
+// A command line that starts Dkron also starts a member.
+func TestEveryDkronFlagIsKnown(t *testing.T) {
 	fs := pflag.NewFlagSet("agent", pflag.ContinueOnError)
 	Flags(fs)
 	for _, name := range strings.Fields(`

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestAFileAsPeopleWriteIt: saved by Windows, with words of YAML 1.1, and with anchors.
-func TestAFileAsPeopleWriteIt(t *testing.T) {
+// A file may be saved on Windows, and use YAML 1.1 booleans and anchors.
+func TestHandWrittenFile(t *testing.T) {
 	file := "%YAML 1.2\n---\nx-hosts: &hosts [a:1, b:2]\nencrypt: " + secret + "\nserver: yes\ninsecure: off\nbootstrap-expect: 3\njoin: *hosts\nnode-name: 007\nspool-max-bytes: 1_000_000_000\nrpc-port: 7_000\n" +
 		"tags:\n- role: web\n- zip=07\n- {on: 1.10}\nwebhook-headers:\n- Authorization: Bearer x\n- 'A: b'\ndata-dir: ~\n"
 	cfg, _, err := load(t, "\ufeff"+strings.ReplaceAll(file, "\n", "\r\n"), nil)
@@ -32,15 +32,15 @@ func TestAFileAsPeopleWriteIt(t *testing.T) {
 	}
 }
 
-func TestAFileThatIsNoText(t *testing.T) {
+func TestBinaryFile(t *testing.T) {
 	_, _, err := load(t, "server: true\r\n# M\xfcller\r\n", nil)
 	if err == nil || !strings.Contains(err.Error(), "orrery.yml:2:4: byte 0xfc is not UTF-8") {
 		t.Errorf("%v", err)
 	}
 }
 
-// TestAFileWhoseNameIsAlmostRight is read, and not passed over.
-func TestAFileWhoseNameIsAlmostRight(t *testing.T) {
+// A file whose name is almost right is read.
+func TestMisnamedFile(t *testing.T) {
 	for _, name := range []string{"Orrery.yml", "ORRERY.YAML", "orrery.yml.txt"} {
 		folder := t.TempDir()
 		write(t, filepath.Join(folder, name), "encrypt: "+secret+"\nnode-name: me\n")
@@ -55,7 +55,7 @@ func TestAFileWhoseNameIsAlmostRight(t *testing.T) {
 	}
 }
 
-// Plugins beside the configuration need no key. Those that a key names come first.
+// Plugins next to the configuration need no key. Directories from plugin-dir come first.
 func TestPluginsBesideTheFile(t *testing.T) {
 	dir := t.TempDir()
 	file, beside, named := filepath.Join(dir, "orrery.yml"), filepath.Join(dir, "plugins"), t.TempDir()
@@ -77,9 +77,8 @@ func TestPluginsBesideTheFile(t *testing.T) {
 	}
 }
 
-// TestVariablesAsFilesOfVariablesHoldThem: docker and others take quotes and the line ends of
-// Windows for part of a value.
-func TestVariablesAsFilesOfVariablesHoldThem(t *testing.T) {
+// Docker and others leave the quotes and Windows line endings of an env file in the value.
+func TestVariablesFromEnvFiles(t *testing.T) {
 	cfg, _, err := load(t, "", []string{
 		`ORRERY_TAGS="role=db"` + "\r", "ORRERY_ENCRYPT='" + secret + "'\r", "ORRERY_NODE_NAME=one\r", `ORRERY_RETRY_JOIN="a:1, b:2"` + "\r",
 		"ORRERY_SERVER=\"true\"", "ORRERY_RPC_PORT= 7000\r", `ORRERY_TAG=zone='a',disk="ssd"`, "ORRERY_WEBHOOK_HEADERS=A: b=\"c\"\r\nC: d\r", `ORRERY_WEBHOOK_PAYLOAD="{{.JobName}}"` + "\r",
@@ -100,7 +99,7 @@ func TestVariablesAsFilesOfVariablesHoldThem(t *testing.T) {
 	}
 }
 
-func TestAFileOfTokensAsPeopleSaveIt(t *testing.T) {
+func TestTokenFileFormats(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tokens")
 	a, b := "ci:run:"+strings.Repeat("0", 64), "me:admin:"+strings.Repeat("1", 64)
 	c := "you:read:" + strings.Repeat("2", 64)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestWhatIsCheckedCanBeBuilt: cronitor-endpoint counts among the services of notify, of which there is a bound.
-func TestWhatIsCheckedCanBeBuilt(t *testing.T) {
+// cronitor-endpoint counts towards the limit of services, in Check as in Hooks.
+func TestCronitorCountsAsService(t *testing.T) {
 	c := Config{CronitorEndpoint: "https://127.0.0.1/p/key"}
 	for n := range 40 {
 		c.Notify = slices.Repeat([]string{"ntfy https://127.0.0.1/topic"}, n)
@@ -19,7 +19,7 @@ func TestWhatIsCheckedCanBeBuilt(t *testing.T) {
 	}
 }
 
-// TestEverySettingReachesTheNotifier: none of what it is configured with is left out.
+// Hooks passes on every notification setting.
 func TestEverySettingReachesTheNotifier(t *testing.T) {
 	hooks, err := Config{
 		PreWebhookEndpoint: "http://a", PreWebhookHeaders: []string{"A: 1"}, PreWebhookPayload: "x", WebhookEndpoint: "http://b", WebhookHeaders: []string{"B: 2"}, WebhookPayload: "y",

@@ -52,7 +52,7 @@ func TestThePackagedExamplesWorkWhenUncommented(t *testing.T) {
 	}
 }
 
-func TestAClusterOnLoopbackIsWarnedOf(t *testing.T) {
+func TestLoopbackClusterWarning(t *testing.T) {
 	for added, want := range map[string]string{
 		"retry-join: [10.0.0.1]": "bind-addr 127.0.0.1:8946 (orrery.yml:",
 		"join: [s1]":             "bind-addr",
@@ -67,15 +67,15 @@ func TestAClusterOnLoopbackIsWarnedOf(t *testing.T) {
 	}
 }
 
-// TestWhereTheSecretCanStand: wherever it is, it is the same, and nobody else need see it.
-func TestWhereTheSecretCanStand(t *testing.T) {
+// Every source gives the same secret, without exposing it to other users.
+func TestSecretSources(t *testing.T) {
 	folder := t.TempDir()
 	saved := filepath.Join(folder, "secret")
-	write(t, saved, "\ufeff"+secret+"\r\n") // by an editor of Windows
+	write(t, saved, "\ufeff"+secret+"\r\n") // as saved on Windows
 	for _, name := range []string{"encrypt", "webhook-headers", "slots"} {
 		write(t, filepath.Join(folder, name), map[string]string{"encrypt": secret + "\n", "webhook-headers": "A: b\nC: d\n"}[name])
 	}
-	t.Chdir(folder) // whose files are no credentials before a variable says so
+	t.Chdir(folder) // its files are only credentials if a variable says so
 	credentials := "CREDENTIALS_DIRECTORY=" + folder
 	for name, c := range map[string]struct {
 		file    string
@@ -106,7 +106,7 @@ func TestWhereTheSecretCanStand(t *testing.T) {
 	}
 }
 
-func TestASecretThatIsNone(t *testing.T) {
+func TestInvalidSecret(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty")
 	short := empty + " not"
 	write(t, empty, "\n")
@@ -129,11 +129,11 @@ func TestASecretThatIsNone(t *testing.T) {
 	}
 }
 
-// TestASecretThatOthersCanRead is told, and one that they cannot is not.
-func TestASecretThatOthersCanRead(t *testing.T) {
+// A secret that other users can read causes a notice.
+func TestWorldReadableSecretWarning(t *testing.T) {
 	folder := t.TempDir()
 	saved, file := filepath.Join(folder, "secret"), filepath.Join(folder, "orrery.yml")
-	token := httpapi.TokenLine("a", "read", "x") // its hash alone
+	token := httpapi.TokenLine("a", "read", "x") // only its hash
 	write(t, saved, secret)
 	for text, mode := range map[string]os.FileMode{
 		"encrypt: " + secret + "\n": 0o640, "encrypt-file: " + saved + "\n": 0o644, "insecure: true\nencrypt: ''\n": 0o644, "dev: true\napi-token: " + token + "\n": 0o644,
@@ -158,7 +158,7 @@ func TestASecretThatOthersCanRead(t *testing.T) {
 	}
 }
 
-// TestVariablesWithSecrets are those of an agent and its clients, and nobody else's.
+// Only the secret variables of the agent and its clients are listed.
 func TestVariablesWithSecrets(t *testing.T) {
 	environ := []string{"DKRON_ENCRYPT=a", "ORRERY_TOKEN=a", "ENCRYPT=a", "TOKEN=a", "PATH=a", "odd"}
 	for _, k := range keys {
@@ -171,13 +171,13 @@ func TestVariablesWithSecrets(t *testing.T) {
 	}
 }
 
-// No mistake tells a secret, whoever reports it.
-func TestAMistakeInASecretIsToldWithoutIt(t *testing.T) {
+// No problem reveals a secret, whichever check reports it.
+func TestProblemsOmitSecrets(t *testing.T) {
 	for _, k := range keys {
 		p := &checks{}
 		p.add(k.name, "s3cret", "expected another")
 		if told := strings.Contains(p.problems.Error(), "s3cret"); told == k.secret {
-			t.Errorf("%s: the mistake tells the value: %t", k.name, told)
+			t.Errorf("%s: the problem reveals the value: %t", k.name, told)
 		}
 	}
 }

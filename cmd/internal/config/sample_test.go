@@ -14,7 +14,7 @@ var update = flag.Bool("update", false, "rewrite the sample configuration")
 
 const samplePath = "../../../orrery.yml"
 
-// headings stand above keys in the sample.
+// headings precede keys in the sample.
 var headings = map[string]string{
 	"node-name":             "This member",
 	"bind-addr":             "Network. Other members must be able to reach the gossip port (TCP and UDP) and the RPC port",
@@ -29,7 +29,7 @@ var headings = map[string]string{
 	"agent-run-max-retries": "Accepted for compatibility with Dkron, without effect",
 }
 
-// sampleText is a configuration that gives no key and names them all.
+// sampleText returns a configuration with all keys commented out.
 func sampleText() string {
 	var b strings.Builder
 	b.WriteString("# /etc/orrery/orrery.yml: all keys, with their defaults. Each is also a flag (--rpc-port) and a variable\n" +

@@ -30,7 +30,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// suiteMachine is a data directory as the suite knows it. Each process of it leaves its pid in a file.
+// suiteMachine adapts a data directory to the suite. Each process writes its pid to a file.
 type suiteMachine struct {
 	t          *testing.T
 	dir, marks string
@@ -61,8 +61,8 @@ func (m *suiteMachine) Crash() {
 	m.inbox.Take()
 }
 
-// PowerLoss leaves what was written, synced or not. That ends are synced is held by
-// TestAnEndIsSyncedBeforeItIsNoted.
+// PowerLoss keeps all written data, synced or not. supervisor.TestResultIsSyncedBeforeItIsReported
+// covers syncs.
 func (m *suiteMachine) PowerLoss() {
 	m.t.Helper()
 	m.Crash()
@@ -103,7 +103,7 @@ func (m *suiteMachine) mark(fence orrery.Fence) string {
 	return filepath.Join(m.marks, fmt.Sprint("began-", fence))
 }
 
-// pids are those that a mark names.
+// pids returns the process ids in a mark file.
 func (*suiteMachine) pids(mark string) (pids []int) {
 	b, _ := os.ReadFile(mark)
 	for _, word := range strings.Fields(string(b)) {
@@ -116,7 +116,7 @@ func (*suiteMachine) pids(mark string) (pids []int) {
 
 func (m *suiteMachine) Began(fence orrery.Fence) int { return len(m.pids(m.mark(fence))) }
 
-// Runs looks at the command, as numbers of processes are used again.
+// Runs checks the command line too, as process ids are reused.
 func (m *suiteMachine) Runs(fence orrery.Fence) bool {
 	for _, pid := range m.pids(m.mark(fence)) {
 		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))

@@ -25,10 +25,10 @@ import (
 	model "github.com/orrery-scheduler/orrery/sim/process"
 )
 
-// TestConformanceToTheMoment runs the suite of the Supervisor port against the real client and supervisor
-// in the time of a bubble, where nothing may be late. What they run are no processes: those stand in
-// TestConformance.
-func TestConformanceToTheMoment(t *testing.T) {
+// TestConformanceInFakeTime runs the suite of the Supervisor port against the real client and
+// supervisor in a synctest bubble, with exact timing and fake processes. TestConformance uses real
+// ones.
+func TestConformanceInFakeTime(t *testing.T) {
 	supervisortest.Run(t, func(t *testing.T, test func(*testing.T, supervisortest.Machine)) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMachine(t)
@@ -41,12 +41,12 @@ func TestConformanceToTheMoment(t *testing.T) {
 	})
 }
 
-// machine is what the suite knows, for clients in a bubble.
+// machine implements the suite's Machine for clients in a bubble.
 type machine struct {
 	t       *testing.T
 	start   time.Time
 	connect func(c *Client, ctx context.Context) (*connection, error) // reaches the supervisor
-	cut     func()                                                    // takes the power, and gives it back
+	cut     func()                                                    // simulates a power loss and a restart
 	agents  uint64
 	agent   *Client
 	inbox   Inbox
@@ -57,7 +57,7 @@ type machine struct {
 	runs  map[orrery.Fence]bool
 }
 
-// Inbox keeps what a client tells, in goroutines of its own, until the suite's test listens.
+// Inbox buffers the messages that a client delivers from its goroutines until the test reads them.
 type Inbox struct {
 	Hear func(msg any)
 
@@ -65,14 +65,14 @@ type Inbox struct {
 	told []any
 }
 
-// Deliver is for the client.
+// Deliver is the client's Config.Deliver.
 func (i *Inbox) Deliver(msg any) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.told = append(i.told, msg)
 }
 
-// Take returns what was told since the last call.
+// Take returns the messages since the last call.
 func (i *Inbox) Take() []any {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -81,7 +81,7 @@ func (i *Inbox) Take() []any {
 	return told
 }
 
-// Listen has the test hear what was told.
+// Listen passes the buffered messages to the test.
 func (i *Inbox) Listen() {
 	for _, msg := range i.Take() {
 		i.Hear(msg)
@@ -145,7 +145,7 @@ func (m *machine) Runs(fence orrery.Fence) bool {
 	return m.runs[fence]
 }
 
-// look is the time between looks at what happens.
+// look is the polling interval.
 const look = time.Millisecond
 
 func (m *machine) Now() time.Duration { return time.Since(m.start) }
@@ -168,16 +168,16 @@ func (m *machine) Until(within time.Duration, cond func() bool) bool {
 type powered struct {
 	*machine
 	dir        string
-	lives      int // of the machine
+	lives      int // boots of the machine
 	supervisor *supervisor.Supervisor
 }
 
-// powerOn starts a supervisor with what the one before it wrote until now.
+// powerOn starts a supervisor with a copy of the previous one's journal.
 func (s *powered) powerOn() {
 	path := filepath.Join(supervisor.Dir(s.dir, 1), "journal")
 	written, err := os.ReadFile(path)
 	if err == nil {
-		err = os.Remove(path) // which the former one may still write to
+		err = os.Remove(path) // the previous supervisor may still write to it
 	}
 	if err == nil {
 		err = os.WriteFile(path, written, 0o600)
@@ -231,10 +231,10 @@ func fenceIn(run *orrerypb.RunAttempt) orrery.Fence {
 	return orrery.Fence(run.GetAttempt().GetFence())
 }
 
-// played is a task that is no process.
+// played is a fake process.
 type played struct {
 	s       *powered
-	life    int // of the machine
+	life    int // the boot of the machine in which it started
 	fence   orrery.Fence
 	ignores bool // TERM
 	ended   func(task.Exit)
@@ -258,9 +258,9 @@ func (p *played) end(code int) {
 	}
 }
 
-// TestTheSandboxIsASupervisor runs the suite of the Supervisor port against the real client, which speaks
-// with the sandbox by the real protocol.
-func TestTheSandboxIsASupervisor(t *testing.T) {
+// TestSandboxConformance runs the suite of the Supervisor port against the real client, connected to
+// the sandbox's supervisor by the real protocol.
+func TestSandboxConformance(t *testing.T) {
 	supervisortest.Run(t, func(t *testing.T, test func(*testing.T, supervisortest.Machine)) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &sandboxed{machine: newMachine(t)}
@@ -277,13 +277,13 @@ func TestTheSandboxIsASupervisor(t *testing.T) {
 	})
 }
 
-// sandboxed is the sandbox's end of the protocol over the model of the processes. All of it is under the
-// machine's mu, which the model is called and calls with.
+// sandboxed is the sandbox's side of the protocol, on top of the process model. The machine's mu is
+// held for all calls into and out of the model.
 type sandboxed struct {
 	*machine
 	processes *model.Supervisor
 	agents    *port.Port // of the newest connection
-	wrong     error      // what a port said of its agent
+	wrong     error      // a protocol error of the agent
 }
 
 func (s *sandboxed) Boot() time.Duration { return s.Now() }
@@ -317,7 +317,7 @@ func (s *sandboxed) powerLoss() {
 	s.processes.PowerLoss()
 }
 
-// connect is how an agent of the machine reaches the supervisor.
+// connect connects an agent to the supervisor.
 func (s *sandboxed) connect(c *Client, ctx context.Context) (*connection, error) {
 	ours, theirs := net.Pipe()
 	answers := make(chan []byte, 1000)
@@ -363,7 +363,7 @@ func (s *sandboxed) connect(c *Client, ctx context.Context) (*connection, error)
 	return conn, err
 }
 
-// Crash ends a client as the agent's sudden death does: what it had not sent is lost.
+// Crash stops a client as if the agent had died: unsent orders are lost.
 func (c *Client) Crash() {
 	c.cancel()
 	c.mu.Lock()

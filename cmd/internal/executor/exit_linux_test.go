@@ -17,11 +17,11 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// obliging is a script that says that all is well when it is told to end half-way.
+// obliging is a script that exits with 0 when it is terminated half-way.
 const obliging = "trap 'exit 0' TERM; echo half; while :; do sleep 0.02; done"
 
-// Whoever was ended by force did not do what he was to do, whatever he says then.
-func TestForcedEndsAreNoSuccess(t *testing.T) {
+// A terminated process has not finished its work, whatever its exit code.
+func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.SetLease(leaseIn(time.Hour))
@@ -62,9 +62,9 @@ func TestForcedEndsAreNoSuccess(t *testing.T) {
 	}
 }
 
-// Who had ended by himself before he was told to ended as he did, though what he left
-// behind is still being cleared away.
-func TestAnOrderThatComesTooLate(t *testing.T) {
+// A process that exited before the order to end it keeps its result, even while its leftovers are
+// still being cleaned up.
+func TestEndAfterExitKeepsResult(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	for fence, c := range map[uint64]struct {
@@ -81,7 +81,7 @@ func TestAnOrderThatComesTooLate(t *testing.T) {
 	}
 }
 
-// A script that tidies up after TERM has its grace for all of its processes.
+// The grace after TERM applies to all processes of a script that cleans up.
 func TestGraceIsForAllProcesses(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -97,7 +97,7 @@ func TestGraceIsForAllProcesses(t *testing.T) {
 	}
 }
 
-func TestWhyIsKeptWithALongOutput(t *testing.T) {
+func TestReasonSurvivesLongOutput(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	r := m.run(startOf(1, "head -c 100000 /dev/zero | tr '\\0' x; printf end; exit 1"))
@@ -136,8 +136,8 @@ func TestExitStatusOfAShell(t *testing.T) {
 	}
 }
 
-// An agent that lost its supervisor says so where the output would be.
-func TestWhyOfALostSupervisor(t *testing.T) {
+// The output of an attempt whose supervisor died says so.
+func TestReasonOfLostSupervisor(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Start(startOf(1, "sleep 1000"))
@@ -148,8 +148,8 @@ func TestWhyOfALostSupervisor(t *testing.T) {
 	}
 }
 
-// What a child learns of a parent that failed is what the parent wrote.
-func TestChildrenGetTheirParentsWords(t *testing.T) {
+// The child of a failed parent gets only the parent's own output.
+func TestChildGetsParentOutput(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	r := m.run(startOf(1, `echo '{"rows": 5}'; exit 1`))
@@ -160,7 +160,7 @@ func TestChildrenGetTheirParentsWords(t *testing.T) {
 	}
 }
 
-// withoutCgroups has the supervisor of m find that it may make none, as in most containers.
+// withoutCgroups makes the supervisor of m unable to create cgroups, as in most containers.
 func withoutCgroups(t *testing.T, m *member) {
 	t.Helper()
 	for _, dir := range ownCgroups(m.dir) {
@@ -178,8 +178,8 @@ func ownCgroups(dir string) []string {
 	return append(direct, within...)
 }
 
-// server is a command that leaves a process behind that writes to the job's output for ever,
-// and counts in a file that it lives. apart has it leave the job's process group too.
+// server returns a command that leaves a process behind, which keeps writing to the job's output and
+// to a counter file. With apart, it also leaves the job's process group.
 func server(t *testing.T, apart bool) (line, pids string, beats func() int) {
 	dir := t.TempDir()
 	pids = filepath.Join(dir, "pid")
@@ -201,7 +201,7 @@ func server(t *testing.T, apart bool) (line, pids string, beats func() int) {
 	return fmt.Sprintf("%s & while [ ! -s %s ]; do sleep 0.01; done; echo started", script, pids), pids, beats
 }
 
-func TestWhatIsEndedWithTheJobIsNamed(t *testing.T) {
+func TestKilledLeftoversAreListed(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	line, pids, _ := server(t, false)
@@ -214,8 +214,8 @@ func TestWhatIsEndedWithTheJobIsNamed(t *testing.T) {
 	}
 }
 
-// What ends by itself in no time is let to: it may be writing the last of a log.
-func TestWhatIsFinishingMayFinish(t *testing.T) {
+// A leftover that exits quickly is not killed: it may be writing the end of a log.
+func TestLeftoversMayFinishQuickly(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	log := filepath.Join(t.TempDir(), "log")
@@ -225,8 +225,8 @@ func TestWhatIsFinishingMayFinish(t *testing.T) {
 	}
 }
 
-// The grace of a job that is told to end is for all of its processes, not for the first alone.
-func TestAllMayFinishWhenTold(t *testing.T) {
+// The grace of a terminated job applies to all of its processes, not only the first.
+func TestGraceCoversLeftovers(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	dir := t.TempDir()
@@ -243,7 +243,7 @@ func TestAllMayFinishWhenTold(t *testing.T) {
 	}
 }
 
-// A supervisor may run for years: what it opens for an attempt, it closes.
+// A supervisor may run for years, so it must close everything that it opens for an attempt.
 func TestAttemptsLeaveNothingOpen(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -271,8 +271,8 @@ func TestAttemptsLeaveNothingOpen(t *testing.T) {
 	}
 }
 
-// A job may leave a server running, as under cron: it outlives attempt and supervisor, holds
-// up neither, and does not die of an output that nobody reads.
+// A job may leave a server running, as under cron. It outlives attempt and supervisor, blocks neither,
+// and does not die of SIGPIPE.
 func TestKeepChildren(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ apart, cgroups bool }{
@@ -280,7 +280,7 @@ func TestKeepChildren(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMember(t)
-			defer func() { // what is kept keeps its cgroup
+			defer func() { // kept processes keep their cgroup
 				for _, dir := range ownCgroups(m.dir) {
 					eventually(t, "the end of "+dir, func() bool {
 						kept, _ := filepath.Glob(filepath.Join(dir, "keep-*"))
@@ -323,8 +323,8 @@ func TestKeepChildren(t *testing.T) {
 	}
 }
 
-// A job that is ended takes all with it, whatever it would have kept.
-func TestAForcedEndKeepsNobody(t *testing.T) {
+// Terminating a job kills all its processes, even with keep_children.
+func TestTerminationKillsKeptChildren(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	line, pids, _ := server(t, true)
@@ -336,8 +336,8 @@ func TestAForcedEndKeepsNobody(t *testing.T) {
 	waitGone(t, pid)
 }
 
-// What an attempt would have kept goes with it when nobody is there to end it.
-func TestAKilledSupervisorKeepsNobody(t *testing.T) {
+// When the supervisor dies, the children of a running attempt are killed, even with keep_children.
+func TestSupervisorDeathKillsKeptChildren(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	if len(ownCgroups(m.dir)) == 0 {
@@ -352,8 +352,8 @@ func TestAKilledSupervisorKeepsNobody(t *testing.T) {
 	waitGone(t, pid)
 }
 
-// Where no cgroup holds it, what has left the job's group is not ended; the record says so.
-func TestADaemonIsNotLostSightOf(t *testing.T) {
+// Without cgroups, a process that has left the job's group survives, and the record says so.
+func TestEscapedDaemonIsListed(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	withoutCgroups(t, m)

@@ -30,8 +30,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
-// serving is a gRPC server that says how services are: its own and "shop" are well. It tells of
-// itself as reflect has it.
+// serving starts a gRPC health server that reports itself and "shop" as serving. reflect registers its
+// reflection service, if any.
 func serving(t testing.TB, reflect func(*grpc.Server), options ...grpc.ServerOption) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -52,11 +52,11 @@ func serving(t testing.TB, reflect func(*grpc.Server), options ...grpc.ServerOpt
 
 func reflects(s *grpc.Server) { reflection.Register(s) }
 
-func reflectsAsOnceUpon(s *grpc.Server) {
+func reflectsV1Alpha(s *grpc.Server) {
 	oldreflection.RegisterServerReflectionServer(s, reflection.NewServer(reflection.ServerOptions{Services: s}))
 }
 
-// fileByFile has a server send one file at a time, as some do.
+// fileByFile makes a server send one file at a time, as some do.
 type fileByFile struct{ grpc.ServerStream }
 
 func (s fileByFile) SendMsg(m any) error {
@@ -68,7 +68,7 @@ func (s fileByFile) SendMsg(m any) error {
 	return s.ServerStream.SendMsg(m)
 }
 
-func TestGRPCCallsEndAsTheyAreAnswered(t *testing.T) {
+func TestGRPCResults(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	certified := httptest.NewTLSServer(nil) // for its certificate
@@ -85,7 +85,7 @@ func TestGRPCCallsEndAsTheyAreAnswered(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	plain, silent, old := serving(t, reflects), serving(t, nil), serving(t, reflectsAsOnceUpon)
+	plain, silent, old := serving(t, reflects), serving(t, nil), serving(t, reflectsV1Alpha)
 	secure := serving(t, reflects, grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: certified.TLS.Certificates})))
 	piecemeal := serving(t, reflects, grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 		return handle(srv, fileByFile{s})
@@ -98,30 +98,30 @@ func TestGRPCCallsEndAsTheyAreAnswered(t *testing.T) {
 		reason orrery.Reason
 		output string
 	}{
-		"a success":            {map[string]string{"url": plain + check}, "", well},
-		"as grpcurl writes it": {map[string]string{"url": plain + "/grpc.health.v1.Health.Check", "body": `{"service": "shop"}`}, "", well},
-		"a status":             {map[string]string{"url": plain + check, "body": `{"service": "bank"}`}, "exit", "ended with NOT_FOUND, expected OK: unknown service\n"},
-		"an expected status":   {map[string]string{"url": plain + check, "body": `{"service": "bank"}`, "expectCode": "0,5"}, "", "orrery: ended with NOT_FOUND: unknown service\n"},
-		"another status":       {map[string]string{"url": plain + check, "expectCode": "NotFound"}, "exit", "ended with OK, expected NotFound; output:\n" + well},
-		"too slow":             {map[string]string{"url": plain + "/grpc.health.v1.Health/Watch", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
-		"a field, misspelt":    {map[string]string{"url": plain + check, "body": `{"servce": "shop"}`}, "exit", `body: not a valid grpc.health.v1.HealthCheckRequest: (line 1:2): unknown field "servce"`},
-		"a service, misspelt":  {map[string]string{"url": plain + "/grpc.health.v1.Helth/Check"}, "exit", "unknown service grpc.health.v1.Helth; did you mean grpc.health.v1.Health?"},
-		"a method, misspelt":   {map[string]string{"url": plain + "/grpc.health.v1.Health/Chek"}, "exit", "unknown method Chek in grpc.health.v1.Health; did you mean Check?"},
-		"imports":              {map[string]string{"url": plain + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
-		"imports, one by one":  {map[string]string{"url": piecemeal + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
-		"reflection of old":    {map[string]string{"url": old + check}, "", well},
-		"no reflection":        {map[string]string{"url": silent + check}, "exit", "the server does not support reflection: enable it, or set protoset"},
-		"a protoset":           {map[string]string{"url": silent + check, "protoset": protoset}, "", well},
-		"no protoset":          {map[string]string{"url": silent + check, "protoset": "/etc/passwd"}, "start_failed", "protoset: /etc/passwd: expected the output of protoc --include_imports"},
-		"not in the protoset":  {map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset}, "exit", "unknown service shop.Orders: expected one of grpc.health.v1.Health"},
-		"nobody there":         {map[string]string{"url": gone.Listener.Addr().String() + check}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp " + gone.Listener.Addr().String() + ": connect: connection refused\n"},
-		"nobody there, as if":  {map[string]string{"url": gone.Listener.Addr().String() + check, "protoset": protoset, "expectCode": "UNAVAILABLE"}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp "},
-		"no method":            {map[string]string{"url": plain}, "start_failed", "url: expected host:port/package.Service/Method"},
-		"TLS":                  {map[string]string{"url": secure + check, "tlsRootCAsFile": ca}, "", well},
-		"TLS, unverified":      {map[string]string{"url": secure + check, "tlsNoVerifyPeer": "true"}, "", well},
-		"TLS, not trusted":     {map[string]string{"url": secure + check, "tlsEnable": "true"}, "exit", ": authentication handshake failed: tls: failed to verify certificate: x509: "},
-		"TLS, not asked for":   {map[string]string{"url": secure + check}, "exit", "tlsEnable: true"},
-		"no TLS":               {map[string]string{"url": plain + check, "tlsEnable": "true"}, "exit", "first record does not look like a TLS handshake"},
+		"a success":                          {map[string]string{"url": plain + check}, "", well},
+		"as grpcurl writes it":               {map[string]string{"url": plain + "/grpc.health.v1.Health.Check", "body": `{"service": "shop"}`}, "", well},
+		"a status":                           {map[string]string{"url": plain + check, "body": `{"service": "bank"}`}, "exit", "ended with NOT_FOUND, expected OK: unknown service\n"},
+		"an expected status":                 {map[string]string{"url": plain + check, "body": `{"service": "bank"}`, "expectCode": "0,5"}, "", "orrery: ended with NOT_FOUND: unknown service\n"},
+		"another status":                     {map[string]string{"url": plain + check, "expectCode": "NotFound"}, "exit", "ended with OK, expected NotFound; output:\n" + well},
+		"too slow":                           {map[string]string{"url": plain + "/grpc.health.v1.Health/Watch", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
+		"a field, misspelt":                  {map[string]string{"url": plain + check, "body": `{"servce": "shop"}`}, "exit", `body: not a valid grpc.health.v1.HealthCheckRequest: (line 1:2): unknown field "servce"`},
+		"a service, misspelt":                {map[string]string{"url": plain + "/grpc.health.v1.Helth/Check"}, "exit", "unknown service grpc.health.v1.Helth; did you mean grpc.health.v1.Health?"},
+		"a method, misspelt":                 {map[string]string{"url": plain + "/grpc.health.v1.Health/Chek"}, "exit", "unknown method Chek in grpc.health.v1.Health; did you mean Check?"},
+		"imports":                            {map[string]string{"url": plain + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
+		"imports, one by one":                {map[string]string{"url": piecemeal + "/grpc.channelz.v1.Channelz/GetServers"}, "", `"lastCallStartedTimestamp":"`},
+		"reflection of old":                  {map[string]string{"url": old + check}, "", well},
+		"no reflection":                      {map[string]string{"url": silent + check}, "exit", "the server does not support reflection: enable it, or set protoset"},
+		"a protoset":                         {map[string]string{"url": silent + check, "protoset": protoset}, "", well},
+		"no protoset":                        {map[string]string{"url": silent + check, "protoset": "/etc/passwd"}, "start_failed", "protoset: /etc/passwd: expected the output of protoc --include_imports"},
+		"not in the protoset":                {map[string]string{"url": silent + "/shop.Orders/Close", "protoset": protoset}, "exit", "unknown service shop.Orders: expected one of grpc.health.v1.Health"},
+		"unreachable":                        {map[string]string{"url": gone.Listener.Addr().String() + check}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp " + gone.Listener.Addr().String() + ": connect: connection refused\n"},
+		"unreachable, expecting UNAVAILABLE": {map[string]string{"url": gone.Listener.Addr().String() + check, "protoset": protoset, "expectCode": "UNAVAILABLE"}, "exit", "call " + gone.Listener.Addr().String() + ": dial tcp "},
+		"no method":                          {map[string]string{"url": plain}, "start_failed", "url: expected host:port/package.Service/Method"},
+		"TLS":                                {map[string]string{"url": secure + check, "tlsRootCAsFile": ca}, "", well},
+		"TLS, unverified":                    {map[string]string{"url": secure + check, "tlsNoVerifyPeer": "true"}, "", well},
+		"TLS, not trusted":                   {map[string]string{"url": secure + check, "tlsEnable": "true"}, "exit", ": authentication handshake failed: tls: failed to verify certificate: x509: "},
+		"TLS, not asked for":                 {map[string]string{"url": secure + check}, "exit", "tlsEnable: true"},
+		"no TLS":                             {map[string]string{"url": plain + check, "tlsEnable": "true"}, "exit", "first record does not look like a TLS handshake"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := m.run(order(nextFence(), "grpc", c.config))
@@ -132,8 +132,8 @@ func TestGRPCCallsEndAsTheyAreAnswered(t *testing.T) {
 	}
 }
 
-// A method may answer more than once. Each answer can be read when it comes.
-func TestStreamOfAGRPCCall(t *testing.T) {
+// Each response of a streaming method can be read as soon as it arrives.
+func TestGRPCStream(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Start(order(1, "grpc", map[string]string{"url": serving(t, reflects) + "/grpc.health.v1.Health/Watch"}))
@@ -147,9 +147,8 @@ func TestStreamOfAGRPCCall(t *testing.T) {
 	}
 }
 
-// A server is told who calls, and the job's own metadata. What it says of them is not shown where
-// it is secret.
-func TestMetadataOfGRPCCalls(t *testing.T) {
+// The server gets the attempt's identity and the job's metadata. Secrets that it echoes are masked.
+func TestGRPCMetadata(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", secretive(io.Discard))

@@ -31,7 +31,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// sink answers as its paths say.
+// sink starts a server whose response depends on the path.
 func sink(t testing.TB) *httptest.Server {
 	over := make(chan struct{})
 	mux := http.NewServeMux()
@@ -60,7 +60,7 @@ func sink(t testing.TB) *httptest.Server {
 	})
 	mux.HandleFunc("/huge", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, "the first word; ")
-		w.(http.Flusher).Flush() // it comes by itself, and would be short enough for the record
+		w.(http.Flusher).Flush() // this part arrives alone, and would fit into the record
 		chunk := []byte(strings.Repeat("x", 1<<16))
 		for range hugeAnswer / len(chunk) {
 			_, _ = w.Write(chunk)
@@ -72,13 +72,13 @@ func sink(t testing.TB) *httptest.Server {
 	return s
 }
 
-func TestCallsEndAsTheyAreAnswered(t *testing.T) {
+func TestHTTPResults(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	gone := httptest.NewServer(nil)
 	gone.Close()
 	for name, c := range map[string]struct {
-		config map[string]string // url is below the sink's
+		config map[string]string // url is relative to the sink's
 		reason orrery.Reason
 		output string
 	}{
@@ -89,26 +89,26 @@ func TestCallsEndAsTheyAreAnswered(t *testing.T) {
 		"another code":         {map[string]string{"url": "/status/201", "expectCode": "200,404"}, "exit", "answered 201 Created: expected 200,404"},
 		"an expected body":     {map[string]string{"url": "/ok", "expectBody": "is w.ll$"}, "", "all is well"},
 		"another body":         {map[string]string{"url": "/ok", "expectBody": "^is"}, "exit", `response does not match "^is"`},
-		"all of it, redirected": {map[string]string{"url": "/moved", "method": "PUT", "body": "b:c", "headers": `["X-Own: a:b", "Host: me"]`},
+		"everything is redirected": {map[string]string{"url": "/moved", "method": "PUT", "body": "b:c", "headers": `["X-Own: a:b", "Host: me"]`},
 			"", "PUT /echo host=me key=%[1]d.0.1 job=backup due=2026-03-01T02:00:00Z fence=%[1]d own=a:b: b:c"},
-		"a POST, redirected":           {map[string]string{"url": "/found", "method": "POST", "body": "b"}, "exit", "where a POST is not repeated"},
-		"a POST that goes on as a GET": {map[string]string{"url": "/found", "method": "POST", "body": "b", "redirectPost": "true"}, "", "GET /echo"},
-		"a circle":                     {map[string]string{"url": "/round"}, "exit", "call failed: stopped after 10 redirects"},
-		"too slow":                     {map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
-		"nobody there":                 {map[string]string{"url": gone.URL + "/?password=hidden"}, "exit", "connection refused"},
-		"no url":                       {map[string]string{}, "start_failed", `url "": expected a URL such as https://host/path`},
-		"a url of a file":              {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected a URL such as https://host/path"},
-		"no such method":               {map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`},
-		"headers as lines":             {map[string]string{"url": "/echo", "headers": "X-Own: y"}, "", "own=y"},
-		"a header, no name":            {map[string]string{"url": "/ok", "headers": `[": y"]`}, "start_failed", "headers: entry 1 has no valid header name"},
-		"a duration":                   {map[string]string{"url": "/ok", "timeout": "10s"}, "", "all is well"},
-		"timeout, no span":             {map[string]string{"url": "/ok", "timeout": "soon"}, "start_failed", `timeout "soon": expected a duration`},
-		"a class of codes":             {map[string]string{"url": "/status/404", "expectCode": "2xx,404"}, "", ""},
-		"code, no number":              {map[string]string{"url": "/ok", "expectCode": "ok"}, "start_failed", `expectCode "ok": expected codes`},
-		"body, no pattern":             {map[string]string{"url": "/ok", "expectBody": "("}, "start_failed", `expectBody "(": expected a regular expression`},
-		"no certificate":               {map[string]string{"url": "/ok", "tlsCertificateFile": "/no/such", "tlsCertificateKeyFile": "/no"}, "start_failed", "tlsCertificateFile, tlsCertificateKeyFile: open /no/such"},
-		"no authorities":               {map[string]string{"url": "/ok", "tlsRootCAsFile": "/etc/passwd"}, "start_failed", "tlsRootCAsFile: /etc/passwd contains no PEM certificate"},
-		"debug":                        {map[string]string{"url": "/ok?token=hidden", "debug": "true", "headers": `["Authorization: hidden"]`}, "", "response: HTTP/1.1 200 OK"},
+		"a POST, redirected":             {map[string]string{"url": "/found", "method": "POST", "body": "b"}, "exit", "where a POST is not repeated"},
+		"a POST that continues as a GET": {map[string]string{"url": "/found", "method": "POST", "body": "b", "redirectPost": "true"}, "", "GET /echo"},
+		"a circle":                       {map[string]string{"url": "/round"}, "exit", "call failed: stopped after 10 redirects"},
+		"too slow":                       {map[string]string{"url": "/slow", "timeout": "1"}, "timeout", "aborted after its timeout of 1s"},
+		"unreachable":                    {map[string]string{"url": gone.URL + "/?password=hidden"}, "exit", "connection refused"},
+		"no url":                         {map[string]string{}, "start_failed", `url "": expected a URL such as https://host/path`},
+		"a url of a file":                {map[string]string{"url": "file:///etc/passwd"}, "start_failed", "expected a URL such as https://host/path"},
+		"no such method":                 {map[string]string{"url": "/ok", "method": "GE T"}, "start_failed", `method "GE T": expected`},
+		"headers as lines":               {map[string]string{"url": "/echo", "headers": "X-Own: y"}, "", "own=y"},
+		"a header, no name":              {map[string]string{"url": "/ok", "headers": `[": y"]`}, "start_failed", "headers: entry 1 has no valid header name"},
+		"a duration":                     {map[string]string{"url": "/ok", "timeout": "10s"}, "", "all is well"},
+		"timeout, no span":               {map[string]string{"url": "/ok", "timeout": "soon"}, "start_failed", `timeout "soon": expected a duration`},
+		"a class of codes":               {map[string]string{"url": "/status/404", "expectCode": "2xx,404"}, "", ""},
+		"code, no number":                {map[string]string{"url": "/ok", "expectCode": "ok"}, "start_failed", `expectCode "ok": expected codes`},
+		"body, no pattern":               {map[string]string{"url": "/ok", "expectBody": "("}, "start_failed", `expectBody "(": expected a regular expression`},
+		"no certificate":                 {map[string]string{"url": "/ok", "tlsCertificateFile": "/no/such", "tlsCertificateKeyFile": "/no"}, "start_failed", "tlsCertificateFile, tlsCertificateKeyFile: open /no/such"},
+		"no authorities":                 {map[string]string{"url": "/ok", "tlsRootCAsFile": "/etc/passwd"}, "start_failed", "tlsRootCAsFile: /etc/passwd contains no PEM certificate"},
+		"debug":                          {map[string]string{"url": "/ok?token=hidden", "debug": "true", "headers": `["Authorization: hidden"]`}, "", "response: HTTP/1.1 200 OK"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if strings.HasPrefix(c.config["url"], "/") {
@@ -133,7 +133,7 @@ func TestCallsEndAsTheyAreAnswered(t *testing.T) {
 	}
 }
 
-func TestEndOfACall(t *testing.T) {
+func TestCancelHTTPCall(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	m.Start(order(1, "http", map[string]string{"url": s.URL + "/slow"}))
@@ -145,7 +145,7 @@ func TestEndOfACall(t *testing.T) {
 }
 
 // A call outlives the agent as a process does.
-func TestCallIsFoundAgain(t *testing.T) {
+func TestHTTPCallOutlivesAgent(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	m.Start(order(1, "http", map[string]string{"url": s.URL + "/slow"}))
@@ -161,8 +161,8 @@ func TestCallIsFoundAgain(t *testing.T) {
 
 const hugeAnswer = 5 << 20
 
-// An answer is read to its end, where what matters often stands.
-func TestHugeAnswer(t *testing.T) {
+// A response is read to its end, which often has the important part.
+func TestHugeResponse(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	r := m.run(order(1, "http", map[string]string{"url": s.URL + "/huge", "expectBody": "x; the last word$"}))
@@ -175,8 +175,8 @@ func TestHugeAnswer(t *testing.T) {
 	}
 }
 
-// Most answers are a few words: they are part of the record, and need no file.
-func TestShortAnswersMakeNoFile(t *testing.T) {
+// A short response is stored in the record, without a file.
+func TestShortResponseNeedsNoFile(t *testing.T) {
 	t.Parallel()
 	m, s := newMember(t), sink(t)
 	m.run(order(1, "http", map[string]string{"url": s.URL + "/ok"}))
@@ -185,7 +185,7 @@ func TestShortAnswersMakeNoFile(t *testing.T) {
 		t.Error(names, err)
 	}
 	p := order(3, "http", map[string]string{"url": s.URL + "/ok"})
-	p.Run.Processors = map[string]*orrerypb.Processor{"log": {}} // which reads it there
+	p.Run.Processors = map[string]*orrerypb.Processor{"log": {}} // it reads from the spool
 	if r := m.run(p); string(r.Output) != "output in the agent's log" {
 		t.Errorf("%q", r.Output)
 	}
@@ -198,7 +198,7 @@ func TestCallsOverTLS(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {}))
-	s.Config.ErrorLog = log.New(io.Discard, "", 0) // of handshakes that are to fail
+	s.Config.ErrorLog = log.New(io.Discard, "", 0) // some handshakes are meant to fail
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	ca := filepath.Join(t.TempDir(), "ca.pem")
@@ -211,7 +211,7 @@ func TestCallsOverTLS(t *testing.T) {
 	}{
 		"a stranger":       {"", "", false},
 		"its authority":    {"tlsRootCAsFile", ca, true},
-		"whoever it is":    {"tlsNoVerifyPeer", "true", true},
+		"unverified":       {"tlsNoVerifyPeer", "true", true},
 		"explicitly known": {"tlsNoVerifyPeer", "false", false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -224,18 +224,18 @@ func TestCallsOverTLS(t *testing.T) {
 	}
 }
 
-// BenchmarkCalls is http calls to a local sink through client and supervisor.
+// BenchmarkCalls measures http calls to a local sink through client and supervisor.
 func BenchmarkCalls(b *testing.B) {
 	s := sink(b)
 	benchmark(b, func(fence uint64) (string, map[string]string) { return "http", map[string]string{"url": s.URL + "/ok"} })
 }
 
-// BenchmarkTrue is processes through client and supervisor.
+// BenchmarkTrue measures processes through client and supervisor.
 func BenchmarkTrue(b *testing.B) {
 	benchmark(b, func(uint64) (string, map[string]string) { return "shell", map[string]string{"command": "true"} })
 }
 
-// benchmark keeps so many attempts under way as a member with two cores has slots.
+// benchmark runs as many concurrent attempts as a member with two cores has slots.
 func benchmark(b *testing.B, attempt func(fence uint64) (string, map[string]string)) {
 	dir := b.TempDir()
 	ended := make(chan orrery.Fence, 1<<10)
@@ -269,8 +269,8 @@ func noteEnd(b *testing.B, ended chan<- orrery.Fence, msg any) {
 	}
 }
 
-// A request that may change something is sent once, whatever becomes of its connection.
-func TestAPostIsSentOnce(t *testing.T) {
+// An unsafe request is sent only once, even if its connection breaks.
+func TestPostIsSentOnce(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -320,8 +320,8 @@ func TestAPostIsSentOnce(t *testing.T) {
 	}
 }
 
-// redirecting is a server that answers as its path says: with a code and where to, "away" for
-// another server of its kind. All others are shown what came.
+// redirecting starts a server that redirects with the status and target in the path; "away" is a
+// second such server. Other paths echo the request.
 func redirecting(t *testing.T) *httptest.Server {
 	var here, away *httptest.Server
 	handle := func(w http.ResponseWriter, r *http.Request) {
@@ -389,9 +389,9 @@ func TestRedirects(t *testing.T) {
 	}
 }
 
-// A body goes with a redirect that repeats the request, but not where others can read it who
-// could not before, and not with a secret to another host.
-func TestBodiesOfRedirects(t *testing.T) {
+// A redirect that repeats the request forwards the body, unless that would drop encryption or send a
+// secret to another host.
+func TestRedirectBodies(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m, plain := boot(t, dir, "r1", secretive(io.Discard)), redirecting(t)
@@ -420,8 +420,8 @@ func TestBodiesOfRedirects(t *testing.T) {
 	}
 }
 
-// Answers come packed, empty, in part, and by other versions of HTTP.
-func TestKindsOfAnswers(t *testing.T) {
+// Responses may be compressed, empty, truncated, or use other versions of HTTP.
+func TestResponseEncodings(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	mux := http.NewServeMux()
@@ -472,8 +472,8 @@ func TestKindsOfAnswers(t *testing.T) {
 	}
 }
 
-// A member in a closed network calls by the proxy of its environment.
-func TestProxyOfTheEnvironment(t *testing.T) {
+// Calls use the proxy from the member's environment.
+func TestProxyFromEnvironment(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "for ", r.URL) }))
 	t.Cleanup(proxy.Close)
 	t.Setenv("http_proxy", proxy.URL)
@@ -483,7 +483,7 @@ func TestProxyOfTheEnvironment(t *testing.T) {
 	}
 }
 
-// certificateOf writes a certificate for a name and this machine, signed by itself, and its key.
+// certificateOf writes a self-signed certificate for a name and for this machine, and its key.
 func certificateOf(t *testing.T, name string) (certificate, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -513,8 +513,8 @@ func certificateOf(t *testing.T, name string) (certificate, key string) {
 	return write("cert.pem", "CERTIFICATE", public), write("key.pem", "PRIVATE KEY", secret)
 }
 
-// A call shows the certificate that its job names to a server that wants one.
-func TestACallShowsItsCertificate(t *testing.T) {
+// A call presents the job's client certificate to a server that requires one.
+func TestClientCertificate(t *testing.T) {
 	t.Parallel()
 	certificate, key := certificateOf(t, "backup")
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

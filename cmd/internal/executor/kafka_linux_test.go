@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// kafkaCluster is one of brokers that speak as Kafka's do.
+// kafkaCluster starts a fake Kafka cluster.
 func kafkaCluster(t *testing.T, options ...kfake.Opt) *kfake.Cluster {
 	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(2), kfake.SeedTopics(10, "there")}, options...)...)
 	if err != nil {
@@ -37,19 +37,19 @@ func TestMessagesToKafka(t *testing.T) {
 	secure := kafkaCluster(t, kfake.TLS(&tls.Config{Certificates: web.TLS.Certificates})).ListenAddrs()[0]
 	for _, c := range []struct {
 		name   string
-		config map[string]string // topic is there where it has none
+		config map[string]string // topic has a default
 		reason orrery.Reason
-		output string // the beginning of it
+		output string // prefix
 	}{
 		{"sent", map[string]string{"brokerAddress": at, "key": "a", "message": "hello"}, "", "sent 5 bytes to topic there, partition 6, offset 0\n"},
 		{"the second broker", map[string]string{"brokerAddress": away + ", " + at, "key": "a"}, "", "sent 0 bytes to topic there, partition 6, offset 1\n"},
-		{"no topic", map[string]string{"brokerAddress": at, "topic": "nowhere"}, "exit", "send to topic nowhere by " + at + ": UNKNOWN_TOPIC_OR_PARTITION"},
+		{"no topic", map[string]string{"brokerAddress": at, "topic": "nowhere"}, "exit", "send to topic nowhere via " + at + ": UNKNOWN_TOPIC_OR_PARTITION"},
 		{"away", map[string]string{"brokerAddress": away}, "exit", "connect to " + away + ": connection refused\n"},
 		{"silent", map[string]string{"brokerAddress": mute, "timeout": "200ms"}, "timeout", "aborted after its timeout of 200ms: could not connect to " + mute + "\n"},
 		{"logged in", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden/1", "saslMechanism": "sha512"}, "", "sent 0 bytes"},
 		{"logged in plainly", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden/1", "saslMechanism": "plain"}, "", "sent 0 bytes"},
 		{"another password", map[string]string{"brokerAddress": guarded, "saslUsername": "bob", "saslPassword": "hidden", "saslMechanism": "sha512"}, "exit", "connect to " + guarded + ": "},
-		{"whoever it is", map[string]string{"brokerAddress": secure, "tlsEnable": "true", "tlsInsecureSkipVerify": "true"}, "", "sent 0 bytes"},
+		{"unverified", map[string]string{"brokerAddress": secure, "tlsEnable": "true", "tlsInsecureSkipVerify": "true"}, "", "sent 0 bytes"},
 		{"a stranger", map[string]string{"brokerAddress": secure, "tlsEnable": "true"}, "exit", "connect to " + secure + ": "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -73,8 +73,8 @@ func TestMessagesToKafka(t *testing.T) {
 	}
 }
 
-// What brokers say against a message is told, and what may pass is tried again.
-func TestAnswersOfKafka(t *testing.T) {
+// Errors of brokers are reported, and temporary ones are retried.
+func TestKafkaErrors(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	for name, c := range map[string]struct {

@@ -32,8 +32,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestMain lets the test's program be a supervisor, what that calls plugins by, a plugin, and an agent
-// that is killed.
+// TestMain lets the test binary act as a supervisor, a plugin runner, a plugin, or an agent to be
+// killed.
 func TestMain(m *testing.M) {
 	if os.Getenv(plugintest.Cookie) != "" {
 		plugintest.Play()
@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 2 {
 		switch os.Args[1] {
 		case "plugin":
-			signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // the plugin ends by it, as under the program
+			signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // only the plugin exits on it, as in the real program
 			if err := plugin.Run(plugin.Kind(os.Args[2]), os.Args[3], os.Stdin, os.Stdout, os.Stderr); err != nil {
 				fmt.Fprintln(os.Stderr, "orrery:", err)
 				os.Exit(1)
@@ -71,7 +71,7 @@ func TestMain(m *testing.M) {
 			}
 			os.Exit(0)
 		case "supervise-as-user":
-			superviseAsUser(os.Args[2:], unix.CAP_KILL, unix.CAP_SETGID, unix.CAP_SETUID) // for jobs of others
+			superviseAsUser(os.Args[2:], unix.CAP_KILL, unix.CAP_SETGID, unix.CAP_SETUID) // to run jobs as other users
 		case "supervise-as-plain-user":
 			superviseAsUser(os.Args[2:])
 		case "as-root":
@@ -96,10 +96,10 @@ func awaitEndOfTests() {
 	}
 }
 
-// onAnyUnix is the variable that has supervisors use nothing but what every Unix has.
+// onAnyUnix is the variable that restricts supervisors to platform.Portable.
 const onAnyUnix = "TEST_ANY_UNIX"
 
-// numberIn reads what the client adds to the command of a supervisor that stands beside others.
+// numberIn parses the --number that the client adds for additional supervisors.
 func numberIn(rest []string) (number int) {
 	if len(rest) == 2 && rest[0] == "--number" {
 		number, _ = strconv.Atoi(rest[1])
@@ -129,10 +129,10 @@ func config(dir, release string, deliver func(any)) executor.Config {
 	}
 }
 
-// within is how long anything may take on a machine that is busy.
+// within is the timeout for anything, generous for a busy machine.
 const within = 60 * time.Second
 
-// member is a data directory with a supervisor, and an agent of it.
+// member is a data directory with a supervisor and an agent.
 type member struct {
 	*executor.Client
 	t     testing.TB
@@ -179,7 +179,7 @@ func (m *member) hear(msg any) {
 	m.said = append(m.said, msg)
 }
 
-// ends lists how often each fence was said to have ended.
+// ends counts the reported ends by fence.
 func (m *member) ends() map[orrery.Fence]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -281,7 +281,7 @@ func pidIn(dir string) int {
 	return pid
 }
 
-// supervisors lists the processes of all of them.
+// supervisors returns the process ids of all supervisors of a data directory.
 func supervisors(dir string) (pids []int) {
 	beside, _ := filepath.Glob(filepath.Join(dir, "supervisor", "[0-9]"))
 	for _, home := range append([]string{filepath.Join(dir, "supervisor")}, beside...) {
@@ -301,7 +301,7 @@ func stopSupervisor(t testing.TB, dir string) {
 	}
 }
 
-// waitGone waits until a process has ended. One that nobody waits for counts as ended.
+// waitGone waits until a process has exited. A zombie counts as exited.
 func waitGone(t testing.TB, pid int) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("the end of process %d", pid), func() bool { return !runs(pid) })
@@ -330,8 +330,8 @@ func readPID(t testing.TB, path string) (pid int) {
 	return pid
 }
 
-// writeProgram writes a file that is to be run at once. This process starts no other meanwhile: it
-// would have the file open for a moment, and what is open for writing cannot be run.
+// writeProgram writes an executable. It blocks forks meanwhile: a child would briefly have the file
+// open for writing, and such a file cannot be run.
 func writeProgram(t testing.TB, path string, from io.Reader) {
 	t.Helper()
 	syscall.ForkLock.RLock()
@@ -348,14 +348,14 @@ func writeProgram(t testing.TB, path string, from io.Reader) {
 
 func leaseIn(d time.Duration) time.Duration { return host.Boot() + d }
 
-// onlyLinux are tests of what other systems do not have: a hold on processes that leave their
-// group, and capabilities.
+// onlyLinux are the tests that need Linux: control of processes that leave their group, and
+// capabilities.
 var onlyLinux = []string{
-	"TestKeepChildren/apart", "TestAForcedEndKeepsNobody", "TestADaemonIsNotLostSightOf", "TestAnotherUserGetsNothingOfTheAgents",
+	"TestKeepChildren/apart", "TestTerminationKillsKeptChildren", "TestEscapedDaemonIsListed", "TestJobInheritsNoPrivileges",
 }
 
-// What holds on Linux holds by the means of any Unix: those are what macOS and FreeBSD have.
-func TestTheSameOnAnyUnix(t *testing.T) {
+// The tests also pass with only the features of any Unix, such as macOS and FreeBSD.
+func TestPortableUnix(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs other tests again")
 	}

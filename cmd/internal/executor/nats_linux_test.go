@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// natsServer is one of NATS that knows bob, who may not send to secrets of others.
+// natsServer starts a NATS server with the user bob, who may not publish to others' secrets.
 func natsServer(t *testing.T, change func(*natsserver.Options)) string {
 	o := &natsserver.Options{Host: "127.0.0.1", Port: -1, NoSigs: true, NoLog: true, MaxPayload: 1 << 10, JetStream: true, StoreDir: t.TempDir()}
 	o.Users = []*natsserver.User{{Username: "bob", Password: "hidden/1", Permissions: &natsserver.Permissions{
@@ -39,7 +39,7 @@ func natsServer(t *testing.T, change func(*natsserver.Options)) string {
 	return s.Addr().String()
 }
 
-// nobody is an address where no server is.
+// nobody returns an address without a server.
 func nobody(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -49,7 +49,7 @@ func nobody(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// silent is a server that takes connections and says nothing.
+// silent starts a server that accepts connections and never answers.
 func silent(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -92,7 +92,7 @@ func TestMessagesToNATS(t *testing.T) {
 		name   string
 		config map[string]string // with bob's password, unless it has one
 		reason orrery.Reason
-		output string // all of it
+		output string // the whole output
 	}{
 		{"sent", map[string]string{"url": "nats://" + at, "subject": "open.a", "message": "hello"}, "", "sent 5 bytes to open.a at " + at},
 		{"the second server", map[string]string{"url": away + ", " + at, "subject": "open.b"}, "", "sent 0 bytes to open.b at " + at},
@@ -128,8 +128,9 @@ func TestMessagesToNATS(t *testing.T) {
 	}
 }
 
-// A stream has the message of an execution once, though its first attempt did not hear so.
-func TestAStreamHasAMessageOnce(t *testing.T) {
+// A stream stores the message of an execution once, even if the first attempt missed the
+// acknowledgement.
+func TestJetStreamDeduplicatesRetries(t *testing.T) {
 	t.Parallel()
 	m, at := newMember(t), natsServer(t, func(o *natsserver.Options) { o.Users = nil })
 	conn, err := nats.Connect(at)
@@ -148,7 +149,7 @@ func TestAStreamHasAMessageOnce(t *testing.T) {
 	again := order(2, "nats", first.Run.GetExecutorConfig())
 	again.Run.Attempt.Execution, again.Run.Attempt.N = first.Run.Attempt.Execution, 2
 	other := order(3, "nats", first.Run.GetExecutorConfig())
-	for i, want := range []string{"as number 1\n", "already has the message, at sequence 1\n", "as number 2\n"} {
+	for i, want := range []string{"sequence 1\n", "already has the message, at sequence 1\n", "sequence 2\n"} {
 		if r := m.run([]actors.StartProcess{first, again, other}[i]); !r.Succeeded || !strings.HasSuffix(string(r.Output), want) {
 			t.Errorf("%+v: %q, want %q", r, r.Output, want)
 		}
@@ -175,7 +176,7 @@ func TestNATSOverTLS(t *testing.T) {
 		"a stranger":                 {"tls://" + at, "", "", "connect to " + at + ": tls error: tls: failed to verify certificate: x509: certificate signed by unknown authority"},
 		"a stranger, by any address": {at, "", "", "connect to " + at + ": tls error: tls: failed to verify certificate: x509: certificate signed by unknown authority"},
 		"its authority":              {"tls://" + at, "tlsRootCAsFile", ca, "sent 0 bytes"},
-		"whoever it is":              {at, "tlsNoVerifyPeer", "true", "sent 0 bytes"},
+		"unverified":                 {at, "tlsNoVerifyPeer", "true", "sent 0 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := m.run(order(nextFence(), "nats", map[string]string{"url": c.url, "subject": "a", c.option: c.value}))
@@ -186,8 +187,8 @@ func TestNATSOverTLS(t *testing.T) {
 	}
 }
 
-// What is under way ends when it is told to, and the record says by whom.
-func TestEndOfAMessage(t *testing.T) {
+// A publish in progress can be ended, and the record says why.
+func TestCancelPublish(t *testing.T) {
 	t.Parallel()
 	m, mute := newMember(t), silent(t)
 	for kind, config := range map[string]map[string]string{

@@ -36,7 +36,7 @@ func TestOutputIsFollowedWhileItIsWritten(t *testing.T) {
 	}
 }
 
-// What comes by two pipes at once has no order of its own: it is given one.
+// Concurrent writes to two pipes have no order, but record and spool must agree on one.
 func TestRecordAndSpoolAgree(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)

@@ -13,9 +13,10 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Whoever asks again for an attempt that has ended hears of its end again, also when the supervisor
-// was killed before it could answer and the next one knows the end. Else it would run for ever.
-func TestAnEndIsToldAgainByTheNextSupervisor(t *testing.T) {
+// Starting an ended attempt again reports its end again, even if the supervisor was killed before it
+// could answer and only the next one knows the end. Otherwise the attempt would count as running
+// forever.
+func TestNextSupervisorRepeatsResult(t *testing.T) {
 	run := &orrerypb.RunAttempt{Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 2, N: 1}, 2)}
 	found := []*supervisorpb.Held{{Run: run, Ended: wire.FromResult(orrery.Result{Succeeded: true})}}
 	told := 0
@@ -25,19 +26,18 @@ func TestAnEndIsToldAgainByTheNextSupervisor(t *testing.T) {
 
 	p.resume(&connection{found: found})
 	if told != 0 {
-		t.Errorf("an end that was found is told %d times", told)
+		t.Errorf("an end that was found is reported %d times", told)
 	}
 	c.Start(actors.StartProcess{Run: run})
 	p.orders(&connection{}) // the order is on its way when the supervisor is killed
 	p.resume(&connection{found: found})
 	if told != 1 || c.Count() != 0 {
-		t.Errorf("the end is told %d times, and %d run", told, c.Count())
+		t.Errorf("the end is reported %d times, and %d run", told, c.Count())
 	}
 }
 
-// The agent ends a supervisor that hangs sooner for an attempt that the lease should have ended, and for
-// no other.
-func TestWhatALeaseShouldHaveEnded(t *testing.T) {
+// The agent kills a hanging supervisor early only if the lease of a running attempt has expired.
+func TestLeaseExpired(t *testing.T) {
 	for name, test := range map[string]struct {
 		lease time.Duration
 		want  attempt
@@ -55,9 +55,8 @@ func TestWhatALeaseShouldHaveEnded(t *testing.T) {
 	}
 }
 
-// A supervisor of the former release would run an attempt with the references in place of the
-// secrets.
-func TestAFormerSupervisorGetsNoSecrets(t *testing.T) {
+// A supervisor of an older release would run the attempt with references instead of the secrets.
+func TestOldSupervisorGetsNoSecrets(t *testing.T) {
 	c := &Client{cfg: Config{Options: Options{OpenSecret: func(string, []byte) (string, error) { return "value", nil }}}}
 	start := func(env string) *supervisorpb.Start {
 		return &supervisorpb.Start{Run: &orrerypb.RunAttempt{

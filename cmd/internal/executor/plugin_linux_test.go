@@ -28,7 +28,7 @@ func waitForFile(path string) {
 	}
 }
 
-// installPlugin puts a plugin into a directory, or in the place of the one that is there.
+// installPlugin adds or replaces a plugin in a directory.
 func installPlugin(t testing.TB, folder, file, is string) {
 	t.Helper()
 	self, err := os.Executable()
@@ -70,14 +70,14 @@ func TestPluginsOfferExecutors(t *testing.T) {
 	}
 }
 
-func TestExecutorsThatArePlugins(t *testing.T) {
+func TestExecutorPlugins(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t)
 	for name, c := range map[string]struct {
 		kind, do string
 		timeout  time.Duration
 		reason   orrery.Reason
-		output   []string // parts of it, each once
+		output   []string // substrings that each occur once
 	}{
 		"it works":                    {"odd", "work", 0, orrery.ReasonNone, []string{"one\n", "two\n"}},
 		"it answers in the end":       {"odd", "answer", 0, orrery.ReasonNone, []string{"of backup\n"}},
@@ -106,15 +106,15 @@ func TestExecutorsThatArePlugins(t *testing.T) {
 	}
 }
 
-// An attempt ends with the plugin that it began with; the next one takes what is there then.
-func TestAPluginIsReplacedWhileItRuns(t *testing.T) {
+// An attempt keeps the plugin that it started with; the next one uses the new file.
+func TestPluginReplacedWhileRunning(t *testing.T) {
 	t.Parallel()
 	m, folder := newMemberWithPlugins(t)
 	file := filepath.Join(t.TempDir(), "go")
 	config := map[string]string{"do": "wait", "file": file}
 	before, after := nextFence(), nextFence()
 	m.Start(order(before, "odd", config))
-	eventually(t, "its first words", func() bool {
+	eventually(t, "its first output", func() bool {
 		text, _ := os.ReadDir(filepath.Join(m.dir, "spool"))
 		return len(text) > 0
 	})
@@ -157,7 +157,7 @@ func TestSecretsOfPlugins(t *testing.T) {
 	}
 }
 
-func TestProcessorsThatArePlugins(t *testing.T) {
+func TestProcessorPlugins(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t)
 	for name, c := range map[string]struct {
@@ -177,8 +177,8 @@ func TestProcessorsThatArePlugins(t *testing.T) {
 	}
 }
 
-// A processor may send what it was given after it has answered. It is told which member that is of.
-func TestAProcessorSendsLater(t *testing.T) {
+// A processor may send its data after it has answered. It gets the member's name.
+func TestProcessorSendsAfterAnswering(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t, func(c *executor.Config) { c.Options.Member = "m7" })
 	file := filepath.Join(t.TempDir(), "sent")
@@ -207,8 +207,8 @@ func TestLingeringProcessorExitsWithSupervisor(t *testing.T) {
 	waitGone(t, pid)
 }
 
-// An attempt that has ended has ended, whatever becomes of the supervisor while its processors work.
-func TestTheEndOutlivesItsProcessors(t *testing.T) {
+// The result of an attempt survives if the supervisor dies while its processors run.
+func TestResultSurvivesCrashDuringProcessors(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t)
 	file := filepath.Join(t.TempDir(), "processing")
@@ -226,8 +226,8 @@ func TestTheEndOutlivesItsProcessors(t *testing.T) {
 	}
 }
 
-// A plugin that is killed cannot clear its sockets away: the supervisor does, and of all that ran
-// when it was killed itself, the one after it.
+// A killed plugin cannot remove its sockets. The supervisor does, or the next one if it was killed
+// too.
 func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 	t.Parallel()
 	temporary, err := os.MkdirTemp("", "s") // a short name, for the sockets
@@ -254,7 +254,7 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 		p.Grace = time.Millisecond
 		m.Start(p)
 		id, fence := wire.ToAttempt(p.Run.GetAttempt())
-		eventually(t, "its first words", func() bool {
+		eventually(t, "its first output", func() bool {
 			info, err := os.Stat(filepath.Join(m.dir, "spool", id.String()))
 			return err == nil && info.Size() > 0
 		})
@@ -275,7 +275,7 @@ func TestKilledPluginsLeaveNoSockets(t *testing.T) {
 	}
 }
 
-// A plugin finds its place in a trace where programs look for it, and where servers do.
+// A plugin gets its trace context in the environment and in gRPC metadata.
 func TestPluginsKnowTheirTrace(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t)
@@ -290,8 +290,8 @@ func TestPluginsKnowTheirTrace(t *testing.T) {
 	}
 }
 
-// Folders of plugins can change while the supervisor runs.
-func TestPluginsOfANewFolder(t *testing.T) {
+// Plugin directories can change while the supervisor runs.
+func TestPluginDirectoriesChange(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t)
 	folder := t.TempDir()
@@ -305,7 +305,7 @@ func TestPluginsOfANewFolder(t *testing.T) {
 	}
 }
 
-func TestAProcessorHangs(t *testing.T) {
+func TestProcessorTimeout(t *testing.T) {
 	t.Parallel()
 	m, _ := newMemberWithPlugins(t, func(c *executor.Config) {
 		c.Command = append([]string{"/usr/bin/env", "TEST_PROCESSOR_LIMIT=300ms"}, c.Command...)

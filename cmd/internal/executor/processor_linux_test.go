@@ -33,7 +33,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// heard collects what a receiver was told.
+// heard collects what a receiver got.
 type heard struct {
 	t  testing.TB
 	mu sync.Mutex
@@ -64,7 +64,7 @@ func (h *heard) want(all ...string) {
 	})
 }
 
-// message hears one message of syslog, as another implementation reads it.
+// message records one syslog message, as parsed by another implementation.
 func (h *heard) message(m syslog.Message, err error) {
 	var b syslog.Base
 	switch m := m.(type) {
@@ -81,7 +81,7 @@ func (h *heard) message(m syslog.Message, err error) {
 		b.Message = new(string)
 	}
 	when := "when it was written"
-	if age := time.Since(*b.Timestamp); b.Hostname != nil && (age < 0 || age > within) { // of old, without a year
+	if age := time.Since(*b.Timestamp); b.Hostname != nil && (age < 0 || age > within) { // the traditional format has no year
 		when = "at " + b.Timestamp.String()
 	}
 	h.add(fmt.Sprintf("%s.%s %s[%s] %s: %s", *b.FacilityLevel(), *b.SeverityShortLevel(), *b.Appname, *b.ProcID, when, *b.Message))
@@ -176,7 +176,7 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 	}
 }
 
-func TestSyslogOfTheMember(t *testing.T) {
+func TestLocalSyslog(t *testing.T) {
 	for _, network := range []string{"unixgram", "unix"} {
 		h := &heard{t: t}
 		path := filepath.Join(t.TempDir(), "log")
@@ -222,8 +222,8 @@ func TestSyslogOfTheMember(t *testing.T) {
 	}
 }
 
-// A member whose variables are those of Dkron's plugin needs no more. A receiver that hangs up
-// before it has said that it has the record gets it again.
+// The variables of Dkron's plugin are enough to configure it. If the receiver disconnects before its
+// acknowledgement, the record is sent again.
 func TestFluent(t *testing.T) {
 	h := &heard{t: t}
 	calls := 0
@@ -258,7 +258,7 @@ func TestFluent(t *testing.T) {
 	h.want(`jobs backup 1 1.0.1 true "one\ntwo\n"`, `mine backup 2 2.0.1 false "orrery: exit status 1\n"`)
 }
 
-// What nobody took before the agent ends is told in its log.
+// Output that is still undelivered when the agent stops is reported in its log.
 func TestUndelivered(t *testing.T) {
 	t.Parallel()
 	gone := httptest.NewServer(nil)
@@ -277,8 +277,8 @@ func TestUndelivered(t *testing.T) {
 	}
 }
 
-// secureFluentd does what Fluentd does with a section security: it greets, and takes a record only from who knows its
-// key. Fluentd writes its nonce as bytes, Fluent Bit as text.
+// secureFluentd acts like Fluentd with a security section: it starts the handshake and only accepts
+// records from clients that know its key. Fluentd writes its nonce as bytes, Fluent Bit as text.
 func secureFluentd(t *testing.T, h *heard, key string, asText bool) (address string) {
 	return listen(t, nil, func(conn net.Conn) {
 		const nonce = "\x00\xff0123456789abcd"
@@ -364,7 +364,7 @@ func TestFluentWithASharedKey(t *testing.T) {
 }
 
 // Fluentd closes every connection with a reset. Output that it has read is not sent again.
-func TestAReceiverThatClosesWithAReset(t *testing.T) {
+func TestReceiverClosesWithReset(t *testing.T) {
 	t.Parallel()
 	for processor, config := range map[string]map[string]string{"fluent": {"requestAck": "false"}, "syslog": {}} {
 		h := &heard{t: t}
@@ -386,19 +386,19 @@ func TestAReceiverThatClosesWithAReset(t *testing.T) {
 	}
 }
 
-// rsyslog is a real one. Nobody outside this machine reaches it.
+// rsyslog is a real rsyslog that listens on loopback.
 type rsyslog struct {
 	plain, secure, packets string // addresses
-	strict                 string // likewise: it wants to see a certificate
+	strict                 string // requires a client certificate
 	socket, written        string // paths
-	certificate, key       string // likewise
+	certificate, key       string // paths
 }
 
 func newRsyslog(t *testing.T, driver string) *rsyslog {
 	program, err := exec.LookPath("rsyslogd")
 	if err != nil {
 		if program = "/usr/sbin/rsyslogd"; !exists(program) {
-			t.Skip("there is no rsyslog here: apt-get install rsyslog rsyslog-gnutls rsyslog-openssl")
+			t.Skip("rsyslog is not installed: apt-get install rsyslog rsyslog-gnutls rsyslog-openssl")
 		}
 	}
 	if found, _ := filepath.Glob("/usr/lib*/*/rsyslog/lmnsd_" + driver + ".so"); len(found) == 0 {
@@ -477,8 +477,8 @@ func (s *rsyslog) wrote(t *testing.T, by string, fence uint64, last string) stri
 	return seen
 }
 
-// TestARealRsyslog writes what jobs wrote, however it comes, and its refusal of a member is noticed.
-func TestARealRsyslog(t *testing.T) {
+// A real rsyslog receives the output over every transport, and its refusal of a member is noticed.
+func TestRealRsyslog(t *testing.T) {
 	for _, driver := range []string{"gtls", "ossl"} {
 		t.Run(driver, func(t *testing.T) {
 			s := newRsyslog(t, driver)
@@ -508,8 +508,8 @@ func TestARealRsyslog(t *testing.T) {
 	}
 }
 
-// Output may hold what only the job's user is to see.
-func TestWhoReadsFilesOfOutput(t *testing.T) {
+// Output may contain data that only the job's user should see.
+func TestOutputFilePermissions(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	for name, test := range map[string]struct{ folder, want os.FileMode }{

@@ -20,12 +20,11 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// rabbitMQServer is one of RabbitMQ, as Debian has it, that nobody outside this machine reaches. It
-// returns its address.
+// rabbitMQServer starts Debian's RabbitMQ on loopback and returns its address.
 func rabbitMQServer(t *testing.T) string {
 	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
 	if _, err := os.Stat(program); err != nil {
-		t.Skip("there is no RabbitMQ here: apt-get install rabbitmq-server")
+		t.Skip("RabbitMQ is not installed: apt-get install rabbitmq-server")
 	}
 	dir, at := t.TempDir(), nobody(t)
 	_, port, _ := net.SplitHostPort(at)
@@ -52,7 +51,7 @@ func rabbitMQServer(t *testing.T) string {
 		})
 		return said
 	}
-	// Erlang's register of names first: the server would start one that outlives it.
+	// Start epmd first: the server would start one that outlives it.
 	start("epmd", "-address", "127.0.0.1", "-port", names)
 	eventually(t, "epmd", func() bool {
 		conn, err := net.Dial("tcp", net.JoinHostPort("127.0.0.1", names))
@@ -62,7 +61,7 @@ func rabbitMQServer(t *testing.T) string {
 		return err == nil
 	})
 	log := bufio.NewReader(start(program))
-	for said := ""; ; { // a minute and more on a machine that is busy
+	for said := ""; ; { // over a minute on a busy machine
 		line, err := log.ReadString('\n')
 		if said += line; err != nil {
 			t.Fatalf("the server of RabbitMQ ended: %v\n%s", err, said)
@@ -97,20 +96,20 @@ func TestMessagesToRabbitMQ(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name   string
-		config map[string]string // url is the server's where it has none
+		config map[string]string // url defaults to the server's
 		reason orrery.Reason
-		output string // all of it
+		output string // the whole output
 	}{
 		{"sent", map[string]string{"queue.name": "there", "message.body": "hello"}, "", "sent 5 bytes to queue there at " + at},
 		{"base64", map[string]string{"queue.name": "there", "message.base64Body": "aGk="}, "", "sent 2 bytes to queue there at " + at},
 		{"as Dkron calls the default exchange", map[string]string{"queue.name": "there", "exchange": "amq.default"}, "", "sent 0 bytes to queue there at " + at},
-		{"a queue of its own", map[string]string{"queue.name": "made", "queue.create": "true", "queue.durable": "true"}, "", "sent 0 bytes to queue made at " + at},
+		{"a new queue", map[string]string{"queue.name": "made", "queue.create": "true", "queue.durable": "true"}, "", "sent 0 bytes to queue made at " + at},
 		{"a queue that is there", map[string]string{"queue.name": "there", "queue.create": "true"}, "", "sent 0 bytes to queue there at " + at},
 		{"a queue of another kind", map[string]string{"queue.name": "there", "queue.create": "true", "queue.durable": "false"}, "exit", "create queue there at " + at + ": 406 PRECONDITION_FAILED - inequivalent arg 'durable' for queue 'there' in vhost '/': received 'false' but current is 'true'"},
 		{"no queue", map[string]string{"queue.name": "nowhere"}, "exit", "send to queue nowhere at " + at + ": no such queue; set queue.create: true to create it"},
 		{"no exchange", map[string]string{"queue.name": "there", "exchange": "nowhere"}, "exit", "send to exchange nowhere with key there at " + at + ": 404 NOT_FOUND - no exchange 'nowhere' in vhost '/'"},
-		{"nobody listens", map[string]string{"queue.name": "x", "exchange": "amq.topic"}, "exit", "send to exchange amq.topic with key x at " + at + ": no queue is bound to this key; set mandatory: false to ignore this"},
-		{"nobody need listen", map[string]string{"queue.name": "x", "exchange": "amq.topic", "mandatory": "false"}, "", "sent 0 bytes to exchange amq.topic with key x at " + at},
+		{"no binding", map[string]string{"queue.name": "x", "exchange": "amq.topic"}, "exit", "send to exchange amq.topic with key x at " + at + ": no queue is bound to this key; set mandatory: false to ignore this"},
+		{"no binding, not mandatory", map[string]string{"queue.name": "x", "exchange": "amq.topic", "mandatory": "false"}, "", "sent 0 bytes to exchange amq.topic with key x at " + at},
 		{"a full queue", map[string]string{"queue.name": "full"}, "exit", "send to queue full at " + at + ": the server rejected the message; a queue may be full"},
 		{"another password", map[string]string{"queue.name": "there", "url": "amqp://guest:hidden@" + at + "/"}, "exit", "connect to " + at + ": 403 username or password not allowed"},
 		{"another virtual host", map[string]string{"queue.name": "there", "url": url + "shop"}, "exit", "connect to " + at + ": 530 NOT_ALLOWED - vhost shop not found"},
@@ -134,8 +133,9 @@ func TestMessagesToRabbitMQ(t *testing.T) {
 	}
 }
 
-// newRabbitMQ answers as RabbitMQ from 4.3 on does who creates a queue that is neither durable nor exclusive: it closes
-// the connection. It speaks as much of AMQP 0-9-1 as a job needs, and takes every message.
+// newRabbitMQ fakes RabbitMQ 4.3 and later, which closes the connection of a client that creates a
+// queue that is neither durable nor exclusive. It implements as much of AMQP 0-9-1 as a job needs, and
+// accepts every message.
 type newRabbitMQ struct {
 	mu     sync.Mutex
 	queues map[string]bool // whether they are durable
@@ -159,7 +159,7 @@ func (s *newRabbitMQ) listen(t *testing.T) (address string) {
 	return l.Addr().String()
 }
 
-// word is a method of AMQP: its class and its number.
+// word is an AMQP method: its class and its number.
 type word [2]uint16
 
 func short(text string) string { return string(rune(len(text))) + text }
@@ -227,7 +227,7 @@ func (s *newRabbitMQ) serve(conn net.Conn) {
 	}
 }
 
-// TestRabbitMQTakesOnlyDurableQueues: a job that does not say which kind it wants gets the one that the server creates.
+// A job that does not set queue.durable gets the kind of queue that the server allows.
 func TestRabbitMQTakesOnlyDurableQueues(t *testing.T) {
 	t.Parallel()
 	server := &newRabbitMQ{queues: map[string]bool{}}

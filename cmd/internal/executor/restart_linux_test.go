@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 )
 
-// What an agent is started with reaches its jobs, whatever an agent before it left running.
+// Jobs get the environment of the current agent, even if an earlier agent left attempts running.
 func TestNewAttemptsHaveTheEnvironmentOfTheirAgent(t *testing.T) {
 	t.Setenv("LC_OF_THE_UNIT", "old")
 	m := newMember(t)
@@ -49,8 +49,8 @@ func TestNewAttemptsHaveTheEnvironmentOfTheirAgent(t *testing.T) {
 	}
 }
 
-// Where agents come and go and their jobs stay, there are not ever more supervisors.
-func TestSupervisorsBesideEachOtherAreBounded(t *testing.T) {
+// Repeated restarts with long-running jobs do not add supervisors without limit.
+func TestNumberOfSupervisorsIsBounded(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts ten supervisors")
@@ -69,9 +69,9 @@ func TestSupervisorsBesideEachOtherAreBounded(t *testing.T) {
 	eventually(t, "all ends", func() bool { return len(m.ends()) == 10 })
 }
 
-// What a supervisor had noted that was killed while no agent was there is told, also where one before it
-// has left its place.
-func TestEndsOfAKilledSupervisorAreTold(t *testing.T) {
+// The results of a supervisor that was killed while no agent ran are reported, even if an earlier slot
+// is free.
+func TestResultsOfKilledSupervisorAreReported(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Start(startOf(1, "sleep 1000"))
@@ -95,7 +95,7 @@ func TestEndsOfAKilledSupervisorAreTold(t *testing.T) {
 	}
 }
 
-// pause stops a process, and waits until it does nothing more.
+// pause suspends a process and waits until it has stopped.
 func pause(t *testing.T, pid int) {
 	t.Helper()
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
@@ -110,11 +110,11 @@ func pause(t *testing.T, pid int) {
 	})
 }
 
-// impatient agents wait as long as a supervisor may take to answer on a busy machine, no longer.
+// impatient sets the shortest HangTimeout that is safe on a busy machine.
 func impatient(c *executor.Config) { c.HangTimeout = 2 * time.Second }
 
-// An agent that finds a supervisor stopped ends it, and what it ran.
-func TestAStoppedSupervisorIsReplacedAtTheStart(t *testing.T) {
+// An agent that finds a suspended supervisor kills it and its attempts.
+func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	pids := filepath.Join(t.TempDir(), "pid")
@@ -134,8 +134,8 @@ func TestAStoppedSupervisorIsReplacedAtTheStart(t *testing.T) {
 	}
 }
 
-// The same while it talks to it.
-func TestAStoppedSupervisorIsReplaced(t *testing.T) {
+// The same holds if the supervisor is suspended while connected.
+func TestStoppedSupervisorIsReplaced(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Close()
@@ -151,10 +151,10 @@ func TestAStoppedSupervisorIsReplaced(t *testing.T) {
 	}
 }
 
-// A lease that is over has ended its attempts, also where the supervisor cannot.
-func TestTheLeaseEndsWhatAStoppedSupervisorHas(t *testing.T) {
+// An expired lease kills its attempts even if the supervisor is suspended.
+func TestLeaseKillsAttemptsOfStoppedSupervisor(t *testing.T) {
 	t.Parallel()
-	m := newMember(t) // with all its patience
+	m := newMember(t) // with the default HangTimeout
 	m.SetLease(leaseIn(time.Hour))
 	pids := filepath.Join(t.TempDir(), "pid")
 	p := startOf(1, "echo $$ > "+pids+"; sleep 1000")
@@ -170,8 +170,8 @@ func TestTheLeaseEndsWhatAStoppedSupervisorHas(t *testing.T) {
 	waitGone(t, job)
 }
 
-// A supervisor whose files somebody cleared away is found all the same.
-func TestWhatWasClearedAwayComesBack(t *testing.T) {
+// A supervisor whose files were deleted is still found.
+func TestDeletedFilesAreRestored(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Start(startOf(1, "sleep 1000"))
@@ -197,8 +197,9 @@ func TestWhatWasClearedAwayComesBack(t *testing.T) {
 	}
 }
 
-// A supervisor whose data directory was deleted ends, and what it runs: nobody finds it again.
-func TestTheSupervisorGoesWithItsDirectory(t *testing.T) {
+// A supervisor whose data directory was deleted exits and ends its attempts, as no agent could find
+// it.
+func TestSupervisorExitsWithoutItsDirectory(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Start(startOf(1, "sleep 1000"))
@@ -211,8 +212,8 @@ func TestTheSupervisorGoesWithItsDirectory(t *testing.T) {
 	waitGone(t, pid)
 }
 
-// Ends that nobody asks for do not keep a supervisor: the next tells them.
-func TestASupervisorDoesNotWaitForEverWithAnEnd(t *testing.T) {
+// Unclaimed results do not keep a supervisor alive: the next one reports them.
+func TestIdleSupervisorExitsDespiteResults(t *testing.T) {
 	t.Setenv("TEST_IDLE", "100ms")
 	m := newMember(t)
 	m.run(startOf(1, "exit 4"))
@@ -223,12 +224,12 @@ func TestASupervisorDoesNotWaitForEverWithAnEnd(t *testing.T) {
 	}
 }
 
-// A job that has become another user's is given up, and keeps no supervisor from starting.
-func TestAJobThatMayNotBeEnded(t *testing.T) {
+// A job that switched to another user is abandoned, and does not block the next supervisor.
+func TestUnkillableJob(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
 	data, ofDaemon := ofDaemon(t)
-	// As sudo does: a program that makes itself root's.
+	// Like sudo: a program that becomes root.
 	program := filepath.Join(filepath.Dir(data), "as-root")
 	copyProgram(t, program)
 	if err := os.Chmod(program, 0o755|os.ModeSetuid); err != nil {
@@ -247,7 +248,7 @@ func TestAJobThatMayNotBeEnded(t *testing.T) {
 	m.waitStarted(1)
 	m.End(1, orrery.ReasonUser)
 	r := m.wait(1)
-	if out := string(r.Output); r.Reason != orrery.ReasonUser || !strings.Contains(out, "another user's") || !strings.Contains(out, fmt.Sprintf("pid %d", job)) {
+	if out := string(r.Output); r.Reason != orrery.ReasonUser || !strings.Contains(out, "as another user") || !strings.Contains(out, fmt.Sprintf("pid %d", job)) {
 		t.Errorf("%v: %s", r, out)
 	}
 
@@ -264,7 +265,7 @@ func TestAJobThatMayNotBeEnded(t *testing.T) {
 	}
 }
 
-// sleepAsRoot is a job that makes itself root's.
+// sleepAsRoot is a job that becomes root.
 func sleepAsRoot(pids string) {
 	err := syscall.Setuid(0)
 	if err == nil {
@@ -277,7 +278,8 @@ func sleepAsRoot(pids string) {
 	time.Sleep(time.Hour)
 }
 
-// While a member may go back to a release that finds only the first supervisor, all attempts are there.
+// While a member may be downgraded to a release that only finds the first supervisor, all attempts run
+// there.
 func TestOneSupervisorUntilTheyAreSeparated(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)

@@ -41,7 +41,7 @@ func runAs(user string) func(*executor.Config) {
 	return func(c *executor.Config) { c.Options.RunAs = user }
 }
 
-// All jobs of a member run as its user for jobs, who reaches nothing that is the agent's.
+// All jobs run as the run-as user, who cannot access the agent's files.
 func TestJobsRunAsTheMembersUser(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
@@ -76,8 +76,8 @@ func TestJobsRunAsTheMembersUser(t *testing.T) {
 	}
 }
 
-// Files that a job names are the matter of the user that it runs as.
-func TestFilesAreTheMembersUsers(t *testing.T) {
+// Files that a job names are accessed as the user that it runs as.
+func TestFilesAreAccessedAsRunAsUser(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
 	dir := openDir(t)
@@ -116,7 +116,7 @@ func TestFilesAreTheMembersUsers(t *testing.T) {
 	}
 }
 
-func TestUsersThatCannotBe(t *testing.T) {
+func TestInvalidRunAs(t *testing.T) {
 	for user, want := range map[string]string{
 		"root":           "expected a user other than root and the agent's own",
 		"nobody,0:0":     "expected a user other than root and the agent's own",
@@ -135,10 +135,10 @@ func TestUsersThatCannotBe(t *testing.T) {
 	}
 }
 
-// ofAgent is a group that a user has in the test who may become others without being root.
+// ofAgent is a group of the test's non-root agent.
 const ofAgent = 4242
 
-// superviseAsUser is a supervisor of the user daemon with some capabilities.
+// superviseAsUser runs a supervisor as the user daemon with some capabilities.
 func superviseAsUser(args []string, capabilities ...uintptr) {
 	cmd := exec.Command(os.Args[0], append([]string{"supervise"}, args...)...)
 	cmd.Stderr = os.Stderr
@@ -153,14 +153,14 @@ func superviseAsUser(args []string, capabilities ...uintptr) {
 	os.Exit(0)
 }
 
-// ofDaemon is a data directory whose supervisor is the user daemon's, and what says so.
+// ofDaemon returns a data directory whose supervisor runs as the user daemon, and the option for that.
 func ofDaemon(t *testing.T) (data string, change func(*executor.Config)) {
 	needRoot(t)
 	dir := openDir(t)
-	program := filepath.Join(dir, "program") // the test's own may be where no other user is let in
+	program := filepath.Join(dir, "program") // other users may not be able to reach the test binary
 	copyProgram(t, program)
 	data = filepath.Join(dir, "data")
-	lock := filepath.Join(data, "supervisor", "lock") // the agent of the test would make it its own
+	lock := filepath.Join(data, "supervisor", "lock") // otherwise the test's agent would own it
 	if err := errors.Join(os.MkdirAll(filepath.Dir(lock), 0o755), os.WriteFile(lock, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -182,9 +182,9 @@ func copyProgram(t *testing.T, path string) {
 	writeProgram(t, path, from)
 }
 
-// An agent that is not root and may change users hands down neither its groups nor what lets
-// it do so, however a job is started.
-func TestAnotherUserGetsNothingOfTheAgents(t *testing.T) {
+// A non-root agent that may switch users passes on neither its groups nor its capabilities, however a
+// job is started.
+func TestJobInheritsNoPrivileges(t *testing.T) {
 	t.Parallel()
 	data, ofDaemon := ofDaemon(t)
 	script := filepath.Join(filepath.Dir(data), "script")
@@ -212,7 +212,7 @@ func TestAnotherUserGetsNothingOfTheAgents(t *testing.T) {
 	}
 }
 
-// What the agent was started with is not for its jobs: neither its variables nor its files.
+// Jobs inherit neither the agent's variables nor its open files.
 func TestJobsInheritNothingSecret(t *testing.T) {
 	for _, name := range []string{"ORRERY_ENCRYPT", "ORRERY_API_TOKEN", "DKRON_ENCRYPT", "CREDENTIALS_DIRECTORY", "NOTIFY_SOCKET", "STATE_DIRECTORY"} {
 		t.Setenv(name, "the key of the cluster")
@@ -227,7 +227,7 @@ func TestJobsInheritNothingSecret(t *testing.T) {
 	if err := os.WriteFile(key, []byte("the key of the cluster"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	fd, err := unix.Open(key, unix.O_RDONLY, 0) // as a shell hands it down: encrypt-file /dev/fd/3
+	fd, err := unix.Open(key, unix.O_RDONLY, 0) // as inherited from a shell: encrypt-file /dev/fd/3
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,8 +239,8 @@ func TestJobsInheritNothingSecret(t *testing.T) {
 	}
 }
 
-// Jobs of the supervisor's own user cannot look into it.
-func TestTheSupervisorIsClosedToItsUser(t *testing.T) {
+// Jobs of the supervisor's own user cannot read its memory or environment.
+func TestJobsCannotInspectSupervisor(t *testing.T) {
 	t.Parallel()
 	data, ofDaemon := ofDaemon(t)
 	m := boot(t, data, "r1", ofDaemon)

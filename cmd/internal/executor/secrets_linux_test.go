@@ -40,8 +40,7 @@ func secretive(log io.Writer) func(*executor.Config) {
 	}
 }
 
-// A command has the values of its secrets. Nothing else has: neither what it writes, wherever
-// that goes, nor the disk.
+// A command gets the values of its secrets. They appear neither in any copy of its output nor on disk.
 func TestSecretsOfCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -114,8 +113,8 @@ func TestSecretsOfCalls(t *testing.T) {
 	}
 }
 
-// An attempt that cannot have its secrets does not start, and says what helps.
-func TestSecretsThatAreNotThere(t *testing.T) {
+// An attempt whose secrets are unavailable does not start, and says how to fix that.
+func TestMissingSecrets(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", secretive(io.Discard))

@@ -23,7 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestShellEndsAsItsProcess(t *testing.T) {
+func TestShellExitStatus(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	for name, c := range map[string]struct {
@@ -48,9 +48,9 @@ func TestShellEndsAsItsProcess(t *testing.T) {
 		"a folder that is none":   {map[string]string{"command": "true", "cwd": "/etc/passwd"}, 127, "start_failed", `cwd "/etc/passwd" is not a directory`},
 		"no such user":            {map[string]string{"command": "true", "su": "no-such-user"}, 127, "start_failed", `su "no-such-user": unknown user "no-such-user"`},
 		"no such group":           {map[string]string{"command": "true", "su": "root:no-such-group"}, 127, "start_failed", `unknown group "no-such-group"`},
-		"payload is no base64":    {map[string]string{"command": "true", "payload": "%"}, 127, "start_failed", "payload: expected base64: illegal base64 data at input byte 0"},
-		"timeout is no duration":  {map[string]string{"command": "true", "timeout": "soon"}, 127, "start_failed", `timeout "soon": expected a duration`},
-		"mem_limit is no size":    {map[string]string{"command": "true", "mem_limit": "-1MB"}, 127, "start_failed", `mem_limit "-1MB": expected`},
+		"payload is not base64":   {map[string]string{"command": "true", "payload": "%"}, 127, "start_failed", "payload: expected base64: illegal base64 data at input byte 0"},
+		"invalid timeout":         {map[string]string{"command": "true", "timeout": "soon"}, 127, "start_failed", `timeout "soon": expected a duration`},
+		"invalid mem_limit":       {map[string]string{"command": "true", "mem_limit": "-1MB"}, 127, "start_failed", `mem_limit "-1MB": expected`},
 		"a variable without name": {map[string]string{"command": "true", "env": "=1"}, 127, "start_failed", "env: variable 1 has no name"},
 		"timeout of its options":  {map[string]string{"command": "sleep 1000", "timeout": "50ms"}, 128 + 15, "timeout", "killed after its timeout of 50ms\n"},
 	} {
@@ -103,7 +103,7 @@ func TestShellRunsAsAnotherUser(t *testing.T) {
 	}
 }
 
-func TestMembersMayDisable(t *testing.T) {
+func TestDisableShellAndSu(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := boot(t, dir, "r1", func(c *executor.Config) { c.Options.DisableSu = true })
@@ -125,7 +125,7 @@ func TestMembersMayDisable(t *testing.T) {
 	}
 }
 
-// Whoever names a processor that there is not was told when he wrote the job.
+// An unknown processor is ignored: the job's author was warned when saving it.
 func TestUnknownExecutorAndProcessor(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -144,8 +144,8 @@ func TestUnknownExecutorAndProcessor(t *testing.T) {
 	}
 }
 
-// A process is asked first. The group is asked, and nothing of it stays.
-func TestEndTakesTheWholeGroup(t *testing.T) {
+// The whole process group gets TERM first, and no process survives.
+func TestEndKillsWholeGroup(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	pids := filepath.Join(t.TempDir(), "pid")
@@ -170,7 +170,7 @@ func TestNothingOutlivesItsAttempt(t *testing.T) {
 	waitGone(t, readPID(t, pids))
 }
 
-// One that ignores TERM gets KILL after its grace; what it said between is kept.
+// A process that ignores TERM gets KILL after its grace; its output until then is kept.
 func TestKillAfterGrace(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -229,9 +229,8 @@ func TestFilesProcessor(t *testing.T) {
 	}
 }
 
-// Whatever the job is called, and whatever stands there already, its file is a new one in the
-// directory.
-func TestFilesStayInTheirFolder(t *testing.T) {
+// Whatever the job's name and whatever already exists there, its file is a new one in the directory.
+func TestOutputFilesStayInDirectory(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	top := t.TempDir()
@@ -259,8 +258,8 @@ func TestFilesStayInTheirFolder(t *testing.T) {
 	}
 }
 
-// A command does what a person reads in it, whether or not its definition asks for a shell.
-func TestCommandsAsPeopleReadThem(t *testing.T) {
+// A command with shell syntax works whether or not its job asks for a shell.
+func TestShellIsUsedWhenNeeded(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	dir := t.TempDir()
@@ -306,7 +305,7 @@ func TestCommandsAsPeopleReadThem(t *testing.T) {
 	}
 }
 
-// What cannot be run is explained, and what cron runs is run.
+// Programs that cron can run are run; for others, the error explains why not.
 func TestPrograms(t *testing.T) {
 	m := newMember(t)
 	dir := t.TempDir()
@@ -341,7 +340,7 @@ func TestPrograms(t *testing.T) {
 		"another machine's":        {map[string]string{"command": "./other"}, `command "./other": exec format error: it was built for another architecture`, false},
 		"nothing":                  {map[string]string{"command": "./none"}, `command "./none": no such file or directory`, false},
 		"no such shell":            {map[string]string{"command": "true", "shell": "/bin/none"}, `shell "/bin/none" does not exist on this member`, false},
-		"a PATH of its own":        {map[string]string{"command": "tool", "env": "PATH=" + dir + "/bin:$PATH"}, "tool\nfound\n", true},
+		"a custom PATH":            {map[string]string{"command": "tool", "env": "PATH=" + dir + "/bin:$PATH"}, "tool\nfound\n", true},
 		"a PATH that lacks it":     {map[string]string{"command": "env", "env": "PATH=/none"}, "PATH=/none\n", true},
 		"a relative PATH":          {map[string]string{"command": "tool", "env": "PATH=bin:${PATH}"}, "tool\nfound\n", true},
 		"other variables, to word": {map[string]string{"command": "env", "env": "A=$B ${C} $AB"}, "A=$B ${C} $AB\n", true},
@@ -361,7 +360,7 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-// A member that a service manager starts has next to no environment. Its jobs have cron's.
+// A member started by a service manager has almost no environment. Its jobs get cron's.
 func TestEnvironmentOfCron(t *testing.T) {
 	for _, name := range []string{"HOME", "USER", "LOGNAME", "SHELL"} {
 		t.Setenv(name, "")
@@ -374,8 +373,8 @@ func TestEnvironmentOfCron(t *testing.T) {
 	}
 }
 
-// Another user has his own home and name, an output that he can open by name, and a directory
-// that he may be in.
+// Another user gets their own home and name, an output that they can open by name, and a working
+// directory that they may enter.
 func TestAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root may become another user")
@@ -424,9 +423,8 @@ func sortedLines(text string) string {
 	return strings.Join(lines, "")
 }
 
-// refuseClone3 makes this process, and all that it starts, one to which the kernel refuses
-// clone3 with an error: as kernels do that lack it, and the filter of systemd's
-// RestrictNamespaces, which cannot read what the call is asked for.
+// refuseClone3 makes clone3 fail for this process and its children, as it does on old kernels and
+// under systemd's RestrictNamespaces, whose filter cannot inspect the call's arguments.
 func refuseClone3(errno unix.Errno) {
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: 0}, // the number of the call
@@ -435,7 +433,7 @@ func refuseClone3(errno unix.Errno) {
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	runtime.LockOSThread() // both calls are about one thread, until the second reaches all
+	runtime.LockOSThread() // both calls apply to one thread, until the second synchronizes all
 	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 	if err == nil {
 		_, _, e := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
@@ -450,7 +448,7 @@ func refuseClone3(errno unix.Errno) {
 	}
 }
 
-// A job is started all the same where it cannot be born in its cgroup, and is found there.
+// A job that cannot be started in its cgroup is started anyway, and then moved there.
 func TestStartWithoutClone3(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -459,13 +457,13 @@ func TestStartWithoutClone3(t *testing.T) {
 		t.Error(r)
 	}
 	line, pids, _ := server(t, true)
-	if len(ownCgroups(dir)) > 0 { // what it starts before it is there is held by its process group alone
+	if len(ownCgroups(dir)) > 0 { // children started before the move are only in its process group
 		line = "until grep -q /orrery- /proc/$$/cgroup; do sleep 0.01; done; " + line
 	}
 	if r := m.run(startOf(2, line)); !r.Succeeded {
 		t.Error(r)
 	}
-	if len(ownCgroups(dir)) > 0 { // else nothing holds what leaves its group
+	if len(ownCgroups(dir)) > 0 { // otherwise nothing tracks processes that leave the group
 		waitGone(t, readPID(t, pids))
 	}
 }

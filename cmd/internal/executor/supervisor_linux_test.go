@@ -59,7 +59,7 @@ func TestAttemptsOutliveTheAgent(t *testing.T) {
 	}
 }
 
-func TestASupervisorOfNoUseEnds(t *testing.T) {
+func TestUnusedSupervisorExits(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.run(startOf(1, "true"))
@@ -68,8 +68,8 @@ func TestASupervisorOfNoUseEnds(t *testing.T) {
 	eventually(t, "the end of a supervisor of no use", func() bool { return supervisorPID(m.dir) == 0 })
 }
 
-// The results of a supervisor that is killed are found by the next; what ran is gone, down
-// to the grandchildren, and told to be.
+// The next supervisor finds the results of a killed one. Its running attempts are killed, including
+// grandchildren, and reported as ended.
 func TestSupervisorIsKilled(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -89,7 +89,7 @@ func TestSupervisorIsKilled(t *testing.T) {
 		t.Error("no other supervisor")
 	}
 	if n := m.ends()[1]; n != 1 {
-		t.Errorf("a known end was told %d times", n)
+		t.Errorf("a known end was reported %d times", n)
 	}
 	if r := m.run(startOf(3, "true")); !r.Succeeded {
 		t.Error(r)
@@ -104,7 +104,7 @@ func TestSupervisorIsKilled(t *testing.T) {
 	}
 }
 
-// TERM ends what runs, and then the supervisor: a machine that shuts down.
+// On TERM, as during a shutdown of the machine, the supervisor ends its attempts and then exits.
 func TestSupervisorIsTerminated(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
@@ -115,15 +115,15 @@ func TestSupervisorIsTerminated(t *testing.T) {
 	if r := m.wait(1); r.Reason != orrery.ReasonShutdown {
 		t.Error(r)
 	}
-	// What is ordered of one that ends may have begun, for all that the agent knows.
+	// For all the agent knows, an order to an exiting supervisor may have started.
 	eventually(t, "another supervisor", func() bool { pid := supervisorPID(m.dir); return pid != 0 && pid != before })
 	if r := m.run(startOf(2, "true")); !r.Succeeded {
 		t.Error(r)
 	}
 }
 
-// What an agent asked for and is not found does not begin after the next has come.
-func TestNothingBeginsForAFormerAgent(t *testing.T) {
+// An order of a replaced agent that the next agent did not find never starts.
+func TestNothingStartsForReplacedAgent(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	pid := supervisorPID(m.dir)
@@ -150,7 +150,7 @@ func TestNothingBeginsForAFormerAgent(t *testing.T) {
 		t.Fatal(o.err)
 	}
 	defer o.c.Close()
-	// All that was found ends; then nobody may have written but they.
+	// After all found attempts have ended, only they may have written.
 	again := len(o.found)
 	eventually(t, "the end of what was found", func() bool { return journalHoldsFound(t, m.dir, again) })
 	b, _ := os.ReadFile(mark)
@@ -185,14 +185,14 @@ func TestIdleSupervisorOfAnotherReleaseIsReplaced(t *testing.T) {
 	m.Start(startOf(1, "sleep 1000"))
 	m.waitStarted(1)
 	m.Close()
-	m = boot(t, m.dir, "r2") // it is needed still
+	m = boot(t, m.dir, "r2") // it is still needed
 	if supervisorPID(m.dir) != first || len(m.found) != 1 {
 		t.Error("a supervisor was replaced that held an attempt")
 	}
 	m.End(1, orrery.ReasonUser)
 	m.wait(1)
 	m.Forget(1)
-	m.Start(startOf(2, "true")) // orders are carried out one after the other: the one before too
+	m.Start(startOf(2, "true")) // orders are handled in sequence, so the previous one is done too
 	m.wait(2)
 	m.Forget(2)
 	m.Close()
@@ -277,7 +277,7 @@ func TestEndAll(t *testing.T) {
 	}
 }
 
-func TestSupervisorsFilesAreItsOwn(t *testing.T) {
+func TestSupervisorFilesArePrivate(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.run(startOf(1, "echo x"))
@@ -293,9 +293,9 @@ func TestSupervisorsFilesAreItsOwn(t *testing.T) {
 	}
 }
 
-// TestPortsPromises gives orders at random to a real supervisor whose agent is reopened
-// and which is killed, and holds what users of the port rely on.
-func TestPortsPromises(t *testing.T) {
+// TestPortGuarantees gives random orders to a real supervisor, restarts its agent and kills it, and
+// checks the guarantees of the port.
+func TestPortGuarantees(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts hundreds of processes")
@@ -342,7 +342,7 @@ func TestPortsPromises(t *testing.T) {
 				d.reopen(rt)
 			case "kill":
 				if rapid.IntRange(0, 3).Draw(rt, "really") == 0 {
-					if pid := supervisorPID(dir); pid != 0 { // 0 would be all of the test's own group
+					if pid := supervisorPID(dir); pid != 0 { // 0 would kill the test's own process group
 						_ = syscall.Kill(pid, syscall.SIGKILL)
 					}
 				}
@@ -361,7 +361,7 @@ func fewer(t *testing.T, n int) {
 	}
 }
 
-// drive is a member and what was done with it.
+// drive is a member and the history of its orders.
 type drive struct {
 	t      *testing.T
 	m      *member
@@ -379,13 +379,13 @@ func (d *drive) order(fence orrery.Fence, line string) actors.StartProcess {
 	return p
 }
 
-// reopen is the agent's end and next start.
+// reopen restarts the agent.
 func (d *drive) reopen(t *rapid.T) {
 	d.m.Close()
 	d.hear()
 	d.m = boot(d.t, d.dir, "r1")
 	last := orrery.Fence(0)
-	lost := map[orrery.Fence]bool{} // not found: the Executor's own notes tell that they are over
+	lost := map[orrery.Fence]bool{} // not found: the Executor treats them as over
 	for fence := range d.fences {
 		lost[orrery.Fence(fence+1)] = true
 	}
@@ -397,7 +397,7 @@ func (d *drive) reopen(t *rapid.T) {
 		last = fence
 		delete(lost, fence)
 		if d.told[fence] && f.Ended == nil {
-			t.Fatalf("%d was told to have ended and is found running", fence)
+			t.Fatalf("%d was reported as ended and is found running", fence)
 		}
 		if f.Ended != nil {
 			d.told[fence] = true
@@ -407,27 +407,27 @@ func (d *drive) reopen(t *rapid.T) {
 	maps.Copy(d.over, lost)
 }
 
-// hear notes whose end was told.
+// hear records the reported ends.
 func (d *drive) hear() {
 	for fence := range d.m.ends() {
 		d.told[fence] = true
 	}
 }
 
-// calm ends everything, and holds that each fence began at most once, that the end of each
-// that is known was told, and that nothing runs.
+// calm ends everything, and checks that each fence started at most once, that the end of each known
+// one was reported, and that nothing runs.
 func (d *drive) calm(t *rapid.T) {
 	d.m.EndAll(orrery.ReasonUser)
 	eventually(d.t, "calm", func() bool { return d.m.Count() == 0 })
 	d.reopen(t)
 	if n := d.m.Count(); n != 0 {
-		t.Fatalf("%d run still, and were told to have ended", n)
+		t.Fatalf("%d are still running, but were reported as ended", n)
 	}
 	for fence := range d.fences {
 		b, _ := os.ReadFile(filepath.Join(d.marks, fmt.Sprint(fence+1)))
 		began := strings.Fields(string(b))
 		if !d.told[orrery.Fence(fence+1)] {
-			t.Fatalf("the end of %d was never told", fence+1)
+			t.Fatalf("the end of %d was never reported", fence+1)
 		}
 		if len(began) > 1 {
 			t.Fatalf("%d began %d times", fence+1, len(began))
@@ -440,8 +440,8 @@ func (d *drive) calm(t *rapid.T) {
 	}
 }
 
-// wantNothingLeft waits until a member holds no attempt and no output, and checks that its Executor heard
-// of none.
+// wantNothingLeft waits until a member has no attempt and no output, and checks that none was reported
+// to its Executor.
 func (m *member) wantNothingLeft() {
 	m.t.Helper()
 	for end := time.Now().Add(within); ; time.Sleep(5 * time.Millisecond) {
@@ -460,7 +460,7 @@ func (m *member) wantNothingLeft() {
 	}
 }
 
-func TestATestRunLeavesNothingBehind(t *testing.T) {
+func TestTestRunLeavesNothingBehind(t *testing.T) {
 	m := newMember(t)
 	var out strings.Builder
 	r, err := m.TestRun(t.Context(), startOf(1, `echo "$ORRERY_CAUSE $ORRERY_FENCE"; exit 3`).Run, func(r spool.Record) error {
@@ -473,7 +473,7 @@ func TestATestRunLeavesNothingBehind(t *testing.T) {
 	m.wantNothingLeft()
 }
 
-func TestATestRunEndsWithItsClient(t *testing.T) {
+func TestTestRunEndsWithItsClient(t *testing.T) {
 	m := newMember(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	r, err := m.TestRun(ctx, startOf(1, "echo begun; sleep 600").Run, func(spool.Record) error { cancel(); return nil })
@@ -483,7 +483,7 @@ func TestATestRunEndsWithItsClient(t *testing.T) {
 	m.wantNothingLeft()
 }
 
-func TestTheNextAgentEndsATestRun(t *testing.T) {
+func TestNextAgentEndsTestRun(t *testing.T) {
 	m := newMember(t)
 	_, err := m.TestRun(t.Context(), startOf(1, "echo begun; sleep 600").Run, func(spool.Record) error {
 		m.Close() // before the order to end it

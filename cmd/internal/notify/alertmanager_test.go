@@ -22,7 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// alertmanagerServer is a real one, which nobody outside this machine reaches and which tells nobody.
+// alertmanagerServer is a real Alertmanager on loopback, without receivers.
 type alertmanagerServer struct {
 	t       *testing.T
 	program string
@@ -33,7 +33,7 @@ type alertmanagerServer struct {
 func newAlertmanager(t *testing.T) *alertmanagerServer {
 	program, err := exec.LookPath("prometheus-alertmanager")
 	if err != nil {
-		t.Skip("there is no Alertmanager here: apt-get install prometheus-alertmanager")
+		t.Skip("Alertmanager is not installed: apt-get install prometheus-alertmanager")
 	}
 	a := &alertmanagerServer{t: t, program: program, address: networktest.Address(t)}
 	a.start()
@@ -41,7 +41,7 @@ func newAlertmanager(t *testing.T) *alertmanagerServer {
 	return a
 }
 
-// start starts it with nothing that it knew.
+// start starts it with an empty state.
 func (a *alertmanagerServer) start() {
 	a.t.Helper()
 	dir := a.t.TempDir()
@@ -90,9 +90,9 @@ func (a *alertmanagerServer) alerts() (all []alert) {
 	return all
 }
 
-// TestARealAlertmanager keeps an alert while it stands, though it is restarted, and hears of the recovery, though our
-// clock is ahead of its own.
-func TestARealAlertmanager(t *testing.T) {
+// A real Alertmanager keeps a firing alert across its restart, and accepts the recovery although our
+// clock is ahead.
+func TestRealAlertmanager(t *testing.T) {
 	server := newAlertmanager(t)
 	defer http.DefaultClient.CloseIdleConnections()
 	b := &board{jobs: map[string]*troubled{"backup": failing(42)}}
@@ -131,7 +131,7 @@ func TestARealAlertmanager(t *testing.T) {
 	server.until("the alert is over", func() bool { return len(server.alerts()) == 0 })
 }
 
-// board is the state of a cluster as a Sender asks for it.
+// board is a fake cluster state for a Sender.
 type board struct {
 	mu   sync.Mutex
 	jobs map[string]*troubled
@@ -198,10 +198,10 @@ func alertsIn(t *testing.T, body string) (all []alert) {
 	return all
 }
 
-// TestAlertsAreRepeatedWhileTheyStand: whoever leads tells all that no success has made up for, and of nothing else.
-func TestAlertsAreRepeatedWhileTheyStand(t *testing.T) {
+// The leader repeats exactly the unresolved alerts.
+func TestFiringAlertsAreRepeated(t *testing.T) {
 	b := &board{jobs: map[string]*troubled{
-		"fails": failing(1), "was-disabled": failing(2), "tells-recoveries": failing(3),
+		"fails": failing(1), "was-disabled": failing(2), "only-recoveries": failing(3),
 		"works": {state: &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}},
 		"missed": {
 			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()},
@@ -219,7 +219,7 @@ func TestAlertsAreRepeatedWhileTheyStand(t *testing.T) {
 		},
 	}}
 	b.jobs["was-disabled"].state.Disabled = true
-	b.jobs["tells-recoveries"].job.Notify.When = orrery.NewsRecovery
+	b.jobs["only-recoveries"].job.Notify.When = orrery.NewsRecovery
 	url, got := listen(t, nil)
 	o := open(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"), When: orrery.NewsAll, Cluster: "main"}, b.ask)
 	leads := false
@@ -243,8 +243,8 @@ func TestAlertsAreRepeatedWhileTheyStand(t *testing.T) {
 	}
 	want := []string{
 		"OrreryJobFailed: fails failed on m2. Attempt 1 of 1 failed on m2.",
-		"OrreryJobMissed: missed did not begin. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
-		"OrreryJobMissed: missed-long-ago did not begin. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
+		"OrreryJobMissed: missed did not start. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
+		"OrreryJobMissed: missed-long-ago did not start. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
 		"OrreryJobSlow: slow is slow. It has run for more than 1h0m0s, its slow_after limit. It is still running.",
 	}
 	if !slices.Equal(stand, want) {
@@ -252,8 +252,8 @@ func TestAlertsAreRepeatedWhileTheyStand(t *testing.T) {
 	}
 }
 
-// TestARecoveryOvertakesARepetition: what was read before it does not raise the alert again.
-func TestARecoveryOvertakesARepetition(t *testing.T) {
+// A repetition that was read before a recovery does not raise the alert again.
+func TestRecoveryOvertakesRepetition(t *testing.T) {
 	b := &board{jobs: map[string]*troubled{"fails": failing(1)}}
 	url, got := listen(t, func(http.ResponseWriter, *http.Request) {
 		b.mu.Lock()
@@ -266,11 +266,11 @@ func TestARecoveryOvertakesARepetition(t *testing.T) {
 		t.Fatalf("%v, received %v", err, got())
 	}
 	if a := alertsIn(t, got()[1].body); len(a) != 1 || a[0].EndsAt == nil {
-		t.Errorf("the last that it hears is %+v", a)
+		t.Errorf("its last alert is %+v", a)
 	}
 }
 
-// TestThousandsOfAlerts come in requests that a service takes.
+// Thousands of alerts are split into requests that a service accepts.
 func TestThousandsOfAlerts(t *testing.T) {
 	b := &board{jobs: map[string]*troubled{}}
 	for i := range uint64(alertsPerRequest + 1) {
@@ -287,9 +287,9 @@ func TestThousandsOfAlerts(t *testing.T) {
 	}
 }
 
-// TestTheNameOfTheCluster is what the configuration says, or the part of its id that stays the same when a majority
-// was lost.
-func TestTheNameOfTheCluster(t *testing.T) {
+// The cluster's name is the configured one, or the part of its id that survives a recovery from a lost
+// quorum.
+func TestClusterName(t *testing.T) {
 	o := open(t, Hooks{}, nil)
 	if name := o.clusterName(); name != "" {
 		t.Errorf("%q", name)

@@ -49,9 +49,9 @@ Execution group: 42
 	}
 }
 
-// An execution that is no longer kept is told of as far as the notification goes; one that
-// starts has no end.
-func TestWhatIsKnown(t *testing.T) {
+// An execution that is no longer kept is reported with the data in the notification. A start has no
+// end time.
+func TestNoticeWithoutRecord(t *testing.T) {
 	n, record := failed("x")
 	gone := noticeOf(n, nil, "m3")
 	if gone.Outcome != "failed" || gone.JobName != "backup" || !gone.FinishedAt.Equal(ended) || gone.Output != "" || gone.ExitCode != 255 {
@@ -63,8 +63,8 @@ func TestWhatIsKnown(t *testing.T) {
 	}
 }
 
-// Nothing that failed is told with exit code 0, and nothing that succeeded with another.
-func TestAFailureHasAnExitCode(t *testing.T) {
+// A failure never has exit code 0, and a success always has.
+func TestFailureHasExitCode(t *testing.T) {
 	n, record := failed("")
 	record.Slots[1].Attempts[0].Result.ExitCode = 0
 	record.Slots[0].Attempts[0].Result.ExitCode = 0
@@ -82,8 +82,8 @@ func TestAFailureHasAnExitCode(t *testing.T) {
 	}
 }
 
-// What the history has forgotten is told as the notification has it.
-func TestWhatANotificationHasWithIt(t *testing.T) {
+// For an execution that is gone from the history, the notification's copy is used.
+func TestNoticeUsesEmbeddedRecord(t *testing.T) {
 	n, record := failed("disk full")
 	n.Record = &orrerypb.ExecutionRecord{Id: 42, StartedNs: record.StartedNs, Slots: record.Slots[1:]}
 	if e := noticeOf(n, nil, "m3"); e.ExitCode != 3 || e.Output != "disk full" || e.NodeName != "m2" || e.StartTime.IsZero() {
@@ -91,9 +91,9 @@ func TestWhatANotificationHasWithIt(t *testing.T) {
 	}
 }
 
-// One message tells of all members: how each ended, and what those wrote that ended like the execution. So it does
-// when the history has forgotten the execution.
-func TestAMessageTellsOfAllMembers(t *testing.T) {
+// One message covers all members: how each ended, and the output of those that share the execution's
+// outcome. That also holds if the execution is gone from the history.
+func TestMessageCoversAllMembers(t *testing.T) {
 	n, record := failed("disk full")
 	for i, outcome := range []orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeSucceeded, orrery.OutcomeFailed} {
 		member := fmt.Sprint("m", i+3)
@@ -122,7 +122,7 @@ func TestAMessageTellsOfAllMembers(t *testing.T) {
 	}
 }
 
-func TestWhatIsNews(t *testing.T) {
+func TestEventOf(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind     string
 		outcome  orrery.Outcome
@@ -144,8 +144,8 @@ func TestWhatIsNews(t *testing.T) {
 	}
 }
 
-// A part that never began is not reported, as in Dkron.
-func TestPartsThatNeverBegan(t *testing.T) {
+// A part that never started is not reported, as in Dkron.
+func TestPartsThatNeverStarted(t *testing.T) {
 	n, record := failed("x")
 	record.Slots[0].Attempts = nil
 	if got := noticeOf(n, record, "m3").Report; strings.Contains(got, "[Node]: m1") || !strings.Contains(got, "[Node]: m2") {

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// leader is the Notifier as it runs on one, with this Sender and an outbox.
+// leader is the Notifier of a leader, with this Sender and an outbox.
 type leader struct {
 	notifier *actors.Notifier
 	mail     chan any
@@ -66,8 +66,8 @@ func (l *leader) tell(kind string, execution uint64, url string) {
 	}
 }
 
-// Each receiver hears of a start first, though it refuses some and takes its time for others;
-// one that never answers, of much more, holds up nobody.
+// Each receiver gets the start before the end, although it refuses some requests and delays others. A
+// receiver that never answers, and has many more notifications, blocks no other.
 func TestStartsArriveBeforeEnds(t *testing.T) {
 	const executions = 25
 	var mu sync.Mutex
@@ -128,13 +128,13 @@ func TestStartsArriveBeforeEnds(t *testing.T) {
 	}()
 	defer func() { close(done); <-over }()
 	l.post(actors.LeadershipGained{Term: 1, Wall: time.Now(), Boot: l.Boot()})
-	wait(t, "all are told, but for those whom nobody answers", all)
+	wait(t, "all are notified, except the silent receiver", all)
 	close(release)
-	wait(t, "all are told", l.empty)
+	wait(t, "all are notified", l.empty)
 	mu.Lock()
 	defer mu.Unlock()
 	if len(wrong) > 0 || len(told) != 2*executions {
-		t.Errorf("%d were told, before their start %v", len(told), wrong)
+		t.Errorf("%d were sent; ends before their start: %v", len(told), wrong)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-func TestPortsOfMail(t *testing.T) {
+func TestMailPorts(t *testing.T) {
 	for want, m := range map[string]Mail{"h:25": {Host: "h"}, "h:587": {Host: "h", Username: "jobs"}, "[::1]:465": {Host: "::1", Port: 465, Username: "jobs"}} {
 		if got := m.address(); got != want {
 			t.Errorf("%+v is at %s, want %s", m, got, want)
@@ -61,8 +61,9 @@ func TestSubjectsAndTexts(t *testing.T) {
 	}
 }
 
-// TestWhenAMissedRunWasDue, once or over a time, and why it did not begin as far as the notification knows.
-func TestWhenAMissedRunWasDue(t *testing.T) {
+// The message says when a missed run was due, once or over a period, and why it did not start as far
+// as the notification knows.
+func TestWhyMissed(t *testing.T) {
 	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(orrery.ReasonOverlap), Record: &orrerypb.ExecutionRecord{DueNs: ended.UnixNano(), Blocker: 5}}
 	const why = "It was skipped because execution  of the job was still open."
 	for to, want := range map[int64]string{
@@ -74,14 +75,14 @@ func TestWhenAMissedRunWasDue(t *testing.T) {
 			t.Errorf("%q\nwant %q", got, want)
 		}
 	}
-	for usual, want := range map[bool]string{true: "than 2m0s, which is longer than usual.", false: "than 2m0s, which is its slow_after."} {
+	for usual, want := range map[bool]string{true: "than 2m0s, which is longer than usual.", false: "than 2m0s, its slow_after limit."} {
 		if got := whySlow(&orrerypb.Watch{ForNs: int64(2 * time.Minute), Usual: usual}); !strings.Contains(got, want) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }
 
-// TestLinks lead to the execution, or to the first page if there is none.
+// Links lead to the execution, or to the start page if there is none.
 func TestLinks(t *testing.T) {
 	for execution, want := range map[uint64]string{0: "https://o/", 7: "https://o/ui/#/executions/7"} {
 		s := report{Notice: orrery.Notice{Execution: execution}}
@@ -91,7 +92,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-func TestWhatOnlyTerminalsShow(t *testing.T) {
+func TestTerminalSequencesAreRemoved(t *testing.T) {
 	for text, want := range map[string]string{"10 %\r20 %\r\nend": "10 %\n20 %\nend", "\x1b[1;31mred\x1b[0m\x07\x7f\u0080\u009f\u00a0 \t~": "red\u00a0 \t~", "a\xffb": "a\ufffdb"} {
 		if got := plain(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
@@ -104,8 +105,8 @@ func TestWhatOnlyTerminalsShow(t *testing.T) {
 	}
 }
 
-// TestAStateThatDoesNotAnswer is asked again: nothing that it hides is final.
-func TestAStateThatDoesNotAnswer(t *testing.T) {
+// An error in reading the state is never final.
+func TestUnreadableStateIsRetried(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	whole := state(owned("ann@example.org"))
 	for _, of := range []string{"execution", "job"} {
@@ -128,11 +129,11 @@ func TestAStateThatDoesNotAnswer(t *testing.T) {
 	another := end(7, orrery.OutcomeFailed)
 	another.Uid = 9 // of a job that had the name before
 	if done := o.told(another); done.Err != "" || len(server.Letters()) != 0 {
-		t.Errorf("the owner of another job is told: %+v, %v", done, server.Letters())
+		t.Errorf("the owner of another job was notified: %+v, %v", done, server.Letters())
 	}
 }
 
-// TestErrorsHideSecretHosts, and say what is wrong all the same.
+// Errors hide secret hosts, but still say what is wrong.
 func TestErrorsHideSecretHosts(t *testing.T) {
 	for _, err := range []error{
 		&net.DNSError{Err: "no such host", Name: "s3cret"}, &net.OpError{Op: "dial", Addr: &net.UnixAddr{Name: "s3cret"}, Err: errors.New("refused")},
@@ -144,8 +145,8 @@ func TestErrorsHideSecretHosts(t *testing.T) {
 	}
 }
 
-// TestCausesAreForgotten that no message is about any more, and no other.
-func TestCausesAreForgotten(t *testing.T) {
+// Only batches that no message needs any more are removed.
+func TestFinishedBatchesAreRemoved(t *testing.T) {
 	b, now := newBatcher(), time.Now()
 	b.now = func() time.Time { return now }
 	_, _, _ = b.join("is being sent", 1, "")
@@ -166,8 +167,8 @@ func TestCausesAreForgotten(t *testing.T) {
 	}
 }
 
-// TestTryAllNews: an example of each, to the sender if nobody else is named.
-func TestTryAllNews(t *testing.T) {
+// Try sends an example of each event, to the sender unless another address is given.
+func TestTryAllEvents(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	url, got := listen(t, nil)
 	hooks := Hooks{Before: orrery.Webhook{URL: url + "/before"}, Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}}
@@ -186,7 +187,7 @@ func TestTryAllNews(t *testing.T) {
 	}
 }
 
-// TestOneRefusedAddress leaves the others their mail.
+// One refused address does not keep the mail from the others.
 func TestOneRefusedAddress(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"}})
 	o := mailer(t, server, Mail{}, owned("ann@example.org; eve@example.org, ops"))
@@ -202,8 +203,8 @@ func TestOneRefusedAddress(t *testing.T) {
 	}
 }
 
-// TestASlowMailServer gets each mail once, however often the Notifier asks meanwhile.
-func TestASlowMailServer(t *testing.T) {
+// A slow mail server gets each mail once, however often the Notifier retries meanwhile.
+func TestSlowMailServer(t *testing.T) {
 	slow := make(chan bool)
 	server := mailtest.New(t, mailtest.Options{Accept: slow})
 	o := mailer(t, server, Mail{}, owned("ann@example.org"))
@@ -215,7 +216,7 @@ func TestASlowMailServer(t *testing.T) {
 	cancel()
 	for range 3 {
 		if err := o.mail(gone, o.hooks.Load().Mail, view, ""); err == nil {
-			t.Fatal("it is told before the server has accepted the mail")
+			t.Fatal("it is confirmed before the server has accepted the mail")
 		}
 	}
 	close(slow)
@@ -227,9 +228,8 @@ func TestASlowMailServer(t *testing.T) {
 	}
 }
 
-// TestWhoseCertificateCounts: a mail server's own one protects nothing where it may answer without
-// any, and everything where a password goes there.
-func TestWhoseCertificateCounts(t *testing.T) {
+// The server's certificate is verified if a password is sent, but not where TLS is optional anyway.
+func TestMailCertificateVerification(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{StartTLS: true})
 	for name, test := range map[string]struct {
 		mail Mail

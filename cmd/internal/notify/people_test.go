@@ -21,7 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// state answers what a Sender asks: of an execution, and its job.
+// state answers a Sender's queries for an execution and its job.
 func state(job orrery.Job) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 	return func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
@@ -38,7 +38,7 @@ func state(job orrery.Job) func(context.Context, *orrerypb.Request) (*orrerypb.R
 
 func owned(by string) orrery.Job { return orrery.Job{Name: "backup", OwnerEmail: by} }
 
-// end is a notification to the members' own receivers.
+// end returns a notification for the configured receivers.
 func end(id uint64, how orrery.Outcome) *orrerypb.Notification {
 	n, _ := failed("")
 	n.Id, n.Execution, n.Outcome = id, 35+id, uint32(how)
@@ -48,7 +48,7 @@ func end(id uint64, how orrery.Outcome) *orrerypb.Notification {
 	return n
 }
 
-// again is the first success after bad news.
+// again returns the first success after a problem.
 func again(id uint64, event orrery.News) *orrerypb.Notification {
 	n := end(id, orrery.OutcomeSucceeded)
 	n.Recovers = uint32(event)
@@ -61,7 +61,7 @@ func (o *office) told(n *orrerypb.Notification) actors.NotifyDone {
 	return o.next()
 }
 
-// mailer is an office that mails by a server.
+// mailer returns an office that sends mail through a server.
 func mailer(t *testing.T, server *mailtest.Server, m Mail, job orrery.Job) *office {
 	m.Host, m.Port, m.From = server.Host, server.Port, "Jobs <jobs@example.org>"
 	o := open(t, Hooks{Mail: m, Link: "https://orrery.example.org/"}, state(job))
@@ -105,8 +105,9 @@ func TestTheOwnerIsMailed(t *testing.T) {
 	}
 }
 
-// A job that was edited since is explained as it was: nobody waits for attempts that it has only now.
-func TestAJobThatWasEditedSince(t *testing.T) {
+// A job that was edited since is explained as it was, so retries that were added later are not
+// mentioned.
+func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	now := owned("ann@example.org")
 	now.Retry.Max = 5
@@ -131,7 +132,7 @@ func TestAJobThatWasEditedSince(t *testing.T) {
 }
 
 // Whatever a job is called, it cannot add a header, a recipient or a line.
-func TestNoNameBreaksAMail(t *testing.T) {
+func TestJobNameCannotInjectHeaders(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	o := mailer(t, server, Mail{SubjectPrefix: "a\r\nX-Evil: 1\r\n"}, owned("ann@example.org"))
 	n := end(7, orrery.OutcomeFailed)
@@ -157,8 +158,8 @@ func TestMailServersThatFail(t *testing.T) {
 	}{
 		"refuses the password": {mailtest.Options{StartTLS: true, Password: "other"}, "wrong password", false},
 		"is full":              {mailtest.Options{Answers: map[string]string{"DATA": "452 4.3.1 no space left"}}, "no space left", false},
-		"knows nobody":         {mailtest.Options{Answers: map[string]string{"RCPT": "550 5.1.1 no such user"}}, "no such user", true},
-		"is no longer there":   {mailtest.Options{Answers: map[string]string{"GREETING": "421 closed for the night"}}, "closed for the night", false},
+		"unknown recipient":    {mailtest.Options{Answers: map[string]string{"RCPT": "550 5.1.1 no such user"}}, "no such user", true},
+		"is closed":            {mailtest.Options{Answers: map[string]string{"GREETING": "421 closed for the night"}}, "closed for the night", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
@@ -189,7 +190,7 @@ func hostPort(t *testing.T, address string) (host string, port int) {
 }
 
 // A server that never answers is not waited for longer than a request may take.
-func TestASilentMailServerIsGivenUp(t *testing.T) {
+func TestSilentMailServerTimesOut(t *testing.T) {
 	for _, at := range []string{"GREETING", "EHLO", "DATA", "TEXT"} {
 		server := mailtest.New(t, mailtest.Options{Answers: map[string]string{at: "-"}})
 		m := Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}
@@ -205,7 +206,7 @@ func TestASilentMailServerIsGivenUp(t *testing.T) {
 	}
 }
 
-// A hundred failures of one cause are two mails: the first, and one of all others a minute later.
+// A hundred failures with one cause are two mails: the first, and one for all others a minute later.
 func TestManyFailuresAreOneMail(t *testing.T) {
 	const failures = 100
 	server := mailtest.New(t, mailtest.Options{})
@@ -236,23 +237,23 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 	}
 }
 
-// That a job works again is not told before the failure, which may wait for others.
-func TestGoodNewsComesAfterTheBad(t *testing.T) {
+// A recovery is not sent before the failure, which may wait for its batch.
+func TestRecoveryFollowsFailure(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
 	o := mailer(t, server, Mail{OnlyFailure: true}, owned("ann@example.org"))
 	now := ended
 	o.batcher.now = func() time.Time { return now }
 	if done := o.told(again(8, orrery.NewsFailure)); done.Wait <= batchWindow || len(server.Letters()) != 0 {
-		t.Fatalf("told at once: %+v", done)
+		t.Fatalf("sent immediately: %+v", done)
 	}
 	now = now.Add(recoveryDelay)
 	if done := o.told(again(8, orrery.NewsFailure)); done.Err != "" || len(server.Letters()) != 1 {
-		t.Errorf("not told: %+v", done)
+		t.Errorf("not sent: %+v", done)
 	}
 }
 
-// What a message did not reach is told by the next, and by nobody else meanwhile.
-func TestGatheredFailuresSurviveAServerThatFails(t *testing.T) {
+// Notifications of a failed message are sent with the next one, and not separately meanwhile.
+func TestBatchSurvivesFailedSend(t *testing.T) {
 	b := newBatcher()
 	now := time.Now()
 	b.now = func() time.Time { return now }
@@ -272,7 +273,7 @@ func TestGatheredFailuresSurviveAServerThatFails(t *testing.T) {
 	}
 	now = now.Add(batchWindow)
 	if others, told, err := b.join("a", 3, "three"); told || err != nil || len(others) > 0 {
-		t.Errorf("told again of %q, %t, %v", others, told, err)
+		t.Errorf("sent again: %q, %t, %v", others, told, err)
 	}
 }
 
@@ -285,14 +286,14 @@ func services(t *testing.T, lines ...string) []Service {
 	return all
 }
 
-// TestServicesAreToldInTheirWords has what each is sent of a failure, and of the recovery.
-func TestServicesAreToldInTheirWords(t *testing.T) {
+// TestServiceFormats checks what each service gets for a failure and its recovery.
+func TestServiceFormats(t *testing.T) {
 	for name, test := range map[string]struct {
 		line, path, failure, recovery string
 	}{
-		"slack":        {"slack %s/hook", "/hook", `{"text":":red_circle: backup failed on m2\n`, `{"text":":large_green_circle: backup works again`},
+		"slack":        {"slack %s/hook", "/hook", `{"text":":red_circle: backup failed on m2\n`, `{"text":":large_green_circle: backup has recovered`},
 		"teams":        {"teams %s/hook", "/hook", `{"attachments":[{"content":{"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","actions":[{"title":"Open","type":"Action.OpenUrl","url":"https://o/ui/#/executions/42"}]`, `"color":"Good"`},
-		"discord":      {"discord %s/hook", "/hook", `{"allowed_mentions":{"parse":[]},"content":"backup failed on m2\n`, `"content":"backup works again`},
+		"discord":      {"discord %s/hook", "/hook", `{"allowed_mentions":{"parse":[]},"content":"backup failed on m2\n`, `"content":"backup has recovered`},
 		"ntfy":         {"ntfy %s/topic tk_1", "/topic", "It succeeded on m1", ""},
 		"pagerduty":    {"pagerduty %s/v2/enqueue KEY", "/v2/enqueue", `"dedup_key":"orrery/backup","event_action":"trigger"`, `{"dedup_key":"orrery/backup","event_action":"resolve","routing_key":"KEY"}`},
 		"alertmanager": {"alertmanager %s/am", "/am/api/v2/alerts", `"summary":"backup failed on m2"},"generatorURL":"https://o/ui/#/executions/42"}]`, `"endsAt":"2026-01-02T03:04:05Z"`},
@@ -318,8 +319,8 @@ func TestServicesAreToldInTheirWords(t *testing.T) {
 	}
 }
 
-// Who wants failures is not told of each success; who watches over jobs is, and of each start.
-func TestWhoHearsOfWhat(t *testing.T) {
+// Services for failures get no successes. Services that monitor jobs get every start and end.
+func TestWhichServicesGetWhichEvents(t *testing.T) {
 	url, got := listen(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/none") {
 			w.WriteHeader(http.StatusNotFound)
@@ -340,14 +341,14 @@ func TestWhoHearsOfWhat(t *testing.T) {
 	}
 	slices.Sort(paths)
 	if want := []string{"/hc/backup", "/hc/backup/start", "/none/backup", "/none/backup/start"}; !slices.Equal(paths, want) {
-		t.Errorf("told %q, want %q", paths, want)
+		t.Errorf("notified %q, want %q", paths, want)
 	}
 	if wants := hooks.Wants(); !wants.Before || wants.After != orrery.NotifyEndsAll {
-		t.Errorf("the cluster is to tell %+v", wants)
+		t.Errorf("the cluster is asked for %+v", wants)
 	}
 }
 
-// One that fails is tried again, and those that were told are not. No address is shown.
+// A failing receiver is retried, and those that were notified are not. No URL is shown.
 func TestOneReceiverDoesNotHoldUpTheOthers(t *testing.T) {
 	down := true
 	bad, badly := listen(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -369,7 +370,7 @@ func TestOneReceiverDoesNotHoldUpTheOthers(t *testing.T) {
 	}
 }
 
-// However much there is to say, no service is sent more than it takes.
+// No service is sent more than it accepts, however long the texts are.
 func TestMessagesKeepToTheLimits(t *testing.T) {
 	long := report{Notice: orrery.Notice{JobName: strings.Repeat("n", 250), Output: strings.Repeat("<ü>\n", 3000)}, why: strings.Repeat("why ", 500), event: orrery.NewsFailure}
 	var others []string
@@ -391,7 +392,7 @@ func TestMessagesKeepToTheLimits(t *testing.T) {
 	}
 }
 
-func TestServicesThatAreRefused(t *testing.T) {
+func TestInvalidServices(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                             `1: expected "NAME URL", such as "ntfy https://ntfy.sh/topic"`,
 		"slak https://s3cret":          "1: expected a line that begins with one of slack, teams, ",
@@ -443,18 +444,17 @@ func TestTry(t *testing.T) {
 	}
 }
 
-// TestServicesAreToldOfNews: what did not begin and what lasts too long, each in the words of those
-// who tell alarms apart.
-func TestServicesAreToldOfNews(t *testing.T) {
+// Missed and slow runs are reported in the format of each service that distinguishes alerts.
+func TestServicesGetMissedAndSlow(t *testing.T) {
 	missed, slow := end(7, orrery.OutcomeNone), end(8, orrery.OutcomeNone)
 	missed.Kind, missed.Reason = store.NotificationMissed, string(orrery.ReasonMisfire)
 	slow.Kind, slow.Reason = store.NotificationSlow, ""
 	slow.Record = &orrerypb.ExecutionRecord{Watch: &orrerypb.Watch{ForNs: int64(40 * time.Minute), Usual: true, Slow: true}}
 	for line, want := range map[string][3]string{
-		"slack %s":            {`":red_circle: backup did not begin\n`, `":red_circle: backup is slow on m1\nIt has run for more than 40m0s, which is longer than usual.`, "backup works again"},
+		"slack %s":            {`":red_circle: backup did not start\n`, `":red_circle: backup is slow on m1\nIt has run for more than 40m0s, which is longer than usual.`, "backup has recovered"},
 		"pagerduty %s/v2 KEY": {`"severity":"error"`, `"severity":"warning"`, `"event_action":"resolve"`},
 		"alertmanager %s":     {`"alertname":"OrreryJobMissed"`, `"alertname":"OrreryJobSlow"`, `"endsAt":"2026-01-02T03:04:05Z"},{"labels":{"alertname":"OrreryJobSlow"`},
-		"healthchecks %s/KEY": {"It succeeded on m1", "It still runs.", ""},
+		"healthchecks %s/KEY": {"It succeeded on m1", "It is still running.", ""},
 		"cronitor %s/KEY":     {},
 	} {
 		t.Run(line, func(t *testing.T) {
@@ -472,9 +472,9 @@ func TestServicesAreToldOfNews(t *testing.T) {
 	}
 }
 
-// Who did not take a failure before the job worked again is told of both: an alarm that is raised
-// late ends at once.
-func TestAnAlarmThatComesLateIsTakenBack(t *testing.T) {
+// A service that only accepts a failure after the job has recovered gets both, so the late alert is
+// resolved immediately.
+func TestLateAlertIsResolved(t *testing.T) {
 	url, got := listen(t, nil)
 	ask := state(owned(""))
 	ok := &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
@@ -489,7 +489,7 @@ func TestAnAlarmThatComesLateIsTakenBack(t *testing.T) {
 		t.Fatalf("%+v, received %v", done, got())
 	}
 	if last := got()[1].body; !strings.Contains(last, `"event_action":"resolve"`) {
-		t.Errorf("the last it hears is %s", last)
+		t.Errorf("its last message is %s", last)
 	}
 	for i, now := range []*orrerypb.JobState{{LastOutcome: uint32(orrery.OutcomeSucceeded), Trouble: 1}, {LastOutcome: uint32(orrery.OutcomeFailed)}} {
 		ok = now
@@ -499,9 +499,9 @@ func TestAnAlarmThatComesLateIsTakenBack(t *testing.T) {
 	}
 }
 
-// A job that says what is told is heard of by who watches over each execution, and by others only
-// when it is news.
-func TestWhoHearsOfAJobThatSaysWhen(t *testing.T) {
+// For a job with notify.when, services that monitor executions get everything, and others only the
+// selected events.
+func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 	url, got := listen(t, nil)
 	hooks := Hooks{After: orrery.Webhook{URL: url + "/hook"}, Services: services(t, "ntfy "+url+"/ntfy", "cronitor "+url+"/cronitor")}
 	o := open(t, hooks, state(owned("")))
@@ -520,13 +520,14 @@ func TestWhoHearsOfAJobThatSaysWhen(t *testing.T) {
 			paths = append(paths, r.path)
 		}
 		if slices.Sort(paths); !slices.Equal(paths, want) {
-			t.Errorf("audience %d: told %q, want %q", audience, paths, want)
+			t.Errorf("audience %d: notified %q, want %q", audience, paths, want)
 		}
 	}
 }
 
-// TestAMissedRunSaysWhichMembersWereMissing, and never that none is alive, which the sender does not know.
-func TestAMissedRunSaysWhichMembersWereMissing(t *testing.T) {
+// A missed run names the members that it needs, but never claims that none is alive, which the sender
+// does not know.
+func TestMissedRunNamesRequiredTags(t *testing.T) {
 	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(orrery.ReasonUnplaced)}
 	waits := &orrerypb.ExecutionRecord{Ready: true, Reason: n.Reason}
 	for want, tags := range map[string]map[string]string{

@@ -45,8 +45,8 @@ func TestWebhooksGetTheirSecrets(t *testing.T) {
 	}
 }
 
-// Whatever goes wrong, no error or log line has a secret, be it the address itself; and it is
-// tried again, for somebody can set the secret.
+// No error or log line contains a secret, even if that is the URL itself. Errors are retried, since
+// the secret can be fixed.
 func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 	url, _ := listen(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
 	gone := "http://" + networktest.Address(t)
@@ -60,17 +60,17 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 		value string
 		want  string
 	}{
-		"an answer":          {v, hook, url + "/s3cret", "secret://hook answers 500"},
-		"nobody there":       {v, hook, gone + "/s3cret", "post to secret://hook: "},
-		"no address":         {v, hook, "s3cret", "post to secret://hook: "},
-		"another key":        {vault.New([]byte("other")), hook, url, "orrery secret set hook"},
-		"one that is not":    {v, orrery.Webhook{URL: url, Payload: "secret://none"}, "", "orrery secret set none"},
-		"one for admins":     {v, orrery.Webhook{URL: url, Payload: "secret://admins"}, "", `secret "admins" is only for jobs that an admin wrote`},
-		"what is no address": {v, hook, "http://s3cret\n.h/%zz", "cannot be read"},
+		"an answer":       {v, hook, url + "/s3cret", "secret://hook answers 500"},
+		"unreachable":     {v, hook, gone + "/s3cret", "post to secret://hook: "},
+		"no address":      {v, hook, "s3cret", "post to secret://hook: "},
+		"another key":     {vault.New([]byte("other")), hook, url, "orrery secret set hook"},
+		"one that is not": {v, orrery.Webhook{URL: url, Payload: "secret://none"}, "", "orrery secret set none"},
+		"one for admins":  {v, orrery.Webhook{URL: url, Payload: "secret://admins"}, "", `secret "admins" is restricted to jobs written by an admin`},
+		"an invalid URL":  {v, hook, "http://s3cret\n.h/%zz", "invalid webhook URL"},
 	} {
 		o.receivers = newReceivers()
 		err, final := o.tell(test.vault, test.hook, map[string]string{"hook": test.value})
-		if !strings.Contains(err, test.want) || final && name != "what is no address" {
+		if !strings.Contains(err, test.want) || final && name != "an invalid URL" {
 			t.Errorf("%s: %q, final %t, want %q", name, err, final, test.want)
 		}
 		for _, secret := range []string{"s3cret", strings.TrimPrefix(gone, "http://")} {

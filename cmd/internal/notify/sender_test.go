@@ -30,7 +30,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // patience is far beyond what any test needs on any machine.
 const patience = 2 * time.Minute
 
-// office is a Sender, what it delivers and what it logs.
+// office is a Sender with its results and its log.
 type office struct {
 	*Sender
 	t    *testing.T
@@ -79,7 +79,7 @@ func (o *office) post(hook orrery.Webhook) actors.NotifyDone {
 	return done
 }
 
-// received is a request as a receiver had it.
+// received is a request as a receiver got it.
 type received struct {
 	method, path, host, body string
 	header                   http.Header
@@ -106,7 +106,7 @@ func listen(t *testing.T, answer func(w http.ResponseWriter, r *http.Request)) (
 	}
 }
 
-func TestAWebhookOfAJobIsTold(t *testing.T) {
+func TestJobWebhook(t *testing.T) {
 	url, got := listen(t, nil)
 	o := open(t, Hooks{}, nil)
 	done := o.post(orrery.Webhook{
@@ -130,7 +130,7 @@ func TestAWebhookOfAJobIsTold(t *testing.T) {
 	}
 }
 
-func TestTheMembersOwnWebhooks(t *testing.T) {
+func TestConfiguredWebhooks(t *testing.T) {
 	url, got := listen(t, nil)
 	hooks := Hooks{Before: orrery.Webhook{URL: url + "/before", Payload: "x"}, After: orrery.Webhook{URL: url + "/after", Payload: "x"}}
 	o := open(t, hooks, nil)
@@ -148,7 +148,7 @@ func TestTheMembersOwnWebhooks(t *testing.T) {
 	hooks.After.URL = url + "/elsewhere"
 	o.Reload(hooks)
 	tell("after")
-	o.Reload(Hooks{}) // nobody wants to know any more
+	o.Reload(Hooks{}) // no receivers any more
 	tell("after")
 	var paths []string
 	for _, r := range got() {
@@ -192,8 +192,8 @@ func TestParseHeaders(t *testing.T) {
 	}
 }
 
-// Who asks for a pause has it, and nobody else at the same host waits for that.
-func TestAReceiverThatAsksForAPause(t *testing.T) {
+// A URL that sends Retry-After is paused; other URLs of the same host are not.
+func TestRetryAfter(t *testing.T) {
 	for name, test := range map[string]struct {
 		status int
 		after  string
@@ -204,7 +204,7 @@ func TestAReceiverThatAsksForAPause(t *testing.T) {
 		"for longer than it may":   {429, "1e9", 59 * time.Minute},
 		"a host that is busy":      {503, "120", time.Minute},
 		"no word of how long":      {429, "", 0},
-		"what is no time at all":   {429, "soon", 0},
+		"not a time":               {429, "soon", 0},
 		"what must be mended here": {401, "", 0},
 	} {
 		url, got := listen(t, func(w http.ResponseWriter, r *http.Request) {
@@ -224,7 +224,7 @@ func TestAReceiverThatAsksForAPause(t *testing.T) {
 				t.Errorf("%s: delivered %+v", name, done)
 			}
 		}
-		if test.wait > 0 { // else the rest is a second, in which a slow machine does not come here
+		if test.wait > 0 { // otherwise the pause is a second, which a slow machine may overrun
 			if done := o.post(busy); done.Wait < test.wait || done.Wait > maxRetryAfter || len(got()) != tries {
 				t.Errorf("%s: then %+v after %d requests", name, done, len(got()))
 			}
@@ -235,8 +235,8 @@ func TestAReceiverThatAsksForAPause(t *testing.T) {
 	}
 }
 
-// What somebody wrote with a line break at its end is sent without it.
-func TestAHeaderFromAFile(t *testing.T) {
+// A header value that ends with a newline is sent without it.
+func TestHeaderWithTrailingNewline(t *testing.T) {
 	url, got := listen(t, nil)
 	if done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url + "/{{.ExitCode}}", Headers: map[string]string{"Authorization": "Bearer x\n", "Title": "{{.JobName}} {{.Output}}"}}); done.Err != "" {
 		t.Fatal(done.Err)
@@ -246,8 +246,8 @@ func TestAHeaderFromAFile(t *testing.T) {
 	}
 }
 
-// What a receiver answers decides whether it is asked again.
-func TestWhatAnAnswerMeans(t *testing.T) {
+// The status of the response decides whether a notification is retried.
+func TestStatusDecidesRetry(t *testing.T) {
 	for status, want := range map[int]struct{ err, final bool }{
 		200: {}, 204: {},
 		302: {err: true},
@@ -313,7 +313,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	}
 }
 
-// A certificate that nobody vouches for is refused.
+// An untrusted certificate is refused.
 func TestCertificatesAreVerified(t *testing.T) {
 	server := httptest.NewUnstartedServer(nil)
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
@@ -324,8 +324,8 @@ func TestCertificatesAreVerified(t *testing.T) {
 	}
 }
 
-// A receiver that hangs is given up in time, is then left alone, and holds up nobody else.
-func TestAReceiverThatHangs(t *testing.T) {
+// A hanging receiver times out, is then paused, and blocks no other.
+func TestHangingReceiver(t *testing.T) {
 	release := make(chan struct{})
 	host, got := listen(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/works" {
@@ -338,7 +338,7 @@ func TestAReceiverThatHangs(t *testing.T) {
 	})
 	hanging, works := host+"/hangs", host+"/works"
 	o := open(t, Hooks{}, nil)
-	var rested atomic.Int64 // the first rest is shorter than this test may be held up
+	var rested atomic.Int64 // the first pause is shorter than this test may be stalled
 	begin := time.Now()
 	o.receivers.now = func() time.Time { return begin.Add(time.Duration(rested.Load())) }
 	n, _ := failed("")
@@ -354,13 +354,13 @@ func TestAReceiverThatHangs(t *testing.T) {
 			t.Errorf("delivered %+v", done)
 		}
 	}
-	if done := o.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is left alone") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
+	if done := o.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is paused for") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
 		t.Errorf("then: %+v after %d requests", done, len(got()))
 	}
 	if done := o.post(orrery.Webhook{URL: works}); done.Err != "" {
 		t.Errorf("another address there, then: %+v", done)
 	}
-	if log := o.log.String(); strings.Count(log, "keeps failing and is paused") != 1 {
+	if log := o.log.String(); strings.Count(log, "keeps failing: pausing it") != 1 {
 		t.Errorf("logged %s", log)
 	}
 	close(release)
@@ -373,8 +373,9 @@ func TestAReceiverThatHangs(t *testing.T) {
 	}
 }
 
-// A host that was gone is back when it takes a connection, whatever becomes of the request that found out.
-func TestAHostIsBackForAllItsAddresses(t *testing.T) {
+// An unreachable host has recovered as soon as it accepts a connection, whatever happens to that
+// request.
+func TestHostRecoversForAllURLs(t *testing.T) {
 	host, _ := listen(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/breaks" {
 			panic(http.ErrAbortHandler)
@@ -386,7 +387,7 @@ func TestAHostIsBackForAllItsAddresses(t *testing.T) {
 	for range failuresUntilPause {
 		o.receivers.record(orrery.Webhook{URL: host}.Receiver(), 0, errors.New("refused"), 0)
 	}
-	if done := o.post(orrery.Webhook{URL: host + "/works"}); !strings.Contains(done.Err, "is left alone") {
+	if done := o.post(orrery.Webhook{URL: host + "/works"}); !strings.Contains(done.Err, "is paused for") {
 		t.Fatalf("while it is gone: %+v", done)
 	}
 	now = now.Add(firstPause)
@@ -398,9 +399,8 @@ func TestAHostIsBackForAllItsAddresses(t *testing.T) {
 	}
 }
 
-// Of many who want to know whether a receiver is back, one is let through; the rests grow
-// to their bound.
-func TestRests(t *testing.T) {
+// After a pause only one of many requests is admitted. The pauses grow up to their limit.
+func TestPauses(t *testing.T) {
 	now := time.Unix(0, 0)
 	r := newReceivers()
 	r.now = func() time.Time { return now }
@@ -441,9 +441,8 @@ func admitted(r *receivers) error {
 	return err
 }
 
-// Of requests that were under way at once, and all fail, those that come after the rest
-// began do not make it longer.
-func TestFailuresAtOnceAreNotARow(t *testing.T) {
+// Concurrent requests that fail after the pause has started do not extend it.
+func TestConcurrentFailuresCountOnce(t *testing.T) {
 	now := time.Unix(0, 0)
 	r := newReceivers()
 	r.now = func() time.Time { return now }
@@ -460,8 +459,8 @@ func TestFailuresAtOnceAreNotARow(t *testing.T) {
 	}
 }
 
-// What cannot be read now is tried again; what is gone is told of without it.
-func TestWhatTheStateAnswers(t *testing.T) {
+// A state that cannot be read is retried; an execution that is gone is reported without its record.
+func TestStateErrors(t *testing.T) {
 	url, got := listen(t, nil)
 	answer := func(r *orrerypb.Response, err error) actors.NotifyDone {
 		return open(t, Hooks{}, func(_ context.Context, request *orrerypb.Request) (*orrerypb.Response, error) {
@@ -482,14 +481,14 @@ func TestWhatTheStateAnswers(t *testing.T) {
 	}
 }
 
-func TestAPayloadThatIsNoneIsFinal(t *testing.T) {
+func TestInvalidPayloadIsFinal(t *testing.T) {
 	url, got := listen(t, nil)
 	if done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url, Payload: "{{.Rapport}}"}); !done.Final || len(got()) != 0 {
 		t.Errorf("delivered %+v after %d requests", done, len(got()))
 	}
 }
 
-// Requests at once are bounded, and Close ends them without a word.
+// Concurrent requests are bounded, and Close cancels them without a result.
 func TestBoundAndClose(t *testing.T) {
 	asked := make(chan struct{}, 2*maxInFlight)
 	o := open(t, Hooks{}, func(ctx context.Context, _ *orrerypb.Request) (*orrerypb.Response, error) {

@@ -18,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite what services are sent, in testdata")
 
-// TestWhatServicesAreSent of each kind of news: testdata/services.txt has all of it.
-func TestWhatServicesAreSent(t *testing.T) {
+// TestServiceRequests compares the request for each service and event with testdata/services.txt.
+func TestServiceRequests(t *testing.T) {
 	const path = "testdata/services.txt"
 	stories := []report{
 		{Notice: orrery.Notice{Kind: store.NotificationBefore, Outcome: "none"}},
@@ -27,7 +27,7 @@ func TestWhatServicesAreSent(t *testing.T) {
 		{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: "disk <full>\n"}, event: orrery.NewsFailure, why: "Attempt 1 of 1 failed."},
 		{Notice: orrery.Notice{Outcome: "lost", ExitCode: 255}, event: orrery.NewsFailure, why: "m2 was silent."},
 		{Notice: orrery.Notice{Outcome: "skipped"}, event: orrery.NewsMissed, why: "No member was available."},
-		{Notice: orrery.Notice{Outcome: "none"}, event: orrery.NewsSlow, why: "It still runs."},
+		{Notice: orrery.Notice{Outcome: "none"}, event: orrery.NewsSlow, why: "It is still running."},
 		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, event: orrery.NewsRecovery, recovers: orrery.NewsFailure | orrery.NewsMissed},
 		{Notice: orrery.Notice{Outcome: "succeeded", Success: true}, event: orrery.NewsRecovery, recovers: orrery.NewsSlow},
 	}
@@ -40,7 +40,7 @@ func TestWhatServicesAreSent(t *testing.T) {
 			}
 			for _, s := range stories {
 				if s.Kind == store.NotificationBefore && !kind.pings || all[0].key == "" && s.ExitCode != 3 {
-					continue // they are not told, or in the same words
+					continue // they get nothing, or the same request
 				}
 				s.JobName, s.Execution, s.at = "Back_up 1", 1<<50+42, ended
 				link := ""
@@ -70,8 +70,8 @@ func TestWhatServicesAreSent(t *testing.T) {
 	}
 }
 
-// What a message quotes is what the job wrote: the sentence before it tells how it ended.
-func TestWhatAJobWrote(t *testing.T) {
+// A message quotes only the job's own output: the sentence before it says how it ended.
+func TestOwnOutput(t *testing.T) {
 	for output, want := range map[string]string{
 		"exit status 3; output:\nno space\n":        "no space",
 		"exit status 3\n":                           "",
@@ -89,8 +89,8 @@ func TestWhatAJobWrote(t *testing.T) {
 	}
 }
 
-// A job without a check at healthchecks is not monitored; every other refusal is one.
-func TestRefusalsThatAreNone(t *testing.T) {
+// A job without a check at healthchecks is not monitored; every other refusal is an error.
+func TestAcceptedStatuses(t *testing.T) {
 	for _, kind := range serviceKinds {
 		for status, want := range map[int]bool{404: kind.name == "healthchecks", 403: false, 500: false} {
 			if got := (Service{Name: kind.name}).accepts(status); got != want {
@@ -100,7 +100,7 @@ func TestRefusalsThatAreNone(t *testing.T) {
 	}
 }
 
-// A password goes in plain text to this machine, and to no other.
+// A password is only sent in plain text to this machine.
 func TestPasswordsInPlainText(t *testing.T) {
 	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "10.0.0.1": false, "mail.example.org": false, "": false} {
 		if got := (Mail{Host: host}).auth() == gomail.SMTPAuthPlainNoEnc; got != want {

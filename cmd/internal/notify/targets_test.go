@@ -8,17 +8,17 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// TestManyReceiversAreOneResult: it says whether any is to be told again, and when.
-func TestManyReceiversAreOneResult(t *testing.T) {
+// The combined result says whether any receiver must be retried, and when.
+func TestCombine(t *testing.T) {
 	refused, broken := orrery.Invalidf("refused"), errors.New("broken")
 	short, long := &batchedError{time.Second}, &batchedError{time.Minute}
 	for name, c := range map[string]struct {
 		errs  []error
-		code  orrery.Code // "": all were told
+		code  orrery.Code // "": all were notified
 		again time.Duration
 	}{
-		"nobody":                       {nil, "", 0},
-		"all were told":                {[]error{nil, nil}, "", 0},
+		"no receivers":                 {nil, "", 0},
+		"all were notified":            {[]error{nil, nil}, "", 0},
 		"one never will be":            {[]error{nil, refused}, orrery.Invalid, 0},
 		"none ever will be":            {[]error{refused, refused}, orrery.Invalid, 0},
 		"one waits":                    {[]error{nil, refused, long}, orrery.Internal, time.Minute},
@@ -39,17 +39,18 @@ func TestManyReceiversAreOneResult(t *testing.T) {
 	}
 }
 
-// TestWhoWasToldIsRemembered until the notification is settled, and of no more than can wait.
-func TestWhoWasToldIsRemembered(t *testing.T) {
+// Notified receivers are remembered until the notification is done, for a bounded number of
+// notifications.
+func TestProgress(t *testing.T) {
 	var p progress
 	refused := errors.New("refused")
 	p.set(7, "mail", nil)
 	p.set(7, "slack", refused)
 	if done := p.get(7); len(done) != 2 || done["mail"] != nil || !errors.Is(done["slack"], refused) || len(p.get(8)) != 0 {
-		t.Errorf("told are %v, and of another one %v", done, p.get(8))
+		t.Errorf("notified: %v, and for another notification: %v", done, p.get(8))
 	}
 	if p.forget(7); len(p.get(7)) != 0 {
-		t.Errorf("of what is settled %v are told", p.get(7))
+		t.Errorf("a finished notification still has %v", p.get(7))
 	}
 	for id := range uint64(2 * maxProgress) {
 		if p.set(id, "mail", nil); len(p.rows) > maxProgress {

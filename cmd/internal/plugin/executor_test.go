@@ -10,9 +10,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/plugin/pluginpb"
 )
 
-// What a plugin has said while it worked is not said again by its answer.
-func TestAnOutputIsWrittenOnce(t *testing.T) {
-	const most = 8 // is kept of it
+// Output that a plugin has streamed is not repeated from its answer.
+func TestOutputIsWrittenOnce(t *testing.T) {
+	const most = 8 // bytes kept for comparison
 	for name, c := range map[string]struct{ told, answer, want string }{
 		"only while it works": {"a\nb\n", "", "a\nb\n"},
 		"nothing":             {"", "", ""},

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestOnlyDebugLinesAreLeftOut, each with its end and nothing more.
+// Only debug lines are dropped, each with its newline.
 func TestOnlyDebugLinesAreLeftOut(t *testing.T) {
 	var got strings.Builder
 	w := &debugFilter{to: &got}

@@ -54,7 +54,7 @@ func TestCalls(t *testing.T) {
 		"it refuses an output":      {plugin.Processor, "processor", self, "refuse", ended, "", "", "there is no such channel"},
 		"there is no output":        {plugin.Processor, "processor", self, "shout", nil, "", "", "read the plugin request: a processor needs an execution"},
 		"it is of another kind":     {plugin.Executor, "processor", self, "work", nil, "", "", name + ": unknown plugin type: executor"},
-		"it is no plugin":           {plugin.Executor, "", "/usr/bin/yes", "", nil, "", "", "yes failed the plugin handshake (signal: "},
+		"not a plugin":              {plugin.Executor, "", "/usr/bin/yes", "", nil, "", "", "yes failed the plugin handshake (signal: "},
 		"it is not there":           {plugin.Processor, "", "/none", "", ended, "", "", "start none: fork/exec /none: no such file or directory"},
 		"there is no such kind":     {"tailor", "", self, "", nil, "", "", `plugin of kind "tailor": expected executor or processor`},
 	} {
@@ -106,7 +106,8 @@ func TestCalls(t *testing.T) {
 	}
 }
 
-// ownStderr has this process write its standard error to a file, until the returned function returns what was written.
+// ownStderr redirects this process's standard error to a file. The returned function restores it and
+// returns the content.
 func ownStderr(t *testing.T) (end func() string) {
 	t.Helper()
 	file, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
@@ -140,8 +141,8 @@ func (n *noting) Write(text []byte) (int, error) {
 	return len(text), os.WriteFile(n.file, nil, 0o600)
 }
 
-// What a plugin prints is output too. It has the folder for temporary files that it would have anywhere.
-func TestAPluginPrints(t *testing.T) {
+// What a plugin prints is output too. It gets the usual TMPDIR.
+func TestPluginPrints(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -168,8 +169,9 @@ func readAll(t *testing.T, paths []string) (all string) {
 	return all
 }
 
-// A plugin that knows no Shutdown, as one in another language, is told by a signal: nobody waits for it.
-func TestAForeignPluginEndsAtOnce(t *testing.T) {
+// A plugin without Shutdown, such as one in another language, gets a signal instead of being waited
+// for.
+func TestForeignPluginIsSignalled(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -13,9 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// TestItAgreesWithTheSimulator runs crowded half hours twice: here, and in the whole simulator,
-// where logs, disks, networks and processes take their time. Each run begins in both at the same
-// time, to a few seconds, or in neither.
+// TestItAgreesWithTheSimulator runs busy half hours twice: here, and in the full simulator, where
+// logs, disks, networks and processes take time. Each run starts in both within a few seconds, or in
+// neither.
 func TestItAgreesWithTheSimulator(t *testing.T) {
 	const lasts = 35 * time.Minute
 	runs := 0
@@ -45,7 +45,7 @@ func TestItAgreesWithTheSimulator(t *testing.T) {
 		}
 		whole.Pass(lasts)
 		start := whole.History().Start
-		r := Rehearsal{From: start.Add(leastLead), To: start.Add(lasts - 10*time.Minute), Late: time.Minute} // so both begin at once
+		r := Rehearsal{From: start.Add(minLead), To: start.Add(lasts - 10*time.Minute), Late: time.Minute} // so that both start at the same time
 		for _, m := range s.Members.Names() {
 			r.Members = append(r.Members, Member{Name: m, Server: m == "m1", Slots: s.Slots[0].N})
 		}
@@ -56,8 +56,8 @@ func TestItAgreesWithTheSimulator(t *testing.T) {
 		_, fates := rehearsed(t, r, seed)
 		began := map[string][]time.Duration{}
 		for _, f := range fates {
-			if !f.Begun.IsZero() {
-				began[f.Job] = append(began[f.Job], f.Begun.Sub(start))
+			if !f.Started.IsZero() {
+				began[f.Job] = append(began[f.Job], f.Started.Sub(start))
 			}
 		}
 		there := map[string][]time.Duration{}
@@ -68,7 +68,7 @@ func TestItAgreesWithTheSimulator(t *testing.T) {
 			for _, at := range times {
 				runs++
 				if !near(there[name], at, 5*time.Second) {
-					t.Errorf("seed %d: %s began at %v in the rehearsal, and not in the simulator\n%s", seed, name, at, text)
+					t.Errorf("seed %d: %s started at %v in the rehearsal, and not in the simulator\n%s", seed, name, at, text)
 				}
 			}
 		}
@@ -88,8 +88,8 @@ func near(times []time.Duration, at, within time.Duration) bool {
 	return false
 }
 
-// TestFaultsAgreeWithTheSimulator has the same happen to the members of both. What has been missed is made up
-// for in another order; so starts agree to half a minute.
+// TestFaultsAgreeWithTheSimulator injects the same faults into both. They catch up in a different
+// order, so starts only agree to half a minute.
 func TestFaultsAgreeWithTheSimulator(t *testing.T) {
 	const lasts, strikes, takes = 30 * time.Minute, 15*time.Minute + 10*time.Second, 7 * time.Second
 	for _, fault := range []Fault{
@@ -120,7 +120,7 @@ func TestFaultsAgreeWithTheSimulator(t *testing.T) {
 			whole.Pass(lasts)
 			start := whole.History().Start
 			fault.At = start.Add(strikes)
-			r := Rehearsal{From: start.Add(leastLead), To: start.Add(lasts - 5*time.Minute), Late: time.Minute, Faults: []Fault{fault}}
+			r := Rehearsal{From: start.Add(minLead), To: start.Add(lasts - 5*time.Minute), Late: time.Minute, Faults: []Fault{fault}}
 			for i, m := range s.Members.Names() {
 				member := Member{Name: m, Server: i < 3}
 				if i >= 3 {
@@ -134,24 +134,24 @@ func TestFaultsAgreeWithTheSimulator(t *testing.T) {
 			_, fates := rehearsed(t, r, 1)
 			here, there := map[string][]time.Duration{}, map[string][]time.Duration{}
 			for _, f := range fates {
-				if !f.Begun.IsZero() {
-					here[f.Job] = append(here[f.Job], f.Begun.Sub(start))
+				if !f.Started.IsZero() {
+					here[f.Job] = append(here[f.Job], f.Started.Sub(start))
 				}
 			}
 			for _, p := range whole.History().Processes {
-				if p.Started >= leastLead && p.Started < lasts-5*time.Minute {
+				if p.Started >= minLead && p.Started < lasts-5*time.Minute {
 					there[p.Job] = append(there[p.Job], p.Started)
 				}
 			}
 			for _, job := range []string{"a", "b"} {
 				for _, at := range here[job] {
 					if at < lasts-5*time.Minute && !near(there[job], at, time.Minute/2) {
-						t.Errorf("%s began at %v in the rehearsal, and not in the simulator", job, at)
+						t.Errorf("%s started at %v in the rehearsal, and not in the simulator", job, at)
 					}
 				}
 				for _, at := range there[job] {
 					if !near(here[job], at, time.Minute/2) {
-						t.Errorf("%s began at %v in the simulator, and not in the rehearsal", job, at)
+						t.Errorf("%s started at %v in the simulator, and not in the rehearsal", job, at)
 					}
 				}
 			}

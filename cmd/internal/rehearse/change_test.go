@@ -13,8 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A changed day has the change and all else; the one that it was made of stays as it was.
-func TestAChangedDay(t *testing.T) {
+// A changed rehearsal has the change and everything else; the original is not modified.
+func TestChanges(t *testing.T) {
 	day := func() Rehearsal {
 		return hours(1, 4, 1, job("a", "0 1 * * * *", time.Minute), job("b", "0 2 * * * *", time.Hour))
 	}
@@ -50,13 +50,13 @@ func TestAChangedDay(t *testing.T) {
 			t.Errorf("without %s: %v, want %s", member, err, want)
 		}
 	}
-	if _, err := hours(1, 1, 1).Without("m1"); err == nil || err.Error() != "m1 is the last server: expected one to stay" {
+	if _, err := hours(1, 1, 1).Without("m1"); err == nil || err.Error() != "m1 is the last server: at least one must remain" {
 		t.Errorf("without the last server: %v", err)
 	}
 }
 
-// What is known of a cluster is in its rehearsal.
-func TestARehearsalOfACluster(t *testing.T) {
+// A rehearsal has the members and jobs of its cluster.
+func TestRehearsalOfCluster(t *testing.T) {
 	known := api.Member{Name: "m1", Status: api.MemberAlive, Tags: map[string]string{"disk": "fast"}, Slots: 3, Server: true, Executors: []string{"shell"}}
 	left, draining, away := known, known, known
 	left.Status, draining.Draining, away.Name = api.MemberLeft, true, "m2"
@@ -74,8 +74,8 @@ func TestARehearsalOfACluster(t *testing.T) {
 	}
 }
 
-// Attempts take as long as they took lately, and fail as often.
-func TestRunsAreLikeTheLatest(t *testing.T) {
+// Attempts take as long as recent ones, and fail as often.
+func TestRunsFollowRecentDurations(t *testing.T) {
 	lately := func(from time.Duration) *orrerypb.Spans { // a hundred of that long, to 15 %
 		return &orrerypb.Spans{First: map[time.Duration]uint32{2 * time.Minute: 63, 4 * time.Minute: 67}[from], Counts: []byte{100}}
 	}
@@ -102,8 +102,8 @@ func TestRunsAreLikeTheLatest(t *testing.T) {
 	}
 }
 
-// Jobs move as far as it takes to find room, also beside those that other members could run.
-func TestWhatMoves(t *testing.T) {
+// Jobs move as far as needed to find a slot, also considering jobs that other members could run.
+func TestWhichJobsMove(t *testing.T) {
 	const at = "0 13 * * *"
 	movable := func(name string, takes time.Duration, more ...func(*orrery.Job)) Job {
 		j := job(name, at, takes, more...)
@@ -117,14 +117,14 @@ func TestWhatMoves(t *testing.T) {
 		jobs  []Job
 		want  map[string]string
 	}{
-		"there is room":          {1, []Job{movable("a", 10*time.Minute), movable("b", 10*time.Minute)}, nil},
-		"one too many":           {1, []Job{job("a", at, 10*time.Minute), job("b", at, 20*time.Minute), movable("c", time.Minute)}, map[string]string{"c": "10 13 * * *"}},
-		"beside jobs of one":     {1, []Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute), movable("c", time.Minute)}, map[string]string{"c": "10 13 * * *"}},
-		"on one":                 {1, []Job{job("a", at, 30*time.Minute, onM1), movable("c", time.Minute, onM1)}, map[string]string{"c": "30 13 * * *"}},
-		"calls take little room": {1, []Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute, call), movable("c", time.Minute, call)}, nil},
-		"there is no limit":      {0, []Job{job("a", at, 30*time.Minute), job("b", at, 30*time.Minute), movable("c", time.Minute)}, nil},
-		"a disabled job":         {1, []Job{job("a", at, 30*time.Minute, onM1, func(j *orrery.Job) { j.Disabled = true }), movable("c", time.Minute, onM1)}, nil},
-		"the larger first":       {1, []Job{movable("a", time.Minute, onM1), movable("b", 10*time.Minute, onM1)}, map[string]string{"b": "1 13 * * *"}},
+		"slots are free":              {1, []Job{movable("a", 10*time.Minute), movable("b", 10*time.Minute)}, nil},
+		"one too many":                {1, []Job{job("a", at, 10*time.Minute), job("b", at, 20*time.Minute), movable("c", time.Minute)}, map[string]string{"c": "10 13 * * *"}},
+		"beside jobs of one":          {1, []Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute), movable("c", time.Minute)}, map[string]string{"c": "10 13 * * *"}},
+		"on one":                      {1, []Job{job("a", at, 30*time.Minute, onM1), movable("c", time.Minute, onM1)}, map[string]string{"c": "30 13 * * *"}},
+		"calls need little of a slot": {1, []Job{job("a", at, 30*time.Minute, onM1), job("b", at, 10*time.Minute, call), movable("c", time.Minute, call)}, nil},
+		"there is no limit":           {0, []Job{job("a", at, 30*time.Minute), job("b", at, 30*time.Minute), movable("c", time.Minute)}, nil},
+		"a disabled job":              {1, []Job{job("a", at, 30*time.Minute, onM1, func(j *orrery.Job) { j.Disabled = true }), movable("c", time.Minute, onM1)}, nil},
+		"the larger first":            {1, []Job{movable("a", time.Minute, onM1), movable("b", 10*time.Minute, onM1)}, map[string]string{"b": "1 13 * * *"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := hours(4, 2, c.slots, c.jobs...)

@@ -10,24 +10,24 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// The box of a chart. The API names it.
+// The size of a chart, as documented in the API.
 const (
-	chartWide = 960
-	chartTall = 120
+	chartWidth  = 960
+	chartHeight = 120
 )
 
-// Chart draws the load of the group, for pictures and for the web interface. Of a long time, each
-// step shows its fullest minute.
+// Chart draws the load of the group, for SVG and for the web interface. If there are more minutes than
+// pixels, each step shows its busiest minute.
 func (g *GroupReport) Chart() api.RehearsedChart {
-	most := int32(max(g.Slots, 1))
+	peak := int32(max(g.Slots, 1))
 	for _, m := range g.Minutes {
-		most = max(most, m.Busy+m.Waiting)
+		peak = max(peak, m.Busy+m.Waiting)
 	}
-	y := func(n int32) float64 { return chartTall - float64(n)*chartTall/float64(most) }
-	steps := min(len(g.Minutes), chartWide)
+	y := func(n int32) float64 { return chartHeight - float64(n)*chartHeight/float64(peak) }
+	steps := min(len(g.Minutes), chartWidth)
 	area := func(value func(Minute) int32) string {
 		var b strings.Builder
-		fmt.Fprintf(&b, "M0 %d", chartTall)
+		fmt.Fprintf(&b, "M0 %d", chartHeight)
 		last := int32(0)
 		for i := range steps {
 			highest := int32(0)
@@ -35,11 +35,11 @@ func (g *GroupReport) Chart() api.RehearsedChart {
 				highest = max(highest, value(m))
 			}
 			if highest != last {
-				fmt.Fprintf(&b, "H%.4gV%.4g", float64(i)*chartWide/float64(steps), y(highest))
+				fmt.Fprintf(&b, "H%.4gV%.4g", float64(i)*chartWidth/float64(steps), y(highest))
 				last = highest
 			}
 		}
-		fmt.Fprintf(&b, "H%dV%dZ", chartWide, chartTall)
+		fmt.Fprintf(&b, "H%dV%dZ", chartWidth, chartHeight)
 		return b.String()
 	}
 	chart := api.RehearsedChart{Busy: area(func(m Minute) int32 { return m.Busy })}
@@ -47,34 +47,34 @@ func (g *GroupReport) Chart() api.RehearsedChart {
 		chart.Waiting = area(func(m Minute) int32 { return m.Busy + m.Waiting })
 	}
 	if g.Slots > 0 {
-		chart.Limit = fmt.Sprintf("M0 %.4gH%d", y(int32(g.Slots)), chartWide)
+		chart.Limit = fmt.Sprintf("M0 %.4gH%d", y(int32(g.Slots)), chartWidth)
 	}
 	return chart
 }
 
 // The dimensions of a picture in pixels.
 const (
-	wide, tall   = chartWide, chartTall
-	left, top    = 16, 40
-	line         = 20
-	between      = 56 // space between charts for titles and hours
-	mostPictures = 12 // groups; nobody reads a longer page
+	wide, tall = chartWidth, chartHeight
+	left, top  = 16, 40
+	lineHeight = 20
+	chartGap   = 56 // space between charts for titles and hours
+	maxCharts  = 12 // one per group
 )
 
 // SVG draws the load of the members: used and available slots, and waiting runs in red.
 func (a *Answer) SVG() string {
-	groups := a.Groups[:min(len(a.Groups), mostPictures)]
+	groups := a.Groups[:min(len(a.Groups), maxCharts)]
 	sentences := strings.SplitAfter(a.Sentence, ". ")
-	curves := top + len(sentences)*line
-	height := curves + len(groups)*(tall+between)
+	curves := top + len(sentences)*lineHeight
+	height := curves + len(groups)*(tall+chartGap)
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="system-ui, sans-serif" font-size="13">`, wide+2*left, height)
 	fmt.Fprintf(&b, "\n<title>%s</title>\n<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n", html.EscapeString(a.Sentence))
 	for i, sentence := range sentences {
-		fmt.Fprintf(&b, `<text x="%d" y="%d" font-size="15">%s</text>`, left, 24+i*line, html.EscapeString(sentence))
+		fmt.Fprintf(&b, `<text x="%d" y="%d" font-size="15">%s</text>`, left, 24+i*lineHeight, html.EscapeString(sentence))
 	}
 	for i, g := range groups {
-		fmt.Fprintf(&b, "\n<g transform=\"translate(%d %d)\">", left, curves+i*(tall+between)-12)
+		fmt.Fprintf(&b, "\n<g transform=\"translate(%d %d)\">", left, curves+i*(tall+chartGap)-12)
 		a.draw(&b, g)
 		b.WriteString("</g>")
 	}
@@ -110,7 +110,7 @@ func (a *Answer) HTML() string {
 	for _, j := range a.Jobs {
 		if j.trouble() > 0 {
 			fmt.Fprintf(&b, "<tr><td>%s<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%s<td>%s</tr>\n",
-				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost, j.Waiting, spoken(j.Delay), spoken(j.Gap))
+				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost, j.Waiting, formatDuration(j.Delay), formatDuration(j.Gap))
 		}
 	}
 	b.WriteString("</table></html>\n")

@@ -10,21 +10,20 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// rollingRestart is the word for a Crash of one member after the other.
+// rollingRestart is the fault that crashes one member after the other.
 const rollingRestart = "rolling-restart"
 
-// The pace of a rolling restart, if nobody says more: how long each member is down, and how long the next one
-// waits for it to be at work again.
+// The default pace of a rolling restart: how long each member is down, and the pause before the next.
 const (
-	restartTakes  = 10 * time.Second
-	restartPause  = 20 * time.Second
-	mostTimes     = 1000
-	faultExpected = "expected a time, what happens, members or leader, and for how long, such as '02:10 power-loss db1 for 30m'"
+	restartDowntime = 10 * time.Second
+	restartPause    = 20 * time.Second
+	maxSlowdown     = 1000
+	faultExpected   = "expected a time, a fault, members or leader, and a duration, such as '02:10 power-loss db1 for 30m'"
 )
 
-// ReadFaults reads faults such as "02:10 power-loss db1,db2 for 30m", "02:10 slow-runs db1 x3" or
-// "04:00 rolling-restart all". A time before From is one of the next day. An error is Invalid, and begins with
-// the text.
+// ReadFaults parses faults such as "02:10 power-loss db1,db2 for 30m", "02:10 slow-runs db1 x3" or
+// "04:00 rolling-restart all". A time before From means the next day. An error is Invalid, and starts
+// with the fault's text.
 func (r Rehearsal) ReadFaults(texts []string) (faults []Fault, err error) {
 	for _, text := range texts {
 		more, err := r.readFault(strings.Fields(text))
@@ -36,28 +35,28 @@ func (r Rehearsal) ReadFaults(texts []string) (faults []Fault, err error) {
 	return faults, nil
 }
 
-func (r Rehearsal) readFault(words []string) (faults []Fault, err error) {
-	if len(words) < 3 {
+func (r Rehearsal) readFault(fields []string) (faults []Fault, err error) {
+	if len(fields) < 3 {
 		return nil, orrery.Invalidf(faultExpected)
 	}
-	f := Fault{Kind: FaultKind(words[1])}
-	if f.At, err = r.timeOf(words[0]); err != nil {
+	f := Fault{Kind: FaultKind(fields[1])}
+	if f.At, err = r.timeOf(fields[0]); err != nil {
 		return nil, err
 	}
-	rolls := words[1] == rollingRestart
-	if rolls {
-		f.Kind, f.For = Crash, restartTakes
+	rolling := fields[1] == rollingRestart
+	if rolling {
+		f.Kind, f.For = Crash, restartDowntime
 	} else if !slices.Contains(faultKinds, f.Kind) {
-		return nil, orrery.Invalidf("%s: expected %s", words[1], FaultWords())
+		return nil, orrery.Invalidf("%s: expected %s", fields[1], FaultNames())
 	}
-	rest := words[3:]
+	rest := fields[3:]
 	if f.Kind == SlowRuns {
 		times := ""
 		if len(rest) > 0 {
 			times, rest = rest[0], rest[1:]
 		}
-		if f.Times, err = strconv.Atoi(strings.TrimPrefix(times, "x")); err != nil || f.Times < 2 || f.Times > mostTimes {
-			return nil, orrery.Invalidf("slow-runs: expected how many times longer jobs take after the members, such as x3")
+		if f.Times, err = strconv.Atoi(strings.TrimPrefix(times, "x")); err != nil || f.Times < 2 || f.Times > maxSlowdown {
+			return nil, orrery.Invalidf("slow-runs: expected a factor after the members, such as x3")
 		}
 	}
 	if len(rest) > 0 && f.Kind != Join {
@@ -70,8 +69,8 @@ func (r Rehearsal) readFault(words []string) (faults []Fault, err error) {
 	} else if len(rest) > 0 {
 		return nil, orrery.Invalidf("join: expected nothing after the members")
 	}
-	names := strings.Split(words[2], ",")
-	if words[2] == "all" {
+	names := strings.Split(fields[2], ",")
+	if fields[2] == "all" {
 		names = nil
 		for _, m := range r.Members {
 			names = append(names, m.Name)
@@ -82,7 +81,7 @@ func (r Rehearsal) readFault(words []string) (faults []Fault, err error) {
 			return nil, orrery.Invalidf("there is no member %q", f.Member)
 		}
 		faults = append(faults, f)
-		if rolls {
+		if rolling {
 			f.At = f.At.Add(f.For + restartPause)
 		}
 	}
@@ -100,76 +99,76 @@ func (r Rehearsal) timeOf(text string) (at time.Time, err error) {
 		at = at.AddDate(0, 0, 1)
 	}
 	if !at.Before(r.To) {
-		return at, orrery.Invalidf("the rehearsal is over by then")
+		return at, orrery.Invalidf("this time is after the end of the rehearsal")
 	}
 	return at, nil
 }
 
-// FaultWords lists what may happen to a member, as [Rehearsal.ReadFaults] reads it.
-func FaultWords() string { return wordsOf(faultKinds) + " or " + rollingRestart }
+// FaultNames lists the faults that [Rehearsal.ReadFaults] accepts, for help texts and errors.
+func FaultNames() string { return joinKinds(faultKinds) + " or " + rollingRestart }
 
-func wordsOf(kinds []FaultKind) string {
-	words := make([]string, len(kinds))
+func joinKinds(kinds []FaultKind) string {
+	names := make([]string, len(kinds))
 	for i, kind := range kinds {
-		words[i] = string(kind)
+		names[i] = string(kind)
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(names, ", ")
 }
 
-// FaultKind is what a fault does, in the words of the simulator where it knows the same.
+// FaultKind is what a fault does. Those that the simulator also has use its names.
 type FaultKind string
 
 const (
-	PowerLoss FaultKind = "power-loss" // the machine is off, and what ran on it is lost
-	Partition FaultKind = "partition"  // it reaches no other member; its jobs go on while they may
-	Pause     FaultKind = "pause"      // its agent hangs; its jobs go on
-	Crash     FaultKind = "crash"      // its agent ends, and starts again; its jobs go on
-	Leave     FaultKind = "leave"      // it takes no more jobs, and leaves when those that it has are done
-	Join      FaultKind = "join"       // it is not there before
+	PowerLoss FaultKind = "power-loss" // the machine is off, and its running jobs are lost
+	Partition FaultKind = "partition"  // it reaches no other member; its jobs run until their lease ends
+	Pause     FaultKind = "pause"      // its agent hangs; its jobs keep running
+	Crash     FaultKind = "crash"      // its agent exits and restarts; its jobs keep running
+	Leave     FaultKind = "leave"      // it is drained, and leaves when its jobs have finished
+	Join      FaultKind = "join"       // it is absent until then
 	SlowRuns  FaultKind = "slow-runs"  // its jobs take longer
 )
 
 var faultKinds = []FaultKind{PowerLoss, Partition, Pause, Crash, Leave, Join, SlowRuns}
 
-// away says why others do not hear a member.
-type away uint8
+// presence is whether a member is reachable, or why not.
+type presence uint8
 
 const (
-	there away = iota
-	apart
+	present presence = iota
+	partitioned
 	paused
 	down
-	gone // it has left, or is still to come
+	gone // it has left, or has not joined yet
 )
 
-// strike has a fault happen, and ends it in time.
-func (w *world) strike(f Fault) {
+// inject applies a fault, and schedules its end.
+func (w *world) inject(f Fault) {
 	m := w.byName[f.Member]
 	if f.Member == "leader" {
 		m = w.leader
 	}
 	switch {
-	case m == nil || m.away != there && f.Kind != Join || m.away != gone && f.Kind == Join:
-		return // there is no leader, or something else happened to it
+	case m == nil || m.presence != present && f.Kind != Join || m.presence != gone && f.Kind == Join:
+		return // there is no leader, or the member already has a fault
 	case f.Kind == SlowRuns:
-		m.slower = f.Times
+		m.slowdown = f.Times
 	case f.Kind == Join:
 		m.boot()
-		w.back(m)
+		w.memberBack(m)
 	case f.Kind == Leave:
 		w.post(m, actors.ExecutorName, actors.Drain{})
 		w.leaveOnceIdle(m)
 	case f.Kind == Partition:
-		m.away = apart
+		m.presence = partitioned
 	case f.Kind == Pause:
-		m.away = paused
+		m.presence = paused
 	case f.Kind == Crash:
 		m.crash()
 	default:
 		m.powerOff()
 	}
-	if m.away != there {
-		w.missed(m)
+	if m.presence != present {
+		w.memberLost(m)
 	}
 	if f.For > 0 {
 		w.after(f.For, func() { w.recover(m, f.Kind) })
@@ -180,12 +179,12 @@ func (w *world) strike(f Fault) {
 func (w *world) recover(m *member, from FaultKind) {
 	switch from {
 	case SlowRuns:
-		m.slower = 0
+		m.slowdown = 0
 		return
 	case Partition, Pause:
-		m.away = there
+		m.presence = present
 		for _, l := range m.held {
-			w.mail.push(l)
+			w.queue.push(l)
 		}
 		m.held = nil
 	default:
@@ -194,45 +193,45 @@ func (w *world) recover(m *member, from FaultKind) {
 		}
 		m.boot()
 	}
-	w.back(m)
+	w.memberBack(m)
 }
 
-// missed has the others notice that a member is away: a leader is replaced.
-func (w *world) missed(m *member) {
+// memberLost lets the others notice that a member is unreachable. A leader is replaced.
+func (w *world) memberLost(m *member) {
 	if m == w.leader {
 		for name, b := range m.actors {
 			if name != actors.ExecutorName {
-				b.over = true // what it still decides is not committed
+				b.stopped = true // what it still decides is not committed
 				delete(m.actors, name)
 			}
 		}
 		w.leader = nil
-		w.after(electionTakes, w.elect)
+		w.after(electionDelay, w.elect)
 	}
-	w.after(gossipTakes, func() { w.tell(m) })
+	w.after(gossipDelay, func() { w.announce(m) })
 }
 
-func (w *world) back(m *member) {
+func (w *world) memberBack(m *member) {
 	w.elect()
-	w.tell(m)
+	w.announce(m)
 }
 
-// leaveOnceIdle has a member leave that takes no more jobs, as soon as it has none.
+// leaveOnceIdle makes a draining member leave as soon as it runs no jobs.
 func (w *world) leaveOnceIdle(m *member) {
-	w.after(leaveTakes, func() {
+	w.after(drainDelay, func() {
 		for _, p := range m.processes {
 			if p.ended == nil {
 				w.leaveOnceIdle(m)
 				return
 			}
 		}
-		if m.away == there {
+		if m.presence == present {
 			m.powerOff()
-			m.away = gone
-			w.missed(m)
+			m.presence = gone
+			w.memberLost(m)
 		}
 	})
 }
 
-// leaveTakes is how long a leader may still send jobs to a member that takes no more.
-const leaveTakes = 5 * time.Second
+// drainDelay is how long a leader may still send jobs to a draining member.
+const drainDelay = 5 * time.Second

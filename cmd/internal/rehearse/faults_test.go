@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// What happens to the runs of an hour when something happens to the member that runs them, or to the leader.
-func TestWhatFaultsDoToRuns(t *testing.T) {
+// The effects on an hour of runs of a fault of their member or of the leader.
+func TestEffectsOfFaults(t *testing.T) {
 	for fault, want := range map[string]string{
 		"12:10 power-loss m4 for 5m":    "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
 		"12:10 partition m4 for 5m":     "0 late, 4 missed, 0 skipped, 1 lost, map[silent:1 unplaced:4]",
@@ -43,8 +43,8 @@ func TestWhatFaultsDoToRuns(t *testing.T) {
 	}
 }
 
-// watched runs an hour with faults, in which a job runs on m4 each minute for ten seconds, and looks at the
-// world each second.
+// watched runs an hour with faults, in which a job runs on m4 for ten seconds each minute, and
+// inspects the world each second.
 func watched(t *testing.T, look func(w *world, at time.Duration), faults ...string) {
 	t.Helper()
 	r := hours(1, 4, 1, job("each", "0 * * * * *", 10*time.Second, func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"} }))
@@ -53,7 +53,7 @@ func watched(t *testing.T, look func(w *world, at time.Duration), faults ...stri
 	if r.Faults, err = r.ReadFaults(faults); err != nil {
 		t.Fatal(err)
 	}
-	w := newWorld(&r, 1, noon.Add(-leastLead))
+	w := newWorld(&r, 1, noon.Add(-minLead))
 	defer w.state.Close()
 	if err := w.define(); err != nil {
 		t.Fatal(err)
@@ -64,13 +64,13 @@ func watched(t *testing.T, look func(w *world, at time.Duration), faults ...stri
 	w.run(nil)
 }
 
-// A member that joins is unknown before, and works at once.
-func TestAMemberJoins(t *testing.T) {
+// A member is unknown until it joins, and then works immediately.
+func TestMemberJoins(t *testing.T) {
 	const joins = 10*time.Minute + 30*time.Second
 	known, works := time.Duration(0), time.Duration(0)
 	watched(t, func(w *world, at time.Duration) {
 		m := w.byName["m4"]
-		if known == 0 && m.away == there {
+		if known == 0 && m.presence == present {
 			known = at
 		}
 		if works == 0 && m.busy > 0 {
@@ -83,32 +83,32 @@ func TestAMemberJoins(t *testing.T) {
 }
 
 // A member that leaves is there until its last job is done.
-func TestAMemberLeavesWhenItIsDone(t *testing.T) {
+func TestMemberLeavesWhenIdle(t *testing.T) {
 	done, left := time.Duration(0), time.Duration(0)
 	watched(t, func(w *world, at time.Duration) {
 		m := w.byName["m4"]
 		if m.busy > 0 {
 			done = at
 		}
-		if left == 0 && m.away == gone {
+		if left == 0 && m.presence == gone {
 			left = at
 		}
 	}, "12:09 slow-runs m4 x9", "12:10 leave m4") // its last job takes until 12:10:30
-	if done < 10*time.Minute+25*time.Second || left < done || left > done+2*leaveTakes {
+	if done < 10*time.Minute+25*time.Second || left < done || left > done+2*drainDelay {
 		t.Errorf("its last job was done after %v, and it left after %v", done, left)
 	}
 }
 
-// Jobs take longer that start while their member is slow, and no others.
+// Only jobs that start while their member is slow take longer.
 func TestSlowRunsTakeLonger(t *testing.T) {
 	took := map[time.Duration]int{} // seconds, by the minute in which a run began
-	begun := time.Duration(0)
+	started := time.Duration(0)
 	watched(t, func(w *world, at time.Duration) {
 		if at%time.Minute == 0 {
-			begun = at
+			started = at
 		}
 		if w.byName["m4"].busy > 0 {
-			took[begun]++
+			took[started]++
 		}
 	}, "12:10 slow-runs m4 x3 for 5m")
 	for at := time.Duration(0); at < time.Hour; at += time.Minute {
@@ -122,14 +122,14 @@ func TestSlowRunsTakeLonger(t *testing.T) {
 	}
 }
 
-// A rolling restart ends each agent once, for as long as it says, and no two at a time.
-func TestARollingRestart(t *testing.T) {
+// A rolling restart stops each agent once, for the given time, and never two together.
+func TestRollingRestart(t *testing.T) {
 	ended, last := map[string]int{}, ""
 	var order []string
 	watched(t, func(w *world, at time.Duration) {
 		away := ""
 		for _, m := range w.members {
-			if m.away != there {
+			if m.presence != present {
 				away += m.Name
 				ended[m.Name]++
 			}
@@ -144,8 +144,8 @@ func TestARollingRestart(t *testing.T) {
 	}
 }
 
-// What is read is all that was said, and a time before the rehearsal's is one of the next day.
-func TestFaultsAreRead(t *testing.T) {
+// Every part of a fault is parsed, and a time before the rehearsal's start means the next day.
+func TestReadFaults(t *testing.T) {
 	r := hours(24, 2, 1)
 	at := func(clock string) time.Time {
 		at, err := time.Parse(time.DateTime, "2026-03-"+clock+":00")
@@ -159,7 +159,7 @@ func TestFaultsAreRead(t *testing.T) {
 		"11:59 join m2":                       {{at("04 11:59"), Join, "m2", 0, 0}},
 		"13:10 slow-runs all x1000 for 90s":   {{at("03 13:10"), SlowRuns, "m1", 90 * time.Second, 1000}, {at("03 13:10"), SlowRuns, "m2", 90 * time.Second, 1000}},
 		"13:10 slow-runs m1 2":                {{at("03 13:10"), SlowRuns, "m1", 0, 2}},
-		"13:10 rolling-restart m2,m1":         {{at("03 13:10"), Crash, "m2", restartTakes, 0}, {at("03 13:10").Add(restartTakes + restartPause), Crash, "m1", restartTakes, 0}},
+		"13:10 rolling-restart m2,m1":         {{at("03 13:10"), Crash, "m2", restartDowntime, 0}, {at("03 13:10").Add(restartDowntime + restartPause), Crash, "m1", restartDowntime, 0}},
 		"13:10 rolling-restart m2,m1 for 40s": {{at("03 13:10"), Crash, "m2", 40 * time.Second, 0}, {at("03 13:11"), Crash, "m1", 40 * time.Second, 0}},
 	} {
 		if got, err := r.ReadFaults([]string{text}); err != nil || !slices.Equal(got, want) {
@@ -168,7 +168,7 @@ func TestFaultsAreRead(t *testing.T) {
 	}
 }
 
-func TestFaultsThatCannotBeRead(t *testing.T) {
+func TestInvalidFaults(t *testing.T) {
 	r := hours(1, 2, 1)
 	for text, want := range map[string]string{
 		"12:10 fire m1":            "fire: expected power-loss, partition, pause, crash, leave, join, slow-runs or rolling-restart",
@@ -176,14 +176,14 @@ func TestFaultsThatCannotBeRead(t *testing.T) {
 		"noon pause m1":            "noon: " + faultExpected,
 		"12:10 pause m9":           `there is no member "m9"`,
 		"12:10 pause m1 for ever":  "for ever: expected a duration such as 30m",
-		"12:10 slow-runs m1":       "slow-runs: expected how many times longer jobs take after the members, such as x3",
+		"12:10 slow-runs m1":       "slow-runs: expected a factor after the members, such as x3",
 		"12:10 pause m1 for 0s":    "for 0s: expected a duration such as 30m",
 		"12:10 pause m1 5m":        faultExpected,
-		"12:10 slow-runs m1 x1001": "slow-runs: expected how many times longer jobs take after the members, such as x3",
-		"12:10 slow-runs m1 x1":    "slow-runs: expected how many times longer jobs take after the members, such as x3",
+		"12:10 slow-runs m1 x1001": "slow-runs: expected a factor after the members, such as x3",
+		"12:10 slow-runs m1 x1":    "slow-runs: expected a factor after the members, such as x3",
 		"12:10 join m2 for 5m":     "join: expected nothing after the members",
 		"12:10 join leader":        `there is no member "leader"`,
-		"13:00 pause m1":           "the rehearsal is over by then",
+		"13:00 pause m1":           "this time is after the end of the rehearsal",
 	} {
 		if _, err := r.ReadFaults([]string{text}); err == nil || !strings.HasSuffix(err.Error(), want) || orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: %v, want %s", text, err, want)

@@ -16,18 +16,18 @@ type member struct {
 	Member
 	world       *world
 	incarnation uint64
-	actors      map[string]*box           // nil: it has no power
+	actors      map[string]*mailbox       // nil: it has no power
 	processes   map[orrery.Fence]*process // until the agent forgets them
 
-	away   away
-	held   []letter // for a paused agent
-	slower int      // how many times longer its jobs take; 0: as usual
-	lease  func()   // stops the timer that ends leased processes
+	presence  presence
+	held      []envelope // for a paused agent
+	slowdown  int        // how many times longer its jobs take; 0: as usual
+	stopLease func()     // stops the timer that ends leased processes
 
-	// For the diary; slots are counted in parts.
-	groups     []*groupDiary
+	// For the statistics; slots are counted in parts.
+	groups     []*groupStats
 	busy, peak int
-	begun      int           // started attempts
+	starts     int           // started attempts
 	used       time.Duration // times parts
 	since      time.Time     // of the last update
 }
@@ -45,7 +45,7 @@ type process struct {
 // boot starts the agent, with the processes that an earlier one left.
 func (m *member) boot() {
 	m.incarnation++
-	m.actors, m.away = make(map[string]*box), there
+	m.actors, m.presence = make(map[string]*mailbox), present
 	if m.processes == nil {
 		m.processes = make(map[orrery.Fence]*process)
 	}
@@ -59,18 +59,18 @@ func (m *member) boot() {
 }
 
 func (m *member) spawn(name string, actor func(actors.Env) actors.Actor) {
-	b := &box{member: m}
+	b := &mailbox{member: m}
 	b.actor = actor(&env{m, b})
 	m.actors[name] = b
 	m.world.post(m, name, actors.Start{})
 }
 
-// crash ends the agent. Its processes go on.
+// crash stops the agent. Its processes keep running.
 func (m *member) crash() {
 	for _, b := range m.actors {
-		b.over = true
+		b.stopped = true
 	}
-	m.actors, m.held, m.away = nil, nil, down
+	m.actors, m.held, m.presence = nil, nil, down
 }
 
 // powerOff ends the agent and all processes. The disk keeps the results.
@@ -79,7 +79,7 @@ func (m *member) powerOff() {
 	for fence, p := range m.processes {
 		if p.ended == nil {
 			p.stop()
-			m.world.diary.busy(m, -p.parts)
+			m.world.stats.busy(m, -p.parts)
 			delete(m.processes, fence)
 		}
 	}
@@ -93,17 +93,17 @@ func (m *member) Start(order actors.StartProcess) {
 	p := &process{run: order.Run, started: w.clock(), leased: order.Leased, parts: partsOf(order.Run.GetExecutor())}
 	p.stop = w.after(took, func() { m.end(fence, result) })
 	m.processes[fence] = p
-	m.world.diary.busy(m, p.parts)
+	m.world.stats.busy(m, p.parts)
 }
 
 func (m *member) end(fence orrery.Fence, result orrery.Result) {
 	p := m.processes[fence]
 	p.ended = &result
-	m.world.diary.busy(m, -p.parts)
+	m.world.stats.busy(m, -p.parts)
 	m.world.post(m, actors.ExecutorName, actors.ProcessEnded{Fence: fence, Result: result})
 }
 
-// End takes effect at once.
+// End takes effect immediately.
 func (m *member) End(fence orrery.Fence, reason orrery.Reason) {
 	if p := m.processes[fence]; p != nil && p.ended == nil {
 		p.stop()
@@ -111,15 +111,15 @@ func (m *member) End(fence orrery.Fence, reason orrery.Reason) {
 	}
 }
 
-// SetLease matters to members that are cut off: others renew it in time.
+// SetLease only matters if there are faults; otherwise every lease is renewed in time.
 func (m *member) SetLease(until time.Duration) {
 	if len(m.world.day.Faults) == 0 {
 		return
 	}
-	if m.lease != nil {
-		m.lease()
+	if m.stopLease != nil {
+		m.stopLease()
 	}
-	m.lease = m.world.after(until-m.world.now, func() {
+	m.stopLease = m.world.after(until-m.world.now, func() {
 		for _, fence := range slices.Sorted(maps.Keys(m.processes)) {
 			if m.processes[fence].leased {
 				m.End(fence, orrery.ReasonCutOff)
@@ -149,7 +149,7 @@ func partsOf(executor string) int {
 // env implements actors.Env for one actor.
 type env struct {
 	member *member
-	box    *box
+	box    *mailbox
 }
 
 func (e *env) Self() string        { return e.member.Name }
@@ -158,12 +158,12 @@ func (e *env) Now() time.Time      { return e.member.world.clock() }
 func (e *env) Boot() time.Duration { return e.member.world.now }
 func (e *env) Chance(string) bool  { return false }
 func (e *env) Knob(string) bool    { return false }
-func (e *env) Emit(event any)      { e.member.world.diary.note(event) }
+func (e *env) Emit(event any)      { e.member.world.stats.handle(event) }
 
 func (e *env) Send(to actors.Address, msg any) {
 	w, m := e.member.world, e.member
 	if to.Member != "" && to.Member != m.Name {
-		if m = w.byName[to.Member]; m.away == apart || e.member.away == apart {
+		if m = w.byName[to.Member]; m.presence == partitioned || e.member.presence == partitioned {
 			return
 		}
 	}
@@ -176,17 +176,17 @@ func (e *env) Send(to actors.Address, msg any) {
 
 func (e *env) After(d time.Duration, msg any) (stop func()) {
 	w := e.member.world
-	return w.after(d, func() { w.mail.push(letter{e.box, msg}) })
+	return w.after(d, func() { w.queue.push(envelope{e.box, msg}) })
 }
 
-// roster replaces the Roster of a member, as there is no outdated news here.
+// roster replaces the Roster of a member, as membership is never outdated here.
 func (w *world) roster(m *member, msg any) {
 	switch msg := msg.(type) {
 	case actors.RosterWanted:
 		read := actors.RosterRead{}
 		for _, other := range w.members {
-			if other.incarnation > 0 { // it was there once
-				read.Members = append(read.Members, other.card())
+			if other.incarnation > 0 { // it has joined
+				read.Members = append(read.Members, other.info())
 			}
 		}
 		w.post(m, msg.ReplyTo, read)
@@ -195,11 +195,11 @@ func (w *world) roster(m *member, msg any) {
 	}
 }
 
-// card returns what other members know about a member.
-func (m *member) card() actors.Member {
+// info returns what other members know about a member.
+func (m *member) info() actors.Member {
 	status := actors.MemberAlive
-	switch m.away {
-	case there:
+	switch m.presence {
+	case present:
 	case gone:
 		status = actors.MemberLeft
 	default:
@@ -232,8 +232,8 @@ func (w *world) draw(m *member, order actors.StartProcess) orrery.Result {
 		}
 		took = store.Quantile(spans, int(chance%100)+1)
 	}
-	if m.slower > 0 {
-		took *= time.Duration(m.slower)
+	if m.slowdown > 0 {
+		took *= time.Duration(m.slowdown)
 	}
 	took = max(took, time.Second/10)
 	if took > coarse {
@@ -254,20 +254,20 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// electionTakes is roughly how long a cluster has no leader after a power loss.
-const electionTakes = 2 * time.Second
+// electionDelay is roughly how long a cluster has no leader after a power loss.
+const electionDelay = 2 * time.Second
 
-// gossipTakes is how long gossip considers a dead member alive.
-const gossipTakes = 5 * time.Second
+// gossipDelay is how long gossip considers a dead member alive.
+const gossipDelay = 5 * time.Second
 
-// elect makes the first alive server the leader, if a majority is alive. All servers apply the
-// same entries, so there is only one state.
+// elect makes a live server the leader, if a majority is alive. All servers apply the same entries,
+// so there is only one state.
 func (w *world) elect() {
 	alive, servers := []*member{}, 0
 	for _, m := range w.members {
-		if m.Server && m.away != gone {
+		if m.Server && m.presence != gone {
 			servers++
-			if m.away == there {
+			if m.presence == present {
 				alive = append(alive, m)
 			}
 		}
@@ -292,7 +292,7 @@ func (w *world) elect() {
 	w.post(m, actors.StoreName, store.LeadershipGained{Term: w.term})
 }
 
-// log is the leader's log: proposals are committed at once.
+// log is the leader's log: proposals are committed immediately.
 type log struct {
 	world  *world
 	member *member
@@ -323,9 +323,9 @@ func (*log) Applied(uint64)                              {}
 func (*log) SnapshotChunk(_, _ uint64, _ []byte, _ bool) {}
 func (*log) Restored(uint64, error)                      {}
 
-// tell informs the leader of a member's status.
-func (w *world) tell(m *member) {
+// announce informs the leader of a member's status.
+func (w *world) announce(m *member) {
 	if w.leader != nil {
-		w.post(w.leader, actors.DispatcherName, actors.MemberChanged{Member: m.card()})
+		w.post(w.leader, actors.DispatcherName, actors.MemberChanged{Member: m.info()})
 	}
 }

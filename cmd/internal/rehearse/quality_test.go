@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// TestHowGoodAForecastIs has the simulator live three hours of a crowded cluster, whose processes take another time at
-// each run. The third hour is forecast from the state at its beginning. docs/rehearsal.md shows the table that -v prints.
+// TestHowGoodAForecastIs simulates three hours of a busy cluster with varying durations, and forecasts
+// the third hour from the state at its start. docs/rehearsal.md shows the table that -v prints.
 func TestHowGoodAForecastIs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow under the race detector")
@@ -55,10 +55,10 @@ func TestHowGoodAForecastIs(t *testing.T) {
 	table := fmt.Sprintf("\n%s\n\n%-10s %5s %12s %6s %6s %15s\nas it was  %5d\n", score.Sentence, "", "LATE", "HALF OFF BY", "90 %", "99 %", "DELAY OF A JOB", score.Was.Late)
 	for i, row := range []Tally{score.Forecast, score.Baseline} {
 		name := []string{"forecast", "no delay"}[i]
-		table += fmt.Sprintf("%-10s %5d %11.1fs %5.1fs %5.1fs %14.1fs\n", name, row.Late, row.Error.Half.Seconds(), row.Error.Most.Seconds(), row.Error.Nearly.Seconds(), row.Delay.Seconds())
+		table += fmt.Sprintf("%-10s %5d %11.1fs %5.1fs %5.1fs %14.1fs\n", name, row.Late, row.Error.P50.Seconds(), row.Error.P90.Seconds(), row.Error.P99.Seconds(), row.Delay.Seconds())
 	}
 	t.Log(table)
-	if f, none := score.Forecast, score.Baseline; 3*f.Delay > none.Delay || 2*f.Error.Most > none.Error.Most || 4*score.Named < 3*score.Troubled {
+	if f, none := score.Forecast, score.Baseline; 3*f.Delay > none.Delay || 2*f.Error.P90 > none.Error.P90 || 4*score.Named < 3*score.Troubled {
 		t.Error("the forecast is hardly better than none")
 	}
 }

@@ -1,6 +1,6 @@
 // Package rehearse simulates a future day of a cluster: its jobs, its members, and possible
 // faults. The decisions are made by the production code: Scheduler, Dispatcher, Chain,
-// Proposer, Store, Janitor and Executors. Everything else is minimal: the log commits at once,
+// Proposer, Store, Janitor and Executors. Everything else is minimal: the log commits instantly,
 // disks never fail, messages take no time, and the results of processes are drawn from the
 // job's recent durations.
 //
@@ -25,29 +25,29 @@ import (
 type Rehearsal struct {
 	Config  orrery.ClusterConfig
 	Members []Member
-	Jobs    []Job // in order of creation, which decides who is placed first
+	Jobs    []Job // in order of creation, which is the order of placement
 
 	From, To time.Time     // the reported due times are in [From, To)
 	Late     time.Duration // delay after which a run counts as late
 	Faults   []Fault
 
 	// Watch is called for each run when it has started, or ended without starting; may be nil.
-	Watch func(Fate) `json:"-"`
+	Watch func(RunResult) `json:"-"`
 }
 
-// Fate is the result of a run.
-type Fate struct {
-	Job    string
-	Due    time.Time // for a run that follows another: when that ended
-	Begun  time.Time // zero: it never started
-	Reason orrery.Reason
+// RunResult is the result of a run.
+type RunResult struct {
+	Job     string
+	Due     time.Time // for a run that follows another: when that ended
+	Started time.Time // zero: it never started
+	Reason  orrery.Reason
 }
 
 // Member describes a member.
 type Member struct {
 	Name      string
 	Tags      map[string]string
-	Slots     int // attempts at once; 0: no limit
+	Slots     int // concurrent attempts; 0: no limit
 	Server    bool
 	Executors []string // offered ones; nil: all
 }
@@ -80,7 +80,7 @@ func (j *Job) longest() time.Duration {
 type Fault struct {
 	At     time.Time
 	Kind   FaultKind     // "": PowerLoss
-	Member string        // "leader": whoever leads then
+	Member string        // "leader": the leader at that time
 	For    time.Duration // 0: it does not end
 	Times  int           // for SlowRuns: how many times longer its jobs take
 }
@@ -88,12 +88,12 @@ type Fault struct {
 // The lead is how long before From the simulation starts, so that jobs running at midnight are
 // included.
 const (
-	leastLead = 10 * time.Minute
-	mostLead  = 12 * time.Hour
+	minLead = 10 * time.Minute
+	maxLead = 12 * time.Hour
 )
 
-// follow is how long the simulation continues after To for runs that are still open.
-const follow = 2 * time.Hour
+// overtime is how long the simulation continues after To for runs that are still open.
+const overtime = 2 * time.Hour
 
 // Run simulates the day. Random numbers depend on the seed, and for an execution only on its
 // job and due time: rehearsals with the same seed and different jobs only differ because of
@@ -106,9 +106,9 @@ func (r Rehearsal) Run(seed uint64, progress func(part float64) bool) (*Report, 
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	lead := leastLead
+	lead := minLead
 	for i := range r.Jobs {
-		lead = max(lead, min(r.Jobs[i].longest(), mostLead))
+		lead = max(lead, min(r.Jobs[i].longest(), maxLead))
 	}
 	w := newWorld(&r, seed, r.From.Add(-lead))
 	defer w.state.Close()
@@ -131,17 +131,17 @@ func (r *Rehearsal) check() error {
 		}
 	}
 	if servers == 0 {
-		return orrery.Invalidf("members: none is a server: expected at least one with server: true")
+		return orrery.Invalidf("members: no server: expected at least one with server: true")
 	}
 	if r.From = r.From.Truncate(time.Minute); !r.To.After(r.From) {
-		return orrery.Invalidf("the rehearsal ends before it begins")
+		return orrery.Invalidf("the rehearsal ends before it starts")
 	}
 	for _, f := range r.Faults {
 		if !names[f.Member] {
 			return orrery.Invalidf("fault: there is no member %q", f.Member)
 		}
 		if f.Kind != "" && !slices.Contains(faultKinds, f.Kind) {
-			return orrery.Invalidf("fault: %q: expected %s", f.Kind, wordsOf(faultKinds))
+			return orrery.Invalidf("fault: %q: expected %s", f.Kind, joinKinds(faultKinds))
 		}
 	}
 	return nil
@@ -158,21 +158,21 @@ func thin(j orrery.Job) orrery.Job {
 // While all members are alive, they contact the leader less often than in reality, as that
 // would be most of the work. So it may take longer to notice that a run finds no member.
 const (
-	leastBeat = 5 * time.Second
-	mostBeat  = time.Minute
+	minHeartbeat = 5 * time.Second
+	maxHeartbeat = time.Minute
 )
 
 // define writes the settings and jobs to the state, after the jobs that they need.
 func (w *world) define() error {
 	config := w.day.Config
 	if len(w.day.Faults) == 0 {
-		config.HeartbeatEvery = min(max(time.Duration(len(w.members))*time.Second, leastBeat), mostBeat)
+		config.HeartbeatEvery = min(max(time.Duration(len(w.members))*time.Second, minHeartbeat), maxHeartbeat)
 		config.LostAfter = 10 * config.HeartbeatEvery
 	}
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}}})
-	// The due times that follow are by our zone data. Otherwise the leader would compute them anew, from when
-	// each job was created, and catch up with those before the day.
+	// Mark the due times as computed with our zone data. Otherwise the leader would recompute them from
+	// each job's creation, and catch up with those before the day.
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()}}})
 	waiting := make([]int, len(w.day.Jobs))
 	for i := range waiting {
@@ -190,7 +190,7 @@ func (w *world) define() error {
 				refused, reason = append(refused, i), orrery.Invalidf("job %q: %s", w.day.Jobs[i].Name, answer.GetText())
 				continue
 			}
-			w.jobs[orrery.UID(answer.GetUid())] = w.diary.job(i)
+			w.jobs[orrery.UID(answer.GetUid())] = w.stats.job(i)
 		}
 		if len(refused) == len(waiting) {
 			return reason
@@ -228,10 +228,10 @@ func sorted(members []Member) []Member {
 	return slices.SortedFunc(slices.Values(members), func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// UsualTake is how long a job takes of which nothing is known.
-const UsualTake = time.Minute
+// DefaultDuration is the assumed duration of a job without history.
+const DefaultDuration = time.Minute
 
-// MembersOf returns the members of a cluster that can be given jobs, or will be when they are back.
+// MembersOf returns the members of a cluster that can run jobs, including failed ones.
 func MembersOf(all []api.Member) (members []Member) {
 	for _, m := range all {
 		if m.Status != api.MemberLeft && !m.Draining {
@@ -266,23 +266,23 @@ type Answer struct {
 // and returns the results so far. See [Rehearsal.Run].
 func (r Rehearsal) RunAll(seeds int, progress func(part float64) bool) (*Answer, error) {
 	var all []*Report
-	going := true
-	for seed := 1; seed <= seeds && going; seed++ {
+	proceed := true
+	for seed := 1; seed <= seeds && proceed; seed++ {
 		report, err := r.Run(uint64(seed), func(part float64) bool {
-			going = progress == nil || progress((float64(seed-1)+part)/float64(seeds))
-			return going
+			proceed = progress == nil || progress((float64(seed-1)+part)/float64(seeds))
+			return proceed
 		})
 		if err != nil {
 			return nil, err
 		}
-		if going || all == nil { // an incomplete day cannot be compared with complete ones
+		if proceed || all == nil { // an incomplete day cannot be compared with complete ones
 			all = append(all, report)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *Report) int { return cmp.Compare(a.Trouble(), b.Trouble()) })
-	middle := all[(len(all)-1)/2]
+	median := all[(len(all)-1)/2]
 	return &Answer{
-		Sentence: middle.Sentence(), Days: len(all), Least: all[0].Trouble(), Most: all[len(all)-1].Trouble(), Report: middle,
+		Sentence: median.Sentence(), Days: len(all), Least: all[0].Trouble(), Most: all[len(all)-1].Trouble(), Report: median,
 	}, nil
 }
 
@@ -299,8 +299,8 @@ func (r Rehearsal) Put(job orrery.Job) Rehearsal {
 	return r
 }
 
-// PutAll is Put for a list of jobs. New ones are created as by a cluster to which the list is applied: in
-// its order, but after those that they need.
+// PutAll is Put for a list of jobs. New ones are created in the order that a cluster would use: that of
+// the list, but after the jobs that they need.
 func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 	needs, index := make(map[string][]string, len(jobs)), make(map[string]int, len(r.Jobs))
 	for _, job := range jobs {
@@ -315,7 +315,7 @@ func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 	}
 	depths := orrery.Depths(needs)
 	for _, job := range slices.SortedStableFunc(slices.Values(jobs), func(a, b orrery.Job) int { return depths[a.Name] - depths[b.Name] }) {
-		if i, is := index[job.Name]; is {
+		if i, ok := index[job.Name]; ok {
 			r.Jobs[i].Job = job
 		} else {
 			r.Jobs = append(r.Jobs, Job{Job: job})
@@ -340,13 +340,13 @@ func (r Rehearsal) Without(member string) (Rehearsal, error) {
 	}
 	r.Members = slices.Delete(slices.Clone(r.Members), i, i+1)
 	if !slices.ContainsFunc(r.Members, func(m Member) bool { return m.Server }) {
-		return r, orrery.Invalidf("%s is the last server: expected one to stay", member)
+		return r, orrery.Invalidf("%s is the last server: at least one must remain", member)
 	}
 	return r, nil
 }
 
-// NextClockChange returns the rehearsal at the same time on the next day with a clock change in
-// its zone. ok is false if there is none.
+// NextClockChange returns the rehearsal at the same time on the next day with a DST change in its
+// zone. ok is false if there is none.
 func (r Rehearsal) NextClockChange() (_ Rehearsal, ok bool) {
 	zone := r.From.Location()
 	offset := func(t time.Time) int { _, seconds := t.Zone(); return seconds }
@@ -357,7 +357,7 @@ func (r Rehearsal) NextClockChange() (_ Rehearsal, ok bool) {
 		}
 		length := r.To.Sub(r.From)
 		r.From = time.Date(midnight.Year(), midnight.Month(), midnight.Day(), r.From.Hour(), r.From.Minute(), 0, 0, zone)
-		if length < 24*time.Hour && !clockTurns(r.From, r.From.Add(length)) {
+		if length < 24*time.Hour && !offsetChanges(r.From, r.From.Add(length)) {
 			r.From = midnight // the requested time does not exist on that day
 		}
 		r.To = r.From.Add(length)
@@ -366,7 +366,7 @@ func (r Rehearsal) NextClockChange() (_ Rehearsal, ok bool) {
 	return r, false
 }
 
-func clockTurns(from, to time.Time) bool {
+func offsetChanges(from, to time.Time) bool {
 	_, before := from.Zone()
 	_, after := to.Zone()
 	return before != after

@@ -15,7 +15,8 @@ import (
 
 var noon = time.Date(2026, time.March, 3, 12, 0, 0, 0, time.UTC)
 
-// hours is a day of so many hours from noon on members m1, m2 and so on, of which m1 to m3 are servers.
+// hours returns a rehearsal of that many hours from noon, on members m1, m2 and so on, of which m1 to
+// m3 are servers.
 func hours(n, members, slots int, jobs ...Job) Rehearsal {
 	r := Rehearsal{From: noon, To: noon.Add(time.Duration(n) * time.Hour), Late: time.Minute, Jobs: jobs}
 	for i := range members {
@@ -32,11 +33,11 @@ func job(name, schedule string, takes time.Duration, more ...func(*orrery.Job)) 
 	return j
 }
 
-// rehearsed runs a rehearsal and keeps all fates.
-func rehearsed(t *testing.T, r Rehearsal, seed uint64) (*Report, []Fate) {
+// rehearsed runs a rehearsal and keeps the results of all runs.
+func rehearsed(t *testing.T, r Rehearsal, seed uint64) (*Report, []RunResult) {
 	t.Helper()
-	var fates []Fate
-	r.Watch = func(f Fate) { fates = append(fates, f) }
+	var fates []RunResult
+	r.Watch = func(f RunResult) { fates = append(fates, f) }
 	report, err := r.Run(seed, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -45,20 +46,20 @@ func rehearsed(t *testing.T, r Rehearsal, seed uint64) (*Report, []Fate) {
 }
 
 // Three jobs that take ten minutes share a slot: each waits for the ones before it.
-func TestWhoWaitsForASlotIsLate(t *testing.T) {
+func TestWaitingForSlotIsLate(t *testing.T) {
 	r := hours(2, 1, 1,
 		job("a", "0 0,30 13 * * *", 10*time.Minute), job("b", "0 0,30 13 * * *", 10*time.Minute), job("c", "0 0,30 13 * * *", 10*time.Minute))
 	report, fates := rehearsed(t, r, 1)
 	want := map[string]time.Duration{"a": 0, "b": 10 * time.Minute, "c": 20 * time.Minute}
 	for _, f := range fates {
-		if waited := f.Begun.Sub(f.Due); waited.Round(time.Second) != want[f.Job] {
+		if waited := f.Started.Sub(f.Due); waited.Round(time.Second) != want[f.Job] {
 			t.Errorf("%s waited for %v, want %v", f.Job, waited, want[f.Job])
 		}
 	}
 	if len(fates) != 6 || report.Runs != 6 || report.Late != 4 {
 		t.Errorf("%d fates, %d runs, %d late", len(fates), report.Runs, report.Late)
 	}
-	const sentence = "4 of 6 runs begin more than 1m late. All members are full from 13:00 to 13:20 and from 13:30 to 13:50."
+	const sentence = "4 of 6 runs start more than 1m late. All members are full from 13:00 to 13:20 and from 13:30 to 13:50."
 	if got := report.Sentence(); got != sentence {
 		t.Errorf("it says\n%s\nwant\n%s", got, sentence)
 	}
@@ -67,7 +68,7 @@ func TestWhoWaitsForASlotIsLate(t *testing.T) {
 	}
 }
 
-// What was due before the day is over: it takes no slot from those that are due now.
+// Due times before the day are not caught up, and take no slots.
 func TestNothingFromBeforeTheDayIsCaughtUp(t *testing.T) {
 	past, now := job("past", "0 0 3 * * *", time.Hour), job("now", "0 */10 * * * *", time.Second)
 	past.Created, now.Created = noon.AddDate(0, -1, 0), noon.AddDate(0, -1, 0)
@@ -75,14 +76,14 @@ func TestNothingFromBeforeTheDayIsCaughtUp(t *testing.T) {
 		r := hours(1, 1, 1, past, now)
 		r.Config.Zone = zone
 		report, fates := rehearsed(t, r, 1)
-		if report.Runs != 6 || len(fates) != 6 || slices.ContainsFunc(fates, func(f Fate) bool { return f.Begun.Sub(f.Due) > time.Second }) {
+		if report.Runs != 6 || len(fates) != 6 || slices.ContainsFunc(fates, func(f RunResult) bool { return f.Started.Sub(f.Due) > time.Second }) {
 			t.Errorf("%d runs in zone %q: %v", report.Runs, zone, fates)
 		}
 	}
 }
 
-// A job that never starts is the worst of all, though no start ends its wait.
-func TestWhoNeverStartsIsNamed(t *testing.T) {
+// A job that never starts has the worst gap, although no start ends it.
+func TestStarvedJobIsNamed(t *testing.T) {
 	r := hours(2, 1, 1, job("hog", "0 0 12 * * *", 3*time.Hour), job("starved", "0 */10 * * * *", time.Second))
 	report, _ := rehearsed(t, r, 1)
 	if says := report.Sentence(); !strings.Contains(says, "starved, due every 10m, does not start for 2h10m.") {
@@ -91,7 +92,7 @@ func TestWhoNeverStartsIsNamed(t *testing.T) {
 }
 
 // Of those that wait, the one with the highest priority is next, whenever its job was created.
-func TestPriorityDecidesWhoIsNext(t *testing.T) {
+func TestPriorityOrder(t *testing.T) {
 	r := hours(2, 1, 1, job("a", "0 0 13 * * *", 10*time.Minute), job("b", "0 0 13 * * *", 10*time.Minute),
 		job("urgent", "0 5 13 * * *", time.Minute, func(j *orrery.Job) { j.Priority = 10 }),
 		job("first", "0 0 13 * * *", 10*time.Minute, func(j *orrery.Job) { j.Priority = 20 }))
@@ -105,7 +106,7 @@ func TestPriorityDecidesWhoIsNext(t *testing.T) {
 	}
 }
 
-func TestWhyRunsDoNotBegin(t *testing.T) {
+func TestWhyRunsDoNotStart(t *testing.T) {
 	r := hours(1, 1, 4,
 		job("long", "0 */10 * * * *", 15*time.Minute, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }),
 		job("nowhere", "0 30 12 * * *", time.Minute, func(j *orrery.Job) { j.Tags = map[string]string{"disk": "fast"}; j.StartDeadline = time.Minute }))
@@ -137,8 +138,8 @@ func TestMembersAreNamedByTheirTags(t *testing.T) {
 	}
 }
 
-// TestWhenMembersAreFull: a job that waits for its own earlier run says nothing about members, and two that share a
-// slot for a minute say little about the day.
+// A job that waits for its own earlier run does not make members full, and two that share a slot for a
+// minute are not worth a sentence.
 func TestWhenMembersAreFull(t *testing.T) {
 	queue := job("a", "0 * * * * *", 150*time.Second, func(j *orrery.Job) { j.Overlap, j.QueueLimit = orrery.OverlapQueue, 5 })
 	turns := []Job{job("a", "0 */5 * * * *", 30*time.Second), job("b", "0 */5 * * * *", 30*time.Second)}
@@ -150,8 +151,9 @@ func TestWhenMembersAreFull(t *testing.T) {
 	}
 }
 
-// TestAJobOfToday was created after the rehearsal begins: the leader must not take that for its own time.
-func TestAJobOfToday(t *testing.T) {
+// For a job created after the rehearsal starts, the leader must not take its creation time as the
+// current time.
+func TestJobCreatedDuringTheDay(t *testing.T) {
 	r := hours(1, 1, 4, job("cron", "0 */10 * * * *", time.Second), job("every", "@every 10m", time.Second))
 	for i := range r.Jobs {
 		r.Jobs[i].Created = noon.Add(25 * time.Minute)
@@ -159,7 +161,7 @@ func TestAJobOfToday(t *testing.T) {
 	_, fates := rehearsed(t, r, 1)
 	var began []string
 	for _, f := range fates {
-		began = append(began, f.Job+f.Begun.Format(" 15:04"))
+		began = append(began, f.Job+f.Started.Format(" 15:04"))
 	}
 	slices.Sort(began)
 	if got := strings.Join(began, ", "); got != "cron 12:30, cron 12:40, cron 12:50, every 12:35, every 12:45, every 12:55" {
@@ -167,15 +169,15 @@ func TestAJobOfToday(t *testing.T) {
 	}
 }
 
-// Who waits for a member that does not exist is not in time, though nothing ends the wait.
-func TestWhoWaitsToTheEnd(t *testing.T) {
+// A run that waits for a member that does not exist counts as a problem, although its wait never ends.
+func TestStillWaitingAtTheEnd(t *testing.T) {
 	const once = "0 30 12 * * *"
 	lacks := func(tag string) func(j *orrery.Job) {
 		return func(j *orrery.Job) { j.Tags = map[string]string{tag: "fast"} }
 	}
 	r := hours(1, 1, 4, job("nowhere", once, time.Minute, lacks("disk")), job("fine", "0 * * * * *", time.Second), job("long", "0 0 12 * * *", 5*time.Hour))
 	report, _ := rehearsed(t, r, 1)
-	const want = "1 of 62 runs waits to the end. There is no member with disk=fast."
+	const want = "1 of 62 runs is still waiting at the end. There is no member with disk=fast."
 	if says := report.Sentence(); says != want || report.Trouble() != 1 || report.Jobs[0].Name != "nowhere" || report.Jobs[0].Waiting != 1 {
 		t.Errorf("%d runs are troubled, most of them of %+v, and it says: %s", report.Trouble(), report.Jobs[0], says)
 	}
@@ -183,14 +185,14 @@ func TestWhoWaitsToTheEnd(t *testing.T) {
 		r.Jobs = append(r.Jobs, job("without "+tag, once, time.Minute, lacks(tag)))
 	}
 	report, _ = rehearsed(t, r, 1)
-	const more = "6 of 67 runs wait to the end. There is no member with disk=fast or gpu=fast or net=fast or others."
+	const more = "6 of 67 runs are still waiting at the end. There is no member with disk=fast or gpu=fast or net=fast or others."
 	if says := report.Sentence(); says != more {
 		t.Errorf("it says: %s", says)
 	}
 }
 
-// A leader that loses its power takes along what ran on it; the next one goes on.
-func TestThePowerOfTheLeader(t *testing.T) {
+// A leader that loses power loses its running jobs; the next one continues.
+func TestLeaderPowerLoss(t *testing.T) {
 	r := hours(1, 3, 0, job("each", "0 * * * * *", 50*time.Second, func(j *orrery.Job) { j.Targets = orrery.TargetsAll }))
 	r.Faults = []Fault{{At: noon.Add(10*time.Minute + 10*time.Second), Member: "leader", For: 5 * time.Minute}}
 	report, fates := rehearsed(t, r, 1)
@@ -198,13 +200,13 @@ func TestThePowerOfTheLeader(t *testing.T) {
 		t.Errorf("of %d runs %d were missed and %d lost", report.Runs, report.Missed, report.Lost)
 	}
 	last := fates[len(fates)-1]
-	if late := last.Begun.Sub(last.Due); last.Due != noon.Add(59*time.Minute) || late > time.Second {
+	if late := last.Started.Sub(last.Due); last.Due != noon.Add(59*time.Minute) || late > time.Second {
 		t.Errorf("the last run was due at %v and began %v later", last.Due, late)
 	}
 }
 
-// While no server has power no due time is decided; each has a fate all the same.
-func TestADarkHour(t *testing.T) {
+// While no server has power, no due time is decided, but each gets a result later.
+func TestHourWithoutServers(t *testing.T) {
 	r := hours(2, 1, 0, job("each", "0 */5 * * * *", time.Second))
 	r.Faults = []Fault{{At: noon.Add(31 * time.Minute), Member: "m1", For: 30 * time.Minute}}
 	report, fates := rehearsed(t, r, 1)
@@ -217,7 +219,7 @@ func TestADarkHour(t *testing.T) {
 	}
 }
 
-// drawn is a crowd on few slots, where everybody waits for everybody.
+// drawn returns many jobs on few slots, which all wait for each other.
 func drawn(seed uint64) Rehearsal {
 	chance := rand.New(rand.NewPCG(seed, 0))
 	r := hours(2, 1+chance.IntN(4), 1+chance.IntN(3))
@@ -231,8 +233,8 @@ func drawn(seed uint64) Rehearsal {
 	return r
 }
 
-// Each due time has one fate, and the same seed gives the same.
-func TestEachDueTimeHasOneFate(t *testing.T) {
+// Each due time has one result, and the same seed gives the same results.
+func TestEachDueTimeHasOneResult(t *testing.T) {
 	for seed := range uint64(5) {
 		r := drawn(seed)
 		report, fates := rehearsed(t, r, seed)
@@ -271,14 +273,14 @@ func TestEachDueTimeHasOneFate(t *testing.T) {
 	}
 }
 
-// Without faults the members speak to the leader less often than they will. In a crowd that moves
-// single runs by seconds, and hardly any sum.
+// Without faults, members send fewer heartbeats than in reality. Under load that moves single runs by
+// seconds, and hardly changes any total.
 func TestSlowHeartbeatsChangeNoSum(t *testing.T) {
 	runs, troubles, moved := 0, 0, 0
 	for seed := range uint64(4) {
 		r := drawn(seed)
 		slow, _ := rehearsed(t, r, seed)
-		r.Faults = []Fault{{At: r.To.Add(follow), Member: "m1"}} // after all that is looked at
+		r.Faults = []Fault{{At: r.To.Add(overtime), Member: "m1"}} // after everything that is reported
 		usual, _ := rehearsed(t, r, seed)
 		if slow.Runs != usual.Runs {
 			t.Errorf("seed %d: %d runs instead of %d", seed, slow.Runs, usual.Runs)
@@ -291,15 +293,15 @@ func TestSlowHeartbeatsChangeNoSum(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeRehearsedIsRefused(t *testing.T) {
+func TestInvalidRehearsals(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(r *Rehearsal)
 		want   string
 	}{
-		"no server":      {func(r *Rehearsal) { r.Members[0].Server = false }, "members: none is a server: expected at least one with server: true"},
+		"no server":      {func(r *Rehearsal) { r.Members[0].Server = false }, "members: no server: expected at least one with server: true"},
 		"a name twice":   {func(r *Rehearsal) { r.Members = append(r.Members, r.Members[0]) }, `members: "m1": expected unique names other than leader`},
-		"no time":        {func(r *Rehearsal) { r.To = r.From }, "the rehearsal ends before it begins"},
-		"nobody to hit":  {func(r *Rehearsal) { r.Faults = []Fault{{Member: "m7"}} }, `fault: there is no member "m7"`},
+		"no time":        {func(r *Rehearsal) { r.To = r.From }, "the rehearsal ends before it starts"},
+		"unknown member": {func(r *Rehearsal) { r.Faults = []Fault{{Member: "m7"}} }, `fault: there is no member "m7"`},
 		"a missing job":  {func(r *Rehearsal) { r.Jobs[0].Needs = []orrery.Need{{Job: "b"}} }, ""},
 		"a bad schedule": {func(r *Rehearsal) { r.Jobs[0].Schedule = "0 61 * * * *" }, ""},
 	} {
@@ -314,17 +316,17 @@ func TestWhatCannotBeRehearsedIsRefused(t *testing.T) {
 	}
 }
 
-// Who ends a rehearsal gets what was rehearsed.
-func TestAPartOfTheDay(t *testing.T) {
+// A stopped rehearsal reports the part that was simulated.
+func TestStoppedRehearsal(t *testing.T) {
 	r := hours(24, 1, 0, job("a", "0 * * * * *", time.Second))
 	told := 0
 	report, err := r.Run(1, func(part float64) bool { told++; return part < 0.5 })
 	if err != nil || told > 200 || report.Runs < 600 || report.Runs > 800 || report.To.Sub(report.From) > 13*time.Hour {
-		t.Errorf("%d runs until %v, of which it told %d times, error %v", report.Runs, report.To, told, err)
+		t.Errorf("%d runs until %v, %d progress reports, error %v", report.Runs, report.To, told, err)
 	}
 }
 
-func TestPostpone(t *testing.T) {
+func TestShift(t *testing.T) {
 	for _, test := range []struct {
 		schedule string
 		minutes  int
@@ -355,8 +357,8 @@ func TestPostpone(t *testing.T) {
 	}
 }
 
-// What may be moved is spread, within its bounds and no further than it helps.
-func TestSuggestionsMakeRoom(t *testing.T) {
+// Movable jobs are spread within their bounds, and no further than helps.
+func TestSuggestionsSpreadLoad(t *testing.T) {
 	r := hours(4, 1, 1, job("a", "0 13 * * *", 10*time.Minute), job("b", "0 13 * * *", 10*time.Minute), job("c", "0 13 * * *", 10*time.Minute))
 	r.Jobs[1].Later, r.Jobs[2].Later = time.Hour, time.Hour
 	schedules, err := r.Suggest()
@@ -378,7 +380,7 @@ func TestSuggestionsMakeRoom(t *testing.T) {
 	}
 }
 
-func TestTheNextClockChange(t *testing.T) {
+func TestNextClockChange(t *testing.T) {
 	berlin, err := orrery.LoadZone("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ type Report struct {
 	Missed    int           `json:"missed"`  // never started: past the start deadline, or without a member
 	Skipped   int           `json:"skipped"` // by the job's own policy
 	Lost      int           `json:"lost"`    // with their member
-	Waiting   int           `json:"waiting"` // still waited when the rehearsal ended
+	Waiting   int           `json:"waiting"` // still waiting when the rehearsal ended
 
 	Assumed int            `json:"assumed"` // jobs with unknown duration
 	Jobs    []JobReport    `json:"jobs"`    // most problems first
@@ -62,15 +62,15 @@ type GroupReport struct {
 type Minute struct {
 	Due     int32 `json:"due"`
 	Busy    int32 `json:"busy"`    // maximum slots in use
-	Waiting int32 `json:"waiting"` // runs that waited for a slot in its middle
-	Full    int32 `json:"full_ms"` // how long any did
+	Waiting int32 `json:"waiting"` // runs waiting for a slot at its middle
+	Full    int32 `json:"full_ms"` // how long any run waited
 }
 
 // Span is a period of the day in which runs waited for a slot.
 type Span struct {
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
-	Share float64   `json:"share"` // the part of this time in which any did, from 0 to 1
+	Share float64   `json:"share"` // the fraction of it in which any run waited, from 0 to 1
 }
 
 // full returns how long runs waited.
@@ -96,15 +96,15 @@ type MemberReport struct {
 }
 
 // report creates the report.
-func (d *diary) report() *Report {
-	w := d.world
+func (s *stats) report() *Report {
+	w := s.world
 	r := &Report{From: w.day.From, To: w.day.To, LateAfter: w.day.Late}
 	if end := w.clock(); end.Before(r.To) {
 		r.To = later(end, r.From)
 	}
-	d.countWaiting()
-	for i := range d.jobs {
-		j := &d.jobs[i]
+	s.countWaiting()
+	for i := range s.jobs {
+		j := &s.jobs[i]
 		if j.Runs == 0 {
 			continue
 		}
@@ -123,15 +123,15 @@ func (d *diary) report() *Report {
 	slices.SortFunc(r.Jobs, func(a, b JobReport) int {
 		return cmp.Or(cmp.Compare(b.trouble(), a.trouble()), cmp.Compare(b.Delay, a.Delay), cmp.Compare(a.Name, b.Name))
 	})
-	for _, g := range d.groups {
-		d.addFull(g)
-		r.Groups = append(r.Groups, g.report(w.day.From, d.sampled))
+	for _, g := range s.groups {
+		s.addFull(g)
+		r.Groups = append(r.Groups, g.report(w.day.From, s.sampled))
 	}
 	slices.SortStableFunc(r.Groups, func(a, b GroupReport) int { return cmp.Compare(full(b.Full), full(a.Full)) })
 	for _, m := range w.members {
-		d.addUp(m)
+		s.integrate(m)
 		used := float64(m.used) / slotParts / float64(max(r.To.Sub(r.From), 1))
-		r.Members = append(r.Members, MemberReport{Name: m.Name, Slots: m.Slots, Runs: m.begun, Peak: (m.peak + slotParts - 1) / slotParts, Used: used})
+		r.Members = append(r.Members, MemberReport{Name: m.Name, Slots: m.Slots, Runs: m.starts, Peak: (m.peak + slotParts - 1) / slotParts, Used: used})
 	}
 	slices.SortStableFunc(r.Members, func(a, b MemberReport) int { return cmp.Compare(b.share(), a.share()) })
 	return r
@@ -140,7 +140,7 @@ func (d *diary) report() *Report {
 // share returns the used share of a member's slots.
 func (m MemberReport) share() float64 { return m.Used / float64(max(m.Slots, 1)) }
 
-func (g *groupDiary) report(from time.Time, sampled int) GroupReport {
+func (g *groupStats) report(from time.Time, sampled int) GroupReport {
 	r := GroupReport{Name: g.name, Members: []string{}, Minutes: g.minutes[:sampled], Full: []Span{}}
 	limited := len(g.members) > 0
 	for _, m := range g.members {
@@ -178,32 +178,32 @@ func nameOf(tags map[string]string, all bool) string {
 	if all || len(tags) == 0 {
 		return "all members"
 	}
-	return "members with " + spokenTags(tags)
+	return "members with " + formatTags(tags)
 }
 
-// mostLacking is how many lists of tags the name of a group without members has.
-const mostLacking = 3
+// maxUnmatched bounds the sets of tags in the name of a group without members.
+const maxUnmatched = 3
 
-// lack names a group without members by another list of tags that none has.
-func (g *groupDiary) lack(tags map[string]string) {
-	switch g.lacks++; {
-	case g.lacks == 1:
-		g.name = "no member with " + spokenTags(tags)
-	case g.lacks <= mostLacking:
-		g.name += " or " + spokenTags(tags)
-	case g.lacks == mostLacking+1:
+// addUnmatched adds a set of tags that no member has to the name of the group without members.
+func (g *groupStats) addUnmatched(tags map[string]string) {
+	switch g.unmatched++; {
+	case g.unmatched == 1:
+		g.name = "no member with " + formatTags(tags)
+	case g.unmatched <= maxUnmatched:
+		g.name += " or " + formatTags(tags)
+	case g.unmatched == maxUnmatched+1:
 		g.name += " or others"
 	}
 }
 
-func spokenTags(tags map[string]string) string {
-	var asked []string
+func formatTags(tags map[string]string) string {
+	var pairs []string
 	for name, value := range tags {
 		value, _, _ = strings.Cut(value, ":")
-		asked = append(asked, name+"="+value)
+		pairs = append(pairs, name+"="+value)
 	}
-	slices.Sort(asked)
-	return strings.Join(asked, ", ")
+	slices.Sort(pairs)
+	return strings.Join(pairs, ", ")
 }
 
 func later(a, b time.Time) time.Time {

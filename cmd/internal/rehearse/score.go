@@ -12,22 +12,22 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Past is what became of a due time, or of several in a row that were skipped.
+// Past is the real result of a due time, or of several consecutive ones that were skipped.
 type Past struct {
 	Job     string
 	Due, To time.Time // the first and the last one; To is zero if there is only one
-	Begun   time.Time // zero: it never started
+	Started time.Time // zero: it never started
 	Reason  orrery.Reason
 }
 
-// History is what became of the due times of a cluster, and how long its attempts ran.
+// History contains the real results of a cluster's due times, and the durations of its attempts.
 type History struct {
 	Past []Past
-	ran  map[uint64][]ran // by job
+	ran  map[uint64][]pastAttempt // by job
 }
 
-// ran is an attempt that the run times of a job contain.
-type ran struct {
+// pastAttempt is an attempt that is included in its job's recorded durations.
+type pastAttempt struct {
 	ended  time.Time
 	took   time.Duration
 	failed bool
@@ -36,12 +36,12 @@ type ran struct {
 // Ran adds an attempt of a job.
 func (h *History) Ran(job uint64, ended time.Time, took time.Duration, failed bool) {
 	if h.ran == nil {
-		h.ran = map[uint64][]ran{}
+		h.ran = map[uint64][]pastAttempt{}
 	}
-	h.ran[job] = append(h.ran[job], ran{ended, took, failed})
+	h.ran[job] = append(h.ran[job], pastAttempt{ended, took, failed})
 }
 
-// HistoryOf reads executions. Runs that somebody asked for, and those that still wait, have no part in the past.
+// HistoryOf reads executions. Manual runs, backfills and runs that still wait are left out of Past.
 func HistoryOf(all []*orrerypb.ExecutionRecord) History {
 	var h History
 	for _, x := range all {
@@ -59,14 +59,14 @@ func HistoryOf(all []*orrerypb.ExecutionRecord) History {
 		}
 		h.Past = append(h.Past, Past{
 			Job: x.GetJobName(), Due: wire.Time(x.GetDueNs()), To: wire.Time(x.GetSkippedToNs()),
-			Begun: wire.Time(x.GetStartedNs()), Reason: orrery.Reason(x.GetReason()),
+			Started: wire.Time(x.GetStartedNs()), Reason: orrery.Reason(x.GetReason()),
 		})
 	}
 	return h
 }
 
-// JobsAt returns the jobs of a cluster as they were at a time: in the version of then, and without the run times
-// that came later. Deleted jobs are gone. former reads a job with its former versions.
+// JobsAt returns the jobs of a cluster as they were at a time: in the version then in force, and without
+// the durations recorded later. Deleted jobs are missing. former reads a job with its earlier versions.
 func (h History) JobsAt(at time.Time, views []*orrerypb.JobView, former func(name string) (*orrerypb.JobView, error)) (jobs []Job, err error) {
 	for _, v := range views {
 		record, over := v.GetRecord(), v.GetState().GetOver() && wire.Time(v.GetState().GetLastSuccessNs()).Before(at)
@@ -108,25 +108,25 @@ func versionAt(at time.Time, v *orrerypb.JobView) *orrerypb.JobRecord {
 	return versions[len(versions)-1]
 }
 
-// Score says how well a rehearsal foretold a day that has passed, by the due times whose end the history still has.
+// Score says how well a rehearsal predicted a past day, over the due times that are still in the history.
 type Score struct {
 	Sentence string `json:"sentence"`
-	Due      int    `json:"due"`  // due times of the day, as foretold
+	Due      int    `json:"due"`  // predicted due times of the day
 	Runs     int    `json:"runs"` // those that are compared
 
 	Was      Tally `json:"was"`
 	Forecast Tally `json:"forecast"`
-	Baseline Tally `json:"baseline"` // with every run on time, which needs no forecast
+	Baseline Tally `json:"baseline"` // the trivial forecast that every run starts on time
 
 	Troubled int `json:"troubled"` // runs that were late, missed or skipped
-	Named    int `json:"named"`    // those of them that were foretold to be
+	Named    int `json:"named"`    // those among them that were predicted
 
-	Agree  int           `json:"agree"`  // runs that began within Late of the foretold time, or in neither
+	Agree  int           `json:"agree"`  // runs that started within Late of the prediction, or neither was predicted to start nor did
 	Differ []Difference  `json:"differ"` // the first of the others
 	Late   time.Duration `json:"late_after_ns"`
 }
 
-// Tally counts what became of runs, and how far foretold starts were from the real ones.
+// Tally counts the results of runs, and how far predicted starts were from the real ones.
 type Tally struct {
 	Late    int `json:"late"`
 	Missed  int `json:"missed"`
@@ -138,42 +138,42 @@ type Tally struct {
 
 // Errors are the percentiles of the errors of starts.
 type Errors struct {
-	Half    time.Duration `json:"p50_ns"`
-	Most    time.Duration `json:"p90_ns"`
-	Nearly  time.Duration `json:"p99_ns"`
-	Longest time.Duration `json:"max_ns"`
+	P50 time.Duration `json:"p50_ns"`
+	P90 time.Duration `json:"p90_ns"`
+	P99 time.Duration `json:"p99_ns"`
+	Max time.Duration `json:"max_ns"`
 }
 
-// Difference is a run that did not go as foretold.
+// Difference is a run that did not go as predicted.
 type Difference struct {
-	Job      string    `json:"job"`
-	Due      time.Time `json:"due"`
-	Foretold time.Time `json:"foretold,omitzero"` // zero: not at all
-	Began    time.Time `json:"began,omitzero"`
+	Job       string    `json:"job"`
+	Due       time.Time `json:"due"`
+	Predicted time.Time `json:"foretold,omitzero"` // zero: predicted not to start
+	Started   time.Time `json:"began,omitzero"`
 }
 
-// mostDifferent limits the listed differences.
-const mostDifferent = 20
+// maxDifferences limits the listed differences.
+const maxDifferences = 20
 
-// Score runs the rehearsal of a day that has passed, several times with seeds 1, 2 and so on, and compares it with
-// what became of its due times. The result is that of the median day. The error is NotFound if the past has none
-// of them. See [Rehearsal.Run].
+// Score rehearses a past day several times, with seeds 1, 2 and so on, and compares it with what really
+// happened. The result is that of the median rehearsal. The error is NotFound if past has none of the
+// day's due times. See [Rehearsal.Run].
 func (r Rehearsal) Score(past []Past, seeds int, progress func(part float64) bool) (*Score, *Report, error) {
 	type scored struct {
 		*Score
 		report *Report
 	}
-	were := newPastRuns(past)
+	actual := newPastRuns(past)
 	var all []scored
 	for seed := 1; seed <= seeds; seed++ {
 		s := newScorer(&r)
 		day := r
-		day.Watch = func(f Fate) {
+		day.Watch = func(f RunResult) {
 			if f.Reason == orrery.ReasonMisfire { // due to the lack of a leader, which a rehearsal cannot know
 				return
 			}
 			s.due++
-			if was, ok := were.find(f.Job, f.Due); ok {
+			if was, ok := actual.find(f.Job, f.Due); ok {
 				s.add(f, was)
 			}
 		}
@@ -189,11 +189,11 @@ func (r Rehearsal) Score(past []Past, seeds int, progress func(part float64) boo
 		all = append(all, scored{s.score(), report})
 	}
 	slices.SortStableFunc(all, func(a, b scored) int { return cmp.Compare(a.Agree, b.Agree) })
-	middle := all[(len(all)-1)/2]
-	return middle.Score, middle.report, nil
+	median := all[(len(all)-1)/2]
+	return median.Score, median.report, nil
 }
 
-// pastRuns finds what became of due times.
+// pastRuns looks up the real results of due times.
 type pastRuns struct {
 	runs  map[string]map[int64]Past // by job and second
 	spans map[string][]Past
@@ -233,7 +233,7 @@ type scorer struct {
 	was, forecast, baseline Tally
 	troubled, named, agree  int
 	errors, delays          []time.Duration
-	longest                 map[string]*[2]time.Duration // the delay of each job: foretold, and as it was
+	longest                 map[string]*[2]time.Duration // the longest delay of each job: predicted, and real
 	differ                  []Difference
 }
 
@@ -241,43 +241,43 @@ func newScorer(day *Rehearsal) *scorer {
 	return &scorer{day: day, longest: map[string]*[2]time.Duration{}}
 }
 
-// add compares a run with what became of it.
-func (s *scorer) add(f Fate, was Past) {
+// add compares a predicted run with the real one.
+func (s *scorer) add(f RunResult, was Past) {
 	s.runs++
-	foretold := s.forecast.count(f.Due, f.Begun, f.Reason, s.day.Late)
-	if s.was.count(f.Due, was.Begun, was.Reason, s.day.Late) {
+	predicted := s.forecast.count(f.Due, f.Started, f.Reason, s.day.Late)
+	if s.was.count(f.Due, was.Started, was.Reason, s.day.Late) {
 		s.troubled++
-		if foretold {
+		if predicted {
 			s.named++
 		}
 	}
-	off := was.Begun.Sub(f.Begun).Abs()
-	if !f.Begun.IsZero() && !was.Begun.IsZero() {
-		delay := was.Begun.Sub(f.Due)
+	off := was.Started.Sub(f.Started).Abs()
+	if !f.Started.IsZero() && !was.Started.IsZero() {
+		delay := was.Started.Sub(f.Due)
 		s.errors, s.delays = append(s.errors, off), append(s.delays, delay.Abs())
 		longest := s.longest[f.Job]
 		if longest == nil {
 			longest = new([2]time.Duration)
 			s.longest[f.Job] = longest
 		}
-		longest[0], longest[1] = max(longest[0], f.Begun.Sub(f.Due)), max(longest[1], delay)
+		longest[0], longest[1] = max(longest[0], f.Started.Sub(f.Due)), max(longest[1], delay)
 	}
 	switch {
-	case f.Begun.IsZero() == was.Begun.IsZero() && off <= s.day.Late:
+	case f.Started.IsZero() == was.Started.IsZero() && off <= s.day.Late:
 		s.agree++
-	case len(s.differ) < mostDifferent:
-		s.differ = append(s.differ, Difference{f.Job, f.Due.In(s.day.From.Location()), f.Begun, was.Begun})
+	case len(s.differ) < maxDifferences:
+		s.differ = append(s.differ, Difference{f.Job, f.Due.In(s.day.From.Location()), f.Started, was.Started})
 	}
 }
 
 // count counts a run, and reports whether it was late or did not start.
-func (t *Tally) count(due, begun time.Time, reason orrery.Reason, late time.Duration) bool {
+func (t *Tally) count(due, started time.Time, reason orrery.Reason, late time.Duration) bool {
 	switch {
-	case begun.IsZero() && (reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline || reason == orrery.ReasonDeadline):
+	case started.IsZero() && (reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline || reason == orrery.ReasonDeadline):
 		t.Missed++
-	case begun.IsZero():
+	case started.IsZero():
 		t.Skipped++
-	case begun.Sub(due) > late:
+	case started.Sub(due) > late:
 		t.Late++
 	default:
 		return false
@@ -300,10 +300,10 @@ func (s *scorer) score() *Score {
 
 func (s *scorer) sentence() string {
 	others := s.forecast.Late + s.forecast.Missed + s.forecast.Skipped - s.named
-	text := fmt.Sprintf("All %s runs started within %s", Count(s.runs), spoken(s.day.Late))
+	text := fmt.Sprintf("All %s runs started within %s", Count(s.runs), formatDuration(s.day.Late))
 	switch {
 	case s.troubled > 0:
-		text = fmt.Sprintf("%s of %s runs started more than %s late or not at all. The forecast named %s of them", Count(s.troubled), Count(s.runs), spoken(s.day.Late), Count(s.named))
+		text = fmt.Sprintf("%s of %s runs started more than %s late or not at all. The forecast predicted %s of them", Count(s.troubled), Count(s.runs), formatDuration(s.day.Late), Count(s.named))
 		if others > 0 {
 			text += fmt.Sprintf(", and %s that started in time", Count(others))
 		}

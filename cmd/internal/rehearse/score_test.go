@@ -24,13 +24,13 @@ func crowdedHour() Rehearsal {
 	return r
 }
 
-// TestAForecastIsScored against the day itself, which it knows exactly, and against one that was another.
-func TestAForecastIsScored(t *testing.T) {
+// A forecast is scored against its own day, which it predicts exactly, and against a different one.
+func TestScore(t *testing.T) {
 	r := crowdedHour()
 	report, fates := rehearsed(t, r, 1)
 	var past []Past
 	for _, f := range fates {
-		past = append(past, Past{Job: f.Job, Due: f.Due, Begun: f.Begun, Reason: f.Reason})
+		past = append(past, Past{Job: f.Job, Due: f.Due, Started: f.Started, Reason: f.Reason})
 	}
 	s, same, err := r.Score(past, 1, nil)
 	if err != nil {
@@ -40,16 +40,16 @@ func TestAForecastIsScored(t *testing.T) {
 		t.Errorf("of the same day: %+v", s)
 	}
 	longest := slices.MaxFunc(report.Jobs, func(a, b JobReport) int { return int(a.Delay - b.Delay) }).Delay
-	if same.Sentence() != report.Sentence() || s.Baseline.Error.Longest != longest || s.Baseline.Delay == 0 || s.Baseline.Late != 0 {
+	if same.Sentence() != report.Sentence() || s.Baseline.Error.Max != longest || s.Baseline.Delay == 0 || s.Baseline.Late != 0 {
 		t.Errorf("without a forecast: %+v", s.Baseline)
 	}
 	for i := range past {
-		if !past[i].Begun.IsZero() {
-			past[i].Begun = past[i].Due.Add(10 * time.Second) // nobody waited
+		if !past[i].Started.IsZero() {
+			past[i].Started = past[i].Due.Add(10 * time.Second) // no run waited
 		}
 	}
 	s, _, err = r.Score(past, 3, nil)
-	if err != nil || s.Forecast.Error.Nearly <= s.Baseline.Error.Nearly || s.Agree == s.Runs || len(s.Differ) == 0 {
+	if err != nil || s.Forecast.Error.P99 <= s.Baseline.Error.P99 || s.Agree == s.Runs || len(s.Differ) == 0 {
 		t.Errorf("of a day without a crowd: %v, %+v", err, s)
 	}
 	if _, _, err := r.Score(nil, 1, nil); orrery.CodeOf(err) != orrery.NotFound {
@@ -61,8 +61,8 @@ func TestAForecastIsScored(t *testing.T) {
 	}
 }
 
-// TestWhatAgrees is what began about when it was foretold, and what did not in either.
-func TestWhatAgrees(t *testing.T) {
+// A run agrees if it started about when predicted, or neither was predicted to start nor did.
+func TestAgreement(t *testing.T) {
 	at := func(minute float64) time.Time { return noon.Add(time.Duration(minute * float64(time.Minute))) }
 	s := newScorer(&Rehearsal{From: noon, Late: time.Minute})
 	for _, run := range []struct {
@@ -71,17 +71,17 @@ func TestWhatAgrees(t *testing.T) {
 	}{
 		{"in time", noon, noon}, {"a minute late", noon, at(1)}, {"later", noon, at(1.1)}, {"skipped", time.Time{}, time.Time{}}, {"ran after all", time.Time{}, noon},
 	} {
-		s.add(Fate{Job: run.job, Due: noon, Begun: run.foretold}, Past{Begun: run.began})
+		s.add(RunResult{Job: run.job, Due: noon, Started: run.foretold}, Past{Started: run.began})
 	}
-	want := []Difference{{Job: "later", Due: noon, Foretold: noon, Began: at(1.1)}, {Job: "ran after all", Due: noon, Began: noon}}
+	want := []Difference{{Job: "later", Due: noon, Predicted: noon, Started: at(1.1)}, {Job: "ran after all", Due: noon, Started: noon}}
 	if diff := cmp.Diff(want, s.differ); diff != "" || s.agree != 3 {
 		t.Errorf("%d agree (-want +got):\n%s", s.agree, diff)
 	}
 	for want, c := range map[string]scorer{
 		"All 9 runs started within 1m.": {runs: 9},
-		"All 9 runs started within 1m, but the forecast had 2 of them late or missing.":                                  {runs: 9, forecast: Tally{Late: 1, Missed: 1}},
-		"3 of 9 runs started more than 1m late or not at all. The forecast named 3 of them.":                             {runs: 9, troubled: 3, named: 3, forecast: Tally{Skipped: 3}},
-		"3 of 9 runs started more than 1m late or not at all. The forecast named 1 of them, and 4 that started in time.": {runs: 9, troubled: 3, named: 1, forecast: Tally{Late: 5}},
+		"All 9 runs started within 1m, but the forecast had 2 of them late or missing.":                                      {runs: 9, forecast: Tally{Late: 1, Missed: 1}},
+		"3 of 9 runs started more than 1m late or not at all. The forecast predicted 3 of them.":                             {runs: 9, troubled: 3, named: 3, forecast: Tally{Skipped: 3}},
+		"3 of 9 runs started more than 1m late or not at all. The forecast predicted 1 of them, and 4 that started in time.": {runs: 9, troubled: 3, named: 1, forecast: Tally{Late: 5}},
 	} {
 		if c.day = s.day; c.sentence() != want {
 			t.Errorf("%s, want %s", c.sentence(), want)
@@ -92,7 +92,7 @@ func TestWhatAgrees(t *testing.T) {
 	}
 }
 
-// TestJobsAsTheyWere: yesterday's forecast knew neither what was written since, nor how long the runs took.
+// A forecast for yesterday knows neither later edits nor the durations of yesterday's runs.
 func TestJobsAsTheyWere(t *testing.T) {
 	at := func(hour int) int64 { return noon.Add(time.Duration(hour) * time.Hour).UnixNano() }
 	version := func(created, written int, schedule string) *orrerypb.JobRecord {
@@ -142,8 +142,8 @@ func TestJobsAsTheyWere(t *testing.T) {
 	}
 }
 
-// TestThePastOfARun leaves out what no schedule asked for, and what has not come to its end.
-func TestThePastOfARun(t *testing.T) {
+// HistoryOf leaves out unscheduled runs and those that still wait.
+func TestHistoryOf(t *testing.T) {
 	closed := uint32(orrery.StateClosed)
 	all := HistoryOf([]*orrerypb.ExecutionRecord{
 		{JobName: "ran", DueNs: 1e9, StartedNs: 2e9}, {JobName: "manual", StartedNs: 2e9}, {JobName: "waits", DueNs: 1e9},

@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// Suggest looks for times at which jobs find more room. It moves each job, the largest first,
-// to where it adds the least overload, by at most Job.Later. It returns the new schedules by
+// Suggest looks for start times at which jobs find more free slots. It moves each job, the largest
+// first, to where it adds the least overload, by at most Job.Later. It returns the new schedules by
 // name.
 //
 // The estimate uses average durations, which is enough to compare thousands of times; use Run
@@ -22,7 +22,7 @@ func (r Rehearsal) Suggest() (map[string]string, error) {
 		return nil, err
 	}
 	loads := newLoads(&r)
-	var all, movable []*timed
+	var all, movable []*scheduledJob
 	for i := range r.Jobs {
 		if r.Jobs[i].Disabled {
 			continue
@@ -33,13 +33,13 @@ func (r Rehearsal) Suggest() (map[string]string, error) {
 		}
 		all = append(all, p)
 	}
-	for _, p := range all { // each counts for the members of others, whichever job is first
+	for _, p := range all { // only now, so that each job counts in every group
 		loads.add(p, 1)
 		if p.Later >= time.Minute {
 			movable = append(movable, p)
 		}
 	}
-	slices.SortStableFunc(movable, func(a, b *timed) int { return cmp.Compare(b.minutes*len(b.begins), a.minutes*len(a.begins)) })
+	slices.SortStableFunc(movable, func(a, b *scheduledJob) int { return cmp.Compare(b.minutes*len(b.starts), a.minutes*len(a.starts)) })
 	schedules := make(map[string]string)
 	for range rounds {
 		for _, p := range movable {
@@ -75,47 +75,47 @@ type load struct {
 	used    []float64
 }
 
-// timed is a job with its starting minutes.
-type timed struct {
+// scheduledJob is a job with its starting minutes.
+type scheduledJob struct {
 	*Job
 	load    *load
-	begins  []int
+	starts  []int
 	minutes int     // duration
 	parts   float64 // of a slot
 	later   int     // delay in minutes
 }
 
 func newLoads(r *Rehearsal) *loads {
-	return &loads{day: r, start: r.From.Add(-mostLead), groups: make(map[string]*load)}
+	return &loads{day: r, start: r.From.Add(-maxLead), groups: make(map[string]*load)}
 }
 
 func (l *loads) minute(at time.Time) int { return int(at.Sub(l.start) / time.Minute) }
 
 // due returns when a job is due.
-func (l *loads) due(j *Job) (*timed, error) {
+func (l *loads) due(j *Job) (*scheduledJob, error) {
 	schedule, err := orrery.ParseSchedule(j.ScheduleSpec(l.day.Config, cmp.Or(j.Created, l.start)))
 	if err != nil {
 		return nil, err
 	}
-	p := &timed{Job: j, load: l.of(j), minutes: max(1, int((j.longest()+time.Minute-1)/time.Minute)), parts: float64(partsOf(j.Executor)) / slotParts}
+	p := &scheduledJob{Job: j, load: l.of(j), minutes: max(1, int((j.longest()+time.Minute-1)/time.Minute)), parts: float64(partsOf(j.Executor)) / slotParts}
 	for at := schedule.Next(l.start); !at.IsZero() && at.Before(l.day.To); at = schedule.Next(at) {
-		p.begins = append(p.begins, l.minute(at))
+		p.starts = append(p.starts, l.minute(at))
 	}
 	return p, nil
 }
 
 // of returns the load of the members that can run a job.
 func (l *loads) of(j *Job) *load {
-	placement, who, slots, limited := j.Placement(l.day.Config), map[string]bool{}, 0, true
+	placement, names, slots, limited := j.Placement(l.day.Config), map[string]bool{}, 0, true
 	for _, m := range l.day.Members {
 		if placement.Matches(m.Tags) {
-			who[m.Name] = true
+			names[m.Name] = true
 			slots, limited = slots+m.Slots, limited && m.Slots > 0
 		}
 	}
-	key := strings.Join(slices.Sorted(maps.Keys(who)), "\x00")
+	key := strings.Join(slices.Sorted(maps.Keys(names)), "\x00")
 	if l.groups[key] == nil {
-		g := &load{members: who, used: make([]float64, l.minute(l.day.To)+1)}
+		g := &load{members: names, used: make([]float64, l.minute(l.day.To)+1)}
 		if limited {
 			g.slots = float64(slots)
 		}
@@ -127,7 +127,7 @@ func (l *loads) of(j *Job) *load {
 
 // add adds (1) or removes (-1) a job, including its effect on groups that share some of its
 // members.
-func (l *loads) add(p *timed, sign float64) {
+func (l *loads) add(p *scheduledJob, sign float64) {
 	for _, g := range l.all {
 		shared := 0
 		for name := range p.load.members {
@@ -139,7 +139,7 @@ func (l *loads) add(p *timed, sign float64) {
 			continue
 		}
 		part := sign * p.parts * float64(shared) / float64(len(p.load.members))
-		for _, begin := range p.begins {
+		for _, begin := range p.starts {
 			for t := begin + p.later; t < min(begin+p.later+p.minutes, len(g.used)); t++ {
 				g.used[t] += part
 			}
@@ -148,7 +148,7 @@ func (l *loads) add(p *timed, sign float64) {
 }
 
 // best returns the best delay for a job in minutes; the smallest of several.
-func (l *loads) best(p *timed) int {
+func (l *loads) best(p *scheduledJob) int {
 	if p.load.slots == 0 {
 		return p.later
 	}
@@ -167,8 +167,8 @@ func (l *loads) best(p *timed) int {
 }
 
 // excess returns the overload of a job's members for a delay, in slots times minutes.
-func (l *loads) excess(p *timed, later int) (sum float64) {
-	for _, begin := range p.begins {
+func (l *loads) excess(p *scheduledJob, later int) (sum float64) {
+	for _, begin := range p.starts {
 		for t := begin + later; t < min(begin+later+p.minutes, len(p.load.used)); t++ {
 			sum += max(0, p.load.used[t]+p.parts-p.load.slots)
 		}
@@ -183,8 +183,8 @@ var named = map[string]string{
 }
 
 // Shift returns a schedule that is due some minutes later, or earlier if they are negative. ok is
-// false if that takes more than another minute and hour: because the minute is not a plain
-// number, the hour would change and is not one either, or the day would change.
+// false if changing the minute and hour fields is not enough: the minute is not a plain number, the
+// hour would change and is not one either, or the day would change.
 func Shift(schedule string, minutes int) (shifted string, ok bool) {
 	fields := strings.Fields(schedule)
 	zone := 0
@@ -240,12 +240,12 @@ func (j *Job) ReadLater() error {
 
 // Trial is a day on which a suggestion is checked, without and with it.
 type Trial struct {
-	Name          string // for people
+	Name          string // for output
 	Before, After Rehearsal
 }
 
 // Trials returns the days on which to check the schedules from Suggest: this one, and the next
-// with a clock change if its zone has any.
+// with a DST change if its zone has any.
 func (r Rehearsal) Trials(schedules map[string]string) []Trial {
 	changed := r
 	changed.Jobs = make([]Job, len(r.Jobs))
@@ -256,9 +256,9 @@ func (r Rehearsal) Trials(schedules map[string]string) []Trial {
 		changed.Jobs[i] = job
 	}
 	trials := []Trial{{"that day", r, changed}}
-	if turned, ok := r.NextClockChange(); ok {
-		changed.From, changed.To = turned.From, turned.To
-		trials = append(trials, Trial{"when the clocks change, on " + turned.From.Format(time.DateOnly), turned, changed})
+	if dst, ok := r.NextClockChange(); ok {
+		changed.From, changed.To = dst.From, dst.To
+		trials = append(trials, Trial{"when the clocks change, on " + dst.From.Format(time.DateOnly), dst, changed})
 	}
 	return trials
 }

@@ -16,7 +16,7 @@ func (r *Report) Sentence() string {
 		return "Nothing is due."
 	}
 	var troubles []string
-	say := func(n int, one, many string) {
+	add := func(n int, one, many string) {
 		if n > 0 {
 			of := ""
 			if troubles == nil {
@@ -25,12 +25,12 @@ func (r *Report) Sentence() string {
 			troubles = append(troubles, Count(n)+of+" "+plural(n, one, many))
 		}
 	}
-	say(r.Late, "begins more than "+spoken(r.LateAfter)+" late", "begin more than "+spoken(r.LateAfter)+" late")
-	say(r.Missed, "never begins", "never begin")
-	say(r.Skipped, "is skipped", "are skipped")
-	say(r.Lost, "is lost with its member", "are lost with their member")
-	say(r.Waiting, "waits to the end", "wait to the end")
-	text := fmt.Sprintf("All %s runs begin within %s.", Count(r.Runs), spoken(r.LateAfter))
+	add(r.Late, "starts more than "+formatDuration(r.LateAfter)+" late", "start more than "+formatDuration(r.LateAfter)+" late")
+	add(r.Missed, "never starts", "never start")
+	add(r.Skipped, "is skipped", "are skipped")
+	add(r.Lost, "is lost with its member", "are lost with their member")
+	add(r.Waiting, "is still waiting at the end", "are still waiting at the end")
+	text := fmt.Sprintf("All %s runs start within %s.", Count(r.Runs), formatDuration(r.LateAfter))
 	if troubles != nil {
 		text = strings.Join(troubles, ", ") + "."
 	}
@@ -62,14 +62,14 @@ func (r *Report) longestGap() string {
 	if others == 0 {
 		return ""
 	}
-	text := fmt.Sprintf(" %s, due every %s, does not start for %s", worst.Name, spoken(worst.Usual), spoken(worst.Gap.Round(time.Minute)))
+	text := fmt.Sprintf(" %s, due every %s, does not start for %s", worst.Name, formatDuration(worst.Usual), formatDuration(worst.Gap.Round(time.Minute)))
 	if others > 1 {
-		text += fmt.Sprintf("; %d more %s like it", others-1, plural(others-1, "is", "are"))
+		text += fmt.Sprintf("; %d more %s a similar gap", others-1, plural(others-1, "job has", "jobs have"))
 	}
 	return text + "."
 }
 
-// Count formats a number for people: 30 974.
+// Count formats a number with spaces between thousands: 30 974.
 func Count(n int) string {
 	text := strconv.Itoa(n)
 	for i := len(text) - 3; i > 0 && len(text) > 4; i -= 3 {
@@ -85,8 +85,8 @@ func plural(n int, one, many string) string {
 	return many
 }
 
-// spoken formats a duration without zero parts: 1m, 2h30m.
-func spoken(d time.Duration) string {
+// formatDuration formats a duration without zero parts: 1m, 2h30m.
+func formatDuration(d time.Duration) string {
 	text := d.Round(time.Second).String()
 	for _, none := range []string{"m0s", "h0m"} {
 		if strings.HasSuffix(text, none) {
@@ -96,15 +96,15 @@ func spoken(d time.Duration) string {
 	return text
 }
 
-// pause is the longest time with free slots within a period that still counts as full, and mostly the share of
-// it in which runs must wait.
+// A period still counts as full if its slots are free for at most maxBreak in a row, and runs wait
+// for at least the fraction mostly of it.
 const (
-	pause  = 5 * time.Minute
-	mostly = 0.8
+	maxBreak = 5 * time.Minute
+	mostly   = 0.8
 )
 
-// mostSpans is how many periods a sentence names. A further one must be at least a quarter as long as the first.
-const mostSpans = 2
+// maxSpans is how many periods a sentence names. A further one must be at least a quarter as long as the first.
+const maxSpans = 2
 
 // fullest returns the longest periods in which runs waited, in chronological order. If they waited more often at
 // other times, it is a single period that covers all.
@@ -121,14 +121,14 @@ func (g *GroupReport) fullest() []Span {
 		last := len(all) - 1
 		switch {
 		case !s.dense():
-		case last >= 0 && s.From.Sub(all[last].To) <= pause && all[last].join(s).Share >= mostly:
+		case last >= 0 && s.From.Sub(all[last].To) <= maxBreak && all[last].join(s).Share >= mostly:
 			all[last] = all[last].join(s)
 		default:
 			all = append(all, s)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Span) int { return cmp.Compare(b.full(), a.full()) })
-	all = all[:min(len(all), mostSpans)]
+	all = all[:min(len(all), maxSpans)]
 	all = slices.DeleteFunc(all, func(s Span) bool { return 4*s.full() < all[0].full() })
 	if 2*full(all) < whole.full() {
 		return []Span{whole}

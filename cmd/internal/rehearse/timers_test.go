@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestTimersFireInTheirOrder: by time, and as they were set; none that was stopped does.
+// Timers fire by time, then in the order in which they were set. Stopped ones do not fire.
 func TestTimersFireInTheirOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type set struct {
@@ -32,11 +32,11 @@ func TestTimersFireInTheirOrder(t *testing.T) {
 			if next && (timers.due(want[i].at-1) || !timers.due(want[i].at)) || !next && timers.due(time.Hour) {
 				t.Fatalf("after %d of %v something else is due", i, want)
 			}
-			at, fire, any := timers.pop()
-			if any != next || any && at != want[i].at {
-				t.Fatalf("timer %d of %v is at %v, if there is one: %t", i, want, at, any)
+			at, fire, ok := timers.pop()
+			if ok != next || ok && at != want[i].at {
+				t.Fatalf("timer %d of %v is at %v, if there is one: %t", i, want, at, ok)
 			}
-			if !any {
+			if !ok {
 				break
 			}
 			fire()

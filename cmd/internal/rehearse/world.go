@@ -18,7 +18,7 @@ type world struct {
 	start  time.Time     // of the day
 	now    time.Duration // since start
 	timers timers
-	mail   mail
+	queue  queue
 
 	members []*member // in the order of their names
 	byName  map[string]*member
@@ -27,17 +27,17 @@ type world struct {
 	term    uint64
 	index   uint64 // of the last proposed entry
 
-	jobs  map[orrery.UID]*jobDiary
-	diary *diary
+	jobs  map[orrery.UID]*jobStats
+	stats *stats
 }
 
 func newWorld(day *Rehearsal, seed uint64, start time.Time) *world {
-	w := &world{day: day, seed: seed, start: start, state: store.OpenBare(), term: 1, jobs: make(map[orrery.UID]*jobDiary), byName: make(map[string]*member)}
+	w := &world{day: day, seed: seed, start: start, state: store.OpenBare(), term: 1, jobs: make(map[orrery.UID]*jobStats), byName: make(map[string]*member)}
 	for _, m := range sorted(day.Members) {
 		w.byName[m.Name] = &member{Member: m, world: w, since: day.From}
 		w.members = append(w.members, w.byName[m.Name])
 	}
-	w.diary = newDiary(w)
+	w.stats = newStats(w)
 	return w
 }
 
@@ -47,45 +47,45 @@ func (w *world) clock() time.Time { return w.start.Add(w.now) }
 func (w *world) run(progress func(part float64) bool) *Report {
 	for _, m := range w.members {
 		if joins := slices.ContainsFunc(w.day.Faults, func(f Fault) bool { return f.Kind == Join && f.Member == m.Name }); joins {
-			m.away = gone
+			m.presence = gone
 		} else {
 			m.boot()
 		}
 	}
 	w.elect()
 	for _, f := range w.day.Faults {
-		w.at(f.At, func() { w.strike(f) })
+		w.at(f.At, func() { w.inject(f) })
 	}
-	w.at(w.clock().Truncate(time.Minute).Add(time.Minute+sampleAt), w.diary.sample)
-	length, told := w.day.To.Sub(w.start), time.Duration(0)
+	w.at(w.clock().Truncate(time.Minute).Add(time.Minute+sampleAt), w.stats.sample)
+	length, nextProgress := w.day.To.Sub(w.start), time.Duration(0)
 	for w.step() {
-		if w.now > length && (w.diary.waiting == 0 || w.now > length+follow) {
+		if w.now > length && (w.stats.waiting == 0 || w.now > length+overtime) {
 			break
 		}
-		if w.now >= told {
-			told += 5 * time.Minute
+		if w.now >= nextProgress {
+			nextProgress += 5 * time.Minute
 			if progress != nil && !progress(min(1, float64(w.now)/float64(length))) {
 				break
 			}
 		}
 	}
-	return w.diary.report()
+	return w.stats.report()
 }
 
 // step delivers a message, or advances to the next timer.
 func (w *world) step() bool {
-	if l, any := w.mail.pop(); any {
+	if l, ok := w.queue.pop(); ok {
 		switch m := l.to.member; {
-		case l.to.over:
-		case m.away == paused:
+		case l.to.stopped:
+		case m.presence == paused:
 			m.held = append(m.held, l)
 		default:
 			l.to.actor.Receive(l.msg)
 		}
 		return true
 	}
-	at, fire, any := w.timers.pop()
-	if !any {
+	at, fire, ok := w.timers.pop()
+	if !ok {
 		return false
 	}
 	w.now = max(w.now, at)
@@ -102,42 +102,42 @@ func (w *world) after(d time.Duration, f func()) (stop func()) {
 	return w.timers.push(w.now+max(d, 0), f)
 }
 
-// at calls f at a time of the day, or at once if that has passed.
+// at calls f at a time of the day, or in the next step if that has passed.
 func (w *world) at(t time.Time, f func()) { w.after(t.Sub(w.clock()), f) }
 
 // post queues msg for an actor of a member. It is dropped if the actor does not exist.
 func (w *world) post(m *member, name string, msg any) {
 	if box := m.actors[name]; box != nil {
-		w.mail.push(letter{box, msg})
+		w.queue.push(envelope{box, msg})
 	}
 }
 
-// box is an actor, and whether its life is over.
-type box struct {
-	actor  actors.Actor
-	member *member
-	over   bool
+// mailbox is an actor, and whether it has stopped.
+type mailbox struct {
+	actor   actors.Actor
+	member  *member
+	stopped bool
 }
 
-type letter struct {
-	to  *box
+type envelope struct {
+	to  *mailbox
 	msg any
 }
 
-// mail is a queue of letters that reuses its memory.
-type mail struct {
-	letters []letter
-	head    int
+// queue is a queue of messages that reuses its memory.
+type queue struct {
+	envelopes []envelope
+	head      int
 }
 
-func (m *mail) push(l letter) { m.letters = append(m.letters, l) }
+func (m *queue) push(l envelope) { m.envelopes = append(m.envelopes, l) }
 
-func (m *mail) pop() (l letter, any bool) {
-	if m.head == len(m.letters) {
-		m.letters, m.head = m.letters[:0], 0
+func (m *queue) pop() (l envelope, ok bool) {
+	if m.head == len(m.envelopes) {
+		m.envelopes, m.head = m.envelopes[:0], 0
 		return l, false
 	}
-	l, m.letters[m.head] = m.letters[m.head], letter{}
+	l, m.envelopes[m.head] = m.envelopes[m.head], envelope{}
 	m.head++
 	return l, true
 }
@@ -174,7 +174,7 @@ func (t *timers) push(at time.Duration, fire func()) (stop func()) {
 }
 
 // pop removes and returns the next timer that was not stopped.
-func (t *timers) pop() (at time.Duration, fire func(), any bool) {
+func (t *timers) pop() (at time.Duration, fire func(), ok bool) {
 	for len(t.heap) > 0 {
 		if first := t.drop(); first.fire != nil {
 			return first.at, first.fire, true
@@ -188,7 +188,7 @@ func (t *timers) drop() *timer {
 	first, last := t.heap[0], len(t.heap)-1
 	t.heap[0], t.heap[last] = t.heap[last], nil
 	t.heap = t.heap[:last]
-	t.sink()
+	t.siftDown()
 	return first
 }
 
@@ -200,7 +200,7 @@ func (t *timers) due(now time.Duration) bool {
 	return len(t.heap) > 0 && t.heap[0].at <= now
 }
 
-func (t *timers) sink() {
+func (t *timers) siftDown() {
 	for i := 0; ; {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(t.heap); child++ {

@@ -20,7 +20,8 @@ import (
 
 const patience = 2 * time.Minute
 
-// figures are a registry with one metric of each kind, and a way to have the counters grow.
+// figures returns a registry with one metric of each kind, and a function that increments the
+// counters.
 func figures() (registry *prometheus.Registry, grow func()) {
 	attempts := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "orrery_attempts_total"}, []string{"outcome", "reason"})
 	failed := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dkron_job_executions_failed_total"}, []string{"job_name"})
@@ -43,7 +44,7 @@ func figures() (registry *prometheus.Registry, grow func()) {
 	}
 }
 
-// sent has the metrics sent, and returns the lines that came.
+// sent sends the metrics and returns the lines that arrived.
 func sent(t *testing.T, s *statsd, from *prometheus.Registry, server net.PacketConn) []string {
 	t.Helper()
 	families, err := from.Gather()
@@ -56,7 +57,7 @@ func sent(t *testing.T, s *statsd, from *prometheus.Registry, server net.PacketC
 	return received(t, server)
 }
 
-// received is the lines of the next message.
+// received returns the lines of the next message.
 func received(t *testing.T, server net.PacketConn) []string {
 	t.Helper()
 	buf := make([]byte, 64<<10)
@@ -115,7 +116,7 @@ func TestStatsd(t *testing.T) {
 				c.sender.address = unixScheme + c.address
 			}
 			from, grow := figures()
-			grow() // before it is sent anything, which is no increment
+			grow() // before the first send, so it is not sent as an increment
 			if diff := cmp.Diff(c.first, sent(t, &c.sender, from, server)); diff != "" {
 				t.Errorf("at first (-want +got):\n%s", diff)
 			}
@@ -130,7 +131,7 @@ func TestStatsd(t *testing.T) {
 	}
 }
 
-// TestEachStatsdGetsItsLines, as soon as it is in the configuration.
+// Each statsd gets its lines as soon as it is configured.
 func TestEachStatsdGetsItsLines(t *testing.T) {
 	var servers [2]net.PacketConn
 	for i := range servers {
@@ -153,7 +154,7 @@ func TestEachStatsdGetsItsLines(t *testing.T) {
 	}
 }
 
-// TestDatagramsFitEveryNetwork, and nothing is lost between two of them.
+// Datagrams fit every network, and nothing is lost between two of them.
 func TestDatagramsFitEveryNetwork(t *testing.T) {
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -164,7 +165,7 @@ func TestDatagramsFitEveryNetwork(t *testing.T) {
 	values, registry := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name}, []string{"n"}), prometheus.NewRegistry()
 	registry.MustRegister(values)
 	for i := range 4 * maxPacket / each {
-		values.WithLabelValues(fmt.Sprintf("%04d", i)).Set(-1) // which is 0, and then less
+		values.WithLabelValues(fmt.Sprintf("%04d", i)).Set(-1) // sent as 0 and then a decrement
 	}
 	values.WithLabelValues("none").Set(math.NaN())
 	values.WithLabelValues("endless").Set(math.Inf(1))
@@ -178,8 +179,8 @@ func TestDatagramsFitEveryNetwork(t *testing.T) {
 	}
 }
 
-// TestASocketThatNobodyReadsHoldsNobodyUp, once it is full.
-func TestASocketThatNobodyReadsHoldsNobodyUp(t *testing.T) {
+// A socket that is full because it is not read does not block.
+func TestFullSocketDoesNotBlock(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	server, err := net.ListenPacket("unixgram", path)
 	if err != nil {
@@ -207,15 +208,15 @@ func TestTags(t *testing.T) {
 	}
 }
 
-// TestWhatGrowsWhileStatsdIsAwayIsToldLater, also when it was away from the beginning.
-func TestWhatGrowsWhileStatsdIsAwayIsToldLater(t *testing.T) {
+// Increments during an outage are sent later, also if statsd was down from the start.
+func TestIncrementsSurviveOutage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	sender := statsd{member: "n1", address: unixScheme + path}
 	from, grow := figures()
 	for range 2 {
 		families, _ := from.Gather()
 		if err := sender.send(context.Background(), families); err == nil {
-			t.Fatal("nobody is there, and that is no error")
+			t.Fatal("sending without a statsd does not fail")
 		}
 		grow()
 	}
@@ -225,11 +226,11 @@ func TestWhatGrowsWhileStatsdIsAwayIsToldLater(t *testing.T) {
 	}
 	defer server.Close()
 	if got := sent(t, &sender, from, server); !slices.Contains(got, "orrery.n1.attempts_total.failed.exit:4|c") {
-		t.Errorf("it is told %q, want that 4 attempts failed", got)
+		t.Errorf("got %q, want that 4 attempts failed", got)
 	}
 }
 
-func TestWhatNoCollectorCanBe(t *testing.T) {
+func TestInvalidCollectorAddresses(t *testing.T) {
 	for address, good := range map[string]bool{
 		"127.0.0.1:8125": true, "[::1]:8125": true, "statsd:8125": true, "statsd": false, ":8125": false, "statsd:0": false, "statsd:99999": false, "a/b:8125": false, "udp://statsd:8125": false, "unix:///run/s": false,
 	} {

@@ -34,7 +34,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// collector takes what is sent by OTLP.
+// collector receives OTLP.
 type collector struct {
 	metricspb.UnimplementedMetricsServiceServer
 	tracespb.UnimplementedTraceServiceServer
@@ -67,7 +67,7 @@ func (c *collector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// onlyTraces is the other half of a collector over gRPC, whose two methods have one name.
+// onlyTraces is the trace half of a gRPC collector, whose two services have a method of the same name.
 type onlyTraces struct {
 	tracespb.UnimplementedTraceServiceServer
 	*collector
@@ -88,7 +88,7 @@ func (c onlyMetrics) Export(_ context.Context, r *metricspb.ExportMetricsService
 	return &metricspb.ExportMetricsServiceResponse{}, nil
 }
 
-// state is one of records that a test gives.
+// state is a fake State with the test's records.
 type state map[uint64]*orrerypb.ExecutionRecord
 
 func (state) Cluster() string           { return "abc" }
@@ -104,7 +104,7 @@ func (s state) Open() (open []*orrerypb.ExecutionRecord, known bool) {
 	return open, true
 }
 
-// Latest gives one a page, as a long history does.
+// Latest returns one record per page, like a long history.
 func (s state) Latest(before uint64) (records []*orrerypb.ExecutionRecord, more uint64, known bool) {
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(s))) {
 		if before == 0 || id < before {
@@ -132,7 +132,7 @@ func next[T any](t *testing.T, from <-chan T) (got T) {
 	return got
 }
 
-// chain is an execution that failed once, one that followed from it, and two that never began.
+// chain returns an execution that failed once, its child, and two that never started.
 var chain = state{
 	7: {
 		Id: 7, Root: 7, JobName: "backup", Cause: uint32(orrery.CauseScheduled), DueNs: 1000, CreatedNs: 1001, ClosedNs: 1100, Outcome: uint32(orrery.OutcomeSucceeded),
@@ -149,7 +149,7 @@ var chain = state{
 	12: {Id: 12, Root: 12, JobName: "gone", CreatedNs: 1500, ClosedNs: 1500, Outcome: uint32(orrery.OutcomeCancelled)},
 }
 
-// drawing is the spans of a message as text, each below its parent if that is known.
+// drawing formats the spans of a message, each below its parent if that is known.
 func drawing(r *tracespb.ExportTraceServiceRequest, known map[string]string) (lines []string) {
 	for _, resource := range r.ResourceSpans {
 		for _, scope := range resource.ScopeSpans {
@@ -173,7 +173,7 @@ func drawing(r *tracespb.ExportTraceServiceRequest, known map[string]string) (li
 	return lines
 }
 
-// attributes are what the first spans of a message say of themselves, in their order.
+// attributes returns the attributes of the first spans of a message, in order.
 func attributes(r *tracespb.ExportTraceServiceRequest) (lines []string) {
 	for _, s := range r.ResourceSpans[0].ScopeSpans[0].Spans {
 		var all []string
@@ -228,7 +228,7 @@ func TestOTLP(t *testing.T) {
 			}
 			want = []string{"job=backup execution=7 cause=scheduled due=1970-01-01T00:00:00.000001Z outcome=succeeded", "", "member=n1 attempt=1 process.exit.code=3 outcome=failed reason=exit", "", "member=n2 attempt=2 process.exit.code=0 outcome=succeeded"}
 			if diff := cmp.Diff(want, attributes(first)); diff != "" {
-				t.Errorf("of the first execution is said (-want +got):\n%s", diff)
+				t.Errorf("attributes of the first execution (-want +got):\n%s", diff)
 			}
 			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9})
 			second := next(t, c.traces)
@@ -238,7 +238,7 @@ func TestOTLP(t *testing.T) {
 			}
 			want = []string{"job=upload execution=9 cause=chain outcome=lost reason=silent", "member=n1 attempt=1 outcome=lost reason=silent"}
 			if diff := cmp.Diff(want, attributes(second)); diff != "" {
-				t.Errorf("of what followed is said (-want +got):\n%s", diff)
+				t.Errorf("attributes of its child (-want +got):\n%s", diff)
 			}
 			if a, b := first.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId, second.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId; !bytes.Equal(a, b) {
 				t.Errorf("what followed is of trace %x, and the first execution of %x", b, a)
@@ -250,7 +250,7 @@ func TestOTLP(t *testing.T) {
 			}
 			want = []string{"homeless 1300-1400, failed: unplaced", "wait 1300-1400 in homeless", "gone 1500-1500"}
 			if diff := cmp.Diff(want, others); diff != "" {
-				t.Errorf("what never began (-want +got):\n%s", diff)
+				t.Errorf("executions that never started (-want +got):\n%s", diff)
 			}
 			if len(known) != 5+2+3 || known["0000000000000000"] != "" {
 				t.Errorf("spans share their ids: %v", known)
@@ -259,9 +259,8 @@ func TestOTLP(t *testing.T) {
 	}
 }
 
-// TestANewLeaderTellsWhatTheFormerMayHaveKept: what ended last, and not what is long over, was skipped
-// or runs.
-func TestANewLeaderTellsWhatTheFormerMayHaveKept(t *testing.T) {
+// A new leader resends the traces that ended last, but not those that are old, skipped or running.
+func TestNewLeaderResendsRecentTraces(t *testing.T) {
 	c := newCollector()
 	server := httptest.NewServer(c)
 	defer server.Close()
@@ -289,7 +288,7 @@ func TestANewLeaderTellsWhatTheFormerMayHaveKept(t *testing.T) {
 	}
 }
 
-// partly is a state of which some is not as in the others.
+// partly is a State that differs in some answers.
 type partly struct {
 	state
 	follows, past, nameless bool
@@ -304,8 +303,9 @@ func (p partly) Cluster() string {
 	return p.state.Cluster()
 }
 
-// TestWhoTellsOfWhat: the leader, of what is new and still known. What is not known is counted.
-func TestWhoTellsOfWhat(t *testing.T) {
+// Only the leader sends traces, and only of new executions that are still known. Unknown ones are
+// counted.
+func TestOnlyLeaderSendsNewTraces(t *testing.T) {
 	ended := func(tel *Telemetry, ids ...uint64) {
 		for _, id := range ids {
 			tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: id})
@@ -330,8 +330,8 @@ func TestWhoTellsOfWhat(t *testing.T) {
 	}
 }
 
-// TestACollectorThatHangsHoldsNobodyUp: what it does not take is dropped and counted.
-func TestACollectorThatHangsHoldsNobodyUp(t *testing.T) {
+// Data that a hanging collector does not accept is dropped and counted.
+func TestHangingCollectorDoesNotBlock(t *testing.T) {
 	hangs := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-hangs }))
 	defer server.Close()
@@ -347,8 +347,8 @@ func TestACollectorThatHangsHoldsNobodyUp(t *testing.T) {
 	tel.Close() // to send all would take many minutes
 }
 
-// TestACollectorThatIsAwayIsToldOnce, in the log and by a count, and gets what comes when it is back.
-func TestACollectorThatIsAwayIsToldOnce(t *testing.T) {
+// An unreachable collector is logged once and counted, and gets new data when it is back.
+func TestCollectorOutage(t *testing.T) {
 	var mu sync.Mutex
 	away, c := true, newCollector()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -383,23 +383,23 @@ func TestACollectorThatIsAwayIsToldOnce(t *testing.T) {
 	tel.Handle(ended)
 	next(t, c.traces)
 	tel.Close()
-	if text := log.String(); strings.Count(text, "what=metrics") != 1 || strings.Count(text, "what=traces") != 2 || !strings.Contains(text, "accepts data again") {
+	if text := log.String(); strings.Count(text, "what=metrics") != 1 || strings.Count(text, "what=traces") != 2 || !strings.Contains(text, "collector has recovered") {
 		t.Errorf("the log says:\n%s", text)
 	}
 }
 
-func TestAnOutageIsToldOnce(t *testing.T) {
+func TestOutageIsLoggedOnce(t *testing.T) {
 	var log bytes.Buffer
 	o := outage{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for _, err := range []error{nil, io.EOF, io.EOF, nil, nil} {
 		o.record(err)
 	}
-	if text := log.String(); strings.Count(text, "\n") != 2 || strings.Count(text, "level=WARN") != 1 || strings.Count(text, "accepts data again") != 1 {
+	if text := log.String(); strings.Count(text, "\n") != 2 || strings.Count(text, "level=WARN") != 1 || strings.Count(text, "collector has recovered") != 1 {
 		t.Errorf("the log says:\n%s", text)
 	}
 }
 
-func TestAJobIsToldItsTrace(t *testing.T) {
+func TestJobGetsTraceContext(t *testing.T) {
 	c := newCollector()
 	server := httptest.NewServer(c)
 	defer server.Close()
@@ -415,9 +415,9 @@ func TestAJobIsToldItsTrace(t *testing.T) {
 		cause     orrery.CauseKind
 		want      string
 	}{
-		"a root":                      {7, orrery.CauseManual, first},
-		"what follows from it":        {9, orrery.CauseChain, child},
-		"of a root that nobody knows": {11, orrery.CauseChain, ""},
+		"a root":               {7, orrery.CauseManual, first},
+		"what follows from it": {9, orrery.CauseChain, child},
+		"of an unknown root":   {11, orrery.CauseChain, ""},
 	} {
 		run := &orrerypb.RunAttempt{Cause: uint32(c.cause), Attempt: &orrerypb.AttemptRef{Execution: c.execution, N: 1}}
 		if got := tel.Traced(run).GetTraceparent(); got != c.want {
@@ -435,15 +435,15 @@ func TestAJobIsToldItsTrace(t *testing.T) {
 		}
 	}
 	tel.Close()
-	tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9}) // nobody wants to know
+	tel.Handle(&orrerypb.Event{Kind: store.EventExecutionClosed, Execution: 9}) // ignored
 	run := &orrerypb.RunAttempt{Executor: "shell", Attempt: &orrerypb.AttemptRef{Execution: 7, N: 1}}
 	if tel.Traced(run) != run {
-		t.Error("a job is told of a trace that nobody asked for")
+		t.Error("a job gets a trace context although tracing is off")
 	}
 }
 
-// TestWhatRanBeforeHasItsTrace, though nobody heard of its beginning.
-func TestWhatRanBeforeHasItsTrace(t *testing.T) {
+// Executions that were open before tracing was enabled get their trace too.
+func TestEarlierExecutionsHaveTraces(t *testing.T) {
 	server := httptest.NewServer(newCollector())
 	defer server.Close()
 	tel := open(t, chain, io.Discard, Options{OTel: server.URL})
@@ -451,12 +451,12 @@ func TestWhatRanBeforeHasItsTrace(t *testing.T) {
 	want := idSource("abc").parent(7, 9, 0, 1)
 	for end := time.Now().Add(patience); tel.Traced(run).GetTraceparent() != want; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("it is told %q, want %q", tel.Traced(run).GetTraceparent(), want)
+			t.Fatalf("got %q, want %q", tel.Traced(run).GetTraceparent(), want)
 		}
 	}
 }
 
-// late is a state that a server does not know at first.
+// late is a State that is unknown at first.
 type late struct {
 	state
 	from time.Time
@@ -476,8 +476,8 @@ func (l late) Latest(before uint64) ([]*orrerypb.ExecutionRecord, uint64, bool) 
 	return l.state.Latest(before)
 }
 
-// TestAServerThatCatchesUp asks its state again, until it knows or has to end.
-func TestAServerThatCatchesUp(t *testing.T) {
+// A server that catches up queries its state again, until it is known or the server stops.
+func TestServerCatchingUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, begins := range []time.Duration{0, time.Hour} {
 			tr := &traces{state: late{chain, time.Now().Add(begins)}, ended: make(chan uint64, 9), leads: make(chan struct{}, 1), dropped: new(atomic.Uint64), roots: map[uint64]uint64{}}
@@ -494,7 +494,7 @@ func TestAServerThatCatchesUp(t *testing.T) {
 	})
 }
 
-func TestPiecesHoldNoMoreThanACollectorTakes(t *testing.T) {
+func TestPieces(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	for _, name := range []string{"a", "b"} {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name}, []string{"n"})
@@ -520,9 +520,9 @@ func TestPiecesHoldNoMoreThanACollectorTakes(t *testing.T) {
 	}
 }
 
-// TestARestartIsNoNews: a counter that outlives the process arrives with the time that it counts from, or with none if
-// nobody knows it. Collectors take another time than before for a new beginning.
-func TestARestartIsNoNews(t *testing.T) {
+// A counter that outlives the process is sent with its start time, or with none if that is unknown.
+// Collectors treat a changed start time as a reset.
+func TestCounterStartTimeSurvivesRestart(t *testing.T) {
 	c := newCollector()
 	server := httptest.NewServer(c)
 	defer server.Close()

@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// The numbers of every cluster begin with 1, and receivers may serve several.
+// Every cluster counts from 1, and a receiver may serve several clusters.
 func TestKeysAreUniqueAmongClusters(t *testing.T) {
 	run := func(cluster string, n int) *orrerypb.RunAttempt {
 		return &orrerypb.RunAttempt{Cluster: cluster, Job: "a", Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 1, N: n}, 7)}

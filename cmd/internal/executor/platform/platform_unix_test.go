@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestUsersOfADirectory are found though they are not in /etc/passwd, which is all that os/user reads without cgo.
-func TestUsersOfADirectory(t *testing.T) {
+// Users are found even if they are not in /etc/passwd, which is all that os/user reads without cgo.
+func TestDirectoryServiceUsers(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"getent": `case "$1 $2" in
@@ -42,8 +42,8 @@ esac`,
 	}
 }
 
-// A directory whose name is too long for the address of a socket has a short one.
-func TestAShortNameOfAFolder(t *testing.T) {
+// A directory whose path is too long for a socket gets a short alias.
+func TestShortSocketPath(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), strings.Repeat("long/", 30))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// mute is a receiver that takes no connection.
+// mute is a receiver that never accepts a connection.
 type mute struct{}
 
 func (mute) String() string { return "nobody" }
@@ -25,7 +25,7 @@ func (mute) connect(ctx context.Context) (net.Conn, error) {
 
 func (mute) send(net.Conn, attemptOutput) error { panic("there is no connection") }
 
-// What waits for a slow receiver is bounded, and so is how long an agent that ends waits for it.
+// The queue of a slow receiver is bounded, and so is the time that a stopping agent waits for it.
 func TestSlowReceiver(t *testing.T) {
 	var log bytes.Buffer
 	f := NewForwarder(slog.New(slog.NewTextHandler(&log, nil)), spool.Open(t.TempDir(), nil), "")
@@ -41,12 +41,12 @@ func TestSlowReceiver(t *testing.T) {
 	}
 	f.queue("late", delivery{run: &orrerypb.RunAttempt{Job: "a"}, to: mute{}})
 	if !strings.Contains(log.String(), "the agent is stopping") || f.queues["late"] != nil {
-		t.Errorf("what comes after that is not told of, or waits: %s", log.String())
+		t.Errorf("output after Close is not logged as lost, or is queued: %s", log.String())
 	}
 }
 
-// TestMessagesOfAStream are told apart as the receivers expect that are usual there, unless the job knows better.
-func TestMessagesOfAStream(t *testing.T) {
+// The default framing follows the port and scheme; a job can override it.
+func TestSyslogFraming(t *testing.T) {
 	for _, c := range []struct{ address, framing, want string }{
 		{"tcp://logs", "", "hello\n"}, {"tcp://logs:514", "", "hello\n"}, {"tcp://logs:601", "", "5 hello"}, {"tls://logs", "", "5 hello"}, {"tls://logs:514", "", "5 hello"},
 		{"tcp://logs", "octets", "5 hello"}, {"tls://logs", "lines", "hello\n"}, {"tcp://logs:5140", "lines", "hello\n"},

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// A cgroup is empty until its attempt starts, and again when its processes have ended. Only then
-// does another attempt remove it.
-func TestAttemptsLeaveEachOtherTheirCgroups(t *testing.T) {
+// A cgroup is empty before its attempt starts and after its processes have exited. Another attempt may
+// only remove it in the second case.
+func TestCgroupIsRemovedOnlyAfterUse(t *testing.T) {
 	t.Parallel()
 	g := openCgroups(t.TempDir(), slog.New(slog.DiscardHandler))
 	if g == nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
-// So does a directory that somebody has cleared away, and the error says so.
-func TestFolderGone(t *testing.T) {
+// A deleted directory only costs the output, and the error says so.
+func TestDirectoryDeleted(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	if err := os.RemoveAll(path); err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func text(t *testing.T, s *spool.Spool, a orrery.AttemptID, stream spool.Stream)
 	return string(b)
 }
 
-func TestStreamsAreToldApart(t *testing.T) {
+func TestStreamsAreSeparate(t *testing.T) {
 	d, _ := create(t, spool.Limits{})
 	w := d.Writer(attempt(1))
 	w.Write(spool.Stdout, []byte("out1 "))
@@ -113,7 +113,7 @@ func TestStreamsAreToldApart(t *testing.T) {
 	}
 }
 
-func TestNothingWrittenIsNoFile(t *testing.T) {
+func TestNoOutputNoFile(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	d.Writer(attempt(1)).Close()
 	if _, err := d.Reader().Tail(attempt(1), spool.Any, 1); orrery.CodeOf(err) != orrery.NotFound {
@@ -124,7 +124,7 @@ func TestNothingWrittenIsNoFile(t *testing.T) {
 	}
 }
 
-// Processes that a job left running may write when its attempt has ended, and that is not its output.
+// Writes of leftover processes after the attempt has ended are dropped.
 func TestNothingIsWrittenAfterTheEnd(t *testing.T) {
 	d, _ := create(t, spool.Limits{})
 	w := d.Writer(attempt(1))
@@ -140,7 +140,7 @@ func TestNothingIsWrittenAfterTheEnd(t *testing.T) {
 	}
 }
 
-func TestAnAttemptIsBounded(t *testing.T) {
+func TestAttemptLimit(t *testing.T) {
 	d, _ := create(t, spool.Limits{Attempt: 9 * (100 + 13)}) // nine records, to the byte
 	w := d.Writer(attempt(1))
 	for range 100 {
@@ -173,7 +173,7 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-func TestTheOldestGoFirst(t *testing.T) {
+func TestOldestAreDeletedFirst(t *testing.T) {
 	d, path := create(t, spool.Limits{Total: 3 * 4096})
 	running := d.Writer(attempt(100))
 	defer running.Close()
@@ -193,7 +193,7 @@ func TestTheOldestGoFirst(t *testing.T) {
 	if got := strings.Join(left(), " "); got != "10.0.1 100.0.1 8.0.1 9.0.1" {
 		t.Error(got)
 	}
-	// Another writer finds what is there, how old it is, and what is written to.
+	// Another writer finds the existing files, their ages, and which are being written.
 	old := time.Now().Add(-time.Hour)
 	if err := os.Mkdir(filepath.Join(path, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)
@@ -247,7 +247,7 @@ func TestFollow(t *testing.T) {
 	if r := <-done; r.err != nil || !r.end.Ended {
 		t.Error(r)
 	}
-	// One whose supervisor was killed has no end in its file.
+	// The file of an attempt whose supervisor was killed has no end record.
 	w = d.Writer(attempt(2))
 	defer w.Close()
 	w.Write(spool.Stdout, []byte("three"))
@@ -286,8 +286,8 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// A file that was cut anywhere reads as its beginning.
-func TestAnyCutIsABeginning(t *testing.T) {
+// A file that was truncated anywhere reads as a prefix of the original.
+func TestTruncatedFileReadsAsPrefix(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	rapid.Check(t, func(rt *rapid.T) {
 		w := d.Writer(attempt(1))
@@ -330,12 +330,12 @@ func TestTail(t *testing.T) {
 	})
 }
 
-func TestWhatDoesNotFitIsTold(t *testing.T) {
+func TestTruncationIsReported(t *testing.T) {
 	for wrote, want := range map[string]bool{"": false, "123": false, "12345": false, "123456": true, "12345678901234567890": true} {
 		tail := spool.NewTail(10)
 		_, _ = tail.Write([]byte(wrote))
 		if _, truncated := tail.Show("", 5); truncated != want {
-			t.Errorf("%q in 5 bytes is told as cut off: %t", wrote, truncated)
+			t.Errorf("%q in 5 bytes is reported as truncated: %t", wrote, truncated)
 		}
 		if shown, _ := tail.Show("exit status 1", 4); string(shown) != "exit" {
 			t.Errorf("%q in 4 bytes", shown)
@@ -343,8 +343,8 @@ func TestWhatDoesNotFitIsTold(t *testing.T) {
 	}
 }
 
-// What a record shows begins with why the attempt failed, and ends as its output does,
-// however little room there is; a child of the job gets the output alone.
+// A record starts with the reason of the failure and ends with the tail of the output, however small
+// the limit. A child of the job gets only the output.
 func TestShow(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		n := rapid.IntRange(40, 200).Draw(rt, "n")
@@ -367,7 +367,7 @@ func TestShow(t *testing.T) {
 	})
 }
 
-// A child of a job is given what its parent wrote, on however many members, and none of our words.
+// A child gets the output of its parent from all members, without Orrery's own lines.
 func TestWrittenByAll(t *testing.T) {
 	for _, c := range []struct {
 		shown     string

@@ -15,9 +15,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
-// Whatever an attempt writes and however it ends, a part of its text is that part of what is read from
-// the begin, and who goes on behind it misses nothing and is told nothing twice.
-func TestAPartAndWhatFollowsAreTheWhole(t *testing.T) {
+// For any output and result, a range of the text equals that range of a full read, and following from
+// its end neither misses nor repeats anything.
+func TestPartAndFollowGiveWholeText(t *testing.T) {
 	d, _ := create(t, spool.Limits{})
 	n := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -70,7 +70,7 @@ func TestAPartAndWhatFollowsAreTheWhole(t *testing.T) {
 	})
 }
 
-// rest is what Read gives from a position on.
+// rest returns what Read gives from a position on.
 func rest(t *rapid.T, s *spool.Spool, n int, stream spool.Stream, offset, skip int64) (text []byte) {
 	_, err := s.Read(attempt(n), stream, offset, func(r spool.Record) error { text = append(text, r.Data...); return nil })
 	if err != nil || int64(len(text)) < skip {
@@ -111,8 +111,8 @@ func TestTextIsAReader(t *testing.T) {
 	}
 }
 
-// Why an attempt failed has a line of its own, and a record shows it first.
-func TestWhyItFailed(t *testing.T) {
+// The reason of a failure is a separate line, which a record shows first.
+func TestFailureReason(t *testing.T) {
 	for stream, want := range map[spool.Stream][2]string{
 		spool.Any:    {"one\norrery: exit status 3\n", "exit status 3; output:\none\n"},
 		spool.Stdout: {"one\n", "one\n"},
@@ -138,8 +138,8 @@ func TestWhyItFailed(t *testing.T) {
 	}
 }
 
-// Who reads a text that is cut meanwhile does not take the rest for all.
-func TestATextIsCut(t *testing.T) {
+// Reading a text that is truncated meanwhile fails instead of returning a part.
+func TestTextTruncatedWhileReading(t *testing.T) {
 	d, path := create(t, spool.Limits{})
 	for cut := range int64(2 * (13 + 4)) {
 		w := d.Writer(attempt(1))
@@ -163,8 +163,8 @@ func TestATextIsCut(t *testing.T) {
 	}
 }
 
-// An attempt that is begun anew has another text, which the old one says nothing of.
-func TestATextIsWrittenAnew(t *testing.T) {
+// An attempt that is started again has a new text, unrelated to the old index.
+func TestRewrittenText(t *testing.T) {
 	d, _ := create(t, spool.Limits{})
 	s := d.Reader()
 	for _, want := range []string{"the first", "and then a longer one"} {

@@ -8,9 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/nosync"
 )
 
-// The end of an attempt is told when it is durable, and a journal that takes another's place is
-// whole on the disk before.
-func TestAnEndIsSyncedBeforeItIsNoted(t *testing.T) {
+// A result is durable before it is reported, and so is a new journal before it replaces the old one.
+func TestResultIsSyncedBeforeItIsReported(t *testing.T) {
 	nosync.Test(t, func(t *testing.T, fail func()) {
 		path := filepath.Join(t.TempDir(), "journal")
 		j := reopen(t, path)

@@ -33,7 +33,7 @@ func reopen(t interface{ Fatal(...any) }, path string) *journal {
 	return j
 }
 
-// What was noted is found, whatever the order, and wherever the file is cut: as it was then.
+// A reopened journal has what was recorded, in any order of operations.
 func TestJournal(t *testing.T) {
 	dir := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {
@@ -46,7 +46,7 @@ func TestJournal(t *testing.T) {
 			var err error
 			switch rapid.SampledFrom([]string{"group", "end", "forget", "reopen"}).Draw(t, "what") {
 			case "group":
-				err, groups[fence] = j.recordGroup(orrery.Fence(fence), int(fence)), true // after an end: of its processors
+				err, groups[fence] = j.recordGroup(orrery.Fence(fence), int(fence)), true // after an end: the group of its processors
 			case "end":
 				err, ends[fence] = j.recordEnd(held(fence, nil)), true
 				delete(groups, fence)
@@ -110,7 +110,7 @@ func TestTornJournal(t *testing.T) {
 	}
 }
 
-// History is dropped while others write.
+// Obsolete records are dropped under concurrent writes.
 func TestJournalStaysSmall(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal")
 	j := reopen(t, path)
@@ -145,7 +145,7 @@ func TestJournalStaysSmall(t *testing.T) {
 	}
 }
 
-func TestAgentsOfOneStartOfTheMachineKnowEachOther(t *testing.T) {
+func TestAgentsOfOneBoot(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.MkdirAll(Dir(dir, 1), 0o700); err != nil {
 		t.Fatal(err)

@@ -20,8 +20,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// bubble is a supervisor in a synctest bubble. Its attempts are no processes, and the machine can
-// sleep: then the clock of its boot goes on, and timers stand still.
+// bubble is a supervisor with fake processes in a synctest bubble. The machine can sleep: then its
+// boot clock advances, but timers do not.
 type bubble struct {
 	*Supervisor
 	slept atomic.Int64
@@ -31,7 +31,7 @@ type bubble struct {
 type stubborn struct {
 	heeds bool
 	ended func(task.Exit)
-	once  sync.Once // it ends once, however often it is told to
+	once  sync.Once // it exits once, however often it is signalled
 }
 
 func (s *stubborn) Term() bool {
@@ -65,7 +65,7 @@ func newBubble(t *testing.T) *bubble {
 	return b
 }
 
-// order has an agent order something.
+// order runs f like an order from an agent.
 func (b *bubble) order(f func()) {
 	b.mu.Lock()
 	f()
@@ -100,7 +100,7 @@ func (b *bubble) over() {
 }
 
 // No attempt outlives its lease, whether its machine is awake or sleeps meanwhile.
-func TestTheLeaseRunsOutWhileTheMachineSleeps(t *testing.T) {
+func TestLeaseExpiresWhileMachineSleeps(t *testing.T) {
 	for name, sleeps := range map[string]bool{"asleep": true, "awake": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -138,14 +138,14 @@ func TestTheLeaseRunsOutWhileTheMachineSleeps(t *testing.T) {
 	}
 }
 
-// done is an attempt that had ended by itself when it was told to.
+// done is an attempt that has already exited when it is terminated.
 type done struct{}
 
 func (done) Term() bool { return false }
 func (done) Kill()      {}
 
-// An attempt that is told to end while it begins, and is done before it hears it, ended by itself.
-func TestToldToEndTooLate(t *testing.T) {
+// An attempt that is stopped while it starts, but exits before the signal, keeps its own result.
+func TestStopAfterExitKeepsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBubble(t)
 		defer b.over()
@@ -167,9 +167,8 @@ func TestToldToEndTooLate(t *testing.T) {
 	})
 }
 
-// A supervisor that has carried out many attempts has nothing of them when they are forgotten,
-// whatever time they had left.
-func TestWhatIsForgottenIsGone(t *testing.T) {
+// Forgotten attempts are garbage collected, however long their timers had left.
+func TestForgottenAttemptsAreFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBubble(t)
 		defer b.over()
@@ -194,14 +193,14 @@ func TestWhatIsForgottenIsGone(t *testing.T) {
 				kept++
 			}
 		}
-		if kept > 1 { // the last one may be on somebody's stack
+		if kept > 1 { // the last one may still be on a stack
 			t.Errorf("%d of %d attempts are kept", kept, attempts)
 		}
 	})
 }
 
-// TestFailuresSayWhy in the first line of a record.
-func TestFailuresSayWhy(t *testing.T) {
+// The first line of a failed attempt's record gives the reason.
+func TestFailureLine(t *testing.T) {
 	started := orrery.Result{Started: time.Unix(1, 0)}
 	attempt := func(executor string) *process {
 		return &process{run: &orrerypb.RunAttempt{Executor: executor}, timeout: 90 * time.Minute, result: started, out: &task.Output{Masks: task.Masks{[]byte("hunter2")}}}
@@ -234,13 +233,13 @@ func TestFailuresSayWhy(t *testing.T) {
 	for _, reason := range orrery.Reasons {
 		text := describeReason(reason)
 		if text == "" || slices.Contains(told, text) {
-			t.Errorf("%s is told as %q, as is another", reason, text)
+			t.Errorf("%s is described as %q, like another reason", reason, text)
 		}
 		told = append(told, text)
 	}
 }
 
-func TestSpansAsPeopleWriteThem(t *testing.T) {
+func TestFormatDuration(t *testing.T) {
 	for want, d := range map[string]time.Duration{"10s": 10 * time.Second, "1m": time.Minute, "1m30s": 90 * time.Second, "2h": 2 * time.Hour, "1h0m5s": time.Hour + 5*time.Second, "1h10m": 70 * time.Minute} {
 		if got := formatDuration(d); got != want {
 			t.Errorf("%v is %s, want %s", d, got, want)

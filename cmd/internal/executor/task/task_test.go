@@ -29,9 +29,8 @@ func TestMasks(t *testing.T) {
 	}
 }
 
-// However a text is cut into pieces, what is shown is the same, no secret is in it, and all
-// else is.
-func TestMasksOfPieces(t *testing.T) {
+// However a text is split into writes, the result is the same: no secret, and everything else.
+func TestMaskAcrossWrites(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		letters := rapid.StringOfN(rapid.SampledFrom([]rune("ab")), MinMasked, 9, -1)
 		secrets := rapid.MapOfN(rapid.StringN(1, 3, -1), letters, 0, 3).Draw(rt, "secrets")
@@ -72,7 +71,7 @@ func TestMasksOfPieces(t *testing.T) {
 	})
 }
 
-func TestAnAuthorityThatCannotBeRead(t *testing.T) {
+func TestUnreadableCA(t *testing.T) {
 	if _, err := (TLS{CAFile: "/no/such.pem"}).config(); err == nil || !strings.Contains(err.Error(), "tlsRootCAsFile: open /no/such.pem") {
 		t.Errorf("error %v, want one that says why", err)
 	}

@@ -47,7 +47,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// The page shows the example as it is.
+// The docs show the example unchanged.
 func TestTheExampleOfThePage(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/plugins.md")
 	if err != nil {

@@ -1,4 +1,4 @@
-package apart
+package worker
 
 import (
 	"bytes"
@@ -14,10 +14,11 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
 )
 
-// holds is a variable that says how many megabytes the process of the rehearsal has in use from the start.
+// holds is the variable with the megabytes that the rehearsal process allocates at its start.
 const holds = "ORRERY_HOLDS"
 
-// TestMain is the process of the rehearsal if it is started as one. It ends early if it is told a secret.
+// TestMain acts as the rehearsal process if it is started as one. It exits early if it is given a
+// secret.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == Command {
 		megabytes, _ := strconv.Atoi(os.Getenv(holds))
@@ -47,7 +48,7 @@ func shop() rehearse.Rehearsal {
 	return day
 }
 
-func TestItAnswersAsARehearsalHereWould(t *testing.T) {
+func TestSameAnswerAsInProcess(t *testing.T) {
 	day := shop()
 	before := day
 	before.Jobs = before.Jobs[2:]
@@ -74,7 +75,7 @@ func TestItAnswersAsARehearsalHereWould(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeRehearsedIsRejected(t *testing.T) {
+func TestInvalidOrders(t *testing.T) {
 	good, bad, long := shop(), shop(), shop()
 	bad.Jobs[0].Schedule = "nonsense"
 	long.To = long.From.AddDate(1, 0, 0)

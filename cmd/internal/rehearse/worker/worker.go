@@ -1,6 +1,6 @@
-// Package apart runs rehearsals in a process of their own. It gives way to all others, has bounded
-// memory, and ends with whoever asked, so an agent can offer rehearsals without being held up.
-package apart
+// Package worker runs rehearsals in a separate process. It has the lowest priority and bounded
+// memory, and exits with its caller, so an agent can offer rehearsals without being slowed down.
+package worker
 
 import (
 	"bytes"
@@ -27,19 +27,19 @@ import (
 // Command is the command of this program that must call [Serve].
 const Command = "rehearsal"
 
-// Order is what to rehearse.
+// Order describes the rehearsal to run.
 type Order struct {
 	Day    rehearse.Rehearsal
-	Before *rehearse.Rehearsal // to compare with; nil: nothing
-	Past   []rehearse.Past     // to compare with, of a day that has passed; nil: nothing
+	Before *rehearse.Rehearsal // to compare with; may be nil
+	Past   []rehearse.Past     // what really happened on that day, to compare with; may be nil
 
 	Suggest bool // look for better start times, and compare the day with them
 
-	Zone string // of both; times lose it on their way to the process
+	Zone string // of both days, as JSON drops it from times
 }
 
-// said is a line that the process writes. The last one has an answer or an error.
-type said struct {
+// status is a line that the process writes. The last one has an answer or an error.
+type status struct {
 	Part   float64        `json:"part"`
 	Answer *api.Rehearsal `json:"answer,omitempty"`
 	Error  string         `json:"error,omitempty"`
@@ -81,34 +81,35 @@ func (o Order) rehearse(progress func(part float64) bool) (api.Rehearsal, error)
 	return reports[0].ForAPI(reports[1]), nil
 }
 
-// tellEvery is the interval of progress reports. They also end the process soon after the agent has
-// died, since nobody reads them then.
-const tellEvery = time.Second / 4
+// progressInterval is the interval of progress reports. They also stop the process soon after the
+// agent has died, since writing fails then.
+const progressInterval = time.Second / 4
 
-// Longest is how long a rehearsal may take.
-const Longest = 10 * time.Minute
+// Timeout is how long a rehearsal may take.
+const Timeout = 10 * time.Minute
 
-// Run rehearses in a process of its own, which ends with ctx. progress receives the completed
-// fraction. The error is Invalid if the cluster would reject a job or a fault, or if it is too much.
+// Run rehearses in a separate process, which is killed when ctx ends. progress receives the completed
+// fraction. The error is Invalid if the cluster would reject a job or a fault, or if the rehearsal
+// exceeds its time or memory.
 func Run(ctx context.Context, order Order, progress func(part float64)) (*api.Rehearsal, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the program that rehearses: %w", err)
+		return nil, fmt.Errorf("find the program for the rehearsal: %w", err)
 	}
-	order.Day = bare(order.Day)
+	order.Day = stripped(order.Day)
 	if order.Before != nil {
-		before := bare(*order.Before)
+		before := stripped(*order.Before)
 		order.Before = &before
 	}
-	asked, err := json.Marshal(order)
+	request, err := json.Marshal(order)
 	if err != nil {
 		return nil, err
 	}
-	within, cancel := context.WithTimeout(ctx, Longest)
+	limited, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	cmd := exec.CommandContext(within, program, Command)
+	cmd := exec.CommandContext(limited, program, Command)
 	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(asked), &stderr
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(request), &stderr
 	cmd.WaitDelay = time.Second
 	ownGroup(cmd)
 	stdout, err := cmd.StdoutPipe()
@@ -119,22 +120,22 @@ func Run(ctx context.Context, order Order, progress func(part float64)) (*api.Re
 		return nil, fmt.Errorf("start a process for the rehearsal: %w", err)
 	}
 	last, err := follow(stdout, progress)
-	ended := cmd.Wait()
+	exitErr := cmd.Wait()
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case within.Err() != nil:
-		return nil, orrery.Invalidf("this takes more than %s: rehearse fewer hours, or use orrery rehearse", Longest)
+	case limited.Err() != nil:
+		return nil, orrery.Invalidf("the rehearsal takes longer than %s: rehearse fewer hours, or use orrery rehearse", Timeout)
 	case last.Error != "":
 		return nil, orrery.Errorf(last.Code, "%s", last.Error)
 	case last.Answer == nil:
-		return nil, fmt.Errorf("the process of the rehearsal ended early: %w: %s", errors.Join(ended, err), strings.TrimSpace(stderr.String()))
+		return nil, fmt.Errorf("the rehearsal process exited early: %w: %s", errors.Join(exitErr, err), strings.TrimSpace(stderr.String()))
 	}
 	return last.Answer, nil
 }
 
-// follow reads what the process says until it has said all.
-func follow(stdout io.Reader, progress func(part float64)) (last said, err error) {
+// follow reads the process's status lines up to the last.
+func follow(stdout io.Reader, progress func(part float64)) (last status, err error) {
 	for lines := json.NewDecoder(stdout); last.Answer == nil && last.Error == ""; {
 		if err := lines.Decode(&last); err != nil {
 			return last, err
@@ -144,8 +145,8 @@ func follow(stdout io.Reader, progress func(part float64)) (last said, err error
 	return last, nil
 }
 
-// bare leaves out what a rehearsal does not need and nobody else should see.
-func bare(day rehearse.Rehearsal) rehearse.Rehearsal {
+// stripped removes the job fields that a rehearsal does not need and that may be secret.
+func stripped(day rehearse.Rehearsal) rehearse.Rehearsal {
 	jobs := make([]rehearse.Job, len(day.Jobs))
 	for i, j := range day.Jobs {
 		j.ExecutorConfig, j.Processors, j.Metadata, j.Notify = nil, nil, nil, orrery.Notify{}
@@ -155,46 +156,46 @@ func bare(day rehearse.Rehearsal) rehearse.Rehearsal {
 	return day
 }
 
-// mostMemory bounds what a rehearsal keeps in memory, in bytes. Ten thousand jobs need a third of it.
-const mostMemory = 400 << 20
+// maxMemory bounds the live heap of a rehearsal, in bytes. Ten thousand jobs need a third of it.
+const maxMemory = 400 << 20
 
-// Serve rehearses what in orders, and writes progress and the answer to out.
+// Serve reads an [Order] from in, runs it, and writes progress and the answer to out.
 func Serve(in io.Reader, out io.Writer) error {
-	alone := runtime.GOMAXPROCS(1) == 1 // there is one processor, or a quota of one
-	giveWay()
-	// On a machine without memory this process is to go, and not the agent or a job.
+	singleCPU := runtime.GOMAXPROCS(1) == 1 // there is one processor, or a quota of one
+	lowerPriority()
+	// If memory runs out, the kernel should kill this process rather than the agent or a job.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0o644)
 	debug.SetGCPercent(400) // nearly all memory is short-lived
-	debug.SetMemoryLimit(mostMemory)
+	debug.SetMemoryLimit(maxMemory)
 
 	var order Order
 	if err := json.NewDecoder(in).Decode(&order); err != nil {
-		return fmt.Errorf("read what to rehearse: %w", err)
+		return fmt.Errorf("read the rehearsal request: %w", err)
 	}
 	lines := json.NewEncoder(out)
-	told, rested := time.Now(), time.Now()
+	reported, slept := time.Now(), time.Now()
 	var failed error
 	answer, err := order.rehearse(func(part float64) bool {
-		if alone { // a quota is shared with the agent, whatever the priorities are
-			time.Sleep(time.Since(rested))
-			rested = time.Now()
+		if singleCPU { // a quota is shared with the agent, whatever the priorities are
+			time.Sleep(time.Since(slept))
+			slept = time.Now()
 		}
-		if failed == nil && time.Since(told) > tellEvery {
-			told = time.Now()
-			if failed = lines.Encode(said{Part: part}); failed == nil && inUse() > mostMemory {
-				failed = orrery.Invalidf("this needs more than %d MB of memory: rehearse fewer hours, or use orrery rehearse", mostMemory>>20)
+		if failed == nil && time.Since(reported) > progressInterval {
+			reported = time.Now()
+			if failed = lines.Encode(status{Part: part}); failed == nil && liveHeap() > maxMemory {
+				failed = orrery.Invalidf("the rehearsal needs more than %d MB of memory: rehearse fewer hours, or use orrery rehearse", maxMemory>>20)
 			}
 		}
 		return failed == nil
 	})
 	if err = cmp.Or(failed, err); err != nil {
-		return lines.Encode(said{Error: err.Error(), Code: orrery.CodeOf(err)})
+		return lines.Encode(status{Error: err.Error(), Code: orrery.CodeOf(err)})
 	}
-	return lines.Encode(said{Part: 1, Answer: &answer})
+	return lines.Encode(status{Part: 1, Answer: &answer})
 }
 
-// inUse returns how many bytes the last garbage collection found in use.
-func inUse() uint64 {
+// liveHeap returns how many bytes the last garbage collection found in use.
+func liveHeap() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()

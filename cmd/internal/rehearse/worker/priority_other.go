@@ -1,8 +1,8 @@
 //go:build !unix
 
-package apart
+package worker
 
 import "os/exec"
 
 func ownGroup(*exec.Cmd) {}
-func giveWay()           {}
+func lowerPriority()     {}

@@ -1,4 +1,4 @@
-package apart
+package worker
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// TestItGivesWay to all others, and ends with whoever asked: the day would take minutes.
-func TestItGivesWay(t *testing.T) {
-	t.Setenv("GOMAXPROCS", "1") // as on a small machine, where it rests for as long as it works
+// The process has the lowest priority and exits with its caller. The whole day would take minutes.
+func TestLowPriorityAndCancel(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "1") // as on a small machine, where it sleeps for as long as it works
 	day := shop()
 	day.To = day.From.AddDate(1, 0, 0)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -25,13 +25,13 @@ func TestItGivesWay(t *testing.T) {
 	told, last := 0, 0.0
 	_, err := Run(ctx, Order{Day: day, Zone: "UTC"}, func(part float64) {
 		if part < last || part == 0 && told > 1 {
-			t.Errorf("it goes on from %v to %v", last, part)
+			t.Errorf("progress went from %v to %v", last, part)
 		}
 		last = part
 		switch told++; told {
 		case 1:
 			if pid = child(t); pid == "" {
-				t.Fatal("the rehearsal has no process of its own")
+				t.Fatal("the rehearsal has no separate process")
 			}
 			since, worked = time.Now(), processorTime(t, pid)
 		case 5:
@@ -64,7 +64,7 @@ func child(t *testing.T) string {
 	t.Helper()
 	lists, err := filepath.Glob("/proc/self/task/*/children")
 	if err != nil || len(lists) == 0 {
-		t.Skip("the kernel does not tell of children")
+		t.Skip("the kernel does not list children")
 	}
 	for _, list := range lists {
 		if pids, _ := os.ReadFile(list); len(pids) > 0 {
@@ -84,7 +84,7 @@ func stat(t *testing.T, path string) []string {
 	return strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 }
 
-// processorTime is how long a process has worked.
+// processorTime returns the CPU time of a process.
 func processorTime(t *testing.T, pid string) (worked time.Duration) {
 	t.Helper()
 	const tick = time.Second / 100

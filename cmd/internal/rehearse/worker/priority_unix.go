@@ -1,21 +1,21 @@
 //go:build unix
 
-package apart
+package worker
 
 import (
 	"os/exec"
 	"syscall"
 )
 
-// lowest is the niceness that gives way to everything.
+// lowest is the niceness with the lowest priority.
 const lowest = 19
 
-// ownGroup has cmd run in a process group of its own.
+// ownGroup makes cmd run in a new process group.
 func ownGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// giveWay lowers the priority of this process. On Linux that of a process is that of one thread, and
-// that of a group is that of all threads.
-func giveWay() {
+// lowerPriority lowers the priority of this process. It sets that of the group, because on Linux the
+// priority of a process only applies to one thread.
+func lowerPriority() {
 	if syscall.Getpgrp() == syscall.Getpid() {
 		_ = syscall.Setpriority(syscall.PRIO_PGRP, 0, lowest) // lowering it is always allowed
 	}

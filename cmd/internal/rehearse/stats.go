@@ -1,0 +1,326 @@
+package rehearse
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// stats accumulates the results of the day as totals, not events.
+type stats struct {
+	world   *world
+	jobs    []jobStats // in the order of the rehearsal's
+	groups  []*groupStats
+	open    map[uint64]*run // executions, by id
+	waiting int             // reported ones that have not started
+
+	sampled int // minutes
+}
+
+// jobStats accumulates the results of one job.
+type jobStats struct {
+	*Job
+	key   uint64 // from its name, for random numbers
+	group *groupStats
+	JobReport
+	lastDue, lastStart time.Time
+	usual              time.Duration // the longest time between two due times
+}
+
+// groupStats accumulates the load of the members that can run certain jobs.
+type groupStats struct {
+	name      string
+	members   []*member
+	busy      int       // parts of slots in use now
+	peak      int       // since the last sample
+	waiting   int       // runs that may start and have no member
+	since     time.Time // when Minute.Full was last updated
+	minutes   []Minute  // of the reported time
+	unmatched int       // if there are no members: how many sets of tags led here
+}
+
+// run is an open execution.
+type run struct {
+	job      *jobStats
+	due      time.Time
+	reported bool
+	waiting  bool // for a member
+	started  bool
+}
+
+// sampleAt is the second of each minute at which waiting runs are counted.
+const sampleAt = 30 * time.Second
+
+func newStats(w *world) *stats {
+	s := &stats{world: w, jobs: make([]jobStats, len(w.day.Jobs)), open: make(map[uint64]*run)}
+	groups, byTags := map[string]*groupStats{}, map[string]*groupStats{}
+	groupOf := func(placement orrery.Placement) *groupStats {
+		tags := fmt.Sprint(placement.Tags) // in the order of their names
+		if g := byTags[tags]; g != nil {
+			return g
+		}
+		var matching []*member
+		names := ""
+		for _, m := range w.members {
+			if placement.Matches(m.Tags) {
+				matching, names = append(matching, m), names+m.Name+"\x00"
+			}
+		}
+		g := groups[names]
+		if g == nil {
+			g = &groupStats{name: nameOf(placement.Tags, len(matching) == len(w.members)), members: matching, minutes: make([]Minute, int(w.day.To.Sub(w.day.From)/time.Minute)+1)}
+			groups[names] = g
+			s.groups = append(s.groups, g)
+			for _, m := range matching {
+				m.groups = append(m.groups, g)
+			}
+		}
+		if len(matching) == 0 {
+			g.addUnmatched(placement.Tags)
+		}
+		byTags[tags] = g
+		return g
+	}
+	for i := range w.day.Jobs {
+		job := &w.day.Jobs[i]
+		key := uint64(14695981039346656037)
+		for _, b := range []byte(job.Name) {
+			key = (key ^ uint64(b)) * 1099511628211
+		}
+		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(job.Placement(w.day.Config)), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}}
+	}
+	return s
+}
+
+func (s *stats) job(i int) *jobStats { return &s.jobs[i] }
+
+// reported reports whether a due time is in the requested period.
+func (s *stats) reported(due time.Time) bool {
+	return !due.Before(s.world.day.From) && due.Before(s.world.day.To)
+}
+
+// handle handles an emitted event.
+func (s *stats) handle(event any) {
+	switch e := event.(type) {
+	case actors.AttemptBegun:
+		if r := s.open[uint64(e.Attempt.Execution)]; r != nil {
+			if !r.started {
+				s.started(r)
+			}
+		}
+	case *orrerypb.Event:
+		switch e.GetKind() {
+		case store.EventExecutionCreated:
+			s.created(e)
+		case store.EventExecutionReady:
+			s.setWaiting(s.open[e.GetExecution()], true)
+		case store.EventSkipped, store.EventExecutionClosed:
+			s.closed(e)
+		}
+	}
+}
+
+func (s *stats) created(e *orrerypb.Event) {
+	j := s.world.jobs[orrery.UID(e.GetUid())]
+	r := &run{job: j, due: s.world.clock()}
+	if e.GetDueNs() != 0 {
+		r.due = wire.Time(e.GetDueNs())
+	}
+	j.dueAt(r.due)
+	if r.reported = s.reported(r.due); r.reported {
+		j.Runs++
+		s.waiting++
+		j.group.minutes[s.minute(r.due)].Due++
+	}
+	s.open[e.GetExecution()] = r
+}
+
+// setWaiting records whether a run waits for a member.
+func (s *stats) setWaiting(r *run, waiting bool) {
+	if r == nil || r.waiting == waiting {
+		return
+	}
+	g := r.job.group
+	s.addFull(g)
+	if r.waiting = waiting; waiting {
+		g.waiting++
+	} else {
+		g.waiting--
+	}
+}
+
+// addFull updates the time in which runs waited for members of a group.
+func (s *stats) addFull(g *groupStats) {
+	from, to := later(g.since, s.world.day.From), s.world.clock()
+	if to.After(s.world.day.To) {
+		to = s.world.day.To
+	}
+	for g.waiting > 0 && from.Before(to) {
+		i := s.minute(from)
+		end := s.world.day.From.Add(time.Duration(i+1) * time.Minute)
+		if to.Before(end) {
+			end = to
+		}
+		g.minutes[i].Full += int32(end.Sub(from) / time.Millisecond)
+		from = end
+	}
+	g.since = s.world.clock()
+}
+
+func (s *stats) started(r *run) {
+	now, j := s.world.clock(), r.job
+	r.started = true
+	s.setWaiting(r, false)
+	if r.reported {
+		j.recordGap(now)
+	}
+	j.lastStart = now
+	if !r.reported {
+		return
+	}
+	s.waiting--
+	s.notifyWatch(r, now, orrery.ReasonNone)
+	late := now.Sub(r.due)
+	if late > s.world.day.Late {
+		j.Late++
+	}
+	if late > j.Delay {
+		j.Delay, j.DelayOf = late, r.due
+	}
+}
+
+// countWaiting counts the runs that are late and still waiting when the rehearsal ends.
+func (s *stats) countWaiting() {
+	for _, r := range s.open {
+		if r.reported && !r.started && s.world.clock().Sub(r.due) > s.world.day.Late {
+			r.job.Waiting++
+		}
+	}
+}
+
+func (s *stats) notifyWatch(r *run, started time.Time, reason orrery.Reason) {
+	if watch := s.world.day.Watch; watch != nil {
+		watch(RunResult{Job: r.job.Name, Due: r.due, Started: started, Reason: reason})
+	}
+}
+
+func (s *stats) closed(e *orrerypb.Event) {
+	r := s.open[e.GetExecution()]
+	delete(s.open, e.GetExecution())
+	if r == nil {
+		s.misfired(e)
+		return
+	}
+	s.setWaiting(r, false)
+	if !r.started && r.reported {
+		s.waiting--
+	}
+	if !r.reported {
+		return
+	}
+	if !r.started {
+		if r.job.lastStart.IsZero() {
+			r.job.lastStart = r.due // it has not started since then
+		}
+		r.job.recordGap(s.world.clock())
+		s.notifyWatch(r, time.Time{}, orrery.Reason(e.GetReason()))
+	}
+	outcome := orrery.Outcome(e.GetOutcome())
+	switch {
+	case !r.started && (outcome == orrery.OutcomeFailed || e.GetReason() == string(orrery.ReasonUnplaced) || e.GetReason() == string(orrery.ReasonStartDeadline)):
+		r.job.Missed++
+	case outcome == orrery.OutcomeLost:
+		r.job.Lost++
+	case !r.started:
+		r.job.Skipped++
+	default:
+		return
+	}
+	r.job.Reasons[e.GetReason()]++
+}
+
+// misfired records due times that passed without a leader and are not caught up.
+func (s *stats) misfired(e *orrerypb.Event) {
+	j := s.world.jobs[orrery.UID(e.GetUid())]
+	schedule, err := orrery.ParseSchedule(j.ScheduleSpec(s.world.day.Config, cmp.Or(j.Created, s.world.start)))
+	if err != nil {
+		return // it was valid when the day started
+	}
+	for due := wire.Time(e.GetDueNs()); !due.IsZero() && !due.After(wire.Time(max(e.GetSkippedToNs(), e.GetDueNs()))); due = schedule.Next(due) {
+		j.dueAt(due)
+		if s.reported(due) {
+			j.Runs++
+			j.Skipped++
+			j.Reasons[e.GetReason()]++
+			s.notifyWatch(&run{job: j, due: due}, time.Time{}, orrery.Reason(e.GetReason()))
+		}
+	}
+}
+
+// recordGap updates the longest time without a start, at each start and each run that never starts.
+func (j *jobStats) recordGap(now time.Time) {
+	if gap := now.Sub(j.lastStart); !j.lastStart.IsZero() && gap > j.Gap {
+		j.Gap, j.GapFrom = gap, j.lastStart
+	}
+}
+
+// dueAt updates the usual interval of a job.
+func (j *jobStats) dueAt(due time.Time) {
+	if !j.lastDue.IsZero() {
+		j.usual = max(j.usual, due.Sub(j.lastDue))
+	}
+	j.lastDue = due
+}
+
+// busy adds parts of a member's slots to those in use, or removes them.
+func (s *stats) busy(m *member, parts int) {
+	s.integrate(m)
+	m.busy += parts
+	if s.reported(s.world.clock()) {
+		m.peak = max(m.peak, m.busy, m.busy-parts)
+		if parts > 0 {
+			m.starts++
+		}
+	}
+	for _, g := range m.groups {
+		g.busy += parts
+		g.peak = max(g.peak, g.busy)
+	}
+}
+
+// integrate integrates a member's load over time, within From and To.
+func (s *stats) integrate(m *member) {
+	now := s.world.clock()
+	if now.After(s.world.day.To) {
+		now = s.world.day.To
+	}
+	if now.After(m.since) {
+		m.used += time.Duration(m.busy) * now.Sub(m.since)
+		m.since = now
+	}
+}
+
+// sample records the load and the waiting runs each minute.
+func (s *stats) sample() {
+	now := s.world.clock()
+	if s.reported(now) {
+		i := s.minute(now)
+		for _, g := range s.groups {
+			g.minutes[i].Busy, g.minutes[i].Waiting = int32((g.peak+slotParts-1)/slotParts), int32(g.waiting)
+		}
+		s.sampled = i + 1
+	}
+	for _, g := range s.groups {
+		g.peak = g.busy
+	}
+	s.world.at(now.Truncate(time.Minute).Add(time.Minute+sampleAt), s.sample)
+}
+
+// minute returns the number of minutes since From.
+func (s *stats) minute(at time.Time) int { return int(at.Sub(s.world.day.From) / time.Minute) }
