@@ -5,9 +5,9 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/apart"
+	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 )
 
 // commands returns all commands.
@@ -29,7 +29,7 @@ func group(use, short string, verbs ...*cobra.Command) *cobra.Command {
 
 // superviseCommand is run by an agent to supervise its processes.
 func superviseCommand() *cobra.Command {
-	var o executor.SuperviseOptions
+	var o supervisor.Options
 	cmd := &cobra.Command{
 		Use:    "supervise",
 		Short:  "Supervise a member's job processes; started by the agent",
@@ -37,7 +37,7 @@ func superviseCommand() *cobra.Command {
 		Args:   checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Release = release()
-			return executor.Supervise(cmd.Context(), o)
+			return supervisor.Run(cmd.Context(), o)
 		},
 	}
 	cmd.Flags().StringVar(&o.Dir, "dir", "", "the member's data directory")
@@ -62,10 +62,10 @@ func pluginCommand() *cobra.Command {
 // rehearsalCommand is run by an agent for each rehearsal requested through the API.
 func rehearsalCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    apart.Command,
+		Use:    worker.Command,
 		Short:  "Run the rehearsal requested on stdin; started by an agent",
 		Hidden: true,
 		Args:   checkArgs(cobra.NoArgs),
-		RunE:   func(cmd *cobra.Command, _ []string) error { return apart.Serve(cmd.InOrStdin(), cmd.OutOrStdout()) },
+		RunE:   func(cmd *cobra.Command, _ []string) error { return worker.Serve(cmd.InOrStdin(), cmd.OutOrStdout()) },
 	}
 }

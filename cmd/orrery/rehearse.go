@@ -284,7 +284,7 @@ func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 		fmt.Fprintf(w, "Across %d rehearsals, there are %s to %s such runs.\n", a.Days, rehearse.Count(a.Least), rehearse.Count(a.Most))
 	}
 	if a.Assumed > 0 {
-		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, len(a.Jobs), shortDuration(rehearse.UsualTake))
+		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n", a.Assumed, len(a.Jobs), shortDuration(rehearse.DefaultDuration))
 	}
 	for _, t := range []printer.Table{troubledTable(a), densityTable(a), busiestTable(a)} {
 		if len(t.Rows) == 0 {

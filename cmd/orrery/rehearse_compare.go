@@ -187,7 +187,7 @@ func writeScore(w io.Writer, s *rehearse.Score, recorded bool) error {
 		rehearse.Tally
 	}{{"actual", s.Was}, {"forecast", s.Forecast}, {"no delay", s.Baseline}} {
 		cells := []any{row.name, s.Runs, orDash(row.Late), orDash(row.Missed), orDash(row.Skipped)}
-		for _, d := range []time.Duration{row.Error.Half, row.Error.Most, row.Error.Nearly, row.Error.Longest, row.Delay} {
+		for _, d := range []time.Duration{row.Error.P50, row.Error.P90, row.Error.P99, row.Error.Max, row.Delay} {
 			if row.name == "actual" {
 				cells = append(cells, "-")
 			} else {

@@ -298,7 +298,7 @@ func assumeMembers(stderr io.Writer) []rehearse.Member {
 // assumeDurations sets the run times of jobs that never ran. The last matching pattern applies.
 func assumeDurations(jobs []rehearse.Job, takes []string) error {
 	for i := range jobs {
-		jobs[i].Takes, jobs[i].TakesMost = rehearse.UsualTake, rehearse.UsualTake
+		jobs[i].Takes, jobs[i].TakesMost = rehearse.DefaultDuration, rehearse.DefaultDuration
 	}
 	return eachMatch(jobs, "--takes", "90s or 5m..8m, or 'backup-*=40m'", takes, func(j *rehearse.Job, from, to time.Duration) { j.Takes, j.TakesMost = from, to })
 }
@@ -401,8 +401,8 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 	case store.EventAttemptAssigned:
 		if run != nil {
 			run.assigned[e.GetAttempt().GetSlot()] = at
-			if run.Begun.IsZero() {
-				run.Begun = at
+			if run.Started.IsZero() {
+				run.Started = at
 			}
 		}
 	case store.EventAttemptEnded:
@@ -411,7 +411,7 @@ func (r *recordedRuns) add(e *orrerypb.Event) {
 		}
 	case store.EventAttemptWithdrawn:
 		if run != nil && e.GetAttempt().GetN() == 1 {
-			run.Begun = time.Time{}
+			run.Started = time.Time{}
 		}
 	case store.EventSkipped, store.EventExecutionClosed:
 		if run == nil && e.GetSkippedToNs() != 0 && !r.seen[id] { // a gap of due times
@@ -435,7 +435,7 @@ func (r *recordedRuns) end(run *recordedRun) {
 
 func (r *recordedRuns) history() rehearse.History {
 	for _, run := range r.open {
-		if !run.Begun.IsZero() {
+		if !run.Started.IsZero() {
 			r.end(run)
 		}
 	}

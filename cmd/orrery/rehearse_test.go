@@ -121,7 +121,7 @@ func TestRehearseComparesChanges(t *testing.T) {
 		"there is no member \"db3\": did you mean db": {"--without", "db3"},
 		"there is no member \"db9\"":                  {"--fault", "02:10 power-loss db9"},
 		"fire: expected power-loss, partition":        {"--fault", "02:10 fire db1"},
-		"the rehearsal is over by then":               {"--fault", "08:10 power-loss db1"},
+		"this time is after the end of the rehearsal": {"--fault", "08:10 power-loss db1"},
 		"--check: expected the jobs of a cluster":     {"--check"},
 	} {
 		if _, stderr, code := run(t, "", with(args...)...); code != exitUsage || !strings.Contains(stderr, want) {
@@ -180,7 +180,7 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 
 // Runs that differ from the forecast are listed, and fail the command if --agree demands more.
 func TestForecastMismatchesAreListed(t *testing.T) {
-	score := &rehearse.Score{Runs: 4, Agree: 3, Late: time.Minute, Differ: []rehearse.Difference{{Job: "ran after all", Due: noon, Began: noon}}}
+	score := &rehearse.Score{Runs: 4, Agree: 3, Late: time.Minute, Differ: []rehearse.Difference{{Job: "ran after all", Due: noon, Started: noon}}}
 	var shown strings.Builder
 	if err := writeChecked(&shown, score); err != nil || !strings.Contains(shown.String(), "ran after all  2027-01-31 12:00:00Z  -          2027-01-31 12:00:00Z\n") {
 		t.Errorf("%v\n%s", err, &shown)
@@ -206,8 +206,8 @@ func TestRehearseSources(t *testing.T) {
 		text string
 		code int
 	}{
-		"--day 2027-03-09": {"All 3 runs begin within 1m", exitOK},
-		"--day 2027-03-09 --snapshot " + file + members:    {"All 3 runs begin within 1m", exitOK},
+		"--day 2027-03-09": {"All 3 runs start within 1m", exitOK},
+		"--day 2027-03-09 --snapshot " + file + members:    {"All 3 runs start within 1m", exitOK},
 		"--day 2027-03-09 -f -":                            {"assuming one member with ", exitOK},
 		"--day 2027-03-09 --without three":                 {`there is no member "three"`, exitUsage},
 		"--check":                                          {"the history has no runs of that day", exitNotFound},
@@ -253,7 +253,7 @@ func TestARecordingHasEachDueTime(t *testing.T) {
 	for _, p := range h.Past {
 		if p.Due.Before(result.History.Start.Add(4 * time.Minute)) {
 			text := p.Job + p.Due.UTC().Format(" 04:05 ") + string(p.Reason)
-			if late := p.Begun.Sub(p.Due); !p.Begun.IsZero() && (late < 0 || late > 10*time.Second) {
+			if late := p.Started.Sub(p.Due); !p.Started.IsZero() && (late < 0 || late > 10*time.Second) {
 				t.Errorf("%s began %s late", text, late)
 			}
 			got = append(got, text)

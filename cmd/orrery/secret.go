@@ -19,7 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/client"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
@@ -46,8 +46,8 @@ func secretSetCommand() *cobra.Command {
 		if value.Value, err = secretValue(cmd, names[0], file); err != nil {
 			return err
 		}
-		if len(value.Value) < executor.MinMasked {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n", names[0], executor.MinMasked)
+		if len(value.Value) < task.MinMasked {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: jobs that print %s reveal it: only values of %d bytes or more are masked in their output\n", names[0], task.MinMasked)
 		}
 		return printOnSuccess(cmd, c.SetSecret(cmd.Context(), names[0], value), "secret "+names[0]+" is set")
 	})

@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/apart"
+	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -96,7 +96,7 @@ func (w *world) callAs(op httpapi.Operation, answers int, code orrery.Code) (ans
 	client := &patient{ResponseRecorder: r, began: time.Now()}
 	special := asks[op.Method+" "+op.Path]
 	path := cmp.Or(special.path, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(op.Path))
-	rehearse := func(context.Context, apart.Order, func(float64)) (*api.Rehearsal, error) {
+	rehearse := func(context.Context, worker.Order, func(float64)) (*api.Rehearsal, error) {
 		return &api.Rehearsal{}, nil
 	}
 	httpapi.New(m, httpapi.Options{Rehearse: rehearse}).ServeHTTP(client, httptest.NewRequest(op.Method, "http://127.0.0.1"+path, strings.NewReader(special.body)))

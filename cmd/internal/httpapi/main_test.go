@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/apart"
+	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == apart.Command { // the process of a rehearsal
-		if err := apart.Serve(os.Stdin, os.Stdout); err != nil {
+	if len(os.Args) > 1 && os.Args[1] == worker.Command { // the process of a rehearsal
+		if err := worker.Serve(os.Stdin, os.Stdout); err != nil {
 			os.Exit(1)
 		}
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/apart"
+	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -23,7 +23,7 @@ var rehearsalOperations = []operation{
 			{"from", "start; default the next midnight", isText, nil}, {"to", "end; default one day later, at most 7 days", isText, nil},
 			{"timezone", "of the sentence and of fault; default the cluster's", isText, nil},
 			{"without", "members to take away, separated by commas", isText, nil},
-			{"fault", "what happens to members, such as 02:10 power-loss db1,db2 for 30m, 02:10 slow-runs db1 x3 or 04:00 rolling-restart all: " + rehearse.FaultWords() + ". Repeatable", isText, nil},
+			{"fault", "what happens to members, such as 02:10 power-loss db1,db2 for 30m, 02:10 slow-runs db1 x3 or 04:00 rolling-restart all: " + rehearse.FaultNames() + ". Repeatable", isText, nil},
 			{"score", "rehearse a day that has passed, by default yesterday, as it was planned when it began, and compare it with the history: see score in the response. Changes are not possible", isFlag, nil},
 			{"suggest", "look for better start times for the jobs that may be moved: see suggestion in the response. Other changes are not possible", isFlag, nil},
 			{"move", "with suggest: how much later jobs may start that have no " + rehearse.MoveKey + " in their metadata, such as backup-*=2h, or 1h for all. Repeatable", isText, nil},
@@ -40,8 +40,8 @@ const (
 	maxRehearsals = 4
 )
 
-// Rehearse runs a rehearsal. It is [apart.Run].
-type Rehearse func(ctx context.Context, order apart.Order, progress func(part float64)) (*api.Rehearsal, error)
+// Rehearse runs a rehearsal. It is [worker.Run].
+type Rehearse func(ctx context.Context, order worker.Order, progress func(part float64)) (*api.Rehearsal, error)
 
 // rehearsals limits them.
 type rehearsals struct{ line, turn room }
@@ -61,7 +61,7 @@ func (a *API) rehearse(c *call) error {
 		return err
 	}
 	if !c.has("progress") {
-		c.stay(maxRehearsals*apart.Longest + answerWithin)
+		c.stay(maxRehearsals*worker.Timeout + answerWithin)
 		answer, err := a.inTurn(c.r.Context(), order, func(float64) {})
 		if err != nil {
 			return err
@@ -81,7 +81,7 @@ func (a *API) rehearse(c *call) error {
 }
 
 // inTurn rehearses once no other rehearsal runs here.
-func (a *API) inTurn(ctx context.Context, order apart.Order, progress func(part float64)) (*api.Rehearsal, error) {
+func (a *API) inTurn(ctx context.Context, order worker.Order, progress func(part float64)) (*api.Rehearsal, error) {
 	if err := a.rehearsals.turn.wait(ctx); err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (a *API) inTurn(ctx context.Context, order apart.Order, progress func(part 
 }
 
 // orderOf reads what to rehearse.
-func (a *API) orderOf(c *call) (order apart.Order, err error) {
+func (a *API) orderOf(c *call) (order worker.Order, err error) {
 	var changes []declared
 	if c.r.ContentLength != 0 {
 		if changes, _, err = a.declare(c); err != nil {
@@ -131,7 +131,7 @@ func (a *API) orderOf(c *call) (order apart.Order, err error) {
 		if edited {
 			return order, orrery.Invalidf("score: expected no changes with it, because the day has passed")
 		}
-		err = c.orderPast(&order, day, views, cmp.Or(takes, rehearse.UsualTake))
+		err = c.orderPast(&order, day, views, cmp.Or(takes, rehearse.DefaultDuration))
 		return order, err
 	}
 	for _, v := range views {
@@ -143,7 +143,7 @@ func (a *API) orderOf(c *call) (order apart.Order, err error) {
 	order.Day.Jobs = changed(day.Jobs, changes)
 	for _, jobs := range [][]rehearse.Job{day.Jobs, order.Day.Jobs} {
 		for i := range jobs {
-			jobs[i].Takes = cmp.Or(takes, rehearse.UsualTake)
+			jobs[i].Takes = cmp.Or(takes, rehearse.DefaultDuration)
 		}
 	}
 	if order.Suggest {
@@ -201,7 +201,7 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 const maxScored = 50_000
 
 // orderPast orders a day that has passed, with the jobs as they were when it began.
-func (c *call) orderPast(order *apart.Order, day rehearse.Rehearsal, views []*orrerypb.JobView, takes time.Duration) error {
+func (c *call) orderPast(order *worker.Order, day rehearse.Rehearsal, views []*orrerypb.JobView, takes time.Duration) error {
 	records, _, err := c.executions(&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(day.From)}, pageOf{end: maxScored})
 	if err != nil {
 		return err

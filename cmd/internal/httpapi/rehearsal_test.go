@@ -12,12 +12,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse"
-	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/apart"
+	"github.com/orrery-scheduler/orrery/cmd/internal/rehearse/worker"
 	"github.com/orrery-scheduler/orrery/store"
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
-func rehearses(o *httpapi.Options) { o.Rehearse = apart.Run }
+func rehearses(o *httpapi.Options) { o.Rehearse = worker.Run }
 
 // TestARehearsalShowsWhatAChangeDoes asks as people do who may read, and only that.
 func TestARehearsalShowsWhatAChangeDoes(t *testing.T) {
@@ -32,7 +32,7 @@ func TestARehearsalShowsWhatAChangeDoes(t *testing.T) {
 			t.Errorf("nothing changes and nothing is late, but it says %+v", alone)
 		}
 		const nowhere = `,"tags":{"gpu":"yes"},"start_deadline":"1m"`
-		answer := m.ask("POST", path, "["+fmt.Sprintf(definition, "ship", nowhere)+","+fmt.Sprintf(definition, "new", "")+"]", reader).want(200, "36 of 72 runs never begin")
+		answer := m.ask("POST", path, "["+fmt.Sprintf(definition, "ship", nowhere)+","+fmt.Sprintf(definition, "new", "")+"]", reader).want(200, "36 of 72 runs never start")
 		changed := as[api.Rehearsal](answer)
 		if changed.Before == nil || changed.Before.Runs != 36 || changed.Before.Missed != 0 || len(changed.Jobs) != 1 || changed.Jobs[0].Name != "ship" || changed.Jobs[0].Before.Missed != 0 {
 			t.Errorf("only ship has no member, and only with the change, but it says %s", answer.body)
@@ -60,7 +60,7 @@ func TestWhatCannotBeRehearsed(t *testing.T) {
 	for query, says := range map[string]string{
 		"from=soon": "from", "to=2000-01-01T00:00:00Z": "at most 7 days later", "from=2027-01-01T00:00Z&to=2027-02-01T00:00Z": "at most 7 days later",
 		"timezone=Mars/Base": "Mars/Base", "without=a9": `there is no member "a9"`, "without=a,b,gone": "is the last server",
-		"fault=fire": "expected a time, what happens", "takes=long": "takes",
+		"fault=fire": "expected a time, a fault", "takes=long": "takes",
 	} {
 		w.a.ask("POST", "/v1/rehearsal?"+query, "").want(400, says)
 	}
@@ -70,9 +70,9 @@ func TestWhatCannotBeRehearsed(t *testing.T) {
 
 // TestWhatIsRehearsed follows from the request: the day, how long jobs take, and both lists of them.
 func TestWhatIsRehearsed(t *testing.T) {
-	var order apart.Order
+	var order worker.Order
 	w := newWorld(t, func(o *httpapi.Options) {
-		o.Rehearse = func(_ context.Context, o apart.Order, _ func(float64)) (*api.Rehearsal, error) {
+		o.Rehearse = func(_ context.Context, o worker.Order, _ func(float64)) (*api.Rehearsal, error) {
 			order = o
 			return &api.Rehearsal{}, nil
 		}
@@ -124,7 +124,7 @@ func TestAPastDayIsScored(t *testing.T) {
 func TestOneRehearsalAtATime(t *testing.T) {
 	var running, begun atomic.Int32
 	w := newWorld(t, func(o *httpapi.Options) {
-		o.Rehearse = func(ctx context.Context, _ apart.Order, _ func(float64)) (*api.Rehearsal, error) {
+		o.Rehearse = func(ctx context.Context, _ worker.Order, _ func(float64)) (*api.Rehearsal, error) {
 			if running.Add(1) > 1 {
 				t.Error("two at a time")
 			}
@@ -165,9 +165,9 @@ func TestOneRehearsalAtATime(t *testing.T) {
 }
 
 func TestHowFarJobsMayBeMoved(t *testing.T) {
-	var order apart.Order
+	var order worker.Order
 	w := newWorld(t, func(o *httpapi.Options) {
-		o.Rehearse = func(_ context.Context, o apart.Order, _ func(float64)) (*api.Rehearsal, error) {
+		o.Rehearse = func(_ context.Context, o worker.Order, _ func(float64)) (*api.Rehearsal, error) {
 			order = o
 			return &api.Rehearsal{}, nil
 		}

@@ -221,7 +221,7 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 		return nil, err
 	}
 	notify := wire.ToJob(view.GetRecord().GetJob()).Notify
-	if _, members := notify.Tells(wants, occasion); members != orrery.AudienceAll {
+	if _, members := notify.Receivers(wants, occasion); members != orrery.AudienceAll {
 		return nil, nil
 	}
 	return s.reportOf(ctx, n)

@@ -172,17 +172,17 @@ func movesACrowd(_ *testing.T, m *member, b *browsertest.Tab) {
 func takesASuggestion(_ *testing.T, m *member, b *browsertest.Tab) {
 	goTo(b, "rehearse?day=2100-03-09&from=01:00&hours=3&takes=3")
 	b.Press("Run the rehearsal")
-	b.Says("11 of 15 runs begin more than 1m late")
+	b.Says("11 of 15 runs start more than 1m late")
 	b.Fill("Jobs that may move", "dump-*")
 	b.Press("Suggest better times")
 	b.Says("That is better than without the suggestion")
 	wantUsable(b)
 	wantCrowded(m, 12)
 	b.Press("Move 11 jobs")
-	b.Wait(`!document.querySelector(".suggested") && document.querySelector(".found").innerText.startsWith("All 15 runs begin within")`) // rehearsed again
+	b.Wait(`!document.querySelector(".suggested") && document.querySelector(".found").innerText.startsWith("All 15 runs start within")`) // rehearsed again
 	wantCrowded(m, 1)
 	b.Press("Undo")
-	b.Says("11 of 15 runs begin more than 1m late")
+	b.Says("11 of 15 runs start more than 1m late")
 	wantCrowded(m, 12)
 }
 

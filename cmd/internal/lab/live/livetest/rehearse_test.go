@@ -48,8 +48,8 @@ func TestClusterMatchesRehearsal(t *testing.T) {
 	add(api.Job{Name: "long", Schedule: "0,20,40 * * * * *", Tags: map[string]string{"who": "m1"}, Overlap: "skip"}, 30*time.Second)
 
 	foretold := map[string]bool{}
-	day.Watch = func(f rehearse.Fate) {
-		if !f.Begun.IsZero() {
+	day.Watch = func(f rehearse.RunResult) {
+		if !f.Started.IsZero() {
 			foretold[fmt.Sprint(f.Job, " due at second ", f.Due.Second())] = true
 		}
 	}
