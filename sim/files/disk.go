@@ -67,9 +67,9 @@ type Disk struct {
 	used  int64  // blocks in use
 	life  uint64 // number of power losses, which invalidate all handles
 
-	journal   []change // not yet durable, in order
-	committed uint64   // number of durable changes; journal[0] is the next one
-	sealed    uint64   // changes up to this one belong to the running sync
+	journal   []journalEntry // not yet durable, in order
+	committed uint64         // number of durable changes; journal[0] is the next one
+	sealed    uint64         // changes up to this one belong to the running sync
 
 	syncing  []request // part of the running sync
 	inFlight []capture // the blocks that it writes

@@ -13,8 +13,8 @@ import (
 // ext4 commits its journal every five seconds.
 const maxJournal = 1024
 
-// change is one entry of the journal. Changes reach the disk completely or not at all, and in order.
-type change struct {
+// A journalEntry is one metadata change. Changes reach the disk completely or not at all, and in order.
+type journalEntry struct {
 	kind   changeKind
 	dir    *node // the directory that has the name
 	name   string
@@ -36,7 +36,7 @@ const (
 )
 
 // log adds a change to the journal and returns its number.
-func (d *Disk) log(c change) uint64 {
+func (d *Disk) log(c journalEntry) uint64 {
 	d.journal = append(d.journal, c)
 	seq := d.committed + uint64(len(d.journal))
 	if len(d.journal) > maxJournal {
@@ -66,7 +66,7 @@ func (d *Disk) commit(upTo uint64) {
 }
 
 // apply makes a change on the disk. number is its number in the journal.
-func (c *change) apply(number uint64) {
+func (c *journalEntry) apply(number uint64) {
 	switch c.kind {
 	case linked:
 		c.dir.kept[c.name] = c.node

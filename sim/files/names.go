@@ -60,7 +60,7 @@ func (d *Disk) create(at target, kind Kind) (*node, error) {
 	n := newNode(d.last, kind)
 	n.parent = at.dir
 	at.dir.names[at.name] = n
-	n.covers = d.log(change{kind: linked, dir: at.dir, name: at.name, node: n})
+	n.covers = d.log(journalEntry{kind: linked, dir: at.dir, name: at.name, node: n})
 	at.dir.covers = n.covers
 	return n, nil
 }
@@ -112,7 +112,7 @@ func (d *Disk) RemoveDir(path string) error {
 
 func (d *Disk) unlink(at target) {
 	delete(at.dir.names, at.name)
-	at.dir.covers = d.log(change{kind: unlinked, dir: at.dir, name: at.name})
+	at.dir.covers = d.log(journalEntry{kind: unlinked, dir: at.dir, name: at.name})
 	d.drop(at.node)
 }
 
@@ -170,7 +170,7 @@ func (d *Disk) Rename(from, to string) error {
 	delete(source.dir.names, source.name)
 	target.dir.names[target.name] = source.node
 	source.node.parent = target.dir
-	seq := d.log(change{kind: renamed, dir: source.dir, name: source.name, toDir: target.dir, toName: target.name, node: source.node})
+	seq := d.log(journalEntry{kind: renamed, dir: source.dir, name: source.name, toDir: target.dir, toName: target.name, node: source.node})
 	source.dir.covers, target.dir.covers = seq, seq
 	return nil
 }

@@ -202,7 +202,7 @@ func (d *Disk) grow(n *node, size int64) {
 	if last := len(d.journal) - 1; last >= 0 && d.journal[last].kind == grown && d.journal[last].node == n && n.covers > d.sealed {
 		d.journal[last].size = size
 	} else {
-		n.covers = d.log(change{kind: grown, node: n, from: n.size, size: size})
+		n.covers = d.log(journalEntry{kind: grown, node: n, from: n.size, size: size})
 	}
 	n.size = size
 }
@@ -212,7 +212,7 @@ func (d *Disk) resize(n *node, size int64) {
 	if size == n.size {
 		return
 	}
-	n.covers = d.log(change{kind: resized, node: n, size: size})
+	n.covers = d.log(journalEntry{kind: resized, node: n, size: size})
 	if size < n.size {
 		n.cut = n.covers
 		d.cutPages(n, size)

@@ -191,10 +191,10 @@ func (b *Tab) Look(width, height int64, dark bool) {
 	b.Settle()
 }
 
-// Picture saves a screenshot in a folder, unless folder is "".
-func (b *Tab) Picture(folder, name string) {
+// Picture saves a screenshot in dir, unless dir is "".
+func (b *Tab) Picture(dir, name string) {
 	b.T.Helper()
-	if folder == "" {
+	if dir == "" {
 		return
 	}
 	b.Settle()
@@ -202,7 +202,7 @@ func (b *Tab) Picture(folder, name string) {
 	if err != nil {
 		b.T.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(folder, name+".png"), png, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, name+".png"), png, 0o644); err != nil {
 		b.T.Fatal(err)
 	}
 }
