@@ -1,5 +1,5 @@
-// Package scenarios holds the scenarios that come with the product, so that whoever has the
-// program has them too. README.md beside it tells the language.
+// Package scenarios embeds the scenarios that ship with the simulator. README.md in this folder
+// documents the language.
 package scenarios
 
 import "embed"

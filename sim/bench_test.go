@@ -8,8 +8,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// BenchmarkLeaderFailover tells how many virtual seconds pass in a real one, with the
-// trace kept, and how many messages a second that is.
+// BenchmarkLeaderFailover measures virtual seconds per real second, and messages per second, with the trace
+// kept.
 func BenchmarkLeaderFailover(b *testing.B) {
 	s := scenarios(b)["leader-failover"]
 	virtual, messages := 0.0, uint64(0)
@@ -23,8 +23,8 @@ func BenchmarkLeaderFailover(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// BenchmarkMessages tells what one message costs from actor to actor of one member: host
-// and trace, without what the actors do with it.
+// BenchmarkMessages measures the cost of a message between actors of one member: host and trace, without the
+// actors' work.
 func BenchmarkMessages(b *testing.B) {
 	w := emptyWorld(b)
 	l := bare(w, map[string]act{
@@ -38,8 +38,7 @@ func BenchmarkMessages(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")
 }
 
-// BenchmarkFrames tells what one message costs from member to member: encoding, network
-// and trace.
+// BenchmarkFrames measures the cost of a message between members: encoding, network and trace.
 func BenchmarkFrames(b *testing.B) {
 	w, err := newWorld(load(b, "members 2 servers\nlasts 1m"), 1, Options{})
 	if err != nil {
@@ -54,7 +53,7 @@ func BenchmarkFrames(b *testing.B) {
 	b.ReportMetric(float64(w.messages-before)/b.Elapsed().Seconds(), "messages/s")
 }
 
-// BenchmarkBoot tells how long it takes to start a member with all its actors and ports.
+// BenchmarkBoot measures how long a member takes to start with all its actors and ports.
 func BenchmarkBoot(b *testing.B) {
 	w := emptyWorld(b)
 	w.trace.keep = false
@@ -72,16 +71,16 @@ func pass(to string) act {
 	return func(env actors.Env, msg any) { env.Send(actors.Address{Actor: to}, msg) }
 }
 
-// playPingPong has two members send each other a message for ever.
+// playPingPong makes two members exchange a message endlessly.
 func playPingPong(w *World) {
 	for i, m := range w.members {
 		other := w.members[1-i].name
 		w.net.Up(m.name)
-		emptyLife(m).host.spawn(actors.Named{Name: actors.RosterName, New: func(env actors.Env) actors.Actor {
+		emptyAgent(m).host.spawn(actors.Named{Name: actors.RosterName, New: func(env actors.Env) actors.Actor {
 			return actorFunc(func(any) {
 				env.Send(actors.Address{Member: other, Actor: actors.RosterName}, &orrerypb.LeaderKnown{Term: 1, Leader: other})
 			})
 		}})
 	}
-	w.members[0].agent.(*life).host.post(actors.RosterName, 0)
+	w.members[0].agent.(*modelAgent).host.post(actors.RosterName, 0)
 }

@@ -16,20 +16,20 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// client is a client outside the cluster. Until it knows the result of a request, it
-// retries with the same request id at another member.
+// client is an external client. Until it knows the result of a request, it retries with the
+// same request id at another member.
 type client struct {
-	world   *World
-	name    string
-	chance  *rand.Rand
-	timeout time.Duration
-	ids     uint64
-	asked   uint64
-	open    map[uint64]*asking // by the id of the latest try
+	world    *World
+	name     string
+	chance   *rand.Rand
+	timeout  time.Duration
+	ids      uint64
+	requests uint64
+	open     map[uint64]*pendingRequest // by the id of the latest try
 }
 
-// asking is a request without a final answer.
-type asking struct {
+// pendingRequest is a request without a final answer.
+type pendingRequest struct {
 	record int // in the history
 	tries  int
 	stop   func()
@@ -38,24 +38,24 @@ type asking struct {
 }
 
 func (w *World) newClient(name string, timeout time.Duration) *client {
-	c := &client{world: w, name: name, chance: w.stream("client/" + name), timeout: timeout, open: map[uint64]*asking{}}
+	c := &client{world: w, name: name, chance: w.stream("client/" + name), timeout: timeout, open: map[uint64]*pendingRequest{}}
 	w.clients = append(w.clients, c)
 	w.cluster.Client(name)
 	return c
 }
 
-// ask sends a request until it gets a definite answer or runs out of patience.
+// ask sends a request until it gets a definite answer, or until patience has passed.
 func (c *client) ask(r *orrerypb.Request, patience time.Duration, done func(*orrerypb.Response)) {
 	w := c.world
-	c.asked++
-	r.RequestId = w.cluster.RequestID(fmt.Sprintf("%s-%d", c.name, c.asked))
+	c.requests++
+	r.RequestId = w.cluster.RequestID(fmt.Sprintf("%s-%d", c.name, c.requests))
 	r.IssuedNs = w.wall().UnixNano()
 	w.history.Requests = append(w.history.Requests, promise.Request{Client: c.name, Request: r, Sent: w.now, Answered: -1})
-	c.try(&asking{record: len(w.history.Requests) - 1, done: done, until: w.now + patience})
+	c.try(&pendingRequest{record: len(w.history.Requests) - 1, done: done, until: w.now + patience})
 }
 
 // try sends the request to a random member.
-func (c *client) try(a *asking) {
+func (c *client) try(a *pendingRequest) {
 	w := c.world
 	h := &w.history.Requests[a.record]
 	m := w.members[netsim.Below(c.chance, uint64(len(w.members)))]
@@ -68,23 +68,23 @@ func (c *client) try(a *asking) {
 	a.stop = w.after(c.timeout, func() {
 		delete(c.open, id)
 		giveUp()
-		c.doubt(a)
-		c.again(a, nil)
+		c.markInDoubt(a)
+		c.retry(a, nil)
 	})
-	w.note(Told, c.name, m.name, h.Request, "asks")
+	w.note(Asked, c.name, m.name, h.Request, "asks")
 	giveUp = w.cluster.Ask(c.name, m.name, id, h.Request)
 }
 
-// doubt records that a try may have taken effect, whatever later tries return.
-func (c *client) doubt(a *asking) { c.world.history.Requests[a.record].Doubtful = true }
+// markInDoubt records that a try may have taken effect, whatever later tries return.
+func (c *client) markInDoubt(a *pendingRequest) { c.world.history.Requests[a.record].Doubtful = true }
 
-// again retries, or gives up with the last answer.
-func (c *client) again(a *asking, last *orrerypb.Response) {
+// retry retries, or gives up with the last answer.
+func (c *client) retry(a *pendingRequest, last *orrerypb.Response) {
 	if a.tries >= script.MaxTries && c.world.now >= a.until {
-		c.close(a, last)
+		c.finish(a, last)
 		return
 	}
-	// Wait a moment, like any good client.
+	// Back off briefly before the next try.
 	c.world.after(netsim.Between(c.chance, 50*time.Millisecond, 500*time.Millisecond), func() { c.try(a) })
 }
 
@@ -92,28 +92,28 @@ func (c *client) again(a *asking, last *orrerypb.Response) {
 func (c *client) answered(id uint64, r *orrerypb.Response) {
 	a, ok := c.open[id]
 	if !ok {
-		return // late, or doubled
+		return // late, or a duplicate
 	}
 	delete(c.open, id)
 	a.stop()
 	switch orrery.Code(r.GetAnswer().GetCode()) {
 	case orrery.Unknown:
-		c.doubt(a)
-		c.again(a, r)
+		c.markInDoubt(a)
+		c.retry(a, r)
 	case orrery.Unavailable:
-		c.again(a, r)
+		c.retry(a, r)
 	default:
-		c.close(a, r)
+		c.finish(a, r)
 	}
 }
 
-func (c *client) close(a *asking, r *orrerypb.Response) {
+func (c *client) finish(a *pendingRequest, r *orrerypb.Response) {
 	w := c.world
 	h := &w.history.Requests[a.record]
 	if h.Response = r; r != nil {
 		h.Answered = w.now
 	}
-	w.note(Told, c.name, h.Member, r, "is told %s", answerText(r))
+	w.note(Asked, c.name, h.Member, r, "is told %s", answerText(r))
 	if a.done != nil {
 		a.done(r)
 	}
@@ -135,18 +135,18 @@ func (w *World) addClients() {
 	for _, group := range w.scenario.Clients {
 		for range group.N {
 			c := w.newClient(fmt.Sprintf("c%d", len(w.clients)+1), group.Timeout)
-			v := &visitor{c, script.Visitor{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}}
+			v := &randomClient{c, script.RandomClient{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}}
 			for _, name := range v.Pool {
 				w.jobs.Defs[name] = script.PoolJob
 			}
-			w.after(v.Pause(), v.visit)
+			w.after(v.Pause(), v.sendNext)
 		}
 	}
 	w.setUp()
 }
 
 // setUp writes the settings of the cluster and the jobs of the scenario, parents first. With compat it waits until
-// a new cluster has raised its state to a version that knows the option.
+// a new cluster has upgraded its state to a version that supports the option.
 func (w *World) setUp() {
 	if w.scenario.UsesCompat() && !store.KnowsCompat(w.replica.Meta().GetVersion()) {
 		w.after(100*time.Millisecond, w.setUp)
@@ -155,7 +155,7 @@ func (w *World) setUp() {
 	c := w.newClient("setup", 2*time.Second)
 	requests := []*orrerypb.Request{script.Configure(w.history.Config)}
 	for _, name := range w.jobs.Names {
-		requests = append(requests, script.Put(script.Word(name, w.jobs.Defs[name], w.scenario.Starts)))
+		requests = append(requests, script.Put(script.Definition(name, w.jobs.Defs[name], w.scenario.Starts)))
 	}
 	var next func(*orrerypb.Response)
 	next = func(*orrerypb.Response) {
@@ -174,7 +174,7 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 	switch s.Verb {
 	case scenario.StepPut:
 		w.jobs.Defs[s.Job] = s.Put
-		c.ask(script.Put(script.Word(s.Job, s.Put, w.scenario.Starts)), script.Patience, done)
+		c.ask(script.Put(script.Definition(s.Job, s.Put, w.scenario.Starts)), script.Patience, done)
 	case scenario.StepCancel:
 		c.cancel(s.Job, done)
 	default:
@@ -195,18 +195,18 @@ func (c *client) cancel(job string, done func(*orrerypb.Response)) {
 	})
 }
 
-// visitor is a client with random requests, one at a time.
-type visitor struct {
+// randomClient is a client with random requests, one at a time.
+type randomClient struct {
 	*client
-	script.Visitor
+	script.RandomClient
 }
 
-func (v *visitor) visit() {
+func (v *randomClient) sendNext() {
 	w := v.world
 	if w.nemesis.Stopped() {
 		return
 	}
-	next := func(*orrerypb.Response) { w.after(v.Pause(), v.visit) }
+	next := func(*orrerypb.Response) { w.after(v.Pause(), v.sendNext) }
 	if r, cancel := v.Next(); r != nil {
 		v.ask(r, 0, next)
 	} else {
@@ -215,9 +215,9 @@ func (v *visitor) visit() {
 	}
 }
 
-// behavior draws the behavior of an attempt's process. It depends only on the attempt, not on
+// processPlan draws the behavior of an attempt's process. It depends only on the attempt, not on
 // anything that happened before.
-func (w *World) behavior(run *orrerypb.RunAttempt) process.Plan {
+func (w *World) processPlan(run *orrerypb.RunAttempt) process.Plan {
 	a := run.GetAttempt()
 	j := w.jobs.Defs[run.GetJob()]
 	chance := netsim.Stream(w.seed, fmt.Sprintf("plan/%s/%d/%d/%d", run.GetJob(), a.GetExecution(), a.GetSlot(), a.GetN()))

@@ -12,8 +12,7 @@ import (
 // clock set by a time server. A fault can make both run at a wrong speed, or set the wall
 // clock to a wrong time.
 //
-// The mapping is piecewise: since the time since, both clocks have run at a constant
-// speed.
+// The mapping is piecewise linear; the fields describe the current piece.
 type machineClock struct {
 	since  time.Duration // the world's time at which this piece began
 	boot   time.Duration // the boot-time clock at that time
@@ -38,9 +37,9 @@ func drawClock(chance *rand.Rand) machineClock {
 	}
 }
 
-// counted returns the boot-time clock at a time of the world.
-func (c *machineClock) counted(now time.Duration) time.Duration {
-	return c.boot + c.shows(now-c.since)
+// bootTime returns the boot-time clock at a time of the world.
+func (c *machineClock) bootTime(now time.Duration) time.Duration {
+	return c.boot + c.toLocal(now-c.since)
 }
 
 // ahead returns how far the wall clock is ahead at a time of the world.
@@ -48,30 +47,30 @@ func (c *machineClock) ahead(now time.Duration) time.Duration {
 	return c.offset + millionths(now-c.since, c.drift)
 }
 
-// turn starts a new piece with a new offset of the wall clock and a new drift of both
+// adjust starts a new piece with a new offset of the wall clock and a new drift of both
 // clocks.
-func (c *machineClock) turn(now, ahead time.Duration, drift int64) {
-	*c = machineClock{since: now, boot: c.counted(now), offset: ahead, quartz: c.quartz, drift: drift}
+func (c *machineClock) adjust(now, ahead time.Duration, drift int64) {
+	*c = machineClock{since: now, boot: c.bootTime(now), offset: ahead, quartz: c.quartz, drift: drift}
 }
 
-// shows converts a duration in the world to one on the boot-time clock.
-func (c *machineClock) shows(d time.Duration) time.Duration {
+// toLocal converts a duration in the world to one on the boot-time clock.
+func (c *machineClock) toLocal(d time.Duration) time.Duration {
 	return d + millionths(d, c.quartz+c.drift)
 }
 
 // due returns the first time of the world, from now on, at which the boot-time clock has advanced by d.
 func (c *machineClock) due(now, d time.Duration) time.Duration {
-	return max(now, c.since+c.takes(c.shows(now-c.since)+max(d, 0)))
+	return max(now, c.since+c.toWorld(c.toLocal(now-c.since)+max(d, 0)))
 }
 
-// takes converts a duration on the boot-time clock to one in the world. It rounds up, so
-// that no timer fires before the machine's own clock says so.
-func (c *machineClock) takes(d time.Duration) time.Duration {
-	world := d / time.Duration(1_000_000+c.quartz+c.drift) * 1_000_000 // not yet
-	for c.shows(world) < d {
-		world += max(1, d-c.shows(world))
+// toWorld converts a duration on the boot-time clock to one in the world. It rounds up, so
+// that no timer fires early by the machine's own clock.
+func (c *machineClock) toWorld(d time.Duration) time.Duration {
+	world := d / time.Duration(1_000_000+c.quartz+c.drift) * 1_000_000 // a lower bound
+	for c.toLocal(world) < d {
+		world += max(1, d-c.toLocal(world))
 	}
-	for c.shows(world-1) >= d && world > 0 {
+	for c.toLocal(world-1) >= d && world > 0 {
 		world--
 	}
 	return world

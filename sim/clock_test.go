@@ -7,28 +7,26 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestMachineClocks holds that a timer goes off at the first moment at which the machine's
-// own clock says that it is due, however fast or slow that clock runs.
+// TestMachineClocks checks that a timer fires as soon as it is due by the machine's own clock, at any drift.
 func TestMachineClocks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := machineClock{quartz: rapid.Int64Range(-maxQuartz, maxQuartz).Draw(t, "quartz"), drift: rapid.Int64Range(-100_000, 100_000).Draw(t, "drift")}
 		d := time.Duration(rapid.Int64Range(0, int64(400*24*time.Hour)).Draw(t, "d"))
-		takes := c.takes(d)
-		if c.shows(takes) < d {
-			t.Fatalf("the timer of %v goes off when the machine has counted %v", d, c.shows(takes))
+		takes := c.toWorld(d)
+		if c.toLocal(takes) < d {
+			t.Fatalf("a timer of %v fires after %v on the machine's clock", d, c.toLocal(takes))
 		}
-		if takes > 0 && c.shows(takes-1) >= d {
-			t.Fatalf("the timer of %v goes off at %v, and was due before", d, takes)
+		if takes > 0 && c.toLocal(takes-1) >= d {
+			t.Fatalf("a timer of %v fires late, at %v", d, takes)
 		}
 		later := d + time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "later"))
-		if c.shows(later) < c.shows(d) {
+		if c.toLocal(later) < c.toLocal(d) {
 			t.Fatalf("the clock goes back between %v and %v", d, later)
 		}
 	})
 }
 
-// TestMachinesDisagree holds that no two machines of a world show the same time, and that
-// all are off by as little as is said.
+// TestMachinesDisagree checks that all machines have different clocks, within the documented offset.
 func TestMachinesDisagree(t *testing.T) {
 	w, err := newWorld(load(t, "members 5 servers\nlasts 1m"), 1, Options{})
 	if err != nil {

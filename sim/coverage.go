@@ -16,14 +16,14 @@ const (
 	probeClockBack      = "leader-clock-set-back"
 	probeClockAhead     = "leader-clock-set-ahead"
 	probePausedLeader   = "leader-paused"
-	probeOldSpoke       = "former-life-spoke"
+	probeStaleFrame     = "former-life-spoke"
 	probeMixedReleases  = "releases-mixed"
 	probeTorn           = "power-lost-in-a-write"
 	probeRotten         = "record-rotten"
 	probeForeign        = "frame-" + foreign
 	probeCorrupt        = "frame-" + corrupt
 	probeTwoLeaders     = "two-believe-to-lead"
-	probeNobodyLeads    = "nobody-leads"
+	probeNoLeader       = "nobody-leads"
 	probeOutlivedAgent  = "process-outlived-agent"
 	probeEndedUnwatched = "process-ended-unwatched"
 	probeOtherSecret    = "secrets-mixed"
@@ -36,17 +36,17 @@ var ownProbes = orrery.Probes{
 	{Name: probeClockBack, Component: "clock", Marks: "the leader's wall clock was set back"},
 	{Name: probeClockAhead, Component: "clock", Marks: "the leader's wall clock was set ahead"},
 	{Name: probePausedLeader, Component: "agent", Marks: "the leader was paused"},
-	{Name: probeOldSpoke, Component: "network", Marks: "a frame arrived for an earlier incarnation of its receiver"},
-	{Name: probeMixedReleases, Component: "agent", Marks: "servers of two releases were up at once"},
+	{Name: probeStaleFrame, Component: "network", Marks: "a frame arrived for an earlier incarnation of its receiver"},
+	{Name: probeMixedReleases, Component: "agent", Marks: "servers of two releases were up at the same time"},
 	{Name: probeTorn, Component: "disk", Marks: "the power failed during a write"},
 	{Name: probeRotten, Component: "disk", Marks: "an agent did not start because a record on its disk was damaged"},
 	{Name: probeForeign, Component: "network", Marks: "a frame of another cluster arrived"},
 	{Name: probeCorrupt, Component: "network", Marks: "a frame with a flipped bit arrived"},
 	{Name: probeTwoLeaders, Component: "cluster", Marks: "two servers believed they were the leader at the same time"},
-	{Name: probeNobodyLeads, Component: "cluster", Marks: "there was no leader for a second"},
+	{Name: probeNoLeader, Component: "cluster", Marks: "there was no leader for a second"},
 	{Name: probeOutlivedAgent, Component: "supervisor", Marks: "a process kept running while the agent was down"},
 	{Name: probeEndedUnwatched, Component: "supervisor", Marks: "a process ended while the agent was down"},
-	{Name: probeOtherSecret, Component: "network", Marks: "a member heard another one with a different secret"},
+	{Name: probeOtherSecret, Component: "network", Marks: "a member received a frame from one with a different secret"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 
@@ -57,8 +57,8 @@ func Probes() orrery.Probes {
 	return all
 }
 
-// notice checks the probes of the world as a whole. It is called every second.
-func (w *World) notice() {
+// checkProbes checks the cluster-wide probes. It is called every second.
+func (w *World) checkProbes() {
 	leaders, releases := 0, map[uint32]bool{}
 	for _, m := range w.members {
 		if !m.up() {
@@ -83,39 +83,39 @@ func (w *World) notice() {
 	}
 	switch {
 	case leaders == 0:
-		w.probe(probeNobodyLeads)
+		w.probe(probeNoLeader)
 	case leaders > 1:
 		w.probe(probeTwoLeaders)
 	}
 }
 
-// cover records how actors react: which messages and events follow from a message. A run
-// with a reaction that no other run had reached new behavior.
+// cover records how actors react: which messages and events follow from a message. A reaction
+// that no other run had indicates new behavior.
 type cover struct {
-	to    string   // the current message and its actor
-	kinds []string // the types of what followed
-	seen  map[string]uint64
+	current string   // the current message and its actor
+	kinds   []string // the types of what followed
+	seen    map[string]uint64
 }
 
-// given ends the previous reaction and begins a new one.
-func (c *cover) given(actor, message string) {
+// begin ends the previous reaction and begins a new one.
+func (c *cover) begin(actor, message string) {
 	c.end()
-	c.to = actor + "/" + message
+	c.current = actor + "/" + message
 }
 
-// did adds a message to the reaction.
-func (c *cover) did(what string) {
-	if c.to != "" && !slices.Contains(c.kinds, what) {
+// add adds a message to the reaction.
+func (c *cover) add(what string) {
+	if c.current != "" && !slices.Contains(c.kinds, what) {
 		c.kinds = append(c.kinds, what)
 	}
 }
 
 func (c *cover) end() {
-	if c.to != "" {
+	if c.current != "" {
 		slices.Sort(c.kinds)
-		c.seen[c.to+" → "+strings.Join(c.kinds, ", ")]++
+		c.seen[c.current+" → "+strings.Join(c.kinds, ", ")]++
 	}
-	c.to, c.kinds = "", c.kinds[:0]
+	c.current, c.kinds = "", c.kinds[:0]
 }
 
 // reactions returns all reactions; nil if they were not recorded.
@@ -127,10 +127,10 @@ func (c *cover) reactions() map[string]uint64 {
 	return c.seen
 }
 
-// told adds an emitted event to the reaction.
-func (c *cover) told(name string, event any) {
+// addEvent adds an emitted event to the reaction.
+func (c *cover) addEvent(name string, event any) {
 	if probe, ok := event.(actors.Probe); ok {
 		name = string(probe)
 	}
-	c.did("!" + name)
+	c.add("!" + name)
 }

@@ -19,8 +19,8 @@ import (
 // for all engines: clock, randomness, network, faults, clients, job processes, history,
 // promises and trace.
 //
-// An engine may serve several worlds at the same time, each on its own goroutine. What it does
-// in one world must depend only on that world.
+// An engine may serve several worlds at the same time, each on its own goroutine. Its behavior in one
+// world must depend only on that world.
 type Engine interface {
 	// Check returns an error that lists the lines of s this engine does not support.
 	Check(s *scenario.Scenario) error
@@ -35,7 +35,7 @@ type Cluster interface {
 	// once for each member, in order, before the run starts.
 	Machine(at *Place) (Machine, error)
 
-	// Client connects a client outside the cluster to the network.
+	// Client connects an external client to the network.
 	Client(name string)
 
 	// Ask sends a request from a client to a member. The answer is passed to [Site.Answered]
@@ -81,11 +81,11 @@ type Machine interface {
 
 // Agent is a running agent process.
 type Agent interface {
-	// Stop asks the agent to shut down, or to leave the cluster for good. gone is called once it
-	// has ended, unless it is killed first.
+	// Stop asks the agent to shut down, or to leave the cluster permanently. gone is called once it
+	// has exited, unless it is killed first.
 	Stop(leave bool, gone func())
 
-	// Kill ends the agent at once. If powerLost is true, the operating system is gone too and
+	// Kill ends the agent immediately. If powerLost is true, the operating system is gone too and
 	// does not close connections.
 	Kill(powerLost bool)
 
@@ -123,16 +123,16 @@ func (s *Site) Now() time.Duration { return s.world.now }
 // After calls f after d, whatever happens to the members.
 func (s *Site) After(d time.Duration, f func()) (stop func()) { return s.world.after(d, f) }
 
-// Stream returns the random numbers for a concern. They depend only on the seed and the name.
+// Stream returns a stream of random numbers that depends only on the seed and the name.
 func (s *Site) Stream(name string) *rand.Rand { return s.world.stream(name) }
 
-// Chance reports whether to make a rare choice, which it does now and then.
+// Chance reports whether to take the named rare path. It is true with a small probability.
 func (s *Site) Chance(what string) bool { return s.world.buggify(what) }
 
 // Healed reports whether the last fault is over. Harmful rare choices must not be made after that.
 func (s *Site) Healed() bool { return s.world.nemesis.Stopped() }
 
-// Knob reports whether a rule must be broken.
+// Knob reports whether the scenario sets a knob, which breaks a rule on purpose.
 func (s *Site) Knob(name string) bool { return s.world.knobs[name] }
 
 // Disk returns the configuration of a healthy disk.
@@ -160,20 +160,25 @@ func (s *Site) Answered(client string, id uint64, r *orrerypb.Response) {
 // OverAPI declares that clients use the HTTP API, which does not expose everything members know.
 func (s *Site) OverAPI() { s.world.overAPI = true }
 
-// Had records the effect of a notification.
-func (s *Site) Had(e promise.Effect) {
+// Notified records an attempt to deliver a notification.
+func (s *Site) Notified(e promise.Effect) {
 	e.At = s.world.now
 	s.world.history.Effects = append(s.world.history.Effects, e)
 }
 
-// Wrong records a bug that did not end a member.
-func (s *Site) Wrong(reason string) {
+// Deprecated: use [Site.Notified].
+func (s *Site) Had(e promise.Effect) { s.Notified(e) }
+
+// Deprecated: use [Site.Bug].
+func (s *Site) Wrong(reason string) { s.Bug(reason) }
+
+// Bug records a bug that did not crash a member.
+func (s *Site) Bug(reason string) {
 	w := s.world
 	w.history.Panics = append(w.history.Panics, promise.Panic{At: w.now, Member: "world", Actor: "outside", Reason: reason})
 }
 
-// Place is the engine's view of one member. It is not the place of an attempt, which is an
-// [orrerypb.Place].
+// Place is the engine's view of one member. It is unrelated to [orrerypb.Place].
 type Place struct{ *member }
 
 // Name returns the member's name, which is also its machine's name in the network.
@@ -192,7 +197,7 @@ func (p *Place) Server() bool { return p.server }
 // Tags returns its tags. They must not be changed.
 func (p *Place) Tags() map[string]string { return p.tags }
 
-// Slots returns how many attempts it runs at once, 0 for the default.
+// Slots returns how many attempts it runs concurrently, 0 for the default.
 func (p *Place) Slots() int { return p.slots }
 
 // Wall returns the machine's wall clock.
@@ -265,8 +270,8 @@ func (p *Process) Ended(why string) {
 	}
 	m.world.probe(probeEndedItself)
 	m.world.note(Noted, m.name, "", nil, "ended: %s", why)
-	m.die(false)
-	m.again()
+	m.kill(false)
+	m.restartLater()
 }
 
 // Model returns the engine of this package: production actors on models of the log, gossip, disk

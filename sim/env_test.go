@@ -32,7 +32,7 @@ func TestEnvConformance(t *testing.T) {
 	}
 }
 
-// suiteMember is a member as the suite knows it.
+// suiteMember adapts a member to the suite.
 type suiteMember struct {
 	*member
 	actors []actors.Named

@@ -12,8 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expected outputs under testdata")
 
-// TestFaults runs scenarios of testdata/faults.txt and compares what struck, what went
-// down and up, and what the user was told.
+// TestFaults runs the scenarios in testdata/faults.txt and compares the injected faults, the starts and stops
+// of members, and the answers to the user.
 func TestFaults(t *testing.T) {
 	path := filepath.Join("testdata", "faults.txt")
 	text, err := os.ReadFile(path)
@@ -24,7 +24,7 @@ func TestFaults(t *testing.T) {
 	for i, block := range strings.Split(strings.TrimSpace(string(text)), "\n\n") {
 		input, want, _ := strings.Cut(block+"\n", "\n----\n")
 		name, _, _ := strings.Cut(strings.TrimPrefix(input, "# "), "\n")
-		got := strings.TrimSpace(struck(t, input))
+		got := strings.TrimSpace(faultLog(t, input))
 		if i > 0 {
 			rewritten.WriteString("\n")
 		}
@@ -42,13 +42,12 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// struck is what the nemesis did in a run, what came of it for the members, and what the
-// one who takes the steps heard.
-func struck(t *testing.T, text string) string {
+// faultLog returns the faults of a run, their effects on the members, and the answers to the steps.
+func faultLog(t *testing.T, text string) string {
 	var b strings.Builder
 	r := run(t, load(t, text), 1, Options{Watch: func(r Record) {
 		life := r.Kind == Noted && r.Actor == "" && r.At > 10*time.Millisecond // after the first start
-		if r.Kind == Faulted || life || r.Kind == Told && r.Member == "user" {
+		if r.Kind == Faulted || life || r.Kind == Asked && r.Member == "user" {
 			fmt.Fprintln(&b, strings.Join(strings.Fields(strings.Join([]string{Clock(r.At), r.Kind.String(), r.Member, r.What}, " ")), " "))
 		}
 	}})

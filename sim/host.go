@@ -26,32 +26,32 @@ var template = sync.OnceValue(func() *actor.ActorSystem {
 
 // host runs the actors of one agent under protoactor, with mailboxes scheduled by the world.
 type host struct {
-	life   *life
+	agent  *modelAgent
 	system *actor.ActorSystem
 	pids   map[string]*actor.PID
 	remote map[actors.Address]*actor.PID
 	boxes  []*mailbox
 }
 
-func newHost(l *life) *host {
-	h := &host{life: l, pids: map[string]*actor.PID{}, remote: map[actors.Address]*actor.PID{}}
+func newHost(l *modelAgent) *host {
+	h := &host{agent: l, pids: map[string]*actor.PID{}, remote: map[actors.Address]*actor.PID{}}
 	h.system = newSystem(l.member.name, l.incarnation, &failFast{l.fail}, h.resolve)
 	return h
 }
 
 // spawn starts an actor.
 func (h *host) spawn(a actors.Named) {
-	w := h.life.member.world
-	props := actors.Props(func() actors.Actor { return a.New(&env{life: h.life, actor: a.Name}) },
+	w := h.agent.member.world
+	props := actors.Props(func() actors.Actor { return a.New(&env{agent: h.agent, actor: a.Name}) },
 		actor.WithDispatcher(&w.runs),
 		actor.WithMailbox(func() actor.Mailbox {
-			box := &mailbox{lane: h.life.lane, runs: &w.runs, member: h.life.member.name, actor: a.Name, delivered: h.life.delivered}
+			box := &mailbox{lane: h.agent.lane, runs: &w.runs, member: h.agent.member.name, actor: a.Name, delivered: h.agent.delivered}
 			h.boxes = append(h.boxes, box)
 			return box
 		}))
 	pid, err := h.system.Root.SpawnNamed(props, a.Name)
 	if err != nil {
-		panic("sim: spawn " + a.Name + " on " + h.life.member.name + ": " + err.Error())
+		panic("sim: spawn " + a.Name + " on " + h.agent.member.name + ": " + err.Error())
 	}
 	h.pids[a.Name] = pid
 }
@@ -59,7 +59,7 @@ func (h *host) spawn(a actors.Named) {
 // post puts msg into the mailbox of an actor of this member. It is dropped if there is no such
 // actor.
 func (h *host) post(name string, msg any) {
-	if pid, ok := h.pids[name]; ok && !h.life.lane.dead {
+	if pid, ok := h.pids[name]; ok && !h.agent.lane.dead {
 		h.system.Root.Send(pid, msg)
 	}
 }
@@ -76,18 +76,18 @@ func (h *host) send(to actors.Address, msg any) {
 
 // resolve returns the process that protoactor uses for an actor of another member.
 func (h *host) resolve(pid *actor.PID) (actor.Process, bool) {
-	return &remoteActor{life: h.life, to: actors.Address{Member: pid.Address, Actor: pid.Id}}, true
+	return &remoteActor{agent: h.agent, to: actors.Address{Member: pid.Address, Actor: pid.Id}}, true
 }
 
 // remoteActor sends its messages over the network.
 type remoteActor struct {
-	life *life
-	to   actors.Address
+	agent *modelAgent
+	to    actors.Address
 }
 
 func (r *remoteActor) SendUserMessage(_ *actor.PID, message any) {
 	_, msg, _ := actor.UnwrapEnvelope(message)
-	r.life.send(r.to, msg)
+	r.agent.send(r.to, msg)
 }
 
 func (r *remoteActor) SendSystemMessage(*actor.PID, any) {}
@@ -95,7 +95,7 @@ func (r *remoteActor) Stop(*actor.PID)                   {}
 
 // newSystem returns an actor system for one incarnation of a member. Its event stream has no
 // subscribers, so that a dead letter starts no ticker. Its process ids begin at the
-// incarnation, so that a late reply to the previous one reaches nobody.
+// incarnation, so that a late reply to the previous one is dropped.
 func newSystem(member string, incarnation uint64, fail actor.SupervisorStrategy, remote actor.AddressResolver) *actor.ActorSystem {
 	s := *template()
 	s.ID = member
@@ -120,8 +120,8 @@ type runQueue struct {
 	ready []*mailbox
 }
 
-// Schedule is never called. Mailboxes add themselves, because a function value does not say
-// which mailbox it belongs to.
+// Schedule is never called. Mailboxes add themselves, because a function value does not identify
+// its mailbox.
 func (*runQueue) Schedule(func()) { panic("sim: a foreign mailbox was scheduled") }
 
 // Throughput is one message a step.
@@ -153,13 +153,13 @@ type mailbox struct {
 }
 
 func (m *mailbox) PostUserMessage(msg any) {
-	m.user.push(letter{msg, m.lane.world.current})
-	m.lane.world.mailed(m.member, m.user.len())
+	m.user.push(queuedMessage{msg, m.lane.world.current})
+	m.lane.world.recordMailbox(m.member, m.user.len())
 	m.schedule()
 }
 
 func (m *mailbox) PostSystemMessage(msg any) {
-	m.system.push(letter{msg: msg})
+	m.system.push(queuedMessage{msg: msg})
 	m.schedule()
 }
 
@@ -188,7 +188,7 @@ func (m *mailbox) step() {
 		return
 	}
 	m.process()
-	m.lane.toil()
+	m.lane.stayBusy()
 	m.schedule()
 }
 
@@ -218,21 +218,21 @@ func (m *mailbox) process() {
 	}
 }
 
-// letter is a message with the step that sent it.
-type letter struct {
+// queuedMessage is a message with the step that sent it.
+type queuedMessage struct {
 	msg   any
 	cause uint64
 }
 
 // fifo is a queue that reuses its memory.
 type fifo struct {
-	items []letter
+	items []queuedMessage
 	head  int
 }
 
 func (f *fifo) len() int { return len(f.items) - f.head }
 
-func (f *fifo) push(v letter) {
+func (f *fifo) push(v queuedMessage) {
 	if f.head > 0 && len(f.items) == cap(f.items) {
 		n := copy(f.items, f.items[f.head:])
 		clear(f.items[n:])
@@ -241,9 +241,9 @@ func (f *fifo) push(v letter) {
 	f.items = append(f.items, v)
 }
 
-func (f *fifo) pop() letter {
+func (f *fifo) pop() queuedMessage {
 	v := f.items[f.head]
-	f.items[f.head] = letter{}
+	f.items[f.head] = queuedMessage{}
 	if f.head++; f.head == len(f.items) {
 		f.items, f.head = f.items[:0], 0
 	}

@@ -26,14 +26,14 @@ func emptyWorld(t testing.TB) *World {
 	return w
 }
 
-// act is an actor that does what a function says.
+// act is an actor that calls a function.
 type act func(env actors.Env, msg any)
 
-// bare boots a life without the production actors, with acts instead.
-func bare(w *World, acts map[string]act) *life {
+// bare boots an agent with acts in place of the production actors.
+func bare(w *World, acts map[string]act) *modelAgent {
 	m := w.members[0]
 	w.net.Up(m.name)
-	l := emptyLife(m)
+	l := emptyAgent(m)
 	for _, name := range slices.Sorted(keys(acts)) {
 		do := acts[name]
 		l.host.spawn(actors.Named{Name: name, New: func(env actors.Env) actors.Actor {
@@ -43,12 +43,12 @@ func bare(w *World, acts map[string]act) *life {
 	return l
 }
 
-// emptyLife is an agent without actors.
-func emptyLife(m *member) *life {
+// emptyAgent is an agent without actors.
+func emptyAgent(m *member) *modelAgent {
 	machine := m.machine.(*modelMachine)
-	machine.life = newLife(m, machine.disk, m.newProcess(), store.Version, 1)
-	m.agent = machine.life
-	return machine.life
+	machine.agent = newModelAgent(m, machine.disk, m.newProcess(), store.Version, 1)
+	m.agent = machine.agent
+	return machine.agent
 }
 
 func keys(m map[string]act) func(func(string) bool) {
@@ -65,9 +65,9 @@ type actorFunc func(msg any)
 
 func (f actorFunc) Receive(msg any) { f(msg) }
 
-// TestOneMessageAStep holds that mailboxes take turns as chance has it: no actor drains
-// its mailbox while another has work.
-func TestOneMessageAStep(t *testing.T) {
+// TestOneMessagePerStep checks that mailboxes take random turns: no actor drains its mailbox while another has
+// work.
+func TestOneMessagePerStep(t *testing.T) {
 	w := emptyWorld(t)
 	var order strings.Builder
 	l := bare(w, map[string]act{
@@ -103,9 +103,9 @@ func TestPanicEndsTheMember(t *testing.T) {
 	}
 }
 
-// TestPauseHoldsAllBack holds that a paused agent does nothing, and then all of it, in
-// order.
-func TestPauseHoldsAllBack(t *testing.T) {
+// TestPauseDelaysMessagesInOrder checks that a paused agent does nothing, and catches up in order when it
+// resumes.
+func TestPauseDelaysMessagesInOrder(t *testing.T) {
 	w := emptyWorld(t)
 	var got []any
 	l := bare(w, map[string]act{"sink": func(env actors.Env, msg any) {
@@ -129,19 +129,19 @@ func TestPauseHoldsAllBack(t *testing.T) {
 	}
 }
 
-// TestDeadLettersStayQuiet holds that a message to nobody starts nothing.
+// TestDeadLettersStayQuiet checks that a message to an unknown actor schedules nothing.
 func TestDeadLettersStayQuiet(t *testing.T) {
 	w := emptyWorld(t)
 	l := bare(w, nil)
 	l.host.system.Root.Send(l.host.system.NewLocalPID("nobody"), "hello")
 	l.host.post("nobody", "hello")
 	if w.step(1) {
-		t.Error("a dead letter made work")
+		t.Error("a dead letter scheduled work")
 	}
 }
 
-// TestIncarnationsShareNoIDs holds that a reply to an actor of the life before finds
-// nobody: process ids begin anew in each life.
+// TestIncarnationsShareNoIDs checks that process ids differ between incarnations, so that a late reply reaches
+// no actor.
 func TestIncarnationsShareNoIDs(t *testing.T) {
 	strategy := &failFast{}
 	ids := map[string]uint64{}
@@ -157,8 +157,7 @@ func TestIncarnationsShareNoIDs(t *testing.T) {
 	}
 }
 
-// TestMembersShareNoMemory holds that what crosses members is a copy, even if both live in
-// one process.
+// TestMembersShareNoMemory checks that messages between members are copies, although both run in one process.
 func TestMembersShareNoMemory(t *testing.T) {
 	w, err := newWorld(load(t, "members 2 servers\nlasts 1m"), 1, Options{})
 	if err != nil {
@@ -173,18 +172,18 @@ func TestMembersShareNoMemory(t *testing.T) {
 	} {
 		m := w.members[i]
 		w.net.Up(m.name)
-		emptyLife(m).host.spawn(actors.Named{Name: "roster", New: func(env actors.Env) actors.Actor {
+		emptyAgent(m).host.spawn(actors.Named{Name: "roster", New: func(env actors.Env) actors.Actor {
 			return actorFunc(func(msg any) { do(env, msg) })
 		}})
 	}
-	w.members[0].agent.(*life).host.post("roster", 0)
+	w.members[0].agent.(*modelAgent).host.post("roster", 0)
 	w.runUntil(1e9, nil)
 	if got == nil || got == sent || got.GetTerm() != 7 {
 		t.Errorf("sent %p, got %p %v", sent, got, got)
 	}
 }
 
-// TestCausesPointBackwards holds that each record names an earlier one as its cause, and
+// TestCausesPointBackwards checks that each record names an earlier one as its cause, and
 // that a message names the step that sent it.
 func TestCausesPointBackwards(t *testing.T) {
 	r := run(t, load(t, small), 2, Options{Keep: true})
@@ -222,8 +221,7 @@ func TestDivergeFindsTheFirstDifference(t *testing.T) {
 	}
 }
 
-// TestQueueIsStable holds that timers go off by time and, at one instant, in the order in
-// which they were set.
+// TestQueueIsStable checks that timers fire by time and, at equal times, in the order of their creation.
 func TestQueueIsStable(t *testing.T) {
 	chance := netsim.Stream(1, "queue")
 	var q queue
@@ -247,6 +245,6 @@ func TestQueueIsStable(t *testing.T) {
 		got = append(got, fmt.Sprint(int64(x.at), " ", x.seq))
 	}
 	if !slices.Equal(got, want) {
-		t.Error("timers went off in another order than that of their moments and their setting")
+		t.Error("timers did not fire in order of time and creation")
 	}
 }

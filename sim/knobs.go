@@ -28,7 +28,7 @@ const (
 var knobAcceptForged = map[string]string{corrupt: knobAcceptCorrupt, foreign: knobAcceptForeign}
 
 var ownKnobs = orrery.Knobs{
-	{Name: knobCanary, Component: "simulator", Breaks: "the history has one due time decided twice; if no promise catches this, other results mean nothing"},
+	{Name: knobCanary, Component: "simulator", Breaks: "the history has one due time decided twice; if no promise catches this, no other result can be trusted"},
 	{Name: knobAcceptCorrupt, Component: "codec", Breaks: "frames with a wrong checksum are accepted"},
 	{Name: knobAcceptForeign, Component: "codec", Breaks: "frames sealed for another cluster are accepted"},
 	{Name: knobHearNamesake, Component: "transport", Breaks: "any agent that uses a member's name is taken for that member after a restart, whatever gossip reports"},
@@ -38,13 +38,13 @@ var ownKnobs = orrery.Knobs{
 // Knobs returns all rules that a scenario can break, by name. If two packages use the
 // same name, both rules are broken.
 func Knobs() orrery.Knobs {
-	all := slices.Concat(ownKnobs, lostKnobs, actors.Knobs, store.Knobs, raft.Knobs)
+	all := slices.Concat(ownKnobs, dropKnobs, actors.Knobs, store.Knobs, raft.Knobs)
 	slices.SortStableFunc(all, func(a, b orrery.Knob) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
-// KnobNames returns what scenarios may turn, without duplicates: the names of [Knobs], those that ignore a key, and one
-// whose rule is gone, which has no effect.
+// KnobNames returns the knobs that scenarios may set, without duplicates: [Knobs], those that ignore a key, and an
+// obsolete one that has no effect.
 func KnobNames() []string {
 	names := []string{actors.KnobStartBeforeDurable}
 	for _, k := range slices.Concat(Knobs(), ignoredKnobs) {
@@ -54,7 +54,7 @@ func KnobNames() []string {
 	return slices.Compact(names)
 }
 
-// For each key of a job and each setting of the cluster there is a knob that ignores it: the log has it, and the
+// For each key of a job and each setting of the cluster there is a knob that ignores it: the log contains the key, but the
 // state machines apply the entry without it.
 
 // ignorable has the messages whose fields are the keys.
@@ -83,8 +83,8 @@ func ignoredKnob(of, key string) string {
 	return "ignore-" + of + "-" + strings.ReplaceAll(strings.TrimSuffix(key, "_ns"), "_", "-")
 }
 
-// applied returns an entry as the state machines apply it.
-func (w *World) applied(content []byte) []byte {
+// withoutIgnoredKeys returns an entry as the state machines apply it.
+func (w *World) withoutIgnoredKeys(content []byte) []byte {
 	if !w.ignoring || len(content) == 0 {
 		return content
 	}
@@ -117,13 +117,13 @@ func (w *World) ignore(of string, m protoreflect.Message) {
 	}
 }
 
-// Whatever waits for a message that never comes stands still, quietly and for ever. So for each actor there are knobs
-// that lose all messages of one type, from lostFrom on.
+// An actor that waits for a message that never arrives stalls silently. To test that the promises notice stalls, there
+// are knobs that drop all messages of one type to one actor, starting at lostFrom.
 
-// lostFrom is a time at which every cluster works, and its leader has read the state.
-const lostFrom = 10 * time.Second
+// dropFrom is late enough for every cluster to have a leader that has read the state.
+const dropFrom = 10 * time.Second
 
-var lostKnobs = func() (knobs orrery.Knobs) {
+var dropKnobs = func() (knobs orrery.Knobs) {
 	for _, of := range []struct{ actor, messages string }{
 		{"scheduler", "schedulerWake DueRead Proposed"},
 		{"dispatcher", "dispatcherTick finishTurn Proposed ReadyRead Happened AttemptDone Heartbeat Verified"},
@@ -135,18 +135,18 @@ var lostKnobs = func() (knobs orrery.Knobs) {
 	} {
 		for _, message := range strings.Fields(of.messages) {
 			knobs = append(knobs, orrery.Knob{
-				Name: lostKnob(of.actor, message), Component: strings.ToUpper(of.actor[:1]) + of.actor[1:],
-				Breaks: "the " + of.actor + " gets no more " + message + ", after a while in which all went well",
+				Name: dropKnob(of.actor, message), Component: strings.ToUpper(of.actor[:1]) + of.actor[1:],
+				Breaks: "the " + of.actor + " stops receiving " + message + " after a normal start",
 			})
 		}
 	}
 	return knobs
 }()
 
-func lostKnob(actor, message string) string { return "lose-" + actor + "-" + message }
+func dropKnob(actor, message string) string { return "lose-" + actor + "-" + message }
 
-// loses reports whether a knob loses a message.
-func (l *life) loses(actor string, msg any) bool {
+// knobDrops reports whether a knob drops a message.
+func (l *modelAgent) knobDrops(actor string, msg any) bool {
 	w := l.member.world
-	return w.losing && w.now >= lostFrom && w.knobs[lostKnob(actor, w.trace.nameOf(opened(msg)))]
+	return w.dropping && w.now >= dropFrom && w.knobs[dropKnob(actor, w.trace.nameOf(unwrap(msg)))]
 }

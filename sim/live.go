@@ -13,35 +13,34 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Live is a run under the caller's control. It stands still until [Live.Pass] lets time pass; in
-// between, the caller can inject faults, send requests and inspect it. It is simulated like any run
-// of [Run], and unrelated to the engine called live.
+// Live is a run under the caller's control. Time advances only in [Live.Pass]; in between, the caller
+// can inject faults, send requests and inspect the cluster. It is simulated like any run of [Run], and
+// unrelated to the engine called live.
 //
-// It always stops at a whole millisecond, before anything of that time has happened. So everything
-// the caller did can be written as lines of a scenario, which [Live.Scenario] returns. [Run] with
-// that scenario and the same seed gives the same trace.
+// It always stops at a whole millisecond, before any event of that instant. So the caller's actions can
+// be written as lines of a scenario, which [Live.Scenario] returns. [Run] with that scenario and the same
+// seed gives the same trace.
 //
 // Strike, Take, Ask and Pass must not be called from within the simulation, that is, from functions
 // that receive answers or records. No method that changes the run may be called after Finish.
 type Live struct {
-	world  *World
-	stop   func() bool
-	hand   *client       // sends requests that no line of a scenario can express; nil until needed
-	looked time.Duration // everything up to and including this time has run, in whole seconds until the end
-	spoke  bool          // a client was told to send a request at the current time
-	over   bool          // stopped or finished
-	lasted time.Duration // when it finished
+	world      *World
+	stop       func() bool
+	adHoc      *client       // sends requests that no line of a scenario can express; nil until needed
+	ranUntil   time.Duration // everything up to and including this time has run, in whole seconds until the end
+	sentNow    bool          // a request was sent at the current time
+	over       bool          // stopped or finished
+	finishedAt time.Duration // when it finished
 
-	given  *scenario.Scenario // the argument of Open
-	seed   uint64
-	struck []scenario.Fault // faults injected by the caller
-	taken  []scenario.Step
-	unsaid int // requests that no line can express
+	given    *scenario.Scenario // the argument of Open
+	seed     uint64
+	injected []scenario.Fault // faults injected by the caller
+	steps    []scenario.Step
+	omitted  int // requests that no line can express
 }
 
-// Open creates the world of s under seed and starts its members. Nothing has happened yet;
-// lines of s take effect at their times, as in a normal run. It returns an error if s
-// cannot be run.
+// Open creates the world of s with a seed and starts its members. No time has passed yet; the lines of s
+// take effect at their times, as in a normal run. It returns an error if s cannot be run.
 func Open(s *scenario.Scenario, seed uint64, opts Options) (*Live, error) {
 	if err := Check(s); err != nil {
 		return nil, err
@@ -78,9 +77,9 @@ func (l *Live) Up(member string) bool {
 // shared and must not be changed.
 func (l *Live) Read(r *orrerypb.Request) *orrerypb.Response { return l.world.replica.Answer(r) }
 
-// Pass lets virtual time pass, rounded up to whole milliseconds, and stops before anything
-// of the new time happens. It returns false if the run ended earlier: the scenario's
-// length was reached, the core was healed, or Options.Stop returned true.
+// Pass advances virtual time by d, rounded up to whole milliseconds, and stops before any event of the
+// new instant. It returns false if the run ended earlier: the scenario's length was reached, the core was
+// healed, or Options.Stop returned true.
 func (l *Live) Pass(d time.Duration) bool {
 	w := l.world
 	end := wholeMillisecond(w.now + max(d, 0))
@@ -89,7 +88,7 @@ func (l *Live) Pass(d time.Duration) bool {
 		return false
 	}
 	if last > w.now {
-		l.spoke = false
+		l.sentNow = false
 		if !l.upTo(last) {
 			return false
 		}
@@ -104,15 +103,15 @@ func wholeMillisecond(d time.Duration) time.Duration {
 // upTo runs everything before a time and stops there.
 func (l *Live) upTo(end time.Duration) bool {
 	w := l.world
-	for l.looked+time.Second < end {
-		if !l.until(l.looked + time.Second) {
+	for l.ranUntil+time.Second < end {
+		if !l.until(l.ranUntil + time.Second) {
 			return false
 		}
 		if w.nemesis.Stopped() {
 			return false
 		}
 	}
-	if !w.guarded(end-1, l.stop) {
+	if !w.runGuarded(end-1, l.stop) {
 		l.over = true
 		return false
 	}
@@ -124,13 +123,13 @@ func (l *Live) upTo(end time.Duration) bool {
 // healed, and samples the world every second. It returns false if it was stopped.
 func (l *Live) until(end time.Duration) bool {
 	w := l.world
-	for l.looked < end && !(w.nemesis.Stopped() && l.looked >= w.history.Healed) {
-		next := min(l.looked+time.Second, end)
-		if !w.second(next, l.stop) {
+	for l.ranUntil < end && !(w.nemesis.Stopped() && l.ranUntil >= w.history.Healed) {
+		next := min(l.ranUntil+time.Second, end)
+		if !w.runSecond(next, l.stop) {
 			l.over = true
 			return false
 		}
-		l.looked = next
+		l.ranUntil = next
 	}
 	return true
 }
@@ -144,7 +143,7 @@ func (l *Live) Strike(f scenario.Fault) (hit bool, err error) {
 		return false, fmt.Errorf("%s: %w", f, err)
 	}
 	f.When, f.Line = scenario.When{Kind: scenario.At, Span: scenario.Exactly(w.now)}, 0
-	if err := l.strikeable(f); err != nil {
+	if err := l.checkFault(f); err != nil {
 		return false, fmt.Errorf("%s: %w", f, err)
 	}
 	line := w.nemesis.Add(f, w.stream(fmt.Sprintf("strike/%d", len(w.nemesis.Lines))))
@@ -152,7 +151,7 @@ func (l *Live) Strike(f scenario.Fault) (hit bool, err error) {
 	w.current = 0
 	w.nemesis.Strike(line)
 	struck := w.nemesis.Injected[done:]
-	l.struck = append(l.struck, struck...)
+	l.injected = append(l.injected, struck...)
 	for len(w.urgent) > 0 {
 		w.step(w.now)
 	}
@@ -163,7 +162,7 @@ func (l *Live) Strike(f scenario.Fault) (hit bool, err error) {
 // something scheduled for the current time, it first lets a millisecond pass, because the
 // order of events within one moment cannot be expressed in a scenario.
 func (l *Live) ready() error {
-	for (l.spoke || l.announced()) && l.Pass(time.Millisecond) {
+	for (l.sentNow || l.worldTimerDue()) && l.Pass(time.Millisecond) {
 	}
 	switch {
 	case l.over:
@@ -174,14 +173,14 @@ func (l *Live) ready() error {
 	return nil
 }
 
-// announced reports whether the world itself, not a member, has something to do now.
-func (l *Live) announced() bool {
+// worldTimerDue reports whether a timer of the world itself, not of a member, is due now.
+func (l *Live) worldTimerDue() bool {
 	return slices.ContainsFunc(l.world.queue.timers, func(t *timer) bool {
 		return t.at == l.world.now && t.lane == nil && t.fire != nil
 	})
 }
 
-func (l *Live) strikeable(f scenario.Fault) error {
+func (l *Live) checkFault(f scenario.Fault) error {
 	switch {
 	case f.Verb == scenario.Swarm:
 		return errors.New("a swarm is drawn when the run starts, so it must be in the scenario")
@@ -189,9 +188,9 @@ func (l *Live) strikeable(f scenario.Fault) error {
 		return errors.New("all members already run this release; put an upgrade into the scenario to start them with the previous one")
 	}
 	s := l.given.Clone()
-	s.Faults = append(s.Faults, l.struck...)
+	s.Faults = append(s.Faults, l.injected...)
 	s.Faults = append(s.Faults, f)
-	return oneError(s.Check())
+	return firstError(s.Check())
 }
 
 // Take performs a step now; its own time is ignored. Writing a job also sets the behavior
@@ -204,20 +203,20 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	}
 	st.When, st.Line = scenario.When{Kind: scenario.At, Span: scenario.Exactly(w.now)}, 0
 	s := l.given.Clone()
-	s.Steps = append(s.Steps, l.taken...)
+	s.Steps = append(s.Steps, l.steps...)
 	s.Steps = append(s.Steps, st)
 	if err := errors.Join(s.Check(), script.CheckJobs(s)); err != nil {
-		return fmt.Errorf("%s %s: %w", st.Verb, st.Job, oneError(err))
+		return fmt.Errorf("%s %s: %w", st.Verb, st.Job, firstError(err))
 	}
-	l.spoke = true
-	l.taken = append(l.taken, st)
+	l.sentNow = true
+	l.steps = append(l.steps, st)
 	w.current = 0
 	w.takeStep(w.nemesis.user, st, done)
 	return nil
 }
 
-// oneError returns the first error without its file and line, which do not exist here.
-func oneError(err error) error {
+// firstError returns the first error without its file and line, which do not exist here.
+func firstError(err error) error {
 	var all scenario.Errors
 	if errors.As(err, &all) {
 		return errors.New(all[0].Text)
@@ -233,33 +232,35 @@ func (l *Live) Ask(r *orrerypb.Request, done func(*orrerypb.Response)) error {
 	if err := l.ready(); err != nil {
 		return fmt.Errorf("ask: %w", err)
 	}
-	if l.hand == nil {
-		l.hand = l.world.newClient("hand", 2*time.Second)
+	if l.adHoc == nil {
+		l.adHoc = l.world.newClient("hand", 2*time.Second)
 	}
-	l.spoke = true
-	l.unsaid++
+	l.sentNow = true
+	l.omitted++
 	l.world.current = 0
-	l.hand.ask(r, 0, done)
+	l.adHoc.ask(r, 0, done)
 	return nil
 }
 
-// Unsaid returns the number of requests that Scenario leaves out because no line can express them.
-func (l *Live) Unsaid() int { return l.unsaid }
+// Omitted returns the number of requests that Scenario leaves out because no line can express them.
+func (l *Live) Omitted() int { return l.omitted }
 
-// Scenario returns the scenario given to Open, plus a line for everything done since, with its
-// exact time and members. It ends now, or with the last time in any line. Its only seed is that of
-// this run.
+// Deprecated: use [Live.Omitted].
+func (l *Live) Unsaid() int { return l.Omitted() }
+
+// Scenario returns the scenario given to Open, plus a line for each later fault and step, with its exact
+// time and members. It ends now, or at the last time in any line. Its only seed is the one of this run.
 func (l *Live) Scenario() *scenario.Scenario {
 	s := l.given.Clone()
 	s.Seeds = scenario.Seeds{First: l.seed, Last: l.seed}
-	s.Faults = append(l.lines(), l.struck...)
-	s.Steps = append(s.Steps, l.taken...)
+	s.Faults = append(l.lines(), l.injected...)
+	s.Steps = append(s.Steps, l.steps...)
 	s.Lasts = l.end()
 	return s
 }
 
-// Broken returns a promise about the jobs that held until a given time and does not hold now, as a scenario would make it.
-// ok is false if there is none.
+// Broken returns a promise about the jobs that held until the given time and is broken now, in the form
+// of a scenario line. ok is false if there is none.
 func (l *Live) Broken(held time.Duration) (p scenario.Promise, ok bool) {
 	return script.Broken(l.given, l.world.history, held, l.world.now)
 }
@@ -270,7 +271,7 @@ func (l *Live) lines() []scenario.Fault {
 	var lines []scenario.Fault
 	for i, f := range l.given.Faults {
 		if f.When.Kind == scenario.About && f.When.Span.Hi == 0 {
-			lines = append(lines, l.world.nemesis.Lines[i].Struck...)
+			lines = append(lines, l.world.nemesis.Lines[i].Injected...)
 		} else {
 			lines = append(lines, f)
 		}
@@ -281,8 +282,8 @@ func (l *Live) lines() []scenario.Fault {
 // end returns the end of a run that finishes now, but not before anything that lines have
 // scheduled.
 func (l *Live) end() time.Duration {
-	if l.lasted > 0 {
-		return l.lasted
+	if l.finishedAt > 0 {
+		return l.finishedAt
 	}
 	end := max(l.world.now, time.Millisecond) // the length must not be 0
 	for _, f := range l.given.Faults {
@@ -299,15 +300,15 @@ func (l *Live) end() time.Duration {
 	return end
 }
 
-// Finish runs what lines of the scenario have still scheduled, heals everything, lets the cluster
-// settle and judges the run.
+// Finish runs the remaining lines of the scenario, heals everything, lets the cluster settle and checks
+// the promises.
 func (l *Live) Finish() *Result { return l.finish(l.end()) }
 
 func (l *Live) finish(end time.Duration) *Result {
-	l.lasted = end
-	whole := !l.over && l.until(end) && l.world.rest(l.stop)
+	l.finishedAt = end
+	completed := !l.over && l.until(end) && l.world.healAndSettle(l.stop)
 	l.over = true
-	return l.world.result(!whole)
+	return l.world.result(!completed)
 }
 
 // Close releases the resources of the world. The history remains valid.

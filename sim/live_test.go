@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// byHand is a cluster with lines of its own beside what is done to it.
+// byHand is a cluster with some lines in its scenario, beside the faults that tests inject.
 const byHand = `
 members  3 servers, 1 agent
 lasts    1h
@@ -44,9 +44,8 @@ func loadFault(t testing.TB, text string) scenario.Fault {
 	return load(t, "members 3 servers, 1 agent\nlasts 1m\nat 0s crash any\nat 1s "+text).Faults[1]
 }
 
-// TestDoneByHandIsAScenario holds that the lines of what was done do it again, after they
-// were written and read.
-func TestDoneByHandIsAScenario(t *testing.T) {
+// TestLiveRunReplaysAsScenario checks that the printed and parsed scenario of a Live run gives the same trace.
+func TestLiveRunReplaysAsScenario(t *testing.T) {
 	s := load(t, byHand)
 	faults := []string{
 		"crash leader for 3s", "crash any", "restart it", "pause any for 1s", "partition leader | rest for 4s", "clog any-link for 2s",
@@ -96,7 +95,7 @@ func TestDoneByHandIsAScenario(t *testing.T) {
 	})
 }
 
-// TestPassChangesNothing holds that it is one whether time passes at once or in pieces.
+// TestPassChangesNothing checks that the size of the steps of Pass does not affect the run.
 func TestPassChangesNothing(t *testing.T) {
 	s := load(t, small)
 	want := run(t, s, 3, Options{}).Hash
@@ -108,10 +107,10 @@ func TestPassChangesNothing(t *testing.T) {
 	}
 }
 
-func TestPassStandsBeforeItsMoment(t *testing.T) {
+func TestPassStopsBeforeItsEndTime(t *testing.T) {
 	l := open(t, "members 1 server\nlasts 1m\nat 10s crash m1", 1)
 	if !l.Pass(10*time.Second) || !l.Up("m1") {
-		t.Error("what happens at 10s had happened when 10s had passed")
+		t.Error("Pass(10s) ran the events at 10s")
 	}
 	if !l.Pass(100*time.Microsecond) || l.Up("m1") || l.Now() != 10*time.Second+time.Millisecond {
 		t.Errorf("a bit more, and it is %s, with m1 up: %v", l.Now(), l.Up("m1"))
@@ -121,7 +120,7 @@ func TestPassStandsBeforeItsMoment(t *testing.T) {
 	}
 }
 
-func TestTakeHearsTheAnswer(t *testing.T) {
+func TestTakeDeliversTheAnswer(t *testing.T) {
 	l := open(t, byHand, 1)
 	l.Pass(4 * time.Second)
 	var heard *orrerypb.Response
@@ -141,9 +140,9 @@ func TestTakeHearsTheAnswer(t *testing.T) {
 	}
 }
 
-// TestPutChangesProcessesWhenItIsAsked holds that the processes of a job do what it said
-// before somebody put it anew.
-func TestPutChangesProcessesWhenItIsAsked(t *testing.T) {
+// TestPutChangesProcessesWhenItIsSent checks that the processes of a job keep their old behavior until the put
+// step.
+func TestPutChangesProcessesWhenItIsSent(t *testing.T) {
 	r := run(t, load(t, "members 1 server\nlasts 1m\njob a every 10s takes 1s\nat 35s put a every 10s takes 3s"), 1, Options{})
 	for _, p := range r.History.Processes {
 		want := time.Second
@@ -159,17 +158,17 @@ func TestPutChangesProcessesWhenItIsAsked(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeDone(t *testing.T) {
+func TestLiveRejectsInvalidActions(t *testing.T) {
 	cases := map[string]struct {
 		do   func(*Live) error
 		want string
 	}{
-		"whom nobody hit":       {strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{scenario.It}}), "refers to a fault above"},
-		"who is not there":      {strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{"m9"}}), "crash m9: there is no member m9; members are m1..m4"},
-		"a swarm":               {strike(scenario.Fault{Verb: scenario.Swarm}), "must be in the scenario"},
-		"an upgrade to oneself": {strike(scenario.Fault{Verb: scenario.Upgrade, Targets: []scenario.Target{"m1"}}), "put an upgrade into the scenario"},
-		"a job that is not":     {take(scenario.Step{Verb: scenario.StepRun, Job: "raport"}), "run raport: there is no job \"raport\"; did you mean report?"},
-		"a job that cannot be":  {take(scenario.Step{Verb: scenario.StepPut, Job: "x", Put: scenario.Job{Name: "x", Schedule: scenario.Schedule{Kind: scenario.Cron, Cron: "61 * * * * *"}}}), "put x: "},
+		"it without a fault":             {strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{scenario.It}}), "refers to a fault above"},
+		"an unknown member":              {strike(scenario.Fault{Verb: scenario.Crash, Targets: []scenario.Target{"m9"}}), "crash m9: there is no member m9; members are m1..m4"},
+		"a swarm":                        {strike(scenario.Fault{Verb: scenario.Swarm}), "must be in the scenario"},
+		"an upgrade to the same release": {strike(scenario.Fault{Verb: scenario.Upgrade, Targets: []scenario.Target{"m1"}}), "put an upgrade into the scenario"},
+		"an unknown job":                 {take(scenario.Step{Verb: scenario.StepRun, Job: "raport"}), "run raport: there is no job \"raport\"; did you mean report?"},
+		"an invalid job":                 {take(scenario.Step{Verb: scenario.StepPut, Job: "x", Put: scenario.Job{Name: "x", Schedule: scenario.Schedule{Kind: scenario.Cron, Cron: "61 * * * * *"}}}), "put x: "},
 		"after the end": {func(l *Live) error {
 			l.Finish()
 			return strike(scenario.Fault{Verb: scenario.Heal})(l)

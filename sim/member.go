@@ -21,41 +21,41 @@ import (
 // member is one machine of the cluster: its clock, disk and supervisor and, while it is up,
 // its agent.
 type member struct {
-	world  *World
-	name   string
-	bears  string // for a namesake: the member whose name its agent uses
-	server bool
-	tags   map[string]string
-	slots  int
+	world      *World
+	name       string
+	namesakeOf string // for a namesake: the member whose name its agent uses
+	server     bool
+	tags       map[string]string
+	slots      int
 
-	release    uint32 // of its agent: the version of Apply that it supports
-	clock      machineClock
-	natural    time.Duration     // offset of its wall clock without faults
-	ahead      time.Duration     // intended offset now; a drift adds to it
-	booted     time.Duration     // its clock when it was switched on; the start of Boot
-	ailments   []*scenario.Fault // current faults of clocks, disk and speed
-	slow       scenario.Range    // delay after each action of its agent, from all of them
-	armed      int               // counts faults that may cut its power during a write
-	onStart    []func()          // called when the agent has started
-	onResume   []func()          // called when it resumes
-	machine    Machine
-	supervisor *process.Supervisor
-	powered    int   // how often the machine was switched on
-	power      *lane // of the supervisor; dies only with the power
-	agent      Agent // the last one if the member is down; nil before the first
-	lane       *lane // of the agent
-	secret     int   // of the agent, counted like World.secret
-	chance     *rand.Rand
-	starts     int                  // counts starts and ends of agents; a change cancels a start in progress
-	starting   bool                 // an agent is starting
-	leaving    bool                 // the agent was asked to stop
-	left       bool                 // and to leave the cluster for good
-	wanted     bool                 // start another agent after the one that is stopping
-	started    map[orrery.Fence]int // index of its processes in the history
+	release       uint32 // of its agent: the version of Apply that it supports
+	clock         machineClock
+	naturalOffset time.Duration     // offset of its wall clock without faults
+	targetOffset  time.Duration     // intended offset now; a drift adds to it
+	booted        time.Duration     // its clock at power-on; the start of Boot
+	degradations  []*scenario.Fault // current faults of clocks, disk and speed
+	slow          scenario.Range    // delay after each action of its agent, from all of them
+	tearGen       int               // counts tear faults; a change disarms the pending one
+	onStart       []func()          // called when the agent has started
+	onResume      []func()          // called when it resumes
+	machine       Machine
+	supervisor    *process.Supervisor
+	powerOns      int   // how often the machine was switched on
+	power         *lane // of the supervisor; dies only with the power
+	agent         Agent // the last one if the member is down; nil before the first
+	lane          *lane // of the agent
+	secret        int   // of the agent, counted like World.secret
+	chance        *rand.Rand
+	startGen      int                  // counts starts and ends of agents; a change cancels a start in progress
+	starting      bool                 // an agent is starting
+	stopping      bool                 // the agent was asked to stop
+	left          bool                 // and to leave the cluster permanently
+	restartWanted bool                 // start another agent after the one that is stopping
+	processIndex  map[orrery.Fence]int // index of its processes in the history
 }
 
-// gossiped returns the tags that others hear of: those of its operator, and what an agent adds.
-func (m *member) gossiped() map[string]string {
+// gossipTags returns the tags that the member gossips: the configured ones, and those that the agent adds.
+func (m *member) gossipTags() map[string]string {
 	tags := maps.Clone(m.tags)
 	if m.server {
 		tags["server"] = "true"
@@ -77,23 +77,23 @@ func (w *World) addMember(name string, server bool) error {
 		}
 	}
 	w.members = append(w.members, m)
-	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossiped(), Slots: m.slots})
-	m.clockSet()
-	return m.settle()
+	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossipTags(), Slots: m.slots})
+	m.recordClock()
+	return m.setUp()
 }
 
 // newMember returns an empty machine that is connected to the network.
 func (w *World) newMember(name string) *member {
-	m := &member{world: w, name: name, tags: map[string]string{}, chance: w.stream("member/" + name), started: map[orrery.Fence]int{}}
+	m := &member{world: w, name: name, tags: map[string]string{}, chance: w.stream("member/" + name), processIndex: map[orrery.Fence]int{}}
 	w.named[name] = m
 	m.clock = drawClock(m.chance)
-	m.natural, m.ahead = m.clock.offset, m.clock.offset
+	m.naturalOffset, m.targetOffset = m.clock.offset, m.clock.offset
 	return m
 }
 
-// settle switches the machine on and prepares it for an agent.
-func (m *member) settle() (err error) {
-	m.switchOn()
+// setUp powers the machine on and prepares it for an agent.
+func (m *member) setUp() (err error) {
+	m.powerOn()
 	if m.machine, err = m.world.cluster.Machine(&Place{m}); err != nil {
 		return fmt.Errorf("machine of %s: %w", m.name, err)
 	}
@@ -107,12 +107,12 @@ func (w *World) diskConfig() disk.Config {
 	return c
 }
 
-// switchOn starts the supervisor of a machine that has power.
-func (m *member) switchOn() {
-	m.powered++
-	m.power = &lane{world: m.world, clock: &m.clock, idle: func() {}}
+// powerOn starts the supervisor of a machine that has power.
+func (m *member) powerOn() {
+	m.powerOns++
+	m.power = &lane{world: m.world, clock: &m.clock, onReady: func() {}}
 	if m.supervisor == nil {
-		m.supervisor = process.New(processHost{m}, m.world.stream("process/"+m.name), m.world.behavior)
+		m.supervisor = process.New(processHost{m}, m.world.stream("process/"+m.name), m.world.processPlan)
 	}
 }
 
@@ -143,7 +143,7 @@ func (w *World) leaderName() string {
 }
 
 // boot returns the time since the machine booted, by its own clock.
-func (m *member) boot() time.Duration { return m.clock.counted(m.world.now) - m.booted }
+func (m *member) boot() time.Duration { return m.clock.bootTime(m.world.now) - m.booted }
 
 // wall returns the machine's wall clock.
 func (m *member) wall() time.Time { return m.world.wall().Add(m.clock.ahead(m.world.now)) }
@@ -151,45 +151,45 @@ func (m *member) wall() time.Time { return m.world.wall().Add(m.clock.ahead(m.wo
 // start starts the agent, after the previous one has stopped.
 func (m *member) start() {
 	if m.up() {
-		m.wanted = m.wanted || m.leaving
+		m.restartWanted = m.restartWanted || m.stopping
 		return
 	}
 	if m.starting {
 		return
 	}
 	m.starting = true
-	m.starts++
-	start := m.starts
+	m.startGen++
+	start := m.startGen
 	m.machine.Boot(func(err string) {
 		switch {
-		case m.starts != start:
+		case m.startGen != start:
 		case err != "":
 			m.world.probe(probeStartRefused)
 			m.world.note(Noted, m.name, "", nil, "cannot start: %s", err)
-			m.again()
+			m.restartLater()
 		default:
-			m.begin()
+			m.launch()
 		}
 	})
 }
 
-// again restarts the agent after a while, as a service manager does, unless something else
-// happens to it first.
-func (m *member) again() {
-	start := m.starts
+// restartLater restarts the agent after a delay, as a service manager does, unless it is started or killed
+// first.
+func (m *member) restartLater() {
+	start := m.startGen
 	m.starting = true
 	m.world.after(script.RestartTakes, func() {
-		if m.starts == start {
+		if m.startGen == start {
 			m.starting = false
 			m.start()
 		}
 	})
 }
 
-// begin starts the agent. A member that had left rejoins with the newest release in use,
+// launch starts the agent. A member that had left rejoins with the newest release in use,
 // since an older one may not be able to read the state.
-func (m *member) begin() {
-	m.starting, m.leaving = false, false
+func (m *member) launch() {
+	m.starting, m.stopping = false, false
 	if m.left {
 		for _, other := range m.world.members {
 			m.release = max(m.release, other.release)
@@ -198,17 +198,17 @@ func (m *member) begin() {
 	}
 	m.secret = m.world.secret
 	m.agent = m.machine.Begin(m.newProcess(), m.release)
-	tell(&m.onStart)
+	callAll(&m.onStart)
 }
 
 // newProcess returns the process for the next agent.
 func (m *member) newProcess() *Process {
-	m.lane = &lane{world: m.world, clock: &m.clock, slow: m.slow, chance: m.chance, idle: func() { m.agent.Awake() }}
+	m.lane = &lane{world: m.world, clock: &m.clock, slow: m.slow, chance: m.chance, onReady: func() { m.agent.Awake() }}
 	return &Process{m.lane, m}
 }
 
-// tell calls all functions of list and empties it.
-func tell(list *[]func()) {
+// callAll calls the functions in list and empties it.
+func callAll(list *[]func()) {
 	all := *list
 	*list = nil
 	for _, f := range all {
@@ -221,7 +221,7 @@ func (m *member) crash() {
 	if m.up() {
 		m.world.note(Noted, m.name, "", nil, "crashed")
 	}
-	m.die(false)
+	m.kill(false)
 }
 
 // stopTakes is how long a stopping agent takes to transfer leadership.
@@ -229,7 +229,7 @@ const stopTakes = time.Second
 
 // stop shuts the agent down; a leader transfers leadership first. Its job processes keep
 // running.
-func (m *member) stop() { m.farewell("stopped", false) }
+func (m *member) stop() { m.shutDown("stopped", false) }
 
 // upgrade shuts the agent down; the next one is of this release.
 func (m *member) upgrade() {
@@ -238,45 +238,44 @@ func (m *member) upgrade() {
 }
 
 // leave makes the agent leave the cluster and end.
-func (m *member) leave() { m.farewell("left", true) }
+func (m *member) leave() { m.shutDown("left", true) }
 
-func (m *member) farewell(word string, leave bool) {
-	if !m.up() || m.leaving {
+func (m *member) shutDown(word string, leave bool) {
+	if !m.up() || m.stopping {
 		return
 	}
-	m.leaving, m.left, m.wanted = true, leave, false
+	m.stopping, m.left, m.restartWanted = true, leave, false
 	l := m.lane
 	m.agent.Stop(leave, func() {
 		if m.lane != l || !m.up() {
 			return
 		}
 		m.world.note(Noted, m.name, "", nil, "%s", word)
-		m.die(false)
-		if m.wanted {
+		m.kill(false)
+		if m.restartWanted {
 			m.start()
 		}
 	})
 }
 
-// losePower kills the agent, the supervisor and all processes at once, and drops unsynced
-// data.
+// losePower kills the agent, the supervisor and all processes, and drops unsynced data.
 func (m *member) losePower() {
 	m.world.note(Noted, m.name, "", nil, "lost power")
-	m.die(true)
+	m.kill(true)
 	m.power.dead = true
 	m.supervisor.PowerLoss()
 	m.machine.PowerLoss()
-	m.booted = m.clock.counted(m.world.now)
-	m.switchOn()
+	m.booted = m.clock.bootTime(m.world.now)
+	m.powerOn()
 }
 
-func (m *member) die(powerLost bool) {
+func (m *member) kill(powerLost bool) {
 	m.starting = false
-	m.starts++
-	if m.bears == "" {
+	m.startGen++
+	if m.namesakeOf == "" {
 		m.world.history.Crashes = append(m.world.history.Crashes, promise.Crash{Member: m.name, At: m.world.now, PowerLost: powerLost})
 	}
-	tell(&m.onResume)
+	callAll(&m.onResume)
 	if !m.up() {
 		return
 	}
@@ -298,7 +297,7 @@ func (m *member) resume() {
 		m.world.note(Noted, m.name, "", nil, "resumed")
 		m.lane.resume()
 	}
-	tell(&m.onResume)
+	callAll(&m.onResume)
 }
 
 // processHost is the supervisor's access to its machine.
@@ -318,18 +317,18 @@ func (h processHost) Deliver(msg any) {
 func (h processHost) Started(p *process.Process) { h.world.processStarted(h.member, p) }
 func (h processHost) Ended(p *process.Process)   { h.world.processEnded(h.member, p) }
 
-// another is the prefix of the network name of a machine whose agent uses the name of a member.
-const another = "another-"
+// namesakePrefix is the prefix of the network name of a machine whose agent uses the name of a member.
+const namesakePrefix = "another-"
 
 // namesake returns another machine with an empty disk, whose agent uses the member's name. It
 // is not part of the cluster: it runs no jobs and no promise applies to it.
 func (w *World) namesake(of *member) *member {
-	if m := w.named[another+of.name]; m != nil {
+	if m := w.named[namesakePrefix+of.name]; m != nil {
 		return m
 	}
-	m := w.newMember(another + of.name)
-	m.bears, m.tags, m.release = of.name, of.tags, of.release
-	if err := m.settle(); err != nil {
+	m := w.newMember(namesakePrefix + of.name)
+	m.namesakeOf, m.tags, m.release = of.name, of.tags, of.release
+	if err := m.setUp(); err != nil {
 		panic("sim: " + err.Error())
 	}
 	w.namesakes = append(w.namesakes, m)
@@ -337,57 +336,57 @@ func (w *World) namesake(of *member) *member {
 }
 
 // identity returns the name that the member's agent uses.
-func (m *member) identity() string { return cmp.Or(m.bears, m.name) }
+func (m *member) identity() string { return cmp.Or(m.namesakeOf, m.name) }
 
-// vanish removes a machine that is not a member.
-func (m *member) vanish() {
-	m.die(true)
+// removeNamesake removes the machine of a namesake.
+func (m *member) removeNamesake() {
+	m.kill(true)
 	m.machine.PowerLoss()
 }
 
 func (w *World) endNamesakes() {
 	for _, m := range w.namesakes {
-		m.vanish()
+		m.removeNamesake()
 	}
 }
 
-// backIn is how long gossip may take to see a member as alive again after a fault.
-const backIn = 30 * time.Second
+// gossipRecovery is how long gossip may take to see a member as alive again after a fault.
+const gossipRecovery = 30 * time.Second
 
-// nameIsFree reports whether real gossip may take a member for failed or left, so that its name goes to the next machine
-// that asks for it. That machine is then its replacement, not a namesake. The model's gossip never gives a name away.
+// nameIsFree reports whether real gossip may consider a member failed or left, so that the next machine that asks for its
+// name gets it. That machine is then a replacement, not a namesake. The model's gossip never reassigns a name.
 func (w *World) nameIsFree(name string) bool {
 	harmless := []scenario.Verb{scenario.Namesake, scenario.Skew, scenario.Jump, scenario.Drift, scenario.Duplicate, scenario.TransferLeader}
 	return w.overAPI && slices.ContainsFunc(w.history.Faults, func(f promise.Fault) bool {
 		hits := len(f.Members) == 0 || slices.Contains(f.Members, name)
-		return hits && (f.To < 0 || w.now < f.To+backIn) && !slices.Contains(harmless, scenario.Verb(f.Verb))
+		return hits && (f.To < 0 || w.now < f.To+gossipRecovery) && !slices.Contains(harmless, scenario.Verb(f.Verb))
 	})
 }
 
 // dismissNamesakes removes the namesakes that could replace their members.
 func (w *World) dismissNamesakes() {
 	for _, m := range w.namesakes {
-		if w.nameIsFree(m.bears) {
-			m.vanish()
+		if w.nameIsFree(m.namesakeOf) {
+			m.removeNamesake()
 		}
 	}
 }
 
-// ofNamesake reports whether an endpoint uses the name of another member.
-func (l *life) ofNamesake(endpoint string) bool {
+// isNamesake reports whether an endpoint uses the name of another member.
+func (l *modelAgent) isNamesake(endpoint string) bool {
 	sender := l.member.world.named[endpoint]
-	return sender != nil && sender.bears != ""
+	return sender != nil && sender.namesakeOf != ""
 }
 
-// hears reports whether the member accepts an envelope from an endpoint. Gossip decides which
+// accepts reports whether the member accepts an envelope from an endpoint. Gossip decides which
 // machine owns a name.
-func (l *life) hears(endpoint string, e *orrerypb.Envelope) bool {
+func (l *modelAgent) accepts(endpoint string, e *orrerypb.Envelope) bool {
 	w := l.member.world
-	if l.ofNamesake(endpoint) {
+	if l.isNamesake(endpoint) {
 		w.probe(probeNamesake)
 	}
 	if !w.knobs[knobHearNamesake] {
-		return !l.ofNamesake(endpoint)
+		return !l.isNamesake(endpoint)
 	}
 	if l.newest == nil {
 		l.newest = map[string]uint64{}

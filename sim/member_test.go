@@ -7,9 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/disk"
 )
 
-// TestIncarnationsGrow holds that each start of an agent has a higher incarnation than all
-// before: by what its disk remembers when it starts again within a second, by the clock
-// when its disk remembers nothing.
+// TestIncarnationsGrow checks that each start of an agent has a higher incarnation: by the disk after a
+// restart within a second, and by the clock after a wiped disk.
 func TestIncarnationsGrow(t *testing.T) {
 	w := emptyWorld(t)
 	m := w.members[0]
@@ -18,7 +17,7 @@ func TestIncarnationsGrow(t *testing.T) {
 		t.Helper()
 		m.start()
 		w.runUntil(w.now+100*time.Millisecond, nil)
-		got := m.agent.(*life).incarnation
+		got := m.agent.(*modelAgent).incarnation
 		if got <= last {
 			t.Errorf("%s: incarnation %d after %d", after, got, last)
 		}
@@ -36,8 +35,7 @@ func TestIncarnationsGrow(t *testing.T) {
 	grows("the loss of its disk")
 }
 
-// TestProcessesOutliveTheirAgent holds what a crash, a pause and a power loss leave of the
-// processes of a member.
+// TestProcessesOutliveTheirAgent checks which job processes survive a crash, a pause and a power loss.
 func TestProcessesOutliveTheirAgent(t *testing.T) {
 	const jobs = "members 1 server\nlasts 1m\njob long every 10s takes 30s\n"
 	running := func(fault string) int {
@@ -51,11 +49,11 @@ func TestProcessesOutliveTheirAgent(t *testing.T) {
 		w.runUntil(25*time.Second, nil)
 		return m.supervisor.Running()
 	}
-	whole := running("")
-	if whole == 0 {
+	completed := running("")
+	if completed == 0 {
 		t.Fatal("nothing runs")
 	}
-	for fault, want := range map[string]int{"at 24s crash m1": whole, "at 24s pause m1": whole, "at 24s power-loss m1": 0} {
+	for fault, want := range map[string]int{"at 24s crash m1": completed, "at 24s pause m1": completed, "at 24s power-loss m1": 0} {
 		if got := running(fault); got != want {
 			t.Errorf("%s leaves %d processes, want %d", fault, got, want)
 		}

@@ -64,7 +64,7 @@ func (c modelCluster) Receive(client, _ string, _ byte, body []byte) {
 
 func (c modelCluster) Close() {
 	for _, m := range c.world.members {
-		if l, ok := m.agent.(*life); ok && m.up() {
+		if l, ok := m.agent.(*modelAgent); ok && m.up() {
 			l.close()
 		}
 	}
@@ -75,18 +75,18 @@ type modelMachine struct {
 	model       model
 	member      *member
 	disk        *disk.Disk
-	incarnation uint64 // of the next agent
-	life        *life  // the last one; nil before the first
+	incarnation uint64      // of the next agent
+	agent       *modelAgent // the last one; nil before the first
 }
 
 // incarnationKey is the disk key for a member's last incarnation.
 const incarnationKey = "agent/incarnation"
 
-// Boot chooses the incarnation of the next agent. It is higher than the last one even if
-// the disk was wiped (by the clock) or the clock was set back (by the disk). The agent
-// starts only after the disk has stored it.
+// Boot chooses the incarnation of the next agent. It is higher than the last one: the clock
+// ensures that if the disk was wiped, and the disk if the clock was set back. The agent starts
+// only after the disk has stored it.
 //
-// It does not start if a record is damaged, as its checksum shows.
+// It does not start if the checksum of a record is wrong.
 func (m *modelMachine) Boot(done func(err string)) {
 	if key, found := m.disk.Rotten(); found {
 		m.member.world.probe(probeRotten)
@@ -110,10 +110,10 @@ func (m *modelMachine) Begin(p *Process, release uint32) Agent {
 	w.net.Down(name) // frames for the previous agent are not for this one
 	w.net.Up(name)
 	w.note(Noted, name, "", nil, "started, incarnation %d", m.incarnation)
-	m.life = newLife(m.member, m.disk, p, release, m.incarnation)
-	m.member.agent = m.life // starting actors need it
-	m.life.begin(m.model)
-	return m.life
+	m.agent = newModelAgent(m.member, m.disk, p, release, m.incarnation)
+	m.member.agent = m.agent // starting actors need it
+	m.agent.start(m.model)
+	return m.agent
 }
 
 // Receive handles a frame from the network. A paused agent gets it when it resumes, because
@@ -123,7 +123,7 @@ func (m *modelMachine) Receive(from string, tag byte, body []byte) {
 		m.member.world.probe(probeOtherSecret)
 		return
 	}
-	if l := m.life; l != nil && !l.lane.dead {
+	if l := m.agent; l != nil && !l.lane.dead {
 		p := &Process{l.lane, m.member}
 		p.Because(func() { l.receive(from, tag, body) })()
 	} else if _, member := m.member.world.named[from]; !member && tag == frameActor {
@@ -131,8 +131,8 @@ func (m *modelMachine) Receive(from string, tag byte, body []byte) {
 	}
 }
 
-// refuse tells a client that no agent is running: the machine has power, so its kernel
-// refuses connections at once. Frames from members are dropped silently.
+// refuse answers a client while no agent is running: the machine has power, so its kernel
+// refuses connections immediately. Frames from members are dropped silently.
 func (m *modelMachine) refuse(client string, body []byte) {
 	_, msg, err := wire.DecodeEnvelope(body)
 	request, ok := msg.(*orrerypb.ClientRequest)
@@ -164,93 +164,93 @@ func (h diskHost) After(d time.Duration, f func()) func() { return h.world.after
 
 // env is an actor's view of the world.
 type env struct {
-	life  *life
+	agent *modelAgent
 	actor string
 }
 
-func (e *env) Self() string        { return e.life.member.identity() }
-func (e *env) Incarnation() uint64 { return e.life.incarnation }
-func (e *env) Now() time.Time      { return e.life.member.wall() }
-func (e *env) Boot() time.Duration { return e.life.member.boot() }
+func (e *env) Self() string        { return e.agent.member.identity() }
+func (e *env) Incarnation() uint64 { return e.agent.incarnation }
+func (e *env) Now() time.Time      { return e.agent.member.wall() }
+func (e *env) Boot() time.Duration { return e.agent.member.boot() }
 
 func (e *env) Send(to actors.Address, msg any) {
-	w := e.life.member.world
+	w := e.agent.member.world
 	if w.cover != nil {
-		w.cover.did(to.Actor + "." + w.trace.nameOf(opened(msg)))
+		w.cover.add(to.Actor + "." + w.trace.nameOf(unwrap(msg)))
 	}
 	if to.Member == "" || to.Member == e.Self() {
-		e.life.host.post(to.Actor, msg)
+		e.agent.host.post(to.Actor, msg)
 		return
 	}
-	e.life.host.send(to, msg)
+	e.agent.host.send(to, msg)
 }
 
 func (e *env) After(d time.Duration, msg any) (stop func()) {
-	return e.life.lane.after(d, func() { e.life.host.post(e.actor, msg) })
+	return e.agent.lane.after(d, func() { e.agent.host.post(e.actor, msg) })
 }
 
-func (e *env) Emit(event any) { e.life.member.world.emitted(e.life.member, e.actor, event) }
+func (e *env) Emit(event any) { e.agent.member.world.emitted(e.agent.member, e.actor, event) }
 
-func (e *env) Chance(what string) bool { return e.life.member.world.buggify(what) }
-func (e *env) Knob(name string) bool   { return e.life.member.world.knobs[name] }
+func (e *env) Chance(what string) bool { return e.agent.member.world.buggify(what) }
+func (e *env) Knob(name string) bool   { return e.agent.member.world.knobs[name] }
 
 // raftHost connects the model of raft to an agent.
-type raftHost struct{ life *life }
+type raftHost struct{ agent *modelAgent }
 
-func (h raftHost) Now() time.Duration { return h.life.member.boot() }
+func (h raftHost) Now() time.Duration { return h.agent.member.boot() }
 
-func (h raftHost) After(d time.Duration, f func()) func() { return h.life.lane.after(d, f) }
+func (h raftHost) After(d time.Duration, f func()) func() { return h.agent.lane.after(d, f) }
 
 func (h raftHost) Send(to string, frame []byte, bulk bool) {
-	m := h.life.member
+	m := h.agent.member
 	m.world.transmit(m.name, to, frameRaft, "raft frame", frame, netsim.Frame{Bulk: bulk})
 }
 
 func (h raftHost) Deliver(name string, msg any) {
 	if c, ok := msg.(store.Committed); ok {
-		h.life.member.world.committed(h.life.member, c)
-		c.Entry = h.life.member.world.applied(c.Entry)
+		h.agent.member.world.committed(h.agent.member, c)
+		c.Entry = h.agent.member.world.withoutIgnoredKeys(c.Entry)
 		msg = c
 	}
-	h.life.host.post(name, msg)
+	h.agent.host.post(name, msg)
 }
 
 func (h raftHost) Write(records []disk.Record, done func(err string)) {
-	l := h.life
+	l := h.agent
 	for _, r := range records {
 		if index, term, prevTerm, data, ok := raft.LogRecord(r); ok {
 			l.member.world.logged(l.member, index, term, prevTerm, data)
 		}
 	}
-	l.disk.Write(records, l.because(done))
+	l.disk.Write(records, l.onLane(done))
 }
 
-func (h raftHost) Records() []disk.Record { return h.life.disk.Records("raft/") }
+func (h raftHost) Records() []disk.Record { return h.agent.disk.Records("raft/") }
 
-func (h raftHost) Note(e raft.Event)       { h.life.member.world.raftNoted(h.life.member, e) }
-func (h raftHost) Probe(name string)       { h.life.member.world.probe(name) }
-func (h raftHost) Chance(what string) bool { return h.life.member.world.buggify(what) }
+func (h raftHost) Note(e raft.Event)       { h.agent.member.world.raftNoted(h.agent.member, e) }
+func (h raftHost) Probe(name string)       { h.agent.member.world.probe(name) }
+func (h raftHost) Chance(what string) bool { return h.agent.member.world.buggify(what) }
 
 // gossipHost connects the model of gossip to an agent.
-type gossipHost struct{ life *life }
+type gossipHost struct{ agent *modelAgent }
 
-func (h gossipHost) Now() time.Duration { return h.life.member.boot() }
+func (h gossipHost) Now() time.Duration { return h.agent.member.boot() }
 
-func (h gossipHost) After(d time.Duration, f func()) func() { return h.life.lane.after(d, f) }
+func (h gossipHost) After(d time.Duration, f func()) func() { return h.agent.lane.after(d, f) }
 
 func (h gossipHost) Send(to string, packet []byte) {
-	m := h.life.member
+	m := h.agent.member
 	m.world.transmit(m.name, to, frameGossip, "gossip packet", packet, netsim.Frame{Packet: true})
 }
 
 func (h gossipHost) Changed(m actors.Member) {
-	h.life.host.post(actors.RosterName, actors.MemberChanged{Member: m})
+	h.agent.host.post(actors.RosterName, actors.MemberChanged{Member: m})
 }
 
 // measure samples the size of everything that has a bound. Mailboxes report their size
 // with each message, since they can fill and drain within a second.
 func (w *World) measure() {
-	w.notice()
+	w.checkProbes()
 	w.peak("timers", "", len(w.queue.timers))
 	w.peak("held frames", "", w.net.Held())
 	rows, requests := w.replica.Rows()
@@ -279,10 +279,10 @@ func (w *World) peak(what, member string, n int) {
 	w.history.Peaks = append(w.history.Peaks, promise.Peak{What: what, Member: member, At: w.now, N: n})
 }
 
-// mailed records the length of a mailbox after a message was added.
-func (w *World) mailed(member string, n int) {
-	if n > w.mailbox {
-		w.mailbox = n
+// recordMailbox records the length of a mailbox after a message was added.
+func (w *World) recordMailbox(member string, n int) {
+	if n > w.longestMailbox {
+		w.longestMailbox = n
 		w.peak("mailbox", member, n)
 	}
 }

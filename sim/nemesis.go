@@ -87,7 +87,7 @@ func (x executor) Announce(f scenario.Fault) { x.Log(script.Text(f)) }
 func (x executor) Log(text string)           { x.note(Faulted, "", "", nil, "%s", text) }
 
 func (x executor) Record(f scenario.Fault, members []string) (end func()) {
-	i := x.history.Endure(script.Endured(f, members), x.now)
+	i := x.history.Endure(script.HistoryFault(f, members), x.now)
 	x.dismissNamesakes()
 	return func() { x.history.Mend(i, x.now) }
 }
@@ -149,12 +149,14 @@ func (x executor) Disturb(name string, noise netsim.Noise) {
 	x.net.Disturb(name, noise, netsim.Among(x.Members()...)...)
 }
 
-func (x executor) Restore(name string) { x.file(x.net.EndFault(nil, x.now, name), clogged, 0) }
+func (x executor) Restore(name string) {
+	x.scheduleDeliveries(x.net.EndFault(nil, x.now, name), clogged, 0)
+}
 
 func (x executor) Heal() {
-	x.file(x.net.HealAll(nil, x.now), clogged, 0)
+	x.scheduleDeliveries(x.net.HealAll(nil, x.now), clogged, 0)
 	for _, m := range x.members {
-		m.mend()
+		m.heal()
 	}
 	x.endNamesakes()
 	x.history.MendAll(x.now, func(string) bool { return true })
@@ -162,7 +164,7 @@ func (x executor) Heal() {
 
 func (x executor) HealCore(core []string) {
 	for _, name := range core {
-		x.named[name].mend()
+		x.named[name].heal()
 		x.history.Core = append(x.history.Core, name)
 	}
 	x.endNamesakes()
@@ -170,7 +172,7 @@ func (x executor) HealCore(core []string) {
 	for _, c := range x.clients {
 		reached = append(reached, c.name)
 	}
-	x.file(x.net.Heal(nil, x.now, netsim.Among(reached...)...), clogged, 0)
+	x.scheduleDeliveries(x.net.Heal(nil, x.now, netsim.Among(reached...)...), clogged, 0)
 	x.history.MendAll(x.now, x.history.InCore)
 	x.nemesis.stop()
 }
@@ -190,9 +192,9 @@ func (x executor) Inject(f scenario.Fault) {
 		case scenario.Namesake:
 			other := x.namesake(m)
 			other.start()
-			x.undoAfter(f.For.Hi, "namesake "+name, other.vanish, end)
+			x.undoAfter(f.For.Hi, "namesake "+name, other.removeNamesake, end)
 		default:
-			x.undoAfter(f.For.Hi, script.Text(f), m.suffer(f), end)
+			x.undoAfter(f.For.Hi, script.Text(f), m.degrade(f), end)
 		}
 	}
 }
@@ -207,10 +209,10 @@ func (x executor) undoAfter(d time.Duration, what string, undo, end func()) {
 
 // tear cuts the power during the next write, and restores it after d.
 func (x executor) tear(m *member, d time.Duration) {
-	m.armed++
-	armed := m.armed
+	m.tearGen++
+	armed := m.tearGen
 	m.machine.DuringNextSync(x.nemesis.UnlessStopped(func() {
-		if m.armed == armed {
+		if m.tearGen == armed {
 			x.probe(probeTorn)
 			m.losePower()
 			x.nemesis.EndAfter(d, func() { x.nemesis.Recover(scenario.Restart, m.name) })
@@ -228,6 +230,6 @@ func (x executor) killForMemory(m *member, end func()) {
 	m.onStart = append(m.onStart, end)
 	if m.up() {
 		m.crash()
-		m.again()
+		m.restartLater()
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// struckAt are the faults that struck in a run, each with its moment.
-func struckAt(t *testing.T, s *scenario.Scenario, seed uint64) []string {
+// injectedAt returns the faults of a run with their times.
+func injectedAt(t *testing.T, s *scenario.Scenario, seed uint64) []string {
 	t.Helper()
 	var list []string
 	for _, f := range run(t, s, seed, Options{}).Schedule {
@@ -31,8 +31,7 @@ about every 15s  skew follower ahead 1s..5s  for 4s
 sometimes        drop 1%
 `
 
-// TestScheduleIsAScenario holds that what the nemesis did, given to it as the scenario,
-// makes it do the same again.
+// TestScheduleIsAScenario checks that the injected faults, used as the scenario, are injected identically.
 func TestScheduleIsAScenario(t *testing.T) {
 	for seed := range uint64(5) {
 		s := load(t, busy)
@@ -46,7 +45,7 @@ func TestScheduleIsAScenario(t *testing.T) {
 		}
 		got := run(t, read, seed, Options{}).Schedule
 		if len(got) != len(want) {
-			t.Fatalf("seed %d: %d faults struck, want %d", seed, len(got), len(want))
+			t.Fatalf("seed %d: %d faults injected, want %d", seed, len(got), len(want))
 		}
 		for i := range got {
 			if got[i].String() != want[i].String() || got[i].When.Span != want[i].When.Span {
@@ -56,11 +55,10 @@ func TestScheduleIsAScenario(t *testing.T) {
 	}
 }
 
-// TestLinesHaveChanceOfTheirOwn holds that a line strikes at the same moments whatever
-// other lines there are.
-func TestLinesHaveChanceOfTheirOwn(t *testing.T) {
+// TestLinesHaveIndependentRandomness checks that the times of a line do not depend on other lines.
+func TestLinesHaveIndependentRandomness(t *testing.T) {
 	clogs := func(text string) []string {
-		return slices.DeleteFunc(struckAt(t, load(t, text), 3), func(line string) bool { return !strings.Contains(line, "clog") })
+		return slices.DeleteFunc(injectedAt(t, load(t, text), 3), func(line string) bool { return !strings.Contains(line, "clog") })
 	}
 	const alone = "members 3 servers\nlasts 2m\nabout every 10s clog any-link for 1s..2s\n"
 	want := clogs(alone)
@@ -69,8 +67,8 @@ func TestLinesHaveChanceOfTheirOwn(t *testing.T) {
 	}
 }
 
-// TestSwarmsDiffer holds that seeds draw different parts of all faults, that each fault is
-// drawn by some, and that a line that names some draws from those alone.
+// TestSwarmsDiffer checks that seeds draw different subsets of the faults, that each fault is drawn by some
+// seed, and that a line with a list draws only from it.
 func TestSwarmsDiffer(t *testing.T) {
 	s := load(t, "members 3 servers, 1 agent\nlasts 60s\nabout every 2s swarm\n")
 	drawn, parts := map[scenario.Verb]bool{}, map[string]bool{}
@@ -89,14 +87,15 @@ func TestSwarmsDiffer(t *testing.T) {
 	if len(drawn) != len(scenario.FaultVerbs()) || len(parts) < 35 {
 		t.Errorf("40 seeds drew %d of %d faults, in %d different parts", len(drawn), len(scenario.FaultVerbs()), len(parts))
 	}
-	for _, line := range struckAt(t, load(t, "members 3 servers\nlasts 60s\nabout every 2s swarm pause, clog\n"), 1) {
+	for _, line := range injectedAt(t, load(t, "members 3 servers\nlasts 60s\nabout every 2s swarm pause, clog\n"), 1) {
 		if !strings.Contains(line, "pause") && !strings.Contains(line, "clog") {
 			t.Errorf("a swarm of pause and clog did %s", line)
 		}
 	}
 }
 
-// TestSomeSwarmsLast holds that some seeds draw a few faults that last, so that the cluster is judged during a fault.
+// TestSomeSwarmsLast checks that some seeds draw a few lasting faults, so that progress is checked during a
+// fault.
 func TestSomeSwarmsLast(t *testing.T) {
 	s := load(t, "members 3 servers\nlasts 60s\nabout every 2s swarm partition\n")
 	lasting := 0
@@ -109,7 +108,7 @@ func TestSomeSwarmsLast(t *testing.T) {
 		for range 100 {
 			w.nemesis.Draw(line, 0)
 		}
-		if n := len(line.Struck); n >= 1 && n <= 3 && !slices.ContainsFunc(line.Struck, func(f scenario.Fault) bool { return f.For.Hi > 0 }) {
+		if n := len(line.Injected); n >= 1 && n <= 3 && !slices.ContainsFunc(line.Injected, func(f scenario.Fault) bool { return f.For.Hi > 0 }) {
 			lasting++
 		}
 	}
@@ -118,9 +117,9 @@ func TestSomeSwarmsLast(t *testing.T) {
 	}
 }
 
-// TestBranchLeavesTheRunWhereItSays holds that a branch is the run itself up to its step,
-// and another after it; and that equal salts give equal branches.
-func TestBranchLeavesTheRunWhereItSays(t *testing.T) {
+// TestBranchDivergesAtItsStep checks that a branch equals the run up to its step and differs after it, and
+// that equal salts give equal branches.
+func TestBranchDivergesAtItsStep(t *testing.T) {
 	s := load(t, small)
 	trunk := run(t, s, 2, Options{Keep: true})
 	const step = 5000
@@ -138,13 +137,13 @@ func TestBranchLeavesTheRunWhereItSays(t *testing.T) {
 	}
 }
 
-// TestReactionsAreNoted holds that a run that is looked at says how its actors reacted, and
-// is no other run for it.
-func TestReactionsAreNoted(t *testing.T) {
+// TestCoverRecordsReactions checks that Options.Cover records the reactions of actors without changing the
+// run.
+func TestCoverRecordsReactions(t *testing.T) {
 	s := load(t, small)
 	plain, covered := run(t, s, 2, Options{}), run(t, s, 2, Options{Cover: true})
 	if plain.Hash != covered.Hash || plain.Reactions != nil {
-		t.Errorf("looking on changes the run: %s and %s", plain.Hash, covered.Hash)
+		t.Errorf("Cover changes the run: %s and %s", plain.Hash, covered.Hash)
 	}
 	fires := 0
 	for reaction := range covered.Reactions {
@@ -157,9 +156,9 @@ func TestReactionsAreNoted(t *testing.T) {
 	}
 }
 
-// TestSlowMembersTakeTheirTime holds that each thing that a slow agent does costs it what
-// the fault says, and that all of it is done in the end.
-func TestSlowMembersTakeTheirTime(t *testing.T) {
+// TestSlowMembersAreDelayed checks that each action of a slow agent takes the time that the fault sets, and
+// that all work is done eventually.
+func TestSlowMembersAreDelayed(t *testing.T) {
 	w := emptyWorld(t)
 	var at []time.Duration
 	l := bare(w, map[string]act{"sink": pass("")})
@@ -175,20 +174,19 @@ func TestSlowMembersTakeTheirTime(t *testing.T) {
 	}
 }
 
-// TestClocksGoWrongAndAreSet holds what faults make of a machine's clocks, and that its
-// timers go by them.
-func TestClocksGoWrongAndAreSet(t *testing.T) {
+// TestClockFaults checks the effect of faults on a machine's clocks and timers.
+func TestClockFaults(t *testing.T) {
 	w := emptyWorld(t)
 	m := w.members[0]
-	ahead := func() time.Duration { return (m.wall().Sub(w.wall()) - m.natural).Round(time.Millisecond) }
+	ahead := func() time.Duration { return (m.wall().Sub(w.wall()) - m.naturalOffset).Round(time.Millisecond) }
 	wants := func(when string, want time.Duration) {
 		t.Helper()
 		if got := ahead(); got != want {
 			t.Errorf("%s the wall clock is ahead by %v, want %v", when, got, want)
 		}
 	}
-	skew := m.suffer(scenario.Fault{Verb: scenario.Skew, Way: scenario.Ahead, Amount: scenario.Exactly(3 * time.Second)})
-	jump := m.suffer(scenario.Fault{Verb: scenario.Jump, Way: scenario.Behind, Amount: scenario.Exactly(time.Second)})
+	skew := m.degrade(scenario.Fault{Verb: scenario.Skew, Way: scenario.Ahead, Amount: scenario.Exactly(3 * time.Second)})
+	jump := m.degrade(scenario.Fault{Verb: scenario.Jump, Way: scenario.Behind, Amount: scenario.Exactly(time.Second)})
 	wants("skewed and set back", 2*time.Second)
 	skew()
 	wants("set back alone", -time.Second)
@@ -198,7 +196,7 @@ func TestClocksGoWrongAndAreSet(t *testing.T) {
 	var went time.Duration
 	m.power.after(100*time.Second, func() { went = w.now })
 	boot := m.boot()
-	drift := m.suffer(scenario.Fault{Verb: scenario.Drift, Way: scenario.Faster, Chance: 100_000})
+	drift := m.degrade(scenario.Fault{Verb: scenario.Drift, Way: scenario.Faster, Chance: 100_000})
 	w.runUntil(50*time.Second, nil)
 	wants("after 50 s of ten percent too many", 5*time.Second)
 	if took := (m.boot() - boot).Round(10 * time.Millisecond); took != 55*time.Second {
@@ -208,6 +206,6 @@ func TestClocksGoWrongAndAreSet(t *testing.T) {
 	wants("when the drift is over", 0)
 	w.runUntil(200*time.Second, nil)
 	if went.Round(100*time.Millisecond) != 95*time.Second {
-		t.Errorf("a timer of 100 s went off at %v, want 95 s: for 50 s its clock ran a tenth too fast", went)
+		t.Errorf("a timer of 100 s fired at %v, want 95 s: for 50 s its clock ran a tenth too fast", went)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestRecordsAreReadable holds how `sim trace` shows what happened.
+// TestRecordsAreReadable checks the format of records in `sim trace`.
 func TestRecordsAreReadable(t *testing.T) {
 	at := 61*time.Second + 5*time.Millisecond
 	cases := map[string]struct {
@@ -66,18 +66,18 @@ func TestRecordsAreReadable(t *testing.T) {
 	}
 }
 
-// TestBadFramesAreDropped holds that what the network damaged reaches nobody.
+// TestBadFramesAreDropped checks that corrupted frames are not delivered.
 func TestBadFramesAreDropped(t *testing.T) {
 	w := emptyWorld(t)
 	l := bare(w, map[string]act{"roster": func(actors.Env, any) { t.Error("a damaged frame was delivered") }})
-	whole := w.trace.step
+	completed := w.trace.step
 	for _, bytes := range [][]byte{nil, {1, 2, 3}, []byte("Anot a frame")} {
 		w.receive(netsim.Delivery{Frame: frameTo("m1", bytes)}, "frame", 0)
 	}
 	l.receive("m2", frameActor, []byte("not an envelope"))
 	l.receive("m2", frameRaft, nil) // this member has no raft
 	w.runUntil(1, nil)
-	if dropped := w.trace.step - whole; dropped != 4 {
+	if dropped := w.trace.step - completed; dropped != 4 {
 		t.Errorf("%d records, want one for each frame that was dropped", dropped)
 	}
 }

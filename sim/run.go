@@ -23,7 +23,7 @@ type Result struct {
 	Seed     uint64
 	Hash     string // of the trace: equal hashes mean the same run
 	Verdicts []promise.Verdict
-	Kept     bool // all promises were kept, or with must-break, the right ones broke
+	Kept     bool // all promises held or, with must-break, the expected ones broke
 	MustFail bool
 	Stopped  bool // ended early; judged up to there
 	Virtual  time.Duration
@@ -42,11 +42,11 @@ type Result struct {
 	History   *promise.History
 }
 
-// settle is how long a run continues beyond the limit for calm, so that the calm itself is observed.
-const settle = 15 * time.Second
+// calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
+const calmMargin = 15 * time.Second
 
-// Check returns an error for jobs, zones, knobs and probes of s that are valid in the language but
-// not in the product. It names file and line.
+// Check returns an error, with file and line, for jobs, zones, knobs and probes that are valid in the language
+// but not in the product.
 func Check(s *scenario.Scenario) error {
 	if err := script.CheckJobs(s); err != nil {
 		return err
@@ -55,7 +55,7 @@ func Check(s *scenario.Scenario) error {
 	var errs []error
 	for _, k := range s.Knobs {
 		if !slices.Contains(known, k.Name) {
-			errs = append(errs, fmt.Errorf("%s:%d: unknown knob %q (there are %v)", s.Name, k.Line, k.Name, known))
+			errs = append(errs, fmt.Errorf("%s:%d: unknown knob %q (knobs are %v)", s.Name, k.Line, k.Name, known))
 		}
 	}
 	for _, e := range s.Expects {
@@ -66,8 +66,8 @@ func Check(s *scenario.Scenario) error {
 	return errors.Join(errs...)
 }
 
-// Run runs s under seed and judges it. It returns an error only if s cannot be run; broken promises
-// are in the Result.
+// Run runs s with a seed and checks the promises. It returns an error only if s cannot be run; broken
+// promises are in the Result.
 func Run(s *scenario.Scenario, seed uint64, opts Options) (*Result, error) {
 	l, err := Open(s, seed, opts)
 	if err != nil {
@@ -77,17 +77,17 @@ func Run(s *scenario.Scenario, seed uint64, opts Options) (*Result, error) {
 	return l.finish(s.Lasts), nil
 }
 
-// rest heals everything and lets the cluster settle. It returns false if it was stopped.
-func (w *World) rest(stop func() bool) bool {
+// healAndSettle heals everything and lets the cluster settle. It returns false if it was stopped.
+func (w *World) healAndSettle(stop func() bool) bool {
 	if !w.nemesis.Stopped() {
 		w.nemesis.Heal(nil)
 		w.nemesis.stop()
 	}
 	bound := promise.CalmBound(w.history.Config, w.jobs.Params(w.scenario, string(scenario.Calm)))
-	end := w.now + bound + settle
+	end := w.now + bound + calmMargin
 	for w.now < end {
 		w.sample()
-		if !w.second(min(w.now+time.Second, end), stop) {
+		if !w.runSecond(min(w.now+time.Second, end), stop) {
 			return false
 		}
 	}
@@ -99,34 +99,34 @@ func (w *World) rest(stop func() bool) bool {
 // cause half a million; more than the limit is an endless loop, which would fill the memory.
 const maxSteps = 2_000_000
 
-// second runs up to a second and then measures everything that has a bound. It returns false if the
+// runSecond runs up to a second and then measures everything that has a bound. It returns false if the
 // run is over.
-func (w *World) second(end time.Duration, stop func() bool) bool {
-	whole := w.guarded(end, stop)
+func (w *World) runSecond(end time.Duration, stop func() bool) bool {
+	completed := w.runGuarded(end, stop)
 	w.measure()
-	return whole
+	return completed
 }
 
-// guarded is runUntil for at most a second, with protection against endless loops.
-func (w *World) guarded(end time.Duration, stop func() bool) bool {
+// runGuarded is runUntil for at most a second. It ends the run if there is an endless loop.
+func (w *World) runGuarded(end time.Duration, stop func() bool) bool {
 	limit := w.steps + maxSteps
 	tooMuch := func() bool { return w.steps > limit }
-	whole := w.runUntil(end, func() bool { return tooMuch() || stop != nil && stop() })
-	if !whole && tooMuch() {
+	completed := w.runUntil(end, func() bool { return tooMuch() || stop != nil && stop() })
+	if !completed && tooMuch() {
 		w.history.Panics = append(w.history.Panics, promise.Panic{
 			At: w.now, Member: "world", Actor: "clock", Reason: fmt.Sprintf("more than %d steps in a second of virtual time: there is an endless loop", maxSteps),
 		})
 	}
-	return whole
+	return completed
 }
 
-// result judges the history.
+// result checks the history.
 func (w *World) result(stopped bool) *Result {
 	h := w.history
 	h.End, h.Stopped = w.now, stopped
 	h.Finish(w.replica)
 	if w.knobs[knobCanary] {
-		sing(h)
+		plantCanary(h)
 	}
 	if w.overAPI {
 		h.FillIn()
@@ -141,9 +141,9 @@ func (w *World) result(stopped bool) *Result {
 	return r
 }
 
-// sing changes the history so that the first due time is decided twice: it is fired again as
-// another execution. This is the canary, which the promises must catch.
-func sing(h *promise.History) {
+// plantCanary plants the canary, which the promises must catch: it changes the history so that the first due
+// time is fired twice.
+func plantCanary(h *promise.History) {
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		decided := slices.IndexFunc(c.Events, func(e *orrerypb.Event) bool { return e.GetKind() == store.EventDecided })
@@ -157,8 +157,8 @@ func sing(h *promise.History) {
 	}
 }
 
-// staleBeats is how many heartbeats a result may wait for its acknowledgement: five for its commit, as [promise.History.Look]
-// allows, and as many for the answer.
+// staleBeats is how many heartbeats a result may wait for its acknowledgement: five for the commit, as in
+// [promise.History.Look], and five for the reply.
 const staleBeats = 10
 
 // sample records the state of the cluster.
@@ -193,7 +193,7 @@ func (w *World) sample() {
 // stack returns the stack of a panic.
 func stack() string { return string(debug.Stack()) }
 
-// This file has names of the first release for what is in package script.
+// The functions below expose parts of package script.
 
 // ClusterConfig returns the cluster settings of s.
 func ClusterConfig(s *scenario.Scenario) orrery.ClusterConfig { return script.Config(s) }
@@ -209,8 +209,13 @@ func Jobs(s *scenario.Scenario) (all []scenario.Job) {
 	return all
 }
 
-// Word returns the definition of a job of s for the cluster. Times count from s.Starts.
-func Word(s *scenario.Scenario, j scenario.Job) orrery.Job { return script.Word(j.Name, j, s.Starts) }
+// Definition returns a job of s as it is written to the cluster. Times count from s.Starts.
+func Definition(s *scenario.Scenario, j scenario.Job) orrery.Job {
+	return script.Definition(j.Name, j, s.Starts)
+}
+
+// Deprecated: use [Definition].
+func Word(s *scenario.Scenario, j scenario.Job) orrery.Job { return Definition(s, j) }
 
 // Params returns the parameters of s for a promise.
 func Params(s *scenario.Scenario, name string) promise.Params {

@@ -54,13 +54,11 @@ func run(t testing.TB, s *scenario.Scenario, seed uint64, opts Options) *Result 
 	return r
 }
 
-// TestScenarios runs the scenarios of the smoke set and those of no set under their first seed:
-// their promises are kept. One of the smoke set is run twice, and the two runs are one. CI runs the
-// others, but for those of long nights.
+// TestScenarios runs the smoke set and the scenarios without a set under their first seed, and expects all
+// promises to hold. The smoke set runs twice and must give the same trace. CI runs the other sets, except soak.
 //
-// With LONG set it also runs those that break a rule on purpose, each of which has to fail under one
-// of a few seeds, and those of bugs that were. They take as long as all others. CI, and who changes a
-// promise, runs them with the program: make sim-smoke.
+// With LONG set it also runs bugs/ and must-fail/, where each scenario must fail under one of a few seeds.
+// They double the time. CI runs them with make sim-smoke; so should you after changing a promise.
 func TestScenarios(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short; for the race detector CI runs the smoke set by itself")
@@ -68,10 +66,10 @@ func TestScenarios(t *testing.T) {
 	for name, s := range scenarios(t) {
 		t.Run(name, func(t *testing.T) {
 			if len(s.Sets) > 0 && !slices.Contains(s.Sets, "smoke") {
-				t.Skip("not of the smoke set: make sim-faults, make sim-soak")
+				t.Skip("not in the smoke set: make sim-faults, make sim-soak")
 			}
 			if strings.Contains(name, "/") && os.Getenv("LONG") == "" {
-				t.Skip("of must-fail or bugs: make sim-smoke")
+				t.Skip("in must-fail or bugs: make sim-smoke")
 			}
 			r := run(t, s, s.Seeds.First, Options{})
 			for seed := r.Seed + 1; !r.Kept && r.MustFail && seed <= min(s.Seeds.Last, s.Seeds.First+9); seed++ {
@@ -95,7 +93,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// small is a cluster that is quickly run and meets most that there is.
+// small is a quick scenario that uses most features.
 const small = `
 members  3 servers, 1 agent
 lasts    2m
@@ -116,13 +114,13 @@ func TestSeedsDiffer(t *testing.T) {
 	for seed := range uint64(10) {
 		r := run(t, s, seed, Options{})
 		if other, ok := seen[r.Hash]; ok {
-			t.Errorf("seeds %d and %d have one hash", other, seed)
+			t.Errorf("seeds %d and %d have the same hash", other, seed)
 		}
 		seen[r.Hash] = seed
 	}
 }
 
-// TestWatchingChangesNothing holds that a run is the same whoever looks on.
+// TestWatchingChangesNothing checks that Keep and Watch do not change the trace.
 func TestWatchingChangesNothing(t *testing.T) {
 	s := load(t, small)
 	want := run(t, s, 3, Options{}).Hash
@@ -134,8 +132,7 @@ func TestWatchingChangesNothing(t *testing.T) {
 	}
 }
 
-// TestProcessorsChangeNothing holds that the hash does not depend on how many processors
-// there are.
+// TestProcessorsChangeNothing checks that the hash does not depend on GOMAXPROCS.
 func TestProcessorsChangeNothing(t *testing.T) {
 	s := load(t, small)
 	want := run(t, s, 5, Options{}).Hash
@@ -145,11 +142,11 @@ func TestProcessorsChangeNothing(t *testing.T) {
 	}
 }
 
-// TestOneGoroutine holds that a run starts no goroutine but the one that each open
-// BuntDB keeps: one a server, and one for the replica.
+// TestOneGoroutine checks that a run starts no goroutines except one for each open BuntDB: one per server, and
+// one for the replica.
 func TestOneGoroutine(t *testing.T) {
 	s := load(t, small)
-	least := math.MaxInt // of three runs: the process may have goroutines of its own for a while
+	least := math.MaxInt // of three runs: the test process may briefly have other goroutines
 	for range 3 {
 		before, most := runtime.NumGoroutine(), 0
 		run(t, s, 1, Options{Watch: func(Record) { most = max(most, runtime.NumGoroutine()-before) }})
@@ -160,8 +157,8 @@ func TestOneGoroutine(t *testing.T) {
 	}
 }
 
-// restoring is the database that a server fills from a snapshot, beside the one that it
-// gives up then; and one whose goroutine has not yet noticed that it was closed.
+// restoring allows for the database that a server fills from a snapshot beside its old one, and for a closed
+// one whose goroutine has not exited yet.
 const restoring = 2
 
 func TestStopEndsARun(t *testing.T) {

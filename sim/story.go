@@ -13,65 +13,67 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Story summarizes a trace for people: who led, how long there was no leader, what broke
-// and was repaired, what was lost and what was skipped. Normal and very frequent events
-// appear only as counts.
+// Story summarizes a trace for people: leaders and times without one, faults and repairs, lost
+// attempts and skipped due times. Normal and very frequent events appear only as counts.
 type Story struct {
 	starts time.Time
 	say    func(line string)
 
-	leaders map[string]bool // servers that believe they lead
-	vacant  time.Duration   // since when there is no leader
+	leaders         map[string]bool // servers that believe they lead
+	leaderlessSince time.Duration   // since when there is no leader
 
-	held     held              // the line being built, while more of its kind may come
-	patience map[string]credit // by kind
-	count    map[string]int    // by words: events since the last line of counts
-	numbered time.Duration     // time of the last line of counts
+	pending   pendingLine       // the line being built, while more events of its kind may come
+	budgets   map[string]budget // by label
+	count     map[string]int    // events since the last line of counts, by label
+	countedAt time.Duration     // time of the last line of counts
 }
 
-// credit is how much of one kind may still be printed, as of a given time.
-type credit struct{ left, at time.Duration }
+// budget is the print budget for one kind of event, as of a given time.
+type budget struct{ left, at time.Duration }
 
-// thing is an event to print.
-type thing struct {
-	at   time.Duration
-	as   string // the words under which it is counted if it is too frequent
-	kind string // things of one kind and time share a line
-	text string
+// storyEvent is an event to print.
+type storyEvent struct {
+	at    time.Duration
+	label string // the label under which it is counted if it is too frequent
+	kind  string // events of one kind and time share a line
+	text  string
 }
 
-// held is a line being built.
-type held struct {
-	thing // the first
-	texts []string
-	line  func(texts []string) string
+// pendingLine is a line being built.
+type pendingLine struct {
+	storyEvent // the first
+	texts      []string
+	line       func(texts []string) string
 }
 
-// The story of ten minutes should be readable in a minute. Rare things are always printed; of frequent
+// The story of ten minutes should be readable in a minute. Rare events are always printed; of frequent
 // ones, the first few and a sample.
 const (
-	aSample    = 90 * time.Second // after the first four, one in this time
-	aBeginning = 4 * aSample      // credit for the first four
-	// aMoment is how long servers take after an outage to report skips and losses, which share one line.
-	aMoment = time.Second
-	// aWhile is the shortest time between two lines of counts.
-	aWhile = 15 * time.Second
-	// aLine is how many things a line names.
-	aLine = 4
+	sampleEvery   = 90 * time.Second // after the first four, one per interval
+	initialBudget = 4 * sampleEvery  // credit for the first four
+	// mergeWindow is how long servers take after an outage to report skips and losses, which share one line.
+	mergeWindow = time.Second
+	// countsEvery is the shortest time between two lines of counts.
+	countsEvery = 15 * time.Second
+	// maxPerLine is how many events a line lists.
+	maxPerLine = 4
 )
 
 // NewStory returns a story that calls say for each line. starts is the wall clock of the world at its
-// start. Pass each record of a run to Tell, then call End.
+// start. Pass each record of a run to Add, then call End.
 func NewStory(starts time.Time, say func(line string)) *Story {
 	return &Story{
-		starts: starts.UTC(), say: say, leaders: map[string]bool{}, patience: map[string]credit{}, count: map[string]int{},
+		starts: starts.UTC(), say: say, leaders: map[string]bool{}, budgets: map[string]budget{}, count: map[string]int{},
 	}
 }
 
-// Tell adds the next record.
-func (s *Story) Tell(r Record) {
-	if r.At > s.held.at+aMoment {
-		s.release()
+// Deprecated: use [Story.Add].
+func (s *Story) Tell(r Record) { s.Add(r) }
+
+// Add adds the next record.
+func (s *Story) Add(r Record) {
+	if r.At > s.pending.at+mergeWindow {
+		s.flush()
 	}
 	switch data := r.Data.(type) {
 	case raft.Event:
@@ -87,8 +89,8 @@ func (s *Story) Tell(r Record) {
 
 // End prints the rest. at is the length of the run.
 func (s *Story) End(at time.Duration) {
-	s.release()
-	s.numbers(at)
+	s.flush()
+	s.printCounts(at)
 	s.print(at, "  the run ends")
 }
 
@@ -99,29 +101,29 @@ func (s *Story) world(r Record) {
 		s.fault(r)
 	case r.Kind != Noted:
 	case strings.HasPrefix(r.What, "panicked"):
-		s.release()
+		s.flush()
 		s.print(r.At, fmt.Sprintf("✗ %s: %s %s", r.Member, r.Actor, r.What))
-		s.leaves(r)
+		s.stepDown(r)
 	case r.What == "crashed", r.What == "lost power":
-		s.leaves(r)
+		s.stepDown(r)
 	}
 }
 
-// mends are the verbs that end faults.
-var mends = []string{"restart", "resume", "end", "heal"}
+// repairVerbs are the verbs that end faults.
+var repairVerbs = []string{"restart", "resume", "end", "heal"}
 
 // fault prints faults; those of the same time share a line.
 func (s *Story) fault(r Record) {
 	verb, _, _ := strings.Cut(r.What, " ")
 	text, _, _ := strings.Cut(r.What, " (") // the number distinguishes two cuts of one link
-	as, mark := verb, "✗ "
-	if slices.Contains(mends, verb) {
+	label, mark := verb, "✗ "
+	if slices.Contains(repairVerbs, verb) {
 		mark = "  "
 	}
 	if verb == "end" {
-		as = "end of a fault"
+		label = "end of a fault"
 	}
-	s.hold(thing{r.At, as, mark, text}, 0, func(texts []string) string { return mark + strings.Join(texts, "; ") })
+	s.addToLine(storyEvent{r.At, label, mark, text}, 0, func(texts []string) string { return mark + strings.Join(texts, "; ") })
 }
 
 func (s *Story) election(r Record, e raft.Event) {
@@ -129,27 +131,27 @@ func (s *Story) election(r Record, e raft.Event) {
 	case raft.BecameLeader:
 		text := fmt.Sprintf("★ %s leads in term %d", r.Member, e.Term)
 		if others := slices.Sorted(maps.Keys(s.leaders)); len(others) > 0 {
-			text += fmt.Sprintf(", while %s does not know it yet", strings.Join(others, " and "))
+			text += fmt.Sprintf(", while %s has not stepped down yet", strings.Join(others, " and "))
 		} else {
-			text += fmt.Sprintf(", after %v without a leader", (r.At - s.vacant).Truncate(time.Millisecond))
+			text += fmt.Sprintf(", after %v without a leader", (r.At - s.leaderlessSince).Truncate(time.Millisecond))
 		}
 		s.leaders[r.Member] = true
-		s.tell(r.At, "election", text)
+		s.printEvent(r.At, "election", text)
 	case raft.SteppedDown:
-		s.leaves(r)
+		s.stepDown(r)
 		if len(s.leaders) == 0 {
-			s.tell(r.At, "end of a leadership", fmt.Sprintf("★ %s no longer leads (%s)", r.Member, e.Text))
+			s.printEvent(r.At, "step-down", fmt.Sprintf("★ %s no longer leads (%s)", r.Member, e.Text))
 		}
 	case raft.SnapshotInstalled, raft.TailDropped, raft.DiskFailed:
 		s.count[e.Kind.String()]++
 	}
 }
 
-// leaves records that a member no longer leads.
-func (s *Story) leaves(r Record) {
+// stepDown records that a member no longer leads.
+func (s *Story) stepDown(r Record) {
 	if s.leaders[r.Member] {
 		delete(s.leaders, r.Member)
-		s.vacant = r.At
+		s.leaderlessSince = r.At
 	}
 }
 
@@ -162,9 +164,9 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 	case store.EventSkipped:
 		s.skipped(r, e)
 	case store.EventPaused:
-		s.tell(r.At, "pause of the scheduler", "  the scheduler is paused")
+		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is paused")
 	case store.EventUnpaused:
-		s.tell(r.At, "pause of the scheduler", "  the scheduler continues")
+		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is resumed")
 	default:
 		s.count[e.GetKind()]++
 	}
@@ -174,7 +176,7 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 func (s *Story) lost(r Record, e *orrerypb.Event) {
 	how := fmt.Sprintf("lost on %s (%s)", e.GetMember(), e.GetReason())
 	text := fmt.Sprintf("%s (attempt %s)", e.GetJob(), attemptText(e.GetAttempt()))
-	s.hold(thing{r.At, "attempt lost", how, text}, aMoment, func(texts []string) string {
+	s.addToLine(storyEvent{r.At, "attempt lost", how, text}, mergeWindow, func(texts []string) string {
 		return fmt.Sprintf("! %s: %s", how, shorten(texts))
 	})
 }
@@ -182,11 +184,11 @@ func (s *Story) lost(r Record, e *orrerypb.Event) {
 // skipped prints due times that no leader could fire. Skips required by a policy are only counted.
 func (s *Story) skipped(r Record, e *orrerypb.Event) {
 	if e.GetReason() != string(orrery.ReasonMisfire) {
-		s.count[skipWord+e.GetReason()]++
+		s.count[skipPrefix+e.GetReason()]++
 		return
 	}
 	span := s.span(e)
-	s.hold(thing{r.At, "misfire", "misfire", e.GetJob() + " " + span}, aMoment, func(texts []string) string {
+	s.addToLine(storyEvent{r.At, "misfire", "misfire", e.GetJob() + " " + span}, mergeWindow, func(texts []string) string {
 		if len(texts) == 1 {
 			return fmt.Sprintf("! %s: due times %s skipped (misfire)", e.GetJob(), span)
 		}
@@ -194,10 +196,10 @@ func (s *Story) skipped(r Record, e *orrerypb.Event) {
 	})
 }
 
-// Prefixes for counting things that have no entry in counted.
+// Prefixes of the labels that have no entry in counted.
 const (
-	skipWord = "skipped: " // the reason follows
-	moreWord = "more of: " // followed by the words of things that were not printed
+	skipPrefix    = "skipped: " // the reason follows
+	omittedPrefix = "more of: " // followed by the label of events that were not printed
 )
 
 // span formats the range of skipped due times by the world's wall clock.
@@ -218,58 +220,58 @@ func wallText(t, before time.Time) string {
 	return t.Format(time.DateTime)
 }
 
-// shorten lists the first of many.
+// shorten joins texts, and replaces the tail of a long list by a count.
 func shorten(texts []string) string {
-	if rest := len(texts) - aLine; rest > 1 {
-		return fmt.Sprintf("%s, and %d more", strings.Join(texts[:aLine], ", "), rest)
+	if rest := len(texts) - maxPerLine; rest > 1 {
+		return fmt.Sprintf("%s, and %d more", strings.Join(texts[:maxPerLine], ", "), rest)
 	}
 	return strings.Join(texts, ", ")
 }
 
-// tell prints a single thing.
-func (s *Story) tell(at time.Duration, as, text string) {
-	s.hold(thing{at, as, text, text}, 0, func([]string) string { return text })
-	s.release()
+// printEvent prints a single event.
+func (s *Story) printEvent(at time.Duration, label, text string) {
+	s.addToLine(storyEvent{at, label, text, text}, 0, func([]string) string { return text })
+	s.flush()
 }
 
-// hold adds a thing to the line being built if it has the same kind and comes within the given time;
-// otherwise it begins a new line.
-func (s *Story) hold(x thing, within time.Duration, line func([]string) string) {
-	if s.held.kind != x.kind || x.at > s.held.at+within {
-		s.release()
-		s.held = held{thing: x, line: line}
+// addToLine adds an event to the line being built if it has the same kind and comes within the given time;
+// otherwise it starts a new line.
+func (s *Story) addToLine(x storyEvent, within time.Duration, line func([]string) string) {
+	if s.pending.kind != x.kind || x.at > s.pending.at+within {
+		s.flush()
+		s.pending = pendingLine{storyEvent: x, line: line}
 	}
-	s.held.texts = append(s.held.texts, x.text)
+	s.pending.texts = append(s.pending.texts, x.text)
 }
 
-// release prints the line being built, or only counts its things if there were enough of their kind.
-func (s *Story) release() {
-	h := s.held
-	s.held = held{}
+// flush prints the line being built, or only counts its events if the budget for their kind is used up.
+func (s *Story) flush() {
+	h := s.pending
+	s.pending = pendingLine{}
 	switch {
 	case len(h.texts) == 0:
-	case s.affords(h.thing):
-		if h.at >= s.numbered+aWhile {
-			s.numbers(h.at)
+	case s.charge(h.storyEvent):
+		if h.at >= s.countedAt+countsEvery {
+			s.printCounts(h.at)
 		}
 		s.print(h.at, h.line(h.texts))
 	default:
-		s.count[moreWord+h.as] += len(h.texts)
+		s.count[omittedPrefix+h.label] += len(h.texts)
 	}
 }
 
-// affords reports whether another line of this kind can be printed, and uses up credit, which grows with time.
-func (s *Story) affords(x thing) bool {
-	left := aBeginning
-	if last, ok := s.patience[x.as]; ok {
-		left = min(aBeginning, last.left+x.at-last.at)
+// charge reports whether the budget allows another line of this kind, and charges it. The budget refills with time.
+func (s *Story) charge(x storyEvent) bool {
+	left := initialBudget
+	if last, ok := s.budgets[x.label]; ok {
+		left = min(initialBudget, last.left+x.at-last.at)
 	}
-	affords := left >= aSample
-	if affords {
-		left -= aSample
+	allowed := left >= sampleEvery
+	if allowed {
+		left -= sampleEvery
 	}
-	s.patience[x.as] = credit{left, x.at}
-	return affords
+	s.budgets[x.label] = budget{left, x.at}
+	return allowed
 }
 
 // counted lists what is printed as counts, in order. Skips and omitted lines follow; other events are
@@ -288,8 +290,8 @@ var counted = []struct{ kind, one, many string }{
 	{raft.DiskFailed.String(), "disk error", "disk errors"},
 }
 
-// numbers prints the counts.
-func (s *Story) numbers(at time.Duration) {
+// printCounts prints the counts.
+func (s *Story) printCounts(at time.Duration) {
 	var parts []string
 	for _, c := range counted {
 		switch n := s.count[c.kind]; n {
@@ -301,9 +303,9 @@ func (s *Story) numbers(at time.Duration) {
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.count)) {
-		if reason, ok := strings.CutPrefix(kind, skipWord); ok {
+		if reason, ok := strings.CutPrefix(kind, skipPrefix); ok {
 			parts = append(parts, fmt.Sprintf("%d skipped (%s)", s.count[kind], strings.ReplaceAll(reason, "_", " ")))
-		} else if what, ok := strings.CutPrefix(kind, moreWord); ok {
+		} else if what, ok := strings.CutPrefix(kind, omittedPrefix); ok {
 			parts = append(parts, fmt.Sprintf("%d× %s", s.count[kind], what))
 		}
 	}
@@ -311,7 +313,7 @@ func (s *Story) numbers(at time.Duration) {
 		s.say(fmt.Sprintf("  %12s  · %s", "", strings.Join(parts, ", ")))
 	}
 	clear(s.count)
-	s.numbered = at
+	s.countedAt = at
 }
 
 func (s *Story) print(at time.Duration, text string) {

@@ -33,7 +33,7 @@ func event(at time.Duration, e *orrerypb.Event) Record {
 	return Record{At: at, Kind: Noted, Member: "m1", Data: e}
 }
 
-// misfire is a gap of a job: due times from and to, counted from the start of the world.
+// misfire is a skipped span of a job's due times, counted from the start of the world.
 func misfire(at time.Duration, job string, from, to time.Duration) Record {
 	return event(at, &orrerypb.Event{
 		Kind: store.EventSkipped, Job: job, Reason: string(orrery.ReasonMisfire),
@@ -59,12 +59,12 @@ func times(n int, r Record) []Record {
 	return all
 }
 
-// told is the story of records, without the line that ends it.
-func told(records ...Record) []string {
+// storyOf is the story of records, without the line that ends it.
+func storyOf(records ...Record) []string {
 	var lines []string
 	s := NewStory(monday, func(line string) { lines = append(lines, line) })
 	for _, r := range records {
-		s.Tell(r)
+		s.Add(r)
 	}
 	s.End(time.Hour)
 	return lines[:len(lines)-1]
@@ -79,18 +79,18 @@ func TestStory(t *testing.T) {
 		records []Record
 		want    []string
 	}{
-		"an election tells how long nobody led": {
+		"an election reports the time without a leader": {
 			[]Record{leads(437*time.Millisecond, "m3", 1), noted(time.Minute, "m3", "crashed"), leads(time.Minute+419*time.Millisecond, "m2", 2)},
 			[]string{
 				"  00:00:00.437  ★ m3 leads in term 1, after 437ms without a leader",
 				"  00:01:00.419  ★ m2 leads in term 2, after 419ms without a leader",
 			},
 		},
-		"or who still believes that it leads": {
+		"or the leader that has not stepped down": {
 			[]Record{leads(time.Second, "m3", 1), leads(2*time.Second, "m2", 2), gaveUp(3*time.Second, "m3", "no majority answers")},
-			[]string{"  00:00:01.000  ★ m3 leads in term 1, after 1s without a leader", "  00:00:02.000  ★ m2 leads in term 2, while m3 does not know it yet"},
+			[]string{"  00:00:01.000  ★ m3 leads in term 1, after 1s without a leader", "  00:00:02.000  ★ m2 leads in term 2, while m3 has not stepped down yet"},
 		},
-		"a leader that gives up leaves nobody": {
+		"a leader steps down": {
 			[]Record{leads(0, "m3", 1), gaveUp(3*time.Second, "m3", "no majority answers"), leads(5*time.Second, "m3", 2)},
 			[]string{
 				"  00:00:00.000  ★ m3 leads in term 1, after 0s without a leader",
@@ -98,18 +98,18 @@ func TestStory(t *testing.T) {
 				"  00:00:05.000  ★ m3 leads in term 2, after 2s without a leader",
 			},
 		},
-		"power takes a leader too; the crash of another does not": {
+		"a power loss ends a leadership; another member's crash does not": {
 			[]Record{leads(0, "m3", 1), noted(time.Second, "m1", "crashed"), noted(2*time.Second, "m3", "lost power"), leads(5*time.Second, "m1", 2)},
 			[]string{"  00:00:00.000  ★ m3 leads in term 1, after 0s without a leader", "  00:00:05.000  ★ m1 leads in term 2, after 3s without a leader"},
 		},
-		"what is done at one moment is one line, broken and mended apart": {
+		"simultaneous faults share a line, and repairs another": {
 			[]Record{fault(0, "drop 2%"), fault(0, "delay 1ms..40ms"), fault(time.Second, "crash m3"), fault(time.Second, "end of clog m1 | m2 (12)"), fault(2*time.Second, "restart m3"), fault(2*time.Second, "heal")},
 			[]string{
 				"  00:00:00.000  ✗ drop 2%; delay 1ms..40ms", "  00:00:01.000  ✗ crash m3",
 				"  00:00:01.000    end of clog m1 | m2", "  00:00:02.000    restart m3; heal",
 			},
 		},
-		"a bug is always told": {
+		"a panic is always printed": {
 			[]Record{{At: time.Second, Kind: Noted, Member: "m1", Actor: "store", What: "panicked: no such index"}},
 			[]string{"  00:00:01.000  ✗ m1: store panicked: no such index"},
 		},
@@ -128,7 +128,7 @@ func TestStory(t *testing.T) {
 		"the gaps of one outage are one line": {
 			[]Record{
 				misfire(time.Minute, "a", 1*time.Second, 2*time.Second), misfire(time.Minute, "b", 3*time.Second, 3*time.Second), fired,
-				misfire(time.Minute+aMoment, "c", 4*time.Second, 5*time.Second), misfire(time.Minute+aMoment+1, "d", 6*time.Second, 6*time.Second),
+				misfire(time.Minute+mergeWindow, "c", 4*time.Second, 5*time.Second), misfire(time.Minute+mergeWindow+1, "d", 6*time.Second, 6*time.Second),
 			},
 			[]string{
 				"                · 1 fired",
@@ -146,9 +146,9 @@ func TestStory(t *testing.T) {
 		},
 		"a pause of the scheduler": {
 			[]Record{event(time.Second, &orrerypb.Event{Kind: store.EventPaused}), event(2*time.Second, &orrerypb.Event{Kind: store.EventUnpaused})},
-			[]string{"  00:00:01.000    the scheduler is paused", "  00:00:02.000    the scheduler continues"},
+			[]string{"  00:00:01.000    the scheduler is paused", "  00:00:02.000    the scheduler is resumed"},
 		},
-		"what goes as it should is numbers": {
+		"normal events are counted": {
 			[]Record{
 				fired, fired, closed(orrery.OutcomeSucceeded), closed(orrery.OutcomeFailed), closed(orrery.OutcomeLost), closed(orrery.OutcomeCancelled),
 				event(time.Second, &orrerypb.Event{Kind: store.EventBackoffSet}), skip(time.Second, orrery.ReasonOverlap), skip(time.Second, orrery.ReasonOverlap), skip(time.Second, orrery.ReasonQueueFull),
@@ -156,18 +156,18 @@ func TestStory(t *testing.T) {
 			},
 			[]string{"                · 2 fired, 1 succeeded, 1 failed, 1 cancelled, 1 lost, 1 retry, 1 job written, 2 skipped (overlap), 1 skipped (queue full)"},
 		},
-		"numbers do not come between lines that follow closely": {
-			[]Record{fired, fault(aWhile-1, "crash m1"), fired, fault(aWhile, "crash m2"), fault(2*aWhile-1, "crash m3")},
+		"counts do not interrupt close lines": {
+			[]Record{fired, fault(countsEvery-1, "crash m1"), fired, fault(countsEvery, "crash m2"), fault(2*countsEvery-1, "crash m3")},
 			[]string{"  00:00:14.999  ✗ crash m1", "                · 2 fired", "  00:00:15.000  ✗ crash m2", "  00:00:29.999  ✗ crash m3"},
 		},
-		"what an actor emits is told once, by the state": {
+		"an event of the state is printed once": {
 			[]Record{{Kind: Emitted, Member: "m1", Data: &orrerypb.Event{Kind: store.EventExecutionCreated}}},
 			nil,
 		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			got, want := strings.Join(told(c.records...), "\n"), strings.Join(c.want, "\n")
+			got, want := strings.Join(storyOf(c.records...), "\n"), strings.Join(c.want, "\n")
 			if got != want {
 				t.Errorf("got:\n%s\nwant:\n%s", got, want)
 			}
@@ -175,15 +175,14 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestStormIsToldByItsBeginningAndASample holds that one sort of things does not drown
-// the others.
-func TestStormIsToldByItsBeginningAndASample(t *testing.T) {
+// TestFrequentEventsAreSampled checks that one kind of event does not drown out the others.
+func TestFrequentEventsAreSampled(t *testing.T) {
 	var records []Record
 	for at := time.Duration(0); at < 10*time.Minute; at += time.Second {
 		records = append(records, fault(at, fmt.Sprintf("clog m1 | m%d", at%3)))
 	}
 	records = append(records, fault(10*time.Minute, "crash m1"))
-	lines := told(records...)
+	lines := storyOf(records...)
 	clogs, more := 0, 0
 	for _, line := range lines {
 		var n int
@@ -197,20 +196,20 @@ func TestStormIsToldByItsBeginningAndASample(t *testing.T) {
 		}
 	}
 	if clogs != 10 || clogs+more != 600 {
-		t.Errorf("%d of 600 told and %d counted, want 10 told and all accounted for", clogs, more)
+		t.Errorf("%d of 600 printed and %d counted, want 10 printed and all accounted for", clogs, more)
 	}
 	if last := lines[len(lines)-1]; last != "  00:10:00.000  ✗ crash m1" {
-		t.Errorf("what came once is not told: %s", last)
+		t.Errorf("a rare event is not printed: %s", last)
 	}
 }
 
-// TestStoryOfTenMinutesIsShort holds it for a real run in which much happens.
+// TestStoryOfTenMinutesIsShort uses a real run with many faults.
 func TestStoryOfTenMinutesIsShort(t *testing.T) {
 	s := load(t, small)
 	s.Lasts = 10 * time.Minute
 	lines := 0
 	story := NewStory(s.Starts, func(string) { lines++ })
-	story.End(run(t, s, 1, Options{Watch: story.Tell}).Virtual)
+	story.End(run(t, s, 1, Options{Watch: story.Add}).Virtual)
 	if lines < 8 || lines > 60 {
 		t.Errorf("%d lines", lines)
 	}

@@ -28,11 +28,13 @@ const (
 	Emitted                   // an actor emitted an event
 	Noted                     // a remark, such as an election, a crash or the end of a process
 	Faulted                   // a fault began or ended
-	Told                      // a client sent a request or got an answer
+	Asked                     // a client sent a request or got an answer
 	Said                      // an agent printed a line
+
+	Told = Asked // Deprecated: use [Asked].
 )
 
-var kindWords = [...]string{Delivered: "deliver", Sent: "send", Arrived: "arrive", Dropped: "drop", Emitted: "emit", Noted: "note", Faulted: "fault", Told: "client", Said: "say"}
+var kindWords = [...]string{Delivered: "deliver", Sent: "send", Arrived: "arrive", Dropped: "drop", Emitted: "emit", Noted: "note", Faulted: "fault", Asked: "client", Said: "say"}
 
 func (k Kind) String() string { return kindWords[k] }
 
@@ -57,8 +59,8 @@ func (r Record) String() string {
 	return s
 }
 
-// Text returns the message of a record, field by field. It is "" if there is none, or if
-// What says the same.
+// Text returns the message of a record, field by field. It is "" if there is none, or if it
+// equals What.
 func (r Record) Text() string {
 	if text := render(r.Data); text != r.What {
 		return text
@@ -74,7 +76,8 @@ func causeText(step uint64) string {
 }
 
 // trace hashes all records in order, and keeps them if requested. Two runs with the same
-// hash are identical.
+// hash are identical. The hash covers Member, Actor and What, so the text of a note and the
+// type name of a message are part of it.
 type trace struct {
 	sum    hash.Hash
 	buf    []byte

@@ -29,19 +29,19 @@ type World struct {
 	scenario *scenario.Scenario
 	seed     uint64
 	knobs    map[string]bool
-	losing   bool // one of them loses messages
-	ignoring bool // one of them ignores a key
+	dropping bool // a knob drops messages
+	ignoring bool // a knob ignores a key
 	jobs     *script.Jobs
 
-	now      time.Duration
-	queue    queue
-	runs     runQueue
-	pick     *rand.Rand
-	urgent   []func() // calls to make before the next step
-	current  uint64   // the step being processed, which is the cause of what follows
-	steps    uint64
-	messages uint64
-	mailbox  int // the longest one so far
+	now            time.Duration
+	queue          queue
+	runs           runQueue
+	pick           *rand.Rand
+	urgent         []func() // calls to make before the next step
+	current        uint64   // the step being processed, which is the cause of what follows
+	steps          uint64
+	messages       uint64
+	longestMailbox int // length of the longest mailbox so far
 
 	net       *netsim.Net
 	netChance *rand.Rand
@@ -62,10 +62,10 @@ type World struct {
 	probes  map[string]uint64
 	streams map[string]*rand.Rand
 
-	concerns []concern         // all random streams
-	swarming bool              // the seed decides how often rare choices happen
-	often    map[string]uint32 // those frequencies, in parts per million
-	branch   *Branch           // where the run leaves its seed; nil: never, or already done
+	sources  []namedSource     // all random streams, for branching
+	swarming bool              // the seed decides the probability of each rare choice
+	rarePPM  map[string]uint32 // those probabilities, in parts per million
+	branch   *Branch           // where the run departs from its seed; nil: never, or already done
 	cover    *cover            // nil: not recorded
 	cluster  Cluster
 	overAPI  bool // clients use HTTP, which does not expose everything members know
@@ -107,7 +107,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w := &World{
 		scenario: s, seed: seed, knobs: map[string]bool{}, named: map[string]*member{},
 		trace: newTrace(opts.Keep, opts.Watch), replica: replica, probes: map[string]uint64{}, streams: map[string]*rand.Rand{},
-		often: map[string]uint32{}, branch: opts.Branch, entries: map[loggedKey]loggedAs{},
+		rarePPM: map[string]uint32{}, branch: opts.Branch, entries: map[loggedKey]loggedAs{},
 	}
 	if opts.Cover {
 		w.cover = &cover{seen: map[string]uint64{}}
@@ -115,9 +115,9 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.swarming = slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Swarm })
 	for _, k := range s.Knobs {
 		w.knobs[k.Name] = true
-		w.losing, w.ignoring = w.losing || lostKnobs.Has(k.Name), w.ignoring || ignoredKnobs.Has(k.Name)
+		w.dropping, w.ignoring = w.dropping || dropKnobs.Has(k.Name), w.ignoring || ignoredKnobs.Has(k.Name)
 	}
-	w.turnKnobs(replica)
+	w.applyKnobs(replica)
 	w.pick = w.stream("pick")
 	w.netChance = w.stream("net")
 	w.net = netsim.New(netConfig(s.Network))
@@ -138,8 +138,8 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	return w, nil
 }
 
-// turnKnobs breaks the state machine's rules that the scenario names.
-func (w *World) turnKnobs(state *store.State) {
+// applyKnobs applies the scenario's knobs to a state machine.
+func (w *World) applyKnobs(state *store.State) {
 	for _, k := range w.scenario.Knobs {
 		if store.Knobs.Has(k.Name) {
 			state.Mutate(k.Name)
@@ -185,7 +185,7 @@ func (w *World) runUntil(end time.Duration, stop func() bool) bool {
 	}
 }
 
-// step does the next thing that is due up to end. It returns false if there is nothing.
+// step runs the next action that is due by end. It returns false if there is none.
 func (w *World) step(end time.Duration) bool {
 	w.current = 0
 	head := w.queue.head()
@@ -195,7 +195,7 @@ func (w *World) step(end time.Duration) bool {
 		w.urgent = slices.Delete(w.urgent, 0, 1)
 		f()
 	case head != nil && head.at <= w.now:
-		w.goOff(w.queue.pop())
+		w.fireTimer(w.queue.pop())
 	case len(w.runs.ready) > 0:
 		w.runs.take(int(netsim.Below(w.pick, uint64(len(w.runs.ready))))).step()
 	case head != nil && head.at <= end:
@@ -207,7 +207,7 @@ func (w *World) step(end time.Duration) bool {
 	return true
 }
 
-func (w *World) goOff(t *timer) {
+func (w *World) fireTimer(t *timer) {
 	fire := t.fire
 	t.fire = nil
 	w.current = t.cause
@@ -236,20 +236,20 @@ func (w *World) close() {
 	w.replica.Close()
 }
 
-// concern is a source of random decisions with its own stream.
-type concern struct {
+// namedSource is a named stream of random numbers.
+type namedSource struct {
 	name   string
 	source *rand.PCG
 }
 
-// stream returns a new stream of random numbers for a concern. It depends only on the seed and the name.
+// stream returns a new stream of random numbers. It depends only on the seed and the name.
 func (w *World) stream(name string) *rand.Rand {
-	c := concern{name, netsim.Source(w.seed, name)}
-	w.concerns = append(w.concerns, c)
+	c := namedSource{name, netsim.Source(w.seed, name)}
+	w.sources = append(w.sources, c)
 	return rand.New(c.source)
 }
 
-// chance returns the stream of a concern in its current position, for callers that do not keep it.
+// chance returns the named stream at its current position, for callers that do not store it.
 func (w *World) chance(name string) *rand.Rand {
 	r, ok := w.streams[name]
 	if !ok {
@@ -262,19 +262,19 @@ func (w *World) chance(name string) *rand.Rand {
 // buggify is rarely true, but often enough to occur in a run of minutes. In a swarm, the seed
 // decides how often for each choice: some never happen, some nearly always.
 func (w *World) buggify(what string) bool {
-	return netsim.PPM(w.chance("buggify/"+what), w.oftenPPM(what))
+	return netsim.PPM(w.chance("buggify/"+what), w.probabilityOf(what))
 }
 
-func (w *World) oftenPPM(what string) uint32 {
+func (w *World) probabilityOf(what string) uint32 {
 	const usual = 50_000
 	if !w.swarming {
 		return usual
 	}
-	ppm, known := w.often[what]
+	ppm, known := w.rarePPM[what]
 	if !known {
 		among := [...]uint32{0, 0, 10_000, usual, 300_000}
 		ppm = among[netsim.Below(w.stream("often/"+what), uint64(len(among)))]
-		w.often[what] = ppm
+		w.rarePPM[what] = ppm
 	}
 	return ppm
 }
@@ -282,7 +282,7 @@ func (w *World) oftenPPM(what string) uint32 {
 // branchOff replaces all random streams, so that the run continues differently from here.
 func (w *World) branchOff(salt uint64) {
 	w.seed = netsim.Source(w.seed, "branch").Uint64() + salt
-	for _, c := range w.concerns {
+	for _, c := range w.sources {
 		*c.source = *netsim.Source(w.seed, c.name)
 	}
 }

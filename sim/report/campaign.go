@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Campaign is what many seeds have shown of one release.
+// Campaign has the results of many seeds for one release.
 type Campaign struct {
 	Release  string    `json:"release"`
 	Begun    time.Time `json:"begun"`
@@ -17,17 +17,17 @@ type Campaign struct {
 	Failures []*Failed `json:"failures"`
 }
 
-// Source is one kind of run in a campaign, with what its runs have in common.
+// Source is one kind of run in a campaign, with the totals of its runs.
 type Source struct {
 	Name           string         `json:"name"`
 	Command        string         `json:"command"`
-	Next           uint64         `json:"next"` // seed; those from 1 on were done
+	Next           uint64         `json:"next"` // the next seed; all from 1 up to it were run
 	Runs           int            `json:"runs"`
 	Broken         int            `json:"broken"` // runs that broke a promise
 	VirtualSeconds float64        `json:"virtual_seconds"`
 	RealSeconds    float64        `json:"real_seconds"`
-	Judged         map[string]int `json:"judged"` // how often each promise had something to judge
-	Faults         map[string]int `json:"faults"` // how often each fault struck
+	Judged         map[string]int `json:"judged"` // how often each promise had something to check
+	Faults         map[string]int `json:"faults"` // how often each fault was injected
 	Probes         map[string]int `json:"probes"` // in how many parts of the campaign each was reached
 	ProbesKnown    int            `json:"probes_known"`
 }
@@ -41,14 +41,14 @@ type Failed struct {
 	Runs     int      `json:"runs"`
 	Seed     uint64   `json:"seed"`
 	Evidence []string `json:"evidence"`
-	Scenario string   `json:"scenario,omitempty"` // the smallest one found that fails
+	Scenario string   `json:"scenario,omitempty"` // the smallest failing one that was found
 }
 
 var campaignPage = template.Must(template.New("campaign").Funcs(template.FuncMap{"hours": hours}).Parse(asset("campaign.html")))
 
 func hours(seconds float64) float64 { return seconds / 3600 }
 
-// CampaignPage draws campaigns as an HTML page, the newest first.
+// CampaignPage renders campaigns as an HTML page, newest first.
 func CampaignPage(all []*Campaign) ([]byte, error) {
 	type row struct {
 		Name string

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -92,11 +93,11 @@ func (p *picture) addJobs(h *promise.History, laneOf map[string]int) (left []str
 	r.idleLast()
 	slices.SortStableFunc(r.dues, func(a, b due) int { return cmp.Compare(a.At, b.At) })
 	if n := len(r.dues) - maxDues; n > 0 {
-		left = append(left, fmt.Sprintf("%d due times before %s", n, clock(time.Duration(r.dues[n].At)*time.Microsecond)))
+		left = append(left, fmt.Sprintf("%d due times before %s", n, sim.Clock(time.Duration(r.dues[n].At)*time.Microsecond)))
 		r.dues = r.dues[n:]
 	}
 	if n := len(r.bars) - maxBars; n > 0 {
-		left = append(left, fmt.Sprintf("the %d first attempts", n))
+		left = append(left, fmt.Sprintf("the first %d attempts", n))
 		r.bars = r.bars[n:]
 	}
 	p.Jobs, p.Reasons = append(p.Jobs, r.rows...), append(p.Reasons, r.reasons...)
@@ -104,8 +105,8 @@ func (p *picture) addJobs(h *promise.History, laneOf map[string]int) (left []str
 	return left
 }
 
-// idleLast moves the jobs without due times and attempts behind the others. In a recording of a
-// few minutes these are most jobs.
+// idleLast moves jobs without due times and attempts to the end. In a recording of a few minutes
+// these are most jobs.
 func (r *jobReader) idleLast() {
 	active := make([]bool, len(r.rows))
 	for _, d := range r.dues {
@@ -233,7 +234,7 @@ func (r *jobReader) process(p *promise.Process) {
 func exitText(p *promise.Process) string {
 	switch {
 	case p.PowerLost:
-		return "ended with its machine"
+		return "killed by a power loss"
 	case p.Ended < 0:
 		return "still running"
 	case p.Result.Succeeded:
@@ -272,20 +273,20 @@ func (r *jobReader) reasonOf(reason string) int {
 // noDecision is the reason for a due time that the log does not mention.
 const noDecision = "no decision"
 
-// maxNamed limits how many due times are computed for a run.
-const maxNamed = 1_000_000
+// maxComputed limits how many due times are computed for a run.
+const maxComputed = 1_000_000
 
 // calendar finds due times that have no decision, so that gaps are visible in the
 // diagram. Whether a decision was required is up to the promises; this uses the product's
 // own parser, and edits as in the log.
 type calendar struct {
-	history *promise.History
-	config  orrery.ClusterConfig
-	written map[jobVersion]*orrerypb.Job
-	plans   map[uint64]*plan // by uid
-	order   []*plan
-	named   int
-	missed  func(job string, due int64) // called for each
+	history  *promise.History
+	config   orrery.ClusterConfig
+	written  map[jobVersion]*orrerypb.Job
+	plans    map[uint64]*plan // by uid
+	order    []*plan
+	computed int
+	missed   func(job string, due int64) // called for each
 }
 
 type jobVersion struct{ uid, number uint64 }
@@ -322,7 +323,7 @@ func (c *calendar) event(e *orrerypb.Event) {
 		c.write(e)
 	case store.EventJobDeleted:
 		p := c.planOf(e)
-		c.look(p, e.GetAtNs())
+		c.checkUntil(p, e.GetAtNs())
 		p.schedule = nil
 	case store.EventExecutionCreated:
 		if e.GetDueNs() != 0 {
@@ -350,7 +351,7 @@ func (c *calendar) planOf(e *orrerypb.Event) *plan {
 // the old version.
 func (c *calendar) write(e *orrerypb.Event) {
 	p := c.planOf(e)
-	c.look(p, e.GetAtNs())
+	c.checkUntil(p, e.GetAtNs())
 	p.schedule, p.since = nil, e.GetAtNs()
 	if job := c.written[jobVersion{e.GetUid(), e.GetVersion()}]; e.GetKind() == store.EventJobPut && job != nil {
 		c.written[jobVersion{uid: e.GetUid()}] = job // the last definition, in case it is enabled again
@@ -364,22 +365,22 @@ func (c *calendar) write(e *orrerypb.Event) {
 	}
 }
 
-// look checks the due times of a job up to a stamp.
-func (c *calendar) look(p *plan, to int64) {
+// checkUntil checks the due times of a job up to a stamp.
+func (c *calendar) checkUntil(p *plan, to int64) {
 	if p.schedule == nil {
 		return
 	}
-	for t := p.schedule.Next(wire.Time(p.since)); !t.IsZero() && t.UnixNano() <= to && c.named < maxNamed; t = p.schedule.Next(t) {
-		c.named++
+	for t := p.schedule.Next(wire.Time(p.since)); !t.IsZero() && t.UnixNano() <= to && c.computed < maxComputed; t = p.schedule.Next(t) {
+		c.computed++
 		p.since = t.UnixNano()
-		if !p.knows(p.since) {
+		if !p.hasDecision(p.since) {
 			c.missed(p.name, p.since)
 		}
 	}
 }
 
-// knows reports whether there is a decision for a due time.
-func (p *plan) knows(due int64) bool {
+// hasDecision reports whether there is a decision for a due time.
+func (p *plan) hasDecision(due int64) bool {
 	if p.decided[due] {
 		return true
 	}
@@ -395,7 +396,7 @@ func (p *plan) knows(due int64) bool {
 func (c *calendar) end() {
 	late := c.history.End - c.config.MisfireAfter - 5*c.config.HeartbeatEvery
 	for _, p := range c.order {
-		c.look(p, c.history.Start.Add(late).UnixNano())
+		c.checkUntil(p, c.history.Start.Add(late).UnixNano())
 	}
 }
 

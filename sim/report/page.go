@@ -3,7 +3,7 @@
 // diagram from the trace: a lane for each member, the messages between them, leaderships,
 // faults, and the due times and attempts of each job.
 //
-// The package judges nothing and runs nothing. Equal runs give equal bytes.
+// The package checks nothing and runs nothing. Equal runs give identical pages.
 package report
 
 import (
@@ -31,12 +31,12 @@ type Run struct {
 	Result   *sim.Result
 	Trace    *Recorder // has received every record
 	Title    string    // the scenario's name as users type it
-	Word     string    // the result, in the words of `sim run`
+	Word     string    // the result, as `sim run` prints it
 	Good     bool      // the result is the expected one
 	Again    string    // the command that reproduces the run
 
 	Begin    time.Duration // where the diagram begins
-	Recorded bool          // it is of real members: there is no seed, and times are those of a day
+	Recorded bool          // a recording of real members: there is no seed, and times are times of day
 }
 
 // Page renders a run. The page for ten minutes of 5 members has 1.5 MB, for 205 members 3
@@ -69,12 +69,12 @@ type head struct {
 	Lasted   time.Duration
 	Source   string
 	Verdicts []verdict
-	Unjudged []string // promises of which a recording shows nothing, and why
+	Unjudged []string // promises that a recording cannot check, with the reason
 	Probes   []probe
 	LeftOut  []string
 	Style    template.CSS
 	Script   template.JS
-	Data     template.HTML // base64, which is the same in all of HTML
+	Data     template.HTML // base64, which needs no escaping in HTML
 }
 
 // verdict is a promise with its result.
@@ -110,7 +110,7 @@ func verdictsOf(run Run) (verdicts []verdict, unjudged []string) {
 			x.Sentence = p.Sentence
 		}
 		for _, e := range v.Evidence {
-			x.Lines = append(x.Lines, line{micros(e.At), clock(e.At), e.Text})
+			x.Lines = append(x.Lines, line{micros(e.At), sim.Clock(e.At), e.Text})
 		}
 		if v.Kept() {
 			kept = append(kept, x)
@@ -157,9 +157,9 @@ func payload(p *picture, run Run) (plain []byte, left []string, err error) {
 	p.addEvidence(run.Result.Verdicts)
 	left = p.addJobs(h, laneOf)
 
-	texts, untold := messages(records, maxText)
-	if untold > 0 {
-		left = append(left, fmt.Sprintf("the content of %d messages", untold))
+	texts, omitted := messages(records, maxText)
+	if omitted > 0 {
+		left = append(left, fmt.Sprintf("the content of %d messages", omitted))
 	}
 	c := &columns{lanes: laneOf, words: words{numbers: map[string]uint64{}}}
 	for i, r := range records {
@@ -179,23 +179,23 @@ func payload(p *picture, run Run) (plain []byte, left []string, err error) {
 // picture has everything in the diagram except the records. Times are in microseconds of virtual time; -1 is never.
 // Members and clients are indexes of lanes.
 type picture struct {
-	Scenario string     `json:"scenario"`
-	Seed     string     `json:"seed"`
-	Start    int64      `json:"start"` // the world's wall clock at 0, in milliseconds
-	Begin    int64      `json:"begin"` // of the diagram; 0 but for a recording
-	End      int64      `json:"end"`
-	Healed   int64      `json:"healed"` // 0: never
-	Window   int64      `json:"window"` // time after which a due time is missed
-	Records  int        `json:"records"`
-	Lanes    []lane     `json:"lanes"`
-	Leaders  []reign    `json:"leaders"`
-	Down     []absence  `json:"down"`
-	Faults   []fault    `json:"faults"`
-	Evidence []evidence `json:"evidence"`
-	Jobs     []jobRow   `json:"jobs"`
-	Dues     []due      `json:"dues"`
-	Bars     []bar      `json:"bars"`
-	Reasons  []string   `json:"reasons"` // of skips and ends, by number
+	Scenario string       `json:"scenario"`
+	Seed     string       `json:"seed"`
+	Start    int64        `json:"start"` // the world's wall clock at 0, in milliseconds
+	Begin    int64        `json:"begin"` // of the diagram; 0 except for a recording
+	End      int64        `json:"end"`
+	Healed   int64        `json:"healed"` // 0: never
+	Window   int64        `json:"window"` // time after which a due time is missed
+	Records  int          `json:"records"`
+	Lanes    []lane       `json:"lanes"`
+	Leaders  []leadership `json:"leaders"`
+	Down     []absence    `json:"down"`
+	Faults   []fault      `json:"faults"`
+	Evidence []evidence   `json:"evidence"`
+	Jobs     []jobRow     `json:"jobs"`
+	Dues     []due        `json:"dues"`
+	Bars     []bar        `json:"bars"`
+	Reasons  []string     `json:"reasons"` // of skips and ends, by number
 }
 
 // newPicture returns a picture with empty lists, which JSON distinguishes from null.
@@ -205,7 +205,7 @@ func newPicture(run Run) *picture {
 		Scenario: run.Title, Seed: strconv.FormatUint(run.Result.Seed, 10),
 		Start: h.Start.UnixMilli(), Begin: micros(run.Begin), End: micros(run.Result.Virtual), Healed: micros(h.Healed),
 		Window:  micros(h.Config.WithDefaults().MisfireAfter),
-		Leaders: []reign{}, Down: []absence{}, Faults: []fault{}, Evidence: []evidence{},
+		Leaders: []leadership{}, Down: []absence{}, Faults: []fault{}, Evidence: []evidence{},
 		Jobs: []jobRow{}, Dues: []due{}, Bars: []bar{}, Reasons: []string{},
 	}
 }
@@ -217,8 +217,8 @@ type lane struct {
 	Tags string `json:"tags,omitempty"`
 }
 
-// reign is a time during which a server believes it leads.
-type reign struct {
+// leadership is a time during which a server believes it leads.
+type leadership struct {
 	Lane int    `json:"lane"`
 	Term uint64 `json:"term"`
 	From int64  `json:"from"`
@@ -295,7 +295,7 @@ func (p *picture) addLeaders(h *promise.History, laneOf map[string]int) {
 				to = at
 			}
 		}
-		p.Leaders = append(p.Leaders, reign{laneOf[l.Member], l.Term, micros(l.From), to})
+		p.Leaders = append(p.Leaders, leadership{laneOf[l.Member], l.Term, micros(l.From), to})
 	}
 }
 

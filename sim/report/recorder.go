@@ -14,13 +14,13 @@ import (
 const maxRecords = 1_000_000
 
 // Recorder receives the trace of a run and keeps what fits on a page. If there is too
-// much, it drops the least informative records first: the constant chatter of members.
+// much, it drops the least informative records first: the periodic traffic of members.
 // Equal runs keep the same records.
 type Recorder struct {
 	max     int
 	records []sim.Record
-	floor   worth // less informative records are dropped
-	left    [worths]uint64
+	floor   priority // less informative records are dropped
+	dropped [priorities]uint64
 	from    time.Duration // start of the kept records, if even the most informative ones were too many
 
 	starts map[string][]time.Duration // of agents, by member
@@ -36,24 +36,24 @@ func (c *Recorder) Take(r sim.Record) {
 	if r.Kind == sim.Noted && r.Actor == "" && strings.HasPrefix(r.What, "started") {
 		c.starts[r.Member] = append(c.starts[r.Member], r.At)
 	}
-	w := worthOf(r)
+	w := priorityOf(r)
 	if w < c.floor {
-		c.left[w]++
+		c.dropped[w]++
 		return
 	}
 	c.records = append(c.records, r)
 	for len(c.records) > c.max {
-		c.makeRoom()
+		c.evict()
 	}
 }
 
-// makeRoom drops the least informative records. If all are equally informative, it drops
+// evict drops the least informative records. If all are equally informative, it drops
 // the older half, because the end of a run is usually more interesting.
-func (c *Recorder) makeRoom() {
-	if c.floor == worths-1 {
+func (c *Recorder) evict() {
+	if c.floor == priorities-1 {
 		half := len(c.records) / 2
-		c.left[c.floor] += uint64(half)
-		c.keep(c.records[half:])
+		c.dropped[c.floor] += uint64(half)
+		c.replace(c.records[half:])
 		c.from = c.records[0].At
 		return
 	}
@@ -61,17 +61,17 @@ func (c *Recorder) makeRoom() {
 	c.floor++
 	kept := c.records[:0]
 	for _, r := range c.records {
-		if worthOf(r) == least {
-			c.left[least]++
+		if priorityOf(r) == least {
+			c.dropped[least]++
 		} else {
 			kept = append(kept, r)
 		}
 	}
-	c.keep(kept)
+	c.replace(kept)
 }
 
-// keep replaces the records by kept, which shares their memory.
-func (c *Recorder) keep(kept []sim.Record) {
+// replace replaces the records by kept, which shares their memory.
+func (c *Recorder) replace(kept []sim.Record) {
 	n := copy(c.records, kept)
 	clear(c.records[n:]) // release their messages
 	c.records = c.records[:n]
@@ -80,38 +80,38 @@ func (c *Recorder) keep(kept []sim.Record) {
 // leftOut describes what was dropped.
 func (c *Recorder) leftOut() []string {
 	var lines []string
-	for w, n := range c.left {
+	for w, n := range c.dropped {
 		switch {
 		case n == 0:
-		case worth(w) == worths-1:
-			lines = append(lines, fmt.Sprintf("%d events before %s", n, clock(c.from)))
+		case priority(w) == priorities-1:
+			lines = append(lines, fmt.Sprintf("%d events before %s", n, sim.Clock(c.from)))
 		default:
-			lines = append(lines, fmt.Sprintf("%d of %s", n, worth(w)))
+			lines = append(lines, fmt.Sprintf("%d %s", n, priority(w)))
 		}
 	}
 	return lines
 }
 
-// worth is how informative a record is, least first.
-type worth uint8
+// priority is how informative a record is, least first.
+type priority uint8
 
 const (
-	ofGossip      worth = iota // members ping each other
-	ofRaft                     // servers replicate the log
-	ofKeepAlive                // members keep their sessions with the leader
-	ofReplication              // servers apply committed entries
-	ofFrames                   // the rest of the network
-	ofChores                   // messages between actors of a member
-	ofTelling                  // events of members, jobs and clients
-	worths
+	ofGossip      priority = iota // members ping each other
+	ofRaft                        // servers replicate the log
+	ofKeepAlive                   // members keep their sessions with the leader
+	ofReplication                 // servers apply committed entries
+	ofFrames                      // the rest of the network
+	ofLocal                       // messages between actors of a member
+	ofEvents                      // events of members, jobs and clients
+	priorities
 )
 
-var worthWords = [worths]string{
-	"the gossip packets", "the raft frames", "the heartbeats", "the steps of replication",
-	"the other frames", "the messages within members", "what is worth telling",
+var priorityNames = [priorities]string{
+	"gossip packets", "raft frames", "heartbeats", "replication steps",
+	"other frames", "messages within members", "events",
 }
 
-func (w worth) String() string { return worthWords[w] }
+func (w priority) String() string { return priorityNames[w] }
 
 // family groups network messages, so that users can filter them.
 type family uint8
@@ -120,25 +120,25 @@ const (
 	noFrame family = iota
 	raftFrames
 	gossipPackets
-	sessionFrames // heartbeats, and who leads
+	sessionFrames // heartbeats and leader announcements
 	workFrames    // attempts
 	clientFrames
 )
 
-// talk classifies a type of message.
-type talk struct {
-	family family
-	worth  worth
+// messageClass classifies a type of message.
+type messageClass struct {
+	family   family
+	priority priority
 }
 
-var talks = map[string]talk{
+var messageClasses = map[string]messageClass{
 	"Heartbeat":        {sessionFrames, ofKeepAlive},
 	"HeartbeatGranted": {sessionFrames, ofKeepAlive},
 	"LeaderKnown":      {sessionFrames, ofFrames},
 	"NotLeader":        {sessionFrames, ofFrames},
 	"ClientRequest":    {clientFrames, ofFrames},
 	"ClientReply":      {clientFrames, ofFrames},
-	"http":             {clientFrames, ofFrames}, // of a production agent, as "gossip" is too
+	"http":             {clientFrames, ofFrames}, // of a production agent, like "gossip"
 	"gossip":           {gossipPackets, ofGossip},
 	"raft":             {raftFrames, ofRaft},
 	"Committed":        {workFrames, ofReplication},
@@ -153,32 +153,32 @@ var talks = map[string]talk{
 	"schedulerWake":    {workFrames, ofKeepAlive},
 }
 
-// talkOf uses only the first word, as the reason follows for dropped frames.
-func talkOf(r sim.Record) (talk, bool) {
+// classOf uses only the first word, as the reason follows for dropped frames.
+func classOf(r sim.Record) (messageClass, bool) {
 	word, _, _ := strings.Cut(r.What, " ")
-	t, ok := talks[word]
+	t, ok := messageClasses[word]
 	return t, ok
 }
 
-func worthOf(r sim.Record) worth {
-	t, known := talkOf(r)
+func priorityOf(r sim.Record) priority {
+	t, known := classOf(r)
 	switch {
-	case r.Kind == sim.Faulted, r.Kind == sim.Told:
-		return ofTelling
+	case r.Kind == sim.Faulted, r.Kind == sim.Asked:
+		return ofEvents
 	case known && (r.Kind != sim.Noted || r.Actor == "raft"):
-		return t.worth
+		return t.priority
 	case r.Kind == sim.Sent, r.Kind == sim.Arrived, r.Kind == sim.Dropped:
 		return ofFrames
 	case r.Kind == sim.Delivered:
-		return ofChores
+		return ofLocal
 	}
-	return ofTelling
+	return ofEvents
 }
 
 func familyOf(r sim.Record) family {
 	switch r.Kind {
 	case sim.Sent, sim.Arrived, sim.Dropped:
-		if t, known := talkOf(r); known {
+		if t, known := classOf(r); known {
 			return t.family
 		}
 		return workFrames
@@ -258,22 +258,22 @@ func (w *words) add(column []byte, word string) []byte {
 }
 
 // messages renders as many messages as fit, the most informative first, and counts the rest.
-func messages(records []sim.Record, room int) (texts []string, left uint64) {
+func messages(records []sim.Record, budget int) (texts []string, left uint64) {
 	texts = make([]string, len(records))
-	told := map[string]bool{}
-	for w := worths; w > 0; w-- {
+	seen := map[string]bool{}
+	for w := priorities; w > 0; w-- {
 		for i, r := range records {
-			if r.Data == nil || worthOf(r) != w-1 {
+			if r.Data == nil || priorityOf(r) != w-1 {
 				continue
 			}
-			if room <= 0 {
+			if budget <= 0 {
 				left++
 				continue
 			}
 			text := shorten(r.Text())
-			if texts[i] = text; !told[text] {
-				told[text] = true
-				room -= len(text)
+			if texts[i] = text; !seen[text] {
+				seen[text] = true
+				budget -= len(text)
 			}
 		}
 	}
@@ -289,9 +289,3 @@ func shorten(text string) string {
 
 // micros converts a time to the unit of the page.
 func micros(d time.Duration) int64 { return d.Microseconds() }
-
-// clock shows a moment of virtual time as a trace does.
-func clock(d time.Duration) string {
-	ms := d.Milliseconds()
-	return fmt.Sprintf("%02d:%02d:%02d.%03d", ms/3_600_000, ms/60_000%60, ms/1000%60, ms%1000)
-}

@@ -26,7 +26,7 @@ var update = flag.Bool("update", false, "rewrite the expected output in testdata
 
 const ms = time.Millisecond
 
-// pageOf draws a run that was made up.
+// pageOf renders a fabricated run.
 func pageOf(t testing.TB, r *sim.Result, trace *Recorder) string {
 	t.Helper()
 	page, err := Page(Run{Scenario: &scenario.Scenario{Name: "made-up"}, Result: r, Trace: trace, Title: "made-up", Word: "kept", Good: true, Again: "sim run made-up"})
@@ -36,7 +36,7 @@ func pageOf(t testing.TB, r *sim.Result, trace *Recorder) string {
 	return string(page)
 }
 
-// recorded is a recorder that was told of records.
+// recorded returns a recorder with the given records.
 func recorded(max int, records ...sim.Record) *Recorder {
 	c := NewRecorder()
 	c.max = max
@@ -86,7 +86,7 @@ func small() (*sim.Result, *Recorder) {
 	}
 	return r, recorded(100,
 		sim.Record{Step: 1, At: 0, Kind: sim.Noted, Member: "m1", What: "started, incarnation 1"},
-		sim.Record{Step: 2, At: 1 * ms, Kind: sim.Told, Member: "c1", Actor: "m1", What: "asks", Data: &orrerypb.Heartbeat{Member: "m2"}},
+		sim.Record{Step: 2, At: 1 * ms, Kind: sim.Asked, Member: "c1", Actor: "m1", What: "asks", Data: &orrerypb.Heartbeat{Member: "m2"}},
 		sim.Record{Step: 3, Cause: 2, At: 1 * ms, Kind: sim.Sent, Member: "c1", Actor: "m1", What: "ClientRequest"},
 		sim.Record{Step: 4, Cause: 3, At: 2 * ms, Kind: sim.Arrived, Member: "m1", Actor: "c1", What: "ClientRequest"},
 		sim.Record{Step: 5, Cause: 4, At: 2 * ms, Kind: sim.Delivered, Member: "m1", Actor: "gateway", What: "ClientRequest", Data: &orrerypb.Heartbeat{Member: "m2"}},
@@ -95,7 +95,7 @@ func small() (*sim.Result, *Recorder) {
 	)
 }
 
-// TestSmallRun holds what is packed of a run, in a form that a person can read.
+// TestSmallRun compares the packed data of a run in a readable form.
 func TestSmallRun(t *testing.T) {
 	u := unpack(t, pageOf(t, first(small()), second(small())))
 	drawn, err := json.MarshalIndent(u.picture, "", "  ")
@@ -124,7 +124,7 @@ func TestSmallRun(t *testing.T) {
 func first(r *sim.Result, _ *Recorder) *sim.Result { return r }
 func second(_ *sim.Result, c *Recorder) *Recorder  { return c }
 
-// TestColumnsKeepRecords holds that what is packed is what was recorded, whatever it was.
+// TestColumnsKeepRecords checks that any records survive packing.
 func TestColumnsKeepRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var records []sim.Record
@@ -133,7 +133,7 @@ func TestColumnsKeepRecords(t *testing.T) {
 		for range rapid.IntRange(0, 40).Draw(t, "n") {
 			step += rapid.Uint64Range(1, 1<<40).Draw(t, "step")
 			at += time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "at")).Truncate(time.Microsecond)
-			r := sim.Record{Step: step, At: at, Kind: sim.Kind(rapid.IntRange(1, int(sim.Told)).Draw(t, "kind"))}
+			r := sim.Record{Step: step, At: at, Kind: sim.Kind(rapid.IntRange(1, int(sim.Asked)).Draw(t, "kind"))}
 			r.Cause = rapid.Uint64Range(0, step-1).Draw(t, "cause")
 			r.Member, r.Actor, r.What = names.Draw(t, "member"), names.Draw(t, "actor"), names.Draw(t, "what")
 			if rapid.Bool().Draw(t, "told") {
@@ -188,8 +188,8 @@ func TestEqualRunsGiveEqualPages(t *testing.T) {
 	}
 }
 
-// TestDueTimesWithoutDecision holds that a due time is drawn as one that nobody decided
-// where a scheduler forgets it, and nowhere else: clients write and toggle jobs all the time.
+// TestDueTimesWithoutDecision checks that a due time is drawn as undecided only if the scheduler forgot it,
+// while clients constantly write and toggle jobs.
 func TestDueTimesWithoutDecision(t *testing.T) {
 	const text = "members 3 servers\nlasts 1m\njob a every 3s takes 100ms\njob b cron \"*/7 * * * * *\" takes 1s overlap forbid\n" +
 		"clients 3 put, toggle, delete, run rate 60/m\nat 20s crash leader for 5s\npromise calm within 30s of heal\n"
@@ -239,18 +239,18 @@ func TestIdleJobsAreLast(t *testing.T) {
 	}
 }
 
-// TestOddRuns holds that whatever a run came to gives a page that reads back.
+// TestOddRuns checks that unusual results give a valid page.
 func TestOddRuns(t *testing.T) {
 	cases := map[string]struct {
 		result sim.Result
 		want   string
 	}{
-		"no records":           {sim.Result{}, "made-up"},
-		"one member":           {sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1", Server: true}}}}, "made-up"},
-		"a panic":              {sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1"}}, Panics: []promise.Panic{{Member: "m1"}}, Crashes: []promise.Crash{{Member: "m1"}}}}, "made-up"},
-		"a leader nobody has":  {sim.Result{History: &promise.History{Leaders: []promise.Leadership{{Member: "m9", To: -1}}}}, "made-up"},
-		"a fault of strangers": {sim.Result{History: &promise.History{Faults: []promise.Fault{{Verb: "crash", Text: "crash m9", Members: []string{"m9"}}}}}, "made-up"},
-		"evidence at the end":  {sim.Result{Virtual: time.Minute, Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{At: time.Minute, Text: "not calm"}}}}}, `data-evidence="60000000"`},
+		"no records":                 {sim.Result{}, "made-up"},
+		"one member":                 {sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1", Server: true}}}}, "made-up"},
+		"a panic":                    {sim.Result{History: &promise.History{Members: []promise.Member{{Name: "m1"}}, Panics: []promise.Panic{{Member: "m1"}}, Crashes: []promise.Crash{{Member: "m1"}}}}, "made-up"},
+		"an unknown leader":          {sim.Result{History: &promise.History{Leaders: []promise.Leadership{{Member: "m9", To: -1}}}}, "made-up"},
+		"a fault of unknown members": {sim.Result{History: &promise.History{Faults: []promise.Fault{{Verb: "crash", Text: "crash m9", Members: []string{"m9"}}}}}, "made-up"},
+		"evidence at the end":        {sim.Result{Virtual: time.Minute, Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{At: time.Minute, Text: "not calm"}}}}}, `data-evidence="60000000"`},
 		"evidence before it began, with signs of HTML": {sim.Result{Verdicts: []promise.Verdict{{Promise: "calm", Evidence: []promise.Evidence{{At: -time.Second, Text: `</script><script>alert("x")`}}}}},
 			`&lt;/script&gt;&lt;script&gt;alert(&#34;x&#34;)`},
 	}
@@ -268,8 +268,8 @@ func TestOddRuns(t *testing.T) {
 	}
 }
 
-// TestRecorderKeepsWhatTellsMost holds the order in which a run that is too long loses.
-func TestRecorderKeepsWhatTellsMost(t *testing.T) {
+// TestRecorderDropsByPriority checks the order in which records of a long run are dropped.
+func TestRecorderDropsByPriority(t *testing.T) {
 	kinds := []sim.Record{
 		{Kind: sim.Sent, What: "gossip packet"}, {Kind: sim.Arrived, What: "raft frame"}, {Kind: sim.Delivered, What: "HeartbeatGranted"},
 		{Kind: sim.Delivered, What: "Committed"}, {Kind: sim.Sent, What: "RunAttempt"}, {Kind: sim.Delivered, What: "RunAttempt"}, {Kind: sim.Noted, What: "crashed"},
@@ -284,11 +284,11 @@ func TestRecorderKeepsWhatTellsMost(t *testing.T) {
 		max, kept int
 		left      string
 	}{
-		"all fit":          {70, 70, ""},
-		"gossip goes":      {60, 60, "10 of the gossip packets"},
-		"then raft":        {59, 50, "10 of the gossip packets; 10 of the raft frames"},
-		"to what is told":  {10, 10, "10 of the gossip packets; 10 of the raft frames; 10 of the heartbeats; 10 of the steps of replication; 10 of the other frames; 10 of the messages within members"},
-		"and then the old": {6, 4, "10 of the gossip packets; 10 of the raft frames; 10 of the heartbeats; 10 of the steps of replication; 10 of the other frames; 10 of the messages within members; 6 events before 00:00:48.000"},
+		"all fit":            {70, 70, ""},
+		"gossip goes":        {60, 60, "10 gossip packets"},
+		"then raft":          {59, 50, "10 gossip packets; 10 raft frames"},
+		"down to the events": {10, 10, "10 gossip packets; 10 raft frames; 10 heartbeats; 10 replication steps; 10 other frames; 10 messages within members"},
+		"and then the old":   {6, 4, "10 gossip packets; 10 raft frames; 10 heartbeats; 10 replication steps; 10 other frames; 10 messages within members; 6 events before 00:00:48.000"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -303,8 +303,8 @@ func TestRecorderKeepsWhatTellsMost(t *testing.T) {
 	}
 }
 
-// TestMessagesAreBounded holds that what tells most keeps its text, and that no message
-// takes the page for itself.
+// TestMessagesAreBounded checks that the most informative messages keep their text, and that no message fills
+// the page.
 func TestMessagesAreBounded(t *testing.T) {
 	records := []sim.Record{
 		{Kind: sim.Delivered, What: "Committed", Data: text("applied")},
@@ -313,15 +313,15 @@ func TestMessagesAreBounded(t *testing.T) {
 	}
 	texts, left := messages(records, 10)
 	if texts[0] != "" || texts[1] != "began" || left != 1 {
-		t.Errorf("texts %.20q, %d left out: want the one that tells least to be left out", texts, left)
+		t.Errorf("texts %.20q, %d left out: want the least informative one left out", texts, left)
 	}
 	if want := fmt.Sprintf("é… (%d bytes in all)", 2*maxMessage); !strings.HasSuffix(texts[2], want) {
 		t.Errorf("a long message ends in %q, want %q", texts[2][len(texts[2])-30:], want)
 	}
 }
 
-// TestPageIsBounded holds the bound that Page states, by records that cannot be packed
-// well: a million take less than 40 MB beside the texts, which have a bound of their own.
+// TestPageIsBounded checks the limit that Page documents, with records that compress badly: a million take
+// less than 40 MB, apart from the texts, which have a separate limit.
 func TestPageIsBounded(t *testing.T) {
 	const n = 50_000
 	trace := recorded(n)

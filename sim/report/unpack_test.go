@@ -18,7 +18,7 @@ import (
 
 var dataOf = regexp.MustCompile(`(?s)<script type="text/plain" id="data">(.*?)</script>`)
 
-// unpacked is what a page holds, as data.js reads it.
+// unpacked is the data of a page, as data.js reads it.
 type unpacked struct {
 	picture picture
 	records []sim.Record // Data is the text of the message, if there is one

@@ -10,17 +10,17 @@ import (
 )
 
 // Check returns an error of type Errors if the parts of s do not fit together: for example members or jobs that do not exist, jobs
-// that wait for themselves, or faults after the end. Parse calls it; callers that change a Scenario must call it again. It assumes
+// that depend on themselves, or faults after the end. Parse calls it; callers that change a Scenario must call it again. It assumes
 // that each word and number by itself is one that Parse accepts.
 func (s *Scenario) Check() error {
 	c := &checker{s: s, jobs: newJobIndex(s)}
 	c.settings()
-	c.equipment()
+	c.tagsAndSlots()
 	c.schedules()
 	c.cycles()
 	c.steps()
 	c.faults()
-	c.verdicts()
+	c.promises()
 	if len(c.errs) == 0 {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (c *checker) settings() {
 	}
 }
 
-func (c *checker) equipment() {
+func (c *checker) tagsAndSlots() {
 	tagged := map[[2]string]int{}
 	for _, t := range c.s.Tags {
 		c.member(t.Line, t.Member)
@@ -68,7 +68,7 @@ func (c *checker) equipment() {
 	for _, sl := range c.s.Slots {
 		c.member(sl.Line, sl.Member)
 		if before, found := slotted[sl.Member]; found {
-			c.failf(sl.Line, "%s already has its slots from line %d", sl.Member, before)
+			c.failf(sl.Line, "the slots of %s are already set on line %d", sl.Member, before)
 		}
 		slotted[sl.Member] = sl.Line
 	}
@@ -82,8 +82,8 @@ func (c *checker) member(line int, name string) {
 	}
 }
 
-// before fails if a time is after the end.
-func (c *checker) before(line int, at time.Duration) {
+// withinRun fails if a time is after the end.
+func (c *checker) withinRun(line int, at time.Duration) {
 	if c.s.Lasts > 0 && at > c.s.Lasts {
 		c.failf(line, "%s is after the end: the run lasts %s", formatDuration(at), formatDuration(c.s.Lasts))
 	}
@@ -91,7 +91,7 @@ func (c *checker) before(line int, at time.Duration) {
 
 func (c *checker) schedules() {
 	for i, j := range c.s.Jobs {
-		if other, found := c.jobs.twin(i); found {
+		if other, found := c.jobs.duplicate(i); found {
 			c.failf(j.Line, "job %s is already defined on line %d", j.Name, c.s.Jobs[other].Line)
 		}
 		c.schedule(j)
@@ -100,7 +100,7 @@ func (c *checker) schedules() {
 
 func (c *checker) schedule(j Job) {
 	if j.Schedule.Kind == AtOnce {
-		c.before(j.Line, j.Schedule.At)
+		c.withinRun(j.Line, j.Schedule.At)
 	}
 	seen := map[string]bool{}
 	for _, n := range j.Schedule.Needs {
@@ -192,11 +192,11 @@ func (x jobIndex) find(name string) (int, bool) {
 	if i, found := x.singles[name]; found {
 		return i, true
 	}
-	return x.sibling(name)
+	return x.familyOf(name)
 }
 
-// sibling returns the position of the family to which the job called name belongs.
-func (x jobIndex) sibling(name string) (int, bool) {
+// familyOf returns the position of the family to which the job called name belongs.
+func (x jobIndex) familyOf(name string) (int, bool) {
 	dash := strings.LastIndexByte(name, '-')
 	if dash < 0 {
 		return 0, false
@@ -212,8 +212,8 @@ func (x jobIndex) single(name string) bool {
 	return found || x.put[name]
 }
 
-// twin returns another line that defines a job of the same name as the ith one, if that other line is the one to keep.
-func (x jobIndex) twin(i int) (int, bool) {
+// duplicate returns the position of another line that defines the same name as the ith job and takes precedence.
+func (x jobIndex) duplicate(i int) (int, bool) {
 	j := x.s.Jobs[i]
 	if j.Times > 0 {
 		first := x.families[j.Name]
@@ -222,26 +222,25 @@ func (x jobIndex) twin(i int) (int, bool) {
 	if first := x.singles[j.Name]; first != i {
 		return first, true
 	}
-	return x.sibling(j.Name)
+	return x.familyOf(j.Name)
 }
 
-// cycles finds jobs that wait for themselves. It walks from each job to its parents; meeting a job again on the same walk means a
-// cycle.
+// cycles finds jobs that depend on themselves, by a depth-first search from each job to its parents.
 func (c *checker) cycles() {
-	w := &walk{c: c, onPath: make([]bool, len(c.s.Jobs)), done: make([]bool, len(c.s.Jobs))}
+	w := &cycleSearch{c: c, onPath: make([]bool, len(c.s.Jobs)), done: make([]bool, len(c.s.Jobs))}
 	for i := range c.s.Jobs {
 		w.visit(i)
 	}
 }
 
-type walk struct {
+type cycleSearch struct {
 	c      *checker
 	path   []int // positions in Jobs: each needs the next
 	onPath []bool
 	done   []bool
 }
 
-func (w *walk) visit(i int) {
+func (w *cycleSearch) visit(i int) {
 	if w.done[i] {
 		return
 	}
@@ -259,19 +258,19 @@ func (w *walk) visit(i int) {
 }
 
 // report adds an error for a cycle, starting with the job that comes first in the file.
-func (w *walk) report(circle []int) {
+func (w *cycleSearch) report(cycle []int) {
 	if w.c.full() {
 		return
 	}
-	at := slices.Index(circle, slices.Min(circle))
+	at := slices.Index(cycle, slices.Min(cycle))
 	var names []string
-	for _, i := range slices.Concat(circle[at:], circle[:at+1]) {
+	for _, i := range slices.Concat(cycle[at:], cycle[:at+1]) {
 		names = append(names, w.c.s.Jobs[i].Name)
 	}
 	if hidden := len(names) - 1 - maxListed; hidden > 0 {
 		names = slices.Replace(names, maxListed, maxListed+hidden, "…")
 	}
-	w.c.failf(w.c.s.Jobs[circle[at]].Line, "job %s waits for itself: %s", names[0], strings.Join(names, " → "))
+	w.c.failf(w.c.s.Jobs[cycle[at]].Line, "job %s depends on itself: %s", names[0], strings.Join(names, " → "))
 }
 
 func (c *checker) steps() {
@@ -288,26 +287,26 @@ func (c *checker) steps() {
 }
 
 func (c *checker) when(line int, w When) {
-	c.before(line, max(w.Span.Lo, w.Span.Hi))
+	c.withinRun(line, max(w.Span.Lo, w.Span.Hi))
 	if w.Job != "" {
 		c.jobOrFamily(line, w.Job)
 	}
 }
 
-func (c *checker) verdicts() {
-	said := map[PromiseName]int{}
+func (c *checker) promises() {
+	given := map[PromiseName]int{}
 	for _, p := range c.s.Promises {
-		if before, found := said[p.Name]; found && p.Name != OwnPromises {
+		if before, found := given[p.Name]; found && p.Name != OwnPromises {
 			c.failf(p.Line, "promise %s is already on line %d", p.Name, before)
 		}
-		said[p.Name] = p.Line
+		given[p.Name] = p.Line
 		for _, name := range slices.Concat(p.Jobs, p.Claim.Others) {
 			c.jobOrFamily(p.Line, name)
 		}
 	}
 	waived := map[PromiseName]int{}
 	for _, w := range c.s.Waivers {
-		if before, found := said[w.Promise]; found {
+		if before, found := given[w.Promise]; found {
 			c.failf(w.Line, "promise %s is set on line %d and cannot be waived", w.Promise, before)
 		}
 		if before, found := waived[w.Promise]; found {
@@ -317,9 +316,9 @@ func (c *checker) verdicts() {
 	}
 	for _, m := range c.s.MustBreaks {
 		if before, found := waived[m.Promise]; found {
-			c.failf(m.Line, "promise %s is waived on line %d, so nobody would see it break", m.Promise, before)
+			c.failf(m.Line, "promise %s is waived on line %d, so it cannot be required to break", m.Promise, before)
 		}
-		if said[m.Promise] == 0 && m.Promise == OwnPromises {
+		if given[m.Promise] == 0 && m.Promise == OwnPromises {
 			c.failf(m.Line, "%s must break, but the scenario makes none; add one, such as: promise etl starts within 3m", m.Promise)
 		}
 	}
@@ -327,19 +326,19 @@ func (c *checker) verdicts() {
 
 // faults checks the times and targets of faults.
 func (c *checker) faults() {
-	somebody := false // whether "it" can refer to a fault above
+	hasReferent := false // whether "it" can refer to a fault above
 	for _, f := range c.s.Faults {
 		c.when(f.Line, f.When)
 		c.cut(f)
 		for _, t := range slices.Concat(f.Targets, f.Others) {
 			c.target(f, t)
-			if t == It && !somebody {
+			if t == It && !hasReferent {
 				c.failf(f.Line, `"it" refers to a fault above that hits members, and there is none`)
 			}
 		}
-		somebody = somebody || HitsMembers(f.Verb)
+		hasReferent = hasReferent || HitsMembers(f.Verb)
 		if f.Verb == TransferLeader && c.s.Members.Servers == 1 {
-			c.failf(f.Line, "nobody can take over: the cluster has a single server")
+			c.failf(f.Line, "leadership cannot be transferred: the cluster has a single server")
 		}
 	}
 	c.core()
@@ -355,7 +354,7 @@ func (c *checker) core() {
 	if n := c.s.Members.Servers; n == 1 || n == 2 {
 		c.failf(core.Line, "heal core needs 3 servers: a majority of %s is all of them", plural(n, "server"))
 	}
-	c.named(core)
+	c.coreMajority(core)
 	if core.When.Kind != At {
 		c.failf(core.Line, "heal core must come once, last and at a fixed time, such as: at %s heal core", formatDuration(c.s.Lasts))
 		return
@@ -374,8 +373,8 @@ func (c *checker) core() {
 	}
 }
 
-// named fails if the members named by a heal core do not include a majority of the servers.
-func (c *checker) named(core Fault) {
+// coreMajority fails if the members named by a heal core do not include a majority of the servers.
+func (c *checker) coreMajority(core Fault) {
 	servers := c.s.Members.Servers
 	healed := 0
 	for _, t := range core.Targets {
@@ -410,7 +409,7 @@ func (c *checker) target(f Fault, t Target) {
 	}
 }
 
-// cut checks that rest and any-link stand only in a cut, and that no member is on both sides.
+// cut checks that rest and any-link occur only in a cut, and that no member is on both sides.
 func (c *checker) cut(f Fault) {
 	c.alone(f, AnyLink, f.Targets, kindOf(f.Verb).has(aCut) && f.Cut == "")
 	c.alone(f, AnyLink, f.Others, false)

@@ -12,7 +12,7 @@ import (
 
 const drawnLasts = 20 * time.Minute
 
-// drawScenario draws a scenario that Check lets pass and that makes use of the whole language.
+// drawScenario draws a scenario that passes Check, from the whole language.
 func drawScenario(t *rapid.T) *Scenario {
 	s := blank("x.scenario")
 	s.About = rapid.StringMatching(`([A-Za-z#"][a-z ]{0,9}[a-z](\n[a-z]{0,5}){0,3})?`).Draw(t, "about")
@@ -22,10 +22,10 @@ func drawScenario(t *rapid.T) *Scenario {
 	s.Lasts = drawnLasts
 	s.Starts = time.Unix(0, rapid.Int64Range(0, 5_000_000_000_000_000_000).Draw(t, "starts")).UTC()
 	s.Zone = drawZone(t)
-	if only := rapid.SliceOfNDistinct(rapid.SampledFrom(engines.now), 0, 2, rapid.ID).Draw(t, "engines"); len(only) > 0 {
+	if only := rapid.SliceOfNDistinct(rapid.SampledFrom(engines.words), 0, 2, rapid.ID).Draw(t, "engines"); len(only) > 0 {
 		s.Engines = Engines{Only: only, Why: rapid.StringMatching(`([!-~][ -~]{0,50}[!-~])?`).Draw(t, "why")}
 	}
-	s.Sets = rapid.SliceOfNDistinct(rapid.SampledFrom(sets.now), 0, 3, rapid.ID).Draw(t, "sets")
+	s.Sets = rapid.SliceOfNDistinct(rapid.SampledFrom(sets.words), 0, 3, rapid.ID).Draw(t, "sets")
 	s.Network.Latency = drawRange(t, 0, time.Second)
 	drawEquipment(t, s)
 	s.Jobs = rapid.SliceOfNDistinct(rapid.Custom(drawJob), 1, 6, func(j Job) string { return j.Name }).Draw(t, "jobs")
@@ -46,19 +46,19 @@ func drawSome[T any](t *rapid.T, label string, draw func(*rapid.T) T) []T {
 }
 
 func drawWord[T ~string](t *rapid.T, v vocabulary[T]) T {
-	return rapid.SampledFrom(v.now).Draw(t, v.kind)
+	return rapid.SampledFrom(v.words).Draw(t, v.kind)
 }
 
 // drawMaybe draws a word or none.
 func drawMaybe[T ~string](t *rapid.T, v vocabulary[T]) T {
-	return rapid.SampledFrom(append([]T{""}, v.now...)).Draw(t, v.kind)
+	return rapid.SampledFrom(append([]T{""}, v.words...)).Draw(t, v.kind)
 }
 
 func drawZone(t *rapid.T) string {
 	return rapid.SampledFrom([]string{"UTC", "Europe/Berlin", "Etc/GMT+5", "Nowhere"}).Draw(t, "zone")
 }
 
-// drawTime draws durations that a person would write, and some that nobody would.
+// drawTime draws typical durations, and some odd ones.
 func drawTime(t *rapid.T, low, high time.Duration) time.Duration {
 	unit := rapid.SampledFrom([]time.Duration{1, time.Microsecond, time.Millisecond, time.Second, time.Minute}).Draw(t, "unit")
 	if unit > high {
@@ -150,7 +150,7 @@ func drawSchedule(t *rapid.T) Schedule {
 	return Schedule{Kind: Manually}
 }
 
-// drawChains gives some jobs parents that stand before them, in whatever order that then is in the file.
+// drawChains gives some jobs parents among the earlier ones, in any order in the file.
 func drawChains(t *rapid.T, s *Scenario) {
 	for i := range s.Jobs {
 		if i > 0 && rapid.Bool().Draw(t, "has parents") {
@@ -190,13 +190,13 @@ func drawExistingOrFamily(t *rapid.T, jobs []Job) string {
 func drawClients(t *rapid.T) Clients {
 	return Clients{
 		N:       rapid.IntRange(1, 99).Draw(t, "clients"),
-		Ops:     rapid.SliceOfNDistinct(rapid.SampledFrom(ops.now), 1, 9, rapid.ID).Draw(t, "ops"),
+		Ops:     rapid.SliceOfNDistinct(rapid.SampledFrom(ops.words), 1, 9, rapid.ID).Draw(t, "ops"),
 		Rate:    Rate{rapid.IntRange(1, 99).Draw(t, "rate"), rapid.SampledFrom([]time.Duration{time.Second, time.Minute, time.Hour}).Draw(t, "per")},
 		Timeout: drawTime(t, 1, time.Hour),
 	}
 }
 
-// drawWhen draws a moment; only verbs that happen to frames may have it be sometimes.
+// drawWhen draws a When. Only verbs that affect frames can have sometimes.
 func drawWhen(t *rapid.T, s *Scenario, noise bool) When {
 	kinds := []WhenKind{At, Within, About, Upon}
 	if noise {
@@ -235,7 +235,7 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 	switch st.Verb {
 	case StepPauseScheduler, StepResumeScheduler:
 	case StepPut:
-		// A put ends where its job's options do, and leaves no room for the clauses of these two.
+		// A put ends with its job's options, so the clauses of these two kinds cannot follow it.
 		if st.When.Kind == Within || st.When.Kind == About {
 			st.When = When{Kind: At}
 		}
@@ -248,7 +248,7 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 	return st
 }
 
-// drawFirstFault draws one that hits somebody, so that "it" may be said below.
+// drawFirstFault draws a fault that hits members, so that later lines can use "it".
 func drawFirstFault(t *rapid.T, s *Scenario) Fault {
 	return Fault{When: drawWhen(t, s, false), Verb: Crash, Targets: []Target{Leader}}
 }
@@ -276,21 +276,21 @@ func drawPart(t *rapid.T, s *Scenario, p part, f *Fault) {
 	case aWay:
 		f.Way = drawWord(t, kind.ways)
 	case aChance:
-		f.Chance = Chance(rapid.IntRange(1, int(cmp.Or(kind.most, Always))).Draw(t, "chance"))
+		f.Chance = Chance(rapid.IntRange(1, int(cmp.Or(kind.maxChance, Always))).Draw(t, "chance"))
 	case aSpeed:
 		if rapid.Bool().Draw(t, "speed") {
 			f.Chance = Chance(rapid.IntRange(int(minSpeed), int(Always)).Draw(t, "to"))
 			return
 		}
-		f.Amount = drawRange(t, 1, kind.longest)
+		f.Amount = drawRange(t, 1, kind.maxAmount)
 	case anAmount:
-		f.Amount = drawRange(t, 1, cmp.Or(kind.longest, time.Minute))
+		f.Amount = drawRange(t, 1, cmp.Or(kind.maxAmount, time.Minute))
 	case maybeVerbs:
 		f.Among = rapid.SliceOfNDistinct(rapid.SampledFrom(FaultVerbs()), 0, 5, rapid.ID).Draw(t, "among")
 	}
 }
 
-// drawCore draws a heal of the core, which is the last of all, or none.
+// drawCore draws a final heal core, or none.
 func drawCore(t *rapid.T, s *Scenario) []Fault {
 	if rapid.IntRange(0, 3).Draw(t, "core") > 0 {
 		return nil
@@ -304,7 +304,7 @@ func drawCore(t *rapid.T, s *Scenario) []Fault {
 	return []Fault{f}
 }
 
-// drawTargets draws some of the members and words that make sense everywhere.
+// drawTargets draws names and symbolic targets that are valid everywhere.
 func drawTargets(t *rapid.T, s *Scenario) []Target {
 	known := []Target{Leader, Follower, Any, AServer, AnAgent, Minority, Majority, All, It}
 	for _, m := range s.Members.Names() {
@@ -335,7 +335,7 @@ func drawVerdicts(t *rapid.T, s *Scenario) {
 			s.Promises = append(s.Promises, drawClaim(t, s))
 		}
 	}
-	for _, name := range promises.now {
+	for _, name := range promises.words {
 		if name == OwnPromises {
 			continue
 		}

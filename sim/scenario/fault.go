@@ -48,10 +48,10 @@ const (
 // jobEvents concern a job, the others a server.
 var (
 	jobEvents = []Event{Firing, Assigning, Starting, Finishing, Losing}
-	events    = vocabulary[Event]{kind: "event", now: append(slices.Clip(slices.Clone(jobEvents)), Electing, Committing, Snapshotting)}
+	events    = vocabulary[Event]{kind: "event", words: append(slices.Clip(slices.Clone(jobEvents)), Electing, Committing, Snapshotting)}
 )
 
-// Fault is one fault and when it strikes. A line that drops, duplicates and delays yields several.
+// Fault is one fault and its time. A line that drops, duplicates and delays yields several.
 type Fault struct {
 	When    When
 	Verb    Verb
@@ -76,7 +76,7 @@ const (
 	CutOneWay Cut = ">" // from the first side to the second
 )
 
-// Target is a member's name or one of the words below, which are resolved each time a fault strikes.
+// Target is a member's name or one of the words below, which are resolved each time the fault is injected.
 type Target string
 
 // The targets that are not names. They only match members that the fault can affect: crash any takes one that is running, restart any
@@ -91,13 +91,13 @@ const (
 	Majority Target = "majority" // random servers, more than half
 	All      Target = "all"      // every member
 	It       Target = "it"       // the members last hit by the fault above
-	Rest     Target = "rest"     // everybody who is not on the other side
+	Rest     Target = "rest"     // all members that are not on the other side
 	AnyLink  Target = "any-link" // the link between two random members, both ways
 )
 
 var targets = vocabulary[Target]{
-	kind: "target",
-	now:  []Target{Leader, Follower, Any, AServer, AnAgent, Minority, Majority, All, It, Rest, AnyLink},
+	kind:  "target",
+	words: []Target{Leader, Follower, Any, AServer, AnAgent, Minority, Majority, All, It, Rest, AnyLink},
 }
 
 // Member returns the number of the member that t names, from 1, or 0 if t is one of the words.
@@ -141,8 +141,8 @@ const (
 const scheduler = "scheduler"
 
 var stepVerbs = vocabulary[StepVerb]{
-	kind: "verb",
-	now:  []StepVerb{StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler},
+	kind:  "verb",
+	words: []StepVerb{StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler},
 }
 
 // Verb is what a fault does.
@@ -162,11 +162,11 @@ const (
 	Delay     Verb = "delay"
 	Heal      Verb = "heal"
 
-	Corrupt        Verb = "corrupt"         // a bit flips, or a frame comes from a stranger in another cluster
+	Corrupt        Verb = "corrupt"         // a bit flips, or a frame comes from another cluster
 	Skew           Verb = "skew"            // the wall clock is off until the fault ends
 	Drift          Verb = "drift"           // both clocks run too fast or too slow until the fault ends
 	Jump           Verb = "jump"            // the wall clock is set and stays wrong; "for" sets it back
-	Slow           Verb = "slow"            // the agent takes this long for each message, timer and frame, or the whole machine works at this speed
+	Slow           Verb = "slow"            // the agent takes this long for each message, timer and frame, or the whole machine runs at this speed
 	DiskFull       Verb = "disk-full"       // all writes fail
 	DiskSlow       Verb = "disk-slow"       // each sync takes this long
 	DiskError      Verb = "disk-error"      // each sync fails with this probability
@@ -179,7 +179,7 @@ const (
 	Upgrade        Verb = "upgrade"         // the agent restarts as this release; members start as the previous one
 	Namesake       Verb = "namesake"        // another machine starts an agent under the member's name
 	Rekey          Verb = "rekey"           // the members restart one after the other, followers first, with a new cluster secret
-	OutOfMemory    Verb = "out-of-memory"   // the kernel kills a process: one of the jobs', or the agent
+	OutOfMemory    Verb = "out-of-memory"   // the kernel kills a job's process, or else the agent
 	Narrow         Verb = "narrow"          // only small frames pass between the two sides
 	Swarm          Verb = "swarm"           // one of a random subset of all faults, with a random strength
 )
@@ -197,8 +197,8 @@ const (
 
 // A clock can show the wrong time, or run at the wrong speed.
 var (
-	offsets = vocabulary[Way]{kind: "direction", now: []Way{Ahead, Behind}}
-	rates   = vocabulary[Way]{kind: "direction", now: []Way{Faster, Slower}}
+	offsets = vocabulary[Way]{kind: "direction", words: []Way{Ahead, Behind}}
+	rates   = vocabulary[Way]{kind: "direction", words: []Way{Faster, Slower}}
 )
 
 // part is one argument of a verb.
@@ -217,19 +217,19 @@ const (
 
 // faultKind describes a verb.
 type faultKind struct {
-	verb    Verb
-	takes   []part
-	ways    vocabulary[Way] // of aWay
-	most    Chance          // limit for aChance; 0: up to 100%
-	longest time.Duration   // limit for anAmount; 0: none
-	lasts   bool            // it takes "for"
-	noise   bool            // it randomly affects frames
-	mends   bool            // it ends another fault
+	verb      Verb
+	takes     []part
+	ways      vocabulary[Way] // of aWay
+	maxChance Chance          // limit for aChance; 0: up to 100%
+	maxAmount time.Duration   // limit for anAmount; 0: none
+	lasts     bool            // it takes "for"
+	noise     bool            // it randomly affects frames
+	repairs   bool            // it ends another fault
 }
 
 // Limits of some faults. With larger errors of the clock or a slower agent, a scheduler cannot be expected to work.
 const (
-	maxOffset = 20_000 * day // back to 1971, where a clock begins that has lost its battery
+	maxOffset = 20_000 * day // back to 1971, where a clock without battery starts
 	maxDrift  = Always / 10
 	maxPace   = 10 * time.Second
 	minSpeed  = Always / 1000
@@ -238,13 +238,13 @@ const (
 // faultKinds lists all verbs of faults.
 var faultKinds = []faultKind{
 	{verb: Crash, takes: []part{someMembers}, lasts: true},
-	{verb: Restart, takes: []part{someMembers}, mends: true},
+	{verb: Restart, takes: []part{someMembers}, repairs: true},
 	{verb: Pause, takes: []part{someMembers}, lasts: true},
-	{verb: Resume, takes: []part{someMembers}, mends: true},
+	{verb: Resume, takes: []part{someMembers}, repairs: true},
 	{verb: PowerLoss, takes: []part{someMembers}, lasts: true},
 	{verb: Tear, takes: []part{someMembers}, lasts: true},
 	{verb: Leave, takes: []part{someMembers}, lasts: true},
-	{verb: Rejoin, takes: []part{someMembers}, mends: true},
+	{verb: Rejoin, takes: []part{someMembers}, repairs: true},
 	{verb: TransferLeader},
 	{verb: RollingRestart, takes: []part{someMembers}, lasts: true},
 	{verb: Upgrade, takes: []part{someMembers}, lasts: true},
@@ -258,27 +258,27 @@ var faultKinds = []faultKind{
 	{verb: Delay, takes: []part{anAmount}, lasts: true, noise: true},
 	{verb: Corrupt, takes: []part{aChance}, lasts: true, noise: true},
 
-	{verb: Skew, takes: []part{someMembers, aWay, anAmount}, ways: offsets, longest: maxOffset, lasts: true},
-	{verb: Jump, takes: []part{someMembers, aWay, anAmount}, ways: offsets, longest: maxOffset, lasts: true},
-	{verb: Drift, takes: []part{someMembers, aWay, aChance}, ways: rates, most: maxDrift, lasts: true},
-	{verb: Slow, takes: []part{someMembers, aSpeed}, longest: maxPace, lasts: true},
+	{verb: Skew, takes: []part{someMembers, aWay, anAmount}, ways: offsets, maxAmount: maxOffset, lasts: true},
+	{verb: Jump, takes: []part{someMembers, aWay, anAmount}, ways: offsets, maxAmount: maxOffset, lasts: true},
+	{verb: Drift, takes: []part{someMembers, aWay, aChance}, ways: rates, maxChance: maxDrift, lasts: true},
+	{verb: Slow, takes: []part{someMembers, aSpeed}, maxAmount: maxPace, lasts: true},
 	{verb: DiskFull, takes: []part{someMembers}, lasts: true},
-	{verb: DiskSlow, takes: []part{someMembers, anAmount}, longest: maxPace, lasts: true},
+	{verb: DiskSlow, takes: []part{someMembers, anAmount}, maxAmount: maxPace, lasts: true},
 	{verb: DiskError, takes: []part{someMembers, aChance}, lasts: true},
 
 	{verb: DiskRot, takes: []part{someMembers, aChance}, lasts: true},
 	{verb: OutOfMemory, takes: []part{someMembers}},
 	{verb: Narrow, takes: []part{aCut}, lasts: true},
 
-	{verb: Heal, takes: []part{maybeCore}, mends: true},
+	{verb: Heal, takes: []part{maybeCore}, repairs: true},
 	{verb: Swarm, takes: []part{maybeVerbs}},
 }
 
 // faultVerbs are the verbs of faultKinds.
-var faultVerbs = vocabulary[Verb]{kind: "verb", now: verbsThat(func(faultKind) bool { return true })}
+var faultVerbs = vocabulary[Verb]{kind: "verb", words: verbsThat(func(faultKind) bool { return true })}
 
 // swarmVerbs are the verbs a swarm can choose: all that break something by themselves.
-var swarmVerbs = vocabulary[Verb]{kind: "fault", now: verbsThat(func(k faultKind) bool { return !k.mends && k.verb != Swarm })}
+var swarmVerbs = vocabulary[Verb]{kind: "fault", words: verbsThat(func(k faultKind) bool { return !k.repairs && k.verb != Swarm })}
 
 func verbsThat(match func(faultKind) bool) []Verb {
 	var verbs []Verb
@@ -291,7 +291,7 @@ func verbsThat(match func(faultKind) bool) []Verb {
 }
 
 // FaultVerbs returns the faults that a swarm can choose: all except those that only repair, and swarm itself.
-func FaultVerbs() []Verb { return slices.Clone(swarmVerbs.now) }
+func FaultVerbs() []Verb { return slices.Clone(swarmVerbs.words) }
 
 // kindOf returns the description of a verb, or the zero value.
 func kindOf(v Verb) faultKind {
@@ -310,7 +310,7 @@ func HitsMembers(v Verb) bool { return kindOf(v).has(someMembers) }
 // HitsLinks reports whether v separates two sides, given by its targets.
 func HitsLinks(v Verb) bool { return kindOf(v).has(aCut) }
 
-// Lasts reports whether v goes on for a while, so that it can have a duration.
+// Lasts reports whether v can have a duration.
 func Lasts(v Verb) bool { return kindOf(v).lasts }
 
 // Noisy reports whether v randomly affects frames. Only such verbs work with "sometimes", and can share a line.

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestFaultsMeanWhatTheySay(t *testing.T) {
+func TestParseFaults(t *testing.T) {
 	tests := map[string]Fault{
 		"crash leader":          {Verb: Crash, Targets: []Target{Leader}},
 		"crash m1, any for 10s": {Verb: Crash, Targets: []Target{"m1", Any}, For: Exactly(10 * time.Second)},
@@ -62,14 +62,14 @@ func TestFaultsMeanWhatTheySay(t *testing.T) {
 			}
 		})
 	}
-	for _, verb := range faultVerbs.now {
+	for _, verb := range faultVerbs.words {
 		if !covered[verb] {
 			t.Errorf("verb %s is not in the table", verb)
 		}
 	}
 }
 
-func TestFaultsOnOneLineShareMomentAndDuration(t *testing.T) {
+func TestFaultsOnOneLineShareTimeAndDuration(t *testing.T) {
 	s := mustParse(t, preamble+"at 60s drop 2% duplicate 1% delay 1ms..80ms for 10s")
 	when, lasts := When{Kind: At, Span: Exactly(time.Minute)}, Exactly(10*time.Second)
 	want := []Fault{
@@ -82,7 +82,7 @@ func TestFaultsOnOneLineShareMomentAndDuration(t *testing.T) {
 	}
 }
 
-// What the nemesis did is kept as faults of which everything is said, to the nanosecond. They are printed, and done again.
+// Injected faults are exact to the nanosecond, and must survive printing and parsing.
 func TestAScheduleIsAScenario(t *testing.T) {
 	at := func(d time.Duration) When { return When{Kind: At, Span: Exactly(d)} }
 	const odd = 73_218_374_982 * time.Nanosecond
@@ -102,7 +102,7 @@ func TestAScheduleIsAScenario(t *testing.T) {
 	}
 }
 
-func TestALineOfAFaultParsesToIt(t *testing.T) {
+func TestFaultLineRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawScenario(t)
 		faults := s.Faults
@@ -122,7 +122,7 @@ func TestALineOfAFaultParsesToIt(t *testing.T) {
 	})
 }
 
-func TestAFaultSaysWhatItDoesWithoutItsMoment(t *testing.T) {
+func TestFaultStringOmitsTheTime(t *testing.T) {
 	tests := map[string]string{
 		"at 1m crash m1 for 5s":                          "crash m1 for 5s",
 		"at 2m..3m crash m1, leader every 5s":            "crash m1, leader",
@@ -143,10 +143,10 @@ func TestAFaultSaysWhatItDoesWithoutItsMoment(t *testing.T) {
 	}
 }
 
-func TestASwarmDrawsAllThatBreaksSomething(t *testing.T) {
+func TestFaultVerbsExcludeRepairs(t *testing.T) {
 	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm}
 	drawn := FaultVerbs()
-	for _, v := range faultVerbs.now {
+	for _, v := range faultVerbs.words {
 		if slices.Contains(drawn, v) == slices.Contains(no, v) {
 			t.Errorf("a swarm draws %s: %v", v, slices.Contains(drawn, v))
 		}
@@ -157,10 +157,10 @@ func TestASwarmDrawsAllThatBreaksSomething(t *testing.T) {
 	}
 }
 
-func TestWhatIsKnownOfVerbs(t *testing.T) {
+func TestVerbProperties(t *testing.T) {
 	noisy := []Verb{Drop, Duplicate, Delay, Corrupt}
 	hitNobody := append([]Verb{Partition, Clog, Narrow, TransferLeader, Rekey, Heal, Swarm}, noisy...)
-	for _, v := range faultVerbs.now {
+	for _, v := range faultVerbs.words {
 		if HitsMembers(v) == slices.Contains(hitNobody, v) {
 			t.Errorf("%s hits members: %v", v, HitsMembers(v))
 		}
@@ -169,7 +169,7 @@ func TestWhatIsKnownOfVerbs(t *testing.T) {
 		}
 	}
 	if HitsMembers("krash") || Noisy("krash") {
-		t.Error("a word that is no verb does something")
+		t.Error("an unknown verb has properties")
 	}
 }
 
@@ -181,7 +181,7 @@ func TestDrawnScenariosHaveEveryVerb(t *testing.T) {
 			drawn[f.Verb] = true
 		}
 	}
-	for _, v := range faultVerbs.now {
+	for _, v := range faultVerbs.words {
 		if !drawn[v] {
 			t.Errorf("%s is in none of the scenarios", v)
 		}

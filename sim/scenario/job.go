@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Job is a job of the cluster and the behavior of its process. Zero fields mean the product's default, and a process that ends at
-// once, succeeds, writes nothing and obeys signals.
+// Job is a job of the cluster and the behavior of its process. Zero fields mean the product's default, and a process that exits
+// immediately, succeeds, writes nothing and obeys signals.
 type Job struct {
 	Name     string
 	Times    int // 0 for a single job called Name; else a family of jobs called Name-1 … Name-Times
@@ -110,7 +110,7 @@ const (
 	OnLoss    Condition = "lost"
 )
 
-var conditions = vocabulary[Condition]{kind: "outcome", now: []Condition{OnSuccess, OnFailure, OnAlways, OnLoss}}
+var conditions = vocabulary[Condition]{kind: "outcome", words: []Condition{OnSuccess, OnFailure, OnAlways, OnLoss}}
 
 // Join says whether all parents or any of them must have ended as needed.
 type Join string
@@ -145,10 +145,10 @@ const (
 	RetryOnDifferent RetryOn = "different"
 )
 
-var retryOns = vocabulary[RetryOn]{kind: "member for retries", now: []RetryOn{RetryOnSame, RetryOnAny, RetryOnDifferent}}
+var retryOns = vocabulary[RetryOn]{kind: "member for retries", words: []RetryOn{RetryOnSame, RetryOnAny, RetryOnDifferent}}
 
-// Compat is whose rules a job follows where schedulers differ. The zero value of a job is the cluster's, and that of the
-// cluster is CompatNone.
+// Compat selects the scheduler whose rules a job follows. A job defaults to the cluster's value, and the cluster to
+// CompatNone.
 type Compat string
 
 // The schedulers whose rules a job can follow.
@@ -157,19 +157,19 @@ const (
 	CompatDkron Compat = "dkron"
 )
 
-var compats = vocabulary[Compat]{kind: "compatibility", now: []Compat{CompatNone, CompatDkron}}
+var compats = vocabulary[Compat]{kind: "compatibility", words: []Compat{CompatNone, CompatDkron}}
 
-// RetryAfter is which attempts are followed by another.
+// RetryAfter selects the outcomes of an attempt that are retried.
 type RetryAfter string
 
-// The ends of an attempt that a retry follows.
+// The values of retry-after.
 const (
 	RetryAfterAny     RetryAfter = "any"
 	RetryAfterFailure RetryAfter = "failure"
 	RetryAfterLoss    RetryAfter = "lost"
 )
 
-var retryAfters = vocabulary[RetryAfter]{kind: "end of an attempt", now: []RetryAfter{RetryAfterAny, RetryAfterFailure, RetryAfterLoss}}
+var retryAfters = vocabulary[RetryAfter]{kind: "attempt outcome", words: []RetryAfter{RetryAfterAny, RetryAfterFailure, RetryAfterLoss}}
 
 // Overlap is what happens when a job is due while it still runs.
 type Overlap string
@@ -182,24 +182,24 @@ const (
 	OverlapReplace Overlap = "replace"
 )
 
-// overlapForbid is a second word for OverlapSkip.
+// overlapForbid is a synonym of OverlapSkip.
 const overlapForbid Overlap = "forbid"
 
 var overlaps = vocabulary[Overlap]{
-	kind: "overlap policy",
-	now:  []Overlap{OverlapAllow, overlapForbid, OverlapSkip, OverlapQueue, OverlapReplace},
+	kind:  "overlap policy",
+	words: []Overlap{OverlapAllow, overlapForbid, OverlapSkip, OverlapQueue, OverlapReplace},
 }
 
 // QueueKeep says which executions stay when the queue is full.
 type QueueKeep string
 
-// The ends of a queue.
+// The values of queue-keep.
 const (
 	KeepFirst  QueueKeep = "first"
 	KeepLatest QueueKeep = "latest"
 )
 
-var queueKeeps = vocabulary[QueueKeep]{kind: "end of the queue", now: []QueueKeep{KeepFirst, KeepLatest}}
+var queueKeeps = vocabulary[QueueKeep]{kind: "end of the queue", words: []QueueKeep{KeepFirst, KeepLatest}}
 
 // Misfire is what happens to due times that passed while no leader could fire them.
 type Misfire string
@@ -211,18 +211,18 @@ const (
 	MisfireAll  Misfire = "all"
 )
 
-var misfires = vocabulary[Misfire]{kind: "misfire policy", now: []Misfire{MisfireSkip, MisfireOnce, MisfireAll}}
+var misfires = vocabulary[Misfire]{kind: "misfire policy", words: []Misfire{MisfireSkip, MisfireOnce, MisfireAll}}
 
-// Delivery says whether a cut-off member's attempt should rather end early or risk running twice.
+// Delivery says whether an attempt on a cut-off member is stopped early, or may run twice.
 type Delivery string
 
-// The deliveries.
+// The delivery guarantees.
 const (
 	Exclusive   Delivery = "exclusive"
 	AtLeastOnce Delivery = "at-least-once"
 )
 
-var deliveries = vocabulary[Delivery]{kind: "delivery", now: []Delivery{Exclusive, AtLeastOnce}}
+var deliveries = vocabulary[Delivery]{kind: "delivery", words: []Delivery{Exclusive, AtLeastOnce}}
 
 // OnLost is what happens to an execution whose member was lost.
 type OnLost string
@@ -234,7 +234,7 @@ const (
 	LostWaits   OnLost = "wait"
 )
 
-var onLosts = vocabulary[OnLost]{kind: "rule for lost members", now: []OnLost{LostFails, LostRetries, LostWaits}}
+var onLosts = vocabulary[OnLost]{kind: "rule for lost members", words: []OnLost{LostFails, LostRetries, LostWaits}}
 
 // NotifyOn selects the executions that cause notifications.
 type NotifyOn string
@@ -246,9 +246,9 @@ const (
 	NotifyNever   NotifyOn = "never"
 )
 
-var notifyOns = vocabulary[NotifyOn]{kind: "notification rule", now: []NotifyOn{NotifyAlways, NotifyFailure, NotifyNever}}
+var notifyOns = vocabulary[NotifyOn]{kind: "notification rule", words: []NotifyOn{NotifyAlways, NotifyFailure, NotifyNever}}
 
-// Gap is what happens to a due time that a change of clocks skips.
+// Gap is what happens to a due time that a DST transition skips.
 type Gap string
 
 // The rules for a gap.
@@ -257,9 +257,9 @@ const (
 	GapSkip  Gap = "skip"
 )
 
-var gaps = vocabulary[Gap]{kind: "rule for a gap", now: []Gap{GapShift, GapSkip}}
+var gaps = vocabulary[Gap]{kind: "rule for a gap", words: []Gap{GapShift, GapSkip}}
 
-// Repeat is what happens to a due time that occurs twice in a change of clocks.
+// Repeat is what happens to a due time that occurs twice in a DST transition.
 type Repeat string
 
 // The rules for a repeated hour.
@@ -269,4 +269,4 @@ const (
 	RepeatBoth  Repeat = "both"
 )
 
-var repeats = vocabulary[Repeat]{kind: "rule for a repeated hour", now: []Repeat{RepeatFirst, RepeatLast, RepeatBoth}}
+var repeats = vocabulary[Repeat]{kind: "rule for a repeated hour", words: []Repeat{RepeatFirst, RepeatLast, RepeatBoth}}

@@ -95,7 +95,7 @@ func (l *line) takeString(text string) string {
 			b.WriteByte(c)
 		}
 	}
-	l.fail(`a string is not closed: its second " is missing`)
+	l.fail(`unterminated string: the closing " is missing`)
 	return ""
 }
 
@@ -114,10 +114,10 @@ func (l *line) fail(text string) {
 
 func (l *line) failf(format string, args ...any) { l.fail(fmt.Sprintf(format, args...)) }
 
-// more reports whether something is left to read.
+// more reports whether there are unread tokens.
 func (l *line) more() bool { return l.ok() && l.pos < len(l.toks) }
 
-// ahead returns the word behind the next n without reading any, or "" if there is none.
+// ahead returns the word after the next n without consuming any, or "" if there is none.
 func (l *line) ahead(n int) string {
 	if !l.ok() || l.pos+n >= len(l.toks) || l.toks[l.pos+n].quoted {
 		return ""
@@ -141,7 +141,7 @@ func (l *line) expect(word string) {
 	}
 }
 
-// end fails if something is left to read.
+// end fails if there are unread tokens.
 func (l *line) end() {
 	if l.more() {
 		l.failf("unexpected %s; the line should end before it", l.toks[l.pos].show())
@@ -265,7 +265,7 @@ func (l *line) span() Range { return value(l, "a duration or a range", parseRang
 func (l *line) positive() Range {
 	r := l.span()
 	if l.ok() && r.Lo == 0 {
-		l.failf("%q starts too low; the duration must be positive", l.toks[l.pos-1].text)
+		l.failf("%q starts at zero; the duration must be positive", l.toks[l.pos-1].text)
 	}
 	return r
 }
@@ -275,27 +275,27 @@ func (l *line) chance() Chance { return value(l, "a percentage", parseChance) }
 
 // vocabulary is a closed list of words of one kind.
 type vocabulary[T ~string] struct {
-	kind string // what the words are: "verb", "promise"
-	now  []T
+	kind  string // what the words are: "verb", "promise"
+	words []T
 }
 
-func (v vocabulary[T]) has(word string) bool { return slices.Contains(v.now, T(word)) }
+func (v vocabulary[T]) has(word string) bool { return slices.Contains(v.words, T(word)) }
 
 // read takes the next word of l, which must be one of v.
 func (v vocabulary[T]) read(l *line) T {
 	word := l.word(article(v.kind) + " (" + v.list() + ")")
 	if l.ok() && !v.has(word) {
-		l.fail(v.refusal(word))
+		l.fail(v.unknown(word))
 	}
 	return T(word)
 }
 
-// refusal returns the error for an unknown word.
-func (v vocabulary[T]) refusal(word string) string {
-	return fmt.Sprintf("unknown %s %s%s (want one of %s)", v.kind, quote(word), didYouMean(word, v.now), v.list())
+// unknown returns the error for an unknown word.
+func (v vocabulary[T]) unknown(word string) string {
+	return fmt.Sprintf("unknown %s %s%s (want one of %s)", v.kind, quote(word), didYouMean(word, v.words), v.list())
 }
 
-func (v vocabulary[T]) list() string { return join(v.now) }
+func (v vocabulary[T]) list() string { return join(v.words) }
 
 func join[T ~string](words []T) string {
 	texts := make([]string, len(words))
@@ -378,7 +378,7 @@ func quote(word string) string {
 type Error struct {
 	File string
 	Line int    // from 1; 0 if it concerns no line
-	Text string // what is wrong, and what is accepted instead
+	Text string // the problem, and the accepted alternatives
 }
 
 func (e Error) Error() string {
@@ -391,7 +391,7 @@ func (e Error) Error() string {
 // Errors is returned by Parse and Check. It has 1 to maxErrors errors, in the order of the file.
 type Errors []Error
 
-// maxErrors limits how many errors are reported at once.
+// maxErrors limits how many errors are reported together.
 const maxErrors = 10
 
 func (es Errors) Error() string {

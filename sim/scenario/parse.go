@@ -11,7 +11,7 @@ import (
 // Parse parses a scenario. name is the file's name, for errors. An error is always of type Errors, and the scenario is then nil.
 // Parse checks how the parts fit together only if every line is valid by itself, so that one typo does not cause ten errors.
 func Parse(name string, text []byte) (*Scenario, error) {
-	p := &parser{s: blank(name), said: map[string]int{}}
+	p := &parser{s: blank(name), seen: map[string]int{}}
 	lines := strings.Split(string(text), "\n")
 	p.s.About = about(lines)
 	for i, text := range lines {
@@ -46,7 +46,7 @@ func about(lines []string) string {
 type parser struct {
 	s    *Scenario
 	errs Errors
-	said map[string]int // the lines of words that may occur only once
+	seen map[string]int // the lines of words that may occur only once
 }
 
 // statement is a word that can begin a line.
@@ -101,10 +101,10 @@ func (p *parser) dispatch(l *line) {
 	if !l.ok() {
 		return
 	}
-	if before := p.said[word]; statements[i].once && before > 0 {
+	if before := p.seen[word]; statements[i].once && before > 0 {
 		l.failf("%s is already on line %d", word, before)
 	}
-	p.said[word] = l.no
+	p.seen[word] = l.no
 	statements[i].read(p, l)
 }
 
@@ -195,12 +195,12 @@ func (p *parser) sets(l *line) {
 
 // unique fails when a word is given twice.
 func unique[T ~string](l *line, words []T) []T {
-	said := map[T]bool{}
+	given := map[T]bool{}
 	for _, w := range words {
-		if l.ok() && said[w] {
+		if l.ok() && given[w] {
 			l.failf("%s is given twice", w)
 		}
-		said[w] = true
+		given[w] = true
 	}
 	return words
 }
@@ -292,16 +292,16 @@ func (p *parser) clients(l *line) {
 }
 
 func (p *parser) promise(l *line) {
-	if claimed(l) {
+	if isClaim(l) {
 		p.s.Promises = append(p.s.Promises, readClaim(l))
 		return
 	}
 	pr := Promise{Name: promises.read(l), Line: l.no}
 	switch {
 	case !l.ok():
-		l.err += "; or promise something of a job, such as: etl starts within 3m"
+		l.err += "; or make a promise about a job, such as: etl starts within 3m"
 	case pr.Name == OwnPromises:
-		l.fail("say what is promised, such as: promise etl starts within 3m")
+		l.fail("the condition is missing; write for example: promise etl starts within 3m")
 	case (pr.Name == Calm || pr.Name == Timely) && l.more():
 		l.expect("within")
 		pr.Within = l.duration()

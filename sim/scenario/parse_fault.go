@@ -41,7 +41,7 @@ func readOrdinal(l *line) int {
 func readEvent(l *line, w *When) {
 	word := l.word("a time (such as 60s) or an event (such as firing)")
 	if l.ok() && !events.has(word) {
-		l.failf("%s; or give a time (at 60s, at 2m..5m)", events.refusal(word))
+		l.failf("%s; or give a time (at 60s, at 2m..5m)", events.unknown(word))
 	}
 	w.Event = Event(word)
 	if !namesJob(l) {
@@ -60,7 +60,7 @@ func namesJob(l *line) bool {
 	if word == "" || isVerb(word) {
 		return false
 	}
-	_, almost := nearest(word, faultVerbs.now)
+	_, almost := nearest(word, faultVerbs.words)
 	return isVerb(l.ahead(1)) || !almost
 }
 
@@ -175,32 +175,32 @@ func (k faultKind) read(l *line, p part, f *Fault) {
 	case maybeVerbs:
 		f.Among = readAmong(l)
 	default:
-		panic(fmt.Sprintf("scenario: verb %s takes part %d, which nobody reads", k.verb, p))
+		panic(fmt.Sprintf("scenario: verb %s takes part %d, which has no reader", k.verb, p))
 	}
 }
 
 // readCore reads an optional core and the optional list of its members.
 func readCore(l *line, f *Fault) {
-	if !followed(l) {
+	if !hasArgument(l) {
 		return
 	}
 	l.expect("core")
 	f.Core = true
-	if followed(l) {
+	if hasArgument(l) {
 		f.Targets = unique(l, list(l, func() Target { return Target(l.member()) }))
 	}
 }
 
-// followed reports whether the next word belongs to the verb, as it begins no clause.
-func followed(l *line) bool {
+// hasArgument reports whether the next word is an argument of the verb rather than the start of a clause.
+func hasArgument(l *line) bool {
 	word := l.ahead(0)
 	return word != "" && !slices.Contains(clauseWords, word)
 }
 
 func (k faultKind) chance(l *line) Chance {
 	c := l.chance()
-	if l.ok() && k.most > 0 && c > k.most {
-		l.failf("%s takes at most %s, not %s", k.verb, k.most, c)
+	if l.ok() && k.maxChance > 0 && c > k.maxChance {
+		l.failf("%s takes at most %s, not %s", k.verb, k.maxChance, c)
 	}
 	return c
 }
@@ -210,8 +210,8 @@ func (k faultKind) amount(l *line) Range {
 		l.failf("%s is negative; the word before it gives the direction (%s)", quote(l.ahead(0)), k.ways.list())
 	}
 	r := l.positive()
-	if l.ok() && k.longest > 0 && r.Hi > k.longest {
-		l.failf("%s takes at most %s, not %s", k.verb, formatDuration(k.longest), formatDuration(r.Hi))
+	if l.ok() && k.maxAmount > 0 && r.Hi > k.maxAmount {
+		l.failf("%s takes at most %s, not %s", k.verb, formatDuration(k.maxAmount), formatDuration(r.Hi))
 	}
 	return r
 }
@@ -219,7 +219,7 @@ func (k faultKind) amount(l *line) Range {
 // readAmong reads the optional list of faults of a swarm.
 func readAmong(l *line) []Verb {
 	var among []Verb
-	if followed(l) {
+	if hasArgument(l) {
 		among = unique(l, list(l, func() Verb { return readDrawn(l) }))
 	}
 	if l.ahead(0) == "for" {
@@ -228,7 +228,7 @@ func readAmong(l *line) []Verb {
 	return among
 }
 
-// aDrawnFault describes what is missing if a swarm's list ends too early. It is built only once, because files may need it
+// aDrawnFault describes the missing word if a swarm's list ends too early. It is built once, because a file may need it
 // very often.
 var aDrawnFault = "a fault (" + swarmVerbs.list() + ")"
 
@@ -239,7 +239,7 @@ func readDrawn(l *line) Verb {
 	case faultVerbs.has(word):
 		l.failf("a swarm cannot include %s (choose from %s)", word, swarmVerbs.list())
 	default:
-		l.fail(swarmVerbs.refusal(word))
+		l.fail(swarmVerbs.unknown(word))
 	}
 	return Verb(word)
 }
@@ -253,7 +253,7 @@ var aTarget = "a target (" + targets.list() + ", or members such as m1, m2)"
 func readTarget(l *line) Target {
 	word := l.word(aTarget)
 	if l.ok() && memberNumber(word) == 0 && !targets.has(word) {
-		l.failf("unknown target %s%s (targets are %s, or members such as m1, m2)", quote(word), didYouMean(word, targets.now), targets.list())
+		l.failf("unknown target %s%s (targets are %s, or members such as m1, m2)", quote(word), didYouMean(word, targets.words), targets.list())
 	}
 	return Target(word)
 }
@@ -286,12 +286,12 @@ type clauses struct {
 }
 
 func (c clauses) read(l *line) {
-	said := map[string]bool{}
+	given := map[string]bool{}
 	for l.more() {
 		word := l.word(`"for", "every" or "from"`)
 		switch {
 		case !l.ok():
-		case said[word]:
+		case given[word]:
 			l.failf("%s is given twice", word)
 		case word == "for" && c.lasts != nil:
 			*c.lasts = l.positive()
@@ -302,7 +302,7 @@ func (c clauses) read(l *line) {
 		default:
 			l.fail(c.unexpected(word))
 		}
-		said[word] = true
+		given[word] = true
 	}
 }
 
@@ -327,7 +327,7 @@ func (c clauses) unexpected(word string) string {
 	if known == nil {
 		return fmt.Sprintf("unexpected %s; the line should end before it", quote(word))
 	}
-	return fmt.Sprintf("unexpected %s%s (what can follow here is %s)", quote(word), didYouMean(word, known), strings.Join(examples, ", "))
+	return fmt.Sprintf("unexpected %s%s (expected one of: %s)", quote(word), didYouMean(word, known), strings.Join(examples, ", "))
 }
 
 func readEvery(l *line, w *When) {
@@ -348,6 +348,6 @@ func readFrom(l *line, w *When) {
 	case w.Kind != About && w.Kind != Sometimes:
 		l.failf("from works only after about or sometimes; here, put the time after at")
 	case w.Span.Hi > 0 && w.Span.Hi <= w.Span.Lo:
-		l.failf("the window from %s to %s has no length", formatDuration(w.Span.Lo), formatDuration(w.Span.Hi))
+		l.failf("the window from %s to %s is empty", formatDuration(w.Span.Lo), formatDuration(w.Span.Hi))
 	}
 }

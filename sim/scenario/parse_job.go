@@ -9,7 +9,7 @@ import (
 
 func (p *parser) job(l *line) {
 	if len(p.s.Jobs) == maxJobs {
-		l.failf("there are already %d lines with jobs, which is the limit; use times to define many jobs on one line", maxJobs)
+		l.failf("too many job lines (the limit is %d); use times to define many jobs on one line", maxJobs)
 		return
 	}
 	p.s.Jobs = append(p.s.Jobs, readJob(l))
@@ -28,7 +28,7 @@ func readJob(l *line) Job {
 }
 
 // scheduleWords are the words that begin a schedule.
-var scheduleWords = vocabulary[string]{kind: "schedule", now: []string{"every", "cron", "at", "manually", "after", "needs"}}
+var scheduleWords = vocabulary[string]{kind: "schedule", words: []string{"every", "cron", "at", "manually", "after", "needs"}}
 
 // scheduleExamples lists the forms of schedules for errors.
 const scheduleExamples = `schedules are every 10s, cron "0 * * * * *", at 2m, manually, after JOB on success, needs JOB and JOB`
@@ -50,7 +50,7 @@ func readSchedule(l *line) Schedule {
 	case word == "needs":
 		return readNeeds(l)
 	default:
-		l.failf("unknown schedule %s%s (%s)", quote(word), didYouMean(word, scheduleWords.now), scheduleExamples)
+		l.failf("unknown schedule %s%s (%s)", quote(word), didYouMean(word, scheduleWords.words), scheduleExamples)
 		return Schedule{}
 	}
 }
@@ -87,14 +87,14 @@ func isTag(word string) bool {
 
 // option is one option of a T, with functions that read and write it. Keeping them together keeps them consistent.
 type option[T any] struct {
-	word string
-	read func(*line, *T) // reads what follows the word
-	show func(*T) (rest string, said bool)
+	word   string
+	read   func(*line, *T) // reads what follows the word
+	format func(*T) (rest string, given bool)
 }
 
 // readOptions reads options of t to the end of the line, in any order and each at most once.
 func readOptions[T any](l *line, of string, table []option[T], t *T) {
-	said := map[string]bool{}
+	given := map[string]bool{}
 	for l.more() {
 		word := l.word("an option")
 		o, known := findOption(table, word)
@@ -103,10 +103,10 @@ func readOptions[T any](l *line, of string, table []option[T], t *T) {
 		case !known:
 			words := optionWords(table)
 			l.failf("unknown option %s of %s%s (options are %s)", quote(word), of, didYouMean(word, words), join(words))
-		case said[word]:
+		case given[word]:
 			l.failf("%s is given twice", word)
 		default:
-			said[word] = true
+			given[word] = true
 			o.read(l, t)
 		}
 	}
@@ -133,8 +133,8 @@ func optionWords[T any](table []option[T]) []string {
 func showOptions[T any](table []option[T], t *T) string {
 	var parts []string
 	for _, o := range table {
-		rest, said := o.show(t)
-		if said {
+		rest, given := o.format(t)
+		if given {
 			parts = append(parts, strings.TrimRight(o.word+" "+rest, " "))
 		}
 	}
@@ -144,9 +144,9 @@ func showOptions[T any](table []option[T], t *T) string {
 // scalar is an option with one value, omitted if it is zero.
 func scalar[T any, V comparable](word string, at func(*T) *V, read func(*line) V, show func(V) string) option[T] {
 	return option[T]{
-		word: word,
-		read: func(l *line, t *T) { *at(t) = read(l) },
-		show: func(t *T) (string, bool) { return show(*at(t)), *at(t) != *new(V) },
+		word:   word,
+		read:   func(l *line, t *T) { *at(t) = read(l) },
+		format: func(t *T) (string, bool) { return show(*at(t)), *at(t) != *new(V) },
 	}
 }
 
@@ -171,14 +171,14 @@ func bare[T any](word string, at func(*T) *bool) option[T] {
 // jobOptions are the options of a job, in the order in which Print writes them: those of the process first.
 var jobOptions = []option[Job]{
 	scalar("takes", func(j *Job) *Range { return &j.Takes }, (*line).span, Range.String),
-	{word: "fails", read: readFails, show: showFails},
+	{word: "fails", read: readFails, format: showFails},
 	scalar("hangs", func(j *Job) *Chance { return &j.Hangs }, (*line).chance, Chance.String),
 	scalar("ignores", func(j *Job) *bool { return &j.IgnoresTerm },
 		func(l *line) bool { l.expect("term"); return true }, func(bool) string { return "term" }),
 	number("output", "a number of bytes", func(j *Job) *int { return &j.Output }),
 	scalar("retries", func(j *Job) *int { return &j.Retries },
 		func(l *line) int { return l.count("a number of retries", 0) }, strconv.Itoa),
-	{word: "backoff", read: readBackoff, show: showBackoff},
+	{word: "backoff", read: readBackoff, format: showBackoff},
 	choice("retry-on", retryOns, func(j *Job) *RetryOn { return &j.RetryOn }),
 	choice("retry-after", retryAfters, func(j *Job) *RetryAfter { return &j.RetryAfter }),
 	scalar("overlap", func(j *Job) *Overlap { return &j.Overlap }, readOverlap, func(o Overlap) string { return string(o) }),
@@ -198,7 +198,7 @@ var jobOptions = []option[Job]{
 	duration("kill-grace", func(j *Job) *time.Duration { return &j.KillGrace }),
 	choice("delivery", deliveries, func(j *Job) *Delivery { return &j.Delivery }),
 	choice("on-lost", onLosts, func(j *Job) *OnLost { return &j.OnLost }),
-	{word: "on", read: readPlaces, show: showPlaces},
+	{word: "on", read: readPlaces, format: showPlaces},
 	bare("everywhere", func(j *Job) *bool { return &j.Everywhere }),
 	scalar("zone", func(j *Job) *string { return &j.Zone },
 		func(l *line) string { return l.word("a time zone (such as Europe/Berlin)") }, func(z string) string { return z }),
@@ -277,7 +277,7 @@ func readBackoff(l *line, j *Job) {
 		o.read(l, &b)
 	}
 	if l.ok() && b.Max > 0 && b.Max < b.Initial {
-		l.failf("the back-off begins with %s, which is more than its max %s", formatDuration(b.Initial), formatDuration(b.Max))
+		l.failf("the back-off starts at %s, which is more than its max %s", formatDuration(b.Initial), formatDuration(b.Max))
 	}
 	j.Backoff = b
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// alike compares scenarios, or parts of them, by what they mean: lines do not count, and no elements are no elements.
+// alike compares scenarios or their parts, ignoring line numbers and the difference between nil and empty.
 var alike = cmp.Options{
 	cmpopts.EquateEmpty(),
 	cmpopts.IgnoreFields(Tag{}, "Line"), cmpopts.IgnoreFields(Slots{}, "Line"), cmpopts.IgnoreFields(Job{}, "Line"),
@@ -31,7 +31,7 @@ func mustParse(t *testing.T, text string) *Scenario {
 	return s
 }
 
-func TestOptionsOfJobsMeanWhatTheySay(t *testing.T) {
+func TestParseJobOptions(t *testing.T) {
 	manually := Schedule{Kind: Manually}
 	tests := map[string]Job{
 		"takes 3s..5s":       {Takes: Range{3 * time.Second, 5 * time.Second}},
@@ -107,7 +107,7 @@ func TestOptionsOfJobsMeanWhatTheySay(t *testing.T) {
 	}
 }
 
-func TestSchedulesMeanWhatTheySay(t *testing.T) {
+func TestParseSchedules(t *testing.T) {
 	tests := map[string]Schedule{
 		"every 10s":          {Kind: Every, Every: 10 * time.Second},
 		`cron "0 * * * * *"`: {Kind: Cron, Cron: "0 * * * * *"},
@@ -135,7 +135,7 @@ func TestSchedulesMeanWhatTheySay(t *testing.T) {
 	}
 }
 
-func TestMomentsMeanWhatTheySay(t *testing.T) {
+func TestParseTimes(t *testing.T) {
 	const s, m = time.Second, time.Minute
 	tests := map[string]When{
 		"at 60s drop 2%":                          {Kind: At, Span: Exactly(m)},
@@ -163,7 +163,7 @@ func TestMomentsMeanWhatTheySay(t *testing.T) {
 	}
 }
 
-func TestStepsMeanWhatTheySay(t *testing.T) {
+func TestParseSteps(t *testing.T) {
 	put := Job{Name: "new", Schedule: Schedule{Kind: Every, Every: 5 * time.Second}, Retries: 2}
 	tests := map[string]Step{
 		"run tick-2":                    {Verb: StepRun, Job: "tick-2"},
@@ -189,7 +189,7 @@ func TestStepsMeanWhatTheySay(t *testing.T) {
 	}
 }
 
-func TestTheRestOfTheLanguageMeansWhatItSays(t *testing.T) {
+func TestParseOtherStatements(t *testing.T) {
 	got := mustParse(t, `# About
 # this.
 
@@ -248,7 +248,7 @@ must-break chain-once
 	}
 }
 
-func TestAScenarioIsForTheEnginesThatItNames(t *testing.T) {
+func TestParseEngines(t *testing.T) {
 	tests := map[string][]Engine{
 		"":                        {EngineModel, EngineSandbox, EngineLive},
 		"engines model":           {EngineModel},
@@ -257,7 +257,7 @@ func TestAScenarioIsForTheEnginesThatItNames(t *testing.T) {
 	for text, want := range tests {
 		s := mustParse(t, preamble+text)
 		var got []Engine
-		for _, e := range engines.now {
+		for _, e := range engines.words {
 			if s.Engines.Include(e) {
 				got = append(got, e)
 			}
@@ -268,21 +268,21 @@ func TestAScenarioIsForTheEnginesThatItNames(t *testing.T) {
 	}
 }
 
-func TestTheStartIsInUTCWhereverItWasWritten(t *testing.T) {
+func TestStartIsConvertedToUTC(t *testing.T) {
 	got := mustParse(t, "members 1 server\nlasts 1m\nstarts 2026-03-29T02:50:00+02:00").Starts
 	if want := time.Date(2026, 3, 29, 0, 50, 0, 0, time.UTC); got != want {
 		t.Errorf("the start is %v, want %v", got, want)
 	}
 }
 
-func TestLinesMayEndAsOnWindows(t *testing.T) {
+func TestParseAcceptsCRLF(t *testing.T) {
 	got := mustParse(t, "# About\r\n\r\nmembers 1 server\r\nlasts 1m\r\n")
 	if diff := cmp.Diff(mustParse(t, "# About\n\nmembers 1 server\nlasts 1m\n"), got); diff != "" {
 		t.Errorf("carriage returns make a difference:\n%s", diff)
 	}
 }
 
-func TestWhatIsNotSaidHasADefault(t *testing.T) {
+func TestDefaults(t *testing.T) {
 	got := mustParse(t, "members 1 server\nlasts 1m")
 	want := &Scenario{
 		Name:    "x.scenario",
@@ -352,7 +352,7 @@ func TestACloneIsIndependent(t *testing.T) {
 	}
 }
 
-func TestMoreThanAScenarioMayHold(t *testing.T) {
+func TestSizeLimits(t *testing.T) {
 	lines := func(n int, format string) string {
 		var b strings.Builder
 		for i := range n {

@@ -19,7 +19,7 @@ func Print(s *Scenario) []byte {
 			b.WriteString(strings.TrimRight("# "+text, " ") + "\n")
 		}
 	}
-	for _, block := range [][]row{s.head(), s.equipment(), s.workload(), s.actions(), s.verdicts()} {
+	for _, block := range [][]row{s.head(), s.memberRows(), s.workload(), s.actions(), s.promiseRows()} {
 		if b.Len() > 0 && len(block) > 0 {
 			b.WriteByte('\n')
 		}
@@ -102,7 +102,7 @@ func showSeeds(s Seeds) string {
 	return fmt.Sprintf("%d..%d", s.First, s.Last)
 }
 
-func (s *Scenario) equipment() []row {
+func (s *Scenario) memberRows() []row {
 	var rows []row
 	for _, t := range s.Tags {
 		rows = append(rows, row{"tag", t.Member + " " + t.Key + "=" + t.Value})
@@ -273,7 +273,7 @@ func (f Fault) show(p part) string {
 	return ""
 }
 
-func (s *Scenario) verdicts() []row {
+func (s *Scenario) promiseRows() []row {
 	var rows []row
 	for _, p := range s.Promises {
 		rows = append(rows, row{"promise", p.what()})
@@ -293,7 +293,7 @@ func (s *Scenario) verdicts() []row {
 	return rows
 }
 
-// PromiseText returns what a promise line says after its first word.
+// PromiseText returns a promise line without its first word.
 func PromiseText(p Promise) string { return p.what() }
 
 func (p Promise) what() string {

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// Promise sets parameters of a promise, or is one of the scenario's own, called OwnPromises. There may be several of those.
+// Promise sets parameters of a built-in promise, or is one of the scenario's own. Those are all named OwnPromises.
 type Promise struct {
 	Name   PromiseName
-	Jobs   []string      // for no-overlap: judge only these jobs or families; empty for all. Of an own promise: the jobs or families it is about
+	Jobs   []string      // for no-overlap: check only these jobs or families, empty for all; for an own promise: its jobs or families
 	Within time.Duration // for calm: the limit after the last fault; for timely: the limit after the due time
-	Claim  Claim         // only of an own promise: what it says of its jobs
+	Claim  Claim         // for an own promise: the condition on its jobs
 	Line   int
 }
 
-// Waiver is a promise that is not judged, with the reason.
+// Waiver is a promise that is not checked, with the reason.
 type Waiver struct {
 	Promise PromiseName
 	Because string
@@ -36,7 +36,7 @@ type Knob struct {
 	Line int
 }
 
-// MustBreak is a promise that must break. If it does not, its checker is blind.
+// MustBreak is a promise that must break. If it holds, its checker has missed the planted bug.
 type MustBreak struct {
 	Promise PromiseName
 	Line    int
@@ -73,18 +73,17 @@ const (
 
 var promises = vocabulary[PromiseName]{
 	kind: "promise",
-	now: []PromiseName{
+	words: []PromiseName{
 		EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 		JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Calm, OwnPromises,
 	},
 }
 
-// PromiseNames returns all promises. They are judged unless waived.
-func PromiseNames() []PromiseName { return append([]PromiseName(nil), promises.now...) }
+// PromiseNames returns all promises. They are checked unless waived.
+func PromiseNames() []PromiseName { return append([]PromiseName(nil), promises.words...) }
 
-// Claim is what a scenario promises of its own jobs: etl starts within 3m. It is one of the conditions below, about what a run of
-// the job does.
+// Claim is a condition that a scenario sets on the runs of its own jobs: etl starts within 3m.
 type Claim struct {
 	Verb   ClaimVerb
 	Kind   ClaimKind
@@ -94,7 +93,7 @@ type Claim struct {
 	Others []string      // ClaimBeside: jobs or families
 }
 
-// ClaimVerb is what a run of a job does.
+// ClaimVerb is the event of a run that a claim is about.
 type ClaimVerb string
 
 // The verbs. A run is an execution with all its attempts. It ends with the last one, and fails if it ends without success.
@@ -107,7 +106,7 @@ const (
 	Never    ClaimVerb = "never" // only with ClaimBeside
 )
 
-var claimVerbs = vocabulary[ClaimVerb]{kind: "verb", now: []ClaimVerb{Starts, Ends, Succeeds, Fails, Runs, Never}}
+var claimVerbs = vocabulary[ClaimVerb]{kind: "verb", words: []ClaimVerb{Starts, Ends, Succeeds, Fails, Runs, Never}}
 
 // ClaimKind is a kind of condition.
 type ClaimKind string
@@ -115,10 +114,10 @@ type ClaimKind string
 // The kinds of conditions.
 const (
 	ClaimWithin  ClaimKind = "within"   // each run does it within this time after it was due
-	ClaimEvery   ClaimKind = "every"    // there is never more time without it
-	ClaimAtLeast ClaimKind = "at least" // this many runs do it
-	ClaimAtMost  ClaimKind = "at most"  // no more runs do it
-	ClaimAtOnce  ClaimKind = "at once"  // no more runs have processes at the same time
+	ClaimEvery   ClaimKind = "every"    // it happens at least once in any period of this length
+	ClaimAtLeast ClaimKind = "at least" // at least this many runs do it
+	ClaimAtMost  ClaimKind = "at most"  // at most this many runs do it
+	ClaimAtOnce  ClaimKind = "at once"  // at most this many runs have processes at the same time
 	ClaimOn      ClaimKind = "on"       // only on members with these tags
 	ClaimBeside  ClaimKind = "beside"   // never at the same time as the others
 )
@@ -133,14 +132,14 @@ var claimForms = map[ClaimVerb][]struct{ word, example string }{
 	Never:    {{"beside", "never beside backup"}, {"fails", "never fails"}},
 }
 
-// claimed reports whether a promise line is about a job. The name of a promise always means that promise; a word that is nearly one
-// does unless a verb follows.
-func claimed(l *line) bool {
+// isClaim reports whether a promise line is about a job. The name of a promise always means that promise, and so does a
+// misspelled one unless a verb follows.
+func isClaim(l *line) bool {
 	next := l.ahead(1)
 	if next == "," || claimVerbs.has(next) {
 		return !promises.has(l.ahead(0))
 	}
-	_, almost := nearest(l.ahead(0), promises.now)
+	_, almost := nearest(l.ahead(0), promises.words)
 	return next != "" && !almost
 }
 
@@ -149,7 +148,7 @@ func readClaim(l *line) Promise {
 	p.Jobs = unique(l, list(l, func() string { return l.name("a job's name") }))
 	p.Claim.Verb = claimVerbs.read(l)
 	forms := claimForms[p.Claim.Verb]
-	word := l.word("what is promised")
+	word := l.word("a condition")
 	if l.ok() && !slices.ContainsFunc(forms, func(f struct{ word, example string }) bool { return f.word == word }) {
 		examples := make([]string, len(forms))
 		for i, f := range forms {

@@ -24,8 +24,8 @@ func drawClaim(t *rapid.T, s *Scenario) Promise {
 	return p
 }
 
-// TestClaimsPrintAsTheyAreRead also holds that the spellings people try mean the same.
-func TestClaimsPrintAsTheyAreRead(t *testing.T) {
+// TestClaimsRoundTrip also checks that alternative spellings are equivalent.
+func TestClaimsRoundTrip(t *testing.T) {
 	for text, want := range map[string]string{
 		"etl starts within 180s":                "etl starts within 3m",
 		"etl,load never beside tick, backup":    "etl, load never beside tick, backup",

@@ -25,7 +25,7 @@ func examples(t *testing.T) []string {
 	return blocks
 }
 
-// whole gives an excerpt the lines that every scenario needs.
+// whole adds the required lines to an excerpt.
 func whole(text string) string {
 	if strings.Contains(text, "members ") {
 		return text
@@ -48,7 +48,7 @@ func words() []string {
 		all = append(all, s.word)
 	}
 	all = append(all, clauseWords...)
-	all = append(all, scheduleWords.now...)
+	all = append(all, scheduleWords.words...)
 	all = append(all, optionWords(jobOptions)...)
 	all = append(all, optionWords(backoffOptions)...)
 	all = append(all, optionWords(clusterOptions)...)

@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestParseOfPrintIsTheSameScenario(t *testing.T) {
+func TestPrintRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawScenario(t)
 		if err := s.Check(); err != nil {
@@ -23,8 +23,8 @@ func TestParseOfPrintIsTheSameScenario(t *testing.T) {
 	})
 }
 
-// What a shrinker does: drop something, ask Check, go on with what is left.
-func TestWhatCheckLetsPassAfterADropStillParses(t *testing.T) {
+// A shrinker drops an element, calls Check, and continues with the rest.
+func TestCheckAgreesWithParseAfterRemovals(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawScenario(t).Clone()
 		s.Jobs = dropSome(t, s.Jobs)
@@ -56,17 +56,18 @@ func checkRoundTrip(t failer, s *Scenario) {
 	text := Print(s)
 	again, err := Parse(s.Name, text)
 	if err != nil {
-		t.Fatalf("what was printed is refused:\n%v\n%s", err, text)
+		t.Fatalf("the printed scenario does not parse:\n%v\n%s", err, text)
 	}
 	if diff := cmp.Diff(s, again, alike); diff != "" {
-		t.Fatalf("what was printed is another scenario (-before +after):\n%s\n%s", diff, text)
+		t.Fatalf("the printed scenario differs (-before +after):\n%s\n%s", diff, text)
 	}
 	if second := Print(again); string(second) != string(text) {
 		t.Fatalf("printed twice, it differs:\n%s", cmp.Diff(string(text), string(second)))
 	}
 }
 
-// FuzzParse holds that no text makes Parse panic, that errors are as promised, and that what parses survives printing.
+// FuzzParse checks that Parse never panics, that errors are well-formed, and that valid scenarios survive
+// printing.
 func FuzzParse(f *testing.F) {
 	files, err := filepath.Glob("testdata/*/*.txt")
 	if err != nil || len(files) == 0 {
@@ -111,8 +112,8 @@ func BenchmarkParse(b *testing.B) {
 	}
 }
 
-// Time grows with the text and not faster, whatever the text: what is quadratic takes minutes on these.
-func TestParseIsQuickOnTheWorstText(t *testing.T) {
+// Parsing time must be linear in the size of the text: a quadratic algorithm takes minutes on these inputs.
+func TestParseIsLinearOnWorstCases(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a megabyte at a time, and -short")
 	}
@@ -134,8 +135,8 @@ func TestParseIsQuickOnTheWorstText(t *testing.T) {
 	}
 	tests := map[string]string{
 		"a chain of jobs":         fill(func(i int) string { return fmt.Sprintf("job j%d after j%d", i+1, i) }) + "job j0 manually",
-		"a circle at every job":   fill(func(i int) string { return fmt.Sprintf("job j%d needs j%d or j0", i, i+1) }),
-		"parents that are not":    fill(func(i int) string { return fmt.Sprintf("job j%d after k%d", i, i) }),
+		"a cycle at every job":    fill(func(i int) string { return fmt.Sprintf("job j%d needs j%d or j0", i, i+1) }),
+		"unknown parents":         fill(func(i int) string { return fmt.Sprintf("job j%d after k%d", i, i) }),
 		"large cuts":              fill(func(int) string { return "at 1s partition " + side(100) + "|" + side(500) }),
 		"one name nearly another": "job " + strings.Repeat("a", size) + " after " + strings.Repeat("a", size-1),
 		"one long list":           "job a needs j" + strings.Repeat(" and j", size/6),

@@ -25,7 +25,7 @@ type Scenario struct {
 	Starts  time.Time     // the wall clock of the world at its start, in UTC
 	Zone    string        // for jobs that name none; not validated here
 	Engines Engines
-	Sets    []string // the collections it belongs to, such as smoke
+	Sets    []string // the sets it belongs to, such as smoke
 
 	Tags    []Tag
 	Slots   []Slots
@@ -37,8 +37,8 @@ type Scenario struct {
 	Steps   []Step  // single requests at given times, in the order of the file
 	Faults  []Fault // in the order of the file, which matters to the target "it"
 
-	Promises   []Promise   // parameters; promises without an entry are judged too
-	Waivers    []Waiver    // promises that are not judged
+	Promises   []Promise   // parameters; promises without an entry are checked too
+	Waivers    []Waiver    // promises that are not checked
 	Expects    []Expect    // probes that must be reached under at least one seed
 	Knobs      []Knob      // rules that are broken on purpose
 	MustBreaks []MustBreak // promises that must then break
@@ -69,7 +69,7 @@ type Tag struct {
 	Line       int
 }
 
-// Slots is how many attempts a member runs at once, like the key slots of its configuration. Members without an entry use the agent's default.
+// Slots is how many attempts a member runs concurrently, like the key slots of its configuration. Members without an entry use the agent's default.
 type Slots struct {
 	Member string
 	N      int // at least 1
@@ -94,7 +94,7 @@ type Cluster struct {
 // News is a kind of notification about a job.
 type News string
 
-// The kinds of news, and all of them.
+// The kinds of notifications.
 const (
 	NewsFailure  News = "failure"
 	NewsRecovery News = "recovery"
@@ -103,7 +103,7 @@ const (
 	NewsAll      News = "all"
 )
 
-var news = vocabulary[News]{kind: "notification", now: []News{NewsFailure, NewsRecovery, NewsMissed, NewsSlow, NewsAll}}
+var news = vocabulary[News]{kind: "notification", words: []News{NewsFailure, NewsRecovery, NewsMissed, NewsSlow, NewsAll}}
 
 // UsesCompat reports whether the cluster, a job, or a job that a step writes has the option compat.
 func (s *Scenario) UsesCompat() bool {
@@ -149,8 +149,8 @@ const (
 )
 
 var ops = vocabulary[Op]{
-	kind: "request",
-	now:  []Op{OpPut, OpGet, OpRun, OpToggle, OpDelete, OpCancel, OpList, OpPause, OpEdit, OpClear},
+	kind:  "request",
+	words: []Op{OpPut, OpGet, OpRun, OpToggle, OpDelete, OpCancel, OpList, OpPause, OpEdit, OpClear},
 }
 
 // Engine is one way to run a scenario.
@@ -164,7 +164,7 @@ const (
 	EngineLive    Engine = "live"
 )
 
-var engines = vocabulary[Engine]{kind: "engine", now: []Engine{EngineModel, EngineSandbox, EngineLive}}
+var engines = vocabulary[Engine]{kind: "engine", words: []Engine{EngineModel, EngineSandbox, EngineLive}}
 
 // Engines says which engines may run a scenario. The zero value means all.
 type Engines struct {
@@ -173,7 +173,7 @@ type Engines struct {
 	Line int
 }
 
-// Include reports whether an engine is among them.
+// Include reports whether the engine may run the scenario.
 func (e Engines) Include(engine Engine) bool {
 	return len(e.Only) == 0 || slices.Contains(e.Only, engine)
 }
@@ -182,7 +182,7 @@ func (e Engines) Include(engine Engine) bool {
 func (e Engines) String() string { return join(e.Only) }
 
 // sets are collections of scenarios that are run together: smoke for every change, faults to cover every fault, soak for runs of several hours.
-var sets = vocabulary[string]{kind: "set", now: []string{"smoke", "faults", "soak"}}
+var sets = vocabulary[string]{kind: "set", words: []string{"smoke", "faults", "soak"}}
 
 // Defaults.
 const (
@@ -191,7 +191,7 @@ const (
 )
 
 var (
-	// defaultStarts is a Monday at midnight, far from any change of clocks.
+	// defaultStarts is a Monday at midnight, far from any DST transition.
 	defaultStarts  = time.Date(2026, time.January, 5, 0, 0, 0, 0, time.UTC)
 	defaultLatency = Range{Lo: time.Millisecond, Hi: 5 * time.Millisecond} // within one region
 	defaultRate    = Rate{Count: 1, Per: time.Second}
@@ -237,8 +237,8 @@ var (
 	delays  = []time.Duration{50 * time.Millisecond, 5 * time.Millisecond, 300 * time.Millisecond, time.Second}
 )
 
-// Strengthen chooses how hard a fault hits, if that can be said of it. pick returns a number below n; 0 is
-// the simplest choice.
+// Strengthen chooses the strength of a fault, if it has one. pick returns a number below n; 0 is the simplest
+// choice.
 func Strengthen(f *Fault, pick func(n int) int) {
 	amount := func(among []time.Duration) {
 		most := among[pick(len(among))]

@@ -28,7 +28,7 @@ type Chance int
 // Always is a probability of 1.
 const Always Chance = 1_000_000
 
-// percentPlaces is the number of decimals of a percentage that parts per million can hold.
+// percentDecimals is the number of decimals of a percentage that parts per million can hold.
 const percentDecimals = 4
 
 // String writes c as a scenario does: 2%, 0.25%.

@@ -10,19 +10,19 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Draw turns a line that strikes now into one concrete fault, with all random values drawn. It
-// returns false if there is no member to hit, or if a swarm has used up its faults.
+// Draw turns a line into one concrete fault for now, with all random values drawn. It returns false
+// if there is no member to hit, or if a swarm has used up its faults.
 func (s *Script) Draw(l *Line, now time.Duration) (scenario.Fault, bool) {
 	f := l.Fault
 	if f.Verb == scenario.Swarm {
-		if l.swarm.most > 0 && len(l.Struck) >= l.swarm.most {
+		if l.swarm.maxFaults > 0 && len(l.Injected) >= l.swarm.maxFaults {
 			return f, false
 		}
 		f = l.swarm.pick(l.Chance)
 	}
 	f, ok := s.draw(l, f, now)
 	if ok {
-		l.Struck = append(l.Struck, f)
+		l.Injected = append(l.Injected, f)
 	}
 	return f, ok
 }
@@ -43,7 +43,7 @@ func (s *Script) draw(l *Line, f scenario.Fault, now time.Duration) (scenario.Fa
 	case f.Verb == scenario.Heal && f.Core && len(f.Targets) == 0:
 		f.Targets = targets(s.drawCore(l))
 	case scenario.HitsMembers(f.Verb):
-		hit := s.members(l, s.nameIt(l, f.Targets), s.able(f.Verb))
+		hit := s.members(l, s.resolveIt(l, f.Targets), s.eligible(f.Verb))
 		if len(hit) == 0 {
 			return f, false
 		}
@@ -57,8 +57,8 @@ func (l *Line) exactly(r scenario.Range) scenario.Range {
 	return scenario.Exactly(netsim.Between(l.Chance, r.Lo, r.Hi))
 }
 
-// able returns a filter for the members that a verb can hit.
-func (s *Script) able(v scenario.Verb) func(string) bool {
+// eligible returns a filter for the members that a verb can hit.
+func (s *Script) eligible(v scenario.Verb) func(string) bool {
 	c := s.cluster
 	switch v {
 	case scenario.Restart, scenario.Rejoin:
@@ -70,29 +70,29 @@ func (s *Script) able(v scenario.Verb) func(string) bool {
 	case scenario.Crash, scenario.Leave, scenario.Upgrade, scenario.Namesake:
 		return c.Up
 	}
-	return anybody
+	return anyMember
 }
 
-func anybody(string) bool { return true }
+func anyMember(string) bool { return true }
 
 // drawCut resolves the two sides of a cut.
 func (s *Script) drawCut(l *Line, f scenario.Fault) (scenario.Fault, bool) {
 	if slices.Contains(f.Targets, scenario.AnyLink) {
-		two := l.some(s.cluster.Members(), 2)
+		two := l.sample(s.cluster.Members(), 2)
 		if len(two) < 2 {
 			return f, false
 		}
 		f.Targets, f.Cut, f.Others = targets(two[:1]), scenario.CutBoth, targets(two[1:])
 		return f, true
 	}
-	left, right := s.nameIt(l, f.Targets), s.nameIt(l, f.Others)
+	left, right := s.resolveIt(l, f.Targets), s.resolveIt(l, f.Others)
 	var one, other []string
 	if slices.Contains(left, scenario.Rest) {
-		other = s.members(l, right, anybody)
+		other = s.members(l, right, anyMember)
 		one = without(s.cluster.Members(), other)
 	} else {
-		one = s.members(l, left, anybody)
-		other = s.members(l, right, anybody)
+		one = s.members(l, left, anyMember)
+		other = s.members(l, right, anyMember)
 		if slices.Contains(right, scenario.Rest) {
 			other = s.cluster.Members()
 		}
@@ -107,47 +107,47 @@ func (s *Script) drawCore(l *Line) []string {
 	all := s.cluster.Members()
 	agents := slices.DeleteFunc(slices.Clone(all), s.cluster.Server)
 	servers := without(all, agents)
-	core := append(l.some(servers, len(servers)/2+1), l.some(agents, (len(agents)+1)/2)...)
-	return among(all, core) // in order
+	core := append(l.sample(servers, len(servers)/2+1), l.sample(agents, (len(agents)+1)/2)...)
+	return intersect(all, core) // in order
 }
 
 // members resolves targets to members that the fault can hit, without duplicates and in the order of
 // the cluster.
-func (s *Script) members(l *Line, list []scenario.Target, able func(string) bool) []string {
+func (s *Script) members(l *Line, list []scenario.Target, eligible func(string) bool) []string {
 	var hit []string
 	for _, t := range list {
-		hit = append(hit, s.resolve(l, t, able)...)
+		hit = append(hit, s.resolve(l, t, eligible)...)
 	}
-	return among(s.cluster.Members(), hit)
+	return intersect(s.cluster.Members(), hit)
 }
 
-func (s *Script) resolve(l *Line, t scenario.Target, able func(string) bool) []string {
-	can := slices.DeleteFunc(slices.Clone(s.cluster.Members()), func(name string) bool { return !able(name) })
+func (s *Script) resolve(l *Line, t scenario.Target, eligible func(string) bool) []string {
+	can := slices.DeleteFunc(slices.Clone(s.cluster.Members()), func(name string) bool { return !eligible(name) })
 	agents := slices.DeleteFunc(slices.Clone(can), s.cluster.Server)
 	servers := without(can, agents)
 	switch t {
 	case scenario.All:
 		return can
 	case scenario.Any:
-		return l.some(can, 1)
+		return l.sample(can, 1)
 	case scenario.AServer:
-		return l.some(servers, 1)
+		return l.sample(servers, 1)
 	case scenario.AnAgent:
-		return l.some(agents, 1)
+		return l.sample(agents, 1)
 	case scenario.Leader:
-		return among(servers, []string{s.cluster.Leader()})
+		return intersect(servers, []string{s.cluster.Leader()})
 	case scenario.Follower:
-		return l.some(without(servers, []string{s.cluster.Leader()}), 1)
+		return l.sample(without(servers, []string{s.cluster.Leader()}), 1)
 	case scenario.Minority:
-		return l.some(servers, s.quorum-1)
+		return l.sample(servers, s.quorum-1)
 	case scenario.Majority:
-		return l.some(servers, s.quorum)
+		return l.sample(servers, s.quorum)
 	}
-	return among(can, []string{string(t)})
+	return intersect(can, []string{string(t)})
 }
 
-// some returns up to k random members.
-func (l *Line) some(from []string, k int) (drawn []string) {
+// sample returns up to k random members.
+func (l *Line) sample(from []string, k int) (drawn []string) {
 	from = slices.Clone(from)
 	for len(drawn) < k && len(from) > 0 {
 		i := int(netsim.Below(l.Chance, uint64(len(from))))
@@ -157,14 +157,14 @@ func (l *Line) some(from []string, k int) (drawn []string) {
 	return drawn
 }
 
-func among(all, some []string) []string { return without(all, without(all, some)) }
+func intersect(all, some []string) []string { return without(all, without(all, some)) }
 
 func without(all, some []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(name string) bool { return slices.Contains(some, name) })
 }
 
-// nameIt replaces the target it by the members last hit by the nearest line above that hits members.
-func (s *Script) nameIt(l *Line, list []scenario.Target) []scenario.Target {
+// resolveIt replaces the target "it" by the members last hit by the nearest line above that hits members.
+func (s *Script) resolveIt(l *Line, list []scenario.Target) []scenario.Target {
 	if !slices.Contains(list, scenario.It) {
 		return list
 	}
@@ -200,24 +200,24 @@ func Text(f scenario.Fault) string {
 	return f.String()
 }
 
-// Endured describes a concrete fault for the history, without its time.
-func Endured(f scenario.Fault, members []string) promise.Fault {
+// HistoryFault converts a concrete fault for the history, without its time.
+func HistoryFault(f scenario.Fault, members []string) promise.Fault {
 	return promise.Fault{
 		Verb: string(f.Verb), Text: Text(f), Members: members, Others: Names(f.Others),
 		Chance: uint32(f.Chance), Amount: f.Amount.Hi,
 	}
 }
 
-// swarm is what one seed makes of a swarm line: a subset of all faults, and how hard and
-// how long they hit. Leaving faults out matters as much as including them: with constant
+// swarm is the configuration that a seed draws for a swarm line: a subset of all faults, their
+// strength and their duration. Leaving faults out matters as much as including them: with constant
 // crashes, a cluster never reaches states that need a long quiet time.
 //
 // Groce, Zhang, Eide, Chen, Regehr: Swarm testing, ISSTA 2012.
 type swarm struct {
-	verbs    []scenario.Verb
-	strength int           // an index into the tables below
-	lasts    time.Duration // the longest duration; 0: each fault lasts to the end
-	most     int           // how many faults strike at most; 0: no limit
+	verbs     []scenario.Verb
+	strength  int           // an index into the tables below
+	lasts     time.Duration // the longest duration; 0: each fault lasts to the end
+	maxFaults int           // how many faults strike at most; 0: no limit
 }
 
 // drawSwarm includes each fault with a probability of one half, and at least one fault. One swarm in five has only
@@ -235,7 +235,7 @@ func drawSwarm(chance *rand.Rand, among []scenario.Verb) swarm {
 		}
 	}
 	if s.lasts == 0 {
-		s.most = 1 + int(netsim.Below(chance, 3))
+		s.maxFaults = 1 + int(netsim.Below(chance, 3))
 	}
 	return s
 }
@@ -243,14 +243,14 @@ func drawSwarm(chance *rand.Rand, among []scenario.Verb) swarm {
 // The values for each strength of a swarm.
 var (
 	swarmChance = [...]scenario.Chance{1_000, 10_000, 50_000, 200_000}
-	swarmDrift  = [...]scenario.Chance{20, 100, 500, 1_000} // quartz that is broken is off by a tenth of a percent
+	swarmDrift  = [...]scenario.Chance{20, 100, 500, 1_000} // a broken quartz is off by a tenth of a percent
 	swarmOff    = [...]time.Duration{100 * time.Millisecond, time.Second, 10 * time.Second, 2 * time.Hour}
 	swarmSlow   = [...]time.Duration{200 * time.Microsecond, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond}
 	swarmSpeed  = [...]scenario.Chance{500_000, 200_000, 50_000, 10_000}
 	swarmDelay  = [...]time.Duration{5 * time.Millisecond, 50 * time.Millisecond, 300 * time.Millisecond, time.Second}
 )
 
-// The targets of a swarm, most often the leader, as most depends on it.
+// The targets of a swarm. The leader is the most frequent one, because most depends on it.
 var (
 	swarmTargets = []scenario.Target{
 		scenario.Leader, scenario.Leader, scenario.Leader, scenario.Follower, scenario.Follower, scenario.Any, scenario.Any, scenario.AnAgent,
@@ -262,14 +262,14 @@ var (
 // pick returns the next fault of a swarm, in the form of a normal line.
 func (s swarm) pick(chance *rand.Rand) scenario.Fault {
 	f := scenario.Fault{Verb: s.verbs[netsim.Below(chance, uint64(len(s.verbs)))]}
-	// Draw the same amount for every verb, so that the next fault does not depend on this one.
+	// Draw the same number of values for every verb, so that the next fault does not depend on this one.
 	target := swarmTargets[netsim.Below(chance, uint64(len(swarmTargets)))]
 	side := swarmSides[netsim.Below(chance, uint64(len(swarmSides)))]
 	oneWay, second := netsim.PPM(chance, netsim.Million/3), netsim.PPM(chance, netsim.Million/2)
 	if toTheEnd := netsim.PPM(chance, netsim.Million/10); !toTheEnd && scenario.Lasts(f.Verb) {
 		f.For = scenario.Range{Lo: s.lasts / 10, Hi: s.lasts}
 	}
-	if s.most > 0 && (target == scenario.Majority || target == scenario.All) {
+	if s.maxFaults > 0 && (target == scenario.Majority || target == scenario.All) {
 		target = scenario.Follower // without a majority to the end, there is no progress to judge
 	}
 	switch f.Verb {

@@ -42,25 +42,25 @@ func JobsOf(s *scenario.Scenario) *Jobs {
 	}
 	for _, j := range s.Jobs {
 		for _, name := range j.Names() {
-			b.enter(name)
+			b.addAfterParents(name)
 		}
 	}
 	return b
 }
 
-// enter adds a job to the order in which jobs are written: after its parents.
-func (b *Jobs) enter(name string) {
+// addAfterParents adds a job to the order in which jobs are written: after its parents.
+func (b *Jobs) addAfterParents(name string) {
 	if slices.Contains(b.Names, name) {
 		return
 	}
 	for _, need := range b.Defs[name].Schedule.Needs {
-		b.enter(need.Job)
+		b.addAfterParents(need.Job)
 	}
 	b.Names = append(b.Names, name)
 }
 
-// Word returns the definition of a job for a cluster that starts at the given time.
-func Word(name string, j scenario.Job, start time.Time) orrery.Job {
+// Definition returns the definition of a job for a cluster that starts at the given time.
+func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	w := orrery.Job{
 		Name: name, Schedule: scheduleText(j.Schedule, start), Timezone: j.Zone,
 		Overlap: overlapWords[j.Overlap], QueueLimit: j.QueueLimit, QueueKeep: queueKeepWords[j.QueueKeep],
@@ -143,8 +143,8 @@ var (
 	needWords       = map[scenario.Condition]orrery.NeedOn{scenario.OnFailure: orrery.NeedFailure, scenario.OnLoss: orrery.NeedLost, scenario.OnAlways: orrery.NeedAlways}
 )
 
-// CheckJobs checks the jobs of the scenario against rules of the product that the language does
-// not know: schedules, zones, limits.
+// CheckJobs checks the jobs of the scenario against the product's rules for schedules, zones and limits,
+// which the parser does not know.
 func CheckJobs(s *scenario.Scenario) error {
 	if _, err := orrery.LoadZone(s.Zone); err != nil {
 		return fmt.Errorf("%s: zone: %w", s.Name, err)
@@ -152,11 +152,11 @@ func CheckJobs(s *scenario.Scenario) error {
 	for _, f := range s.Faults {
 		upgrades := f.Verb == scenario.Upgrade || f.Verb == scenario.Swarm && (len(f.Among) == 0 || slices.Contains(f.Among, scenario.Upgrade))
 		if upgrades && s.UsesCompat() {
-			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not know compat", s.Name, f.Line, f.Verb)
+			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not support compat", s.Name, f.Line, f.Verb)
 		}
 	}
 	check := func(name string, j scenario.Job) error {
-		if err := Word(name, j, s.Starts).Validate(Config(s)); err != nil {
+		if err := Definition(name, j, s.Starts).Validate(Config(s)); err != nil {
 			return fmt.Errorf("%s:%d: job %s: %w", s.Name, j.Line, name, err)
 		}
 		return nil
@@ -193,8 +193,8 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 	return params
 }
 
-// JobLike returns a job of a scenario that starts then and is scheduled like a job of a cluster. What its processes
-// do is up to the caller.
+// JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
+// processes is up to the caller.
 func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{

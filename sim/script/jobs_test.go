@@ -11,9 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// TestAJobOfAClusterCanBeTold: the definitions of all jobs in scenarios lead back to lines with the
-// same definitions.
-func TestAJobOfAClusterCanBeTold(t *testing.T) {
+// TestJobLikeRoundTrips converts the definitions of all jobs in scenarios back to lines, and expects the same
+// definitions.
+func TestJobLikeRoundTrips(t *testing.T) {
 	names, err := fs.Glob(scenarios.Files, "*.scenario")
 	if err != nil {
 		t.Fatal(err)
@@ -30,10 +30,10 @@ func TestAJobOfAClusterCanBeTold(t *testing.T) {
 		}
 		cfg := orrery.ClusterConfig{Zone: s.Zone}.WithDefaults()
 		for _, j := range s.Jobs {
-			def := Word(j.Name, j, s.Starts)
-			again := Word(j.Name, JobLike(def, cfg, s.Starts), s.Starts)
+			def := Definition(j.Name, j, s.Starts)
+			again := Definition(j.Name, JobLike(def, cfg, s.Starts), s.Starts)
 			again.Delivery, def.Delivery = again.WithDefaults(cfg).Delivery, def.WithDefaults(cfg).Delivery
-			def.Notify = orrery.Notify{} // a scenario has receivers of its own
+			def.Notify = orrery.Notify{} // a scenario has its own receivers
 			if diff := cmp.Diff(def, again); diff != "" {
 				t.Errorf("%s, job %s (-want +got):\n%s", name, j.Name, diff)
 			}

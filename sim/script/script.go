@@ -1,6 +1,6 @@
-// Package script turns the lines of a scenario into what is done to a cluster: faults with exact
-// times and members, requests of clients, and jobs. The world of package sim and clusters of real
-// processes do it the same way; how a fault is carried out is theirs.
+// Package script turns the lines of a scenario into actions on a cluster: faults with exact times and
+// members, requests of clients, and job definitions. The simulated world and clusters of real processes
+// share it; each supplies an [Executor] that applies the faults.
 package script
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Cluster is what faults aim at: the members by name, as they are now.
+// Cluster is the current state of the members that faults can target.
 type Cluster interface {
 	Members() []string       // in order
 	Server(name string) bool // it is a server, not an agent
@@ -39,9 +39,9 @@ type Script struct {
 // Line is a fault of the scenario with its own random stream, so that other lines can be added or
 // removed without affecting it.
 type Line struct {
-	Fault  scenario.Fault
-	Chance *rand.Rand
-	Struck []scenario.Fault // what it did, with everything drawn
+	Fault    scenario.Fault
+	Chance   *rand.Rand
+	Injected []scenario.Fault // the concrete faults that it caused
 
 	swarm swarm
 	hit   []string // the members it hit last
@@ -67,8 +67,8 @@ func (l *Line) Does(v scenario.Verb) bool {
 	return l.Fault.Verb == v || slices.Contains(l.swarm.verbs, v)
 }
 
-// Moments draws the times given by when, in a run of the given length. There are none for lines that
-// wait for events.
+// Moments draws the times at which a line takes effect, in a run of the given length. There are none
+// for lines that wait for events.
 func Moments(when scenario.When, lasts time.Duration, chance *rand.Rand) (all []time.Duration) {
 	switch when.Kind {
 	case scenario.At:
@@ -129,9 +129,9 @@ func OfFamily(job, name string) bool {
 	return job == name || isFamily && strings.Trim(number, "0123456789") == ""
 }
 
-// Judge judges a run of s by its history. kept reports whether the run did what s requires: keep all
-// promises, or break those that a knob must break. unseen has the promises that the history says
-// nothing about, with the reason.
+// Judge checks the promises of s against the history of a run. kept reports whether the run did what s
+// requires: keep all promises, or break those that a knob must break. unseen lists the promises that
+// cannot be checked from this history, with the reason.
 func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[string]string) (verdicts []promise.Verdict, kept bool) {
 	verdicts = append(verdicts, promise.Panics(h))
 	for _, p := range promise.All {
@@ -164,7 +164,7 @@ func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[stri
 	})
 }
 
-// Broken returns a promise about the jobs of s that held until a given time and does not hold now. ok is false if there is none.
+// Broken returns a promise about the jobs of s that held until the given time and is broken now. ok is false if there is none.
 func Broken(s *scenario.Scenario, h *promise.History, held, now time.Duration) (p scenario.Promise, ok bool) {
 	until := *h
 	until.End = now

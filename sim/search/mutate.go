@@ -44,7 +44,7 @@ const (
 func (m *mutator) mutate(check func(*scenario.Scenario) error) (*scenario.Scenario, string) {
 	for range maxTries {
 		m.s, m.seed = m.entry.Scenario.Clone(), m.entry.Seed
-		how := m.few()
+		how := m.applyFew()
 		if how != "" && m.s.Check() == nil && check(m.s) == nil {
 			return m.s, how
 		}
@@ -53,8 +53,8 @@ func (m *mutator) mutate(check func(*scenario.Scenario) error) (*scenario.Scenar
 	return m.s, m.otherSeed()
 }
 
-// few makes one to four changes, each further one with a probability of one half.
-func (m *mutator) few() (how string) {
+// applyFew makes one to four changes, each further one with a probability of one half.
+func (m *mutator) applyFew() (how string) {
 	for n := 0; n == 0 || n < 4 && m.half(); n++ {
 		if did := one(m, mutations)(m); did != "" {
 			how = did
@@ -77,11 +77,11 @@ func (m *mutator) rarely() bool { return netsim.PPM(m.chance, netsim.Million/8) 
 // below draws a number in [0, n).
 func (m *mutator) below(n int) int { return int(netsim.Below(m.chance, uint64(n))) }
 
-// one draws one of some.
+// one draws an element of a list.
 func one[T any](m *mutator, of []T) T { return of[m.below(len(of))] }
 
-// some draws a duration between lo and hi in whole milliseconds.
-func (m *mutator) some(lo, hi time.Duration) time.Duration {
+// duration draws a duration between lo and hi in whole milliseconds.
+func (m *mutator) duration(lo, hi time.Duration) time.Duration {
 	return max(netsim.Between(m.chance, lo, hi).Truncate(time.Millisecond), lo)
 }
 
@@ -121,7 +121,7 @@ func (m *mutator) end() time.Duration {
 	return m.s.Faults[i].When.Span.Lo
 }
 
-// This file changes the faults of a scenario.
+// The mutations below change the faults.
 
 func (m *mutator) addFault() string { return m.insert(m.drawFault()) }
 
@@ -190,7 +190,7 @@ func (m *mutator) shiftFault() string {
 
 func (m *mutator) aimFault() string { return m.changeFault(m.aim) }
 
-// stretchFault changes how long a fault lasts or how hard it hits.
+// stretchFault changes the duration or strength of a fault.
 func (m *mutator) stretchFault() string {
 	return m.changeFault(func(f *scenario.Fault) {
 		scenario.Strengthen(f, m.below)
@@ -210,7 +210,7 @@ func (m *mutator) pinFaults() string {
 	if m.half() {
 		m.shiftFault()
 	}
-	return fmt.Sprintf("faults pinned to the %d that struck", n)
+	return fmt.Sprintf("faults pinned to the %d that were injected", n)
 }
 
 // crossFaults takes some faults from another run of the same cluster.
@@ -228,7 +228,7 @@ func (m *mutator) crossFaults() string {
 	if taken == 0 {
 		return ""
 	}
-	return fmt.Sprintf("faults of seed %d taken over", other.Seed)
+	return fmt.Sprintf("faults of seed %d copied", other.Seed)
 }
 
 // near moves a time slightly, or takes the previous or next event.
@@ -236,12 +236,12 @@ func (m *mutator) near(w *scenario.When) {
 	by := one(m, []time.Duration{10 * time.Millisecond, 200 * time.Millisecond, 3 * time.Second})
 	switch w.Kind {
 	case scenario.At:
-		at := min(max(w.Span.Lo+m.some(-by, by), 0), m.end())
+		at := min(max(w.Span.Lo+m.duration(-by, by), 0), m.end())
 		w.Span = scenario.Exactly(at)
 	case scenario.Upon:
 		w.Nth = max(w.Nth+m.below(5)-2, 1)
 	case scenario.About, scenario.Within:
-		w.Every = max(w.Every/2+m.some(0, w.Every), time.Second)
+		w.Every = max(w.Every/2+m.duration(0, w.Every), time.Second)
 	}
 }
 
@@ -255,7 +255,7 @@ func (m *mutator) aim(f *scenario.Fault) {
 	}
 }
 
-// This file changes what a cluster has to do.
+// The mutations below change the workload.
 
 // changeJob changes one option of a job, within what a small cluster can handle; finding overload is not the goal.
 func (m *mutator) changeJob() string {
@@ -269,7 +269,7 @@ func (m *mutator) changeJob() string {
 // jobChanges change one option each and describe its new value.
 var jobChanges = []func(*mutator, *scenario.Job) string{
 	func(m *mutator, j *scenario.Job) string {
-		j.Takes = upTo(m.some(10*time.Millisecond, longest(*j)))
+		j.Takes = upTo(m.duration(10*time.Millisecond, longest(*j)))
 		return "takes " + j.Takes.String()
 	},
 	func(m *mutator, j *scenario.Job) string {
@@ -277,12 +277,12 @@ var jobChanges = []func(*mutator, *scenario.Job) string{
 		return "fails " + j.Fails.String()
 	},
 	func(m *mutator, j *scenario.Job) string {
-		// Without a time-out it would hang forever and the cluster would never be calm.
-		j.Hangs, j.Timeout, j.KillGrace = 200_000, m.some(time.Second, longest(*j)), time.Second
+		// Without a timeout it would hang forever and the cluster would never be calm.
+		j.Hangs, j.Timeout, j.KillGrace = 200_000, m.duration(time.Second, longest(*j)), time.Second
 		return "hangs"
 	},
 	func(m *mutator, j *scenario.Job) string {
-		j.Retries, j.Backoff = m.below(4), scenario.Backoff{Initial: m.some(100*time.Millisecond, 2*time.Second)}
+		j.Retries, j.Backoff = m.below(4), scenario.Backoff{Initial: m.duration(100*time.Millisecond, 2*time.Second)}
 		return fmt.Sprintf("retries %d", j.Retries)
 	},
 	func(m *mutator, j *scenario.Job) string {
@@ -320,8 +320,8 @@ func longest(j scenario.Job) time.Duration {
 	return 8 * time.Second
 }
 
-// wishes are the requests that can be added to clients. Pausing the scheduler is not among them.
-var wishes = []scenario.Op{
+// clientOps are the requests that can be added to clients. Pausing the scheduler is not among them.
+var clientOps = []scenario.Op{
 	scenario.OpPut, scenario.OpGet, scenario.OpRun, scenario.OpToggle, scenario.OpDelete, scenario.OpCancel, scenario.OpList, scenario.OpEdit,
 }
 
@@ -329,7 +329,7 @@ var wishes = []scenario.Op{
 func (m *mutator) changeClients() string {
 	var ops []scenario.Op
 	for range 1 + m.below(4) {
-		if op := one(m, wishes); !slices.Contains(ops, op) {
+		if op := one(m, clientOps); !slices.Contains(ops, op) {
 			ops = append(ops, op)
 		}
 	}

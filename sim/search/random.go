@@ -9,13 +9,13 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Random draws a scenario of the whole language: members, jobs with all their options, clients, steps and faults. It
-// is small enough for its cluster, so whatever breaks is worth a look. Equal salts give equal scenarios, and all pass
-// check.
+// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. The
+// workload fits its cluster, so any broken promise is worth investigating. Equal salts give equal scenarios, and all
+// pass check.
 func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
 	m := &mutator{chance: netsim.Stream(salt, "random")}
 	for {
-		s, err := scenario.Parse(fmt.Sprintf("random-%d", salt), []byte(m.cluster()+m.jobs()+m.users()))
+		s, err := scenario.Parse(fmt.Sprintf("random-%d", salt), []byte(m.cluster()+m.jobs()+m.clients()))
 		if err != nil {
 			continue // options that exclude each other
 		}
@@ -60,7 +60,7 @@ var (
 		"lost-after 25s|1m", "misfire-after 5s|20s", "heartbeat 500ms|2s", "max-clock-skew 1s|5s", "history-max-bytes 65536",
 		"history-max-age 1m", "requests-kept 10", "requests-max-age 1m", "dkron-placement", "compat dkron", "notify-when missed|slow|all",
 	}
-	works = []string{
+	jobOptions = []string{
 		"takes 100ms|1s|500ms..4s|3s..15s", "fails 20%|first 1|always", "ignores term", "output 200|5000",
 		"retries 1|2|3", "backoff 1s|2s factor 3 max 10s|500ms jitter 50%", "retry-on same|different", "retry-after failure|lost",
 		"overlap skip|replace|allow max-parallel 1|allow max-parallel 3|queue|queue queue-limit 3|queue queue-limit 2 queue-keep latest",
@@ -93,12 +93,12 @@ func (m *mutator) jobs() string {
 		if i > 0 && m.rarely() {
 			schedule = fmt.Sprintf("after job%d on %s", 1+m.below(i), one(m, []string{"success", "failure", "always", "lost"}))
 		}
-		lines = append(lines, fmt.Sprintf("job job%d %s%s", i+1, schedule, m.options(2, works)))
+		lines = append(lines, fmt.Sprintf("job job%d %s%s", i+1, schedule, m.options(2, jobOptions)))
 	}
 	return strings.Join(lines, "\n") + "\n"
 }
 
-func (m *mutator) users() string {
+func (m *mutator) clients() string {
 	if m.half() {
 		return ""
 	}
@@ -106,8 +106,8 @@ func (m *mutator) users() string {
 	return fmt.Sprintf("clients %d %s rate %d/m\n", 1+m.below(2), one(m, ops), 1+m.below(30))
 }
 
-// This file draws faults that a person could have written. They are weak enough for a scheduler to survive;
-// otherwise the findings would be worthless.
+// The functions below draw faults that a person could have written. They are weak enough for a scheduler to
+// survive; otherwise the findings would be worthless.
 
 var lengths = []time.Duration{300 * time.Millisecond, 1500 * time.Millisecond, 6 * time.Second, 20 * time.Second}
 
@@ -144,9 +144,9 @@ func (m *mutator) drawWhen(v scenario.Verb) scenario.When {
 	}
 	switch m.below(8) {
 	case 0, 1, 2:
-		return scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.some(0, m.end()))}
+		return scenario.When{Kind: scenario.At, Span: scenario.Exactly(m.duration(0, m.end()))}
 	case 3:
-		return scenario.When{Kind: scenario.About, Every: max(m.some(m.end()/20, m.end()/4), time.Second)}
+		return scenario.When{Kind: scenario.About, Every: max(m.duration(m.end()/20, m.end()/4), time.Second)}
 	case 4:
 		return scenario.When{Kind: scenario.Upon, Event: one(m, serverEvents), Nth: m.nth()}
 	}
@@ -165,11 +165,11 @@ func (m *mutator) drawTarget() scenario.Target {
 	if m.half() {
 		return scenario.Target(one(m, m.s.Members.Names()))
 	}
-	return one(m, m.parts())
+	return one(m, m.roleTargets())
 }
 
-// parts returns the roles that exist in this cluster.
-func (m *mutator) parts() []scenario.Target {
+// roleTargets returns the roles that exist in this cluster.
+func (m *mutator) roleTargets() []scenario.Target {
 	parts := []scenario.Target{scenario.Leader, scenario.Leader, scenario.Any, scenario.AServer, scenario.Majority, scenario.All}
 	if m.s.Members.Servers > 1 {
 		parts = append(parts, scenario.Follower)
@@ -183,8 +183,7 @@ func (m *mutator) parts() []scenario.Target {
 	return parts
 }
 
-// drawCut draws the two sides of a cut: one member or part and the rest, either way or
-// both, or any link.
+// drawCut draws the two sides of a cut: a target and the rest, in one or both directions, or any link.
 func (m *mutator) drawCut(f *scenario.Fault) {
 	if m.rarely() {
 		f.Targets, f.Cut, f.Others = []scenario.Target{scenario.AnyLink}, "", nil

@@ -37,7 +37,7 @@ type Candidate struct {
 	changes  int // number of changes since the original
 }
 
-// Seen is what a run reached.
+// Seen is the coverage of a run.
 type Seen struct {
 	Probes    map[string]uint64
 	Reactions map[string]uint64
@@ -50,7 +50,7 @@ type Search struct {
 	check  func(*scenario.Scenario) error
 	bases  []base
 	turn   int // index of the next base
-	given  map[feature]bool
+	seen   map[feature]bool
 	corpus []*entry
 }
 
@@ -64,7 +64,7 @@ type base struct {
 // first on. New scenarios must pass check as well as the language's own Check. Equal
 // salts give equal searches.
 func New(scenarios []*scenario.Scenario, first func(*scenario.Scenario) uint64, check func(*scenario.Scenario) error, salt uint64) *Search {
-	s := &Search{chance: netsim.Stream(salt, "search"), check: check, given: map[feature]bool{}}
+	s := &Search{chance: netsim.Stream(salt, "search"), check: check, seen: map[feature]bool{}}
 	for _, one := range scenarios {
 		s.bases = append(s.bases, base{one, first(one)})
 	}
@@ -78,7 +78,7 @@ func (s *Search) Next(n int) []Candidate {
 		if i%2 == 0 || len(s.corpus) == 0 {
 			made[i] = s.fresh()
 		} else {
-			made[i] = s.changed()
+			made[i] = s.mutated()
 		}
 	}
 	return made
@@ -96,13 +96,13 @@ func (s *Search) fresh() Candidate {
 // Learn records what a candidate reached, and returns the number of features that are
 // new.
 func (s *Search) Learn(c Candidate, seen Seen) int {
-	fresh, more := s.take(seen)
+	fresh, more := s.addFeatures(seen)
 	if c.parent != nil && fresh+more > 0 {
 		c.parent.finds++
 	}
 	if fresh+more > 0 {
 		c.parent = nil // release entries that are no longer kept
-		s.keep(&entry{Candidate: c, schedule: seen.Schedule, fresh: fresh, more: more})
+		s.addToCorpus(&entry{Candidate: c, schedule: seen.Schedule, newNames: fresh, newBuckets: more})
 	}
 	return fresh + more
 }
@@ -117,10 +117,10 @@ func (s *Search) Corpus() []Candidate {
 }
 
 // Features returns the number of features seen.
-func (s *Search) Features() int { return len(s.given) }
+func (s *Search) Features() int { return len(s.seen) }
 
-// changed returns a mutation of a kept run.
-func (s *Search) changed() Candidate {
+// mutated returns a mutation of a kept run.
+func (s *Search) mutated() Candidate {
 	e := s.pick()
 	e.picks++
 	m := &mutator{chance: s.chance, entry: e, others: s.corpus}
@@ -147,18 +147,18 @@ type feature struct {
 	bucket int // 1 for once, 2 for two or three times, 3 for four to seven times, …
 }
 
-// take records the features of a run. It returns the number of new names, and of known
+// addFeatures records the features of a run. It returns the number of new names, and of known
 // names with a new magnitude.
-func (s *Search) take(seen Seen) (fresh, more int) {
+func (s *Search) addFeatures(seen Seen) (fresh, more int) {
 	for kind, counts := range map[string]map[string]uint64{"probe ": seen.Probes, "reaction ": seen.Reactions} {
 		for name, n := range counts { // order does not matter, as they are only counted
 			switch f := (feature{kind + name, bits.Len64(n)}); {
-			case n == 0 || s.given[f]:
-			case s.given[feature{name: f.name}]:
-				s.given[f] = true
+			case n == 0 || s.seen[f]:
+			case s.seen[feature{name: f.name}]:
+				s.seen[f] = true
 				more++
 			default:
-				s.given[f], s.given[feature{name: f.name}] = true, true
+				s.seen[f], s.seen[feature{name: f.name}] = true, true
 				fresh++
 			}
 		}
@@ -169,45 +169,45 @@ func (s *Search) take(seen Seen) (fresh, more int) {
 // entry is a kept run.
 type entry struct {
 	Candidate
-	schedule    []scenario.Fault
-	fresh, more int // numbers of new features
-	picks       int // how often it was mutated
-	finds       int // how often that found something new
+	schedule             []scenario.Fault
+	newNames, newBuckets int // numbers of new features
+	picks                int // how often it was mutated
+	finds                int // how often that found something new
 }
 
 // maxCorpus limits the kept runs.
 const maxCorpus = 256
 
-// keep adds an entry to the corpus. If it is full, the least promising entry is dropped.
-func (s *Search) keep(e *entry) {
+// addToCorpus adds an entry to the corpus. If it is full, the least promising entry is dropped.
+func (s *Search) addToCorpus(e *entry) {
 	s.corpus = append(s.corpus, e)
 	if len(s.corpus) <= maxCorpus {
 		return
 	}
-	worst := slices.MinFunc(s.corpus, func(a, b *entry) int { return int(a.promise()) - int(b.promise()) })
+	worst := slices.MinFunc(s.corpus, func(a, b *entry) int { return int(a.weight()) - int(b.weight()) })
 	s.corpus = slices.DeleteFunc(s.corpus, func(e *entry) bool { return e == worst })
 }
 
-// promise estimates the benefit of mutating an entry. It is high if the entry or its
+// weight estimates the benefit of mutating an entry. It is high if the entry or its
 // children found something new, and drops with each use.
-func (e *entry) promise() uint64 {
+func (e *entry) weight() uint64 {
 	const fine = 64 // for enough precision in the division
-	worth := 1 + min(e.more, 20) + 8*min(e.fresh, 20) + 8*e.finds
+	worth := 1 + min(e.newBuckets, 20) + 8*min(e.newNames, 20) + 8*e.finds
 	return uint64(max(fine*worth/(1+e.picks), 1))
 }
 
-// pick returns a random entry, weighted by promise.
+// pick returns a random entry, by weight.
 func (s *Search) pick() *entry {
 	sum := uint64(0)
 	for _, e := range s.corpus {
-		sum += e.promise()
+		sum += e.weight()
 	}
 	at := netsim.Below(s.chance, sum)
 	for _, e := range s.corpus {
-		if at < e.promise() {
+		if at < e.weight() {
 			return e
 		}
-		at -= e.promise()
+		at -= e.weight()
 	}
 	panic("search: the weights of the corpus do not add up")
 }
@@ -215,7 +215,7 @@ func (s *Search) pick() *entry {
 // Names returns the names of all features seen, without their counts.
 func (s *Search) Names() []string {
 	names := map[string]bool{}
-	for f := range s.given {
+	for f := range s.seen {
 		names[f.name] = true
 	}
 	return slices.Sorted(maps.Keys(names))

@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// texts are scenarios with much, with little, and with a heal that must stay the last.
+// texts are a large scenario, a small one, and one with a heal core that must stay last.
 var texts = []string{
 	`# Much.
 members 3 servers, 2 agents
@@ -61,7 +61,7 @@ func seedsFrom(first uint64) func(*scenario.Scenario) uint64 {
 
 func anything(*scenario.Scenario) error { return nil }
 
-// few is a check that refuses what has many faults.
+// few is a check that rejects scenarios with many faults.
 func few(s *scenario.Scenario) error {
 	if len(s.Faults) > 20 {
 		return errors.New("too many")
@@ -69,7 +69,7 @@ func few(s *scenario.Scenario) error {
 	return nil
 }
 
-// strikes makes up what the nemesis did in a run over five members.
+// strikes fakes the injected faults of a run with five members.
 func strikes(t *rapid.T) []scenario.Fault {
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) scenario.Fault {
 		at := time.Duration(rapid.Int64Range(0, int64(5*time.Second)).Draw(t, "at"))
@@ -80,9 +80,9 @@ func strikes(t *rapid.T) []scenario.Fault {
 	}), 0, 60).Draw(t, "strikes")
 }
 
-// TestWhatIsMadeIsAScenario follows searches for some generations. Whatever they make
-// passes both checks and can be written to a file and read again.
-func TestWhatIsMadeIsAScenario(t *testing.T) {
+// TestCandidatesAreValid runs searches for some generations. All candidates must pass both checks and survive
+// printing.
+func TestCandidatesAreValid(t *testing.T) {
 	all := parsed(t)
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(all, seedsFrom(1), few, rapid.Uint64().Draw(t, "salt"))
@@ -104,14 +104,14 @@ func TestWhatIsMadeIsAScenario(t *testing.T) {
 	})
 }
 
-// alike compares scenarios but for where they stand in a file.
+// alike compares scenarios, ignoring file positions.
 var alike = []cmp.Option{
 	cmpopts.IgnoreFields(scenario.Job{}, "Line"), cmpopts.IgnoreFields(scenario.Fault{}, "Line"), cmpopts.IgnoreFields(scenario.Step{}, "Line"),
 	cmpopts.IgnoreFields(scenario.Clients{}, "Line"), cmpopts.IgnoreFields(scenario.Tag{}, "Line"), cmpopts.IgnoreFields(scenario.Knob{}, "Line"),
 	cmpopts.EquateEmpty(),
 }
 
-// seenBy makes up what a run comes by: it depends on nothing but the candidate.
+// seenBy fakes the coverage of a run. It depends only on the candidate.
 func seenBy(c Candidate) Seen {
 	seen := Seen{Probes: map[string]uint64{}, Reactions: map[string]uint64{}}
 	for _, f := range c.Scenario.Faults {
@@ -123,8 +123,8 @@ func seenBy(c Candidate) Seen {
 	return seen
 }
 
-// told is a search as far as it went, as text.
-func told(all []*scenario.Scenario, salt uint64) string {
+// describe returns the progress of a search as text.
+func describe(all []*scenario.Scenario, salt uint64) string {
 	var text strings.Builder
 	s := New(all, seedsFrom(7), anything, salt)
 	for range 8 {
@@ -141,18 +141,18 @@ func told(all []*scenario.Scenario, salt uint64) string {
 
 func TestSameSaltSameSearch(t *testing.T) {
 	all := parsed(t)
-	one := told(all, 3)
-	if other := told(all, 3); one != other {
+	one := describe(all, 3)
+	if other := describe(all, 3); one != other {
 		t.Error("two searches with one salt differ")
 	}
-	if told(all, 4) == one {
+	if describe(all, 4) == one {
 		t.Error("two salts give one search")
 	}
 }
 
-func TestWhatWasGivenIsNotTouched(t *testing.T) {
+func TestOriginalsAreNotModified(t *testing.T) {
 	all := parsed(t)
-	told(all, 1)
+	describe(all, 1)
 	for i, s := range parsed(t) {
 		if diff := cmp.Diff(s, all[i]); diff != "" {
 			t.Errorf("%s (-was +is):\n%s", s.Name, diff)
@@ -160,8 +160,8 @@ func TestWhatWasGivenIsNotTouched(t *testing.T) {
 	}
 }
 
-// TestHalfGoesOnThroughTheSeeds holds that no scenario and no seed is left out.
-func TestHalfGoesOnThroughTheSeeds(t *testing.T) {
+// TestHalfContinuesThroughTheSeeds checks that no scenario and no seed is skipped.
+func TestHalfContinuesThroughTheSeeds(t *testing.T) {
 	s := New(parsed(t), func(s *scenario.Scenario) uint64 { return uint64(len(s.Jobs)) * 100 }, anything, 1)
 	var fresh []string
 	for range 2 {
@@ -181,7 +181,7 @@ func TestHalfGoesOnThroughTheSeeds(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatIsNewIsKept(t *testing.T) {
+func TestOnlyRunsWithNewFeaturesAreKept(t *testing.T) {
 	s := New(parsed(t), seedsFrom(1), anything, 1)
 	learn := func(probes map[string]uint64, reactions map[string]uint64) int {
 		return s.Learn(s.Next(1)[0], Seen{Probes: probes, Reactions: reactions})
@@ -194,8 +194,8 @@ func TestOnlyWhatIsNewIsKept(t *testing.T) {
 		{map[string]uint64{"a": 1}, nil, 0, 1},
 		{map[string]uint64{"a": 4}, nil, 1, 2},
 		{map[string]uint64{"a": 7}, nil, 0, 2}, // about as often
-		{nil, map[string]uint64{"a": 1}, 1, 3}, // a reaction is no probe
-		{map[string]uint64{"b": 0}, nil, 0, 3}, // never is not seldom
+		{nil, map[string]uint64{"a": 1}, 1, 3}, // reactions and probes are separate
+		{map[string]uint64{"b": 0}, nil, 0, 3}, // a count of 0 is ignored
 		{map[string]uint64{"a": 2, "b": 9}, map[string]uint64{"c": 1}, 3, 4},
 	} {
 		if got := learn(c.probes, c.reactions); got != c.want || len(s.Corpus()) != c.kept {
@@ -207,7 +207,7 @@ func TestOnlyWhatIsNewIsKept(t *testing.T) {
 	}
 }
 
-// TestAFullCorpusLosesTheLeastPromising holds that what finds most stays.
+// TestAFullCorpusLosesTheLeastPromising checks that the most productive entries stay.
 func TestAFullCorpusLosesTheLeastPromising(t *testing.T) {
 	s := New(parsed(t), seedsFrom(1), anything, 1)
 	best := s.Next(1)[0]
@@ -226,8 +226,8 @@ func TestAFullCorpusLosesTheLeastPromising(t *testing.T) {
 	}
 }
 
-// TestChangesAddUp is a search for a run with three faults of three kinds, each of which
-// is told from the ones before by a feature of its own: chance alone never makes one.
+// TestChangesAddUp searches for a run with three kinds of faults, each of which adds a feature. Chance alone
+// never produces one.
 func TestChangesAddUp(t *testing.T) {
 	s := New(parsed(t)[1:2], seedsFrom(1), anything, 1)
 	want := []scenario.Verb{scenario.Crash, scenario.Skew, scenario.Partition}
@@ -249,8 +249,8 @@ func TestChangesAddUp(t *testing.T) {
 	}
 }
 
-// TestEachMutationHasSomethingToDo holds that none is dead, and that each says what it did.
-func TestEachMutationHasSomethingToDo(t *testing.T) {
+// TestEachMutationApplies checks that no mutation is dead code, and that each describes its change.
+func TestEachMutationApplies(t *testing.T) {
 	all := parsed(t)
 	s := New(all, seedsFrom(1), anything, 1)
 	strike := all[0].Faults[0]
@@ -276,8 +276,8 @@ func TestEachMutationHasSomethingToDo(t *testing.T) {
 	}
 }
 
-// TestWhatCannotBeChangedGetsAnotherSeed holds that a search goes on whatever it is given.
-func TestWhatCannotBeChangedGetsAnotherSeed(t *testing.T) {
+// TestImmutableEntryGetsAnotherSeed checks that a search continues with any input.
+func TestImmutableEntryGetsAnotherSeed(t *testing.T) {
 	all := parsed(t)
 	s := New(all[1:2], seedsFrom(1), func(*scenario.Scenario) error { return errors.New("no") }, 1)
 	first := s.Next(1)[0]

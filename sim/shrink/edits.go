@@ -10,29 +10,29 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// This file removes lines and members.
+// The edits below remove lines and members.
 
-// concrete replaces random faults by what they did, so that each can be removed separately. This changes what else is
-// drawn, so the run may take another course; it is then tried again with a smaller scenario and other seeds.
-func (k *shrinker) concrete() {
+// pinFaults replaces random faults by the concrete ones they caused, so that each can be removed separately. This changes
+// other random draws, so the run may take another course; it is then retried with a smaller scenario and other seeds.
+func (k *shrinker) pinFaults() {
 	before, schedule := k.best, k.found.Schedule
-	if len(schedule) == 0 || !slices.ContainsFunc(k.best.Faults, drawn) {
+	if len(schedule) == 0 || !slices.ContainsFunc(k.best.Faults, isRandom) {
 		return
 	}
-	luck := k.luck
-	k.luck = max(luck, patience[1])
-	k.try("faults as they struck", []edit{func(s *scenario.Scenario) bool {
+	extraSeeds := k.extraSeeds
+	k.extraSeeds = max(extraSeeds, seedLevels[1])
+	k.try("concrete faults", []edit{func(s *scenario.Scenario) bool {
 		s.Faults = slices.Clone(schedule)
 		return true
 	}})
-	k.luck = luck
-	if k.best != before && k.abstract == nil {
-		k.abstract = before
+	k.extraSeeds = extraSeeds
+	if k.best != before && k.beforeConcrete == nil {
+		k.beforeConcrete = before
 	}
 }
 
-// drawn reports whether the time or kind of a fault depends on chance or on the run.
-func drawn(f scenario.Fault) bool {
+// isRandom reports whether the time or kind of a fault depends on chance or on the run.
+func isRandom(f scenario.Fault) bool {
 	switch f.When.Kind {
 	case scenario.At:
 		return f.When.Span.Lo != f.When.Span.Hi || f.Verb == scenario.Swarm
@@ -42,20 +42,20 @@ func drawn(f scenario.Fault) bool {
 	return true
 }
 
-// less drops whole lines and members.
-func (k *shrinker) less() {
-	k.removeOf("without faults", len(k.best.Faults), func(s *scenario.Scenario, gone func(int) bool) { s.Faults = keep(s.Faults, gone) })
-	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) { s.Jobs = keep(s.Jobs, gone) })
-	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) { s.Clients = keep(s.Clients, gone) })
-	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) { s.Steps = keep(s.Steps, gone) })
+// removeLines drops whole lines and members.
+func (k *shrinker) removeLines() {
+	k.removeOf("without faults", len(k.best.Faults), func(s *scenario.Scenario, gone func(int) bool) { s.Faults = remaining(s.Faults, gone) })
+	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) { s.Jobs = remaining(s.Jobs, gone) })
+	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) { s.Clients = remaining(s.Clients, gone) })
+	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) { s.Steps = remaining(s.Steps, gone) })
 	k.fewerMembers()
-	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = keep(s.Tags, gone) })
-	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = keep(s.Slots, gone) })
-	k.removeOf("without expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) { s.Expects = keep(s.Expects, gone) })
-	k.removeOf("without promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) { s.Promises = keep(s.Promises, gone) })
-	k.removeOf("without knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) { s.Knobs = keep(s.Knobs, gone) })
-	if len(k.best.MustBreaks) > 0 { // otherwise the waived promises would be judged, and stay broken after the bug is fixed
-		k.removeOf("without waivers", len(k.best.Waivers), func(s *scenario.Scenario, gone func(int) bool) { s.Waivers = keep(s.Waivers, gone) })
+	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = remaining(s.Tags, gone) })
+	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = remaining(s.Slots, gone) })
+	k.removeOf("without expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) { s.Expects = remaining(s.Expects, gone) })
+	k.removeOf("without promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) { s.Promises = remaining(s.Promises, gone) })
+	k.removeOf("without knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) { s.Knobs = remaining(s.Knobs, gone) })
+	if len(k.best.MustBreaks) > 0 { // otherwise the waived promises would be checked, and stay broken after the bug is fixed
+		k.removeOf("without waivers", len(k.best.Waivers), func(s *scenario.Scenario, gone func(int) bool) { s.Waivers = remaining(s.Waivers, gone) })
 	}
 	k.try("with defaults", settings)
 }
@@ -65,8 +65,8 @@ func (k *shrinker) removeOf(what string, n int, drop func(s *scenario.Scenario, 
 	k.remove(what, n, func(s *scenario.Scenario, gone []bool) { drop(s, func(i int) bool { return gone[i] }) })
 }
 
-// keep returns the remaining elements in a new slice.
-func keep[T any](all []T, gone func(int) bool) []T {
+// remaining returns the remaining elements in a new slice.
+func remaining[T any](all []T, gone func(int) bool) []T {
 	var kept []T
 	for i, one := range all {
 		if !gone(i) {
@@ -76,8 +76,8 @@ func keep[T any](all []T, gone func(int) bool) []T {
 	return kept
 }
 
-// plain is a minimal scenario, used for its defaults.
-var plain = func() *scenario.Scenario {
+// defaults is a minimal scenario, used for its defaults.
+var defaults = func() *scenario.Scenario {
 	s, err := scenario.Parse("plain", []byte("members 1 server\nlasts 1s\nclients 1 get\n"))
 	if err != nil {
 		panic("shrink: the plainest scenario does not parse: " + err.Error())
@@ -86,23 +86,29 @@ var plain = func() *scenario.Scenario {
 }()
 
 // settings are edits that reset a setting to its default.
-var settings = []edit{
+var settings = append([]edit{
 	func(s *scenario.Scenario) bool { s.Sets = nil; return true },
-	func(s *scenario.Scenario) bool { s.Cluster = plain.Cluster; return true },
-	func(s *scenario.Scenario) bool { s.Network = plain.Network; return true },
-	func(s *scenario.Scenario) bool { s.Zone = plain.Zone; return true },
-	func(s *scenario.Scenario) bool { s.Starts = plain.Starts; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.LostAfter = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.MisfireAfter = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.Heartbeat = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.MaxClockSkew = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.HistoryMaxBytes = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.HistoryMaxAge = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.RequestsKept = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.RequestsMaxAge = 0; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.DkronPlacement = false; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.Compat = ""; return true },
-	func(s *scenario.Scenario) bool { s.Cluster.NotifyWhen = ""; return true },
+	func(s *scenario.Scenario) bool { s.Cluster = defaults.Cluster; return true },
+	func(s *scenario.Scenario) bool { s.Network = defaults.Network; return true },
+	func(s *scenario.Scenario) bool { s.Zone = defaults.Zone; return true },
+	func(s *scenario.Scenario) bool { s.Starts = defaults.Starts; return true },
+}, clusterResets()...)
+
+func clusterResets() (edits []edit) {
+	for _, reset := range resets[scenario.Cluster]() {
+		edits = append(edits, func(s *scenario.Scenario) bool { return changed(&s.Cluster, reset) })
+	}
+	return edits
+}
+
+// resets returns a change for each field of the struct T, other than the named ones, that sets it to zero.
+func resets[T any](except ...string) (changes []func(*T)) {
+	for i, f := range reflect.VisibleFields(reflect.TypeFor[T]()) {
+		if !slices.Contains(except, f.Name) {
+			changes = append(changes, func(t *T) { reflect.ValueOf(t).Elem().Field(i).SetZero() })
+		}
+	}
+	return changes
 }
 
 // fewerMembers removes agents and servers, from the end or anywhere.
@@ -152,8 +158,8 @@ func dropMembers(s *scenario.Scenario, gone func(number int) bool) {
 	}
 	missing := func(name string) bool { return names[name] == "" }
 	s.Members = left
-	s.Tags = keep(s.Tags, func(i int) bool { return missing(s.Tags[i].Member) })
-	s.Slots = keep(s.Slots, func(i int) bool { return missing(s.Slots[i].Member) })
+	s.Tags = remaining(s.Tags, func(i int) bool { return missing(s.Tags[i].Member) })
+	s.Slots = remaining(s.Slots, func(i int) bool { return missing(s.Slots[i].Member) })
 	for i := range s.Tags {
 		s.Tags[i].Member = names[s.Tags[i].Member]
 	}
@@ -179,10 +185,10 @@ func renamed(targets []scenario.Target, names map[string]string) []scenario.Targ
 	return left
 }
 
-// This file simplifies jobs and clients: fewer options, smaller numbers.
+// The edits below simplify jobs and clients: fewer options, smaller numbers.
 
-// plainer removes the options of jobs, steps and clients, all at once or one by one.
-func (k *shrinker) plainer() {
+// simplifyOptions removes the options of jobs, steps and clients, all together or one by one.
+func (k *shrinker) simplifyOptions() {
 	var edits []edit
 	for i := range k.best.Jobs {
 		for _, change := range jobChanges {
@@ -197,7 +203,7 @@ func (k *shrinker) plainer() {
 	for i := range k.best.Clients {
 		edits = append(edits, clientEdits(i, k.best.Clients[i].Ops)...)
 	}
-	k.try("plainer", edits)
+	k.try("simpler options", edits)
 }
 
 // changed applies a change and reports whether it had an effect.
@@ -208,54 +214,18 @@ func changed[T any](thing *T, change func(*T)) bool {
 }
 
 // jobChanges simplify a job, largest effect first. They do nothing if they do not apply.
-var jobChanges = slices.Concat([]func(*scenario.Job){bare, func(j *scenario.Job) { j.Times = 0 }}, jobDrops, jobLowerings)
+var jobChanges = slices.Concat([]func(*scenario.Job){stripOptions, func(j *scenario.Job) { j.Times = 0 }}, jobDrops, jobLowerings)
 
-// bare removes everything except the name and the schedule.
-func bare(j *scenario.Job) {
+// stripOptions removes everything except the name and the schedule.
+func stripOptions(j *scenario.Job) {
 	*j = scenario.Job{Name: j.Name, Times: j.Times, Schedule: j.Schedule, Line: j.Line}
 }
 
 // jobDrops reset one option to its default.
-var jobDrops = []func(*scenario.Job){
-	func(j *scenario.Job) { j.Takes = scenario.Range{} },
-	func(j *scenario.Job) { j.Fails, j.FailsFirst = 0, 0 },
-	func(j *scenario.Job) { j.Hangs = 0 },
-	func(j *scenario.Job) { j.IgnoresTerm = false },
-	func(j *scenario.Job) { j.Output = 0 },
-	func(j *scenario.Job) { j.Retries = 0 },
-	func(j *scenario.Job) { j.Backoff = scenario.Backoff{} },
+var jobDrops = append(resets[scenario.Job]("Name", "Times", "Schedule", "Line"),
 	func(j *scenario.Job) { j.Backoff.Factor, j.Backoff.Max = 0, 0 },
 	func(j *scenario.Job) { j.Backoff.Jitter = 0 },
-	func(j *scenario.Job) { j.RetryOn = "" },
-	func(j *scenario.Job) { j.RetryAfter = "" },
-	func(j *scenario.Job) { j.Overlap = "" },
-	func(j *scenario.Job) { j.QueueLimit = 0 },
-	func(j *scenario.Job) { j.QueueKeep = "" },
-	func(j *scenario.Job) { j.MaxParallel = 0 },
-	func(j *scenario.Job) { j.Priority = 0 },
-	func(j *scenario.Job) { j.Misfire = "" },
-	func(j *scenario.Job) { j.MisfireWindow = 0 },
-	func(j *scenario.Job) { j.MisfireMax = 0 },
-	func(j *scenario.Job) { j.Timeout = 0 },
-	func(j *scenario.Job) { j.Deadline = 0 },
-	func(j *scenario.Job) { j.StartDeadline = 0 },
-	func(j *scenario.Job) { j.KillGrace = 0 },
-	func(j *scenario.Job) { j.Delivery = "" },
-	func(j *scenario.Job) { j.OnLost = "" },
-	func(j *scenario.Job) { j.On = nil },
-	func(j *scenario.Job) { j.Everywhere = false },
-	func(j *scenario.Job) { j.Zone = "" },
-	func(j *scenario.Job) { j.Gap = "" },
-	func(j *scenario.Job) { j.Repeat = "" },
-	func(j *scenario.Job) { j.StartsAt = 0 },
-	func(j *scenario.Job) { j.Expires = 0 },
-	func(j *scenario.Job) { j.Disabled = false },
-	func(j *scenario.Job) { j.Ephemeral = false },
-	func(j *scenario.Job) { j.History = 0 },
-	func(j *scenario.Job) { j.Compat = "" },
-	func(j *scenario.Job) { j.NotifyOn = "" },
-	func(j *scenario.Job) { j.NotifyBefore = false },
-}
+)
 
 // jobLowerings reduce the remaining numbers and slow down the schedule.
 var jobLowerings = slices.Concat([]func(*scenario.Job){
@@ -271,7 +241,7 @@ var jobLowerings = slices.Concat([]func(*scenario.Job){
 	lowered(lengths, func(j *scenario.Job, d time.Duration) { j.Schedule.At = min(j.Schedule.At, d) }),
 )
 
-// counts, lengths and chances are the values to try, which look like those a person would choose.
+// counts, lengths and chances are the round values to try.
 var (
 	counts  = []int{1, 2, 3, 5, 10, 20, 50, 100, 200, 500, 1000}
 	lengths = []time.Duration{
@@ -318,12 +288,12 @@ func clientEdits(i int, ops []scenario.Op) []edit {
 	edits := []edit{
 		at(func(c *scenario.Clients) { c.N = 1 }),
 		at(func(c *scenario.Clients) { c.N -= c.N / 2 }),
-		at(func(c *scenario.Clients) { c.Timeout = plain.Clients[0].Timeout }),
+		at(func(c *scenario.Clients) { c.Timeout = defaults.Clients[0].Timeout }),
 	}
 	for _, op := range ops {
 		edits = append(edits, at(func(c *scenario.Clients) {
 			if len(c.Ops) > 1 {
-				c.Ops = keep(c.Ops, func(n int) bool { return c.Ops[n] == op })
+				c.Ops = remaining(c.Ops, func(n int) bool { return c.Ops[n] == op })
 			}
 		}))
 	}
@@ -342,23 +312,23 @@ func rarer(a, b scenario.Rate) bool {
 	return time.Duration(a.Count)*b.Per < time.Duration(b.Count)*a.Per
 }
 
-// This file weakens faults and reduces randomness.
+// The edits below weaken faults and reduce randomness.
 
-// quieter weakens the remaining faults and the noise of the network.
-func (k *shrinker) quieter() {
-	edits := []edit{steady}
+// weakenFaults weakens the remaining faults and the noise of the network.
+func (k *shrinker) weakenFaults() {
+	edits := []edit{fixLatency}
 	for i, f := range k.best.Faults {
 		for _, change := range faultChanges {
 			edits = append(edits, faultEdit(i, change))
 		}
 		for _, t := range f.Targets {
-			edits = append(edits, faultEdit(i, func(f *scenario.Fault) { f.Targets = spare(f.Targets, t) }))
+			edits = append(edits, faultEdit(i, func(f *scenario.Fault) { f.Targets = allBut(f.Targets, t) }))
 		}
 		for _, t := range f.Others {
-			edits = append(edits, faultEdit(i, func(f *scenario.Fault) { f.Others = spare(f.Others, t) }))
+			edits = append(edits, faultEdit(i, func(f *scenario.Fault) { f.Others = allBut(f.Others, t) }))
 		}
 		for _, v := range f.Among {
-			edits = append(edits, faultEdit(i, func(f *scenario.Fault) { f.Among = spare(f.Among, v) }))
+			edits = append(edits, faultEdit(i, func(f *scenario.Fault) { f.Among = allBut(f.Among, v) }))
 		}
 	}
 	for i := range whens(k.best) {
@@ -369,19 +339,19 @@ func (k *shrinker) quieter() {
 			})
 		}
 	}
-	k.try("quieter", edits)
+	k.try("weaker faults", edits)
 }
 
 func faultEdit(i int, change func(*scenario.Fault)) edit {
 	return func(s *scenario.Scenario) bool { return i < len(s.Faults) && changed(&s.Faults[i], change) }
 }
 
-// spare returns all elements except one.
-func spare[T comparable](all []T, one T) []T {
+// allBut returns all elements except one.
+func allBut[T comparable](all []T, one T) []T {
 	if len(all) < 2 {
 		return all
 	}
-	return keep(all, func(i int) bool { return all[i] == one })
+	return remaining(all, func(i int) bool { return all[i] == one })
 }
 
 // faultChanges weaken a fault, largest effect first. They do nothing if they do not apply.
@@ -428,9 +398,9 @@ func exactly(w *scenario.When, at time.Duration) {
 	}
 }
 
-// steady replaces a non-default range of latencies by a fixed one.
-func steady(s *scenario.Scenario) bool {
-	if s.Network == plain.Network {
+// fixLatency replaces a non-default range of latencies by a fixed one.
+func fixLatency(s *scenario.Scenario) bool {
+	if s.Network == defaults.Network {
 		return false
 	}
 	s.Network.Latency.Hi = s.Network.Latency.Lo

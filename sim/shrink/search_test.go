@@ -26,8 +26,8 @@ func struck(n int) *scenario.Scenario {
 	return s
 }
 
-// crashes are the moments at which a scenario crashes somebody, in seconds: names change, moments stay for a judge that
-// wants them.
+// crashes returns the times of a scenario's crashes, in seconds. Shrinking renames members, so judges identify
+// crashes by time.
 func crashes(s *scenario.Scenario) []int {
 	var at []int
 	for _, f := range s.Faults {
@@ -36,8 +36,8 @@ func crashes(s *scenario.Scenario) []int {
 	return at
 }
 
-// TestFaultsThatAreNeededStayAndNoOther draws which crashes a failure needs, and in how many steps the judge looks.
-func TestFaultsThatAreNeededStayAndNoOther(t *testing.T) {
+// TestOnlyNeededFaultsRemain draws the crashes that a failure needs, and the judge's batch size.
+func TestOnlyNeededFaultsRemain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 30).Draw(t, "crashes")
 		needed := rapid.SliceOfNDistinct(rapid.IntRange(1, n), 0, 5, rapid.ID).Draw(t, "needed")
@@ -54,8 +54,8 @@ func TestFaultsThatAreNeededStayAndNoOther(t *testing.T) {
 	})
 }
 
-// TestEachStepStillFailsAndIsAFile holds what a person who stops a shrink relies on, for failures made up at random.
-func TestEachStepStillFailsAndIsAFile(t *testing.T) {
+// TestEachStepFailsAndParses checks, for random failures, that an interrupted shrink has a usable result.
+func TestEachStepFailsAndParses(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		odd := rapid.Uint64().Draw(t, "odd")
 		fails := func(s *scenario.Scenario) bool {
@@ -81,7 +81,7 @@ func TestEachStepStillFailsAndIsAFile(t *testing.T) {
 	})
 }
 
-func TestNoTimeIsLeft(t *testing.T) {
+func TestTimeout(t *testing.T) {
 	looks := 0
 	var last *scenario.Scenario
 	small, err := Shrink(parse(t, big), func(candidates []*scenario.Scenario) (Finding, bool) {
@@ -93,7 +93,7 @@ func TestNoTimeIsLeft(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotFailIsLeftAlone(t *testing.T) {
+func TestPassingScenarioIsUnchanged(t *testing.T) {
 	s := parse(t, big)
 	small, err := Shrink(s, judgeOf(func(*scenario.Scenario) bool { return false }), func(Step) { t.Error("a step") })
 	if !errors.Is(err, ErrHolds) || len(small.Faults) != len(s.Faults) {
@@ -101,8 +101,8 @@ func TestWhatDoesNotFailIsLeftAlone(t *testing.T) {
 	}
 }
 
-// TestNothingIsJudgedTwice holds that runs, which cost time, are not done again for the same text.
-func TestNothingIsJudgedTwice(t *testing.T) {
+// TestNoCandidateRunsTwice checks that the same text is never run again, because runs are expensive.
+func TestNoCandidateRunsTwice(t *testing.T) {
 	seen := map[string]bool{}
 	_, err := Shrink(parse(t, big), func(candidates []*scenario.Scenario) (Finding, bool) {
 		for i, s := range candidates {
@@ -110,7 +110,7 @@ func TestNothingIsJudgedTwice(t *testing.T) {
 			if seen[text] {
 				t.Fatalf("judged again:\n%s", text)
 			}
-			seen[text] = true // and nobody looks at those behind the first that fails
+			seen[text] = true // candidates after the first failing one are not run
 			if len(s.Faults) > 2 && len(s.Jobs) > 1 {
 				return Finding{Index: i}, true
 			}
@@ -122,7 +122,7 @@ func TestNothingIsJudgedTwice(t *testing.T) {
 	}
 }
 
-// schedule is what a nemesis may have done of big.
+// schedule is a possible list of injected faults for big.
 const schedule = `members 5 servers, 3 agents
 lasts 10m
 at 60s crash m2
@@ -133,7 +133,7 @@ at 361.2s crash m1 for 30s
 at 425s crash m6
 `
 
-// needs says that a scenario fails when it crashes a member at about a moment.
+// needs returns a condition: the scenario crashes a member at about the given time.
 func needs(member scenario.Target, at time.Duration) func(*scenario.Scenario) bool {
 	return func(s *scenario.Scenario) bool {
 		return has(s.Faults, func(f scenario.Fault) bool {
@@ -142,7 +142,7 @@ func needs(member scenario.Target, at time.Duration) func(*scenario.Scenario) bo
 	}
 }
 
-// knowing is a judge that knows what the nemesis did and when a candidate fails.
+// knowing is a judge that reports the injected faults and the time of the failure.
 func knowing(t testing.TB, fails func(*scenario.Scenario) bool) Judge {
 	all := parse(t, schedule).Faults
 	return func(candidates []*scenario.Scenario) (Finding, bool) {
@@ -150,8 +150,9 @@ func knowing(t testing.TB, fails func(*scenario.Scenario) bool) Judge {
 	}
 }
 
-// TestFaultsBecomeWhatTheyDid holds that what is drawn becomes a line that can be dropped and rounded by itself.
-func TestFaultsBecomeWhatTheyDid(t *testing.T) {
+// TestRandomFaultsBecomeConcrete checks that each drawn fault becomes a line that can be dropped and rounded
+// separately.
+func TestRandomFaultsBecomeConcrete(t *testing.T) {
 	fails := needs("m3", 301*time.Second)
 	small, err := Shrink(parse(t, big), knowing(t, func(s *scenario.Scenario) bool { return fails(s) || len(s.Faults) == 8 }), func(Step) {})
 	if err != nil {
@@ -162,7 +163,7 @@ func TestFaultsBecomeWhatTheyDid(t *testing.T) {
 	}
 }
 
-// TestFaultsThatCannotBeReplayedStayAbstract holds that a failure that needs the line as it was written keeps it.
+// TestFaultsThatCannotBeReplayedStayAbstract checks that a failure that needs the original line keeps it.
 func TestFaultsThatCannotBeReplayedStayAbstract(t *testing.T) {
 	small, err := Shrink(parse(t, big), knowing(t, func(s *scenario.Scenario) bool {
 		return has(s.Faults, func(f scenario.Fault) bool { return slices.Contains(f.Targets, scenario.Leader) })
@@ -175,7 +176,7 @@ func TestFaultsThatCannotBeReplayedStayAbstract(t *testing.T) {
 	}
 }
 
-// TestAnotherSeedMayFail holds that a line goes when some other seed fails without it.
+// TestAnotherSeedMayFail checks that a line is removed if another seed fails without it.
 func TestAnotherSeedMayFail(t *testing.T) {
 	small, err := Shrink(parse(t, big), judgeOf(func(s *scenario.Scenario) bool {
 		return s.Seeds.First == 7 && len(s.Jobs) >= 4 || s.Seeds.First == 3 && len(s.Jobs) == 2
@@ -188,8 +189,8 @@ func TestAnotherSeedMayFail(t *testing.T) {
 	}
 }
 
-// TestWhatFailsSeldomIsTriedMoreOften holds that a failure that a handful of seeds does not meet still gets smaller.
-func TestWhatFailsSeldomIsTriedMoreOften(t *testing.T) {
+// TestRareFailuresGetMoreSeeds checks that a failure that a handful of seeds misses still shrinks.
+func TestRareFailuresGetMoreSeeds(t *testing.T) {
 	small, err := Shrink(parse(t, big), judgeOf(func(s *scenario.Scenario) bool {
 		return s.Seeds.First == 7 && len(s.Jobs) == 5 || s.Seeds.First == 23 && len(s.Jobs) == 1
 	}), func(Step) {})
@@ -201,8 +202,8 @@ func TestWhatFailsSeldomIsTriedMoreOften(t *testing.T) {
 	}
 }
 
-// TestWhatDependsOnTheRunIsReplayedOnceItIsSmall holds that faults become what they did when that fails at last.
-func TestWhatDependsOnTheRunIsReplayedOnceItIsSmall(t *testing.T) {
+// TestFaultsBecomeConcreteInALaterRound checks that concrete faults are retried once the scenario is small.
+func TestFaultsBecomeConcreteInALaterRound(t *testing.T) {
 	fails := needs("m3", 301*time.Second)
 	abstract := func(s *scenario.Scenario) bool {
 		return has(s.Faults, func(f scenario.Fault) bool { return f.When.Kind == scenario.Within })

@@ -2,7 +2,7 @@
 // the same way.
 //
 // It works on the parsed scenario and runs nothing itself. A Judge decides whether candidates still fail, and may run
-// several at once; the result does not depend on how many. Each candidate is printed and parsed before it is judged, so the
+// several concurrently; the result does not depend on how many. Each candidate is printed and parsed before it is run, so the
 // result is a valid file.
 package shrink
 
@@ -37,36 +37,36 @@ type Step struct {
 var ErrHolds = errors.New("the scenario does not fail")
 
 // Shrink returns the smallest scenario it finds that fails like s does under its first seed, according to judge. It calls
-// tell for each accepted change. If judge runs out of time, it returns the best scenario so far.
-func Shrink(s *scenario.Scenario, judge Judge, tell func(Step)) (*scenario.Scenario, error) {
-	s = under(s, s.Seeds.First)
+// progress for each accepted change. If judge runs out of time, it returns the best scenario so far.
+func Shrink(s *scenario.Scenario, judge Judge, progress func(Step)) (*scenario.Scenario, error) {
+	s = withSeed(s, s.Seeds.First)
 	s.About = ""
-	k := &shrinker{judge: judge, tell: tell, tried: map[string]bool{}}
+	k := &shrinker{judge: judge, progress: progress, tried: map[string]bool{}}
 	if !k.begin(s) {
 		return s, ErrHolds
 	}
-	k.settle()
-	if k.abstract != nil && len(k.best.Faults) > len(k.abstract.Faults) {
-		return smaller(k.best, k.fromHere(k.abstract)), nil
+	k.fixpoint()
+	if k.beforeConcrete != nil && len(k.best.Faults) > len(k.beforeConcrete.Faults) {
+		return smaller(k.best, k.shrinkOther(k.beforeConcrete)), nil
 	}
 	return k.best, nil
 }
 
 // shrinker holds the smallest scenario so far.
 type shrinker struct {
-	judge    Judge
-	tell     func(Step)
-	best     *scenario.Scenario
-	abstract *scenario.Scenario // the last one with the original faults; nil: best still has them
-	text     string             // of best
-	found    Finding
-	tried    map[string]bool // texts of candidates that passed
-	luck     int             // number of other seeds to try for candidates
-	vague    bool            // keep the original faults
-	over     bool            // out of time
+	judge          Judge
+	progress       func(Step)
+	best           *scenario.Scenario
+	beforeConcrete *scenario.Scenario // the last one with the original faults; nil: best still has them
+	text           string             // of best
+	found          Finding
+	tried          map[string]bool // texts of candidates that passed
+	extraSeeds     int             // number of other seeds to try for candidates
+	keepFaults     bool            // keep the original faults
+	timedOut       bool            // out of time
 }
 
-// begin judges the original scenario.
+// begin runs the original scenario and reports whether it fails.
 func (k *shrinker) begin(s *scenario.Scenario) bool {
 	s, text, ok := tidy(s)
 	if !ok {
@@ -80,13 +80,13 @@ func (k *shrinker) begin(s *scenario.Scenario) bool {
 	return true
 }
 
-// fromHere continues with another failing scenario in the remaining time.
-func (k *shrinker) fromHere(s *scenario.Scenario) *scenario.Scenario {
-	other := &shrinker{judge: k.judge, tell: func(Step) {}, tried: k.tried, over: k.over, vague: true}
-	if other.over || !other.begin(s) {
+// shrinkOther continues with another failing scenario in the remaining time.
+func (k *shrinker) shrinkOther(s *scenario.Scenario) *scenario.Scenario {
+	other := &shrinker{judge: k.judge, progress: func(Step) {}, tried: k.tried, timedOut: k.timedOut, keepFaults: true}
+	if other.timedOut || !other.begin(s) {
 		return s
 	}
-	other.settle()
+	other.fixpoint()
 	return other.best
 }
 
@@ -98,23 +98,23 @@ func smaller(a, b *scenario.Scenario) *scenario.Scenario {
 	return a
 }
 
-// patience lists how many other seeds to try for a smaller scenario: a failure that depends on chance often needs another
+// seedLevels lists how many other seeds to try for a smaller scenario: a failure that depends on chance often needs another
 // seed after a change. The last value is for failures that are too rare for a handful of seeds.
-var patience = []int{0, 5, 25}
+var seedLevels = []int{0, 5, 25}
 
-// settle changes the scenario until no change is possible. It tries few seeds as long as that makes progress.
-func (k *shrinker) settle() {
+// fixpoint changes the scenario until no change is possible. It tries few seeds as long as that makes progress.
+func (k *shrinker) fixpoint() {
 	level := 0
 	if fail, all := k.failing(); 0 < fail && fail < all {
-		level = 1 // most changes hide a failure by chance
+		level = 1 // the failure depends on the seed, so most changes would hide it
 	}
-	for !k.over && level < len(patience) {
+	for !k.timedOut && level < len(seedLevels) {
 		before := k.text
-		k.round(patience[level])
+		k.round(seedLevels[level])
 		switch {
 		case k.text != before:
 			level = min(level, 1)
-		case level == 1 && k.certain():
+		case level == 1 && k.alwaysFails():
 			return
 		default:
 			level++
@@ -124,21 +124,21 @@ func (k *shrinker) settle() {
 
 // round tries each kind of change once, largest effect first, and the most effective ones under other seeds too.
 func (k *shrinker) round(seeds int) {
-	k.luck = seeds
-	if !k.vague {
-		k.concrete()
+	k.extraSeeds = seeds
+	if !k.keepFaults {
+		k.pinFaults()
 	}
-	k.shorter()
-	k.less()
-	k.luck = 0
-	k.sooner()
-	k.plainer()
-	k.quieter()
-	k.rounder()
+	k.shorten()
+	k.removeLines()
+	k.extraSeeds = 0
+	k.removeIdleTime()
+	k.simplifyOptions()
+	k.weakenFaults()
+	k.roundTimes()
 }
 
-// certain reports whether the scenario fails under every seed tried.
-func (k *shrinker) certain() bool {
+// alwaysFails reports whether the scenario fails under every seed tried.
+func (k *shrinker) alwaysFails() bool {
 	fail, all := k.failing()
 	return fail == all
 }
@@ -146,13 +146,13 @@ func (k *shrinker) certain() bool {
 // failing counts how many of a few other seeds make the scenario fail too.
 func (k *shrinker) failing() (fail, all int) {
 	var others []*scenario.Scenario
-	for _, seed := range k.otherSeeds(patience[1]) {
-		others = append(others, under(k.best, seed))
+	for _, seed := range k.otherSeeds(seedLevels[1]) {
+		others = append(others, withSeed(k.best, seed))
 	}
 	all = len(others)
-	for len(others) > 0 && !k.over {
+	for len(others) > 0 && !k.timedOut {
 		found, more := k.judge(others)
-		k.over = !more
+		k.timedOut = !more
 		if !more || found.Index < 0 {
 			break
 		}
@@ -161,14 +161,14 @@ func (k *shrinker) failing() (fail, all int) {
 	return fail, all
 }
 
-// window is how many candidates the judge gets at once. More would use more processors, but be wasted if the first one
+// batchSize is the size of a batch for the judge. More would use more processors, but be wasted if the first one
 // fails.
-const window = 16
+const batchSize = 16
 
 // offer passes n candidates to the judge, in order. build creates each one from the best scenario so far, or returns nil
 // if it does not apply. took is called for each candidate that becomes the best.
 func (k *shrinker) offer(what string, n int, build func(i int) *scenario.Scenario, took func(i int)) {
-	for next := 0; next < n && !k.over; {
+	for next := 0; next < n && !k.timedOut; {
 		b := k.gather(next, n, build)
 		next = b.next
 		if len(b.scenarios) == 0 {
@@ -176,12 +176,12 @@ func (k *shrinker) offer(what string, n int, build func(i int) *scenario.Scenari
 		}
 		found, more := k.judge(b.scenarios)
 		if !more {
-			k.over = true
+			k.timedOut = true
 			return
 		}
 		rejected := b.texts
 		if i := found.Index; i >= 0 {
-			k.take(what, b.scenarios[i], b.texts[i], found)
+			k.accept(what, b.scenarios[i], b.texts[i], found)
 			took(b.from[i])
 			rejected, next = b.texts[:i], b.from[i]+1
 		}
@@ -191,18 +191,18 @@ func (k *shrinker) offer(what string, n int, build func(i int) *scenario.Scenari
 	}
 }
 
-// batch is a group of candidates to judge together.
+// batch is a group of candidates to run together.
 type batch struct {
 	scenarios []*scenario.Scenario
 	texts     []string
-	from      []int // the number of each
-	next      int   // number
+	from      []int // the candidate number of each
+	next      int   // the number of the next candidate
 }
 
 // gather builds the next candidates that have not been tried.
 func (k *shrinker) gather(next, n int, build func(i int) *scenario.Scenario) batch {
 	b := batch{next: next}
-	for ; b.next < n && len(b.scenarios) < window; b.next++ {
+	for ; b.next < n && len(b.scenarios) < batchSize; b.next++ {
 		s := build(b.next)
 		if s == nil {
 			continue
@@ -213,9 +213,9 @@ func (k *shrinker) gather(next, n int, build func(i int) *scenario.Scenario) bat
 			continue
 		}
 		b.add(k.tried, b.next, clean, text)
-		for _, seed := range k.otherSeeds(k.luck) {
-			lucky := under(clean, seed)
-			b.add(k.tried, b.next, lucky, string(scenario.Print(lucky)))
+		for _, seed := range k.otherSeeds(k.extraSeeds) {
+			reseeded := withSeed(clean, seed)
+			b.add(k.tried, b.next, reseeded, string(scenario.Print(reseeded)))
 		}
 	}
 	return b
@@ -229,8 +229,8 @@ func (b *batch) add(tried map[string]bool, number int, s *scenario.Scenario, tex
 	b.scenarios, b.texts, b.from = append(b.scenarios, s), append(b.texts, text), append(b.from, number)
 }
 
-// under returns the scenario with another seed.
-func under(s *scenario.Scenario, seed uint64) *scenario.Scenario {
+// withSeed returns the scenario with another seed.
+func withSeed(s *scenario.Scenario, seed uint64) *scenario.Scenario {
 	s = s.Clone()
 	s.Seeds = scenario.Seeds{First: seed, Last: seed}
 	return s
@@ -247,9 +247,9 @@ func (k *shrinker) otherSeeds(n int) []uint64 {
 	return seeds
 }
 
-func (k *shrinker) take(what string, s *scenario.Scenario, text string, found Finding) {
+func (k *shrinker) accept(what string, s *scenario.Scenario, text string, found Finding) {
 	k.best, k.text, k.found = s, text, found
-	k.tell(Step{What: what, Scenario: s})
+	k.progress(Step{What: what, Scenario: s})
 }
 
 // edit changes a scenario and reports whether it had an effect.
@@ -279,7 +279,7 @@ func (k *shrinker) remove(what string, n int, drop func(s *scenario.Scenario, go
 		drop(s, more)
 		return s
 	}
-	for size := n; size > 0 && !k.over; size = half(size) {
+	for size := n; size > 0 && !k.timedOut; size = half(size) {
 		chunks := slices.Collect(slices.Chunk(backwards(gone), size))
 		k.offer(what, len(chunks), func(i int) *scenario.Scenario { return without(chunks[i]) }, func(i int) {
 			for _, j := range chunks[i] {
@@ -289,7 +289,7 @@ func (k *shrinker) remove(what string, n int, drop func(s *scenario.Scenario, go
 	}
 }
 
-// half of 3 is 2, and of 1 nothing.
+// half halves a chunk size, rounding up; the half of 1 is 0.
 func half(size int) int {
 	if size == 1 {
 		return 0
@@ -362,17 +362,17 @@ func Lines(s *scenario.Scenario) int {
 	return n
 }
 
-// Parts is a scenario as lines that can be taken away, to see what a failure needs.
+// Parts is a scenario as removable lines, to find out which of them a failure needs.
 type Parts struct {
-	name  string
-	lines []string
-	free  []int // positions of the lines that can be taken away
+	name      string
+	lines     []string
+	removable []int // positions of the removable lines
 }
 
-// bound are the first words of lines without which there is no run, or no question about it.
-var bound = []string{"members", "lasts", "seeds", "starts", "zone", "set", "engines", "promise", "waive", "expect", "must-break"}
+// requiredLines lists the first words of lines that cannot be removed: they define the run or what is checked.
+var requiredLines = []string{"members", "lasts", "seeds", "starts", "zone", "set", "engines", "promise", "waive", "expect", "must-break"}
 
-// PartsOf takes a scenario apart.
+// PartsOf splits a scenario into its lines.
 func PartsOf(s *scenario.Scenario) Parts {
 	p := Parts{name: s.Name}
 	for line := range strings.Lines(string(scenario.Print(s))) {
@@ -380,26 +380,26 @@ func PartsOf(s *scenario.Scenario) Parts {
 		if len(words) == 0 || strings.HasPrefix(line, "#") {
 			continue
 		}
-		if !slices.Contains(bound, words[0]) {
-			p.free = append(p.free, len(p.lines))
+		if !slices.Contains(requiredLines, words[0]) {
+			p.removable = append(p.removable, len(p.lines))
 		}
 		p.lines = append(p.lines, line)
 	}
 	return p
 }
 
-// Len returns the number of lines that can be taken away.
-func (p Parts) Len() int { return len(p.free) }
+// Len returns the number of removable lines.
+func (p Parts) Len() int { return len(p.removable) }
 
-// Line returns one of them, with single blanks.
-func (p Parts) Line(i int) string { return strings.Join(strings.Fields(p.lines[p.free[i]]), " ") }
+// Line returns the ith removable line, with single spaces.
+func (p Parts) Line(i int) string { return strings.Join(strings.Fields(p.lines[p.removable[i]]), " ") }
 
-// Without returns the scenario without some of its lines, and without those that make no sense then, such as
-// the steps of a job. It returns false if no scenario remains.
+// Without returns the scenario without the given lines, and without those that depend on them, such as the steps
+// of a job. It returns false if no valid scenario remains.
 func (p Parts) Without(gone func(i int) bool) (*scenario.Scenario, bool) {
 	var text strings.Builder
 	for at, line := range p.lines {
-		if i, free := slices.BinarySearch(p.free, at); !free || !gone(i) {
+		if i, free := slices.BinarySearch(p.removable, at); !free || !gone(i) {
 			text.WriteString(line)
 		}
 	}

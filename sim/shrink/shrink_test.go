@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// big is a scenario with something of everything.
+// big is a scenario that uses most features.
 const big = `# Something of everything.
 
 members  5 servers, 3 agents
@@ -49,7 +49,7 @@ knob    no-backoff
 must-break every-due-decided-once
 `
 
-// failing is what a test and a property offer alike.
+// failing is the common part of testing.T and rapid.T.
 type failing interface {
 	Helper()
 	Fatal(...any)
@@ -64,7 +64,7 @@ func parse(t failing, text string) *scenario.Scenario {
 	return s
 }
 
-// judgeOf makes a judge of what one scenario must be to fail.
+// judgeOf returns a judge for a condition under which a scenario fails.
 func judgeOf(fails func(*scenario.Scenario) bool) Judge {
 	return func(candidates []*scenario.Scenario) (Finding, bool) {
 		return Finding{Index: slices.IndexFunc(candidates, fails)}, true
@@ -92,8 +92,9 @@ func job(s *scenario.Scenario, name string) (scenario.Job, bool) {
 	return s.Jobs[i], true
 }
 
-// TestWhatAFailureNeedsStays makes up failures by what they need, and holds that this is what is left.
-func TestWhatAFailureNeedsStays(t *testing.T) {
+// TestShrinkKeepsOnlyWhatAFailureNeeds defines failures by their conditions, and checks that only those
+// remain.
+func TestShrinkKeepsOnlyWhatAFailureNeeds(t *testing.T) {
 	cases := map[string]struct {
 		fails func(*scenario.Scenario) bool
 		want  string
@@ -124,7 +125,7 @@ func TestWhatAFailureNeedsStays(t *testing.T) {
 			func(s *scenario.Scenario) bool { return s.Members.Servers >= 3 && s.Lasts > 72*time.Second },
 			"members 3 servers\nseeds 7\nlasts 1m18s\nmust-break every-due-decided-once",
 		},
-		"whom it means": {
+		"the target of it": {
 			func(s *scenario.Scenario) bool {
 				return has(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Restart })
 			},

@@ -10,8 +10,8 @@ import (
 
 // This file shortens runs and rounds times.
 
-// shorter ends the run earlier: soon after the failure if its time is known, otherwise at a round time.
-func (k *shrinker) shorter() {
+// shorten ends the run earlier: soon after the failure if its time is known, otherwise at a round time.
+func (k *shrinker) shorten() {
 	lasts, at := k.best.Lasts, k.found.At
 	var ends []time.Duration
 	if at > 0 {
@@ -57,8 +57,8 @@ func whens(s *scenario.Scenario) []*scenario.When {
 	return all
 }
 
-// sooner removes gaps without faults by moving everything after them, including the end.
-func (k *shrinker) sooner() {
+// removeIdleTime removes gaps without faults by moving everything after them, including the end.
+func (k *shrinker) removeIdleTime() {
 	begins := []time.Duration{0}
 	for _, w := range whens(k.best) {
 		if w.Span.Lo > 0 {
@@ -74,7 +74,7 @@ func (k *shrinker) sooner() {
 			edits = append(edits, earlier(begins[i], gap.Truncate(unit)), earlier(begins[i], (gap/2).Truncate(unit)))
 		}
 	}
-	k.try("sooner", edits)
+	k.try("without idle time", edits)
 }
 
 // earlier moves everything that begins at from or later, and the end.
@@ -108,9 +108,9 @@ var units = []time.Duration{
 	100 * time.Millisecond, 10 * time.Millisecond, time.Millisecond,
 }
 
-// rounder rounds times and durations, first all at once, then one by one. Durations are only rounded down, so that faults do
+// roundTimes rounds times and durations, first all together, then one by one. Durations are only rounded down, so that faults do
 // not get stronger.
-func (k *shrinker) rounder() {
+func (k *shrinker) roundTimes() {
 	var edits []edit
 	for _, unit := range units {
 		edits = append(edits, func(s *scenario.Scenario) bool { return roundAll(s, unit) })
@@ -127,7 +127,7 @@ func (k *shrinker) rounder() {
 			edits = append(edits, func(s *scenario.Scenario) bool { return roundNth(spans(s), i, unit, truncate) })
 		}
 	}
-	k.try("rounder", edits)
+	k.try("rounded times", edits)
 }
 
 // moments returns the times of all steps and faults, to be changed in place.

@@ -26,7 +26,7 @@
 // [rapid.T], with all its methods.
 //
 // When the property returns, the world is healed and settles, the checks run once more, and all
-// promises of the product are judged. To leave one out, add a scenario line such as
+// promises of the product are checked. To leave one out, add a scenario line such as
 //
 //	waive calm because "the network of this test is never quiet"
 //
@@ -36,19 +36,19 @@
 // which needs neither rapid nor the property: sim run repeats it event for event, sim trace prints
 // it, and sim report draws it.
 //
-// Your checks are Go, and no part of a scenario. If the language has a promise that says what a check found, such as
+// Your checks are Go code, so they are not part of that scenario. If the language can express what a check found, such as
 //
 //	promise report runs at most 1 at once
 //
-// it is added. Then the scenario fails by itself, and sim explore, sim shrink and sim cause can work with it. Promises
-// about jobs can also be among the lines of the cluster, in place of a check.
+// that promise is added. The scenario then fails by itself, and sim explore, sim shrink and sim cause can work with it.
+// You can also pass such promises to [World.Cluster] in place of a check.
 //
 // # Whole scenarios
 //
 // [Scenario] draws a complete scenario with a cluster, jobs, clients and faults, and [Keep] runs it. Use
 // them for properties that must hold in any cluster.
 //
-// # What it costs
+// # Cost
 //
 // Rapid tries a property 100 times, each in a new world. A minute in a world of five members takes a few
 // hundredths of a second. Use the flags of rapid to set the number of tries (-rapid.checks), the average

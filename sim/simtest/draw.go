@@ -20,7 +20,7 @@ type Size struct {
 	Clients int           // 2; negative: none
 	Faults  int           // 6; negative: none
 	Lasts   time.Duration // 1m, exactly
-	Verbs   []string      // of faults, as for DrawFault; all that break something
+	Verbs   []string      // of faults, as for DrawFault; default: all
 }
 
 func (z Size) withDefaults() Size {
@@ -127,15 +127,15 @@ func drawTimed(t *rapid.T, members scenario.Members, among []scenario.Verb, last
 		seconds := drawBelow(t, "seconds", int(lasts/time.Second)+1)
 		f.When.Span = scenario.Exactly(time.Duration(seconds) * time.Second)
 	case scenario.Upon:
-		f.When.Event, f.When.Nth = drawOne(t, "event", hurting), 1+drawBelow(t, "nth", 20)
+		f.When.Event, f.When.Nth = drawOne(t, "event", triggers), 1+drawBelow(t, "nth", 20)
 	case scenario.About:
 		f.When.Every = max(lasts/4, time.Second)
 	}
 	return scenario.Line(f)
 }
 
-// hurting are the events that can trigger drawn faults.
-var hurting = []scenario.Event{
+// triggers are the events that can trigger drawn faults.
+var triggers = []scenario.Event{
 	scenario.Firing, scenario.Assigning, scenario.Starting, scenario.Finishing, scenario.Losing, scenario.Electing, scenario.Committing,
 }
 
@@ -149,32 +149,31 @@ func Keep(t *rapid.T, s *scenario.Scenario) *sim.Result {
 		t.Fatalf("simtest: %v", err)
 	}
 	if !r.Kept {
-		tell(t, s, seed, "")
+		logScenario(t, s, seed, "")
 	}
-	judge(t, r)
+	requireKept(t, r)
 	return r
 }
 
-// This file draws faults. Rapid shrinks to the first element of a list, which is therefore the simplest one.
+// The functions below draw faults. Rapid shrinks to the first element of a list, so that is the simplest one.
 
-// DrawFault draws a fault that is possible in this cluster, as a line for Fault. It
-// chooses among the given verbs of the language (crash, partition, …), or by default among
-// all that break something, except upgrade, which only works if the cluster's lines
-// contain one. The fault lasts at most 20s and ends by itself.
+// DrawFault draws a fault that is possible in this cluster, as a line for Fault. It chooses among the
+// given verbs of the language (crash, partition, …). The default is all of [scenario.FaultVerbs] except
+// upgrade, which only works if the cluster's lines contain one. The fault ends by itself within 20s.
 func (w *World) DrawFault(among ...string) string {
 	w.Helper()
-	w.begun("DrawFault")
+	w.requireCluster("DrawFault")
 	members := w.run.Scenario().Members
 	return rapid.Map(faults(members, verbs(w.T, among)), scenario.Fault.String).Draw(w.T, "fault")
 }
 
-// verbs reads words that must be verbs which break something.
+// verbs converts words that must be among [scenario.FaultVerbs].
 func verbs(t *rapid.T, words []string) []scenario.Verb {
 	t.Helper()
 	var list []scenario.Verb
 	for _, word := range words {
 		if !slices.Contains(scenario.FaultVerbs(), scenario.Verb(word)) {
-			t.Fatalf("simtest: %q is not a fault that breaks something; choose from %v", word, scenario.FaultVerbs())
+			t.Fatalf("simtest: %q is not a fault that can be drawn; choose from %v", word, scenario.FaultVerbs())
 		}
 		list = append(list, scenario.Verb(word))
 	}
@@ -238,7 +237,7 @@ func drawCut(t *rapid.T, members scenario.Members, f *scenario.Fault) {
 	}
 }
 
-// This file draws numbers bit by bit. Rapid would draw a number with 53 bits, each of which may lead to another world,
+// The functions below draw numbers bit by bit. Rapid would draw a number with 53 bits, each of which may lead to another world,
 // and need hundreds of worlds to shrink it.
 
 // seeds is the number of different seeds. Worlds also differ by everything else that is drawn.
@@ -274,7 +273,7 @@ func below(t *rapid.T, n int) int {
 	return i % n
 }
 
-// drawSome draws up to most of something. It shrinks by leaving out any of them.
+// drawSome draws up to most values. It shrinks by leaving out any of them.
 func drawSome[T any](t *rapid.T, label string, most int, draw func(*rapid.T) T) []T {
 	t.Helper()
 	var some []T

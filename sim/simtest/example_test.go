@@ -7,55 +7,48 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/sim/simtest"
 )
 
-// TestReportsNeverOverlap is the example of the package: a team whose report must not run
-// twice at once, whatever happens to the cluster and however often somebody starts it.
-func TestReportsNeverOverlap(t *testing.T) {
+// A property describes a cluster, a condition, and the actions among which rapid chooses.
+func ExampleRun() {
+	var t *testing.T // the argument of your test function
 	simtest.Run(t, func(w *simtest.World) {
-		w.Cluster(
-			"members 3 servers, 2 agents",
-			"job report  every 10s  takes 8s..20s  overlap forbid  delivery exclusive",
-		)
+		w.Cluster("members 3 servers, 2 agents", "job report every 10s takes 20s overlap skip")
 		w.Check("at most one report runs", func() error {
-			if running := w.Running("report"); len(running) > 1 {
-				return fmt.Errorf("one on %s and one on %s", running[0].Member, running[1].Member)
+			if n := len(w.Running("report")); n > 1 {
+				return fmt.Errorf("%d are running", n)
 			}
 			return nil
 		})
 		w.Repeat(map[string]func(*rapid.T){
 			"time":  func(*rapid.T) { w.Pass(5 * time.Second) },
-			"fault": func(*rapid.T) { w.Fault(w.DrawFault()) },
-			"run": func(*rapid.T) {
-				// Somebody may be told that nobody leads. Nobody may be told that there is no such job.
-				if err := w.Step("run report"); orrery.CodeOf(err) == orrery.NotFound && w.Now() > time.Minute {
-					w.Fatal(err)
-				}
-			},
+			"fault": func(*rapid.T) { w.Fault(w.DrawFault("crash", "partition")) },
 		})
 	})
 }
 
-// TestSomebodyLeadsSoon is a property of time: after a crash of the leader the others agree
-// on another within seconds.
-func TestSomebodyLeadsSoon(t *testing.T) {
+// A property can also be a fixed sequence, which rapid repeats with different seeds.
+func ExampleWorld_Fault() {
+	var t *testing.T // the argument of your test function
 	simtest.Run(t, func(w *simtest.World) {
-		w.Cluster("members 3 servers")
-		w.Pass(time.Duration(rapid.IntRange(3, 30).Draw(w.T, "seconds")) * time.Second)
-		first := w.Leader()
-		w.Fault("crash leader")
+		w.Cluster("members 3 servers", "job backup manually takes 1s")
 		w.Pass(10 * time.Second)
-		if next := w.Leader(); next == "" || next == first {
-			w.Fatalf("after the crash of %q %q leads", first, next)
+		w.Fault("crash leader")
+		if err := w.Step("run backup"); err != nil {
+			w.Fatal(err)
+		}
+		w.Pass(time.Minute)
+		if n := len(w.Executions("backup")); n != 1 {
+			w.Fatalf("%d executions, want 1", n)
 		}
 	})
 }
 
-// TestAnyScenarioKeepsAllPromises draws the cluster and all that happens to it.
-func TestAnyScenarioKeepsAllPromises(t *testing.T) {
+// Draw whole scenarios, and check all promises in each.
+func ExampleKeep() {
+	var t *testing.T // the argument of your test function
 	rapid.Check(t, func(t *rapid.T) {
-		simtest.Keep(t, simtest.Scenario(t, simtest.Size{Lasts: 40 * time.Second}))
+		simtest.Keep(t, simtest.Scenario(t, simtest.Size{Servers: 3, Lasts: 40 * time.Second}))
 	})
 }

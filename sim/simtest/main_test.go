@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestMain has the suite do the same each time, and soon be done, unless flags say
-// otherwise. Some properties fail on purpose: they leave no files, and are shrunk to the end
-// however slow the machine is, since what is left of them is looked at.
+// TestMain makes the suite fast and repeatable, unless flags say otherwise. Some properties fail on purpose.
+// They leave no files, and are shrunk completely on any machine, because tests inspect the result.
 func TestMain(m *testing.M) {
 	usual := map[string]string{
 		"rapid.checks": "8", "rapid.steps": "10", "rapid.seed": "1", "rapid.shrinktime": "5m", "rapid.nofailfile": "true",

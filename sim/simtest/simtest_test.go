@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/simtest"
 )
 
-// listener is a test that hears what a property says, and takes its failure calmly.
+// listener is a test that records the output and the failure of a property.
 type listener struct {
 	testing.TB
 	said   strings.Builder
@@ -34,7 +34,7 @@ func (l *listener) FailNow()                       { panic(errFailed) }
 
 var errFailed = errors.New("failed, as it should")
 
-// failing runs a property that must fail, and returns what was said of it.
+// failing runs a property that must fail, and returns its output.
 func failing(t *testing.T, property func(*simtest.World)) (said string) {
 	t.Helper()
 	l := &listener{TB: t}
@@ -75,8 +75,8 @@ func again(t *testing.T, said string) (*scenario.Scenario, *sim.Result) {
 	return s, r
 }
 
-// TestBrokenOverlapIsCaught plants a bug that needs no fault: the check sees it, and rapid
-// leaves out all faults.
+// TestBrokenOverlapIsCaught plants a bug that needs no fault: the check catches it, and rapid removes all
+// faults.
 func TestBrokenOverlapIsCaught(t *testing.T) {
 	said := failing(t, func(w *simtest.World) {
 		w.Cluster("members 3 servers, 1 agent", "job report every 10s takes 25s overlap forbid", "knob no-overlap-check")
@@ -92,20 +92,20 @@ func TestBrokenOverlapIsCaught(t *testing.T) {
 		})
 		w.Pass(30 * time.Second)
 	})
-	if !strings.Contains(said, "at most one report runs: at ") || !strings.Contains(said, "2 run") {
-		t.Errorf("the check is not told:\n%s", said)
+	if !strings.Contains(said, "at most one report runs: violated at ") || !strings.Contains(said, "2 run") {
+		t.Errorf("the check is not reported:\n%s", said)
 	}
 	s, r := again(t, said)
 	if len(s.Faults) > 0 {
 		t.Errorf("%d faults are left:\n%s", len(s.Faults), said)
 	}
 	if r.Kept {
-		t.Error("what was printed breaks nothing")
+		t.Error("the printed scenario breaks no promise")
 	}
 }
 
-// TestBrokenHandoverIsCaught plants a bug that one change of leaders brings to light: of
-// many faults one is left, and the promises see it.
+// TestBrokenHandoverIsCaught plants a bug that one leader change reveals: the promises catch it, and one fault
+// remains.
 func TestBrokenHandoverIsCaught(t *testing.T) {
 	said := failing(t, func(w *simtest.World) {
 		w.Cluster("members 3 servers", "job tick every 1s", "knob dkron-998", "promise calm within 1s of heal")
@@ -118,19 +118,20 @@ func TestBrokenHandoverIsCaught(t *testing.T) {
 		}
 	})
 	if !strings.Contains(said, "promise every-due-decided-once is broken") {
-		t.Errorf("the promise is not told:\n%s", said)
+		t.Errorf("the promise is not reported:\n%s", said)
 	}
 	s, r := again(t, said)
 	if len(s.Faults) != 1 {
 		t.Errorf("%d faults are left, want 1:\n%s", len(s.Faults), said)
 	}
 	if r.Kept {
-		t.Errorf("what was printed breaks nothing:\n%s", said)
+		t.Errorf("the printed scenario breaks no promise:\n%s", said)
 	}
 }
 
-// TestWhatACheckFindsIsAPromise holds that what was printed fails without the check, though the product is sound.
-func TestWhatACheckFindsIsAPromise(t *testing.T) {
+// TestFailedCheckBecomesAPromise checks that the printed scenario fails without the check, although the
+// product is correct.
+func TestFailedCheckBecomesAPromise(t *testing.T) {
 	cases := map[string]struct {
 		check func(*simtest.World) error
 		want  string
@@ -176,13 +177,13 @@ func TestWhatACheckFindsIsAPromise(t *testing.T) {
 				t.Errorf("want %q in\n%s", c.want, scenario.Print(s))
 			}
 			if r.Kept {
-				t.Errorf("what was printed breaks nothing:\n%s", said)
+				t.Errorf("the printed scenario breaks no promise:\n%s", said)
 			}
 		})
 	}
 }
 
-// TestSameDrawsSameWorld holds that nothing but the draws decides.
+// TestSameDrawsSameWorld checks that a world depends only on the draws.
 func TestSameDrawsSameWorld(t *testing.T) {
 	var hashes []string
 	world := simtest.Property(func(w *simtest.World) {
@@ -203,8 +204,8 @@ func TestSameDrawsSameWorld(t *testing.T) {
 	}
 }
 
-// TestLooks goes through what a property can ask of a world, and see.
-func TestLooks(t *testing.T) {
+// TestInspection covers the methods that inspect a world.
+func TestInspection(t *testing.T) {
 	simtest.Run(t, func(w *simtest.World) {
 		w.Cluster("members 3 servers, 2 agents", "job report manually takes 4s")
 		w.Pass(10 * time.Second)
@@ -240,27 +241,27 @@ func TestLooks(t *testing.T) {
 	})
 }
 
-// TestMisuseIsTold holds that what is asked wrongly fails with what would be right.
-func TestMisuseIsTold(t *testing.T) {
+// TestMisuseIsReported checks that invalid calls fail with a helpful message.
+func TestMisuseIsReported(t *testing.T) {
 	cluster := func(w *simtest.World) { w.Cluster("members 3 servers", "job report manually", "lasts 1m") }
 	cases := map[string]struct {
 		property func(*simtest.World)
 		want     string
 	}{
-		"no cluster":         {func(w *simtest.World) { w.Pass(1) }, "Pass before Cluster"},
-		"two clusters":       {func(w *simtest.World) { cluster(w); cluster(w) }, "one cluster"},
-		"nobody there":       {func(w *simtest.World) { w.Cluster("job report manually") }, "the cluster has no members"},
-		"an unknown knob":    {func(w *simtest.World) { w.Cluster("members 1 server", "knob no-such") }, "unknown knob"},
-		"a misspelled fault": {func(w *simtest.World) { cluster(w); w.Fault("crush leader") }, "did you mean crash?"},
-		"a step as a fault":  {func(w *simtest.World) { cluster(w); w.Fault("run report") }, "use Step"},
-		"a fault as a step":  {func(w *simtest.World) { cluster(w); _ = w.Step("crash leader") }, "use Fault"},
-		"an unknown job":     {func(w *simtest.World) { cluster(w); _ = w.Step("run raport") }, "did you mean report?"},
-		"it is nobody":       {func(w *simtest.World) { cluster(w); w.Fault("crash it") }, "refers to a fault above that hits members"},
-		"two lines":          {func(w *simtest.World) { cluster(w); w.Fault("crash m1\nat 1s crash m2") }, "a single line"},
-		"beyond the end":     {func(w *simtest.World) { cluster(w); w.Pass(2 * time.Minute) }, "no time is left at 1m0s"},
-		"after the end":      {func(w *simtest.World) { cluster(w); w.Finish(); w.Pass(1) }, "Pass after Finish"},
-		"a verb that mends":  {func(w *simtest.World) { cluster(w); w.DrawFault("restart") }, "not a fault that breaks something"},
-		"a knob not noticed": {func(w *simtest.World) { w.Cluster("members 1 server", "must-break calm") }, "that must break"},
+		"no cluster":          {func(w *simtest.World) { w.Pass(1) }, "Pass before Cluster"},
+		"two clusters":        {func(w *simtest.World) { cluster(w); cluster(w) }, "one cluster"},
+		"nobody there":        {func(w *simtest.World) { w.Cluster("job report manually") }, "the cluster has no members"},
+		"an unknown knob":     {func(w *simtest.World) { w.Cluster("members 1 server", "knob no-such") }, "unknown knob"},
+		"a misspelled fault":  {func(w *simtest.World) { cluster(w); w.Fault("crush leader") }, "did you mean crash?"},
+		"a step as a fault":   {func(w *simtest.World) { cluster(w); w.Fault("run report") }, "use Step"},
+		"a fault as a step":   {func(w *simtest.World) { cluster(w); _ = w.Step("crash leader") }, "use Fault"},
+		"an unknown job":      {func(w *simtest.World) { cluster(w); _ = w.Step("run raport") }, "did you mean report?"},
+		"it without a fault":  {func(w *simtest.World) { cluster(w); w.Fault("crash it") }, "refers to a fault above that hits members"},
+		"two lines":           {func(w *simtest.World) { cluster(w); w.Fault("crash m1\nat 1s crash m2") }, "a single line"},
+		"beyond the end":      {func(w *simtest.World) { cluster(w); w.Pass(2 * time.Minute) }, "no time is left at 1m0s"},
+		"after the end":       {func(w *simtest.World) { cluster(w); w.Finish(); w.Pass(1) }, "Pass after Finish"},
+		"a verb that repairs": {func(w *simtest.World) { cluster(w); w.DrawFault("restart") }, "not a fault that can be drawn"},
+		"a knob not noticed":  {func(w *simtest.World) { w.Cluster("members 1 server", "must-break calm") }, "that must break"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -271,7 +272,7 @@ func TestMisuseIsTold(t *testing.T) {
 	}
 }
 
-// TestScenarioOfAnyVerb holds that a scenario can be drawn of each verb alone, for the
+// TestScenarioOfAnyVerb checks that a scenario can be drawn of each verb alone, for the
 // smallest clusters too.
 func TestScenarioOfAnyVerb(t *testing.T) {
 	for _, verb := range scenario.FaultVerbs() {
@@ -289,7 +290,7 @@ func TestScenarioOfAnyVerb(t *testing.T) {
 	}
 }
 
-// TestScenarioShrinks holds that what is drawn whole shrinks to almost nothing.
+// TestScenarioShrinks checks that a drawn scenario shrinks to almost nothing.
 func TestScenarioShrinks(t *testing.T) {
 	l := &listener{TB: t}
 	var last *scenario.Scenario

@@ -32,7 +32,7 @@ func Property(property func(w *World)) func(*rapid.T) {
 		if w.run != nil {
 			w.Finish()
 		}
-		w.whole = true
+		w.returned = true
 	}
 }
 
@@ -43,15 +43,15 @@ func Property(property func(w *World)) func(*rapid.T) {
 // Call Cluster first. Before that, only the methods of [rapid.T] work.
 type World struct {
 	*rapid.T
-	run    *sim.Live
-	seed   uint64
-	text   string   // of Cluster
-	puts   []string // jobs that steps have written, which later lines may name
-	checks []check
-	held   time.Duration // when all checks held last
-	wrong  bool          // one of them did not
-	result *sim.Result   // once it is finished
-	whole  bool          // the property returned normally
+	run         *sim.Live
+	seed        uint64
+	text        string   // of Cluster
+	puts        []string // jobs that steps have written, which later lines may name
+	checks      []check
+	lastHeld    time.Duration // the last time at which all checks held
+	checkFailed bool          // a check failed
+	result      *sim.Result   // once it is finished
+	returned    bool          // the property returned normally
 }
 
 type check struct {
@@ -59,12 +59,12 @@ type check struct {
 	holds func() error
 }
 
-// lookEvery is the virtual time between two runs of the checks. It is shorter than anything worth
+// checkEvery is the virtual time between two runs of the checks. It is shorter than anything worth
 // checking, and long enough to be cheap.
-const lookEvery = 100 * time.Millisecond
+const checkEvery = 100 * time.Millisecond
 
-// usualLasts is the default limit for the length of a world, longer than any property needs.
-const usualLasts = "lasts 24h"
+// defaultLasts is the default limit for the length of a world, longer than any property needs.
+const defaultLasts = "lasts 24h"
 
 // Cluster starts the cluster described by lines of the scenario language. They must include
 // the members (members 3 servers, 2 agents), and can include jobs, clients, tags, knobs,
@@ -77,7 +77,7 @@ func (w *World) Cluster(lines ...string) {
 	}
 	w.text = strings.Join(lines, "\n")
 	if !slices.ContainsFunc(strings.Split(w.text, "\n"), func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "lasts ") }) {
-		w.text += "\n" + usualLasts
+		w.text += "\n" + defaultLasts
 	}
 	s, err := scenario.Parse("cluster", []byte(w.text))
 	if err != nil {
@@ -94,29 +94,28 @@ func (w *World) Cluster(lines ...string) {
 // property. It must not change the world or let time pass.
 func (w *World) Check(name string, holds func() error) {
 	w.Helper()
-	w.begun("Check")
+	w.requireCluster("Check")
 	w.checks = append(w.checks, check{name, holds})
-	w.look()
+	w.runChecks()
 }
 
-func (w *World) look() {
+func (w *World) runChecks() {
 	w.Helper()
 	for _, c := range w.checks {
 		if err := c.holds(); err != nil {
-			w.wrong = true
-			w.Fatalf("%s: at %s it does not hold: %v", c.name, w.run.Now(), err)
+			w.checkFailed = true
+			w.Fatalf("%s: violated at %s: %v", c.name, w.run.Now(), err)
 		}
 	}
-	w.held = w.run.Now()
+	w.lastHeld = w.run.Now()
 }
 
-// Pass lets virtual time pass, in whole milliseconds, and stops before anything of the new
-// time happens.
+// Pass advances virtual time, in whole milliseconds, and stops before any event of the new instant.
 func (w *World) Pass(d time.Duration) {
 	w.Helper()
-	w.standing("Pass")
+	w.requireRunning("Pass")
 	for end := w.run.Now() + d; w.run.Now() < end; {
-		piece := lookEvery - w.run.Now()%lookEvery
+		piece := checkEvery - w.run.Now()%checkEvery
 		w.pass(min(piece, end-w.run.Now()))
 	}
 }
@@ -126,7 +125,7 @@ func (w *World) pass(d time.Duration) {
 	if !w.run.Pass(d) {
 		w.Fatalf("simtest: no time is left at %s: the run has reached its length (set another with a line such as lasts 48h), or the core was healed, which ends it", w.run.Now())
 	}
-	w.look()
+	w.runChecks()
 }
 
 // Fault injects a fault now, written in the language: crash leader for 5s. It returns false
@@ -134,33 +133,33 @@ func (w *World) pass(d time.Duration) {
 // restarted agent is up some milliseconds later.
 func (w *World) Fault(line string) bool {
 	w.Helper()
-	w.standing("Fault")
+	w.requireRunning("Fault")
 	some := false
-	for _, f := range w.read("Fault", line).Faults {
+	for _, f := range w.parseLine("Fault", line).Faults {
 		hit, err := w.run.Strike(f)
 		if err != nil {
 			w.Fatalf("simtest: Fault: %v", err)
 		}
 		some = some || hit
 	}
-	w.look()
+	w.runChecks()
 	return some
 }
 
-// Step sends a user's request in the words of the language: run report, toggle report,
-// cancel report, delete report, pause scheduler, put report every 5s takes 1s. It lets time
-// pass until there is an answer. The error is nil if the request succeeded, and an
-// [orrery.Error] with code Unknown if the user does not know.
+// Step sends a user's request, written in the language: run report, toggle report, cancel report,
+// delete report, pause scheduler, put report every 5s takes 1s. It lets time pass until there is an
+// answer. The error is nil if the request succeeded, and an [orrery.Error] with code Unknown if its
+// result is unknown.
 func (w *World) Step(line string) error {
 	w.Helper()
-	w.standing("Step")
-	st := w.read("Step", line).Steps[0]
+	w.requireRunning("Step")
+	st := w.parseLine("Step", line).Steps[0]
 	r := w.await(func(done func(*orrerypb.Response)) error { return w.run.Take(st, done) })
 	if st.Verb == scenario.StepPut {
 		w.puts = append(w.puts, line)
 	}
 	if r == nil {
-		return orrery.Errorf(orrery.Unknown, "%s: nobody answered", line)
+		return orrery.Errorf(orrery.Unknown, "%s: no answer", line)
 	}
 	if a := r.GetAnswer(); a.GetCode() != "" {
 		return orrery.Errorf(orrery.Code(a.GetCode()), "%s: %s", line, a.GetText())
@@ -175,12 +174,12 @@ func (w *World) Step(line string) error {
 // Step where possible.
 func (w *World) Ask(r *orrerypb.Request) *orrerypb.Response {
 	w.Helper()
-	w.standing("Ask")
+	w.requireRunning("Ask")
 	return w.await(func(done func(*orrerypb.Response)) error { return w.run.Ask(r, done) })
 }
 
-// answerLook is the virtual time between two checks for an answer, about a round trip.
-const answerLook = 10 * time.Millisecond
+// pollEvery is the virtual time between two checks for an answer, about a round trip.
+const pollEvery = 10 * time.Millisecond
 
 func (w *World) await(ask func(done func(*orrerypb.Response)) error) (answer *orrerypb.Response) {
 	w.Helper()
@@ -189,13 +188,13 @@ func (w *World) await(ask func(done func(*orrerypb.Response)) error) (answer *or
 		w.Fatalf("simtest: %v", err)
 	}
 	for !answered {
-		w.pass(answerLook)
+		w.pass(pollEvery)
 	}
 	return answer
 }
 
-// read parses a line without a time, in the context of the current world.
-func (w *World) read(what, line string) *scenario.Scenario {
+// parseLine parses a line without a time, in the context of the current world.
+func (w *World) parseLine(what, line string) *scenario.Scenario {
 	w.Helper()
 	if strings.Contains(line, "\n") {
 		w.Fatalf("simtest: %s takes a single line, not %q", what, line)
@@ -230,40 +229,40 @@ func firstText(err error) string {
 	return err.Error()
 }
 
-// begun fails the property if there is no cluster yet.
-func (w *World) begun(what string) {
+// requireCluster fails the property if there is no cluster yet.
+func (w *World) requireCluster(what string) {
 	w.Helper()
 	if w.run == nil {
 		w.Fatalf("simtest: %s before Cluster: there is no cluster yet", what)
 	}
 }
 
-// standing fails the property if there is no cluster yet, or the world has ended.
-func (w *World) standing(what string) {
+// requireRunning fails the property if there is no cluster yet, or the world has ended.
+func (w *World) requireRunning(what string) {
 	w.Helper()
-	w.begun(what)
+	w.requireCluster(what)
 	if w.result != nil {
 		w.Fatalf("simtest: %s after Finish: the world has ended", what)
 	}
 }
 
-// Finish heals the world, lets it settle, runs the checks once more and judges all promises;
+// Finish heals the world, lets it settle, runs the checks once more and checks all promises;
 // a broken one fails the property. Run calls it at the end unless the property did. The
 // result, with the history, is for properties of the whole run.
 func (w *World) Finish() *sim.Result {
 	w.Helper()
-	w.begun("Finish")
+	w.requireCluster("Finish")
 	if w.result != nil {
 		return w.result
 	}
 	w.result = w.run.Finish()
-	w.look()
-	judge(w.T, w.result)
+	w.runChecks()
+	requireKept(w.T, w.result)
 	return w.result
 }
 
-// judge fails t unless a run did what it should.
-func judge(t *rapid.T, r *sim.Result) {
+// requireKept fails t unless the run kept its promises, or broke those that must break.
+func requireKept(t *rapid.T, r *sim.Result) {
 	t.Helper()
 	if r.Kept {
 		return
@@ -274,7 +273,7 @@ func judge(t *rapid.T, r *sim.Result) {
 		}
 	}
 	if r.MustFail {
-		t.Fatalf("a promise was kept that must break")
+		t.Fatalf("a promise that must break was kept")
 	}
 	t.Fatalf("%s", firstBroken(r))
 }
@@ -294,41 +293,41 @@ func (w *World) close() {
 	if w.run == nil {
 		return
 	}
-	if !w.whole || w.Failed() {
-		w.tell()
+	if !w.returned || w.Failed() {
+		w.logFailure()
 	}
 	w.run.Close()
 }
 
-func (w *World) tell() {
+func (w *World) logFailure() {
 	note := ""
-	if n := w.run.Unsaid(); n > 0 {
-		note = fmt.Sprintf("\nIt lacks %d requests made with Ask, so its run differs from the first of them on.", n)
+	if n := w.run.Omitted(); n > 0 {
+		note = fmt.Sprintf("\nIt lacks %d requests made with Ask, so its run diverges at the first of them.", n)
 	}
 	s := w.run.Scenario()
-	if w.wrong {
-		if p, ok := w.run.Broken(w.held); ok {
+	if w.checkFailed {
+		if p, ok := w.run.Broken(w.lastHeld); ok {
 			s.Promises = append(s.Promises, p)
-			note += "\nIts last promise says what the check found, so it fails by itself: sim shrink and sim cause explain it."
+			note += "\nIts last promise expresses what the check found, so it fails by itself: sim shrink and sim cause explain it."
 		} else {
-			note += "\nThe check is not part of it, and no promise of the language says the same; it may keep all promises."
+			note += "\nThe check is not part of the scenario, and no promise of the language expresses it, so the scenario may pass."
 		}
 	}
-	tell(w.T, s, w.seed, note)
+	logScenario(w.T, s, w.seed, note)
 }
 
-// tell logs how to reproduce a run without rapid.
-func tell(t *rapid.T, s *scenario.Scenario, seed uint64, note string) {
+// logScenario logs how to reproduce a run without rapid.
+func logScenario(t *rapid.T, s *scenario.Scenario, seed uint64, note string) {
 	t.Logf("The run as a scenario. Save it as failed.scenario and repeat it with\n"+
 		"  sim run failed.scenario --seed %d\n  sim report failed.scenario --seed %d -o failed.html%s\n\n%s", seed, seed, note, scenario.Print(s))
 }
 
-// This file has methods that inspect a world. They change nothing, take no virtual time, and send no
+// The methods below inspect a world. They change nothing, take no virtual time, and send no
 // requests to the cluster.
 
 // Now returns the virtual time since the start.
 func (w *World) Now() time.Duration {
-	w.begun("Now")
+	w.requireCluster("Now")
 	return w.run.Now()
 }
 
@@ -337,20 +336,20 @@ func (w *World) Wall() time.Time { return w.History().Start.Add(w.Now()) }
 
 // Leader returns the name of the leader in the highest term, or "" if there is none.
 func (w *World) Leader() string {
-	w.begun("Leader")
+	w.requireCluster("Leader")
 	return w.run.Leader()
 }
 
 // Up reports whether the agent of a member such as m1 runs, even if paused.
 func (w *World) Up(member string) bool {
-	w.begun("Up")
+	w.requireCluster("Up")
 	return w.run.Up(member)
 }
 
 // History returns what has happened so far: real starts and ends of processes, requests and answers
 // of clients, committed entries and leaderships. It grows as time passes and must not be changed.
 func (w *World) History() *promise.History {
-	w.begun("History")
+	w.requireCluster("History")
 	return w.run.History()
 }
 
@@ -372,7 +371,7 @@ func (w *World) Running(job string) []promise.Process {
 
 // Jobs returns the jobs in the committed state, by name.
 func (w *World) Jobs() []orrery.Job {
-	w.begun("Jobs")
+	w.requireCluster("Jobs")
 	var jobs []orrery.Job
 	list := &orrerypb.ListJobsRequest{}
 	for _, view := range w.run.Read(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: list}}).GetJobs() {
@@ -385,7 +384,7 @@ func (w *World) Jobs() []orrery.Job {
 // as many ended ones as the job keeps. It returns none for an unknown job. They are shared and must
 // not be changed.
 func (w *World) Executions(job string) []*orrerypb.ExecutionRecord {
-	w.begun("Executions")
+	w.requireCluster("Executions")
 	list := &orrerypb.ListExecutionsRequest{Job: job, Ascending: true}
 	return w.run.Read(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}).GetExecutions()
 }

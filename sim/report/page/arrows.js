@@ -1,13 +1,13 @@
-// This file draws messages between lanes, and the chain of causes of what is chosen.
+// This file draws messages between lanes, and the chain of causes of the selected event.
 
-const MANY_ARROWS = 2600; // more are a grey mass, and slow; then how much is sent tells more
+const MANY_ARROWS = 2600; // more are an unreadable mass, and slow; the density is drawn instead
 const FEW_ARROWS = 300; // over lanes that show no single events
-const SLACK = 150_000; // µs: how far beside the window an arrow may begin and still be looked for
+const SLACK = 150_000; // µs: how far outside the window a visible arrow may begin
 
 class Arrows {
   constructor(run, view, paint) {
     Object.assign(this, { run, view, paint });
-    this.drawn = []; // [x1, y1, x2, y2, row], to be found again under the pointer
+    this.drawn = []; // [x1, y1, x2, y2, row], for hit testing
   }
 
   draw(ctx, shown, dense) {
@@ -21,8 +21,8 @@ class Arrows {
     if (drawn.length < 70) drawn.forEach((a) => this.words(ctx, a));
   }
 
-  // inWindow lists the messages of which an end is in the window. Where events had to be
-  // counted there may be a hundred thousand: those of raft and gossip are not looked at.
+  // inWindow lists the messages with an end in the window. In density mode there may be a
+  // hundred thousand, so those of raft and gossip are skipped.
   inWindow(seen, dense) {
     const { run, view } = this;
     const slack = Math.min(SLACK, view.to - view.from);
@@ -38,14 +38,14 @@ class Arrows {
     return list;
   }
 
-  // messageAt is the message that ends at a row, or that begins there and never ends.
+  // messageAt returns the message that ends at a row, or that begins there and never arrives.
   messageAt(row) {
     const { run } = this;
     const other = run.otherEnd(row), lane = run.lane[row];
     if (other < 0) return null;
     if (run.kind[row] === KIND.sent) {
       for (const e of run.effects(row)) if (run.kind[e] === KIND.arrived || run.kind[e] === KIND.dropped) return null;
-      const why = run.message(row); // what the network said when it took it
+      const why = run.message(row); // the network's verdict when it was sent
       return why || run.at[row] < run.end - 1e6 ? { row, from: run.at[row], to: run.at[row], fromLane: lane, toLane: other, lost: why || "under way", half: true } : null;
     }
     if (run.kind[row] !== KIND.arrived && run.kind[row] !== KIND.dropped) return null;
@@ -84,7 +84,7 @@ class Arrows {
     ctx.fillText(text, x + 7, y);
   }
 
-  // drawChosen draws the chain of causes of the chosen event, and its effects.
+  // drawChosen draws the causes and effects of the selected event.
   drawChosen(ctx) {
     const { view, paint, run } = this;
     if (!view.chosen || view.chosen.type !== "event") return;
@@ -115,7 +115,7 @@ class Arrows {
     });
   }
 
-  // near is the row of the message that passes closest to a point, -1 if none is close.
+  // near returns the row of the message that passes closest to a point, or -1 if none is close.
   near(x, y) {
     let best = -1, least = 6;
     for (const [x1, y1, x2, y2, row] of this.drawn) {

@@ -1,10 +1,10 @@
 "use strict";
 
-// This file unpacks a run and answers questions about it. It draws nothing and knows no
-// page: the agent's own screens can use it as it is. The packing is told in columns.go.
+// This file unpacks a run and answers queries about it. It draws nothing and does not depend on
+// the page. The format is described at the type columns in recorder.go.
 //
-// Moments are microseconds of virtual time. A row is the place of an event in the columns,
-// a step its number in the trace: they differ where events were left out.
+// Times are microseconds of virtual time. A row is the index of an event in the columns, a
+// step its number in the trace: they differ where events were left out.
 
 const KIND = { delivered: 1, sent: 2, arrived: 3, dropped: 4, emitted: 5, noted: 6, faulted: 7, told: 8, said: 9 };
 const KIND_WORDS = ["", "delivered", "sent", "arrived", "dropped", "emitted by an actor", "noted", "fault", "client", "printed"];
@@ -21,7 +21,7 @@ async function inflate(base64) {
   return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
-// parts cuts the payload where the lengths say.
+// parts splits the payload at its length prefixes.
 function parts(bytes) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const all = [];
@@ -65,8 +65,8 @@ class Run {
     this.sortIntoLanes();
   }
 
-  // readWords resolves the columns that hold words. One that is used for the first time
-  // is not numbered there, so the three have to be walked through together.
+  // readWords resolves the three columns of words. A word has no number at its first use, so
+  // the columns must be read together.
   readWords(lengths, bytes, columns) {
     const ends = [];
     let end = 0;
@@ -90,7 +90,7 @@ class Run {
     this.laneOfName = new Map(this.lanes.map((l, i) => [l.name, i]));
   }
 
-  // word is the text of a number; -1 is none.
+  // word returns the text with a number; -1 is none.
   word(n) {
     if (n < 0) return "";
     let text = this.wordCache.get(n);
@@ -102,8 +102,8 @@ class Run {
     return text;
   }
 
-  // linkCauses finds the row of each cause: -1 where there is none, -2 where it was left
-  // out. effects are the other way round: those of row i are effectRows from effectStart[i].
+  // linkCauses finds the row of each cause: -1 if there is none, -2 if it was left out. effects
+  // is the inverse: those of row i are in effectRows, starting at effectStart[i].
   linkCauses(column) {
     const n = this.n;
     this.cause = new Int32Array(n);
@@ -123,9 +123,9 @@ class Run {
     }
   }
 
-  // rowOfStep is the row of a step, -2 when it was left out. Rows before guess end there.
+  // rowOfStep returns the row of a step, or -2 if it was left out. It searches the rows before guess.
   rowOfStep(step, guess = this.n) {
-    if (this.n && step <= this.n && this.step[step - 1] === step) return step - 1; // nothing was left out up to it
+    if (this.n && step <= this.n && this.step[step - 1] === step) return step - 1; // no earlier step was left out
     let lo = 0, hi = guess;
     while (lo < hi) {
       const mid = (lo + hi) >> 1;
@@ -139,7 +139,7 @@ class Run {
     return this.effectRows.subarray(this.effectStart[row], this.effectStart[row + 1]);
   }
 
-  // chain is the row and its causes, the latest first.
+  // chain returns the row and its causes, latest first.
   chain(row, limit = 400) {
     const rows = [];
     for (let r = row; r >= 0 && rows.length < limit; r = this.cause[r]) rows.push(r);
@@ -162,23 +162,23 @@ class Run {
     return this.laneRows.subarray(this.laneStart[lane], this.laneStart[lane + 1]);
   }
 
-  // firstAt is the first row not before a moment.
+  // firstAt returns the first row at or after a time.
   firstAt(t) {
     return lowerBound(this.n, (i) => this.at[i] >= t);
   }
 
-  // firstOfLane is the place among the rows of a lane of the first not before a moment.
+  // firstOfLane returns the index, among the rows of a lane, of the first one at or after a time.
   firstOfLane(rows, t) {
     return lowerBound(rows.length, (i) => this.at[rows[i]] >= t);
   }
 
-  // otherEnd is the lane at the other end of a frame; -1 when that is none.
+  // otherEnd returns the lane at the other end of a frame, or -1.
   otherEnd(row) {
     const lane = this.laneOfName.get(this.word(this.peer[row]));
     return lane === undefined ? -1 : lane;
   }
 
-  // title says in a few words what an event is.
+  // title describes an event in a few words.
   title(row) {
     return this.word(this.what[row]);
   }
@@ -187,7 +187,7 @@ class Run {
     return this.word(this.text[row]);
   }
 
-  // who says where an event happened.
+  // who returns where an event happened.
   who(row) {
     const lane = this.lanes[this.lane[row]].name || "the world";
     const peer = this.word(this.peer[row]);
@@ -200,7 +200,7 @@ class Run {
   }
 }
 
-// lowerBound is the first of n places at which the condition, false before, is true.
+// lowerBound returns the first of n indexes at which a monotonic condition is true.
 function lowerBound(n, isTrue) {
   let lo = 0, hi = n;
   while (lo < hi) {
@@ -211,7 +211,7 @@ function lowerBound(n, isTrue) {
   return lo;
 }
 
-// clock shows a moment as a trace does, with as many digits as asked for.
+// clock formats a time as in a trace, with the given number of decimals.
 function clock(micros, digits = 3) {
   const sign = micros < 0 ? "-" : "";
   const all = Math.abs(Math.round(micros));
@@ -220,7 +220,7 @@ function clock(micros, digits = 3) {
   return digits ? text + "." + String(all % 1e6).padStart(6, "0").slice(0, digits) : text;
 }
 
-// span shows a length of time in the unit that suits it.
+// span formats a duration in a suitable unit.
 function span(micros) {
   const abs = Math.abs(micros);
   const say = (n, unit) => `${Number(n.toFixed(n < 10 ? 2 : n < 100 ? 1 : 0))} ${unit}`;

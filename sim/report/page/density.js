@@ -1,19 +1,19 @@
-// This file draws how much happens in a lane, where there is too much to draw each event.
+// This file draws the density of events in a lane, where there are too many to draw each one.
 
-const MANY_EVENTS = 400_000; // more are taken from counts that were made once
+const MANY_EVENTS = 400_000; // above this, precomputed counts are used
 const BINS = 4096;
-const LOST = FAMILIES; // what was dropped, whatever its family
+const LOST = FAMILIES; // dropped frames of any family
 const LAYERS = FAMILIES + 1;
 
 class Density {
   constructor(run, view, paint) {
     Object.assign(this, { run, view, paint });
-    this.bins = []; // by lane: how much there is in each 4096th of the run, layer by layer
+    this.bins = []; // by lane: the count in each 4096th of the run, by layer
   }
 
-  // draw shows how much happens, a column of pixels a time, stacked by families, on
-  // the lower part of the lane. Its height grows as the logarithm, so that a single event
-  // is seen beside a thousand. What was lost stands on top.
+  // draw shows the number of events per column of pixels, stacked by family, in the lower part
+  // of the lane. The scale is logarithmic, so that a single event is visible beside a thousand.
+  // Lost frames are on top.
   draw(ctx, lane, fromCounts) {
     const { view, paint } = this;
     const columns = Math.ceil((view.width - GUTTER) / 2);
@@ -50,7 +50,7 @@ class Density {
     return counts;
   }
 
-  // binned takes the counts of a whole lane, which are made when they are first needed.
+  // binned returns the counts of a whole lane, computed on first use.
   binned(lane, columns) {
     const { view, run } = this;
     const whole = view.whole(), { begin } = run;
@@ -69,8 +69,8 @@ class Density {
   }
 }
 
-// layerOf is where an event counts: a frame of which the network said something when it
-// was sent is lost, too.
+// layerOf returns the layer of an event. A frame that the network rejected when it was sent
+// counts as lost too.
 function layerOf(run, row) {
   const kind = run.kind[row];
   return kind === KIND.dropped || (kind === KIND.sent && run.text[row] >= 0) ? LOST : run.family[row];

@@ -1,6 +1,6 @@
-// This file finds events: by the text that they hold, by step, by moment.
+// This file finds events by text, step or time.
 
-// find returns the rows of the events in which the text stands, all of them, in order.
+// find returns the rows of all events that contain the text, in order.
 function find(run, text) {
   const wanted = text.toLowerCase();
   if (!wanted) return [];
@@ -12,8 +12,8 @@ function find(run, text) {
   return rows;
 }
 
-// wordsThatHold marks the numbers of words, moved by one so that none has a place. Words
-// are decoded many at once, which is much faster than one by one.
+// wordsThatHold marks the words that contain the text, by their number plus one, so that -1
+// has an index. Words are decoded in batches, which is much faster than one by one.
 function wordsThatHold(run, wanted) {
   const n = run.wordEnds.length;
   const holds = new Uint8Array(n + 1);
@@ -28,7 +28,7 @@ function wordsThatHold(run, wanted) {
   return holds;
 }
 
-// readMoment understands 1:02:03.5, 02:03, 90s, 1.5m and 12ms; undefined for anything else.
+// readMoment parses 1:02:03.5, 02:03, 90s, 1.5m and 12ms; undefined for anything else.
 function readMoment(text) {
   const unit = /^(\d+(?:\.\d+)?)\s*(us|µs|ms|s|m|min|h)$/.exec(text.trim());
   if (unit) return unit[1] * { us: 1, µs: 1, ms: 1e3, s: 1e6, m: 6e7, min: 6e7, h: 3.6e9 }[unit[2]];
@@ -36,7 +36,7 @@ function readMoment(text) {
   if (clockText) return ((+clockText[1] || 0) * 3600 + +clockText[2] * 60 + +clockText[3]) * 1e6;
 }
 
-// namesIn finds the members and jobs that a sentence names: first the longer names.
+// namesIn finds the members and jobs that a sentence names, longer names first.
 function namesIn(run, text) {
   const whole = (name) => new RegExp(`(^|[^\\w-])${name.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}($|[^\\w-])`).test(text);
   const lanes = run.lanes.map((l, i) => i).filter((i) => run.lanes[i].name && whole(run.lanes[i].name));
@@ -50,7 +50,7 @@ function attemptIn(run, text) {
   return m ? run.bars.findIndex((b) => b.exec === +m[1] && b.slot === +m[2] && b.n === +m[3]) : -1;
 }
 
-// processRow is the event that tells of the start or end of an attempt's process.
+// processRow returns the event for the start or end of an attempt's process.
 function processRow(run, bar, verb) {
   const t = verb === "started" ? bar.started : bar.ended;
   const begin = `${run.jobs[bar.job].name} ${bar.exec}.${bar.slot}.${bar.n} ${verb}`;
@@ -61,7 +61,7 @@ function processRow(run, bar, verb) {
   return -1;
 }
 
-// stateRow is the event of the state about an attempt at a moment.
+// stateRow returns the state's event about an attempt at a given time.
 function stateRow(run, bar, t) {
   const about = `attempt={execution=${bar.exec} `;
   for (let row = run.firstAt(t - 1); row < run.n && run.at[row] <= t + 1; row++) {
@@ -70,7 +70,7 @@ function stateRow(run, bar, t) {
   return -1;
 }
 
-// nearest is the row of a lane that is closest to a moment, -1 if the lane has none.
+// nearest returns the row of a lane that is closest to a time, or -1 if the lane has none.
 function nearest(run, lane, t) {
   const rows = run.rowsOfLane(lane);
   const k = run.firstOfLane(rows, t);

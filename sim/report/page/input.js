@@ -1,5 +1,4 @@
-// This file turns what a person does with wheel, fingers, mouse and keys into changes of
-// what is looked at.
+// This file turns wheel, touch, mouse and keyboard input into changes of the view.
 
 const WHEEL = 0.0016;
 
@@ -46,8 +45,8 @@ class Input {
     canvas.addEventListener("dblclick", (e) => e.offsetX > GUTTER && view.zoom(0.2, view.t(e.offsetX)));
   }
 
-  // wheel zooms at the pointer; sideways, or with shift, it pans, and over the names it
-  // scrolls the rows.
+  // wheel zooms at the pointer. Sideways or with shift it pans, and over the names it scrolls
+  // the rows.
   wheel(e, name) {
     const { view } = this.app;
     e.preventDefault();

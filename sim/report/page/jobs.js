@@ -1,5 +1,5 @@
-// This file draws the jobs: a row each, its due times as ticks with the window in which
-// they have to be fired, and below them the attempts as bars on the members that ran them.
+// This file draws a row for each job: its due times as ticks with the window in which they must
+// be fired, and below them the attempts as bars.
 
 const TICKS = 15; // height of the due times
 const BAR = 11, LEVEL = 13;
@@ -46,8 +46,8 @@ class Jobs {
     this.drawDues(ctx, job, y);
   }
 
-  // drawDues draws the causes of executions: a tick for a due time, hollow when it was
-  // skipped and red when no decision speaks of it, a diamond for what was asked for or follows another job.
+  // drawDues draws the causes of executions: a tick for a due time, hollow if it was skipped and
+  // red if it has no decision, and a diamond for a manual or chained execution.
   drawDues(ctx, job, y) {
     const { view, run, paint } = this;
     const dues = view.jobDues[job];
@@ -75,7 +75,7 @@ class Jobs {
     }
   }
 
-  // drawWindow shades the time in which a due time may be fired and is not missed.
+  // drawWindow shades the time in which a due time can be fired without a misfire.
   drawWindow(ctx, d, next, y) {
     const { view, run, paint } = this;
     const a = area(view, d.at, Math.min(d.at + run.window, next), 0);
@@ -104,14 +104,14 @@ class Jobs {
       const a = area(view, view.barFrom(i), view.barTo(i), 2.5);
       if (!a) continue;
       const bad = this.run.bars[i].outcome > 1 ? 1 : 0;
-      if (a.x + a.w - right[level] < 1 && bad <= worst[level]) continue; // it would hide behind the one before
+      if (a.x + a.w - right[level] < 1 && bad <= worst[level]) continue; // hidden behind the previous one
       right[level] = a.x + a.w;
       worst[level] = bad;
       this.drawBar(ctx, i, a, top + level * LEVEL);
     }
   }
 
-  // drawBar draws what the log says of an attempt as an outline, and its process filled.
+  // drawBar draws an attempt as an outline, and the run time of its process filled.
   drawBar(ctx, i, a, y) {
     const { view, run, paint } = this;
     const b = run.bars[i];
@@ -141,7 +141,7 @@ class Jobs {
     this.targets.push({ x: a.x - 1, y, w: Math.max(4, a.w + 2), h: BAR, type: "bar", i });
   }
 
-  // hatch marks an attempt that was lost, beside its words.
+  // hatch marks a lost attempt, beside its label.
   hatch(ctx, p, y) {
     const words = p.w > 90 ? 70 : 0;
     ctx.fillStyle = this.paint.pattern(ctx, "down", this.paint.bg);

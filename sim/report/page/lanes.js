@@ -1,5 +1,5 @@
-// This file draws the space-time diagram: a lane a member, who leads, what is broken, and
-// what happens, each event for itself or, where there are too many, as how much there is.
+// This file draws the space-time diagram: a lane for each member, with leaderships, faults and
+// events. Where there are too many events, it draws their density.
 
 class Lanes {
   constructor(run, view, paint, arrows) {
@@ -9,17 +9,17 @@ class Lanes {
     this.faults = this.onLane(run.faults, (f) => f.lanes);
     this.absences = this.onLane(run.down, (d) => [d.lane]);
     this.density = new Density(run, view, paint);
-    this.targets = []; // what was drawn where, to be found again under the pointer
+    this.targets = []; // the drawn shapes, for hit testing
   }
 
-  // onLane lists, for each lane, the places in list of what lies on it.
+  // onLane returns, for each lane, the indexes of the items of list that lie on it.
   onLane(list, lanesOf) {
     const all = this.run.lanes.map(() => []);
     list.forEach((x, i) => lanesOf(x).forEach((lane) => all[lane].push(i)));
     return all;
   }
 
-  // marksOf lists the events of a lane that are drawn even where there are too many.
+  // marksOf lists the events of a lane that are drawn even in density mode.
   marksOf(lane) {
     const marks = [];
     for (const row of this.run.rowsOfLane(lane)) {
@@ -65,7 +65,7 @@ class Lanes {
     drawScroll(ctx, view, paint, view.scroll.lanes, view.lanesHeight, top, height);
   }
 
-  // drawEvidence points from the axis to the moments at which a promise was seen broken.
+  // drawEvidence marks the times at which a promise was violated.
   drawEvidence(ctx) {
     const { view, paint, run } = this;
     font(ctx, 12, 700);
@@ -96,7 +96,7 @@ class Lanes {
     for (const i of this.absences[lane]) this.drawDown(ctx, run.down[i], i, y, h);
   }
 
-  // drawReign shows who leads. One that another leads in a later term does not know it.
+  // drawReign draws a leadership. It is hatched while there is a leader in a later term.
   drawReign(ctx, reign, i, y, h) {
     const { view, paint, run } = this;
     const a = area(view, reign.from, reign.to);
@@ -123,10 +123,10 @@ class Lanes {
     const { view, paint, run } = this;
     const kind = kindOfFault[f.verb] || "other";
     const a = area(view, f.from, f.to);
-    if (!a || kind === "down") return; // drawDown shows what came of it
+    if (!a || kind === "down") return; // drawDown shows its effect
     const colour = paint.faultColour(f.verb);
-    const words = Math.min(y + h - 8, y + 11 + 12 * view.band.level[i] + (h >= 48 && this.reigns[lane].length ? 14 : 0)); // below who leads
-    // Who leads is more telling than what the strip on top says as well.
+    const words = Math.min(y + h - 8, y + 11 + 12 * view.band.level[i] + (h >= 48 && this.reigns[lane].length ? 14 : 0)); // below the leadership
+    // The leadership takes precedence: the strip at the top names the fault too.
     const crowded = h < 48 && this.reigns[lane].some((k) => area(view, run.leaders[k].from, run.leaders[k].to) && meets(run.leaders[k], f));
     font(ctx, 10, 600);
     ctx.textBaseline = "middle";
@@ -143,8 +143,8 @@ class Lanes {
     this.targets.push({ x: a.x, y, w: a.w, h, type: "fault", i, weak: true });
   }
 
-  // drawCut marks a side of a cut: the first at the upper edge of its lanes, the other at
-  // the lower one.
+  // drawCut marks a side of a cut: the first at the upper edge of its lanes, the second at the
+  // lower edge.
   drawCut(ctx, f, lane, a, y, h, colour) {
     const edge = !f.side || f.side.includes(lane) ? y + 1 : y + h - 4;
     ctx.fillStyle = colour;
@@ -174,7 +174,7 @@ class Lanes {
     this.targets.push({ x: a.x, y, w: a.w, h, type: "down", i, weak: true });
   }
 
-  // drawNoise shades what strikes everybody over all lanes.
+  // drawNoise shades all lanes for faults that affect every member.
   drawNoise(ctx, top, height) {
     const { view, paint, run } = this;
     for (const f of run.faults) {
@@ -188,7 +188,7 @@ class Lanes {
     }
   }
 
-  // drawFaults writes what the nemesis did into the strip above the lanes.
+  // drawFaults lists the faults in the strip above the lanes.
   drawFaults(ctx) {
     const { view, paint, run } = this;
     const height = view.faultsHeight();
@@ -225,7 +225,7 @@ class Lanes {
     line(ctx, GUTTER, y, view.width, y, paint.line);
   }
 
-  // drawEvents draws what happens in the lanes and says whether it had to count.
+  // drawEvents draws the events in the lanes, and returns whether it used density mode.
   drawEvents(ctx, shown) {
     const { view, run } = this;
     const first = run.firstAt(view.from), last = run.firstAt(view.to);
@@ -260,7 +260,7 @@ class Lanes {
   drawMarks(ctx, lane) {
     const { view, paint, run } = this;
     const h = view.laneHeight[lane], y = view.laneY(lane);
-    const last = new Map(); // by sign: where one was drawn
+    const last = new Map(); // by symbol: where it was last drawn
     for (const m of this.marks[lane]) {
       const t = run.at[m.row];
       if (t < view.from || t > view.to) continue;
@@ -320,12 +320,12 @@ class Lanes {
   }
 }
 
-// meets says whether two spans of time have a moment in common.
+// meets reports whether two periods overlap.
 function meets(a, b) {
   return (a.to < 0 || a.to >= b.from) && (b.to < 0 || b.to >= a.from);
 }
 
-// cutWords says of a lane from whom a cut keeps it.
+// cutWords describes which members a cut separates a lane from.
 function cutWords(run, f, lane) {
   const first = !f.side || f.side.includes(lane);
   const others = f.lanes.filter((l) => (f.side || []).includes(l) !== first).map((l) => run.lanes[l].name);
@@ -334,7 +334,7 @@ function cutWords(run, f, lane) {
   return `${f.verb === "clog" ? "clogged" : "cut off"} from ${whom}`;
 }
 
-// signOf is the mark of what happens to a member; undefined for what is a dot like others.
+// signOf returns the symbol for an event of a member; undefined for a plain dot.
 function signOf(text) {
   if (text.startsWith("became candidate")) return { sign: "△", colour: "accent" };
   if (text.startsWith("became leader")) return { sign: "★", colour: "leader" };
@@ -345,7 +345,7 @@ function signOf(text) {
   if (text.startsWith("snapshot taken")) return { sign: "◫", colour: "soft" };
 }
 
-// dot draws one event: its form tells its kind.
+// dot draws one event. Its shape shows its kind.
 function dot(ctx, kind, x, y, size) {
   ctx.beginPath();
   switch (kind) {

@@ -1,11 +1,11 @@
-// This file draws the whole run in one strip, with the window in it, and moves that.
+// This file draws the whole run in one strip, with a draggable window.
 
 class Minimap {
   constructor(run, view, paint) {
     Object.assign(this, { run, view, paint });
     this.servers = run.lanes.map((l, i) => i).filter((i) => run.lanes[i].kind === "server").slice(0, 9);
     this.counts = null;
-    this.picture = document.createElement("canvas"); // all but the window, drawn once
+    this.picture = document.createElement("canvas"); // everything but the window, drawn once
     this.key = "";
   }
 
@@ -96,8 +96,8 @@ class Minimap {
     });
   }
 
-  // grab begins a drag at a place: of an edge of the window, of the window, or, beside
-  // it, of the window brought there. It returns what a move does.
+  // grab starts a drag: of an edge of the window, or of the window, which jumps to the pointer if
+  // that is outside. It returns the handler for moves.
   grab(x) {
     const { view } = this;
     const x1 = this.x(view.from), x2 = this.x(view.to);

@@ -1,11 +1,11 @@
-// This file holds what everything drawn has in common: colours, patterns, letters. What a
-// colour says is always said by a pattern, a sign or a word as well.
+// This file has the shared colours, patterns and text helpers. Colour is never the only cue:
+// there is always a pattern, a symbol or a label too.
 
 const FONT = "system-ui, -apple-system, 'Segoe UI', Roboto, 'DejaVu Sans', sans-serif";
 const GLYPHS = ["…", "✓", "✗", "?", "⊘", "–"]; // by outcome
 const FAMILY_NAMES = ["actors", "raft", "gossip", "sessions", "attempts", "clients"];
 
-// kindOfFault sorts verbs by what they do to whom they hit.
+// kindOfFault classifies verbs by their effect on their targets.
 const kindOfFault = {
   crash: "down", "power-loss": "down", tear: "down", leave: "down", restart: "down", "rolling-restart": "down", upgrade: "down", rekey: "down",
   pause: "pause", slow: "pause",
@@ -21,7 +21,7 @@ class Paint {
     this.read();
   }
 
-  // read takes the colours of the style sheet, as light or dark has them.
+  // read takes the colours of the current theme from the style sheet.
   read() {
     const style = getComputedStyle(this.root);
     const names = ["bg", "panel", "ink", "soft", "faint", "line", "accent", "leader", "bad", "good",
@@ -38,7 +38,7 @@ class Paint {
     return this[kindOfFault[verb] || "other"];
   }
 
-  // pattern is a tile of a colour: what it is made of tells kinds apart without the colour.
+  // pattern returns a tile in a colour. Its shape distinguishes kinds without the colour.
   pattern(ctx, kind, colour) {
     const key = kind + colour;
     if (!this.patterns.has(key)) this.patterns.set(key, ctx.createPattern(tile(kind, colour), "repeat"));
@@ -72,7 +72,7 @@ function tile(kind, colour) {
   return canvas;
 }
 
-// fit makes a canvas as large as its place, sharp on any screen, and returns its size.
+// fit sizes a canvas to its element at the screen's pixel ratio, and returns its size.
 function fit(canvas) {
   const ratio = window.devicePixelRatio || 1;
   const { width, height } = canvas.getBoundingClientRect();
@@ -89,7 +89,7 @@ function font(ctx, size, weight = 400) {
   ctx.font = `${weight} ${size}px ${FONT}`;
 }
 
-// clip cuts a text to a width; "" when nothing of use is left.
+// clip shortens a text to a width; "" if nothing useful remains.
 function clip(ctx, text, width) {
   if (width < 14) return "";
   if (ctx.measureText(text).width <= width) return text;
@@ -102,7 +102,7 @@ function clip(ctx, text, width) {
   return lo > 1 ? text.slice(0, lo) + "…" : "";
 }
 
-// ticks are the moments to write on the axis: round ones, about 110 pixels apart.
+// ticks returns round times for the axis, about 110 pixels apart.
 function ticks(view) {
   const steps = [];
   for (let s = 1; s <= 1e8; s *= 10) steps.push(s, 2 * s, 5 * s);
@@ -136,8 +136,8 @@ function drawAxis(ctx, view, paint) {
   line(ctx, 0, AXIS - 0.5, view.width, AXIS - 0.5, paint.line);
 }
 
-// drawGrid draws what runs through a canvas from top to bottom: round moments, the heal,
-// the evidence, the moment under the pointer.
+// drawGrid draws the vertical lines: round times, the heal, the evidence, and the time under
+// the pointer.
 function drawGrid(ctx, view, paint, top, height) {
   for (const t of ticks(view).all) {
     const x = Math.round(view.x(t)) + 0.5;
@@ -152,7 +152,7 @@ function drawMoments(ctx, view, paint, top, height) {
   if (view.cursor !== undefined) vertical(ctx, view, view.cursor, paint.soft, [1, 3], top, height);
 }
 
-// drawScroll shows at the right edge which part of the rows is in sight, if not all are.
+// drawScroll draws a scroll indicator at the right edge, unless all rows are visible.
 function drawScroll(ctx, view, paint, scroll, all, top, height) {
   const room = height - top;
   if (all <= height + 1) return;
@@ -177,7 +177,7 @@ function line(ctx, x1, y1, x2, y2, colour, width = 1) {
   ctx.stroke();
 }
 
-// area is the piece of a time on the canvas that lies in the window; null if none does.
+// area returns the visible part of a period on the canvas, or null.
 function area(view, from, to, least = 2) {
   const end = to < 0 ? view.run.end : to;
   if (from > view.to || end < view.from) return null;
@@ -186,7 +186,7 @@ function area(view, from, to, least = 2) {
   return right > x ? { x, w: right - x, open: from < view.from } : null;
 }
 
-// label writes into an area, from its left end, if there is room.
+// label writes a text at the left end of an area, if it fits.
 function label(ctx, text, a, y, colour, pad = 5) {
   const shown = clip(ctx, text, a.w - 2 * pad);
   if (!shown) return;
@@ -194,7 +194,7 @@ function label(ctx, text, a, y, colour, pad = 5) {
   ctx.fillText(shown, a.x + pad, y);
 }
 
-// fitting is the first of some texts that has room in an area; "" when none does.
+// fitting returns the first of some texts that fits into an area, or "".
 function fitting(ctx, a, ...texts) {
   return texts.find((text) => ctx.measureText(text).width <= a.w - 10) || "";
 }

@@ -1,5 +1,5 @@
-// This file writes what is chosen into the panel beside the picture, and the events of the
-// window into a table, for whom a picture says little.
+// This file shows the selection in the panel beside the diagram, and the visible events in a
+// table, as an accessible alternative to the diagram.
 
 const TABLE_ROWS = 300;
 
@@ -74,7 +74,7 @@ class Panel {
     return el("ol", { class: "events" }, ...items);
   }
 
-  // link leads to an event; how far in time it is from another is what one wants to know.
+  // link leads to an event, and shows its distance in time from another one.
   link(row, from) {
     const { run } = this;
     const d = run.at[row] - run.at[from];
@@ -177,7 +177,7 @@ class Panel {
     return {
       title: `${run.lanes[r.lane].name} leads in term ${r.term}`,
       facts: [["from", clock(r.from)], ["to", r.to < 0 ? "the end of the run" : `${clock(r.to)} (${span(r.to - r.from)})`]],
-      more: this.around(r.lane, r.from, "It began with"),
+      more: this.around(r.lane, r.from, "Started by"),
     };
   }
 
@@ -187,7 +187,7 @@ class Panel {
     return {
       title: `${run.lanes[d.lane].name} ${d.why}`,
       facts: [["from", clock(d.from)], ["to", d.to < 0 ? "the end of the run" : `${clock(d.to)} (${span(d.to - d.from)})`]],
-      more: this.around(d.lane, d.from, "It began with"),
+      more: this.around(d.lane, d.from, "Started by"),
     };
   }
 
@@ -200,8 +200,7 @@ class Panel {
   }
 }
 
-// drawTable lists the events of the window; of the lane that the keyboard is in, if it is
-// in one.
+// drawTable lists the events in the window, only those of the focused lane if there is one.
 function drawTable(run, view, body, caption, choose) {
   const lane = view.lane >= 0 ? run.rowsOfLane(view.lane) : null;
   const rows = [];
@@ -229,7 +228,7 @@ function wall(run, t) {
   return new Date(run.start + t / 1000).toISOString().replace("T", " ").replace(".000Z", "").replace("Z", "");
 }
 
-// spread breaks a message into a line a field, indented as deep as its braces.
+// spread formats a message with one field per line, indented by its braces.
 function spread(text) {
   let depth = 0, out = "";
   for (let i = 0; i < text.length; i++) {

@@ -1,5 +1,4 @@
-// This file puts the page together: it unpacks the run, draws when something changed, and
-// does what was asked for.
+// This file assembles the page: it unpacks the run, redraws after changes, and runs commands.
 
 class App {
   constructor(run) {
@@ -66,9 +65,9 @@ class App {
     this.measure();
   }
 
-  // Choosing.
+  // Selection.
 
-  // choose makes something what the panel tells of, and with reveal brings it into view.
+  // choose selects an item for the panel. With reveal, it scrolls the item into view.
   choose(chosen, reveal) {
     this.view.chosen = chosen;
     if (chosen) {
@@ -91,7 +90,7 @@ class App {
     if (view.job >= 0) view.revealJob(view.job);
   }
 
-  // at is what lies under a point: the last thing drawn there, things before areas.
+  // at returns the topmost item under a point; events take precedence over areas.
   at(name, x, y) {
     if (x < GUTTER) return null;
     const targets = (name === "lanes" ? this.lanes : this.jobs).targets;
@@ -120,7 +119,7 @@ class App {
     this.canvas[name].focus({ preventScroll: true });
   }
 
-  // crowd is the event closest to a point of a lane in which events are not drawn one by one.
+  // crowd returns the event closest to a point in a lane that is drawn in density mode.
   crowd(x, y) {
     const lane = this.view.laneAt(y);
     if (lane < 0) return null;
@@ -166,9 +165,9 @@ class App {
     this.invalidate();
   }
 
-  // What keys do.
+  // Keyboard commands.
 
-  // middle is what a zoom by the keyboard keeps in place: what is chosen, if it is in sight.
+  // middle returns the fixed point of a keyboard zoom: the selection, if it is visible.
   middle() {
     const { view, run } = this;
     const t = view.chosen?.type === "event" ? run.at[view.chosen.i] : view.chosen?.type === "bar" ? view.barFrom(view.chosen.i) : -1;
@@ -185,7 +184,7 @@ class App {
     this.invalidate();
   }
 
-  // stepLane goes to the next event of the lane, of those families that are shown.
+  // stepLane goes to the next event in the lane among the visible families.
   stepLane(by) {
     const { view, run } = this;
     if (view.lane < 0) this.moveLane(1);
@@ -230,8 +229,7 @@ class App {
     this.goToEvidence(all[this.evidenceAt]);
   }
 
-  // goToEvidence brings a breach into view, with the member, the job and the attempt that
-  // it names.
+  // goToEvidence brings a violation into view, with the member, job and attempt that it names.
   goToEvidence(e) {
     const { run, view } = this;
     const { lanes, jobs } = namesIn(run, e.text);
@@ -326,12 +324,12 @@ class App {
     if (!this.nodes.table.hidden) drawTable(this.run, this.view, this.nodes.rows, this.nodes.caption, (c, r) => this.choose(c, r));
   }
 
-  // say tells a screen reader what the picture now shows.
+  // say announces the current view to screen readers.
   say(text) {
     this.nodes.says.textContent = text;
   }
 
-  // followAddress chooses the event that the address names: page.html#step=123.
+  // followAddress selects the event in the URL: page.html#step=123.
   followAddress() {
     const step = /^#step=(\d+)$/.exec(location.hash);
     const row = step ? this.run.rowOfStep(+step[1]) : -1;
@@ -349,7 +347,7 @@ async function openPage() {
     window.report = new App(run);
     document.documentElement.dataset.ready = "yes";
   } catch (error) {
-    document.getElementById("says").textContent = "The picture cannot be drawn: " + error.message;
+    document.getElementById("says").textContent = "The diagram cannot be drawn: " + error.message;
     document.getElementById("says").classList.add("seen");
     throw error;
   }

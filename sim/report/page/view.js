@@ -1,5 +1,5 @@
-// This file holds what is looked at: the window of time, which rows are where, what is
-// chosen. It changes when a person does something, and says so to those who draw.
+// This file holds the view: the time window, the layout of rows, and the selection. It notifies
+// the drawing code of changes.
 
 const GUTTER = 132; // width of the names at the left
 const AXIS = 26;
@@ -16,13 +16,13 @@ class View {
     this.families = [true, true, true, true, true, true];
     this.clientsOpen = false;
     this.chosen = null; // { type, i }: an event (its row), bar, due, fault, reign or absence
-    this.lane = -1; // where the keyboard is
-    this.job = -1; // that is pointed out
-    this.named = { lanes: [], jobs: [] }; // by the evidence that is looked at
+    this.lane = -1; // the lane with the keyboard focus
+    this.job = -1; // the highlighted job
+    this.named = { lanes: [], jobs: [] }; // named by the current evidence
     this.hover = null;
     this.scroll = { lanes: 0, jobs: 0 };
     this.height = { lanes: 300, jobs: 200 };
-    this.found = []; // rows that a search found
+    this.found = []; // rows of the search results
     this.band = packBands(run);
     this.layLanes();
     this.layJobs();
@@ -43,7 +43,7 @@ class View {
     return this.from + ((x - GUTTER) / (this.width - GUTTER)) * (this.to - this.from);
   }
 
-  // perPixel is how many microseconds a pixel stands for.
+  // perPixel returns the microseconds per pixel.
   perPixel() {
     return (this.to - this.from) / Math.max(1, this.width - GUTTER);
   }
@@ -69,8 +69,8 @@ class View {
     this.show(this.run.begin, this.run.begin + this.whole());
   }
 
-  // reveal brings a moment into the window; span, when given, is how much to show of the
-  // time around it, unless less is shown already.
+  // reveal brings a time into the window. If span is given, it zooms in to show at most that
+  // much around it.
   reveal(t, span) {
     let length = this.to - this.from;
     if (span) length = Math.min(length, span);
@@ -80,7 +80,7 @@ class View {
 
   // Lanes.
 
-  // layLanes gives each lane its place. There are no two sizes of servers: they are few.
+  // layLanes positions the lanes. Servers are few, so they always have the same height.
   layLanes() {
     const { lanes } = this.run;
     this.laneTop = new Float64Array(lanes.length);
@@ -114,8 +114,7 @@ class View {
     return this.band.levels ? this.band.levels * 17 + 6 : 0;
   }
 
-  // laneY is the middle of a lane on the canvas; a client that is folded away is where
-  // all clients are.
+  // laneY returns the middle of a lane on the canvas. Collapsed clients share one lane.
   laneY(lane) {
     const y = this.laneHeight[lane] ? this.laneTop[lane] + this.laneHeight[lane] / 2 : this.worldOrClients(lane);
     return y - this.scroll.lanes;
@@ -126,7 +125,7 @@ class View {
     return AXIS + this.faultsHeight() / 2 + this.scroll.lanes;
   }
 
-  // laneAt is the lane at a height of the canvas, -1 if there is none.
+  // laneAt returns the lane at a y coordinate, or -1.
   laneAt(y) {
     const at = y + this.scroll.lanes;
     if (y < AXIS + this.faultsHeight()) return y > AXIS ? 0 : -1;
@@ -159,8 +158,7 @@ class View {
     this.jobsHeight = y + 6;
   }
 
-  // packBars puts bars that overlap below each other, four deep, and returns the length
-  // of the longest.
+  // packBars stacks overlapping bars up to four deep, and returns the length of the longest.
   packBars(bars) {
     const ends = [];
     let longest = 0;
@@ -219,7 +217,7 @@ class View {
   }
 }
 
-// packBands puts the faults that last at one time below each other, four deep.
+// packBands stacks concurrent faults up to four deep.
 function packBands(run) {
   const ends = [];
   const level = run.faults.map((f) => {
@@ -229,7 +227,7 @@ function packBands(run) {
     ends[l] = Math.max(to, ends[l] || 0);
     return l;
   });
-  // next is when the strip is taken again: as far as the words of a fault may reach.
+  // next is when the strip is next occupied, which limits the width of a fault's label.
   const next = run.faults.map((f, i) => run.faults.find((g, k) => k > i && level[k] === level[i])?.from ?? run.end);
   return { level, next, levels: ends.length };
 }

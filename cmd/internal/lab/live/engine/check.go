@@ -13,18 +13,18 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// cannot lists the verbs that are impossible with real processes, with the reason.
-var cannot = map[scenario.Verb]string{
+// unsupported lists the verbs that are impossible with real processes, with the reason.
+var unsupported = map[scenario.Verb]string{
 	scenario.Skew:        "this machine has one clock",
 	scenario.Drift:       "this machine has one clock",
 	scenario.Jump:        "this machine has one clock",
 	scenario.Slow:        "an agent cannot be made slow, only paused",
-	scenario.DiskSlow:    "the disk is the machine's",
-	scenario.DiskError:   "the disk is the machine's",
-	scenario.DiskRot:     "the disk is the machine's",
-	scenario.OutOfMemory: "the memory is the machine's",
-	scenario.Narrow:      "connections of one machine have no packets",
-	scenario.Tear:        "the kernel keeps what a process wrote",
+	scenario.DiskSlow:    "the members share this machine's disk",
+	scenario.DiskError:   "the members share this machine's disk",
+	scenario.DiskRot:     "the members share this machine's disk",
+	scenario.OutOfMemory: "the members share this machine's memory",
+	scenario.Narrow:      "local connections have no packets",
+	scenario.Tear:        "the kernel does not lose a process's writes",
 }
 
 // events are those visible from outside the agents.
@@ -33,11 +33,11 @@ var events = []scenario.Event{scenario.Firing, scenario.Assigning, scenario.Losi
 // Check returns an error that lists the lines of s that real agents do not support.
 func Check(s *scenario.Scenario) error {
 	var errs []error
-	wrong := func(line int, format string, args ...any) {
+	reject := func(line int, format string, args ...any) {
 		errs = append(errs, fmt.Errorf("%s:%d: the live engine cannot %s", s.Name, line, fmt.Sprintf(format, args...)))
 	}
-	if !s.Starts.Equal(usualStart) {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot begin at %s: it begins now", s.Name, s.Starts.Format(time.RFC3339)))
+	if !s.Starts.Equal(defaultStart) {
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot start at %s: it runs in real time", s.Name, s.Starts.Format(time.RFC3339)))
 	}
 	if n := s.Members.Servers + s.Members.Agents; n > live.MaxMembers {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have %d members: at most %d", s.Name, n, live.MaxMembers))
@@ -46,27 +46,27 @@ func Check(s *scenario.Scenario) error {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot set compat or notify-when: only the model can", s.Name))
 	}
 	for _, k := range s.Knobs {
-		wrong(k.Line, "break %s: agents have no knobs", k.Name)
+		reject(k.Line, "break %s: agents have no knobs", k.Name)
 	}
 	for _, f := range s.Faults {
 		for _, verb := range verbsOf(f) {
-			switch why, not := cannot[verb]; {
+			switch why, not := unsupported[verb]; {
 			case not:
-				wrong(f.Line, "%s: %s", verb, why)
+				reject(f.Line, "%s: %s", verb, why)
 			case verb == scenario.DiskFull && os.Geteuid() != 0:
-				wrong(f.Line, "%s: only root can give each member a disk of its own", verb)
+				reject(f.Line, "%s: only root can give each member a separate disk", verb)
 			}
 		}
-		when(f.When, f.Line, wrong)
+		when(f.When, f.Line, reject)
 	}
 	for _, step := range s.Steps {
-		when(step.When, step.Line, wrong)
+		when(step.When, step.Line, reject)
 	}
 	return errors.Join(errs...)
 }
 
-// usualStart is the start of scenarios that set none.
-var usualStart = time.Date(2026, time.January, 5, 0, 0, 0, 0, time.UTC)
+// defaultStart is the start of scenarios that set none.
+var defaultStart = time.Date(2026, time.January, 5, 0, 0, 0, 0, time.UTC)
 
 func verbsOf(f scenario.Fault) []scenario.Verb {
 	switch {
@@ -78,9 +78,9 @@ func verbsOf(f scenario.Fault) []scenario.Verb {
 	return scenario.FaultVerbs()
 }
 
-func when(w scenario.When, line int, wrong func(int, string, ...any)) {
+func when(w scenario.When, line int, reject func(int, string, ...any)) {
 	if w.Kind == scenario.Upon && !slices.Contains(events, w.Event) {
-		wrong(line, "wait for %s, which only the model sees", w.Event)
+		reject(line, "wait for %s, which only the model sees", w.Event)
 	}
 }
 

@@ -23,30 +23,30 @@ import (
 // client sends requests to members over HTTP. Until it knows the result of a request, it
 // retries with the same key at another member.
 type client struct {
-	world   *world
-	name    string
-	chance  *rand.Rand
-	timeout time.Duration
-	asked   int
-	of      string // the job whose execution is being cancelled
+	world      *world
+	name       string
+	chance     *rand.Rand
+	timeout    time.Duration
+	asked      int
+	cancelling string // the job whose execution is being cancelled
 }
 
 func (w *world) newClient(name string, timeout time.Duration) *client {
 	return &client{world: w, name: name, chance: netsim.Stream(w.seed, "client/"+name), timeout: timeout}
 }
 
-// ask sends a request until it gets a definite answer or runs out of patience.
+// ask sends a request until it gets a definite answer, or until patience has passed.
 func (c *client) ask(r *orrerypb.Request, patience time.Duration) {
 	w := c.world
 	c.asked++
 	r.RequestId, r.IssuedNs = question.RequestID(fmt.Sprintf("%s-%d", c.name, c.asked)), time.Now().UnixNano()
-	q, err := question.Of(r, c.of)
+	q, err := question.Of(r, c.cancelling)
 	if err != nil {
 		panic("engine: " + err.Error())
 	}
 	h := &promise.Request{Client: c.name, Request: r, Sent: w.now(), Answered: -1}
 	for until := w.now() + patience; ; {
-		m := w.some(c.chance)
+		m := w.randomMember(c.chance)
 		h.Tries, h.Member = h.Tries+1, m.Name
 		response, err := c.try(m, q)
 		code := orrery.Code(response.GetAnswer().GetCode())
@@ -82,7 +82,7 @@ func (w *world) setUp() {
 	c := w.newClient("setup", 2*time.Second)
 	c.ask(script.Configure(script.Config(w.scenario)), script.Patience)
 	for _, name := range w.jobs.Names {
-		c.ask(script.Put(w.word(name, w.jobs.Defs[name])), script.Patience)
+		c.ask(script.Put(w.definition(name, w.jobs.Defs[name])), script.Patience)
 	}
 }
 
@@ -91,7 +91,7 @@ func (c *client) step(s scenario.Step) {
 	c.world.say("  %s %s", s.Verb, s.Job)
 	switch s.Verb {
 	case scenario.StepPut:
-		c.ask(script.Put(c.world.word(s.Job, s.Put)), script.Patience)
+		c.ask(script.Put(c.world.definition(s.Job, s.Put)), script.Patience)
 	case scenario.StepCancel:
 		c.cancel(s.Job)
 	default:
@@ -104,35 +104,35 @@ func (c *client) cancel(job string) {
 	ctx, cancel := context.WithTimeout(c.world.ctx, c.timeout)
 	defer cancel()
 	var busy []api.Execution
-	if c.world.some(c.chance).Call(ctx, "GET", "/v1/busy", nil, &busy) != nil {
+	if c.world.randomMember(c.chance).Call(ctx, "GET", "/v1/busy", nil, &busy) != nil {
 		return // another attempt is not worth it
 	}
 	busy = slices.DeleteFunc(busy, func(x api.Execution) bool { return x.JobName != job })
 	if len(busy) > 0 {
 		newest := slices.MaxFunc(busy, func(a, b api.Execution) int { return int(a.Group - b.Group) })
-		c.of = job
+		c.cancelling = job
 		c.ask(script.Cancel(uint64(newest.Group)), 0)
 	}
 }
 
-// visitor is a client with random requests, one at a time.
-type visitor struct {
+// randomClient is a client with random requests, one at a time.
+type randomClient struct {
 	*client
-	script.Visitor
+	script.RandomClient
 }
 
-func (w *world) visitors() (all []*visitor) {
+func (w *world) randomClients() (all []*randomClient) {
 	for _, group := range w.scenario.Clients {
 		for range group.N {
 			c := w.newClient(fmt.Sprintf("c%d", len(all)+1), group.Timeout)
-			all = append(all, &visitor{c, script.Visitor{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}})
+			all = append(all, &randomClient{c, script.RandomClient{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}})
 		}
 	}
 	return all
 }
 
-// visit sends requests until the last fault is over.
-func (v *visitor) visit() {
+// run sends requests until the last fault is over.
+func (v *randomClient) run() {
 	for v.world.sleep(v.Pause()) && !v.world.isOver() {
 		r, cancel := v.Next()
 		if r == nil {

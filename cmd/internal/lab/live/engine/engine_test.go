@@ -19,8 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// short hits leaders when they have just done something: at a moment that is stated there
-// may be none yet.
+// short triggers its faults by events, because there may be no leader yet at a fixed time.
 const short = `
 members  3 servers, 2 agents
 lasts    25s
@@ -42,7 +41,7 @@ promise calm within 20s of heal
 promise timely within 10s
 `
 
-// elects is the unrest of servers that this machine, busy with other things, has held up.
+// elects matches the elections that an overloaded test machine can cause.
 var elects = regexp.MustCompile(`the term went from|nobody led`)
 
 func parse(t *testing.T, text string) *scenario.Scenario {
@@ -54,12 +53,12 @@ func parse(t *testing.T, text string) *scenario.Scenario {
 	return s
 }
 
-// TestAScenarioIsRunAndJudged runs a scenario, and plants what no cluster does: a
-// process that nobody had assigned. All promises are kept but the one that it breaks.
-func TestAScenarioIsRunAndJudged(t *testing.T) {
+// TestAScenarioIsRunAndChecked runs a scenario and plants an unassigned process, which must break exactly one
+// promise.
+func TestAScenarioIsRunAndChecked(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
-		t.Skip("it takes its time")
+		t.Skip("it takes minutes")
 	}
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {
@@ -83,17 +82,17 @@ func TestAScenarioIsRunAndJudged(t *testing.T) {
 		const breaks = "one-attempt-at-a-time"
 		switch {
 		case v.Promise == breaks && v.Kept():
-			t.Errorf("%s is kept, although a process ran that nobody had assigned", breaks)
+			t.Errorf("%s is kept, although an unassigned process ran", breaks)
 		case v.Promise == "calm" && !v.Kept() && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !elects.MatchString(e.Text) }):
 		case v.Promise == breaks && !slices.ContainsFunc(v.Evidence, func(e promise.Evidence) bool { return !strings.Contains(e.Text, "1.0.1 of beat") }):
 		case !v.Kept():
 			t.Errorf("%s is broken: %v", v.Promise, v.Evidence)
 		case v.Judged == 0 && unseen[v.Promise] == "" && v.Promise != "no-overlap" && v.Promise != "timely":
-			t.Errorf("%s had nothing to judge", v.Promise)
+			t.Errorf("%s had nothing to check", v.Promise)
 		}
 	}
 	if r.Faults < 7 {
-		t.Errorf("%d faults struck, want all seven", r.Faults)
+		t.Errorf("%d faults injected, want all seven", r.Faults)
 	}
 	if t.Failed() {
 		t.Log("\n" + story.String())
@@ -113,7 +112,7 @@ func TestARunCanBeStopped(t *testing.T) {
 	defer cancel()
 	r, err := Run(ctx, parse(t, short), 1, Options{Programs: programs, Say: func(line string) {
 		if strings.Contains(line, "crash") {
-			cancel() // in the midst of it
+			cancel() // during the run
 		}
 	}})
 	if err != nil {
@@ -124,11 +123,11 @@ func TestARunCanBeStopped(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeDoneIsNamedByItsLine(t *testing.T) {
+func TestUnsupportedLinesAreReported(t *testing.T) {
 	s := parse(t, "members 1 server\nlasts 1m\nat 1s skew leader ahead 3s\nat 2s crash leader\nat electing crash leader\n")
 	err := Check(s)
 	if err == nil {
-		t.Fatal("nothing is said of a skew and an election")
+		t.Fatal("a skew and an election trigger are accepted")
 	}
 	for _, want := range []string{"test.scenario:3: the live engine cannot skew", "test.scenario:5: the live engine cannot wait for electing"} {
 		if !strings.Contains(err.Error(), want) {
@@ -140,7 +139,7 @@ func TestWhatCannotBeDoneIsNamedByItsLine(t *testing.T) {
 	}
 }
 
-func TestALimitMovesMomentsAndLeavesDurations(t *testing.T) {
+func TestLimitScalesTimesButNotDurations(t *testing.T) {
 	s := parse(t, "members 1 server\nlasts 10m\njob j every 10s\nat 5m crash leader for 20s\nat 2m..4m pause leader for 3s every 30s\n")
 	short := limited(s, time.Minute)
 	crash, pause := short.Faults[0], short.Faults[1]

@@ -32,16 +32,16 @@ import (
 
 // This file builds the history for the promises from observations and the servers' disks.
 
-// unseen lists the promises that only the model can judge, with the reason.
+// unseen lists the promises that only the model can check, with the reason.
 var unseen = map[string]string{
-	"bounded":  "mailboxes, timers and held frames are inside the agents; the state and the log are judged by the benchmarks",
-	"notified": "nobody outside listens to webhooks here",
+	"bounded":  "mailboxes, timers and held frames are inside the agents; the benchmarks cover the state and the log",
+	"notified": "there are no webhook receivers",
 }
 
-// judge judges the run after all members were killed.
-func (w *world) judge() (*sim.Result, error) {
+// check checks the promises after all members were killed.
+func (w *world) check() (*sim.Result, error) {
 	h := w.history
-	logs := map[string][]written{}
+	logs := map[string][]logEntry{}
 	for _, m := range w.cluster.Servers() {
 		log, err := readLog(m)
 		if err != nil {
@@ -49,9 +49,9 @@ func (w *world) judge() (*sim.Result, error) {
 		}
 		logs[m.Name] = log
 	}
-	committed, notes := w.enter(logs)
+	committed, notes := w.recordLogs(logs)
 	if len(notes) > 0 {
-		return nil, fmt.Errorf("the run cannot be judged: %v; run it in less time (--limit)", notes)
+		return nil, fmt.Errorf("the run cannot be checked: %v; shorten it with --limit", notes)
 	}
 	replica, err := store.Open()
 	if err != nil {
@@ -81,7 +81,7 @@ func (w *world) takeSnapshots() (hashes []promise.StateHash) {
 		})
 		cancel()
 		if err != nil {
-			w.panicked(m.Name, "it returns no snapshot: "+err.Error())
+			w.panicked(m.Name, "fetch snapshot: "+err.Error())
 			continue
 		}
 		state, err := store.Open()
@@ -90,7 +90,7 @@ func (w *world) takeSnapshots() (hashes []promise.StateHash) {
 			return hashes
 		}
 		if err := state.Restore(bytes.NewReader(text)); err != nil {
-			w.panicked(m.Name, "its snapshot cannot be read: "+err.Error())
+			w.panicked(m.Name, "restore snapshot: "+err.Error())
 		} else {
 			hashes = append(hashes, promise.StateHash{At: w.now(), Member: m.Name, Index: state.Index(), Hash: state.Hash()})
 		}
@@ -101,18 +101,18 @@ func (w *world) takeSnapshots() (hashes []promise.StateHash) {
 
 // replay applies the log to a replica unaffected by faults, and completes the samples with its
 // state at their times.
-func (w *world) replay(replica *store.State, committed []written) error {
+func (w *world) replay(replica *store.State, committed []logEntry) error {
 	h := w.history
 	samples := h.Samples
 	term := uint64(0)
-	look := func() {
+	complete := func() {
 		samples[0].Term = term
 		h.Look(replica, &samples[0])
 		samples = samples[1:]
 	}
 	for _, e := range committed {
 		for len(samples) > 0 && samples[0].At < w.at(e.at) {
-			look()
+			complete()
 		}
 		term = e.term
 		if _, err := h.Commit(replica, w.at(e.at), e.index, e.term, e.content); err != nil {
@@ -120,7 +120,7 @@ func (w *world) replay(replica *store.State, committed []written) error {
 		}
 	}
 	for len(samples) > 0 {
-		look()
+		complete()
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (w *world) replay(replica *store.State, committed []written) error {
 // fillIn adds facts that processes and clients could not know, such as the numbers of jobs.
 func (w *world) fillIn() {
 	h := w.history
-	l := readSaid(h)
+	l := readLogFacts(h)
 	for _, name := range w.jobs.Names {
 		l.writes[name] = w.jobs.Defs[name].Output
 	}
@@ -141,8 +141,8 @@ func (w *world) fillIn() {
 	h.FillIn()
 }
 
-// said is what the log says about executions and results.
-type said struct {
+// logFacts has the facts that the log records about executions and results.
+type logFacts struct {
 	executions map[uint64]ofExecution
 	results    map[uint64]*orrerypb.Result // the first committed one, by fence
 	writes     map[string]int              // output length of the scenario's jobs, in bytes
@@ -153,8 +153,8 @@ type ofExecution struct {
 	exclusive bool
 }
 
-func readSaid(h *promise.History) said {
-	l := said{map[uint64]ofExecution{}, map[uint64]*orrerypb.Result{}, map[string]int{}}
+func readLogFacts(h *promise.History) logFacts {
+	l := logFacts{map[uint64]ofExecution{}, map[uint64]*orrerypb.Result{}, map[string]int{}}
 	type version struct{ uid, number uint64 }
 	exclusive := map[version]bool{}
 	last := map[uint64]bool{} // by uid
@@ -194,9 +194,9 @@ func readSaid(h *promise.History) said {
 // itself, which starts writing later and stops earlier.
 const slack = 5 * time.Second
 
-// reconcile completes a process with recorded facts that it cannot know itself: who killed it, and exactly when
+// reconcile completes a process with recorded facts that it cannot know itself: why it was killed, and exactly when
 // its start and end were observed. Facts from the process itself stay, for the promises to compare.
-func (l said) reconcile(w *world, p *promise.Process) {
+func (l logFacts) reconcile(w *world, p *promise.Process) {
 	own := p.Result
 	own.Output, own.Truncated = l.output(p)
 	p.Result = own
@@ -221,7 +221,7 @@ func (l said) reconcile(w *world, p *promise.Process) {
 		p.Result.Finished = r.Finished
 	}
 	if own.Reason == orrery.ReasonExit && r.Reason != orrery.ReasonExit && (own.ExitCode == r.ExitCode || own.ExitCode == 0) {
-		// It exited by itself, but after it was told to end, which does not count as a success.
+		// It exited by itself, but after the signal to stop, which does not count as a success.
 		p.Result.Succeeded, p.Result.ExitCode, p.Result.Reason = r.Succeeded, r.ExitCode, r.Reason
 	}
 	if !r.Succeeded && (len(own.Output) == 0 || bytes.HasSuffix(own.Output, spool.Written(r.Output))) {
@@ -230,7 +230,7 @@ func (l said) reconcile(w *world, p *promise.Process) {
 }
 
 // output returns the output of a process, as far as a result keeps it.
-func (l said) output(p *promise.Process) (tail []byte, truncated bool) {
+func (l logFacts) output(p *promise.Process) (tail []byte, truncated bool) {
 	length, known := l.writes[p.Job]
 	if !known {
 		length = script.PoolJob.Output
@@ -242,7 +242,7 @@ func (l said) output(p *promise.Process) (tail []byte, truncated bool) {
 	return all[len(all)-orrery.MaxChainOutput:], true
 }
 
-// result judges the history.
+// result checks the history.
 func (w *world) result() *sim.Result {
 	h := w.history
 	r := &sim.Result{
@@ -255,15 +255,15 @@ func (w *world) result() *sim.Result {
 
 // This file reads the logs that the servers leave on their disks.
 
-// written is an entry of a server's log.
-type written struct {
+// logEntry is an entry of a server's log.
+type logEntry struct {
 	index, term uint64
 	at          time.Time // the leader's clock when it appended it
 	content     []byte    // empty for internal entries of raft
 }
 
 // readLog reads the log of a stopped server.
-func readLog(m *live.Member) (entries []written, err error) {
+func readLog(m *live.Member) (entries []logEntry, err error) {
 	dir, err := logDir(m.DataDir())
 	if err != nil {
 		return nil, fmt.Errorf("read the log of %s: %w", m.Name, err)
@@ -288,7 +288,7 @@ func readLog(m *live.Member) (entries []written, err error) {
 		if err := file.GetLog(i, &e); err != nil {
 			return nil, fmt.Errorf("read entry %d of the log of %s: %w", i, m.Name, err)
 		}
-		entries = append(entries, written{e.Index, e.Term, e.AppendedAt, content(&e)})
+		entries = append(entries, logEntry{e.Index, e.Term, e.AppendedAt, content(&e)})
 	}
 	return entries, nil
 }
@@ -303,7 +303,7 @@ func logDir(data string) (dir string, err error) {
 		return err
 	})
 	if err == nil && dir == "" {
-		err = fmt.Errorf("there is none below %s", data)
+		err = fmt.Errorf("no raft log below %s", data)
 	}
 	return dir, err
 }
@@ -318,16 +318,16 @@ func content(e *raft.Log) []byte {
 	return e.Data
 }
 
-// agree returns the committed log: everything up to the last entry that a majority of the servers
+// committedLog returns the committed log: everything up to the last entry that a majority of the servers
 // has. notes says what is missing at its beginning.
-func agree(logs map[string][]written) (committed []written, notes []string) {
+func committedLog(logs map[string][]logEntry) (committed []logEntry, notes []string) {
 	have := map[[2]uint64]int{} // servers with an entry, by index and term
 	for _, log := range logs {
 		for _, e := range log {
 			have[[2]uint64{e.index, e.term}]++
 		}
 	}
-	var best []written
+	var best []logEntry
 	for _, name := range slices.Sorted(maps.Keys(logs)) {
 		if log := logs[name]; len(log) > 0 && (len(best) == 0 || log[0].index < best[0].index || log[0].index == best[0].index && newer(log, best)) {
 			best = log
@@ -340,20 +340,20 @@ func agree(logs map[string][]written) (committed []written, notes []string) {
 		}
 	}
 	if len(committed) > 0 && committed[0].index > 1 {
-		notes = append(notes, fmt.Sprintf("the log begins at index %d on every server: what was before is only in snapshots", committed[0].index))
+		notes = append(notes, fmt.Sprintf("the log starts at index %d on every server: earlier entries were compacted", committed[0].index))
 	}
 	return committed, notes
 }
 
 // newer reports whether log a is newer than log b, by the rules of raft elections.
-func newer(a, b []written) bool {
+func newer(a, b []logEntry) bool {
 	x, y := a[len(a)-1], b[len(b)-1]
 	return x.term > y.term || x.term == y.term && x.index > y.index
 }
 
-// enter adds the logs to the history, and derives the leaders: the server that proposed a term's entries.
-func (w *world) enter(logs map[string][]written) (committed []written, notes []string) {
-	committed, notes = agree(logs)
+// recordLogs adds the logs to the history, and derives the leaders: the server that proposed a term's entries.
+func (w *world) recordLogs(logs map[string][]logEntry) (committed []logEntry, notes []string) {
+	committed, notes = committedLog(logs)
 	h := w.history
 	for _, name := range slices.Sorted(maps.Keys(logs)) {
 		former := uint64(0)
@@ -369,7 +369,7 @@ func (w *world) enter(logs map[string][]written) (committed []written, notes []s
 	}
 	for _, log := range logs {
 		for _, e := range log {
-			w.led(e)
+			w.recordLeader(e)
 		}
 	}
 	slices.SortFunc(h.Leaders, func(a, b promise.Leadership) int { return int(a.Term) - int(b.Term) })
@@ -382,8 +382,8 @@ func (w *world) enter(logs map[string][]written) (committed []written, notes []s
 	return committed, notes
 }
 
-// led adds the leadership that an entry proves.
-func (w *world) led(e written) {
+// recordLeader adds the leadership that an entry proves.
+func (w *world) recordLeader(e logEntry) {
 	entry, err := wire.DecodeEntry(e.content)
 	if len(e.content) == 0 || err != nil || entry.GetTicket().GetMember() == "" {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// machine is a member as the nemesis treats it: one action at a time.
+// machine is a member whose faults are applied one at a time.
 type machine struct {
 	*live.Member
 	world *world
@@ -24,8 +24,8 @@ type machine struct {
 	namesake *live.Member // another machine that uses its name; nil: none so far
 }
 
-// stopPatience is how long an agent may take to shut down.
-const stopPatience = 60 * time.Second
+// stopTimeout is how long an agent may take to shut down.
+const stopTimeout = 60 * time.Second
 
 // start starts the agent if it is down.
 func (m *machine) start() {
@@ -37,10 +37,10 @@ func (m *machine) start() {
 			return
 		}
 	}
-	m.tell(&m.onStart)
+	m.callAll(&m.onStart)
 }
 
-func (m *machine) tell(waiting *[]func()) {
+func (m *machine) callAll(waiting *[]func()) {
 	for _, f := range *waiting {
 		f()
 	}
@@ -74,23 +74,23 @@ func (m *machine) resume() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.Resume()
-	m.tell(&m.onResume)
+	m.callAll(&m.onResume)
 }
 
 // stop shuts the agent down. If that takes too long, it records a bug and kills the agent.
-func (m *machine) stop() { m.end(m.Stop) }
+func (m *machine) stop() { m.shutDown(m.Stop) }
 
-func (m *machine) leave() { m.end(m.Leave) }
+func (m *machine) leave() { m.shutDown(m.Leave) }
 
-func (m *machine) end(how func(context.Context) error) {
+func (m *machine) shutDown(how func(context.Context) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.world.crashed(m.Name, false)
 	m.Resume() // a paused agent could not shut down
-	ctx, cancel := context.WithTimeout(m.world.ctx, stopPatience)
+	ctx, cancel := context.WithTimeout(m.world.ctx, stopTimeout)
 	defer cancel()
 	if err := how(ctx); err != nil && m.world.ctx.Err() == nil {
-		m.world.panicked(m.Name, "an orderly end: "+err.Error())
+		m.world.panicked(m.Name, "graceful shutdown failed: "+err.Error())
 		m.Kill()
 	}
 }
@@ -147,8 +147,8 @@ func (m *machine) endNamesake() {
 	}
 }
 
-// mend ends all faults of the member.
-func (m *machine) mend() {
+// heal ends all faults of the member.
+func (m *machine) heal() {
 	m.resume()
 	if m.Outdated() {
 		m.crash()

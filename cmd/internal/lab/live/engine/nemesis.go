@@ -63,7 +63,7 @@ func (n *nemesis) finish() {
 	if !n.injector.Stopped() {
 		n.injector.Stop()
 		n.injector.Heal(nil)
-		n.rests()
+		n.markHealed()
 	}
 }
 
@@ -112,7 +112,7 @@ func (n *nemesis) Log(text string)           { n.say("  %s", text) }
 
 func (n *nemesis) Record(f scenario.Fault, members []string) (end func()) {
 	var i int
-	n.edit(func(h *promise.History) { i = h.Endure(script.Endured(f, members), n.now()) })
+	n.edit(func(h *promise.History) { i = h.Endure(script.HistoryFault(f, members), n.now()) })
 	return func() { n.edit(func(h *promise.History) { h.Mend(i, n.now()) }) }
 }
 
@@ -177,12 +177,12 @@ func (n *nemesis) HealCore(core []string) {
 	n.cluster.Links.Heal(live.Pairs(core, core)...)
 	n.healMembers(core)
 	n.edit(func(h *promise.History) { h.Core = core })
-	n.rests()
+	n.markHealed()
 }
 
 func (n *nemesis) healMembers(names []string) {
 	n.each(n.Members(), (*machine).endNamesake)
-	n.each(names, (*machine).mend)
+	n.each(names, (*machine).heal)
 	n.edit(func(h *promise.History) {
 		h.MendAll(n.now(), func(member string) bool { return slices.Contains(names, member) })
 	})

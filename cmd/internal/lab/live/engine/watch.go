@@ -59,13 +59,13 @@ func (w *world) watchLedger() {
 		}
 		text = rest
 		for _, l := range lines {
-			w.wrote(l)
+			w.handleLedgerLine(l)
 		}
 	}
 }
 
-// wrote handles a line of the ledger.
-func (w *world) wrote(l ledger.Line) {
+// handleLedgerLine handles a line of the ledger.
+func (w *world) handleLedgerLine(l ledger.Line) {
 	key := processKey{l.Fence, l.PID}
 	if l.Kind == ledger.End {
 		w.edit(func(h *promise.History) {
@@ -92,12 +92,12 @@ func (w *world) wrote(l ledger.Line) {
 		h.Processes = append(h.Processes, p)
 	})
 	over := live.Gone(l.PID)
-	w.background(func() { w.attend(key, over) })
+	w.background(func() { w.awaitExit(key, over) })
 	w.nemesis.trigger(scenario.Starting, l.Job)
 }
 
-// attend waits for the end of a process. If the process did not record its end, it was killed.
-func (w *world) attend(key processKey, over <-chan struct{}) {
+// awaitExit waits for the end of a process. If the process did not record its end, it was killed.
+func (w *world) awaitExit(key processKey, over <-chan struct{}) {
 	select {
 	case <-over:
 	case <-w.ctx.Done():
@@ -162,14 +162,14 @@ func (w *world) followEvents() {
 	}
 }
 
-// silence is how long a server may be silent before another is used.
-const silence = 3 * time.Second
+// streamTimeout is how long a server may be silent before another is used.
+const streamTimeout = 3 * time.Second
 
 // listen handles the events of a server after index last, until it is silent. It returns the last known index.
 func (w *world) listen(m *live.Member, last uint64) uint64 {
 	ctx, cancel := context.WithCancel(w.ctx)
 	defer cancel()
-	watchdog := time.AfterFunc(silence, cancel)
+	watchdog := time.AfterFunc(streamTimeout, cancel)
 	defer watchdog.Stop()
 	r, err := http.NewRequestWithContext(ctx, "GET", m.URL()+"/v1/events", nil)
 	if err != nil {
@@ -183,7 +183,7 @@ func (w *world) listen(m *live.Member, last uint64) uint64 {
 	defer response.Body.Close()
 	known := last // an index may have several events
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
-		watchdog.Reset(silence)
+		watchdog.Reset(streamTimeout)
 		data, ok := strings.CutPrefix(lines.Text(), "data:")
 		if !ok {
 			continue
@@ -191,14 +191,14 @@ func (w *world) listen(m *live.Member, last uint64) uint64 {
 		var e api.Event
 		if json.Unmarshal([]byte(data), &e) == nil && e.Index > known {
 			last = max(last, e.Index)
-			w.told(e)
+			w.handleEvent(e)
 		}
 	}
 	return last
 }
 
-// told handles an event of the state.
-func (w *world) told(e api.Event) {
+// handleEvent handles an event of the state.
+func (w *world) handleEvent(e api.Event) {
 	if event, ok := script.StateEvents[e.Kind]; ok {
 		w.nemesis.trigger(event, e.JobName)
 	}
@@ -220,8 +220,8 @@ func (w *world) count(what string) {
 	w.counts[what]++
 }
 
-// tellNumbers regularly reports counts of normal events.
-func (w *world) tellNumbers() {
+// reportCounts regularly reports counts of normal events.
+func (w *world) reportCounts() {
 	for w.sleep(15 * time.Second) {
 		w.mu.Lock()
 		counts := w.counts
@@ -237,9 +237,9 @@ func (w *world) tellNumbers() {
 	}
 }
 
-// answers is how long a member may take to say whether it leads. It is generous, because this
+// sampleTimeout is the timeout for asking a member whether it leads. It is generous, because this
 // machine may be overloaded.
-const answers = 10 * time.Second
+const sampleTimeout = 10 * time.Second
 
 // sample records the state of the cluster. Facts from the log are added at the end.
 func (w *world) sample() {
@@ -249,7 +249,7 @@ func (w *world) sample() {
 		if !m.Up() || !core && m.Paused() {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(w.ctx, answers)
+		ctx, cancel := context.WithTimeout(w.ctx, sampleTimeout)
 		leads, _ := m.Leads(ctx)
 		index, err := m.Applied(ctx)
 		cancel()

@@ -53,16 +53,16 @@ type world struct {
 	history *promise.History
 	open    map[processKey]int  // known processes, by their index in the history
 	counts  map[string]int      // events since counts were last reported
-	errs    []error             // errors that make the run worthless
+	errs    []error             // errors that invalidate the run
 	hashes  []promise.StateHash // of the servers' states at the end
 }
 
-// usualRest is how long a run continues beyond the limit for calm, so that the calm itself is observed.
-const usualRest = 15 * time.Second
+// calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
+const calmMargin = 15 * time.Second
 
-// Run runs s under seed and judges it. It returns an error if s cannot be run or the
-// engine failed; broken promises are in the Result. If ctx ends, the run stops early and
-// is judged up to there.
+// Run runs s with a seed and checks the promises. It returns an error if s cannot be run or the
+// engine failed; broken promises are in the Result. If ctx ends, the run stops early and is checked
+// up to that point.
 func Run(ctx context.Context, s *scenario.Scenario, seed uint64, opts Options) (*sim.Result, error) {
 	if err := Check(s); err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (w *world) clusterOptions() live.Options {
 	return o
 }
 
-// slots returns how many attempts a member runs at once; 0: no limit.
+// slots returns how many attempts a member runs concurrently; 0: no limit.
 func (w *world) slots(member string) int {
 	for _, sl := range w.scenario.Slots {
 		if sl.Member == member {
@@ -145,7 +145,7 @@ func (w *world) slots(member string) int {
 // too few, because all members share the cores.
 const manySlots = 100
 
-// run does the run and judges it.
+// run runs the scenario and checks the result.
 func (w *world) run(ctx context.Context) (*sim.Result, error) {
 	defer w.cancel()
 	w.start = time.Now().Round(0)
@@ -158,15 +158,15 @@ func (w *world) run(ctx context.Context) (*sim.Result, error) {
 	w.background(w.watchLedger)
 	w.background(w.watchLeader)
 	w.background(w.followEvents)
-	w.background(w.tellNumbers)
+	w.background(w.reportCounts)
 	w.background(w.setUp)
-	for _, v := range w.visitors() {
-		w.background(v.visit)
+	for _, v := range w.randomClients() {
+		w.background(v.run)
 	}
 	stopped := !w.until(ctx, func() bool { return w.now() >= w.scenario.Lasts || w.isOver() })
 	if !stopped {
 		w.nemesis.finish()
-		stopped = !w.rest(ctx)
+		stopped = !w.settle(ctx)
 	}
 	w.end(stopped)
 	w.cancel() // ends clients, faults and watchers
@@ -174,7 +174,7 @@ func (w *world) run(ctx context.Context) (*sim.Result, error) {
 	if err := w.failed(); err != nil {
 		return nil, err
 	}
-	return w.judge()
+	return w.check()
 }
 
 // end collects the state of the members and kills them. Nothing is committed after that.
@@ -207,10 +207,10 @@ func (w *world) until(ctx context.Context, done func() bool) bool {
 	return true
 }
 
-// rest samples the cluster while it settles. It returns false if it was stopped.
-func (w *world) rest(ctx context.Context) bool {
+// settle samples the cluster while it settles. It returns false if it was stopped.
+func (w *world) settle(ctx context.Context) bool {
 	params := w.jobs.Params(w.scenario, string(scenario.Calm))
-	end := w.now() + promise.CalmBound(w.history.Config, params) + usualRest
+	end := w.now() + promise.CalmBound(w.history.Config, params) + calmMargin
 	for w.now() < end {
 		w.sample()
 		next := min(w.now()+time.Second, end)
@@ -222,8 +222,8 @@ func (w *world) rest(ctx context.Context) bool {
 	return true
 }
 
-// rests records that the last fault has ended.
-func (w *world) rests() {
+// markHealed records that the last fault has ended.
+func (w *world) markHealed() {
 	w.over.Store(true)
 	w.edit(func(h *promise.History) { h.Healed = w.now() })
 }
@@ -249,7 +249,7 @@ func (w *world) sleep(d time.Duration) bool {
 // background starts f. The run waits for it at the end.
 func (w *world) background(f func()) { w.running.Go(f) }
 
-// edit calls f with the history, while no one else uses it.
+// edit calls f with the history under the lock.
 func (w *world) edit(f func(h *promise.History)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -269,18 +269,18 @@ func (w *world) failed() error {
 	return errors.Join(w.errs...)
 }
 
-// some returns a random member.
-func (w *world) some(chance *rand.Rand) *live.Member {
+// randomMember returns a random member.
+func (w *world) randomMember(chance *rand.Rand) *live.Member {
 	all := w.cluster.Members()
 	return all[netsim.Below(chance, uint64(len(all)))]
 }
 
-// word returns the definition of a job for the cluster.
-func (w *world) word(name string, j scenario.Job) orrery.Job {
-	word := script.Word(name, j, w.scenario.Starts)
-	word.ExecutorConfig = map[string]string{"command": w.command(j)}
-	word.Notify.Before, word.Notify.After = orrery.Webhook{}, orrery.Webhook{} // there are no receivers
-	return word
+// definition returns the definition of a job for the cluster.
+func (w *world) definition(name string, j scenario.Job) orrery.Job {
+	def := script.Definition(name, j, w.scenario.Starts)
+	def.ExecutorConfig = map[string]string{"command": w.command(j)}
+	def.Notify.Before, def.Notify.After = orrery.Webhook{}, orrery.Webhook{} // there are no receivers
+	return def
 }
 
 // command returns the command line for the processes of a job.
@@ -331,7 +331,7 @@ func (w *world) transferLeader() {
 		ctx, cancel := context.WithTimeout(w.ctx, 10*time.Second)
 		defer cancel()
 		if err := w.machines[name].Call(ctx, "POST", "/v1/raft/transfer-leader", nil, nil); err != nil {
-			w.say("  it did not hand over: %v", err)
+			w.say("  leadership transfer failed: %v", err)
 		}
 	}
 }

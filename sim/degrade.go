@@ -9,24 +9,24 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// suffer applies a fault to the clocks, the disk or the speed of a machine until cure is
+// degrade applies a fault to the clocks, the disk or the speed of a machine until undo is
 // called. Faults of one kind add up.
-func (m *member) suffer(f scenario.Fault) (cure func()) {
+func (m *member) degrade(f scenario.Fault) (undo func()) {
 	own := &f
-	m.ailments = append(m.ailments, own)
-	m.feel()
+	m.degradations = append(m.degradations, own)
+	m.applyDegradations()
 	return func() {
-		m.ailments = slices.DeleteFunc(m.ailments, func(a *scenario.Fault) bool { return a == own })
-		m.feel()
+		m.degradations = slices.DeleteFunc(m.degradations, func(a *scenario.Fault) bool { return a == own })
+		m.applyDegradations()
 	}
 }
 
-// mend ends all faults of a member and brings it back.
-func (m *member) mend() {
-	m.ailments = nil
-	m.feel()
-	m.armed++
-	m.wanted = true
+// heal ends all faults of a member and brings it back.
+func (m *member) heal() {
+	m.degradations = nil
+	m.applyDegradations()
+	m.tearGen++
+	m.restartWanted = true
 	m.resume()
 	if m.outdated() {
 		m.crash()
@@ -34,14 +34,14 @@ func (m *member) mend() {
 	m.start()
 }
 
-// feel sets clock, disk and speed to the sum of all faults.
-func (m *member) feel() {
+// applyDegradations sets clock, disk and speed to the sum of all faults.
+func (m *member) applyDegradations() {
 	config := m.world.diskConfig()
-	ahead, drift := m.natural, int64(0)
+	ahead, drift := m.naturalOffset, int64(0)
 	m.slow = scenario.Range{}
-	drag := 1.0              // how many times as long everything takes
+	drag := 1.0              // slowdown factor
 	var syncs scenario.Range // what faults of the disk add to each sync
-	for _, f := range m.ailments {
+	for _, f := range m.degradations {
 		switch f.Verb {
 		case scenario.Skew, scenario.Jump:
 			ahead += signed(f.Way, f.Amount.Hi)
@@ -63,9 +63,9 @@ func (m *member) feel() {
 			config.FailPPM = min(config.FailPPM+uint32(f.Chance), netsim.Million)
 		}
 	}
-	if drag > 1 { // a sync in progress keeps its duration, so what is slow already must not take minutes
+	if drag > 1 { // a sync in progress keeps its duration, so slow disks are not stretched further
 		config.Sync = netsim.Range{Lo: stretched(config.Sync.Lo, drag), Hi: stretched(config.Sync.Hi, drag)}
-		m.slow.Lo, m.slow.Hi = m.slow.Lo+stretched(quickest, drag), m.slow.Hi+stretched(slowest, drag)
+		m.slow.Lo, m.slow.Hi = m.slow.Lo+stretched(minHandling, drag), m.slow.Hi+stretched(maxHandling, drag)
 	}
 	config.Sync = netsim.Range{Lo: config.Sync.Lo + syncs.Lo, Hi: config.Sync.Hi + syncs.Hi}
 	m.supervisor.Drag(drag)
@@ -76,10 +76,10 @@ func (m *member) feel() {
 	m.setClock(ahead, drift)
 }
 
-// An agent takes this long to handle a message. That is too little to matter, but for a machine that works at a fraction of its speed.
+// An agent takes this long to handle a message. That only matters on a machine that runs at a fraction of its speed.
 const (
-	quickest = 5 * time.Microsecond
-	slowest  = 50 * time.Microsecond
+	minHandling = 5 * time.Microsecond
+	maxHandling = 50 * time.Microsecond
 )
 
 func stretched(d time.Duration, drag float64) time.Duration { return time.Duration(float64(d) * drag) }
@@ -96,8 +96,8 @@ func signed(w scenario.Way, d time.Duration) time.Duration {
 // accumulated by a drift stays until the drift ends, when a time server corrects it.
 func (m *member) setClock(ahead time.Duration, drift int64) {
 	w, before := m.world, m.clock
-	gained := before.ahead(w.now) - m.ahead
-	m.ahead = ahead
+	gained := before.ahead(w.now) - m.targetOffset
+	m.targetOffset = ahead
 	if drift != 0 {
 		ahead += gained
 	}
@@ -111,17 +111,17 @@ func (m *member) setClock(ahead time.Duration, drift int64) {
 	case off > 0:
 		w.probe(probeClockAhead)
 	}
-	m.clock.turn(w.now, ahead, drift)
+	m.clock.adjust(w.now, ahead, drift)
 	if drift != before.drift {
 		w.queue.retime(&m.clock, w.now, func(left time.Duration) time.Duration {
-			return m.clock.takes(before.counted(w.now+left) - before.counted(w.now))
+			return m.clock.toWorld(before.bootTime(w.now+left) - before.bootTime(w.now))
 		})
 	}
-	m.clockSet()
+	m.recordClock()
 }
 
-// clockSet records the new state of the clocks in the history.
-func (m *member) clockSet() {
+// recordClock records the new state of the clocks in the history.
+func (m *member) recordClock() {
 	h := m.world.history
 	h.Clocks = append(h.Clocks, promise.Clock{Member: m.name, At: m.world.now, Offset: m.clock.offset, PPM: m.clock.drift})
 }

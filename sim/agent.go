@@ -20,9 +20,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// life is one agent from its start to its end: an actor system with the production actors,
-// and the models behind their ports.
-type life struct {
+// modelAgent is one incarnation of an agent: an actor system with the production actors, and the
+// models behind their ports.
+type modelAgent struct {
 	member      *member
 	disk        *disk.Disk
 	release     uint32
@@ -35,27 +35,27 @@ type life struct {
 	newest      map[string]uint64 // the latest known incarnation of each member
 }
 
-func newLife(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *life {
-	l := &life{member: m, disk: d, release: release, incarnation: incarnation, lane: p.lane}
-	l.lane.failed = func(p panicked) { l.fail("agent", p) }
+func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {
+	l := &modelAgent{member: m, disk: d, release: release, incarnation: incarnation, lane: p.lane}
+	l.lane.onPanic = func(p panicked) { l.fail("agent", p) }
 	l.host = newHost(l)
 	return l
 }
 
-// begin builds the ports and starts the actors on them.
-func (l *life) begin(model model) {
+// start builds the ports and starts the actors on them.
+func (l *modelAgent) start(model model) {
 	m, w := l.member, l.member.world
 	ports := actors.Ports{
 		Server:     m.server,
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
 			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
-			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powered),
+			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
-		Roster: actors.RosterBoot{Member: l.card()},
+		Roster: actors.RosterBoot{Member: l.gossipMember()},
 	}
 	l.gossip = gossip.New(gossipHost{l}, w.stream("gossip/"+m.name), gossip.Config{
-		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossiped(), Join: w.scenario.Members.Names(),
+		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossipTags(), Join: w.scenario.Members.Names(),
 	})
 	ports.Membership = l.gossip
 	if m.server {
@@ -75,7 +75,7 @@ func (l *life) begin(model model) {
 	}
 }
 
-func (l *life) openServer(ports *actors.Ports) {
+func (l *modelAgent) openServer(ports *actors.Ports) {
 	m, w := l.member, l.member.world
 	state, err := store.OpenAs(l.release)
 	if err != nil {
@@ -89,7 +89,7 @@ func (l *life) openServer(ports *actors.Ports) {
 			cfg.Servers = append(cfg.Servers, other.name)
 		}
 	}
-	w.turnKnobs(state)
+	w.applyKnobs(state)
 	for _, k := range w.scenario.Knobs {
 		cfg.Break(k.Name)
 	}
@@ -97,29 +97,29 @@ func (l *life) openServer(ports *actors.Ports) {
 	ports.Log, ports.State = l.raft, state
 }
 
-// card returns the member's description of itself for gossip.
-func (l *life) card() actors.Member {
+// gossipMember returns the member's description of itself for gossip.
+func (l *modelAgent) gossipMember() actors.Member {
 	m := l.member
-	return actors.Member{Name: m.identity(), Incarnation: l.incarnation, Status: actors.MemberAlive, Server: m.server, Tags: m.gossiped()}
+	return actors.Member{Name: m.identity(), Incarnation: l.incarnation, Status: actors.MemberAlive, Server: m.server, Tags: m.gossipTags()}
 }
 
-// delivered adds a message to the trace just before it is processed. It returns false if a knob loses it.
-func (l *life) delivered(box *mailbox, msg any, cause uint64) bool {
+// delivered adds a message to the trace just before it is processed. It returns false if a knob drops it.
+func (l *modelAgent) delivered(box *mailbox, msg any, cause uint64) bool {
 	w := l.member.world
-	if l.loses(box.actor, msg) {
+	if l.knobDrops(box.actor, msg) {
 		return false
 	}
-	msg = opened(msg)
+	msg = unwrap(msg)
 	w.messages++
 	w.current = w.trace.add(Record{Cause: cause, At: w.now, Kind: Delivered, Member: l.member.name, Actor: box.actor, Data: msg}, nil)
 	if w.cover != nil {
-		w.cover.given(box.actor, w.trace.nameOf(msg))
+		w.cover.begin(box.actor, w.trace.nameOf(msg))
 	}
 	return true
 }
 
-// opened returns the message in a letter, or the message itself.
-func opened(msg any) any {
+// unwrap returns the message in a letter, or the message itself.
+func unwrap(msg any) any {
 	if letter, ok := msg.(actors.Letter); ok {
 		return letter.Message
 	}
@@ -127,7 +127,7 @@ func opened(msg any) any {
 }
 
 // receive handles a frame from the network.
-func (l *life) receive(from string, tag byte, body []byte) {
+func (l *modelAgent) receive(from string, tag byte, body []byte) {
 	switch tag {
 	case frameActor:
 		envelope, msg, err := wire.DecodeEnvelope(body)
@@ -135,7 +135,7 @@ func (l *life) receive(from string, tag byte, body []byte) {
 			l.member.world.note(Dropped, l.member.name, from, nil, "refused: %v", err)
 			return
 		}
-		if !l.hears(from, envelope) {
+		if !l.accepts(from, envelope) {
 			l.member.world.note(Dropped, l.member.name, from, nil, "refused: the name is not its own")
 			return
 		}
@@ -145,7 +145,7 @@ func (l *life) receive(from string, tag byte, body []byte) {
 			l.raft.Receive(from, body)
 		}
 	case frameGossip:
-		if l.ofNamesake(from) {
+		if l.isNamesake(from) {
 			l.gossip.ReceiveOfNamesake(from, body)
 			return
 		}
@@ -154,7 +154,7 @@ func (l *life) receive(from string, tag byte, body []byte) {
 }
 
 // Kill breaks all connections. If the machine has power, its kernel refuses new ones.
-func (l *life) Kill(powerLost bool) {
+func (l *modelAgent) Kill(powerLost bool) {
 	net := l.member.world.net
 	net.Down(l.member.name)
 	if !powerLost {
@@ -163,14 +163,14 @@ func (l *life) Kill(powerLost bool) {
 	l.close()
 }
 
-func (l *life) close() {
+func (l *modelAgent) close() {
 	if l.state != nil {
 		l.state.Close()
 	}
 }
 
 // Stop transfers leadership and informs the others before the agent ends.
-func (l *life) Stop(leave bool, gone func()) {
+func (l *modelAgent) Stop(leave bool, gone func()) {
 	l.lane.run(func() { l.host.post(actors.ExecutorName, actors.Drain{}) })
 	if l.raft != nil {
 		l.lane.run(l.raft.TransferLeadership)
@@ -183,34 +183,34 @@ func (l *life) Stop(leave bool, gone func()) {
 	l.member.world.after(stopTakes, gone)
 }
 
-func (l *life) HandOver() { l.raft.TransferLeadership() }
+func (l *modelAgent) HandOver() { l.raft.TransferLeadership() }
 
-func (l *life) Supervised(msg any) {
+func (l *modelAgent) Supervised(msg any) {
 	l.lane.run(func() { l.host.post(actors.ExecutorName, msg) })
 }
 
 // Awake queues the mailboxes again.
-func (l *life) Awake() {
+func (l *modelAgent) Awake() {
 	for _, box := range l.host.boxes {
 		box.schedule()
 	}
 }
 
-func (l *life) Leading() (term uint64, leads bool) {
+func (l *modelAgent) Leading() (term uint64, leads bool) {
 	if l.raft == nil {
 		return 0, false
 	}
 	return l.raft.Leading()
 }
 
-func (l *life) Applied() uint64 {
+func (l *modelAgent) Applied() uint64 {
 	if l.state == nil {
 		return 0
 	}
 	return l.state.Index()
 }
 
-func (l *life) Waiting() int {
+func (l *modelAgent) Waiting() int {
 	n := 0
 	for _, box := range l.host.boxes {
 		n += box.user.len()
@@ -218,7 +218,7 @@ func (l *life) Waiting() int {
 	return n
 }
 
-func (l *life) Measure(peak func(what string, n int)) {
+func (l *modelAgent) Measure(peak func(what string, n int)) {
 	peak("gossip members", l.gossip.Len())
 	if l.raft != nil {
 		first, last := l.raft.Bounds()
@@ -227,12 +227,12 @@ func (l *life) Measure(peak func(what string, n int)) {
 }
 
 // fail ends the member after an actor panicked.
-func (l *life) fail(actorName string, p panicked) {
+func (l *modelAgent) fail(actorName string, p panicked) {
 	l.member.world.panicked(l.member, actorName, p)
 }
 
 // send serializes a message for an actor of another member and sends it over the network.
-func (l *life) send(to actors.Address, msg any) {
+func (l *modelAgent) send(to actors.Address, msg any) {
 	if l.lane.dead {
 		return
 	}
@@ -249,8 +249,8 @@ func (l *life) send(to actors.Address, msg any) {
 	l.member.world.transmit(l.member.name, to.Member, frameActor, l.member.world.trace.nameOf(msg), body, netsim.Frame{})
 }
 
-// because returns done to be called on the lane, with the current step as the cause.
-func (l *life) because(done func(err string)) func(err string) {
+// onLane returns done to be called on the lane, with the current step as the cause.
+func (l *modelAgent) onLane(done func(err string)) func(err string) {
 	w := l.member.world
 	cause := w.current
 	return func(err string) {
@@ -264,10 +264,10 @@ func (l *life) because(done func(err string)) func(err string) {
 // notifyPort simulates the receivers of notifications. They take a while, sometimes fail,
 // sometimes report a failure although they succeeded, and sometimes never answer. The
 // final heal ends that too.
-type notifyPort struct{ life *life }
+type notifyPort struct{ agent *modelAgent }
 
 func (p notifyPort) Notify(n *orrerypb.Notification) {
-	l, w := p.life, p.life.member.world
+	l, w := p.agent, p.agent.member.world
 	took := netsim.Between(w.chance("notify"), time.Millisecond, 50*time.Millisecond)
 	now := func(what string) bool { return !w.nemesis.Stopped() && w.buggify(what) }
 	w.after(took, func() {
@@ -286,21 +286,21 @@ func (p notifyPort) Notify(n *orrerypb.Notification) {
 	})
 }
 
-// lane is an operating-system process: a member's agent or its supervisor. Everything the process will do is
-// scheduled on its lane. So a crash cancels all of it, and a pause delays all of it in order.
+// lane is an operating-system process: a member's agent or its supervisor. All its work is scheduled on
+// its lane, so a crash cancels that work, and a pause delays it without reordering.
 type lane struct {
-	world  *World
-	clock  *machineClock // for its timers
-	dead   bool
-	paused bool
-	held   []func() // what became due while it was paused or busy
+	world   *World
+	clock   *machineClock // for its timers
+	dead    bool
+	paused  bool
+	backlog []func() // calls that became due while it was paused or busy
 
 	// A slow process is busy for a while after each action.
-	slow   scenario.Range
-	chance *rand.Rand // for the durations
-	busy   bool
-	idle   func()         // called when it can continue
-	failed func(panicked) // called for a panic; nil: the panic is a bug in the simulator
+	slow    scenario.Range
+	chance  *rand.Rand // for the durations
+	busy    bool
+	onReady func()         // called when it can continue
+	onPanic func(panicked) // called for a panic; nil: the panic is a bug in the simulator
 }
 
 // after runs f on the lane after d, by its machine's clock, unless the lane died or stop was called first.
@@ -318,55 +318,55 @@ func (l *lane) run(f func()) {
 	switch {
 	case l.dead:
 	case !l.ready():
-		l.held = append(l.held, f)
+		l.backlog = append(l.backlog, f)
 	default:
-		l.do(f)
-		l.toil()
+		l.call(f)
+		l.stayBusy()
 	}
 }
 
-// do calls f. A panic ends the process, if the lane has a failed function.
-func (l *lane) do(f func()) {
-	if l.failed != nil {
+// call calls f. A panic ends the process, if the lane has a failed function.
+func (l *lane) call(f func()) {
+	if l.onPanic != nil {
 		defer func() {
 			if bug := recover(); bug != nil {
-				l.failed(panicked{bug, stack()})
+				l.onPanic(panicked{bug, stack()})
 			}
 		}()
 	}
 	f()
 }
 
-// toil keeps a slow lane busy after an action.
-func (l *lane) toil() {
+// stayBusy keeps a slow lane busy after an action.
+func (l *lane) stayBusy() {
 	if l.slow.Hi == 0 || !l.ready() {
 		return
 	}
 	l.busy = true
 	l.world.after(netsim.Between(l.chance, l.slow.Lo, l.slow.Hi), func() {
 		l.busy = false
-		l.goOn()
+		l.drain()
 	})
 }
 
 // resume ends a pause. The lane first catches up with what it missed, in order.
 func (l *lane) resume() {
 	l.paused = false
-	l.goOn()
+	l.drain()
 }
 
-// goOn runs what was held back, as long as the lane is ready.
-func (l *lane) goOn() {
-	for len(l.held) > 0 && l.ready() {
-		f := l.held[0]
-		l.held[0] = nil
-		l.held = l.held[1:]
+// drain runs what was held back, as long as the lane is ready.
+func (l *lane) drain() {
+	for len(l.backlog) > 0 && l.ready() {
+		f := l.backlog[0]
+		l.backlog[0] = nil
+		l.backlog = l.backlog[1:]
 		l.run(f)
 	}
-	if len(l.held) == 0 {
-		l.held = nil
+	if len(l.backlog) == 0 {
+		l.backlog = nil
 	}
 	if l.ready() {
-		l.idle()
+		l.onReady()
 	}
 }

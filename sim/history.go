@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file records the history, which the promises judge, and reports the events that trigger
+// This file records the history, which the promises check, and reports the events that trigger
 // faults.
 
 // committed handles an entry that the log delivers to a server. The first server to get an
@@ -25,11 +25,11 @@ func (w *World) committed(m *member, c store.Committed) {
 	if c.Index <= w.replica.Index() {
 		return
 	}
-	events, err := w.history.Commit(w.replica, w.now, c.Index, c.Term, w.applied(c.Entry))
+	events, err := w.history.Commit(w.replica, w.now, c.Index, c.Term, w.withoutIgnoredKeys(c.Entry))
 	if err != nil {
 		panic(fmt.Sprintf("sim: entry %d does not decode: %v", c.Index, err))
 	}
-	if w.ignoring && len(c.Entry) > 0 { // the promises judge by what was written
+	if w.ignoring && len(c.Entry) > 0 { // the promises check against the original entry
 		last := &w.history.Commits[len(w.history.Commits)-1]
 		last.EntryHash = promise.EntryHash(c.Entry)
 		last.Entry, _ = wire.DecodeEntry(c.Entry)
@@ -56,7 +56,7 @@ func (w *World) emitted(m *member, actor string, event any) {
 	}
 	w.trace.add(Record{Cause: w.current, At: w.now, Kind: Emitted, Member: m.name, Actor: actor, Data: event}, content)
 	if w.cover != nil {
-		w.cover.told(w.trace.nameOf(event), event)
+		w.cover.addEvent(w.trace.nameOf(event), event)
 	}
 }
 
@@ -68,16 +68,16 @@ type (
 
 // logged handles an entry that a server writes to its log.
 func (w *World) logged(m *member, index, term, prevTerm uint64, data []byte) {
-	key, as := loggedKey{index, term}, loggedAs{prevTerm, promise.EntryHash(data)}
+	key, label := loggedKey{index, term}, loggedAs{prevTerm, promise.EntryHash(data)}
 	first, known := w.entries[key]
-	if known && first == as {
+	if known && first == label {
 		return
 	}
 	if !known {
-		w.entries[key] = as
+		w.entries[key] = label
 	}
 	w.history.Logged = append(w.history.Logged, promise.Logged{
-		At: w.now, Member: m.name, Index: index, Term: term, PrevTerm: prevTerm, EntryHash: as.hash,
+		At: w.now, Member: m.name, Index: index, Term: term, PrevTerm: prevTerm, EntryHash: label.hash,
 	})
 }
 
@@ -111,7 +111,7 @@ func (w *World) endLeadership(m *member) {
 func (w *World) processStarted(m *member, p *process.Process) {
 	w.note(Noted, m.name, "process", nil, "%s %s started", p.Run.GetJob(), attemptText(p.Run.GetAttempt()))
 	id, fence := wire.ToAttempt(p.Run.GetAttempt())
-	m.started[fence] = len(w.history.Processes)
+	m.processIndex[fence] = len(w.history.Processes)
 	note := promise.Process{
 		Member: m.name, Incarnation: p.Run.GetIncarnation(), Attempt: id, Fence: fence,
 		Job: p.Run.GetJob(), UID: orrery.UID(p.Run.GetUid()), Exclusive: p.Run.GetExclusive(),
@@ -128,10 +128,10 @@ func (w *World) processStarted(m *member, p *process.Process) {
 }
 
 // processEnded records the end of a process. It is called a second time if the power failed
-// before the exit status was on disk, so that nobody can ever report it.
+// before the exit status was on disk, so that it can never be reported.
 func (w *World) processEnded(m *member, p *process.Process) {
 	_, fence := wire.ToAttempt(p.Run.GetAttempt())
-	i, ok := m.started[fence]
+	i, ok := m.processIndex[fence]
 	if !ok {
 		return // it never started
 	}

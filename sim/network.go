@@ -27,20 +27,20 @@ func (w *World) transmit(from, to string, tag byte, what string, payload []byte,
 	w.messages++
 	f.ID, f.From, f.To, f.Bytes = w.frames, from, to, sealed
 	deliveries, verdict := w.net.Send(w.arrivals[:0], w.now, w.netChance, f)
-	step := w.trace.add(Record{Cause: w.current, At: w.now, Kind: Sent, Member: from, Actor: to, What: what, Data: fate(verdict)}, sealed)
-	w.file(deliveries, what, step)
+	step := w.trace.add(Record{Cause: w.current, At: w.now, Kind: Sent, Member: from, Actor: to, What: what, Data: verdictForTrace(verdict)}, sealed)
+	w.scheduleDeliveries(deliveries, what, step)
 }
 
-// fate returns the network's verdict on a frame for the trace, or nil if it was sent normally.
-func fate(v netsim.Verdict) any {
+// verdictForTrace returns the network's verdict on a frame for the trace, or nil if it was sent normally.
+func verdictForTrace(v netsim.Verdict) any {
 	if v == netsim.Sent {
 		return nil
 	}
 	return v
 }
 
-// file schedules deliveries in the order in which the network returned them.
-func (w *World) file(deliveries []netsim.Delivery, what string, cause uint64) {
+// scheduleDeliveries schedules deliveries in the order in which the network returned them.
+func (w *World) scheduleDeliveries(deliveries []netsim.Delivery, what string, cause uint64) {
 	for _, d := range deliveries {
 		w.queue.add(d.At, nil, func() { w.arrive(d, what, cause) })
 	}
@@ -54,10 +54,10 @@ func (w *World) arrive(d netsim.Delivery, what string, cause uint64) {
 	case netsim.Delivered:
 		w.receive(d, what, cause)
 	case netsim.Held:
-		w.file(again, what, cause)
+		w.scheduleDeliveries(again, what, cause)
 	default:
 		if verdict == netsim.Stale {
-			w.probe(probeOldSpoke)
+			w.probe(probeStaleFrame)
 		}
 		w.drop(d.Frame, what, verdict.String(), cause)
 	}
