@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// world is an empty one: no members, no scenario to speak of.
+// emptyWorld returns a world without members.
 func emptyWorld(t testing.TB) *World {
 	t.Helper()
 	w, err := newWorld(load(t, "members 1 server\nlasts 1m"), 1, Options{Keep: true})

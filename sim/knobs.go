@@ -118,7 +118,7 @@ func (w *World) ignore(of string, m protoreflect.Message) {
 }
 
 // An actor that waits for a message that never arrives stalls silently. To test that the promises notice stalls, there
-// are knobs that drop all messages of one type to one actor, starting at lostFrom.
+// are knobs that drop all messages of one type to one actor, starting at dropFrom.
 
 // dropFrom is late enough for every cluster to have a leader that has read the state.
 const dropFrom = 10 * time.Second

@@ -150,12 +150,12 @@ func (l *Live) Strike(f scenario.Fault) (hit bool, err error) {
 	done := len(w.nemesis.Injected)
 	w.current = 0
 	w.nemesis.Strike(line)
-	struck := w.nemesis.Injected[done:]
-	l.injected = append(l.injected, struck...)
+	injected := w.nemesis.Injected[done:]
+	l.injected = append(l.injected, injected...)
 	for len(w.urgent) > 0 {
 		w.step(w.now)
 	}
-	return len(struck) > 0, nil
+	return len(injected) > 0, nil
 }
 
 // ready returns an error if the run is over. If lines of the scenario or a client have

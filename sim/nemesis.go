@@ -87,9 +87,9 @@ func (x executor) Announce(f scenario.Fault) { x.Log(script.Text(f)) }
 func (x executor) Log(text string)           { x.note(Faulted, "", "", nil, "%s", text) }
 
 func (x executor) Record(f scenario.Fault, members []string) (end func()) {
-	i := x.history.Endure(script.HistoryFault(f, members), x.now)
+	i := x.history.BeginFault(script.HistoryFault(f, members), x.now)
 	x.dismissNamesakes()
-	return func() { x.history.Mend(i, x.now) }
+	return func() { x.history.EndFault(i, x.now) }
 }
 
 // actions maps verbs to what they do to a member.
@@ -159,7 +159,7 @@ func (x executor) Heal() {
 		m.heal()
 	}
 	x.endNamesakes()
-	x.history.MendAll(x.now, func(string) bool { return true })
+	x.history.EndFaults(x.now, func(string) bool { return true })
 }
 
 func (x executor) HealCore(core []string) {
@@ -173,7 +173,7 @@ func (x executor) HealCore(core []string) {
 		reached = append(reached, c.name)
 	}
 	x.scheduleDeliveries(x.net.Heal(nil, x.now, netsim.Among(reached...)...), clogged, 0)
-	x.history.MendAll(x.now, x.history.InCore)
+	x.history.EndFaults(x.now, x.history.InCore)
 	x.nemesis.stop()
 }
 

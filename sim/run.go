@@ -158,7 +158,7 @@ func plantCanary(h *promise.History) {
 }
 
 // staleBeats is how many heartbeats a result may wait for its acknowledgement: five for the commit, as in
-// [promise.History.Look], and five for the reply.
+// [promise.History.FillSample], and five for the reply.
 const staleBeats = 10
 
 // sample records the state of the cluster.
@@ -186,7 +186,7 @@ func (w *World) sample() {
 		}
 		s.Mailboxes += m.agent.Waiting()
 	}
-	w.history.Look(w.replica, &s)
+	w.history.FillSample(w.replica, &s)
 	w.history.Samples = append(w.history.Samples, s)
 }
 

@@ -7,25 +7,25 @@ import (
 )
 
 // ackedIsDurable compares the answers to clients with the log, by request id.
-func ackedIsDurable(t *trial) {
+func ackedIsDurable(t *checker) {
 	log := readRequests(t.History)
 	for i := range t.Requests {
 		r := &t.Requests[i]
 		if !isWrite(r.Request) {
 			continue
 		}
-		t.judged++
+		t.checks++
 		effects := log.effects[r.Request.GetRequestId()]
 		if len(effects) > 1 {
-			t.breach(effects[1].commit.At, "request %s (%s) took effect twice, at index %d and at index %d",
+			t.violation(effects[1].commit.At, "request %s (%s) took effect twice, at index %d and at index %d",
 				r.Request.GetRequestId(), requestText(r.Request), effects[0].commit.Index, effects[1].commit.Index)
 		}
 		if r.Response != nil && r.Answered >= 0 {
-			t.judgeTold(r, effects, log.seen[r.Request.GetRequestId()])
+			t.checkAnswer(r, effects, log.seen[r.Request.GetRequestId()])
 		}
 	}
-	t.judgeDeleted()
-	t.judgePausedWrites()
+	t.checkDeleted()
+	t.checkPausedWrites()
 }
 
 // effect is a command of a client that changed the state.
@@ -76,47 +76,47 @@ func sameEffect(a, b *orrerypb.Answer) bool {
 	return a.GetUid() == b.GetUid() && a.GetVersion() == b.GetVersion() && a.GetExecution() == b.GetExecution()
 }
 
-// judgeTold judges a client's final answer.
-func (t *trial) judgeTold(r *Request, effects []effect, seen *Commit) {
+// checkAnswer checks a client's final answer.
+func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 	answer := r.Response.GetAnswer()
-	wrong := func(format string, args ...any) {
+	fail := func(format string, args ...any) {
 		args = append([]any{r.Client, moment(r.Answered), r.Request.GetRequestId(), requestText(r.Request)}, args...)
-		t.breach(r.Answered, "%s was told at %s that request %s (%s) "+format, args...)
+		t.violation(r.Answered, "%s got the answer at %s that request %s (%s) "+format, args...)
 	}
 	switch code := orrery.Code(answer.GetCode()); {
 	case code == "" && seen == nil:
-		wrong("is done, but it was never committed")
+		fail("is done, but it was never committed")
 	case code == "" && seen.At > r.Answered:
-		wrong("is done, but it was not committed before %s", moment(seen.At))
+		fail("is done, but it was not committed before %s", moment(seen.At))
 	case code == "" && answer.GetChanged():
-		t.judgeDone(answer, effects, wrong)
+		t.checkDone(answer, effects, fail)
 	case code == "":
 	case code == orrery.Unknown || code == orrery.Internal:
 	case !r.Doubtful && len(effects) > 0:
-		wrong("did not happen (%s), but it took effect at index %d", code, effects[0].commit.Index)
+		fail("did not happen (%s), but it took effect at index %d", code, effects[0].commit.Index)
 	}
 }
 
-// judgeDone judges an answer that reports an effect.
-func (t *trial) judgeDone(told *orrerypb.Answer, effects []effect, wrong func(string, ...any)) {
+// checkDone checks an answer that reports an effect.
+func (t *checker) checkDone(reported *orrerypb.Answer, effects []effect, fail func(string, ...any)) {
 	if len(effects) == 0 {
-		wrong("changed something, but it had no effect")
+		fail("changed something, but it had no effect")
 		return
 	}
 	real := effects[0]
 	switch {
-	case told.GetIndex() != real.commit.Index:
-		wrong("is done at index %d, but it took effect at index %d", told.GetIndex(), real.commit.Index)
-	case !sameEffect(told, real.answer) && told.GetExecution() == real.answer.GetExecution():
-		wrong("made version %d of job %d, but it made version %d of job %d",
-			told.GetVersion(), told.GetUid(), real.answer.GetVersion(), real.answer.GetUid())
-	case told.GetExecution() != 0 && t.ledger().byID[orrery.ExecutionID(told.GetExecution())] == nil:
-		wrong("created execution %d, which does not exist", told.GetExecution())
+	case reported.GetIndex() != real.commit.Index:
+		fail("is done at index %d, but it took effect at index %d", reported.GetIndex(), real.commit.Index)
+	case !sameEffect(reported, real.answer) && reported.GetExecution() == real.answer.GetExecution():
+		fail("made version %d of job %d, but it made version %d of job %d",
+			reported.GetVersion(), reported.GetUid(), real.answer.GetVersion(), real.answer.GetUid())
+	case reported.GetExecution() != 0 && t.ledger().byID[orrery.ExecutionID(reported.GetExecution())] == nil:
+		fail("created execution %d, which does not exist", reported.GetExecution())
 	}
 }
 
-// judgeDeleted checks that the uid of a deleted job does not come back.
-func (t *trial) judgeDeleted() {
+// checkDeleted checks that the uid of a deleted job does not come back.
+func (t *checker) checkDeleted() {
 	gone := map[uint64]bool{}
 	for i := range t.Commits {
 		for _, e := range t.Commits[i].Events {
@@ -125,16 +125,16 @@ func (t *trial) judgeDeleted() {
 				gone[e.GetUid()] = true
 			case store.EventJobPut, store.EventJobEnabled, store.EventJobDisabled:
 				if gone[e.GetUid()] {
-					t.breach(t.Commits[i].At, "job %s (uid %d) was deleted and is back at %s", e.GetJob(), e.GetUid(), moment(t.Commits[i].At))
+					t.violation(t.Commits[i].At, "job %s (uid %d) was deleted and is back at %s", e.GetJob(), e.GetUid(), moment(t.Commits[i].At))
 				}
 			}
 		}
 	}
 }
 
-// judgePausedWrites checks that no job is written between the confirmation of a pause of
+// checkPausedWrites checks that no job is written between the confirmation of a pause of
 // writes and its end.
-func (t *trial) judgePausedWrites() {
+func (t *checker) checkPausedWrites() {
 	var since *Commit
 	for i := range t.Commits {
 		for _, e := range t.Commits[i].Events {
@@ -145,7 +145,7 @@ func (t *trial) judgePausedWrites() {
 				since = nil
 			case store.EventJobPut:
 				if since != nil {
-					t.breach(t.Commits[i].At, "%s was written at %s; writes of jobs were paused at %s", e.GetJob(), moment(t.Commits[i].At), moment(since.At))
+					t.violation(t.Commits[i].At, "%s was written at %s; writes of jobs were paused at %s", e.GetJob(), moment(t.Commits[i].At), moment(since.At))
 				}
 			}
 		}

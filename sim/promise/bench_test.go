@@ -23,9 +23,8 @@ func busy(b testing.TB) *model {
 	return m
 }
 
-// BenchmarkJudge judges all promises: what it costs for each run of a sweep. At most
-// 50 ms.
-func BenchmarkJudge(b *testing.B) {
+// BenchmarkCheck checks all promises, as each run of a sweep does. It should take at most 50 ms.
+func BenchmarkCheck(b *testing.B) {
 	m := busy(b)
 	b.ReportAllocs()
 	for b.Loop() {

@@ -12,27 +12,27 @@ import (
 
 // bound is the limit for something, with the reason.
 type bound struct {
-	most func(load) int
-	why  string
+	limit func(load) int
+	why   string
 }
 
 // load is the load of a run, on which the bounds depend.
 type load struct {
-	members  int
-	jobs     int // maximum
-	open     int // open executions, maximum
-	history  int // closed executions, as many as the jobs keep
-	requests int // answers that must still be remembered
-	notes    int // notifications that may still be in the outbox
-	held     int // longest clog of the network or pause of a member, in seconds
-	lately   int // requests sent in the last minute
+	members        int
+	jobs           int // maximum
+	open           int // open executions, maximum
+	history        int // closed executions, as many as the jobs keep
+	requests       int // answers that must still be remembered
+	notifications  int // notifications that may still be in the outbox
+	held           int // longest clog of the network or pause of a member, in seconds
+	recentRequests int // requests sent in the last minute
 }
 
 // bounds are the limits, by the name in Peak. A leak, an endless loop or a growing queue
 // soon exceeds them; a busy healthy cluster stays below half.
 var bounds = map[string]bound{
 	"mailbox": {
-		func(l load) int { return 1000 + 50*l.members + 4*l.open + 4*l.lately + l.held*(l.members+4) },
+		func(l load) int { return 1000 + 50*l.members + 4*l.open + 4*l.recentRequests + l.held*(l.members+4) },
 		"the heartbeats of each member during a pause, what a clog held back, and four messages for each open execution and each request of the last minute",
 	},
 	"held frames": {
@@ -40,11 +40,11 @@ var bounds = map[string]bound{
 		"everything that members send to each other in each second of the longest clog",
 	},
 	"timers": {
-		func(l load) int { return 1500 + 200*l.members + 20*l.open + 20*l.lately },
+		func(l load) int { return 1500 + 200*l.members + 20*l.open + 20*l.recentRequests },
 		"each frame in transit is a timer, and each execution and each request of the last minute has some; stopped timers stay until their time",
 	},
 	"state rows": {
-		func(l load) int { return 100 + 8*l.jobs + 24*l.open + 5*l.history + 2*l.requests + 4*l.notes },
+		func(l load) int { return 100 + 8*l.jobs + 24*l.open + 5*l.history + 2*l.requests + 4*l.notifications },
 		"a handful of rows for each job, open execution, closed execution, answer and notification",
 	},
 	"log entries": {
@@ -61,7 +61,7 @@ var bounds = map[string]bound{
 	},
 	"memory in MiB": {
 		func(l load) int { return 256 + l.jobs/4 + l.history/64 },
-		"an idle agent already uses some dozens",
+		"an idle agent already uses a few dozen",
 	},
 	"requests kept": {
 		func(l load) int { return l.requests },
@@ -69,7 +69,7 @@ var bounds = map[string]bound{
 	},
 	"gossip members": {
 		func(l load) int { return l.members },
-		"nobody else can join",
+		"no other machine can join",
 	},
 }
 
@@ -77,36 +77,36 @@ const (
 	// snapshotEvery is the number of entries between snapshots in the model of raft.
 	snapshotEvery = 512
 
-	// leastRecord is the smallest size of an execution in the history, in bytes.
-	leastRecord = 64
+	// minRecordBytes is the minimum size of an execution in the history, in bytes.
+	minRecordBytes = 64
 
-	// forgetsLate is how long expired data may remain while there is a leader: the janitor runs every
+	// janitorDelay is how long expired data may remain while there is a leader: the janitor runs every
 	// minute, and ten seconds after a change.
-	forgetsLate = 3 * time.Minute
+	janitorDelay = 3 * time.Minute
 )
 
 // bounded compares each peak with its bound, and the history with its limits.
-func bounded(t *trial) {
-	t.judgeRetention()
+func bounded(t *checker) {
+	t.checkRetention()
 	loads := newLoads(t.History)
 	for _, p := range t.Peaks {
 		if t.Healed > 0 && p.At > t.Healed && p.Member != "" && !t.InCore(p.Member) {
-			continue // paused for good, so its queues grow
+			continue // paused permanently, so its queues grow
 		}
-		t.judged++
+		t.checks++
 		b, known := bounds[p.What]
 		if !known {
-			t.breach(p.At, "there were %d %q at %s, which have no known bound (bounds exist for %q)",
+			t.violation(p.At, "there were %d %q at %s, which have no known bound (bounds exist for %q)",
 				p.N, p.What, moment(p.At), slices.Sorted(maps.Keys(bounds)))
 			continue
 		}
-		if most := b.most(loads.at(p.At)); p.N > most {
-			t.breach(p.At, "%s of %s reached %d at %s; at most %d are expected: %s", p.What, whose(p.Member), p.N, moment(p.At), most, b.why)
+		if most := b.limit(loads.at(p.At)); p.N > most {
+			t.violation(p.At, "%s of %s reached %d at %s; at most %d are expected: %s", p.What, ownerText(p.Member), p.N, moment(p.At), most, b.why)
 		}
 	}
 }
 
-func whose(member string) string {
+func ownerText(member string) string {
 	if member == "" {
 		return "the world"
 	}
@@ -151,21 +151,21 @@ func newLoads(h *History) *loads {
 	return l
 }
 
-// at returns the load for judging a peak.
+// at returns the load at the time of a peak.
 func (l *loads) at(at time.Duration) load {
 	cfg := l.h.Config.WithDefaults()
 	now := l.load
-	// Data is only removed while there is a leader, and not at once.
-	late := at - forgetsLate - l.h.leaderless(at)
-	now.lately = l.h.begun(at-time.Minute, at)
-	now.notes = between(l.closed, late, at)
-	now.history = min(l.history, int(cfg.HistoryMaxBytes/leastRecord)+now.notes)
+	// Data is only removed while there is a leader, and with a delay.
+	late := at - janitorDelay - l.h.leaderless(at)
+	now.recentRequests = l.h.requestsSent(at-time.Minute, at)
+	now.notifications = between(l.closed, late, at)
+	now.history = min(l.history, int(cfg.HistoryMaxBytes/minRecordBytes)+now.notifications)
 	now.requests = min(between(l.asked, late-cfg.RequestsMaxAge, at), cfg.RequestsKept+between(l.asked, late, at))
 	return now
 }
 
-// begun returns the number of requests sent in a period.
-func (h *History) begun(from, to time.Duration) (n int) {
+// requestsSent returns the number of requests sent in a period.
+func (h *History) requestsSent(from, to time.Duration) (n int) {
 	for i := range h.Requests {
 		if sent := h.Requests[i].Sent; from <= sent && sent <= to {
 			n++
@@ -213,8 +213,8 @@ func (h *History) longestClog() int {
 	return int((longest + time.Second - 1) / time.Second)
 }
 
-// retained returns the executions that the replica has at the end. It returns none if the history cannot be beyond
-// its limits, as in most runs.
+// retained returns the executions that the replica has at the end. It returns none if the history cannot exceed its
+// limits, as in most runs.
 func (h *History) retained(replica *store.State) (ids []orrery.ExecutionID) {
 	cfg := h.Config.WithDefaults()
 	if h.End < cfg.HistoryMaxAge && replica.Meta().GetHistoryBytes() <= cfg.HistoryMaxBytes {
@@ -227,14 +227,14 @@ func (h *History) retained(replica *store.State) (ids []orrery.ExecutionID) {
 	return ids
 }
 
-// judgeRetention checks that the history at the end obeys history_max_age and history_max_bytes. What closed so
-// recently that the janitor may not have seen it does not count.
-func (t *trial) judgeRetention() {
+// checkRetention checks that the history at the end obeys history_max_age and history_max_bytes. It ignores executions
+// that closed too recently for the janitor.
+func (t *checker) checkRetention() {
 	if len(t.Retained) == 0 || t.Stopped {
 		return
 	}
-	t.judged++
-	cfg, swept := t.Config.WithDefaults(), t.End-forgetsLate-t.leaderless(t.End)
+	t.checks++
+	cfg, swept := t.Config.WithDefaults(), t.End-janitorDelay-t.leaderless(t.End)
 	old := func(at time.Duration) bool { return at < swept-cfg.HistoryMaxAge }
 	bytes := int64(0)
 	for _, id := range t.Retained {
@@ -242,14 +242,14 @@ func (t *trial) judgeRetention() {
 		if x == nil || !x.closed.happened() || x.closed.at >= swept {
 			continue
 		}
-		if old(x.closed.at) && old(t.wall(x.closed.stamp)) { // by a clock that was ahead, it is younger
-			t.breach(t.End, "execution %d of %s ended at %s and was still in the history at %s; history_max_age is %v",
+		if old(x.closed.at) && old(t.wall(x.closed.stamp)) { // it is younger by a clock that was ahead
+			t.violation(t.End, "execution %d of %s ended at %s and was still in the history at %s; history_max_age is %v",
 				x.id, x.job.name, moment(x.closed.at), moment(t.End), cfg.HistoryMaxAge)
 			return
 		}
-		bytes += leastRecord
+		bytes += minRecordBytes
 	}
 	if bytes > cfg.HistoryMaxBytes {
-		t.breach(t.End, "the history had at least %d bytes of executions that ended before %s; history_max_bytes is %d", bytes, moment(swept), cfg.HistoryMaxBytes)
+		t.violation(t.End, "the history had at least %d bytes of executions that ended before %s; history_max_bytes is %d", bytes, moment(swept), cfg.HistoryMaxBytes)
 	}
 }

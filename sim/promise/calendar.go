@@ -11,10 +11,10 @@ import (
 // calendar compares the decisions for each job with an oracle: each fired due time, both
 // ends of each skipped span, and each next due time left by a decision or a write must be
 // the next one in the calendar.
-func calendar(t *trial) {
+func calendar(t *checker) {
 	for _, j := range t.ledger().jobs {
-		if t.concerns(j.name) {
-			w := &calendarWalk{trial: t, job: j}
+		if t.covers(j.name) {
+			w := &calendarWalk{checker: t, job: j}
 			w.walk()
 		}
 	}
@@ -22,7 +22,7 @@ func calendar(t *trial) {
 
 // calendarWalk follows the due times of one job.
 type calendarWalk struct {
-	*trial
+	*checker
 	job     *job
 	version *version // current; nil: none so far
 	oracle  *oracle  // nil: the schedule is invalid
@@ -33,7 +33,7 @@ type calendarWalk struct {
 // share an oracle.
 type oracleKey struct {
 	schedule, zone string
-	drawn          lots
+	drawn          hashSource
 	dst            orrery.DST
 	from, until    int64
 }
@@ -64,13 +64,13 @@ func (w *calendarWalk) written(v *version) {
 	if w.oracle == nil || v.def.Disabled || fired && same {
 		return
 	}
-	w.judged++
+	w.checks++
 	want := w.oracle.next(max(v.stamp, w.latest))
 	if want == 0 && !v.toggle {
 		want = w.onlyDue(v)
 	}
 	if v.next != want {
-		w.breach(v.at, "%s was written at %s to be due at %s next; by the calendar %q is due at %s",
+		w.violation(v.at, "%s was written at %s to be due at %s next; by the calendar %q is due at %s",
 			w.job.name, moment(v.at), headText(w.History, v.next), v.def.Schedule, headText(w.History, want))
 	}
 }
@@ -89,15 +89,15 @@ func (w *calendarWalk) onlyDue(v *version) int64 {
 func (w *calendarWalk) read(v *version) {
 	var err error
 	if w.oracle, err = w.ledger().oracleOf(v); err != nil {
-		w.breach(v.at, "%s was written at %s with an invalid schedule, %q: %v", w.job.name, moment(v.at), v.def.Schedule, err)
+		w.violation(v.at, "%s was written at %s with an invalid schedule, %q: %v", w.job.name, moment(v.at), v.def.Schedule, err)
 	}
 }
 
 // oracleOf returns the oracle of a version. An oracle lists whole days, so all promises share them.
 func (l *ledger) oracleOf(v *version) (*oracle, error) {
-	key := oracleKey{v.def.Schedule, cmp.Or(v.def.Timezone, v.config.Zone), lots{}, v.def.DST, unixNanos(v.def.StartsAt), unixNanos(v.def.ExpiresAt)}
+	key := oracleKey{v.def.Schedule, cmp.Or(v.def.Timezone, v.config.Zone), hashSource{}, v.def.DST, unixNanos(v.def.StartsAt), unixNanos(v.def.ExpiresAt)}
 	if strings.Contains(key.schedule, "~") {
-		key.drawn = lotsOf(v.def, v.config)
+		key.drawn = hashSourceOf(v.def, v.config)
 	}
 	if o := l.oracles[key]; o != nil {
 		return o, nil
@@ -123,13 +123,13 @@ func (w *calendarWalk) decided(d *decision) {
 		return
 	}
 	if d.undone {
-		w.judged++
+		w.checks++
 		w.follows(d, d.stamp, d.next, "undecided again, to be due at")
 		return
 	}
 	cursor := d.due - 1
 	for _, e := range d.elements {
-		w.judged++
+		w.checks++
 		what := "fired for"
 		if e.to != 0 {
 			what = "skipped from"
@@ -142,16 +142,16 @@ func (w *calendarWalk) decided(d *decision) {
 		w.latest = max(w.latest, cursor)
 	}
 	if len(d.elements) == 0 {
-		cursor = d.due // other promises judge the missing ones
+		cursor = d.due // other promises check the missing ones
 	}
-	w.judged++
+	w.checks++
 	w.follows(d, cursor, d.next, "left to be due at")
 }
 
 // follows checks that a due time is the next one after a given time.
 func (w *calendarWalk) follows(d *decision, after, due int64, what string) {
 	if want := w.oracle.next(after); due != want {
-		w.breach(d.at, "%s was %s %s at %s; by the calendar %q is due at %s then", w.job.name, what, headText(w.History, due),
+		w.violation(d.at, "%s was %s %s at %s; by the calendar %q is due at %s then", w.job.name, what, headText(w.History, due),
 			moment(d.at), w.version.def.Schedule, headText(w.History, want))
 	}
 }

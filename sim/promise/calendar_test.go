@@ -10,8 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// around goes through a night in which the clocks of Berlin are turned, from some time
-// before to some time after.
+// around runs through a DST transition in Berlin, from some time before it to some time after.
 func around(turned time.Time, jobs ...orrery.Job) func(*model) {
 	return func(m *model) {
 		m.until(turned.Add(-3 * time.Hour).Sub(epoch))
@@ -51,47 +50,47 @@ func TestCalendar(t *testing.T) {
 	of := func(kind string, n int, change func(e *orrerypb.Event)) func(*model) {
 		return honest(func(m *model) { m.events(nthOfBackup(kind, n, change)) })
 	}
-	judgeStories(t, "calendar", map[string]story{
-		"fired, toggled, edited":        {tell: honest(func(*model) {}), judged: 25},
-		"clocks are turned forward":     {tell: around(forward, append(night, orrery.Job{Name: "once", Schedule: "@at 2026-03-29T02:30:00+01:00"})...), judged: 200},
-		"clocks are turned back":        {tell: around(back, night...), judged: 200},
-		"misfires skip the right spans": {tell: silentFor(misfires(orrery.MisfireAll), 5*s, 80*s), judged: 8},
-		"a due time is an hour early": {tell: func(m *model) {
+	runCases(t, "calendar", map[string]testCase{
+		"fired, toggled, edited":        {setup: honest(func(*model) {}), checks: 25},
+		"DST begins":                    {setup: around(forward, append(night, orrery.Job{Name: "once", Schedule: "@at 2026-03-29T02:30:00+01:00"})...), checks: 200},
+		"DST ends":                      {setup: around(back, night...), checks: 200},
+		"misfires skip the right spans": {setup: silentFor(misfires(orrery.MisfireAll), 5*s, 80*s), checks: 8},
+		"a due time is an hour early": {setup: func(m *model) {
 			around(back, orrery.Job{Name: "last", Schedule: "30 2 * * *", DST: orrery.DST{Repeat: orrery.RepeatLast}})(m)
 			m.events(changed(store.EventExecutionCreated, func(e *orrerypb.Event) { e.DueNs -= int64(time.Hour) }))
-		}, breach: `by the calendar "30 2 * * *" is due at 7033:30:00 then`},
-		"a due time is fired that is none": {tell: of(store.EventExecutionCreated, 3, func(e *orrerypb.Event) { e.DueNs += int64(s) }),
-			breach: `backup was fired for 00:00:31 at 00:00:30; by the calendar "@every 10s" is due at 00:00:30 then`},
-		"a head is wrong": {tell: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs += int64(s) }),
-			breach: `backup was left to be due at 00:00:31 at 00:00:20; by the calendar "@every 10s" is due at 00:00:30 then`},
-		"a head is missing": {tell: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs = 0 }),
-			breach: `backup was left to be due at none at 00:00:20`},
-		"a write sets a wrong head": {tell: of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs += int64(20 * s) }),
-			breach: `backup was written at 00:00:50 to be due at 00:01:40 next; by the calendar "20,40 * * * * *" is due at 00:01:20`},
-		"a job turned on sets a wrong head": {tell: func(m *model) {
+		}, violation: `by the calendar "30 2 * * *" is due at 7033:30:00 then`},
+		"a time is fired that is not due": {setup: of(store.EventExecutionCreated, 3, func(e *orrerypb.Event) { e.DueNs += int64(s) }),
+			violation: `backup was fired for 00:00:31 at 00:00:30; by the calendar "@every 10s" is due at 00:00:30 then`},
+		"a head is wrong": {setup: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs += int64(s) }),
+			violation: `backup was left to be due at 00:00:31 at 00:00:20; by the calendar "@every 10s" is due at 00:00:30 then`},
+		"a head is missing": {setup: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs = 0 }),
+			violation: `backup was left to be due at none at 00:00:20`},
+		"a write sets a wrong head": {setup: of(store.EventJobPut, 2, func(e *orrerypb.Event) { e.NextNs += int64(20 * s) }),
+			violation: `backup was written at 00:00:50 to be due at 00:01:40 next; by the calendar "20,40 * * * * *" is due at 00:01:20`},
+		"a job turned on sets a wrong head": {setup: func(m *model) {
 			honest(func(*model) {})(m)
 			m.events(changed(store.EventJobEnabled, func(e *orrerypb.Event) { e.NextNs += int64(s) }))
-		}, breach: "cron was written at 00:00:50 to be due at 00:01:01 next"},
-		"another job is not to be judged": {tell: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs = 0 }),
-			params: Params{Jobs: []string{"cron"}}, judged: 10},
-		"a span ends where nothing is due": {tell: func(m *model) {
+		}, violation: "cron was written at 00:00:50 to be due at 00:01:01 next"},
+		"other jobs are not checked": {setup: of(store.EventDecided, 2, func(e *orrerypb.Event) { e.NextNs = 0 }),
+			params: Params{Jobs: []string{"cron"}}, checks: 10},
+		"a span ends where nothing is due": {setup: func(m *model) {
 			silentFor(misfires(orrery.MisfireSkip), 5*s, 80*s)(m)
 			m.events(changed(store.EventSkipped, func(e *orrerypb.Event) { e.SkippedToNs += int64(s) }))
-		}, breach: "was skipped up to 00:01:11"},
-		"a past due time that is the only one": {tell: func(m *model) {
+		}, violation: "was skipped up to 00:01:11"},
+		"a past due time that is the only one": {setup: func(m *model) {
 			m.until(20 * s)
 			m.with(orrery.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:15Z", Executor: "shell"}, 40*s)
-		}, judged: 3},
-		"one that passed long ago": {tell: func(m *model) {
+		}, checks: 3},
+		"one that passed long ago": {setup: func(m *model) {
 			m.until(20 * s)
 			once := wire.FromJob(orrery.Job{Name: "once", Schedule: "@at 2026-01-05T00:00:05Z", Executor: "shell"})
 			m.ask(&orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: once}}},
 				&orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: once, Base: &orrerypb.JobBase{}, NextNs: epoch.Add(5 * s).UnixNano()}})
-		}, breach: `once was written at 00:00:20 to be due at 00:00:05 next; by the calendar "@at 2026-01-05T00:00:05Z" is due at none`},
+		}, violation: `once was written at 00:00:20 to be due at 00:00:05 next; by the calendar "@at 2026-01-05T00:00:05Z" is due at none`},
 	})
 }
 
-// silentFor lets the leader not fire for a while.
+// silentFor keeps the leader from firing for a while.
 func silentFor(j orrery.Job, from, to time.Duration) func(*model) {
 	return func(m *model) {
 		m.with(j, from)
@@ -100,7 +99,7 @@ func silentFor(j orrery.Job, from, to time.Duration) func(*model) {
 	}
 }
 
-// TestCalendarIsCheap bounds what three days of a job that is due each second cost.
+// TestCalendarIsCheap bounds the cost of three days of a job that is due every second.
 func TestCalendarIsCheap(t *testing.T) {
 	o, err := newOracle(orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, epoch)
 	if err != nil {

@@ -5,19 +5,18 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // chainOnce walks through the log with the current needs of all jobs. Each closed
 // execution determines the decisions that must follow, and each decision must be one of
 // these, taken once. At the end of the run none may be missing, and no child may have run
 // before its parents ended.
-func chainOnce(t *trial) {
+func chainOnce(t *checker) {
 	w := &chainWalk{
-		trial:  t,
-		force:  map[orrery.UID]*version{},
-		trees:  map[orrery.ExecutionID]*tree{},
-		duties: map[chainKey]*duty{},
+		checker:       t,
+		current:       map[orrery.UID]*version{},
+		trees:         map[orrery.ExecutionID]*tree{},
+		requiredByKey: map[chainKey]*requiredDecision{},
 	}
 	for _, f := range t.ledger().facts {
 		switch {
@@ -27,23 +26,23 @@ func chainOnce(t *trial) {
 			w.deleted(f.deleted)
 		case f.closed != nil:
 			w.closed(f.closed)
-		case f.settled != nil:
-			w.settled(f.settled, f.point)
+		case f.chained != nil:
+			w.chained(f.chained, f.point)
 		}
 	}
-	for _, d := range w.owed {
-		w.judgeDuty(d)
+	for _, d := range w.required {
+		w.checkRequired(d)
 	}
 }
 
 // chainWalk is the state of chains at a point of the log.
 type chainWalk struct {
-	*trial
-	force    map[orrery.UID]*version
-	children []*version // current versions with parents, by uid
-	trees    map[orrery.ExecutionID]*tree
-	duties   map[chainKey]*duty
-	owed     []*duty
+	*checker
+	current       map[orrery.UID]*version
+	children      []*version // current versions with parents, by uid
+	trees         map[orrery.ExecutionID]*tree
+	requiredByKey map[chainKey]*requiredDecision
+	required      []*requiredDecision
 }
 
 // tree has the executions that follow from a root execution and are not all closed.
@@ -54,19 +53,19 @@ type tree struct {
 	decided []orrery.UID // children with several needs that were decided
 }
 
-// duty is a chain decision that must be taken.
-type duty struct {
+// requiredDecision is a required chain decision.
+type requiredDecision struct {
 	key     chainKey
 	child   *version
 	parents []*execution
 	tree    *tree
 	at      time.Duration
-	settled *settlement // nil: not yet taken
+	taken   *chainDecision // nil: not yet taken
 }
 
 func (w *chainWalk) written(v *version) {
 	w.deleted(v.job)
-	w.force[v.job.uid] = v
+	w.current[v.job.uid] = v
 	if len(v.def.Needs) > 0 {
 		i, _ := slices.BinarySearchFunc(w.children, v.job.uid, byUID)
 		w.children = slices.Insert(w.children, i, v)
@@ -74,7 +73,7 @@ func (w *chainWalk) written(v *version) {
 }
 
 func (w *chainWalk) deleted(j *job) {
-	delete(w.force, j.uid)
+	delete(w.current, j.uid)
 	w.children = slices.DeleteFunc(w.children, func(v *version) bool { return v.job == j })
 }
 
@@ -105,8 +104,8 @@ func (w *chainWalk) closed(x *execution) {
 		tr.ended = append(tr.ended, x)
 	}
 	for _, child := range dependents {
-		if needs := child.def.Needs; len(needs) == 1 && asked(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial()) {
-			w.owe(tr, child, x.id, []*execution{x})
+		if needs := child.def.Needs; len(needs) == 1 && satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial()) {
+			w.require(tr, child, x.id, []*execution{x})
 		}
 	}
 	if tr.open--; tr.open == 0 {
@@ -126,7 +125,7 @@ func (w *chainWalk) joins(tr *tree) {
 			}
 			if parents, ok := joined(child.def, tr.ended); ok {
 				tr.decided = append(tr.decided, child.job.uid)
-				w.owe(tr, child, tr.root, parents)
+				w.require(tr, child, tr.root, parents)
 			}
 		}
 	}
@@ -137,7 +136,7 @@ func (w *chainWalk) joins(tr *tree) {
 func joined(def orrery.Job, ended []*execution) (parents []*execution, ok bool) {
 	met := 0
 	for _, need := range def.Needs {
-		if slices.ContainsFunc(ended, func(x *execution) bool { return x.job.name == need.Job && asked(need.On, x.outcome) }) {
+		if slices.ContainsFunc(ended, func(x *execution) bool { return x.job.name == need.Job && satisfies(need.On, x.outcome) }) {
 			met++
 		}
 	}
@@ -149,8 +148,8 @@ func joined(def orrery.Job, ended []*execution) (parents []*execution, ok bool) 
 	return parents, met == len(def.Needs) || def.Join == orrery.JoinAny && met > 0
 }
 
-// asked reports whether an outcome satisfies a need.
-func asked(on orrery.NeedOn, outcome orrery.Outcome) bool {
+// satisfies reports whether an outcome satisfies a need.
+func satisfies(on orrery.NeedOn, outcome orrery.Outcome) bool {
 	switch on {
 	case orrery.NeedSuccess:
 		return outcome == orrery.OutcomeSucceeded
@@ -162,87 +161,87 @@ func asked(on orrery.NeedOn, outcome orrery.Outcome) bool {
 	return true
 }
 
-func (w *chainWalk) owe(tr *tree, child *version, parent orrery.ExecutionID, parents []*execution) {
-	d := &duty{
+func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID, parents []*execution) {
+	d := &requiredDecision{
 		key: chainKey{parent, child.job.uid}, child: child, parents: parents, tree: tr,
 		at: parents[len(parents)-1].closed.at,
 	}
 	tr.open++
-	w.duties[d.key] = d
-	w.owed = append(w.owed, d)
+	w.requiredByKey[d.key] = d
+	w.required = append(w.required, d)
 }
 
-// settled compares a decision with those that must be taken.
-func (w *chainWalk) settled(s *settlement, p point) {
+// chained compares a decision with the required ones.
+func (w *chainWalk) chained(s *chainDecision, p point) {
 	x := s.child
-	d := w.duties[s.key]
+	d := w.requiredByKey[s.key]
 	switch {
 	case d == nil:
-		if w.concerns(x.job.name) {
-			w.breach(p.at, "execution %d of %s was created at %s to run after execution %d, which does not qualify",
+		if w.covers(x.job.name) {
+			w.violation(p.at, "execution %d of %s was created at %s to run after execution %d, which does not qualify",
 				x.id, x.job.name, moment(p.at), s.key.parent)
 		}
 		return
-	case d.settled != nil:
-		if w.concerns(x.job.name) {
-			w.breach(p.at, "execution %d of %s was created at %s to run after execution %d, as execution %d was before",
-				x.id, x.job.name, moment(p.at), s.key.parent, d.settled.child.id)
+	case d.taken != nil:
+		if w.covers(x.job.name) {
+			w.violation(p.at, "execution %d of %s was created at %s to run after execution %d, as execution %d was before",
+				x.id, x.job.name, moment(p.at), s.key.parent, d.taken.child.id)
 		}
 		d.tree.open++ // it will close twice
 		return
 	}
-	d.settled = s
-	w.judgeRefusal(x)
+	d.taken = s
+	w.checkRefusal(x)
 }
 
-// judgeRefusal checks the reason for refusing a child against the state of the job at
+// checkRefusal checks the reason for refusing a child against the state of the job at
 // that time.
-func (w *chainWalk) judgeRefusal(x *execution) {
-	v := w.force[x.job.uid]
+func (w *chainWalk) checkRefusal(x *execution) {
+	v := w.current[x.job.uid]
 	switch {
-	case x.outcome != orrery.OutcomeSkipped || !w.concerns(x.job.name):
+	case x.outcome != orrery.OutcomeSkipped || !w.covers(x.job.name):
 	case x.reason == orrery.ReasonDeleted && v == nil:
 	case x.reason == orrery.ReasonDisabled && v != nil && v.def.Disabled:
-	case x.reason == store.ReasonOver && v != nil && (v.def.Ephemeral || !v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp):
+	case x.reason == orrery.ReasonOver && v != nil && (v.def.Ephemeral || !v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp):
 	case x.reason == orrery.ReasonEarly && v != nil && v.def.StartsAt.UnixNano() > x.closed.stamp:
 	case x.reason == orrery.ReasonDeleted, x.reason == orrery.ReasonDisabled, x.reason == orrery.ReasonEarly:
-		w.breach(x.closed.at, "execution %d of %s was skipped at %s because the job was %s, but it was not",
+		w.violation(x.closed.at, "execution %d of %s was skipped at %s because the job was %s, but it was not",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	default:
-		w.judgeSkip(x)
+		w.checkSkip(x)
 	}
 }
 
-// judgeDuty checks the result of a decision that had to be taken.
-func (w *chainWalk) judgeDuty(d *duty) {
+// checkRequired checks the result of a required decision.
+func (w *chainWalk) checkRequired(d *requiredDecision) {
 	name := d.child.job.name
-	if !w.concerns(name) {
+	if !w.covers(name) {
 		return
 	}
-	w.judged++
-	if d.settled == nil {
-		if d.at <= w.horizon() {
-			w.breach(d.at, "execution %d of %s ended at %s, but nothing was decided for %s; the run ended at %s",
+	w.checks++
+	if d.taken == nil {
+		if d.at <= w.requiredUntil() {
+			w.violation(d.at, "execution %d of %s ended at %s, but nothing was decided for %s; the run ended at %s",
 				d.key.parent, d.parents[0].job.name, moment(d.at), name, moment(w.End))
 		}
 		return
 	}
 	for _, parent := range d.parents {
-		if w.judgeOrder(parent, d.settled.child) {
+		if w.checkOrder(parent, d.taken.child) {
 			return
 		}
 	}
 }
 
-// judgeOrder checks that a child ran after its parent, and reports whether it found a
+// checkOrder checks that a child ran after its parent, and reports whether it found a
 // violation. An attempt that was declared lost counts as ended, even if its process
 // continued.
-func (w *chainWalk) judgeOrder(parent, child *execution) bool {
+func (w *chainWalk) checkOrder(parent, child *execution) bool {
 	l := w.ledger()
 	for _, c := range l.processes[child.id] {
 		for _, p := range l.processes[parent.id] {
 			if p.until() > c.Started && !w.lostBy(p, c.Started) {
-				w.breach(c.Started, "execution %d of %s ran on %s at %s, before the end of execution %d of %s, which ran on %s %s",
+				w.violation(c.Started, "execution %d of %s ran on %s at %s, before the end of execution %d of %s, which ran on %s %s",
 					child.id, c.Job, c.Member, moment(c.Started), parent.id, p.Job, p.Member, w.span(p))
 				return true
 			}

@@ -6,59 +6,59 @@ import (
 )
 
 const (
-	// putRight is how long the cluster may take to follow most clocks once they are right again: it must
-	// notice, set its time, and compute anew what it decided by the wrong one.
-	putRight = 15 * time.Second
+	// clockRecovery is how long the cluster may take to follow the majority of clocks once they are correct again: it
+	// must notice, set its time, and revise the decisions that it made by the wrong time.
+	clockRecovery = 15 * time.Second
 
 	// maxWalked is the maximum number of due times compared for each version of a job.
 	maxWalked = 10_000
 )
 
-// clocksDoNoHarm compares decisions and deadlines with the real time: nothing may happen early, and nothing
-// late without another cause than wrong clocks. Times when the clocks of more than half of the members are
-// wrong are excluded, because then nobody can know the right time.
-func clocksDoNoHarm(t *trial) {
-	w := &timekeeping{trial: t, skew: t.Config.WithDefaults().MaxClockSkew, lost: t.mostlyWrong()}
-	for _, wrong := range w.lost {
-		for _, d := range join(t.disturbed()) { // leaders that come and go do not get to put it right
-			if d.from <= wrong.to && wrong.to < d.to {
-				w.lost = append(w.lost, span{wrong.from, d.to})
+// clocksDoNoHarm compares decisions and deadlines with the true time: nothing may happen early, and nothing
+// late unless a fault other than a wrong clock explains it. Times when more than half of the members have wrong
+// clocks are excluded, because the true time is then unknowable.
+func clocksDoNoHarm(t *checker) {
+	w := &timekeeping{checker: t, skew: t.Config.WithDefaults().MaxClockSkew, unknowable: t.mostlyWrong()}
+	for _, fail := range w.unknowable {
+		for _, d := range join(t.disturbed()) { // short-lived leaders have no time to correct it
+			if d.from <= fail.to && fail.to < d.to {
+				w.unknowable = append(w.unknowable, span{fail.from, d.to})
 			}
 		}
 	}
-	if raised := t.raised(version6); len(w.lost) > 0 && w.lost[0].from < raised {
-		w.lost = append(w.lost, span{w.lost[0].from, max(raised, raised+putRight)}) // a state of an older version cannot set its time
+	if raised := t.raised(version6); len(w.unknowable) > 0 && w.unknowable[0].from < raised {
+		w.unknowable = append(w.unknowable, span{w.unknowable[0].from, max(raised, raised+clockRecovery)}) // a state of an older version cannot set its time
 	}
-	w.lost = join(w.lost)
+	w.unknowable = join(w.unknowable)
 	w.late = w.skew + 5*t.Config.WithDefaults().HeartbeatEvery
-	w.excused = join(append(t.disturbed(), w.lost...))
+	w.excused = join(append(t.disturbed(), w.unknowable...))
 	for _, j := range t.ledger().jobs {
-		if t.concerns(j.name) {
-			w.judge(j)
+		if t.covers(j.name) {
+			w.checkJob(j)
 		}
 	}
 	for _, x := range t.ledger().executions {
-		if t.concerns(x.job.name) {
-			w.judgeDeadline(x)
+		if t.covers(x.job.name) {
+			w.checkDeadline(x)
 		}
 	}
 }
 
-// ofClocks reports whether a fault only affects clocks.
-func ofClocks(f *Fault) bool { return f.Verb == "skew" || f.Verb == "drift" || f.Verb == "jump" }
+// isClockFault reports whether a fault only affects clocks.
+func isClockFault(f *Fault) bool { return f.Verb == "skew" || f.Verb == "drift" || f.Verb == "jump" }
 
 // stopsMembers reports whether a fault only stops members for a while.
 func stopsMembers(f *Fault) bool {
 	return f.Verb == "crash" || f.Verb == "power-loss" || f.Verb == "pause"
 }
 
-// timekeeping judges the times of decisions.
+// timekeeping checks the times of decisions.
 type timekeeping struct {
-	*trial
-	skew    time.Duration // how far the leader's time may be off
-	late    time.Duration // how late a decision may be made
-	lost    spans         // when nobody can know the right time
-	excused spans         // when decisions may be late
+	*checker
+	skew       time.Duration // how far the leader's time may be off
+	late       time.Duration // how late a decision may be made
+	unknowable spans         // when the true time is unknowable
+	excused    spans         // when decisions may be late
 }
 
 // mostlyWrong returns the times at which the clocks of more than half of the members were wrong enough to
@@ -86,7 +86,7 @@ func (h *History) mostlyWrong() spans {
 	if i := slices.IndexFunc(h.Commits, func(c Commit) bool { return c.Entry != nil }); i >= 0 {
 		stamped = h.Commits[i].At
 	}
-	return h.when(turns, putRight, func(from, to time.Duration) bool {
+	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
 		off, left, fromStart := 0, 0, false
 		for name, pieces := range clocks {
 			if slices.ContainsFunc(leaves, func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }) {
@@ -106,7 +106,7 @@ func (h *History) mostlyWrong() spans {
 // stopped servers delays them only when they stop, and when they return.
 func (h *History) disturbed() []span {
 	rest, servers := CalmBound(h.Config, Params{}), 0
-	all := h.shaken(func(f *Fault) bool { return !ofClocks(f) && !stopsMembers(f) })
+	all := h.faultPeriods(func(f *Fault) bool { return !isClockFault(f) && !stopsMembers(f) })
 	var turns []time.Duration
 	for _, m := range h.Members {
 		if m.Server {
@@ -119,7 +119,7 @@ func (h *History) disturbed() []span {
 			all = append(all, span{f.From, f.From + rest}, span{f.until(h), f.until(h) + rest})
 		}
 	}
-	return append(all, h.when(turns, rest, func(from, to time.Duration) bool {
+	return append(all, h.periodsWhen(turns, rest, func(from, to time.Duration) bool {
 		down := 0
 		for _, m := range h.Members {
 			if m.Server && slices.ContainsFunc(h.Faults, func(f Fault) bool {
@@ -132,8 +132,8 @@ func (h *History) disturbed() []span {
 	})...)
 }
 
-// when returns the times at which is reports true, each extended by rest. It can only change at the turns.
-func (h *History) when(turns []time.Duration, rest time.Duration, is func(from, to time.Duration) bool) spans {
+// periodsWhen returns the periods in which is reports true, each extended by rest. Its result changes only at the turns.
+func (h *History) periodsWhen(turns []time.Duration, rest time.Duration, is func(from, to time.Duration) bool) spans {
 	turns = append(turns, h.End)
 	slices.Sort(turns)
 	turns = slices.Compact(turns)
@@ -146,8 +146,8 @@ func (h *History) when(turns []time.Duration, rest time.Duration, is func(from, 
 	return join(all)
 }
 
-// judge checks the decisions of a job.
-func (w *timekeeping) judge(j *job) {
+// checkJob checks the decisions of a job.
+func (w *timekeeping) checkJob(j *job) {
 	latest := int64(0)
 	for _, d := range j.decisions {
 		if d.undone {
@@ -155,9 +155,9 @@ func (w *timekeeping) judge(j *job) {
 			latest = d.stamp
 		}
 		for _, e := range d.elements {
-			w.judged++
+			w.checks++
 			if e.due <= latest {
-				w.breach(d.at, "%s was decided for %s at %s again, after it had been decided up to %s", j.name, moment(w.wall(e.due)), moment(d.at), moment(w.wall(latest)))
+				w.violation(d.at, "%s was decided for %s at %s again, after it had been decided up to %s", j.name, moment(w.wall(e.due)), moment(d.at), moment(w.wall(latest)))
 				continue
 			}
 			latest = max(latest, e.due, e.to)
@@ -165,7 +165,7 @@ func (w *timekeeping) judge(j *job) {
 		}
 	}
 	for i, v := range j.versions {
-		end := w.owedUntil()
+		end := w.decisionsRequiredUntil()
 		if i+1 < len(j.versions) {
 			end = min(end, j.versions[i+1].at)
 		}
@@ -178,18 +178,18 @@ func (w *timekeeping) judge(j *job) {
 	}
 }
 
-// undone checks that only due times that have not come are decided again.
+// undone checks that only future due times are made undecided again.
 func (w *timekeeping) undone(j *job, d *decision) {
-	if next := w.wall(d.next); next < d.at-w.skew && !w.lost.touch(d.at, d.at) {
-		w.breach(d.at, "%s was made due again at %s for %s, which had been decided", j.name, moment(d.at), moment(next))
+	if next := w.wall(d.next); next < d.at-w.skew && !w.unknowable.touch(d.at, d.at) {
+		w.violation(d.at, "%s was made due again at %s for %s, which had been decided", j.name, moment(d.at), moment(next))
 	}
 }
 
 // early checks that a decision was not made before its last due time.
 func (w *timekeeping) early(j *job, d *decision, last int64) {
 	due := w.wall(last)
-	if due-d.at > w.skew && !w.lost.touch(d.at, d.at) {
-		w.breach(d.at, "%s was decided for %s at %s, %v before it was due, and most clocks were right",
+	if due-d.at > w.skew && !w.unknowable.touch(d.at, d.at) {
+		w.violation(d.at, "%s was decided for %s at %s, %v before it was due, although most clocks were correct",
 			j.name, moment(due), moment(d.at), due-d.at)
 	}
 }
@@ -211,14 +211,14 @@ func (w *timekeeping) walk(j *job, v *version, end time.Duration) {
 			decisions = decisions[1:]
 		}
 		if !w.excused.touch(at, at+w.late) && !w.paused(at) {
-			w.judged++
+			w.checks++
 			w.decided(j, due, decisions)
 		}
 		due = o.next(due)
 	}
 }
 
-// decided checks that one of the decisions made since a due time came decides it, and soon.
+// decided checks that a due time was decided soon after it came.
 func (w *timekeeping) decided(j *job, due int64, decisions []*decision) {
 	at := w.wall(due)
 	for _, d := range decisions {
@@ -226,11 +226,11 @@ func (w *timekeeping) decided(j *job, due int64, decisions []*decision) {
 			continue
 		}
 		if d.at > at+w.late {
-			w.breach(d.at, "%s was due at %s and decided at %s, %v later, and nothing was wrong but clocks", j.name, moment(at), moment(d.at), d.at-at)
+			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although only clocks were faulty", j.name, moment(at), moment(d.at), d.at-at)
 		}
 		return
 	}
-	w.breach(at, "%s was due at %s and nobody decided it then, and nothing was wrong but clocks", j.name, moment(at))
+	w.violation(at, "%s was due at %s and was never decided, although only clocks were faulty", j.name, moment(at))
 }
 
 // paused reports whether the scheduler was paused when a due time came.
@@ -240,30 +240,30 @@ func (w *timekeeping) paused(at time.Duration) bool {
 	})
 }
 
-// judgeDeadline checks that an execution was ended by its deadline when that had passed, neither earlier nor
+// checkDeadline checks that an execution was ended by its deadline when that had passed, neither earlier nor
 // much later.
-func (w *timekeeping) judgeDeadline(x *execution) {
+func (w *timekeeping) checkDeadline(x *execution) {
 	if x.version == nil || x.version.def.Deadline == 0 {
 		return
 	}
-	end := x.barred
+	end := x.cancelled
 	if !end.happened() {
 		end = x.closed
 	}
 	created := x.created.wrote
 	limit := created + x.version.def.Deadline
 	stamped := w.wall(x.created.stamp) + x.version.def.Deadline // it may have waited before it was written
-	if end.happened() && x.reason == "deadline" && end.at < min(limit, stamped)-w.skew && !w.lost.touch(created, end.at) {
-		w.judged++
-		w.breach(end.at, "execution %d of %s was ended by its deadline of %v at %s, %v after its creation, and most clocks were right",
+	if end.happened() && x.reason == "deadline" && end.at < min(limit, stamped)-w.skew && !w.unknowable.touch(created, end.at) {
+		w.checks++
+		w.violation(end.at, "execution %d of %s was ended by its deadline of %v at %s, %v after its creation, although most clocks were correct",
 			x.id, x.job.name, x.version.def.Deadline, moment(end.at), end.at-created)
 	}
-	if limit+w.late >= w.horizon() || w.excused.touch(limit, limit+w.late) {
+	if limit+w.late >= w.requiredUntil() || w.excused.touch(limit, limit+w.late) {
 		return
 	}
-	w.judged++
+	w.checks++
 	if !end.happened() || end.at > limit+w.late {
-		w.breach(limit, "execution %d of %s had a deadline of %v, which passed at %s, and went on, and nothing was wrong but clocks",
+		w.violation(limit, "execution %d of %s had a deadline of %v, which passed at %s, but kept running, although only clocks were faulty",
 			x.id, x.job.name, x.version.def.Deadline, moment(limit))
 	}
 }

@@ -11,8 +11,8 @@ import (
 
 func TestClocksDoNoHarm(t *testing.T) {
 	const s = time.Second
-	// wrong has the leader decide one due time by a clock that is ahead.
-	wrong := func(at, ahead time.Duration, change func(m *model)) func(*model) {
+	// fail makes the leader decide one due time by a clock that is ahead.
+	fail := func(at, ahead time.Duration, change func(m *model)) func(*model) {
 		return func(m *model) {
 			m.with(backup, 95*s)
 			m.until(at)
@@ -39,7 +39,7 @@ func TestClocksDoNoHarm(t *testing.T) {
 			}
 		}
 	}
-	// deadline has an execution end so long after its deadline of ten minutes.
+	// deadline makes an execution end this long after its deadline of ten minutes.
 	deadline := func(late time.Duration) func(*model) {
 		return func(m *model) {
 			m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: time.Hour} }
@@ -66,37 +66,37 @@ func TestClocksDoNoHarm(t *testing.T) {
 			}
 		}
 	}
-	const early = "backup was decided for 00:01:40 at 00:01:35, 5s before it was due, and most clocks were right"
-	const late = "backup was due at 00:01:40 and decided at 00:02:20, 40s later, and nothing was wrong but clocks"
-	judgeStories(t, "clocks-do-no-harm", map[string]story{
-		"all clocks are right":        {tell: func(m *model) { m.put(backup); m.heal() }, judged: 5},
-		"a little early is no harm":   {tell: wrong(98*s+500*time.Millisecond, 0, clocks(0, 0, 0)), judged: 10},
-		"early, with good clocks":     {tell: wrong(95*s, 5*s, clocks(0, 0, 0)), breach: early},
-		"early, by one bad clock":     {tell: wrong(95*s, 5*s, clocks(5*s, 0, 0)), breach: early},
-		"by most of the clocks":       {tell: wrong(95*s, 5*s, clocks(5*s, 5*s, 5*s)), judged: 10},
-		"by a leader that just began": {tell: wrong(95*s, 5*s, func(m *model) { m.Leaders[0].From = 92 * s }), breach: early},
-		"in the midst of another one": {tell: wrong(95*s, 5*s, func(m *model) { m.Faults = []Fault{{Verb: "partition", From: 80 * s, To: 90 * s}} }), breach: early},
-		"decided again after a jump back": {tell: func(m *model) {
+	const early = "backup was decided for 00:01:40 at 00:01:35, 5s before it was due, although most clocks were correct"
+	const late = "backup was due at 00:01:40 and decided at 00:02:20, 40s later, although only clocks were faulty"
+	runCases(t, "clocks-do-no-harm", map[string]testCase{
+		"all clocks are right":        {setup: func(m *model) { m.put(backup); m.heal() }, checks: 5},
+		"slightly early is allowed":   {setup: fail(98*s+500*time.Millisecond, 0, clocks(0, 0, 0)), checks: 10},
+		"early, with good clocks":     {setup: fail(95*s, 5*s, clocks(0, 0, 0)), violation: early},
+		"early, by one bad clock":     {setup: fail(95*s, 5*s, clocks(5*s, 0, 0)), violation: early},
+		"by most of the clocks":       {setup: fail(95*s, 5*s, clocks(5*s, 5*s, 5*s)), checks: 10},
+		"by a leader that just began": {setup: fail(95*s, 5*s, func(m *model) { m.Leaders[0].From = 92 * s }), violation: early},
+		"during another fault":        {setup: fail(95*s, 5*s, func(m *model) { m.Faults = []Fault{{Verb: "partition", From: 80 * s, To: 90 * s}} }), violation: early},
+		"decided again after a jump back": {setup: func(m *model) {
 			m.state.Mutate("fire-without-check")
 			m.with(backup, 75*s)
 			m.fireNow("backup", fires(60*s))
 			m.until(90 * s)
-		}, breach: "backup was decided for 00:01:00 at 00:01:15 again, after it had been decided up to 00:01:10"},
-		"a long time undecided":       {tell: deaf(140*s, clocks(0, time.Hour, 0)), breach: late},
-		"most clocks were wrong":      {tell: deaf(140*s, clocks(time.Hour, time.Hour, time.Hour)), judged: 10},
-		"another fault was the cause": {tell: deaf(140*s, func(m *model) { m.Faults = []Fault{{Verb: "drop", From: 96 * s, To: 130 * s}} }), judged: 10},
-		"so was the end of a server":  {tell: deaf(140*s, stopped(96*s, "m1")), judged: 10},
-		"one that is gone for long is no reason": {tell: deaf(240*s, stopped(20*s, "m1")),
-			breach: "backup was due at 00:01:40 and decided at 00:04:00, 2m20s later"},
-		"two of three that are gone for long are": {tell: deaf(240*s, stopped(20*s, "m1", "m2")), judged: 10},
-		"the scheduler was paused": {tell: func(m *model) {
+		}, violation: "backup was decided for 00:01:00 at 00:01:15 again, after it had been decided up to 00:01:10"},
+		"a long time undecided":          {setup: deaf(140*s, clocks(0, time.Hour, 0)), violation: late},
+		"most clocks were wrong":         {setup: deaf(140*s, clocks(time.Hour, time.Hour, time.Hour)), checks: 10},
+		"another fault was the cause":    {setup: deaf(140*s, func(m *model) { m.Faults = []Fault{{Verb: "drop", From: 96 * s, To: 130 * s}} }), checks: 10},
+		"a server's crash was the cause": {setup: deaf(140*s, stopped(96*s, "m1")), checks: 10},
+		"a long outage of one server does not excuse it": {setup: deaf(240*s, stopped(20*s, "m1")),
+			violation: "backup was due at 00:01:40 and decided at 00:04:00, 2m20s later"},
+		"a long outage of two servers does": {setup: deaf(240*s, stopped(20*s, "m1", "m2")), checks: 10},
+		"the scheduler was paused": {setup: func(m *model) {
 			m.with(backup, 95*s)
 			m.pause(true)
 			m.until(140 * s)
 			m.pause(false)
 			m.until(170 * s)
-		}, judged: 10},
-		"an hour was left out by a jump ahead": {tell: func(m *model) {
+		}, checks: 10},
+		"an hour was left out by a jump ahead": {setup: func(m *model) {
 			m.with(backup, 200*s)
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
 				if c.At >= 120*s && (e.GetKind() == store.EventDecided || e.GetKind() == store.EventExecutionCreated) {
@@ -104,12 +104,12 @@ func TestClocksDoNoHarm(t *testing.T) {
 				}
 				return []*orrerypb.Event{e}
 			})
-		}, breach: "backup was due at 00:02:00 and nobody decided it then, and nothing was wrong but clocks"},
-		"its deadline ended it": {tell: deadline(0), judged: 1},
-		"its deadline ended it early": {tell: deadline(-5 * time.Minute),
-			breach: "execution 1 of long was ended by its deadline of 10m0s at 00:06:30, 5m0s after its creation, and most clocks were right"},
-		"its deadline passed, and it went on": {tell: deadline(5 * time.Minute),
-			breach: "execution 1 of long had a deadline of 10m0s, which passed at 00:11:30, and went on, and nothing was wrong but clocks"},
+		}, violation: "backup was due at 00:02:00 and was never decided, although only clocks were faulty"},
+		"its deadline ended it": {setup: deadline(0), checks: 1},
+		"its deadline ended it early": {setup: deadline(-5 * time.Minute),
+			violation: "execution 1 of long was ended by its deadline of 10m0s at 00:06:30, 5m0s after its creation, although most clocks were correct"},
+		"it outlived its deadline": {setup: deadline(5 * time.Minute),
+			violation: "execution 1 of long had a deadline of 10m0s, which passed at 00:11:30, but kept running, although only clocks were faulty"},
 	})
 }
 

@@ -11,8 +11,8 @@ import (
 
 // counted compares each job's counts of successes and errors, and its history, with the
 // executions closed since the history was cleared.
-func counted(t *trial) {
-	t.judgeHistories()
+func counted(t *checker) {
+	t.checkHistories()
 	closed := map[orrery.UID]*Counter{}
 	of := func(uid uint64) *Counter {
 		c := closed[orrery.UID(uid)]
@@ -46,64 +46,64 @@ func counted(t *trial) {
 	}
 	for i := range t.Counters {
 		c := &t.Counters[i]
-		t.judged++
+		t.checks++
 		if want := of(uint64(c.UID)); c.Successes != want.Successes || c.Errors != want.Errors {
-			t.breach(t.End, "%s counts %d successes and %d errors at the end, but had %d and %d",
+			t.violation(t.End, "%s counts %d successes and %d errors at the end, but had %d and %d",
 				c.Job, c.Successes, c.Errors, want.Successes, want.Errors)
 		}
 	}
 }
 
-// pastOf is the expected history of a job at an entry of the log.
-type pastOf struct {
+// jobHistory is the expected history of a job at an entry of the log.
+type jobHistory struct {
 	index   uint64 // of the entry that changed it last
 	runs    int    // ended runs since the history was cleared
 	skips   int
 	failure uint64 // the latest
 	least   int    // the smallest number of runs that the history had to keep
-	most    int    // the largest number of runs that it could keep, but for the latest failure
+	most    int    // the largest number of runs that it could keep, apart from the latest failure
 }
 
-// pasts tracks the histories of all jobs through the log.
-type pasts struct {
-	byUID  map[uint64][]pastOf
+// jobHistories tracks the histories of all jobs through the log.
+type jobHistories struct {
+	byUID  map[uint64][]jobHistory
 	raised bool // to the version that keeps skips apart
 	older  map[uint64]bool
 	until  uint64 // the first entry that removed executions because of age or total size; 0: none
 }
 
-// judgeHistories compares the job histories that clients were shown with the log, at the
-// index the member had applied. The latest runs must be there in spite of later skips, and
-// the latest failure in spite of later successes.
-func (t *trial) judgeHistories() {
+// checkHistories compares the job histories that clients read with the log, at the index
+// the member had applied. The latest runs must be there in spite of later skips, and the
+// latest failure in spite of later successes.
+func (t *checker) checkHistories() {
 	if t.API {
 		return // the API does not show it
 	}
-	p := t.readPasts()
+	p := t.readJobHistories()
 	for i := range t.Requests {
 		r := &t.Requests[i]
 		index := r.Response.GetIndex()
 		for _, v := range r.Response.GetJobs() {
 			s := v.GetState()
 			past, known := p.at(s.GetUid(), index)
-			if !known || !t.concerns(s.GetName()) {
+			if !known || !t.covers(s.GetName()) {
 				continue
 			}
-			t.judged++
-			wrong := func(format string, args ...any) {
+			t.checks++
+			fail := func(format string, args ...any) {
 				args = append([]any{r.Client, moment(r.Answered), s.GetName()}, args...)
-				t.breach(r.Answered, "%s was told at %s that %s "+format, args...)
+				t.violation(r.Answered, "%s read at %s that %s "+format, args...)
 			}
 			kept, want := int(s.GetKept()-s.GetSkipsKept()), min(past.runs, past.least)
 			switch {
 			case kept < want:
-				wrong("has %d runs in its history; %d had ended, of which it was to keep %d", kept, past.runs, past.least)
+				fail("has %d runs in its history; %d had ended, of which it had to keep %d", kept, past.runs, past.least)
 			case past.most > 0 && kept > past.most+1:
-				wrong("has %d runs in its history, which may keep %d and the latest failure", kept, past.most)
+				fail("has %d runs in its history, which may keep %d and the latest failure", kept, past.most)
 			case s.GetLastFailure() != past.failure:
-				wrong("failed last in execution %d; it was %d", s.GetLastFailure(), past.failure)
+				fail("failed last in execution %d; it was %d", s.GetLastFailure(), past.failure)
 			case int(s.GetSkipCount()) != past.skips:
-				wrong("was skipped %d times; it was %d", s.GetSkipCount(), past.skips)
+				fail("was skipped %d times; it was %d", s.GetSkipCount(), past.skips)
 			}
 		}
 	}
@@ -111,20 +111,20 @@ func (t *trial) judgeHistories() {
 
 // at returns the expected history of a job at an index. It is unknown for executions from
 // before the state was raised, and for those removed because of their age.
-func (p *pasts) at(uid, index uint64) (past pastOf, known bool) {
+func (p *jobHistories) at(uid, index uint64) (past jobHistory, known bool) {
 	all := p.byUID[uid]
-	i, exact := slices.BinarySearchFunc(all, index, func(past pastOf, index uint64) int { return cmp.Compare(past.index, index) })
+	i, exact := slices.BinarySearchFunc(all, index, func(past jobHistory, index uint64) int { return cmp.Compare(past.index, index) })
 	if !exact {
 		i--
 	}
 	if i < 0 || p.older[uid] || p.until != 0 && p.until <= index {
-		return pastOf{}, false
+		return jobHistory{}, false
 	}
 	return all[i], true
 }
 
-func (t *trial) readPasts() *pasts {
-	p := &pasts{byUID: map[uint64][]pastOf{}, older: map[uint64]bool{}}
+func (t *checker) readJobHistories() *jobHistories {
+	p := &jobHistories{byUID: map[uint64][]jobHistory{}, older: map[uint64]bool{}}
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
@@ -134,10 +134,10 @@ func (t *trial) readPasts() *pasts {
 	return p
 }
 
-func (p *pasts) event(t *trial, index uint64, e *orrerypb.Event) {
-	change := func(by func(past *pastOf)) {
+func (p *jobHistories) event(t *checker, index uint64, e *orrerypb.Event) {
+	change := func(by func(past *jobHistory)) {
 		all := p.byUID[e.GetUid()]
-		past := pastOf{}
+		past := jobHistory{}
 		if n := len(all); n > 0 {
 			past = all[n-1]
 		}
@@ -155,21 +155,21 @@ func (p *pasts) event(t *trial, index uint64, e *orrerypb.Event) {
 	case store.EventHistoryForgotten:
 		p.until = cmp.Or(p.until, index)
 	case store.EventHistoryCleared:
-		change(func(past *pastOf) { *past = pastOf{index: past.index, least: past.least, most: past.most} })
+		change(func(past *jobHistory) { *past = jobHistory{index: past.index, least: past.least, most: past.most} })
 	case store.EventJobPut:
 		if v := t.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion()); v != nil {
 			history := v.def.WithDefaults(v.config).History
-			change(func(past *pastOf) {
+			change(func(past *jobHistory) {
 				past.least, past.most = min(cmp.Or(past.least, history), history), max(past.most, history)
 			})
 		}
 	case store.EventSkipped, store.EventExecutionClosed:
 		p.older[e.GetUid()] = p.older[e.GetUid()] || !p.raised
-		change(func(past *pastOf) { past.closed(e) })
+		change(func(past *jobHistory) { past.closed(e) })
 	}
 }
 
-func (p *pastOf) closed(e *orrerypb.Event) {
+func (p *jobHistory) closed(e *orrerypb.Event) {
 	switch {
 	case e.GetKind() == store.EventSkipped:
 		p.skips++

@@ -15,28 +15,28 @@ const (
 
 // everyDueDecidedOnce walks through the log of each job and compares its decisions with
 // the due times of its versions.
-func everyDueDecidedOnce(t *trial) {
+func everyDueDecidedOnce(t *checker) {
 	for _, j := range t.ledger().jobs {
-		if t.concerns(j.name) {
-			w := &dueWalk{trial: t, job: j}
+		if t.covers(j.name) {
+			w := &dueWalk{checker: t, job: j}
 			w.walk()
 			w.report()
 		}
 	}
 	for _, x := range t.ledger().executions {
-		if x.due != 0 && t.concerns(x.job.name) {
-			t.judgeSkip(x)
+		if x.due != 0 && t.covers(x.job.name) {
+			t.checkSkip(x)
 		}
 	}
-	t.judgeUnplaced()
-	t.judgeBoots()
-	t.judgeRan()
-	t.judgeLate()
+	t.checkUnplaced()
+	t.checkBoots()
+	t.checkNeverStarted()
+	t.checkLate()
 }
 
 // dueWalk tracks the due times of one job.
 type dueWalk struct {
-	*trial
+	*checker
 	job      *job
 	version  *version         // in force; nil: none
 	schedule *orrery.Schedule // nil: nothing is due
@@ -71,14 +71,14 @@ func (w *dueWalk) walk() {
 		w.end(w.job.deleted, "the job was deleted")
 		return
 	}
-	if horizon := w.owedUntil(); horizon > 0 {
-		w.owe(w.stamp(horizon), w.End, "the run ended")
+	if horizon := w.decisionsRequiredUntil(); horizon > 0 {
+		w.requireUntil(w.stamp(horizon), w.End, "the run ended")
 	}
 }
 
 // end closes the current version. Everything due by then must have been decided.
 func (w *dueWalk) end(p point, what string) {
-	w.owe(p.stamp, p.at, what)
+	w.requireUntil(p.stamp, p.at, what)
 	w.version, w.schedule = nil, nil
 }
 
@@ -88,7 +88,7 @@ func (w *dueWalk) end(p point, what string) {
 func (w *dueWalk) written(v *version) {
 	former := w.version
 	if former != nil {
-		w.owe(v.stamp, v.at, "the job was written")
+		w.requireUntil(v.stamp, v.at, "the job was written")
 	}
 	w.version = v
 	if v.def.Disabled {
@@ -112,7 +112,7 @@ func (w *dueWalk) written(v *version) {
 func (w *dueWalk) parse(v *version) *orrery.Schedule {
 	schedule, err := orrery.ParseSchedule(v.def.ScheduleSpec(v.config, wire.Time(w.job.created)))
 	if err != nil {
-		w.breach(v.at, "%s was written with a schedule that cannot be read: %v", w.job.name, err)
+		w.violation(v.at, "%s was written with a schedule that cannot be read: %v", w.job.name, err)
 		return nil
 	}
 	return schedule
@@ -139,8 +139,8 @@ func (w *dueWalk) next(after int64) int64 {
 	return wire.Nanos(w.schedule.Next(time.Unix(0, after)))
 }
 
-// owe records undecided due times up to a stamp.
-func (w *dueWalk) owe(until int64, at time.Duration, what string) {
+// requireUntil records undecided due times up to a stamp.
+func (w *dueWalk) requireUntil(until int64, at time.Duration, what string) {
 	for n := 0; n < maxMissed; n++ {
 		due := w.next(w.cursor)
 		if due == 0 || due > until {
@@ -159,13 +159,13 @@ func (w *dueWalk) decided(d *decision) {
 		return
 	}
 	for _, e := range d.elements {
-		w.judged++
+		w.checks++
 		w.element(d, e)
 		w.latest = max(w.latest, e.due, e.to)
 	}
 	w.latest = max(w.latest, d.due)
 	if w.version != nil {
-		w.judgePolicy(d)
+		w.checkPolicy(d)
 	}
 }
 
@@ -177,31 +177,31 @@ func (w *dueWalk) element(d *decision, e element) {
 	due := moment(w.wall(e.due))
 	switch {
 	case w.schedule == nil:
-		w.breach(d.at, "%s was %s for %s at %s, while it was %s", w.job.name, what, due, moment(d.at), w.idle())
+		w.violation(d.at, "%s was %s for %s at %s, while it was %s", w.job.name, what, due, moment(d.at), w.idleReason())
 		return
 	case e.due <= w.cursor:
-		if !w.found(e.due) {
-			w.breach(d.at, "%s was %s for %s at %s, which was decided before or is not due", w.job.name, what, due, moment(d.at))
+		if !w.removeMissed(e.due) {
+			w.violation(d.at, "%s was %s for %s at %s, which was decided before or is not due", w.job.name, what, due, moment(d.at))
 		}
 		return
 	}
-	w.owe(e.due-1, d.at, "a later one was decided")
-	w.take(d, e.due, what)
+	w.requireUntil(e.due-1, d.at, "a later one was decided")
+	w.checkDue(d, e.due, what)
 	if e.to > e.due {
-		w.take(d, e.to, what)
+		w.checkDue(d, e.to, what)
 	}
 	w.cursor = max(w.cursor, e.due, e.to)
 }
 
-// take checks one due time, or the end of a span, against the schedule.
-func (w *dueWalk) take(d *decision, due int64, what string) {
+// checkDue checks one due time, or the end of a span, against the schedule.
+func (w *dueWalk) checkDue(d *decision, due int64, what string) {
 	if w.next(due-1) != due {
-		w.breach(d.at, "%s was %s for %s at %s, which is not due by %q", w.job.name, what, moment(w.wall(due)), moment(d.at), w.version.def.Schedule)
+		w.violation(d.at, "%s was %s for %s at %s, which is not due by %q", w.job.name, what, moment(w.wall(due)), moment(d.at), w.version.def.Schedule)
 	}
 }
 
-// found removes a due time from the missed ones, since it was decided after all.
-func (w *dueWalk) found(due int64) bool {
+// removeMissed removes a due time from the missed ones, since it was decided after all.
+func (w *dueWalk) removeMissed(due int64) bool {
 	for i, m := range w.missed {
 		if m.due == due {
 			w.missed = append(w.missed[:i], w.missed[i+1:]...)
@@ -211,7 +211,7 @@ func (w *dueWalk) found(due int64) bool {
 	return false
 }
 
-func (w *dueWalk) idle() string {
+func (w *dueWalk) idleReason() string {
 	if w.version == nil {
 		return "deleted"
 	}
@@ -223,43 +223,43 @@ func (w *dueWalk) idle() string {
 
 func (w *dueWalk) report() {
 	for _, m := range w.missed {
-		w.judged++
-		w.breach(w.wall(m.due), "%s was due at %s and has no decision; %s at %s", w.job.name, moment(w.wall(m.due)), m.why, moment(m.at))
+		w.checks++
+		w.violation(w.wall(m.due), "%s was due at %s and has no decision; %s at %s", w.job.name, moment(w.wall(m.due)), m.why, moment(m.at))
 	}
 }
 
-// owedUntil returns the time up to which all due times must be decided at the end of the
+// decisionsRequiredUntil returns the time up to which all due times must be decided at the end of the
 // run. Due times are not required during a pause of the scheduler, nor right after it.
-func (h *History) owedUntil() time.Duration {
-	until := h.horizon()
+func (h *History) decisionsRequiredUntil() time.Duration {
+	until := h.requiredUntil()
 	pauses := h.ledger().pauses
 	for i := len(pauses) - 1; i >= 0; i-- {
 		if to := pauses[i].to; !to.happened() || to.at > until {
-			until = min(until, h.decidedUntil(pauses[i].from.at)-underWay(h.Config))
+			until = min(until, h.decidedUntil(pauses[i].from.at)-inProgressMargin(h.Config))
 		}
 	}
 	return until
 }
 
-// decidedUntil returns until when a leader decided, if nobody decides from a given time on: a leader
-// that had just begun has caught up with nothing.
+// decidedUntil returns the time up to which due times were decided, if decisions stop at the given time. A
+// leader that had just been elected has not caught up yet.
 func (h *History) decidedUntil(at time.Duration) time.Duration {
 	for _, l := range slices.Backward(h.Leaders) {
 		if l.From <= at && l.To >= 0 && l.To < at {
 			return l.To
 		}
-		if l.From <= at && at-l.From > underWay(h.Config) {
+		if l.From <= at && at-l.From > inProgressMargin(h.Config) {
 			return at
 		}
 	}
 	return at
 }
 
-// This file checks decisions against the policies of their jobs. Decisions are stamped shortly after
+// The checks below compare decisions with the policies of their jobs. Decisions are stamped shortly after
 // they are made; where that matters, the more favorable time counts.
 
-// judgePolicy judges a decision under the current version.
-func (w *dueWalk) judgePolicy(d *decision) {
+// checkPolicy checks a decision against the current version.
+func (w *dueWalk) checkPolicy(d *decision) {
 	p := policy{
 		MisfirePolicy: w.version.def.MisfirePolicy(d.config),
 		dueWalk:       w,
@@ -280,8 +280,8 @@ func (w *dueWalk) judgePolicy(d *decision) {
 			p.fired(e)
 		}
 	}
-	if most := p.most(); p.catchUps > most {
-		p.wrong("caught up %d due times; its misfire policy allows %d", p.catchUps, most)
+	if most := p.maxCatchUps(); p.catchUps > most {
+		p.fail("caught up %d due times; its misfire policy allows %d", p.catchUps, most)
 	}
 }
 
@@ -296,76 +296,76 @@ type policy struct {
 // age returns the age of a due time when the decision was stamped.
 func (p policy) age(due int64) time.Duration { return time.Duration(p.decision.stamp - due) }
 
-// most returns how many due times one decision may catch up.
-func (p policy) most() int {
+// maxCatchUps returns how many due times one decision may catch up.
+func (p policy) maxCatchUps() int {
 	return min(p.Waiting(), orrery.MaxFires)
 }
 
-func (p policy) wrong(format string, args ...any) {
+func (p policy) fail(format string, args ...any) {
 	args = append([]any{p.job.name, moment(p.decision.at)}, args...)
-	p.breach(p.decision.at, "%s at %s "+format, args...)
+	p.violation(p.decision.at, "%s at %s "+format, args...)
 }
 
-// fired judges a due time that was fired on time or slightly late.
+// fired checks a due time that was fired on time or slightly late.
 func (p policy) fired(e element) {
 	due, age := moment(p.wall(e.due)), p.age(e.due)
 	switch {
 	case age < 0:
-		p.wrong("was fired for %s, %v before it was due", due, -age)
+		p.fail("was fired for %s, %v before it was due", due, -age)
 	case p.decision.paused:
-		p.wrong("was fired for %s while the scheduler was paused", due)
+		p.fail("was fired for %s while the scheduler was paused", due)
 	case age > p.After:
-		p.wrong("was fired for %s as if it were in time, %v late; misfires begin after %v", due, age, p.After)
+		p.fail("was fired for %s as if it were in time, %v late; misfire_after is %v", due, age, p.After)
 	}
 }
 
-// caughtUp judges a missed due time that was fired.
+// caughtUp checks a missed due time that was fired.
 func (p policy) caughtUp(e element) {
 	due, age := moment(p.wall(e.due)), p.age(e.due)
 	switch {
 	case p.decision.paused:
-		p.wrong("caught up %s while the scheduler was paused", due)
+		p.fail("caught up %s while the scheduler was paused", due)
 	case age < p.After:
-		p.wrong("caught up %s, which was %v late; misfires begin after %v", due, age, p.After)
+		p.fail("caught up %s, which was %v late; misfire_after is %v", due, age, p.After)
 	case age > p.Window:
-		p.wrong("caught up %s, which was %v late; its misfire window is %v", due, age, p.Window)
+		p.fail("caught up %s, which was %v late; its misfire window is %v", due, age, p.Window)
 	}
 }
 
-// span judges skipped due times by the last one: if it may be skipped, so may those before it.
+// span checks skipped due times by the last one: if it may be skipped, so may those before it.
 func (p policy) span(e element) {
 	last, age := moment(p.wall(e.to)), p.age(e.to)
 	switch e.reason {
 	case orrery.ReasonPaused:
 		if !p.decision.paused {
-			p.wrong("skipped due times up to %s because of a pause, but there was none", last)
+			p.fail("skipped due times up to %s because of a pause, but there was none", last)
 		}
 		if age < 0 {
-			p.wrong("skipped due times up to %s, %v before the last was due", last, -age)
+			p.fail("skipped due times up to %s, %v before the last was due", last, -age)
 		}
 	case orrery.ReasonStartDeadline:
 		if p.Deadline == 0 || age <= p.Deadline {
-			p.wrong("skipped due times up to %s because of the start_deadline, but the last was %v late; it is %v", last, age, p.Deadline)
+			p.fail("skipped due times up to %s because of the start_deadline, but the last was %v late; it is %v", last, age, p.Deadline)
 		}
 	case orrery.ReasonMisfire:
 		switch {
 		case age < p.After:
-			p.wrong("skipped due times up to %s as misfires, but the last was %v late; misfires begin after %v", last, age, p.After)
-		case p.catchUps < p.most() && age <= p.Window:
-			p.wrong("skipped due times up to %s and caught up %d; its misfire policy catches up %d", last, p.catchUps, p.most())
+			p.fail("skipped due times up to %s as misfires, but the last was %v late; misfire_after is %v", last, age, p.After)
+		case p.catchUps < p.maxCatchUps() && age <= p.Window:
+			p.fail("skipped due times up to %s and caught up %d; its misfire policy catches up %d", last, p.catchUps, p.maxCatchUps())
 		}
 	default:
-		p.wrong("skipped due times up to %s with reason %q, which no policy gives", last, e.reason)
+		p.fail("skipped due times up to %s with reason %q, which no policy allows", last, e.reason)
 	}
 }
 
-// judgeSkip checks the reason of an execution that a policy skipped against the current overlap
+// checkSkip checks the reason of an execution that a policy skipped against the current overlap
 // policy and the executions open at that time.
-func (t *trial) judgeSkip(x *execution) {
+func (t *checker) checkSkip(x *execution) {
 	if x.outcome != orrery.OutcomeSkipped {
 		return
 	}
-	t.judged++
+	t.checks++
 	allowed := false
 	if v := x.skippedBy; v != nil {
 		switch x.reason {
@@ -383,10 +383,10 @@ func (t *trial) judgeSkip(x *execution) {
 	}
 	switch {
 	case !allowed:
-		t.breach(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not give",
+		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline:
-		t.breach(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
+		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}
 }

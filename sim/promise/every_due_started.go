@@ -8,54 +8,53 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// This file checks attempts without a process. An agent that starts again finds what its machine
-// has begun since it was switched on, so what is not there never began: it must be placed again,
-// not given up.
+// The checks below cover attempts without a process. A restarted agent finds all attempts that its
+// machine has started since power-on. Any other attempt never started, so it must be placed again,
+// not declared lost.
 
-func (t *trial) judgeRan() {
+func (t *checker) checkNeverStarted() {
 	from, l := t.raised(version6), t.ledger()
 	for i := range t.Processes {
 		p := &t.Processes[i]
-		if a := l.assignmentOf(p); a != nil && a.denied.happened() && t.concerns(p.Job) {
-			t.breach(a.denied.at, "attempt %v of %s was placed again at %s because it had never started, but it ran on %s from %s on",
-				a.id, p.Job, moment(a.denied.at), p.Member, moment(p.Started))
+		if a := l.assignmentOf(p); a != nil && a.withdrawn.happened() && t.covers(p.Job) {
+			t.violation(a.withdrawn.at, "attempt %v of %s was placed again at %s because it had never started, but it ran on %s from %s on",
+				a.id, p.Job, moment(a.withdrawn.at), p.Member, moment(p.Started))
 		}
 	}
 	for _, x := range l.executions {
-		if !t.concerns(x.job.name) {
+		if !t.covers(x.job.name) {
 			continue
 		}
 		for _, a := range x.attempts {
 			if !a.lost.happened() || a.lost.at < from || l.processOf(a.id, a.fence) != nil {
 				continue
 			}
-			t.judged++
+			t.checks++
 			known := a.lostFor == orrery.ReasonRestarted || a.lostFor == orrery.ReasonRefused
-			if known && !t.forgot(a) {
-				t.breach(a.lost.at, "attempt %v of %s was given up at %s (%s); it had never started, and %s could know",
+			if known && !t.mayHaveForgotten(a) {
+				t.violation(a.lost.at, "attempt %v of %s was declared lost at %s (%s), although %s could know that it had never started",
 					a.id, x.job.name, moment(a.lost.at), a.lostFor, a.member)
 			}
 		}
 	}
 }
 
-// forgot reports whether a member may not know whether it began an attempt: its machine was
-// switched off since or just before, another one has its name, or a real agent could not note its start
-// on the disk.
-func (t *trial) forgot(a *attempt) bool {
+// mayHaveForgotten reports whether a member may not know if it started an attempt: its machine lost power since or
+// just before the assignment, a namesake exists, or a real agent could not record its start on disk.
+func (t *checker) mayHaveForgotten(a *attempt) bool {
 	just := t.Config.WithDefaults().LostAfter
 	return slices.ContainsFunc(t.Crashes, func(c Crash) bool {
 		return c.Member == a.member && c.PowerLost && a.assigned.wrote-just <= c.At && c.At <= a.lost.at
 	}) || slices.ContainsFunc(t.Faults, func(f Fault) bool {
 		unwritable := t.API && (f.Verb == "disk-full" || f.Verb == "disk-error") && f.From <= a.lost.at
-		return (f.Verb == breaksNothing || unwritable) && slices.Contains(f.Members, a.member)
+		return (f.Verb == harmlessVerb || unwritable) && slices.Contains(f.Members, a.member)
 	})
 }
 
-// This file checks start_deadline: what does not start in time is skipped, and nothing starts later.
+// The checks below cover start_deadline: an execution that does not start in time is skipped, and none starts later.
 
 // tooLate reports whether the start_deadline of an execution had passed at a point in the log.
-func (t *trial) tooLate(x *execution, p point) bool {
+func (t *checker) tooLate(x *execution, p point) bool {
 	limit := x.version.def.StartDeadline
 	return limit > 0 && time.Duration(p.stamp-startsFrom(x)) >= limit-t.Config.WithDefaults().MaxClockSkew
 }
@@ -68,9 +67,9 @@ func startsFrom(x *execution) int64 {
 	return x.created.stamp
 }
 
-// judgeLate checks when the first attempts of executions with a start_deadline began. With a wrong
-// clock, leaders and members do not know how late it is.
-func (t *trial) judgeLate() {
+// checkLate checks when the first attempts of executions with a start_deadline started. It skips runs
+// with wrong clocks, in which leaders and members cannot measure the delay.
+func (t *checker) checkLate() {
 	if slices.ContainsFunc(t.Clocks, func(c Clock) bool { return piece{Clock: c}.bad() }) {
 		return
 	}
@@ -78,24 +77,24 @@ func (t *trial) judgeLate() {
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
-		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 || p.Attempt.N > 1 || x.created.at < from || !t.concerns(p.Job) {
+		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 || p.Attempt.N > 1 || x.created.at < from || !t.covers(p.Job) {
 			continue
 		}
-		t.judged++
+		t.checks++
 		limit := x.version.def.StartDeadline
 		if late := p.Started - t.wall(startsFrom(x)); late > limit+t.Config.WithDefaults().MaxClockSkew {
-			t.breach(p.Started, "attempt %v of %s began on %s at %s, %v after it was due; its start_deadline is %v",
+			t.violation(p.Started, "attempt %v of %s started on %s at %s, %v after it was due; its start_deadline is %v",
 				p.Attempt, p.Job, p.Member, moment(p.Started), late, limit)
 		}
 	}
 }
 
-// This file judges executions that find no member in time. Those of due times follow the misfire policy.
+// The checks below cover executions that find no member in time. Scheduled ones follow the misfire policy.
 
 // unplaced returns when each execution was first reported to have no member, and since when leaders
 // report that.
-func (h *History) unplaced() (told map[orrery.ExecutionID]time.Duration, from time.Duration) {
-	told, from = map[orrery.ExecutionID]time.Duration{}, forever
+func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, from time.Duration) {
+	reported, from = map[orrery.ExecutionID]time.Duration{}, forever
 	if h.Opening != nil && h.Opening.Meta.GetVersion() >= version3 {
 		from = h.start()
 	}
@@ -107,8 +106,8 @@ func (h *History) unplaced() (told map[orrery.ExecutionID]time.Duration, from ti
 		for _, command := range c.Entry.GetCommands() {
 			for _, item := range command.GetAssign().GetItems() {
 				id := orrery.ExecutionID(item.GetExecution())
-				if _, known := told[id]; !known && len(item.GetSlots()) == 0 && from != forever {
-					told[id] = c.At
+				if _, known := reported[id]; !known && len(item.GetSlots()) == 0 && from != forever {
+					reported[id] = c.At
 				}
 			}
 		}
@@ -118,22 +117,22 @@ func (h *History) unplaced() (told map[orrery.ExecutionID]time.Duration, from ti
 			}
 		}
 	}
-	return told, from
+	return reported, from
 }
 
-// judgeUnplaced checks that leaders report an execution without a member only after the full waiting
+// checkUnplaced checks that leaders report an execution without a member only after the full waiting
 // time.
-func (t *trial) judgeUnplaced() {
-	told, _ := t.unplaced()
+func (t *checker) checkUnplaced() {
+	reported, _ := t.unplaced()
 	patience := t.Config.WithDefaults().MisfireAfter
 	for _, x := range t.ledger().executions {
-		at, ok := told[x.id]
-		if !ok || !t.concerns(x.job.name) || !x.permitted.happened() {
+		at, ok := reported[x.id]
+		if !ok || !t.covers(x.job.name) || !x.permitted.happened() {
 			continue
 		}
-		t.judged++
+		t.checks++
 		if waited := at - x.permitted.at; waited < patience-patience/10 { // a clock may be this much too fast
-			t.breach(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one", x.id, x.job.name, waited, patience)
+			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one", x.id, x.job.name, waited, patience)
 		}
 	}
 }
@@ -149,44 +148,44 @@ func mayGiveUp(x *execution) bool {
 	return p.Policy == orrery.MisfireSkip || x.others > 0 || time.Duration(x.closed.stamp-x.due) > p.Window
 }
 
-// This file judges @reboot jobs: they must run once for each start of a machine, on that machine.
+// The checks below cover @reboot jobs: they must run once for each start of a machine, on that machine.
 
-// judgeBoots checks each @reboot job on each matching member, between consecutive starts of its
+// checkBoots checks each @reboot job on each matching member, between consecutive starts of its
 // machine.
-func (t *trial) judgeBoots() {
+func (t *checker) checkBoots() {
 	if t.Opening != nil {
 		return // earlier starts are not known
 	}
 	for _, j := range t.ledger().jobs {
 		v := j.current()
-		if !t.concerns(j.name) || v == nil || len(j.versions) > 1 || !t.dueOnBoot(v) {
+		if !t.covers(j.name) || v == nil || len(j.versions) > 1 || !t.dueOnBoot(v) {
 			continue // for an edited job, the starts that count are not known
 		}
 		for _, m := range t.Members {
-			t.judgeBootsOf(j, v, m)
+			t.checkBootsOf(j, v, m)
 		}
 	}
 }
 
-func (t *trial) dueOnBoot(v *version) bool {
+func (t *checker) dueOnBoot(v *version) bool {
 	schedule, err := orrery.ParseSchedule(v.def.ScheduleSpec(v.config, time.Time{}))
 	return err == nil && schedule.OnBoot()
 }
 
-func (t *trial) judgeBootsOf(j *job, v *version, m Member) {
+func (t *checker) checkBootsOf(j *job, v *version, m Member) {
 	from := time.Duration(0)
 	for _, c := range append(slices.Clone(t.Crashes), Crash{Member: m.Name, At: t.End, PowerLost: true}) {
 		if c.Member != m.Name || !c.PowerLost {
 			continue
 		}
-		t.judgeBoot(j, v, m, from, c.At)
+		t.checkBoot(j, v, m, from, c.At)
 		from = c.At
 	}
 }
 
-// judgeBoot counts the runs of a job between two starts of a machine. One is required if there
-// was enough time. A member that left for good in between counts as a new member when it returns.
-func (t *trial) judgeBoot(j *job, v *version, m Member, from, to time.Duration) {
+// checkBoot counts the runs of a job between two starts of a machine. One is required if there
+// was enough time. A member that left in between counts as a new member when it returns.
+func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration) {
 	if slices.ContainsFunc(t.Faults, func(f Fault) bool { return f.Verb == "leave" && slices.Contains(f.Members, m.Name) }) {
 		return
 	}
@@ -203,14 +202,14 @@ func (t *trial) judgeBoot(j *job, v *version, m Member, from, to time.Duration) 
 			}
 		}
 	}
-	t.judged++
+	t.checks++
 	matches := v.def.Placement(v.config).Matches(m.Tags)
 	late := from + 2*CalmBound(t.Config, Params{})
-	owed := matches && v.at < from && late < min(to, t.horizon()) && v.def.Overlap == orrery.OverlapAllow && t.InCore(m.Name)
+	owed := matches && v.at < from && late < min(to, t.requiredUntil()) && v.def.Overlap == orrery.OverlapAllow && t.InCore(m.Name)
 	switch {
 	case ran > 1, fired > 0 && !matches:
-		t.breach(to, "%s ran %d times on %s after one start of the machine, at %s", j.name, ran, m.Name, moment(from))
+		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s", j.name, ran, m.Name, moment(from))
 	case fired == 0 && owed:
-		t.breach(late, "%s did not run on %s, whose machine was started again after %s", j.name, m.Name, moment(from))
+		t.violation(late, "%s did not run on %s, whose machine was started again after %s", j.name, m.Name, moment(from))
 	}
 }

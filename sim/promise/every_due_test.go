@@ -10,10 +10,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// backup is due at every tenth second.
+// backup is due every ten seconds.
 var backup = orrery.Job{Name: "backup", Schedule: "@every 10s", Executor: "shell"}
 
-// drop is for model.events: what a kind of event of a job said was not so.
+// dropped is for model.events: it removes a kind of event of a job.
 func dropped(kind string, when func(e *orrerypb.Event) bool) func(*Commit, *orrerypb.Event) []*orrerypb.Event {
 	return func(_ *Commit, e *orrerypb.Event) []*orrerypb.Event {
 		if e.GetKind() == kind && when(e) {
@@ -51,7 +51,7 @@ func dueAt(d time.Duration) func(*orrerypb.Event) bool {
 	return func(e *orrerypb.Event) bool { return e.GetDueNs() == at(d) }
 }
 
-// fireNow has the leader decide by hand.
+// fireNow makes the leader commit the given decision.
 func (m *model) fireNow(name string, d orrery.Decision) {
 	r, _ := m.state.Job(name)
 	m.fire(r, d)
@@ -67,7 +67,7 @@ func fires(ds ...time.Duration) orrery.Decision {
 	return d
 }
 
-// silent lets the leader not fire for a span, and then decide by hand.
+// silent keeps the leader from firing for a while, and then commits the given decision.
 func silent(j orrery.Job, until time.Duration, d orrery.Decision) func(*model) {
 	return func(m *model) {
 		m.with(j, 5*time.Second)
@@ -94,48 +94,48 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 	caughtUp := func(d time.Duration) orrery.FireTime { return orrery.FireTime{Due: due(d), CatchUp: true} }
 	plain := func(d time.Duration) orrery.FireTime { return orrery.FireTime{Due: due(d)} }
 
-	judgeStories(t, "every-due-decided-once", map[string]story{
-		"each is fired": {tell: func(m *model) { m.put(backup); m.heal() }, judged: 7},
-		"what is due at the very end may be under way": {tell: func(m *model) {
+	runCases(t, "every-due-decided-once", map[string]testCase{
+		"each is fired": {setup: func(m *model) { m.put(backup); m.heal() }, checks: 7},
+		"what is due at the very end may be under way": {setup: func(m *model) {
 			m.put(backup)
 			m.Healed = s
 			m.until(99 * s)
 			m.idle(114 * s)
 		}},
-		"one was not decided when the run ended": {tell: func(m *model) {
+		"one was not decided when the run ended": {setup: func(m *model) {
 			m.with(backup, 95*s)
 			m.idle(140 * s)
-		}, breach: "backup was due at 00:01:40 and has no decision; the run ended at 00:02:20"},
-		"a run that was stopped owes nothing at its end": {tell: func(m *model) {
+		}, violation: "backup was due at 00:01:40 and has no decision; the run ended at 00:02:20"},
+		"a run that was stopped owes nothing at its end": {setup: func(m *model) {
 			m.with(backup, 95*s)
 			m.deafFire, m.Stopped = true, true
 			m.until(140 * s)
 		}},
-		"one was passed over": {tell: silent(backup, 12*s, orrery.Decision{
+		"one was passed over": {setup: silent(backup, 12*s, orrery.Decision{
 			Due: due(10 * s), Fires: nil, Next: due(20 * s),
-		}), breach: "backup was due at 00:00:10 and has no decision; a later one was decided at 00:00:20"},
-		"an execution is missing from the log": {tell: func(m *model) {
+		}), violation: "backup was due at 00:00:10 and has no decision; a later one was decided at 00:00:20"},
+		"an execution is missing from the log": {setup: func(m *model) {
 			m.with(backup, 60*s)
 			m.events(dropped(store.EventExecutionCreated, dueAt(30*s)))
-		}, breach: "backup was due at 00:00:30 and has no decision"},
-		"one was decided twice": {tell: func(m *model) {
+		}, violation: "backup was due at 00:00:30 and has no decision"},
+		"one was decided twice": {setup: func(m *model) {
 			m.state.Mutate("fire-without-check")
 			m.with(backup, 25*s)
 			m.fireNow("backup", fires(20*s))
 			m.until(26 * s)
-		}, breach: "backup was fired for 00:00:20 at 00:00:25, which was decided before or is not due"},
-		"one was fired that is not due": {tell: silent(backup, 16*s, fires(10*s, 15*s)),
-			breach: "backup was fired for 00:00:15 at 00:00:16, which is not due by \"@every 10s\""},
-		"one was fired early": {tell: silent(backup, 12*s, fires(10*s, 20*s)),
-			breach: "backup at 00:00:12 was fired for 00:00:20, 8s before it was due"},
-		"a disabled job owes nothing": {tell: func(m *model) {
+		}, violation: "backup was fired for 00:00:20 at 00:00:25, which was decided before or is not due"},
+		"one was fired that is not due": {setup: silent(backup, 16*s, fires(10*s, 15*s)),
+			violation: "backup was fired for 00:00:15 at 00:00:16, which is not due by \"@every 10s\""},
+		"one was fired early": {setup: silent(backup, 12*s, fires(10*s, 20*s)),
+			violation: "backup at 00:00:12 was fired for 00:00:20, 8s before it was due"},
+		"a disabled job owes nothing": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.toggle("backup", false)
 			m.until(55 * s)
 			m.toggle("backup", true)
 			m.heal()
 		}},
-		"a disabled job fired": {tell: func(m *model) {
+		"a disabled job fired": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.toggle("backup", false)
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
@@ -145,33 +145,33 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 				return []*orrerypb.Event{e, {Kind: store.EventDecided, Uid: e.Uid, AtNs: e.AtNs}, {Kind: store.EventExecutionCreated, Execution: 99, Uid: e.Uid, Job: e.Job, AtNs: e.AtNs, DueNs: at(30 * s)}}
 			})
 			m.until(30 * s)
-		}, breach: "backup was fired for 00:00:30 at 00:00:25, while it was disabled"},
-		"a deleted job owes nothing, nor does its name": {tell: func(m *model) {
+		}, violation: "backup was fired for 00:00:30 at 00:00:25, while it was disabled"},
+		"a deleted job owes nothing, nor does its name": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.drop("backup")
 			m.until(47 * s)
 			m.play(backup)
 		}},
-		"what was due before a delete is owed": {tell: func(m *model) {
+		"what was due before a delete is owed": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.drop("backup")
 			m.events(dropped(store.EventExecutionCreated, dueAt(20*s)))
 			m.until(40 * s)
-		}, breach: "backup was due at 00:00:20 and has no decision; the job was deleted at 00:00:25"},
-		"an edit keeps the phase": {tell: func(m *model) {
+		}, violation: "backup was due at 00:00:20 and has no decision; the job was deleted at 00:00:25"},
+		"an edit keeps the phase": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			edited := backup
 			edited.Retry.Max = 3
 			m.play(edited)
 		}},
-		"an edit of the schedule decides what was due before it": {tell: func(m *model) {
+		"an edit of the schedule decides what was due before it": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.idle(33 * s)
 			edited := backup
 			edited.Schedule = "*/7 * * * * *"
 			m.play(edited)
 		}},
-		"an edit lost what was due before it": {tell: func(m *model) {
+		"an edit lost what was due before it": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.idle(33 * s)
 			edited := backup
@@ -179,33 +179,33 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.put(edited)
 			m.events(dropped(store.EventExecutionCreated, dueAt(30*s)))
 			m.heal()
-		}, breach: "backup was due at 00:00:30 and has no decision; the job was written at 00:00:33"},
-		"a time that has just passed is decided": {tell: func(m *model) {
+		}, violation: "backup was due at 00:00:30 and has no decision; the job was written at 00:00:33"},
+		"a time that has just passed is decided": {setup: func(m *model) {
 			m.until(35 * s)
 			m.play(orrery.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
 		}},
-		"a time that has just passed is owed": {tell: func(m *model) {
+		"a time that has just passed is owed": {setup: func(m *model) {
 			m.until(35 * s)
 			m.deafFire = true
 			m.play(orrery.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
-		}, breach: "launch was due at 00:00:30 and has no decision"},
-		"one that passed long ago is not": {tell: func(m *model) {
+		}, violation: "launch was due at 00:00:30 and has no decision"},
+		"one that passed long ago is not": {setup: func(m *model) {
 			m.with(backup, 100*s)
 			m.play(orrery.Job{Name: "launch", Schedule: "@at 2026-01-05T00:00:30Z"})
 		}},
-		"while the scheduler is paused nothing is owed": {tell: func(m *model) {
+		"while the scheduler is paused nothing is owed": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.pause(true)
 			m.heal()
 		}},
-		"the scheduler was paused and resumed": {tell: func(m *model) {
+		"the scheduler was paused and resumed": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.pause(true)
 			m.until(75 * s)
 			m.pause(false)
 			m.heal()
 		}},
-		"an edit settles while the scheduler is paused": {tell: func(m *model) {
+		"an edit settles while the scheduler is paused": {setup: func(m *model) {
 			m.with(backup, 25*s)
 			m.pause(true)
 			m.until(75 * s)
@@ -213,48 +213,48 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 			m.pause(false)
 			m.heal()
 		}},
-		"it fired while the scheduler was paused": {tell: func(m *model) {
+		"it fired while the scheduler was paused": {setup: func(m *model) {
 			m.state.Mutate("ignore-pause")
 			m.with(backup, 25*s)
 			m.pause(true)
 			m.until(31 * s)
 			m.fireNow("backup", fires(30*s))
-		}, breach: "backup at 00:00:31 was fired for 00:00:30 while the scheduler was paused"},
-		"a pause is said that was none": {tell: silent(backup, 62*s, span(orrery.ReasonPaused, 10*s, 50*s, plain(60*s))),
-			breach: "skipped due times up to 00:00:50 because of a pause, but there was none"},
+		}, violation: "backup at 00:00:31 was fired for 00:00:30 while the scheduler was paused"},
+		"skipped for a pause that did not happen": {setup: silent(backup, 62*s, span(orrery.ReasonPaused, 10*s, 50*s, plain(60*s))),
+			violation: "skipped due times up to 00:00:50 because of a pause, but there was none"},
 
-		"once: the latest is caught up": {tell: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)))},
-		"once: none is caught up": {tell: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
-			breach: "skipped due times up to 00:00:50 and caught up 0; its misfire policy catches up 1"},
-		"once: two are caught up": {tell: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s))),
-			breach: "caught up 2 due times; its misfire policy allows 1"},
-		"skip: one is caught up": {tell: silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			breach: "caught up 1 due times; its misfire policy allows 0"},
-		"all: as many as it may": {tell: silent(misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)))},
-		"all: fewer than it should": {tell: silent(misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			breach: "its misfire policy catches up 2"},
-		"skipped, and it was hardly late": {tell: silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 60*s)),
-			breach: "skipped due times up to 00:01:00 as misfires, but the last was 2s late"},
-		"fired as if it were in time": {tell: silent(misfires(orrery.MisfireSkip), 62*s, fires(10*s, 20*s, 30*s, 40*s, 50*s, 60*s)),
-			breach: "was fired for 00:00:10 as if it were in time, 52s late; misfires begin after 10s"},
-		"caught up, and it was hardly late": {tell: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, caughtUp(60*s))),
-			breach: "caught up 00:01:00, which was 2s late"},
-		"beyond the window nothing is caught up": {tell: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s)))},
-		"caught up beyond the window": {tell: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			breach: "caught up 00:00:50, which was 12s late; its misfire window is 5s"},
-		"skipped for no reason": {tell: silent(backup, 62*s, span("", 10*s, 40*s, caughtUp(50*s), plain(60*s))),
-			breach: "skipped due times up to 00:00:40 with reason \"\", which no policy gives"},
+		"once: the latest is caught up": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s)))},
+		"once: none is caught up": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s))),
+			violation: "skipped due times up to 00:00:50 and caught up 0; its misfire policy catches up 1"},
+		"once: two are caught up": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s))),
+			violation: "caught up 2 due times; its misfire policy allows 1"},
+		"skip: one is caught up": {setup: silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
+			violation: "caught up 1 due times; its misfire policy allows 0"},
+		"all: as many as it may": {setup: silent(misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 30*s, caughtUp(40*s), caughtUp(50*s), plain(60*s)))},
+		"all: fewer than it should": {setup: silent(misfires(orrery.MisfireAll), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
+			violation: "its misfire policy catches up 2"},
+		"skipped, and it was hardly late": {setup: silent(misfires(orrery.MisfireSkip), 62*s, span(orrery.ReasonMisfire, 10*s, 60*s)),
+			violation: "skipped due times up to 00:01:00 as misfires, but the last was 2s late"},
+		"fired as if it were in time": {setup: silent(misfires(orrery.MisfireSkip), 62*s, fires(10*s, 20*s, 30*s, 40*s, 50*s, 60*s)),
+			violation: "was fired for 00:00:10 as if it were in time, 52s late; misfire_after is 10s"},
+		"caught up, and it was hardly late": {setup: silent(misfires(orrery.MisfireOnce), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, caughtUp(60*s))),
+			violation: "caught up 00:01:00, which was 2s late"},
+		"beyond the window nothing is caught up": {setup: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 50*s, plain(60*s)))},
+		"caught up beyond the window": {setup: silent(windowed(), 62*s, span(orrery.ReasonMisfire, 10*s, 40*s, caughtUp(50*s), plain(60*s))),
+			violation: "caught up 00:00:50, which was 12s late; its misfire window is 5s"},
+		"skipped for no reason": {setup: silent(backup, 62*s, span("", 10*s, 40*s, caughtUp(50*s), plain(60*s))),
+			violation: "skipped due times up to 00:00:40 with reason \"\", which no policy allows"},
 
-		"overlap skips the one that finds another open": {tell: overlapping(orrery.Job{Overlap: orrery.OverlapSkip})},
-		"overlap queues one and skips the next":         {tell: overlapping(orrery.Job{Overlap: orrery.OverlapQueue})},
-		"overlap queues the latest":                     {tell: overlapping(orrery.Job{Overlap: orrery.OverlapQueue, QueueKeep: orrery.QueueKeepLatest})},
-		"overlap replaces":                              {tell: overlapping(orrery.Job{Overlap: orrery.OverlapReplace})},
-		"beyond a limit is a queue":                     {tell: overlapping(orrery.Job{MaxParallel: 1})},
-		"skipped for an overlap that the job allows": {tell: func(m *model) {
+		"overlap skips the one that finds another open": {setup: overlapping(orrery.Job{Overlap: orrery.OverlapSkip})},
+		"overlap queues one and skips the next":         {setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue})},
+		"overlap queues the latest":                     {setup: overlapping(orrery.Job{Overlap: orrery.OverlapQueue, QueueKeep: orrery.QueueKeepLatest})},
+		"overlap replaces":                              {setup: overlapping(orrery.Job{Overlap: orrery.OverlapReplace})},
+		"beyond a limit is a queue":                     {setup: overlapping(orrery.Job{MaxParallel: 1})},
+		"skipped for an overlap that the job allows": {setup: func(m *model) {
 			overlapping(orrery.Job{Overlap: orrery.OverlapQueue})(m)
 			m.events(changed(store.EventSkipped, func(e *orrerypb.Event) { e.Reason = string(orrery.ReasonOverlap) }))
-		}, breach: "with reason \"overlap\", which its policies do not give"},
-		"skipped for an overlap with nothing": {tell: func(m *model) {
+		}, violation: "with reason \"overlap\", which its policies do not allow"},
+		"skipped for an overlap with nothing": {setup: func(m *model) {
 			j := backup
 			j.Overlap = orrery.OverlapSkip
 			m.with(j, 35*s)
@@ -265,22 +265,22 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 				}
 				return []*orrerypb.Event{e}
 			})
-		}, breach: "with reason \"overlap\", but no other was open"},
+		}, violation: "with reason \"overlap\", but no other was open"},
 
-		"settings say how late is late": {tell: func(m *model) {
+		"misfire_after defines late": {setup: func(m *model) {
 			config := m.Config
 			config.MisfireAfter = 30 * s
 			m.ask(&orrerypb.Request{}, &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}})
 			silent(backup, 35*s, fires(10*s, 20*s, 30*s))(m)
 		}},
-		"caught up while the scheduler was paused": {tell: func(m *model) {
+		"caught up while the scheduler was paused": {setup: func(m *model) {
 			m.state.Mutate("ignore-pause")
 			m.put(backup)
 			m.pause(true)
 			m.until(35 * s)
 			m.fireNow("backup", orrery.Decision{Due: due(10 * s), Fires: []orrery.FireTime{caughtUp(10 * s)}, Next: due(20 * s)})
-		}, breach: "backup at 00:00:35 caught up 00:00:10 while the scheduler was paused"},
-		"the order does not matter": {tell: func(m *model) {
+		}, violation: "backup at 00:00:35 caught up 00:00:10 while the scheduler was paused"},
+		"the order does not matter": {setup: func(m *model) {
 			m.with(backup, 35*s)
 			var late *orrerypb.Event
 			m.events(func(_ *Commit, e *orrerypb.Event) []*orrerypb.Event {
@@ -294,12 +294,12 @@ func TestEveryDueDecidedOnce(t *testing.T) {
 				}
 				return []*orrerypb.Event{e}
 			})
-		}, judged: 3},
-		"a schedule that cannot be read was written": {tell: func(m *model) {
+		}, checks: 3},
+		"a schedule that cannot be read was written": {setup: func(m *model) {
 			m.put(backup)
 			m.Commits[0].Entry.Commands[0].GetPutJob().Job.Schedule = "now and then"
-		}, breach: "backup was written with a schedule that cannot be read"},
-		"another job is not to be judged": {tell: func(m *model) {
+		}, violation: "backup was written with a schedule that cannot be read"},
+		"other jobs are not checked": {setup: func(m *model) {
 			m.put(orrery.Job{Name: "quiet", Schedule: "@every 20s"})
 			m.with(backup, 60*s)
 			m.events(dropped(store.EventExecutionCreated, dueAt(30*s)))
@@ -322,8 +322,8 @@ func overlapping(j orrery.Job) func(*model) {
 	}
 }
 
-// withoutMember is a story in which backup is due every ten seconds and finds no member from
-// 95 s on. A leader says so of execution 10, which is due at 100 s, after a while; 0: never.
+// withoutMember is a history in which backup finds no member from 95 s on. After the given time, a leader
+// reports that for execution 10, which is due at 100 s; 0: never.
 func withoutMember(misfire orrery.Misfire, after time.Duration, change func(m *model)) func(m *model) {
 	const s = time.Second
 	return func(m *model) {
@@ -331,7 +331,7 @@ func withoutMember(misfire orrery.Misfire, after time.Duration, change func(m *m
 		job := backup
 		job.Misfire = misfire
 		m.with(job, 95*s)
-		m.choose = func(store.JobExecution, int) []string { return []string{""} } // which gives it to nobody
+		m.choose = func(store.JobExecution, int) []string { return []string{""} } // assigns no member
 		change(m)
 		if after > 0 {
 			m.until(100*s + after)
@@ -341,13 +341,13 @@ func withoutMember(misfire orrery.Misfire, after time.Duration, change func(m *m
 	}
 }
 
-func TestWhoIsSaidToFindNoMemberHadTime(t *testing.T) {
+func TestUnplacedIsReportedOnlyAfterMisfireAfter(t *testing.T) {
 	const s = time.Second
-	judgeStories(t, "every-due-decided-once", map[string]story{
-		"after misfire_after, and is skipped":   {tell: withoutMember(orrery.MisfireSkip, 11*s, func(*model) {})},
-		"after misfire_after, and waits on":     {tell: withoutMember(orrery.MisfireOnce, 11*s, func(*model) {})},
-		"after a moment, and is skipped for it": {tell: withoutMember(orrery.MisfireSkip, s, func(*model) {}), breach: "execution 10 of backup was reported to have no member after 1s; it may wait 10s for one"},
-		"skipped against its policy": {tell: func(m *model) {
+	runCases(t, "every-due-decided-once", map[string]testCase{
+		"after misfire_after, and is skipped":    {setup: withoutMember(orrery.MisfireSkip, 11*s, func(*model) {})},
+		"after misfire_after, and keeps waiting": {setup: withoutMember(orrery.MisfireOnce, 11*s, func(*model) {})},
+		"after a moment, and is skipped for it":  {setup: withoutMember(orrery.MisfireSkip, s, func(*model) {}), violation: "execution 10 of backup was reported to have no member after 1s; it may wait 10s for one"},
+		"skipped against its policy": {setup: func(m *model) {
 			withoutMember(orrery.MisfireSkip, 9500*time.Millisecond, func(*model) {})(m)
 			for _, c := range m.Commits {
 				for _, command := range c.Entry.GetCommands() {
@@ -356,6 +356,6 @@ func TestWhoIsSaidToFindNoMemberHadTime(t *testing.T) {
 					}
 				}
 			}
-		}, breach: `execution 10 of backup was skipped at 00:01:49.500 with reason "unplaced", which its policies do not give`},
+		}, violation: `execution 10 of backup was skipped at 00:01:49.500 with reason "unplaced", which its policies do not allow`},
 	})
 }

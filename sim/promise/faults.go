@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// usualOffset is the normal error of a wall clock set by a time server, and usualPPM that of quartz, in
+	// normalOffset is the normal error of a wall clock set by a time server, and normalPPM that of quartz, in
 	// millionths. Neither counts as a fault.
-	usualOffset = 50 * time.Millisecond
-	usualPPM    = 50
+	normalOffset = 50 * time.Millisecond
+	normalPPM    = 50
 )
 
 // span is a period of time.
@@ -51,16 +51,16 @@ func (f *Fault) until(h *History) time.Duration {
 	return h.End
 }
 
-// breaksNothing is the fault that must have no effect on a cluster.
-const breaksNothing = "namesake"
+// harmlessVerb is the fault that must have no effect on a cluster.
+const harmlessVerb = "namesake"
 
-// shaken returns the times of the start, of the faults that count and of crashes, each with the recovery
+// faultPeriods returns the times of the start, of the faults that count and of crashes, each with the recovery
 // time after it, in any order.
-func (h *History) shaken(counts func(*Fault) bool) []span {
+func (h *History) faultPeriods(counts func(*Fault) bool) []span {
 	rest := CalmBound(h.Config, Params{})
 	all := []span{{h.start(), h.start() + rest}}
 	for i := range h.Faults {
-		if f := &h.Faults[i]; f.Verb != breaksNothing && counts(f) {
+		if f := &h.Faults[i]; f.Verb != harmlessVerb && counts(f) {
 			all = append(all, span{f.From, f.until(h) + rest})
 		}
 	}
@@ -73,11 +73,11 @@ func (h *History) shaken(counts func(*Fault) bool) []span {
 	return all
 }
 
-// troubled returns the times when punctuality is not required: those of shaken, plus changes of leadership
+// excusedPeriods returns the times when punctuality is not required: those of faultPeriods, plus changes of leadership
 // and servers with bad clocks, each with the recovery time after it. A leader keeps the clock it started
-// with. If no two others could tell it that the clock was bad, its whole leadership is included.
-func (h *History) troubled(counts func(*Fault) bool) spans {
-	all, rest := h.shaken(counts), CalmBound(h.Config, Params{})
+// with. If there are no two other servers to correct a bad one, its whole leadership is included.
+func (h *History) excusedPeriods(counts func(*Fault) bool) spans {
+	all, rest := h.faultPeriods(counts), CalmBound(h.Config, Params{})
 	servers := 0
 	for _, m := range h.Members {
 		if !m.Server {
@@ -97,15 +97,15 @@ func (h *History) troubled(counts func(*Fault) bool) spans {
 			all = append(all, span{to, to + rest})
 		}
 		all = append(all, span{l.From, l.From + rest})
-		if servers < 3 && h.beganBadly(l) {
+		if servers < 3 && h.electedWithBadClock(l) {
 			all = append(all, span{l.From, to})
 		}
 	}
 	return join(all)
 }
 
-// beganBadly reports whether a leader's clock was bad when it began to lead.
-func (h *History) beganBadly(l Leadership) bool {
+// electedWithBadClock reports whether a leader's clock was bad when it was elected.
+func (h *History) electedWithBadClock(l Leadership) bool {
 	return slices.ContainsFunc(h.clockOf(l.Member), func(p piece) bool { return p.bad() && p.At <= l.From && l.From < p.to })
 }
 
@@ -127,7 +127,7 @@ type piece struct {
 
 // bad reports whether the error of a clock exceeds the normal one at any time of the piece.
 func (p piece) bad() bool {
-	return p.Offset.Abs() > usualOffset || p.PPM > usualPPM || p.PPM < -usualPPM
+	return p.Offset.Abs() > normalOffset || p.PPM > normalPPM || p.PPM < -normalPPM
 }
 
 // ahead returns how far the wall clock is ahead at a time within the piece.
@@ -135,7 +135,7 @@ func (p piece) ahead(at time.Duration) time.Duration {
 	return p.Offset + (at-p.At)/1_000_000*time.Duration(p.PPM)
 }
 
-// clockOf returns the pieces of a member's clock, in order. If there are none, it was always right.
+// clockOf returns the pieces of a member's clock, in order. If there are none, it was always correct.
 func (h *History) clockOf(member string) []piece {
 	var pieces []piece
 	for _, c := range h.Clocks {

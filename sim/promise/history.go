@@ -1,10 +1,10 @@
-// Package promise judges a run. It has the history of what happened, and one checker for
-// each promise of the scheduler: a function that looks for the shortest evidence in the
-// history that the promise was broken.
+// Package promise checks a run. It defines the history of the run, and one checker for each
+// promise of the scheduler: a function that looks for the shortest evidence in the history
+// that the promise was broken.
 //
-// Checkers use only facts from the simulated world: what the processes did and when, what
-// clients were told, and what was committed to the log. They never ask the system about its
-// own state, and know nothing of actors, networks or how faults work.
+// Checkers use only facts from the simulated world: what the processes did and when, the
+// answers that clients got, and the committed log. They never ask the system about its own
+// state, and know nothing of actors, networks or how faults work.
 package promise
 
 import (
@@ -21,7 +21,7 @@ import (
 
 // History is the record of a run. Times are virtual, since the start of the world; no
 // member's clock shows them. Stamps are times by a leader's clock. Slices are in the order
-// of events. Commits and Processes must not be changed after the first promise was judged.
+// of events. Commits and Processes must not be changed after the first promise was checked.
 type History struct {
 	Start  time.Time     // the world's wall clock at 0
 	End    time.Duration // when the run ended
@@ -45,7 +45,7 @@ type History struct {
 	Peaks     []Peak               // the maximum of everything that has a bound
 	Effects   []Effect             // notifications that were sent
 	Counters  []Counter            // of the jobs that existed at the end
-	Retained  []orrery.ExecutionID // in the state at the end, if the history may be beyond its limits
+	Retained  []orrery.ExecutionID // in the state at the end, if the history may exceed its limits
 	Core      []string             // members repaired by the last heal, including the links among them; empty: all
 
 	Upgrade bool // the members started as a previous release
@@ -83,7 +83,7 @@ type Process struct {
 	Fence       orrery.Fence
 	Job         string
 	UID         orrery.UID
-	Due         time.Duration        // what it was told; 0: nothing
+	Due         time.Duration        // the due time that it was given; 0: none
 	Parents     []orrery.ExecutionID // likewise
 	Exclusive   bool
 	Started     time.Duration
@@ -174,7 +174,7 @@ type Clock struct {
 	PPM    int64         // error of both clocks in millionths; positive is fast
 }
 
-// Forgery is a frame that was altered on its way or sent by a stranger.
+// Forgery is a frame that was corrupted in transit or sent by another cluster.
 type Forgery struct {
 	At       time.Duration // of its arrival
 	From, To string
@@ -202,11 +202,11 @@ type Effect struct {
 	Execution orrery.ExecutionID
 	Start     bool   // it is about the start of the execution; otherwise see Kind
 	Kind      string // as in package store; "" is the start or the end, according to Start
-	Own       bool   // to the job's own receiver instead of the members'
+	Own       bool   // to the job's own webhook instead of the members'
 }
 
-// told identifies the notification: the start or the end of an execution, or news about it.
-func (e *Effect) told() telling {
+// key identifies the notification: the start or the end of an execution, or a problem with it.
+func (e *Effect) key() notificationKey {
 	kind := e.Kind
 	switch {
 	case e.Start:
@@ -214,7 +214,7 @@ func (e *Effect) told() telling {
 	case kind == "", kind == store.NotificationClosed:
 		kind = store.NotificationAfter
 	}
-	return telling{e.Execution, kind, e.Own}
+	return notificationKey{e.Execution, kind, e.Own}
 }
 
 // Counter is a job's count of its outcomes since its history was cleared.
@@ -237,9 +237,9 @@ type Peak struct {
 // is a sentence with names, times and numbers.
 type Verdict struct {
 	Promise  string
-	Judged   int // number of things checked; 0: the run had nothing to judge
+	Judged   int // number of checks; 0: the run had nothing to check
 	Evidence []Evidence
-	Notes    []string // what could not be judged, and why
+	Notes    []string // what could not be checked, and why
 }
 
 // Kept reports whether the promise was kept.
@@ -253,19 +253,19 @@ type Evidence struct {
 
 // Params are a scenario's parameters for a promise.
 type Params struct {
-	Jobs   []string      // judge only these; empty: all
+	Jobs   []string      // check only these; empty: all
 	Within time.Duration // the limit for calm and timely; 0: the default
 }
 
-// This file is for those who record a history. Their replica is a state that applies each committed
-// entry once, unaffected by faults.
+// The functions below record a history. Their replica is a state that applies each committed entry
+// once, unaffected by faults.
 
 var contents = crc64.MakeTable(crc64.ECMA)
 
 // EntryHash returns the hash of the content of a log entry.
 func EntryHash(content []byte) uint64 { return crc64.Checksum(content, contents) }
 
-// Commit applies an entry to the replica and records both. Entries of the log's own are empty.
+// Commit applies an entry to the replica and records it. Internal entries of the log have no content.
 func (h *History) Commit(replica *store.State, at time.Duration, index, term uint64, content []byte) (events []*orrerypb.Event, err error) {
 	c := Commit{At: at, Index: index, Term: term, EntryHash: EntryHash(content)}
 	if len(content) > 0 {
@@ -279,33 +279,33 @@ func (h *History) Commit(replica *store.State, at time.Duration, index, term uin
 	return c.Events, nil
 }
 
-// Endure records that something is broken from now on and returns its index in Faults.
-func (h *History) Endure(f Fault, now time.Duration) int {
+// BeginFault records the start of a fault and returns its index in Faults.
+func (h *History) BeginFault(f Fault, now time.Duration) int {
 	f.From, f.To = now, -1
 	h.Faults = append(h.Faults, f)
 	return len(h.Faults) - 1
 }
 
-// Mend records the end of a fault, unless it has already ended.
-func (h *History) Mend(fault int, now time.Duration) {
+// EndFault records the end of a fault, unless it has already ended.
+func (h *History) EndFault(fault int, now time.Duration) {
 	if f := &h.Faults[fault]; f.To < 0 {
 		f.To = now
 	}
 }
 
-// MendAll records the end of all faults that affected only healed members.
-func (h *History) MendAll(now time.Duration, healed func(member string) bool) {
+// EndFaults records the end of all faults that affected only healed members.
+func (h *History) EndFaults(now time.Duration, healed func(member string) bool) {
 	for i, f := range h.Faults {
 		if !slices.ContainsFunc(f.Members, func(m string) bool { return !healed(m) }) {
-			h.Mend(i, now)
+			h.EndFault(i, now)
 		}
 	}
 }
 
-// Look adds to a sample what the replica and the processes show at its time: the age of the oldest due
+// FillSample adds to a sample what the replica and the processes show at its time: the age of the oldest due
 // time without a committed decision, and disagreements between state and processes that last longer
 // than a few heartbeats.
-func (h *History) Look(replica *store.State, s *Sample) {
+func (h *History) FillSample(replica *store.State, s *Sample) {
 	wall := h.Start.Add(s.At)
 	if due, _ := replica.Due(wall, 1); len(due) > 0 && !replica.Paused() {
 		s.Undecided = wall.Sub(due[0].Head)
@@ -337,8 +337,8 @@ func (h *History) Look(replica *store.State, s *Sample) {
 	}
 }
 
-// full reports whether all slots of a member were taken by processes, or were a moment before: what runs on every
-// member waits there for its turn.
+// full reports whether all slots of a member were taken by processes at a time, or just before. Jobs that run on
+// every member wait there for a slot.
 func (h *History) full(member string, at time.Duration) bool {
 	i := slices.IndexFunc(h.Members, func(m Member) bool { return m.Name == member })
 	if i < 0 || h.Members[i].Slots == 0 {
@@ -353,7 +353,7 @@ func (h *History) full(member string, at time.Duration) bool {
 	return taken >= h.Members[i].Slots
 }
 
-// presence is how far the process of an attempt is.
+// presence is the state of an attempt's process.
 type presence uint8
 
 const (
@@ -383,7 +383,7 @@ func (h *History) processesAt(now, grace time.Duration) map[uint64]presence {
 	return all
 }
 
-// Finish records the end of the run, with the final counts of outcomes and anything that is wrong with
+// Finish records the end of the run, with the final counts of outcomes and any violated invariant of
 // the replica.
 func (h *History) Finish(replica *store.State) {
 	list := replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}})
@@ -399,31 +399,31 @@ func (h *History) Finish(replica *store.State) {
 	}
 }
 
-// This file is for histories whose clients used the HTTP API, which exposes less than members
-// know: no job numbers, and little about the effects of writes.
+// The functions below are for histories whose clients used the HTTP API, which exposes less than
+// members know: no job uids, and little about the effects of writes.
 
-// FillIn adds facts from the log that clients of the API were not told, and the requests that
-// members made for their operators. It must be called once, before the history is judged. The
-// order of a job's operations is judged only by what clients knew themselves.
+// FillIn adds facts from the log that the API does not return, and the requests that members made
+// for their operators. It must be called once, before the history is checked. Linearizability is
+// checked only against the answers that clients really got.
 func (h *History) FillIn() {
 	h.API = true
 	answers := h.answers()
-	h.Requests = append(h.Requests, h.membersOwn()...)
+	h.Requests = append(h.Requests, h.agentRequests()...)
 	for i := range h.Requests {
 		r := &h.Requests[i]
-		answer, told := answers[r.Request.GetRequestId()], r.Response.GetAnswer()
-		if told == nil || told.GetCode() != "" || answer == nil {
+		answer, reported := answers[r.Request.GetRequestId()], r.Response.GetAnswer()
+		if reported == nil || reported.GetCode() != "" || answer == nil {
 			continue
 		}
-		told.Uid, told.Changed = answer.GetUid(), answer.GetChanged()
-		if told.GetVersion() == 0 {
-			told.Version = answer.GetVersion()
+		reported.Uid, reported.Changed = answer.GetUid(), answer.GetChanged()
+		if reported.GetVersion() == 0 {
+			reported.Version = answer.GetVersion()
 		}
-		if told.GetExecution() == 0 {
-			told.Execution = answer.GetExecution()
+		if reported.GetExecution() == 0 {
+			reported.Execution = answer.GetExecution()
 		}
-		if told.GetIndex() == 0 {
-			told.Index = answer.GetIndex()
+		if reported.GetIndex() == 0 {
+			reported.Index = answer.GetIndex()
 		}
 	}
 }
@@ -447,9 +447,9 @@ func (h *History) answers() map[string]*orrerypb.Answer {
 	return answers
 }
 
-// membersOwn returns the requests that agents made themselves: the leader's configuration
+// agentRequests returns the requests that agents made themselves: the leader's configuration
 // becomes the cluster's settings.
-func (h *History) membersOwn() (own []Request) {
+func (h *History) agentRequests() (own []Request) {
 	for _, c := range h.Commits {
 		for _, command := range c.Entry.GetCommands() {
 			set := command.GetSetClusterConfig()
@@ -465,8 +465,8 @@ func (h *History) membersOwn() (own []Request) {
 	return own
 }
 
-// asTold returns a request as a client of the API knows it, without the job's number.
-func asTold(r Request) Request {
+// asAPIResponse returns a request as a client of the API sees it, without the job's uid.
+func asAPIResponse(r Request) Request {
 	if a := r.Response.GetAnswer(); a.GetUid() != 0 {
 		r.Response = &orrerypb.Response{
 			Answer: &orrerypb.Answer{Code: a.Code, Version: a.Version, Changed: a.Changed},

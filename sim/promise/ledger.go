@@ -11,9 +11,9 @@ import (
 )
 
 // A ledger is a parsed log in which checkers can look up what was written and decided for each
-// job, and what happened to executions and attempts. It only says what was committed, not
-// whether that was right. Definitions, results and settings come from commands, never from the
-// state of a replica.
+// job, and what happened to executions and attempts. It records what was committed, not whether
+// that was correct. Definitions, results and settings come from commands, never from the state
+// of a replica.
 type ledger struct {
 	jobs        []*job // in the order of their creation
 	executions  []*execution
@@ -56,11 +56,11 @@ type fact struct {
 	written *version
 	deleted *job
 	closed  *execution
-	settled *settlement
+	chained *chainDecision
 }
 
-// settlement is a committed chain decision.
-type settlement struct {
+// chainDecision is a committed chain decision.
+type chainDecision struct {
 	key   chainKey
 	child *execution
 }
@@ -115,7 +115,7 @@ type decision struct {
 	elements []element
 	config   orrery.ClusterConfig
 	paused   bool
-	undone   bool // it makes due times undecided that had not come: the cluster's time was ahead
+	undone   bool // it makes future due times undecided again: the cluster's time was ahead
 }
 
 // last returns the latest due time that is decided after a decision.
@@ -141,36 +141,35 @@ type element struct {
 
 // execution is one firing of a job.
 type execution struct {
-	id        orrery.ExecutionID
-	job       *job
-	version   *version // under which it was fired
-	cause     orrery.CauseKind
-	due       int64
-	root      orrery.ExecutionID
-	created   point
-	permitted point    // when overlap allowed it to start
-	policy    *version // current then
-	closed    point
-	barred    point // when further attempts were ruled out
-	outcome   orrery.Outcome
-	reason    orrery.Reason
-	skippedBy *version // current when it was skipped
-	others    int      // open executions of its job when it was skipped
-	attempts  []*attempt
-	withdrawn []*attempt       // taken back, as they never started
-	placement orrery.Placement // asked for when the first one was assigned
-	chosen    []string         // the member of the first attempt of each slot, also if that was withdrawn
-	owed      []owed           // required notifications
-	crowded   bool             // the outbox was full, so a notification may be missing
-	begun     bool             // an attempt was assigned, whether or not that ever started
-	missed    point            // when it was found not to start in time
-	slow      point            // when it was reported as slow
-	watched   time.Duration    // time after which its job wants it reported as slow; 0: never
+	id            orrery.ExecutionID
+	job           *job
+	version       *version // under which it was fired
+	cause         orrery.CauseKind
+	due           int64
+	root          orrery.ExecutionID
+	created       point
+	permitted     point    // when overlap allowed it to start
+	policy        *version // current then
+	closed        point
+	cancelled     point // when further attempts were ruled out
+	outcome       orrery.Outcome
+	reason        orrery.Reason
+	skippedBy     *version // current when it was skipped
+	others        int      // open executions of its job when it was skipped
+	attempts      []*attempt
+	withdrawn     []*attempt             // taken back, as they never started
+	placement     orrery.Placement       // asked for when the first one was assigned
+	chosen        []string               // the member of the first attempt of each slot, also if that was withdrawn
+	notifications []requiredNotification // required notifications
+	outboxFull    bool                   // the outbox was full, so a notification may be missing
+	assigned      bool                   // an attempt was assigned, whether or not it ever started
+	missed        point                  // when it was found not to start in time
+	slow          point                  // when it was reported as slow
+	slowAfter     time.Duration          // time after which its job wants it reported as slow; 0: never
 }
 
-// owed is a required notification: of the start or the end of an execution, to the job's own
-// receiver or to the members'.
-type owed struct {
+// requiredNotification is a required notification of an execution, to the job's own webhook or to the members'.
+type requiredNotification struct {
 	since time.Duration
 	kind  string
 	own   bool
@@ -178,18 +177,18 @@ type owed struct {
 
 // attempt is one assignment of a slot.
 type attempt struct {
-	id       orrery.AttemptID
-	fence    orrery.Fence
-	member   string
-	x        *execution
-	assigned point
-	told     point         // the first committed Finish, with or without an effect
-	ended    point         // when its result was recorded, perhaps late
-	lost     point         // when it was given up before that
-	lostFor  orrery.Reason // why it was given up
-	denied   point         // when the state took it back, as it never started; it is not in x.attempts then
-	outcome  orrery.Outcome
-	result   *orrerypb.Result // as recorded
+	id        orrery.AttemptID
+	fence     orrery.Fence
+	member    string
+	x         *execution
+	assigned  point
+	reported  point         // the first committed Finish, with or without an effect
+	ended     point         // when its result was recorded, perhaps late
+	lost      point         // when it was declared lost before that
+	lostFor   orrery.Reason // why it was declared lost
+	withdrawn point         // when the state withdrew it, as it never started; it is not in x.attempts then
+	outcome   orrery.Outcome
+	result    *orrerypb.Result // as recorded
 }
 
 // over returns when the state learned that the attempt had ended.
@@ -291,15 +290,15 @@ type jobVersion struct {
 	number uint64
 }
 
-// tellsOf reports whether a Finish is about the attempt of an event.
-func tellsOf(item *orrerypb.FinishItem, ref *orrerypb.AttemptRef) bool {
+// finishesAttempt reports whether a Finish is about the attempt of an event.
+func finishesAttempt(item *orrerypb.FinishItem, ref *orrerypb.AttemptRef) bool {
 	id, fence := wire.ToAttempt(item.GetAttempt())
 	otherID, otherFence := wire.ToAttempt(ref)
 	return id == otherID && fence == otherFence
 }
 
-// Opening is the state in which a history begins whose earlier log is not known. Executions that
-// existed then, and what follows from them, are not judged.
+// Opening is the initial state of a history whose earlier log is not known. Executions that existed
+// then, and their consequences, are not checked.
 type Opening struct {
 	At   time.Duration
 	Meta *orrerypb.StateMeta
@@ -328,12 +327,12 @@ func (r *reader) begin(h *History) {
 		r.pauses = append(r.pauses, pause{from: r.point})
 	}
 	for _, view := range o.Jobs {
-		r.known(view)
+		r.addExisting(view)
 	}
 }
 
-// known enters a job whose due times before its next one were decided earlier.
-func (r *reader) known(view *orrerypb.JobView) {
+// addExisting enters a job whose due times before its next one were decided earlier.
+func (r *reader) addExisting(view *orrerypb.JobView) {
 	record, state := view.GetRecord(), view.GetState()
 	j := &job{
 		uid: orrery.UID(record.GetUid()), name: record.GetJob().GetName(), created: record.GetCreatedNs(),
@@ -355,9 +354,9 @@ func (r *reader) known(view *orrerypb.JobView) {
 	r.facts = append(r.facts, fact{point: r.point, written: v})
 }
 
-// begunBefore reports whether an execution, or the one that its chain began with, existed before
+// predatesHistory reports whether an execution, or the one that its chain began with, existed before
 // the history.
-func (r *reader) begunBefore(x *execution) bool {
+func (r *reader) predatesHistory(x *execution) bool {
 	return x.id <= r.former || x.root != 0 && x.root <= r.former
 }
 
@@ -369,11 +368,11 @@ func (w *revisions) begin() {
 	for _, view := range w.Opening.Jobs {
 		s := view.GetState()
 		version := view.GetRecord().GetVersion()
-		w.jobs[orrery.UID(s.GetUid())] = &revised{version: version, under: version, disabled: s.GetDisabled(), head: s.GetNextNs(), latest: s.GetLastDecidedNs()}
+		w.jobs[orrery.UID(s.GetUid())] = &jobHead{version: version, under: version, disabled: s.GetDisabled(), head: s.GetNextNs(), latest: s.GetLastDecidedNs()}
 	}
 }
 
-// This file has the rules of compat: dkron that promises must know, as docs/dkron.md lists them.
+// The functions below model compat: dkron, as docs/dkron.md describes it.
 
 // followsDkron reports whether a job runs by Dkron's rules.
 func followsDkron(def orrery.Job, cfg orrery.ClusterConfig) bool {
@@ -431,5 +430,5 @@ func (x *execution) partial() bool {
 	return successes > 0 && errors > 0
 }
 
-// ignoresOverlap reports whether the execution starts whatever else runs, as Dkron's manual runs do.
+// ignoresOverlap reports whether the execution ignores the overlap policy, as Dkron's manual runs do.
 func (x *execution) ignoresOverlap() bool { return x.cause == orrery.CauseManual && x.followsDkron() }

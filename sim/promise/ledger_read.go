@@ -49,8 +49,8 @@ func (r *reader) read(c *Commit) {
 	}
 	r.seq++ // for reports that cause no event
 	for _, item := range r.finishes {
-		if a := r.attempt(wire.ToAttempt(item.GetAttempt())); a != nil && !a.told.happened() {
-			a.told = r.point
+		if a := r.attempt(wire.ToAttempt(item.GetAttempt())); a != nil && !a.reported.happened() {
+			a.reported = r.point
 		}
 	}
 }
@@ -147,10 +147,10 @@ func (r *reader) event(e *orrerypb.Event) {
 		x.slow = r.point
 		x.job.slow++
 		r.trouble(x.job, orrery.NewsSlow)
-		r.owesNews(x, store.NotificationSlow, orrery.Occasion{News: orrery.NewsSlow})
+		r.requireNews(x, store.NotificationSlow, orrery.Occasion{News: orrery.NewsSlow})
 	case store.EventCancelling:
-		if x := r.execution(e); !x.barred.happened() {
-			x.barred = r.point
+		if x := r.execution(e); !x.cancelled.happened() {
+			x.cancelled = r.point
 		}
 	case store.EventAttemptAssigned, store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 		r.attempted(e)
@@ -158,11 +158,11 @@ func (r *reader) event(e *orrerypb.Event) {
 		x := r.execution(e)
 		x.cause = orrery.CauseChain
 		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
-		if !r.begunBefore(x) {
-			r.facts = append(r.facts, fact{point: r.point, settled: &settlement{key, x}})
+		if !r.predatesHistory(x) {
+			r.facts = append(r.facts, fact{point: r.point, chained: &chainDecision{key, x}})
 		}
 	case store.EventNotificationDropped:
-		r.execution(e).crowded = true
+		r.execution(e).outboxFull = true
 	case store.EventVersionRaised:
 		r.raised = e.GetVersion()
 	case store.EventPaused:
@@ -215,7 +215,7 @@ func (r *reader) deleted(e *orrerypb.Event) {
 		r.unasked = append(r.unasked, j)
 	}
 	j.deleted = r.point
-	if e.GetReason() == string(store.ReasonOver) {
+	if e.GetReason() == string(orrery.ReasonOver) {
 		j.deleted.stamp = 0 // a due time at the same moment is not required
 	}
 	r.facts = append(r.facts, fact{point: r.point, deleted: j})
@@ -346,64 +346,64 @@ func (r *reader) closed(e *orrerypb.Event) {
 	if r.fulfilled(x) {
 		x.job.over = r.point
 	}
-	r.owesEnd(x)
-	if !r.begunBefore(x) {
+	r.requireEnd(x)
+	if !r.predatesHistory(x) {
 		r.facts = append(r.facts, fact{point: r.point, closed: x})
 	}
 }
 
-// toldFrom is the version of Apply since which starts are reported too, and ends only where
+// startsNotifiedFrom is the version of Apply since which starts are reported too, and ends only where
 // requested. Before it, all ends are reported to the members' receiver.
-const toldFrom = 2
+const startsNotifiedFrom = 2
 
-func (r *reader) owesStart(x *execution) {
-	if r.raised < toldFrom || x.version == nil {
+func (r *reader) requireStart(x *execution) {
+	if r.raised < startsNotifiedFrom || x.version == nil {
 		return
 	}
-	own, members := x.version.def.Notify.TellsStart(r.config.Notify)
-	r.owe(x, store.NotificationBefore, own, members)
+	own, members := x.version.def.Notify.NotifiesStart(r.config.Notify)
+	r.require(x, store.NotificationBefore, own, members)
 	if r.raised >= newsFrom && x.version.def.Notify.SlowAfter > 0 {
-		if own, members := x.version.def.Notify.Tells(r.config.Notify, orrery.Occasion{News: orrery.NewsSlow}); own || members != orrery.AudienceNone {
-			x.watched = x.version.def.Notify.SlowAfter
+		if own, members := x.version.def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsSlow}); own || members != orrery.AudienceNone {
+			x.slowAfter = x.version.def.Notify.SlowAfter
 		}
 	}
 }
 
-func (r *reader) owesEnd(x *execution) {
+func (r *reader) requireEnd(x *execution) {
 	switch {
 	case x.outcome == orrery.OutcomeSkipped:
-	case r.raised < toldFrom:
-		r.owe(x, store.NotificationAfter, false, true)
+	case r.raised < startsNotifiedFrom:
+		r.require(x, store.NotificationAfter, false, true)
 	case x.version == nil:
 	case r.raised < newsFrom:
-		own, members := x.version.def.Notify.TellsEnd(r.config.Notify, x.outcome)
-		r.owe(x, store.NotificationAfter, own, members)
+		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
+		r.require(x, store.NotificationAfter, own, members)
 	default:
-		r.owesNews(x, store.NotificationAfter, r.endOf(x))
+		r.requireNews(x, store.NotificationAfter, r.endOf(x))
 	}
 	if x.outcome != orrery.OutcomeSkipped {
 		x.job.ended = x.outcome
 	}
 }
 
-func (r *reader) owe(x *execution, kind string, own, members bool) {
+func (r *reader) require(x *execution, kind string, own, members bool) {
 	if own {
-		x.owed = append(x.owed, owed{r.at, kind, true})
+		x.notifications = append(x.notifications, requiredNotification{r.at, kind, true})
 	}
 	if members {
-		x.owed = append(x.owed, owed{r.at, kind, false})
+		x.notifications = append(x.notifications, requiredNotification{r.at, kind, false})
 	}
 }
 
-// newsFrom is the version of Apply since which there is news about jobs.
+// newsFrom is the version of Apply that introduced notifications about problems of jobs.
 const newsFrom = 5
 
-func (r *reader) owesNews(x *execution, kind string, o orrery.Occasion) bool {
+func (r *reader) requireNews(x *execution, kind string, o orrery.Occasion) bool {
 	if x.version == nil {
 		return false
 	}
-	own, members := x.version.def.Notify.Tells(r.config.Notify, o)
-	r.owe(x, kind, own, members != orrery.AudienceNone)
+	own, members := x.version.def.Notify.Receivers(r.config.Notify, o)
+	r.require(x, kind, own, members != orrery.AudienceNone)
 	return own || members != orrery.AudienceNone
 }
 
@@ -451,8 +451,8 @@ func (r *reader) missed(e *orrerypb.Event) {
 	}
 	x.missed = r.point
 	r.trouble(x.job, orrery.NewsMissed)
-	told := x.job.missed != 0 && r.stamp-x.job.missed < int64(store.MissedAgain)
-	if !told && r.owesNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
+	reported := x.job.missed != 0 && r.stamp-x.job.missed < int64(store.MissedAgain)
+	if !reported && r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
 		x.job.missed = r.stamp
 	}
 }
@@ -469,7 +469,7 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	switch {
 	case a == nil:
 	case e.GetKind() == store.EventAttemptWithdrawn:
-		a.denied = r.point
+		a.withdrawn = r.point
 		a.x.withdrawn = append(a.x.withdrawn, a)
 		x.attempts = slices.DeleteFunc(x.attempts, func(b *attempt) bool { return b == a })
 	case e.GetKind() == store.EventAttemptLost:
@@ -483,12 +483,12 @@ func (r *reader) attempted(e *orrerypb.Event) {
 }
 
 func (r *reader) assigned(a *attempt) {
-	if !a.x.begun {
-		a.x.begun = true
+	if !a.x.assigned {
+		a.x.assigned = true
 		if a.x.version != nil {
 			a.x.placement = a.x.version.def.Placement(r.config)
 		}
-		r.owesStart(a.x)
+		r.requireStart(a.x)
 	}
 	if a.id.Slot == len(a.x.chosen) {
 		a.x.chosen = append(a.x.chosen, a.member)
@@ -504,7 +504,7 @@ func (r *reader) assigned(a *attempt) {
 // result returns the result in the Finish behind an event.
 func (r *reader) result(ref *orrerypb.AttemptRef) *orrerypb.Result {
 	for _, item := range r.finishes {
-		if tellsOf(item, ref) {
+		if finishesAttempt(item, ref) {
 			return item.GetResult()
 		}
 	}

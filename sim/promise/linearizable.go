@@ -17,67 +17,67 @@ import (
 
 // jobsLinearizable treats each job as a register and checks that there is an order of all
 // its operations in which every answer is right, and each operation takes place between
-// its request and its answer. Jobs are independent and judged one by one. Reads without
+// its request and its answer. Jobs are independent and checked one by one. Reads without
 // the consistent option may be stale and are left out, and so are jobs that the cluster
 // deletes by itself.
-func jobsLinearizable(t *trial) {
-	c := &conversation{trial: t, byJob: map[string][]porcupine.Operation{}, definitions: definitions{}, mortal: map[string]bool{}}
+func jobsLinearizable(t *checker) {
+	c := &clientOps{checker: t, byJob: map[string][]porcupine.Operation{}, definitions: definitions{}, selfDeleting: map[string]bool{}}
 	for i := range t.Requests {
 		r := t.Requests[i]
 		if t.API {
-			r = asTold(r)
+			r = asAPIResponse(r)
 		}
-		c.hear(&r)
+		c.addRequest(&r)
 	}
 	for _, name := range c.names {
-		if ops := c.byJob[name]; t.concerns(name) && !c.mortal[name] && len(ops) > 0 {
-			t.judgeRegister(name, ops)
+		if ops := c.byJob[name]; t.covers(name) && !c.selfDeleting[name] && len(ops) > 0 {
+			t.checkRegister(name, ops)
 		}
 	}
 }
 
-// judgeRegister judges the operations on one job.
-func (t *trial) judgeRegister(name string, ops []porcupine.Operation) {
-	ok, decided := ordered(ops)
+// checkRegister checks the operations on one job.
+func (t *checker) checkRegister(name string, ops []porcupine.Operation) {
+	ok, decided := linearizable(ops)
 	if !decided {
-		t.notes = append(t.notes, fmt.Sprintf("the answers about %s (%d requests) have too many possible orders to be judged", name, len(ops)))
+		t.notes = append(t.notes, fmt.Sprintf("the answers about %s (%d requests) have too many possible orders to check", name, len(ops)))
 		return
 	}
-	t.judged += len(ops)
+	t.checks += len(ops)
 	if ok {
 		return
 	}
-	wrong, former := impossible(ops)
-	op, at := wrong.Input.(operation), time.Duration(wrong.Return)
-	text := fmt.Sprintf("%s was told at %s of %s: %s; sent at %s, it fits no order of the requests and answers before it",
-		op.request.Client, moment(at), name, op.text(wrong.Output.(outcome)), moment(wrong.Call))
+	fail, former := firstImpossible(ops)
+	op, at := fail.Input.(operation), time.Duration(fail.Return)
+	text := fmt.Sprintf("%s got an answer at %s about %s: %s; sent at %s, it fits no order of the earlier requests and answers",
+		op.request.Client, moment(at), name, op.text(fail.Output.(outcome)), moment(fail.Call))
 	if former != nil {
 		before := former.Input.(operation)
 		text += fmt.Sprintf(" (the answer before went to %s at %s: %s)", before.request.Client, moment(former.Return), before.text(former.Output.(outcome)))
 	}
-	t.breach(at, "%s", text)
+	t.violation(at, "%s", text)
 }
 
-// impossible returns the first answer that fits no order, and the last answer given
+// firstImpossible returns the first answer that fits no order, and the last answer given
 // before that one was requested, or nil. An operation in progress at that time may or may
 // not have taken effect.
-func impossible(ops []porcupine.Operation) (wrong, former *porcupine.Operation) {
+func firstImpossible(ops []porcupine.Operation) (fail, former *porcupine.Operation) {
 	answered := slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool { return !o.Output.(outcome).known })
 	slices.SortStableFunc(answered, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
 	first, _ := slices.BinarySearchFunc(answered, true, func(o porcupine.Operation, _ bool) int {
-		if ok, decided := ordered(upTo(ops, o.Return)); ok || !decided {
+		if ok, decided := linearizable(upTo(ops, o.Return)); ok || !decided {
 			return -1
 		}
 		return 1
 	})
 	first = min(first, len(answered)-1) // only if the search gave up
-	wrong = &answered[first]
+	fail = &answered[first]
 	for i := range answered[:first] {
-		if answered[i].Return <= wrong.Call {
+		if answered[i].Return <= fail.Call {
 			former = &answered[i]
 		}
 	}
-	return wrong, former
+	return fail, former
 }
 
 // upTo returns the operations as known at a given time.
@@ -97,17 +97,17 @@ func upTo(ops []porcupine.Operation, at int64) []porcupine.Operation {
 	return known
 }
 
-// conversation has the operations of clients, by job.
-type conversation struct {
-	*trial
-	names       []string // in order of appearance
-	byJob       map[string][]porcupine.Operation
-	definitions definitions
-	mortal      map[string]bool // jobs that can disappear without a delete
+// clientOps has the operations of clients, by job.
+type clientOps struct {
+	*checker
+	names        []string // in order of appearance
+	byJob        map[string][]porcupine.Operation
+	definitions  definitions
+	selfDeleting map[string]bool // jobs that can disappear without a delete
 }
 
-// hear adds a request.
-func (c *conversation) hear(r *Request) {
+// addRequest adds a request.
+func (c *clientOps) addRequest(r *Request) {
 	answer := r.Response.GetAnswer()
 	out := outcome{known: r.Answered >= 0 && r.Response != nil, code: orrery.Code(answer.GetCode()), changed: answer.GetChanged()}
 	out.uid, out.version = answer.GetUid(), answer.GetVersion()
@@ -130,7 +130,7 @@ func (c *conversation) hear(r *Request) {
 		op.verb, op.check = putJob, b.PutJob.GetCheckVersion()
 		op.definition, op.disabled = c.definitions.number(job), job.GetDisabled()
 		if job.GetEphemeral() || job.GetExpiresAtNs() != 0 {
-			c.mortal[job.GetName()] = true
+			c.selfDeleting[job.GetName()] = true
 		}
 		c.add(job.GetName(), op, out)
 	case *orrerypb.Request_DeleteJob:
@@ -144,17 +144,17 @@ func (c *conversation) hear(r *Request) {
 		c.add(b.Toggle.GetName(), op, out)
 	case *orrerypb.Request_GetJob:
 		if op.verb = readJob; b.GetJob.GetConsistent() && out.known {
-			c.saw(b.GetJob.GetName(), op, out, r.Response.GetJobs())
+			c.addRead(b.GetJob.GetName(), op, out, r.Response.GetJobs())
 		}
 	case *orrerypb.Request_ListJobs:
 		if op.verb = readJob; b.ListJobs.GetConsistent() && out.known && out.code == "" {
-			c.listed(op, out, b.ListJobs)
+			c.addList(op, out, b.ListJobs)
 		}
 	}
 }
 
 // add adds an operation. If its end is unknown, it lasts forever.
-func (c *conversation) add(name string, op operation, out outcome) {
+func (c *clientOps) add(name string, op operation, out outcome) {
 	o := porcupine.Operation{Input: op, Call: int64(op.request.Sent), Output: out, Return: int64(op.request.Answered)}
 	if !out.known {
 		o.Output, o.Return = outcome{}, math.MaxInt64
@@ -165,8 +165,8 @@ func (c *conversation) add(name string, op operation, out outcome) {
 	c.byJob[name] = append(c.byJob[name], o)
 }
 
-// saw adds the result of reading a job.
-func (c *conversation) saw(name string, op operation, out outcome, jobs []*orrerypb.JobView) {
+// addRead adds the result of reading a job.
+func (c *clientOps) addRead(name string, op operation, out outcome, jobs []*orrerypb.JobView) {
 	for _, view := range jobs {
 		out.register = register{
 			exists: true, uid: view.GetRecord().GetUid(), version: view.GetRecord().GetVersion(),
@@ -176,12 +176,12 @@ func (c *conversation) saw(name string, op operation, out outcome, jobs []*orrer
 	c.add(name, op, out)
 }
 
-// listed adds the result of a list: for each job in it, and for each job that it would
+// addList adds the result of a list: for each job in it, and for each job that it would
 // contain if the job existed. Filtered or sorted lists say nothing about the latter.
-func (c *conversation) listed(op operation, out outcome, list *orrerypb.ListJobsRequest) {
+func (c *clientOps) addList(op operation, out outcome, list *orrerypb.ListJobsRequest) {
 	jobs := op.request.Response.GetJobs()
 	for i, view := range jobs {
-		c.saw(view.GetRecord().GetJob().GetName(), op, out, jobs[i:i+1])
+		c.addRead(view.GetRecord().GetJob().GetName(), op, out, jobs[i:i+1])
 	}
 	plain := list.GetQuery() == "" && len(list.GetMetadata()) == 0 && len(list.GetLabels()) == 0 && list.GetStatus() == "" &&
 		list.GetDisabled() == 0 && (list.GetSort() == "" || list.GetSort() == "name") && !list.GetDescending() && list.GetStart() == 0
@@ -249,9 +249,9 @@ func step(state register, op operation, out outcome) (bool, register) {
 	case out.code != "":
 		return true, state // refused because of the version or another reason
 	case op.verb == readJob:
-		return state.agrees(out.register) && state.definition == out.definition && state.disabled == out.disabled, state.told(out.uid)
+		return state.agrees(out.register) && state.definition == out.definition && state.disabled == out.disabled, state.withUID(out.uid)
 	case !out.changed:
-		return op.verb == setJob && state.agrees(out.register) && state.disabled == op.disabled, state.told(out.uid)
+		return op.verb == setJob && state.agrees(out.register) && state.disabled == op.disabled, state.withUID(out.uid)
 	}
 	next := op.effect(state, out.uid)
 	switch {
@@ -283,29 +283,29 @@ func (op operation) effect(s register, uid uint64) register {
 	case op.verb == deleteJob:
 		return register{}
 	case op.verb == setJob, op.verb == flipJob:
-		s = s.told(uid)
+		s = s.withUID(uid)
 		s.version, s.disabled = s.version+1, !s.disabled
 	}
 	return s
 }
 
-// agrees reports whether a state matches what a client was told.
-func (s register) agrees(told register) bool {
-	return s.exists && s.version == told.version && (s.uid == 0 || s.uid == told.uid)
+// agrees reports whether a state matches an answer.
+func (s register) agrees(reported register) bool {
+	return s.exists && s.version == reported.version && (s.uid == 0 || s.uid == reported.uid)
 }
 
-// told returns the state with a uid that a client now knows.
-func (s register) told(uid uint64) register {
+// withUID returns the state with a uid that a client now knows.
+func (s register) withUID(uid uint64) register {
 	if s.exists && s.uid == 0 {
 		s.uid = uid
 	}
 	return s
 }
 
-// ordered reports whether the operations on one register can be ordered so that every
+// linearizable reports whether the operations on one register can be ordered so that every
 // answer is right. The search may be endless, so it gives up after a fixed number of
 // steps, independent of any clock.
-func ordered(ops []porcupine.Operation) (ok, decided bool) {
+func linearizable(ops []porcupine.Operation) (ok, decided bool) {
 	const patience = 200_000
 	steps := 0
 	ok = porcupine.CheckOperations(porcupine.Model{
@@ -341,7 +341,7 @@ func (d definitions) number(job *orrerypb.Job) int {
 	}
 	text, err := proto.MarshalOptions{Deterministic: true}.Marshal(plain)
 	if err != nil {
-		panic("promise: a job that was met cannot be written: " + err.Error())
+		panic("promise: marshal a job: " + err.Error())
 	}
 	n, known := d[string(text)]
 	if !known {

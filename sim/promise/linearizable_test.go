@@ -15,11 +15,10 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// said is a history of requests alone: what clients asked of the job x and were told, each
-// from a second to another.
+// said is a history of requests only: the requests for the job x and their answers, with times in seconds.
 type said struct{ m *model }
 
-// ask files a request of a client; to < 0: it never heard anything.
+// ask records a request of a client; to < 0: it got no answer.
 func (s said) ask(client string, from, to int, body *orrerypb.Request, response *orrerypb.Response) *Request {
 	body.RequestId = fmt.Sprint(client, "-", len(s.m.Requests))
 	s.m.Requests = append(s.m.Requests, Request{
@@ -73,15 +72,15 @@ func shows(uid, version uint64, job *orrerypb.Job) *orrerypb.Response {
 }
 
 func TestJobsLinearizable(t *testing.T) {
-	tell := func(f func(s said)) func(*model) { return func(m *model) { f(said{m}) } }
+	record := func(f func(s said)) func(*model) { return func(m *model) { f(said{m}) } }
 	written := func(f func(s said)) func(*model) {
-		return tell(func(s said) {
+		return record(func(s said) {
 			s.ask("a", 0, 1, put("@hourly", 0), done(1, 1))
 			f(s)
 		})
 	}
-	judgeStories(t, "jobs-linearizable", map[string]story{
-		"one after the other": {tell: written(func(s said) {
+	runCases(t, "jobs-linearizable", map[string]testCase{
+		"one after the other": {setup: written(func(s said) {
 			s.ask("a", 2, 3, get(true), shows(1, 1, jobX(false, "@hourly")))
 			s.ask("b", 4, 5, put("@daily", 1), done(1, 2))
 			s.ask("a", 6, 7, flip(), done(1, 3))
@@ -90,90 +89,90 @@ func TestJobsLinearizable(t *testing.T) {
 			s.ask("a", 10, 11, remove(), done(1, 3))
 			s.ask("b", 12, 13, get(true), coded(orrery.NotFound))
 			s.ask("b", 14, 15, put("@daily", 0), done(2, 1))
-		}), judged: 9},
-		"at once, in either order": {tell: written(func(s said) {
+		}), checks: 9},
+		"concurrent, in either order": {setup: written(func(s said) {
 			s.ask("a", 2, 9, put("@daily", 0), done(1, 3))
 			s.ask("b", 3, 8, put("@weekly", 0), done(1, 2))
 			s.ask("c", 4, 5, get(true), shows(1, 1, jobX(false, "@hourly")))
 			s.ask("c", 10, 11, get(true), shows(1, 3, jobX(false, "@daily")))
-		}), judged: 5},
-		"a stale read": {tell: written(func(s said) {
+		}), checks: 5},
+		"a stale read": {setup: written(func(s said) {
 			s.ask("a", 2, 3, put("@daily", 0), done(1, 2))
 			s.ask("b", 4, 5, get(true), shows(1, 1, jobX(false, "@hourly")))
-		}), breach: "b was told at 00:00:05 of x: version 1; sent at 00:00:04, it fits no order of the requests and answers before it (the answer before went to a at 00:00:03: put: version 2)"},
-		"a stale read of one that did not ask": {tell: written(func(s said) {
+		}), violation: "b got an answer at 00:00:05 about x: version 1; sent at 00:00:04, it fits no order of the earlier requests and answers (the answer before went to a at 00:00:03: put: version 2)"},
+		"a stale read without the consistent option": {setup: written(func(s said) {
 			s.ask("a", 2, 3, put("@daily", 0), done(1, 2))
 			s.ask("b", 4, 5, get(false), shows(1, 1, jobX(false, "@hourly")))
-		}), judged: 2},
-		"a read of another content": {tell: written(func(s said) {
+		}), checks: 2},
+		"a read of another content": {setup: written(func(s said) {
 			s.ask("b", 4, 5, get(true), shows(1, 1, jobX(false, "@daily")))
-		}), breach: "b was told at 00:00:05 of x: version 1; sent"},
-		"a read of another state": {tell: written(func(s said) {
+		}), violation: "b got an answer at 00:00:05 about x: version 1; sent"},
+		"a read of another state": {setup: written(func(s said) {
 			s.ask("b", 4, 5, get(true), shows(1, 1, jobX(true, "@hourly")))
-		}), breach: "b was told at 00:00:05 of x: version 1, disabled; sent"},
-		"a lost update": {tell: written(func(s said) {
+		}), violation: "b got an answer at 00:00:05 about x: version 1, disabled; sent"},
+		"a lost update": {setup: written(func(s said) {
 			s.ask("a", 2, 3, put("@daily", 0), done(1, 2))
 			s.ask("b", 2, 4, put("@weekly", 0), done(1, 2))
-		}), breach: "b was told at 00:00:04 of x: put: version 2"},
-		"a version that was checked and was another": {tell: written(func(s said) {
+		}), violation: "b got an answer at 00:00:04 about x: put: version 2"},
+		"a wrong version passes the check": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 7), done(1, 2))
-		}), breach: "b was told at 00:00:04 of x: put of version 7: version 2"},
-		"a conflict": {tell: written(func(s said) {
+		}), violation: "b got an answer at 00:00:04 about x: put of version 7: version 2"},
+		"a conflict": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 7), coded(orrery.Conflict))
 			s.ask("c", 5, 6, get(true), shows(1, 1, jobX(false, "@hourly")))
-		}), judged: 3},
-		"what is unknown may have happened": {tell: written(func(s said) {
+		}), checks: 3},
+		"what is unknown may have happened": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unknown))
 			s.ask("c", 5, 6, get(true), shows(1, 1, jobX(false, "@hourly")))
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
-		}), judged: 4},
-		"once": {tell: written(func(s said) {
+		}), checks: 4},
+		"once": {setup: written(func(s said) {
 			s.ask("b", 2, 4, flip(), coded(orrery.Unknown))
 			s.ask("c", 5, 6, get(true), shows(1, 2, jobX(true, "@hourly")))
 			s.ask("c", 7, 8, get(true), shows(1, 3, jobX(false, "@hourly")))
-		}), breach: "c was told at 00:00:08 of x: version 3"},
-		"not before it was asked": {tell: written(func(s said) {
+		}), violation: "c got an answer at 00:00:08 about x: version 3"},
+		"not before it was asked": {setup: written(func(s said) {
 			s.ask("c", 2, 3, get(true), shows(1, 2, jobX(false, "@weekly")))
 			s.ask("b", 4, -1, put("@weekly", 0), nil)
-		}), breach: "c was told at 00:00:03 of x: version 2"},
-		"what was never answered may have happened": {tell: written(func(s said) {
+		}), violation: "c got an answer at 00:00:03 about x: version 2"},
+		"what was never answered may have happened": {setup: written(func(s said) {
 			s.ask("b", 4, -1, remove(), nil)
 			s.ask("c", 5, 6, get(true), coded(orrery.NotFound))
-		}), judged: 3},
-		"what is unavailable did not happen": {tell: written(func(s said) {
+		}), checks: 3},
+		"what is unavailable did not happen": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unavailable))
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
-		}), breach: "c was told at 00:00:08 of x: version 2"},
-		"unless it was tried before": {tell: written(func(s said) {
+		}), violation: "c got an answer at 00:00:08 about x: version 2"},
+		"unless it was tried before": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unavailable)).Tries = 2
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
-		}), judged: 3},
-		"gone, and it is there": {tell: written(func(s said) {
+		}), checks: 3},
+		"not found, although it exists": {setup: written(func(s said) {
 			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
-		}), breach: "c was told at 00:00:08 of x: not_found"},
-		"a list without it": {tell: written(func(s said) {
+		}), violation: "c got an answer at 00:00:08 about x: not_found"},
+		"a list without it": {setup: written(func(s said) {
 			s.ask("c", 7, 8, listAll(), &orrerypb.Response{Answer: &orrerypb.Answer{}})
-		}), breach: "c was told at 00:00:08 of x: not_found"},
-		"a list with it": {tell: written(func(s said) {
+		}), violation: "c got an answer at 00:00:08 about x: not_found"},
+		"a list with it": {setup: written(func(s said) {
 			s.ask("c", 7, 8, listAll(), shows(1, 1, jobX(false, "@hourly")))
-		}), judged: 2},
-		"a page that it is not on": {tell: written(func(s said) {
+		}), checks: 2},
+		"a page that it is not on": {setup: written(func(s said) {
 			other := &orrerypb.Job{Name: "a"}
 			page := shows(7, 1, other)
 			page.Total = 2
 			s.ask("c", 5, 6, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: other}}}, done(7, 1))
 			s.ask("c", 7, 8, listAll(), page)
-		}), judged: 3},
-		"a job that ends of itself": {tell: tell(func(s said) {
+		}), checks: 3},
+		"a job that the cluster deletes": {setup: record(func(s said) {
 			s.ask("a", 0, 1, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "x", Ephemeral: true}}}}, done(1, 1))
 			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
 			s.ask("a", 9, 10, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}}}, done(2, 1))
-		}), judged: 1},
-		"another job is not to be judged": {tell: written(func(s said) {
+		}), checks: 1},
+		"other jobs are not checked": {setup: written(func(s said) {
 			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
 			s.ask("a", 9, 10, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: &orrerypb.Job{Name: "y"}}}}, done(2, 1))
-		}), params: Params{Jobs: []string{"y"}}, judged: 1},
-		"what the model's clients do": {tell: func(m *model) {
+		}), params: Params{Jobs: []string{"y"}}, checks: 1},
+		"what the model's clients do": {setup: func(m *model) {
 			m.put(backup)
 			m.toggle("backup", false)
 			m.toggle("backup", false)
@@ -182,12 +181,12 @@ func TestJobsLinearizable(t *testing.T) {
 			m.drop("backup")
 			m.drop("backup")
 			m.put(backup)
-		}, judged: 7},
+		}, checks: 7},
 	})
 }
 
-// TestTooManyOrders sees to it that a question that cannot be decided is given up, at the
-// same step each time, and that this is no breach.
+// TestTooManyOrders checks that an undecidable search gives up, always at the same step, and is not a
+// violation.
 func TestTooManyOrders(t *testing.T) {
 	m := newModel(t)
 	s := said{m}
@@ -196,25 +195,25 @@ func TestTooManyOrders(t *testing.T) {
 		s.ask(fmt.Sprint("c", n), 2, -1, put(fmt.Sprintf("@every %ds", n+1), 0), nil)
 	}
 	s.ask("a", 50, 51, get(true), shows(1, 60, jobX(false, "@hourly")))
-	v := m.judge("jobs-linearizable", Params{})
+	v := m.check("jobs-linearizable", Params{})
 	if !v.Kept() || v.Judged != 0 || len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "x (42 requests) have too many possible orders") {
 		t.Errorf("%+v", v)
 	}
 }
 
-// TestAnyOrderIsFound has clients talk to a register at random, each request taking
-// effect at a moment between its being sent and answered, and some answers lost: whatever
-// they were told, there is an order. With one answer changed there mostly is none.
+// TestAnyOrderIsFound makes clients use a register at random. Each request takes effect between its call and
+// its return, and some answers are lost, so an order always exists. With one answer changed, it usually does
+// not.
 func TestAnyOrderIsFound(t *testing.T) {
 	changed, noticed := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModel(t)
 		chat(m, rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1)), rapid.IntRange(5, 60).Draw(rt, "requests"))
-		v := m.judge("jobs-linearizable", Params{})
+		v := m.check("jobs-linearizable", Params{})
 		if !v.Kept() || v.Judged == 0 {
 			rt.Fatalf("%+v", v)
 		}
-		var answers []*orrerypb.Answer // of what changed something
+		var answers []*orrerypb.Answer // of the requests that changed something
 		for _, r := range m.Requests {
 			if a := r.Response.GetAnswer(); a.GetChanged() {
 				answers = append(answers, a)
@@ -223,7 +222,7 @@ func TestAnyOrderIsFound(t *testing.T) {
 		if len(answers) > 0 {
 			changed++
 			rapid.SampledFrom(answers).Draw(rt, "spoiled").Version++
-			if again := m.judge("jobs-linearizable", Params{}); !again.Kept() {
+			if again := m.check("jobs-linearizable", Params{}); !again.Kept() {
 				noticed++
 			}
 		}
@@ -233,17 +232,17 @@ func TestAnyOrderIsFound(t *testing.T) {
 	}
 }
 
-// chat has four clients ask for things of the job x.
+// chat makes four clients send requests for the job x.
 func chat(m *model, chance *rand.Rand, n int) {
-	type moment struct{ sent, done, told int }
+	type moment struct{ sent, done, answered int }
 	at := make([]moment, n)
 	free := [4]int{}
 	for i := range at {
 		c := i % 4
 		sent := free[c] + chance.IntN(5)
 		at[i] = moment{sent, sent + chance.IntN(10), 0}
-		at[i].told = at[i].done + chance.IntN(10)
-		free[c] = at[i].told + 1
+		at[i].answered = at[i].done + chance.IntN(10)
+		free[c] = at[i].answered + 1
 	}
 	order := make([]int, n)
 	for i := range order {
@@ -278,7 +277,7 @@ func chat(m *model, chance *rand.Rand, n int) {
 				response = shows(state.uid, state.version, jobX(state.disabled, jobs[state.definition].GetSchedule()))
 			}
 		}
-		r := s.ask(fmt.Sprint("c", i%4), at[i].sent, at[i].told, request, response)
+		r := s.ask(fmt.Sprint("c", i%4), at[i].sent, at[i].answered, request, response)
 		switch chance.IntN(12) {
 		case 0:
 			r.Answered, r.Response = -1, nil

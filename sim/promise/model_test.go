@@ -15,22 +15,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A model is the smallest cluster there can be: one state that applies at once, a
-// leader that does what is to be done the moment that it can be, and members whose
-// processes do as planned. What it does is history that every promise must pass; tests
-// then make it do something else, or tell something else of it.
+// A model is the smallest possible cluster: one state that applies immediately, a leader that
+// acts as soon as it can, and members whose processes follow a plan. Its history must pass every
+// promise; tests then make it misbehave, or falsify the history.
 type model struct {
 	*History
-	t       testing.TB
-	state   *store.State
-	now     time.Duration
-	term    uint64
-	index   uint64
-	logTerm uint64 // of the newest entry
-	todo    []todo
-	asked   int
-	runs    map[uint64]int // fence to process, of those that run
-	told    uint64         // notification that the outside had last
+	t         testing.TB
+	state     *store.State
+	now       time.Duration
+	term      uint64
+	index     uint64
+	logTerm   uint64 // of the newest entry
+	todo      []todo
+	asked     int
+	runs      map[uint64]int // running processes, by fence
+	delivered uint64         // the last delivered notification
 
 	plan     func(job string, a *orrerypb.AttemptRef) plan
 	choose   func(x store.JobExecution, slot int) []string // members for first attempts, or for the next one of a slot
@@ -49,11 +48,11 @@ type plan struct {
 	exit   int
 	output string
 	lost   time.Duration // its member falls silent after that long; 0: never
-	silent bool          // and is given up for that; else because it came back without the attempt
-	kept   bool          // and lets it finish all the same
+	silent bool          // it is lost for that silence; otherwise because the member returned without it
+	kept   bool          // the member lets it finish anyway
 }
 
-// travels is how long everything takes that has to go from one machine to another.
+// travels is the latency between two machines.
 const travels = 10 * time.Millisecond
 
 var epoch = time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)
@@ -98,13 +97,13 @@ func (m *model) first(x store.JobExecution, slot int) []string {
 	return chosen
 }
 
-// after has something done when time has passed.
+// after schedules a call.
 func (m *model) after(d time.Duration, do func()) {
 	i, _ := slices.BinarySearchFunc(m.todo, m.now+d+1, func(t todo, at time.Duration) int { return cmp.Compare(t.at, at) })
 	m.todo = slices.Insert(m.todo, i, todo{m.now + d, do})
 }
 
-// until goes on up to a moment.
+// until runs up to a time.
 func (m *model) until(end time.Duration) *model {
 	for {
 		m.lead()
@@ -138,7 +137,7 @@ func (m *model) leaderTime() store.LeaderTime {
 	return store.LeaderTime{Now: m.clock(), Gained: m.clock()}
 }
 
-// lead does what is to be done now.
+// lead does the leader's pending work.
 func (m *model) lead() {
 	due, _ := m.state.Due(m.clock(), 100)
 	for _, d := range due {
@@ -159,7 +158,7 @@ func (m *model) lead() {
 			m.commit(&orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(t.Execution), Reason: string(orrery.ReasonDeadline)}})
 		}
 	}
-	for range 2 { // a row that is taken and stays is not taken for ever
+	for range 2 { // bounded, in case a knob keeps the row in the outbox
 		for _, row := range m.state.Outbox(100) {
 			if !m.deafRows {
 				m.settle(row.GetKey())
@@ -189,22 +188,8 @@ func (m *model) decide(r *orrerypb.JobRecord, head time.Time) orrery.Decision {
 
 func (m *model) fire(r *orrerypb.JobRecord, d orrery.Decision) {
 	m.commit(&orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
-		Uid: r.GetUid(), Version: r.GetVersion(), Decision: decisionOf(d),
+		Uid: r.GetUid(), Version: r.GetVersion(), Decision: wire.FromDecision(d),
 	}}}})
-}
-
-func decisionOf(d orrery.Decision) *orrerypb.Decision {
-	if d.Due.IsZero() {
-		return nil
-	}
-	w := &orrerypb.Decision{
-		DueNs: wire.Nanos(d.Due), NextNs: wire.Nanos(d.Next), SkippedReason: string(d.Skipped.Reason),
-		SkippedFromNs: wire.Nanos(d.Skipped.From), SkippedToNs: wire.Nanos(d.Skipped.To),
-	}
-	for _, f := range d.Fires {
-		w.Fires = append(w.Fires, &orrerypb.FireTime{DueNs: wire.Nanos(f.Due), CatchUp: f.CatchUp})
-	}
-	return w
 }
 
 // assign gives slots to members: from the first one on for first attempts, else that
@@ -228,7 +213,7 @@ func command(body any) *orrerypb.Command {
 
 func (m *model) commit(body any) *orrerypb.Answer { return m.propose(command(body)) }
 
-// propose commits commands in one entry, and has members do what follows from it.
+// propose commits commands in one entry, and lets the members act on them.
 func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 	m.index++
 	for _, c := range commands {
@@ -243,8 +228,8 @@ func (m *model) propose(commands ...*orrerypb.Command) *orrerypb.Answer {
 	for _, member := range []string{replay, "m1", "m2", "m3"} {
 		m.Hashes = append(m.Hashes, StateHash{At: m.now, Member: member, Index: m.index, Hash: m.state.Hash()})
 	}
-	for _, n := range m.state.Notifications(m.told, 100) {
-		m.told = n.GetId()
+	for _, n := range m.state.Notifications(m.delivered, 100) {
+		m.delivered = n.GetId()
 		m.Effects = append(m.Effects, Effect{
 			Had: true, At: m.now, ID: n.GetId(), Execution: orrery.ExecutionID(n.GetExecution()),
 			Kind: n.GetKind(), Own: n.GetWebhook() != nil,
@@ -310,8 +295,8 @@ func (m *model) kill(execution uint64, reason orrery.Reason) {
 	}
 }
 
-// end ends a process that runs, and has its result told a while after.
-func (m *model) end(ref *orrerypb.AttemptRef, result orrery.Result, told time.Duration) {
+// end ends a running process, and reports its result a little later.
+func (m *model) end(ref *orrerypb.AttemptRef, result orrery.Result, reported time.Duration) {
 	i, runs := m.runs[ref.GetFence()]
 	if !runs {
 		return
@@ -320,14 +305,14 @@ func (m *model) end(ref *orrerypb.AttemptRef, result orrery.Result, told time.Du
 	p := &m.Processes[i]
 	result.Started, result.Finished = p.Result.Started, m.clock()
 	p.Ended, p.Result = m.now, result
-	m.after(told, func() { m.finish(ref, result) })
+	m.after(reported, func() { m.finish(ref, result) })
 }
 
 func (m *model) finish(ref *orrerypb.AttemptRef, result orrery.Result) {
 	m.commit(&orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: wire.FromResult(result)}}}})
 }
 
-// ask commits what a client asks for and tells it.
+// ask commits a client's request and records the answer.
 func (m *model) ask(r *orrerypb.Request, body any) *orrerypb.Answer {
 	m.asked++
 	r.RequestId = fmt.Sprint("c1-", m.asked)
@@ -367,7 +352,7 @@ func (e edit) base() *orrerypb.JobBase {
 	return &orrerypb.JobBase{Uid: e.record.GetUid(), Version: e.record.GetVersion()}
 }
 
-// put writes a job. A past @at is due at once.
+// put writes a job. A past @at is due immediately.
 func (m *model) put(j orrery.Job) *orrerypb.Answer {
 	j = j.WithDefaults(m.Config)
 	e := m.edit(j.Name)
@@ -390,23 +375,23 @@ func (m *model) put(j orrery.Job) *orrerypb.Answer {
 	}
 	request := &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(j)}}}
 	return m.ask(request, &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: wire.FromJob(j), Base: e.base(), Settle: decisionOf(e.settled), NextNs: wire.Nanos(next),
+		Job: wire.FromJob(j), Base: e.base(), Settle: wire.FromDecision(e.settled), NextNs: wire.Nanos(next),
 	}})
 }
 
-// with writes a job, and goes on up to a moment.
+// with writes a job, and runs up to a time.
 func (m *model) with(j orrery.Job, until time.Duration) {
 	m.put(j)
 	m.until(until)
 }
 
-// play writes a job, and goes on until all that follows is seen.
+// play writes a job, and runs until the cluster has settled.
 func (m *model) play(j orrery.Job) {
 	m.put(j)
 	m.heal()
 }
 
-// idle goes on up to a moment with a leader that does not fire.
+// idle runs up to a time with a leader that does not fire.
 func (m *model) idle(until time.Duration) {
 	m.deafFire = true
 	m.until(until)
@@ -416,12 +401,12 @@ func (m *model) idle(until time.Duration) {
 func (m *model) drop(name string) {
 	e := m.edit(name)
 	m.ask(&orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: &orrerypb.JobRequest{Name: name}}},
-		&orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{Name: name, Base: e.base(), Settle: decisionOf(e.settled)}})
+		&orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{Name: name, Base: e.base(), Settle: wire.FromDecision(e.settled)}})
 }
 
 func (m *model) toggle(name string, enabled bool) {
 	e := m.edit(name)
-	c := &orrerypb.SetEnabled{Name: name, Enabled: enabled, Base: e.base(), Settle: decisionOf(e.settled)}
+	c := &orrerypb.SetEnabled{Name: name, Enabled: enabled, Base: e.base(), Settle: wire.FromDecision(e.settled)}
 	if enabled && e.record != nil {
 		c.NextNs = wire.Nanos(m.schedule(e.record).Next(m.clock()))
 	}
@@ -451,7 +436,7 @@ func (m *model) elect(member string) {
 	m.Leaders = append(m.Leaders, Leadership{Member: member, Term: m.term, From: m.now, To: -1})
 }
 
-// heal says that the last fault ended now, and goes on until all that follows is seen.
+// heal records that the last fault ended now, and runs until the cluster has settled.
 func (m *model) heal() *model {
 	m.Healed = m.now
 	end := m.now + CalmBound(m.Config, Params{}) + 15*time.Second
@@ -477,8 +462,8 @@ func (m *model) events(f func(c *Commit, e *orrerypb.Event) []*orrerypb.Event) {
 	}
 }
 
-// judge asks one promise.
-func (m *model) judge(name string, p Params) Verdict {
+// check checks one promise.
+func (m *model) check(name string, p Params) Verdict {
 	promise, ok := Find(name)
 	if !ok {
 		m.t.Fatalf("no promise %q", name)
@@ -487,7 +472,7 @@ func (m *model) judge(name string, p Params) Verdict {
 	return promise.Check(m.History, p)
 }
 
-// verdicts asks all promises and names those that were broken.
+// broken checks all promises and returns the broken ones.
 func (m *model) broken() (names []string, said string) {
 	m.History.log = nil
 	var lines []string
@@ -503,21 +488,21 @@ func (m *model) broken() (names []string, said string) {
 	return names, strings.Join(lines, "\n")
 }
 
-// story is a history and what a promise must say of it.
-type story struct {
-	tell   func(m *model) // what happens, and what is told of it
-	params Params
-	breach string // part of the evidence; "": the promise is kept
-	judged int    // at least so many things were judged; 0: at least one; -1: none
+// testCase is a history with the expected verdict of a promise.
+type testCase struct {
+	setup     func(m *model) // creates the history
+	params    Params
+	violation string // part of the evidence; "": the promise is kept
+	checks    int    // the minimum number of checks; 0: at least one; -1: none
 }
 
-// judgeStories holds one promise to a table of stories.
-func judgeStories(t *testing.T, promise string, stories map[string]story) {
+// runCases checks one promise against a table of histories.
+func runCases(t *testing.T, promise string, stories map[string]testCase) {
 	for name, s := range stories {
 		t.Run(name, func(t *testing.T) {
 			m := newModel(t)
-			s.tell(m)
-			v := m.judge(promise, s.params)
+			s.setup(m)
+			v := m.check(promise, s.params)
 			var said []string
 			for _, e := range v.Evidence {
 				said = append(said, e.Text)
@@ -526,14 +511,14 @@ func judgeStories(t *testing.T, promise string, stories map[string]story) {
 			switch {
 			case v.Promise != promise:
 				t.Errorf("the verdict is of %q", v.Promise)
-			case s.breach == "" && !v.Kept():
+			case s.violation == "" && !v.Kept():
 				t.Errorf("broken:\n%s", text)
-			case s.judged < 0 && v.Judged > 0:
+			case s.checks < 0 && v.Judged > 0:
 				t.Errorf("%d judged", v.Judged)
-			case s.breach == "" && s.judged >= 0 && v.Judged < max(1, s.judged):
+			case s.violation == "" && s.checks >= 0 && v.Judged < max(1, s.checks):
 				t.Errorf("only %d judged", v.Judged)
-			case s.breach != "" && !strings.Contains(text, s.breach):
-				t.Errorf("no evidence says %q:\n%s", s.breach, text)
+			case s.violation != "" && !strings.Contains(text, s.violation):
+				t.Errorf("no evidence says %q:\n%s", s.violation, text)
 			}
 		})
 	}

@@ -14,9 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A mutant changes one thing of a history in which all was done as it should be, and
-// names the promise that must notice. It returns false where the history has nothing to
-// change.
+// A mutant changes one thing in a correct history, and names the promise that must notice. It
+// returns false if the history has nothing to change.
 type mutant struct {
 	promise string
 	change  func(t *rapid.T, m *model) bool
@@ -39,14 +38,14 @@ func process(promise string, like func(m *model, p *Process, a *attempt) bool, c
 	}}
 }
 
-// event is a mutant that changes an event of a kind which is like that, and not of the run's last
-// moments, which owe nothing.
+// event is a mutant that changes a matching event of a kind. It avoids the end of the run, where nothing is
+// required yet.
 func event(promise, kind string, like func(*model, *orrerypb.Event) bool, change func(*model, *orrerypb.Event)) mutant {
 	return mutant{promise, func(t *rapid.T, m *model) bool {
 		var found []*orrerypb.Event
 		for _, c := range m.Commits {
 			for _, e := range c.Events {
-				if e.GetKind() == kind && c.At <= m.horizon() && like(m, e) {
+				if e.GetKind() == kind && c.At <= m.requiredUntil() && like(m, e) {
 					found = append(found, e)
 				}
 			}
@@ -118,11 +117,11 @@ var mutants = map[string]mutant{
 	"a retry is early": event("retries-bounded", store.EventAttemptAssigned, func(m *model, e *orrerypb.Event) bool {
 		a := m.ledger().attempt(wire.ToAttempt(e.GetAttempt()))
 		before := a.slotBefore()
-		return before != nil && before.over().term == a.assigned.term // of two leaders' stamps it does not follow
+		return before != nil && before.over().term == a.assigned.term // stamps of two leaders are not comparable
 	}, func(_ *model, e *orrerypb.Event) { e.AtNs -= int64(time.Minute) }),
 	"a chain decision is dropped": event("chain-once", store.EventOutboxSettled, every, without),
 	"a chain decision is doubled": event("chain-once", store.EventOutboxSettled, every, doubled),
-	"a result is another": process("result-kept", func(_ *model, _ *Process, a *attempt) bool {
+	"a result differs": process("result-kept", func(_ *model, _ *Process, a *attempt) bool {
 		return a != nil && a.ended.happened()
 	}, func(_ *model, p *Process) { p.Result.Output = append(slices.Clone(p.Result.Output), '!') }),
 	"a result is dropped": event("result-kept", store.EventAttemptEnded, func(m *model, e *orrerypb.Event) bool {
@@ -148,19 +147,19 @@ var mutants = map[string]mutant{
 		}
 		return r.Response.GetAnswer().GetCode() == ""
 	}},
-	"what happened is denied": {"acked-is-durable", func(t *rapid.T, m *model) bool {
+	"an applied write is reported as rejected": {"acked-is-durable", func(t *rapid.T, m *model) bool {
 		r := &m.Requests[rapid.IntRange(0, len(m.Requests)-1).Draw(t, "request")]
 		happened := r.Response.GetAnswer().GetChanged()
 		r.Response = &orrerypb.Response{Answer: &orrerypb.Answer{Code: "unavailable"}}
 		return happened
 	}},
-	"a command comes from nobody": {"nothing-forged", func(t *rapid.T, m *model) bool {
+	"a command has no request": {"nothing-forged", func(t *rapid.T, m *model) bool {
 		r := &m.Requests[rapid.IntRange(0, len(m.Requests)-1).Draw(t, "request")]
 		r.Request = proto.CloneOf(r.Request)
 		r.Request.RequestId += "-0"
 		return true
 	}},
-	"an entry is another in one log": {"log-matching", func(t *rapid.T, m *model) bool {
+	"an entry differs in one log": {"log-matching", func(t *rapid.T, m *model) bool {
 		e := rapid.SampledFrom(m.Logged).Draw(t, "entry")
 		e.Member, e.EntryHash = "m2", e.EntryHash+1
 		m.Logged = append(m.Logged, e)
@@ -170,12 +169,12 @@ var mutants = map[string]mutant{
 		m.Peaks = append(m.Peaks, Peak{What: "mailbox", Member: "m1", N: rapid.IntRange(100_000, 1_000_000).Draw(t, "mail")})
 		return true
 	}},
-	"a head is another": event("calendar", store.EventDecided, func(_ *model, e *orrerypb.Event) bool {
+	"a head differs": event("calendar", store.EventDecided, func(_ *model, e *orrerypb.Event) bool {
 		return e.GetNextNs() != 0
 	}, func(_ *model, e *orrerypb.Event) { e.NextNs += int64(time.Second) / 2 }),
 	"a due time is decided for another version": event("revision-atomic", store.EventExecutionCreated, scheduled, func(_ *model, e *orrerypb.Event) { e.Version++ }),
 	"a due time is decided again":               event("clocks-do-no-harm", store.EventExecutionCreated, scheduled, doubled),
-	"an answer tells of another version": {"jobs-linearizable", func(t *rapid.T, m *model) bool {
+	"an answer has another version": {"jobs-linearizable", func(t *rapid.T, m *model) bool {
 		r := &m.Requests[rapid.IntRange(0, len(m.Requests)-1).Draw(t, "request")]
 		if r.Request.GetPutJob() == nil || !r.Response.GetAnswer().GetChanged() {
 			return false
@@ -184,7 +183,7 @@ var mutants = map[string]mutant{
 		r.Response.Answer.Version += 7
 		return true
 	}},
-	"a state is another": {"states-agree", func(t *rapid.T, m *model) bool {
+	"a state differs": {"states-agree", func(t *rapid.T, m *model) bool {
 		m.Hashes[rapid.IntRange(0, len(m.Hashes)-1).Draw(t, "hash")].Hash ^= 1 << 40
 		return true
 	}},
@@ -194,39 +193,38 @@ var mutants = map[string]mutant{
 		m.Leaders = append(m.Leaders, l)
 		return true
 	}},
-	"a sample is restless": {"calm", func(t *rapid.T, m *model) bool {
+	"a sample is not calm": {"calm", func(t *rapid.T, m *model) bool {
 		m.Samples[len(m.Samples)-1-rapid.IntRange(0, 14).Draw(t, "sample")].Orphans = 1
 		return true
 	}},
 }
 
-// TestMutantsAreCaught changes one thing of an honest history, and that is noticed by the
-// promise that the mutant names.
+// TestMutantsAreCaught changes one thing in a correct history, and expects the mutant's promise to break.
 func TestMutantsAreCaught(t *testing.T) {
 	names := slices.Sorted(maps.Keys(mutants))
 	changed := map[string]int{}
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModel(t)
 		drawHonest(rt, m)
-		for _, name := range names { // all: one that is drawn now and then may find nothing to change
+		for _, name := range names { // try all: a randomly drawn one might never apply
 			other, mutant := m.copied(), mutants[name]
 			if !mutant.change(rt, other) {
 				continue
 			}
 			changed[name]++
-			if v := other.judge(mutant.promise, Params{}); v.Kept() {
+			if v := other.check(mutant.promise, Params{}); v.Kept() {
 				rt.Fatalf("%s, and %s was kept", name, mutant.promise)
 			}
 		}
 	})
 	for _, name := range names {
-		if changed[name] == 0 && !testing.Short() { // -short draws too few to meet them all
+		if changed[name] == 0 && !testing.Short() { // -short draws too few to cover them all
 			t.Errorf("no history had anything to change: %s", name)
 		}
 	}
 }
 
-// copied is a model with a history of its own, to be changed.
+// copied returns a model with a copy of the history, to be changed.
 func (m *model) copied() *model {
 	other, h := *m, *m.History
 	other.History = &h

@@ -13,11 +13,11 @@ import (
 // nothingForged checks that everything was requested: no altered or foreign frame was
 // accepted; each client write in the log matches, in every detail, a request that a
 // client made; and results and processes belong to assigned attempts.
-func nothingForged(t *trial) {
+func nothingForged(t *checker) {
 	for _, f := range t.Forged {
-		t.judged++
+		t.checks++
 		if f.Accepted {
-			t.breach(f.At, "%s accepted a %s %s from %s at %s", f.To, f.Kind, f.What, f.From, moment(f.At))
+			t.violation(f.At, "%s accepted a %s %s from %s at %s", f.To, f.Kind, f.What, f.From, moment(f.At))
 		}
 	}
 	asked := make(map[string]*Request, len(t.Requests))
@@ -27,27 +27,27 @@ func nothingForged(t *trial) {
 	for i := range t.Commits {
 		if c := &t.Commits[i]; admitted(c) {
 			for _, command := range c.Entry.GetCommands() {
-				t.judgeOrigin(c, command, asked)
+				t.checkOrigin(c, command, asked)
 			}
 		}
 	}
 	for _, j := range t.ledger().unasked {
-		t.breach(j.deleted.at, "%s was deleted at %s, but no client asked for it", j.name, moment(j.deleted.at))
+		t.violation(j.deleted.at, "%s was deleted at %s, but no client asked for it", j.name, moment(j.deleted.at))
 	}
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		if x := t.ledger().byID[p.Attempt.Execution]; x != nil && (x.job.uid != p.UID || x.job.name != p.Job) {
-			t.breach(p.Started, "a process of %s (job %d) was started on %s at %s as attempt %v, which is of %s (job %d)",
+			t.violation(p.Started, "a process of %s (job %d) was started on %s at %s as attempt %v, which is of %s (job %d)",
 				p.Job, p.UID, p.Member, moment(p.Started), p.Attempt, x.job.name, x.job.uid)
 		}
 	}
 }
 
-// judgeOrigin checks the origin of a command in the log.
-func (t *trial) judgeOrigin(c *Commit, command *orrerypb.Command, asked map[string]*Request) {
+// checkOrigin checks the origin of a command in the log.
+func (t *checker) checkOrigin(c *Commit, command *orrerypb.Command, asked map[string]*Request) {
 	if finish := command.GetFinish(); finish != nil {
 		for _, item := range finish.GetItems() {
-			t.judgeToldOf(c, item)
+			t.checkResultOrigin(c, item)
 		}
 		return
 	}
@@ -56,32 +56,32 @@ func (t *trial) judgeOrigin(c *Commit, command *orrerypb.Command, asked map[stri
 	}
 	id := command.GetRequestId()
 	if id == "" {
-		if what := onlyClients(command); what != "" {
-			t.judged++
-			t.breach(c.At, "index %d, committed at %s, holds a %s that no client asked for", c.Index, moment(c.At), what)
+		if what := clientOnlyCommand(command); what != "" {
+			t.checks++
+			t.violation(c.At, "index %d, committed at %s, holds a %s that no client asked for", c.Index, moment(c.At), what)
 		}
 		return
 	}
-	t.judged++
+	t.checks++
 	first, again := strings.CutSuffix(id, "/run") // the run requested by a put has its own id
 	r := asked[first]
 	switch {
 	case r == nil:
-		t.breach(c.At, "index %d, committed at %s, holds request %s, which no client sent", c.Index, moment(c.At), id)
+		t.violation(c.At, "index %d, committed at %s, holds request %s, which no client sent", c.Index, moment(c.At), id)
 	case c.At < r.Sent:
-		t.breach(c.At, "request %s (%s) was committed at %s, before %s sent it at %s", id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
+		t.violation(c.At, "request %s (%s) was committed at %s, before %s sent it at %s", id, requestText(r.Request), moment(c.At), r.Client, moment(r.Sent))
 	case again && r.Request.GetPutJob().GetRunOnCreate() && command.GetTrigger().GetManual().GetJob() == r.Request.GetPutJob().GetJob().GetName():
-	case again, !asks(r.Request, command):
-		t.breach(c.At, "request %s was committed at %s with other content than %s requested (%s)", id, moment(c.At), r.Client, requestText(r.Request))
+	case again, !matchesRequest(r.Request, command):
+		t.violation(c.At, "request %s was committed at %s with other content than %s requested (%s)", id, moment(c.At), r.Client, requestText(r.Request))
 	case r.Request.GetIssuedNs() != 0 && r.Request.GetIssuedNs() != command.GetIssuedNs():
-		t.breach(c.At, "request %s (%s) was committed at %s with the issue time %s instead of %s", id, requestText(r.Request),
+		t.violation(c.At, "request %s (%s) was committed at %s with the issue time %s instead of %s", id, requestText(r.Request),
 			moment(c.At), moment(t.wall(command.GetIssuedNs())), moment(t.wall(r.Request.GetIssuedNs())))
 	}
 }
 
-// onlyClients names the kind of a command that only clients send, or returns "" for
+// clientOnlyCommand names the kind of a command that only clients send, or returns "" for
 // commands that the cluster can create itself.
-func onlyClients(command *orrerypb.Command) string {
+func clientOnlyCommand(command *orrerypb.Command) string {
 	switch b := command.GetBody().(type) {
 	case *orrerypb.Command_PutJob:
 		return "put of " + b.PutJob.GetJob().GetName()
@@ -111,8 +111,8 @@ func onlyClients(command *orrerypb.Command) string {
 	return ""
 }
 
-// asks reports whether a command matches a request.
-func asks(r *orrerypb.Request, command *orrerypb.Command) bool {
+// matchesRequest reports whether a command matches a request.
+func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		put := command.GetPutJob()
@@ -155,20 +155,20 @@ func within(dues []int64, from, to int64) bool {
 	return true
 }
 
-// judgeToldOf checks that a result in the log belongs to an assigned attempt. result-kept
+// checkResultOrigin checks that a result in the log belongs to an assigned attempt. result-kept
 // compares its content with the process.
-func (t *trial) judgeToldOf(c *Commit, item *orrerypb.FinishItem) {
-	t.judged++
+func (t *checker) checkResultOrigin(c *Commit, item *orrerypb.FinishItem) {
+	t.checks++
 	id, fence := wire.ToAttempt(item.GetAttempt())
 	a := t.ledger().attempt(id, fence)
 	switch {
 	case a == nil:
-		t.breach(c.At, "index %d, committed at %s, holds a result of attempt %v under fence %d, which was never assigned", c.Index, moment(c.At), id, fence)
+		t.violation(c.At, "index %d, committed at %s, holds a result of attempt %v under fence %d, which was never assigned", c.Index, moment(c.At), id, fence)
 	case a.assigned.at > c.At:
-		t.breach(c.At, "index %d, committed at %s, holds a result of attempt %v of %s, which was not assigned before %s",
+		t.violation(c.At, "index %d, committed at %s, holds a result of attempt %v of %s, which was not assigned before %s",
 			c.Index, moment(c.At), id, a.x.job.name, moment(a.assigned.at))
 	case item.GetResult().GetSucceeded() && t.ledger().processOf(id, fence) == nil:
-		t.breach(c.At, "index %d, committed at %s, reports the success of attempt %v of %s, but no process of it ever ran",
+		t.violation(c.At, "index %d, committed at %s, reports the success of attempt %v of %s, but it never had a process",
 			c.Index, moment(c.At), id, a.x.job.name)
 	}
 }

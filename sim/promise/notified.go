@@ -9,30 +9,29 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// telling identifies a notification, which may be tried several times.
-type telling struct {
+// notificationKey identifies a notification, which may be tried several times.
+type notificationKey struct {
 	execution orrery.ExecutionID
 	kind      string
 	own       bool
 }
 
-// notified compares the outbox with the notifications that were received. Each requested start, end and
-// piece of news must be received at least once, those of one execution in order, and may leave the outbox
-// only after that. While a receiver fails, it is retried after pauses that double. If a start, or a
-// report that an execution is slow, cannot be delivered, it is given up a while after the next
-// notification is due.
-func notified(t *trial) {
-	n := notices{
-		trial: t, had: map[uint64]*Effect{}, tries: map[telling][]*Effect{},
-		former: map[telling]telling{}, followed: map[telling]time.Duration{},
+// notified compares the outbox with the notifications that were received. Each requested notification
+// must be received at least once, those of one execution in order, and may leave the outbox only after
+// that. While a receiver fails, it is retried with exponential back-off. If a start, or a report that
+// an execution is slow, cannot be delivered, it is dropped a while after the next notification is due.
+func notified(t *checker) {
+	n := deliveries{
+		checker: t, delivered: map[uint64]*Effect{}, tries: map[notificationKey][]*Effect{},
+		former: map[notificationKey]notificationKey{}, followed: map[notificationKey]time.Duration{},
 	}
-	of := map[uint64]telling{} // by the row in the outbox
+	of := map[uint64]notificationKey{} // by the row in the outbox
 	for i := range t.Effects {
 		e := &t.Effects[i]
-		if e.Had && n.had[e.ID] == nil {
-			n.had[e.ID] = e
+		if e.Had && n.delivered[e.ID] == nil {
+			n.delivered[e.ID] = e
 		}
-		of[e.ID] = e.told()
+		of[e.ID] = e.key()
 		n.tries[of[e.ID]] = append(n.tries[of[e.ID]], e)
 	}
 	owing := slices.Concat(t.ledger().executions, t.ledger().gaps)
@@ -41,34 +40,34 @@ func notified(t *trial) {
 	}
 	for i := range t.Commits {
 		if c := &t.Commits[i]; admitted(c) {
-			n.judgeDrained(c, of)
+			n.checkDrained(c, of)
 		}
 	}
 	for _, x := range owing {
-		for _, owed := range x.owed {
-			if !x.crowded {
-				n.judgeNoticed(x, owed)
+		for _, owed := range x.notifications {
+			if !x.outboxFull {
+				n.checkDelivered(x, owed)
 			}
 		}
-		n.judgeWatched(x)
+		n.checkSlowReported(x)
 		n.checkUnwanted(x)
 	}
 }
 
-// notices has the notifications that were received.
-type notices struct {
-	*trial
-	had      map[uint64]*Effect // first, by the row in the outbox
-	tries    map[telling][]*Effect
-	former   map[telling]telling       // the one that the same receiver must get before it
-	followed map[telling]time.Duration // since when the next one to the same receiver is required
+// deliveries has the notifications that were received.
+type deliveries struct {
+	*checker
+	delivered map[uint64]*Effect // first, by the row in the outbox
+	tries     map[notificationKey][]*Effect
+	former    map[notificationKey]notificationKey // the one that the same receiver must get before it
+	followed  map[notificationKey]time.Duration   // since when the next one to the same receiver is required
 }
 
 // order determines the order of an execution's notifications.
-func (n notices) order(x *execution) {
-	last := map[bool]telling{}
-	for _, owed := range x.owed {
-		next := telling{x.id, owed.kind, owed.own}
+func (n deliveries) order(x *execution) {
+	last := map[bool]notificationKey{}
+	for _, owed := range x.notifications {
+		next := notificationKey{x.id, owed.kind, owed.own}
 		if owed.kind == store.NotificationMissed {
 			continue // it precedes the execution
 		}
@@ -84,18 +83,18 @@ func (n notices) order(x *execution) {
 const startKept = time.Minute
 
 // givenUp reports whether an undelivered start may have been given up by a given time.
-func (n notices) givenUp(former telling, by time.Duration) bool {
+func (n deliveries) givenUp(former notificationKey, by time.Duration) bool {
 	since, followed := n.followed[former]
 	return followed && len(n.tries[former]) > 0 && by >= since+startKept
 }
 
-// judgeDrained checks that a notification removed from the outbox had been received by then.
-func (n notices) judgeDrained(c *Commit, of map[uint64]telling) {
+// checkDrained checks that a notification removed from the outbox had been received by then.
+func (n deliveries) checkDrained(c *Commit, of map[uint64]notificationKey) {
 	for _, command := range c.Entry.GetCommands() {
 		for _, id := range command.GetDrained().GetNotification() {
-			n.judged++
-			if e := n.had[id]; (e == nil || e.At > c.At) && !n.givenUp(of[id], c.At) {
-				n.breach(c.At, "notification %d left the outbox at %s, before it was received", id, moment(c.At))
+			n.checks++
+			if e := n.delivered[id]; (e == nil || e.At > c.At) && !n.givenUp(of[id], c.At) {
+				n.violation(c.At, "notification %d left the outbox at %s, before it was received", id, moment(c.At))
 			}
 		}
 	}
@@ -110,22 +109,22 @@ const (
 	leaderWithin = 20*time.Second + answerWithin
 )
 
-// judgeNoticed checks that a notification was received in the right order, and as soon as the earlier
+// checkDelivered checks that a notification was received in the right order, and as soon as the earlier
 // tries allow.
-func (n notices) judgeNoticed(x *execution, owed owed) {
-	n.judged++
-	about, who := telling{x.id, owed.kind, owed.own}, "the outside"
+func (n deliveries) checkDelivered(x *execution, owed requiredNotification) {
+	n.checks++
+	about, who := notificationKey{x.id, owed.kind, owed.own}, "the members' webhook"
 	if owed.own {
-		who = "the job's receiver"
+		who = "the job's webhook"
 	}
 	tries, last := n.tries[about], owed.since
 	if former, some := n.former[about]; some {
-		told := n.told(former)
-		if len(tries) > 0 && tries[0].At < told && !n.givenUp(former, tries[0].At) {
-			n.breach(tries[0].At, "%s was told at %s that execution %d of %s had %s, but not yet that it had %s",
-				who, moment(tries[0].At), x.id, x.job.name, did[about.kind], did[former.kind])
+		reported := n.deliveredAt(former)
+		if len(tries) > 0 && tries[0].At < reported && !n.givenUp(former, tries[0].At) {
+			n.violation(tries[0].At, "%s was notified at %s that execution %d of %s had %s, but not yet that it had %s",
+				who, moment(tries[0].At), x.id, x.job.name, notificationVerbs[about.kind], notificationVerbs[former.kind])
 		}
-		last = max(last, min(told, owed.since+startKept+answerWithin))
+		last = max(last, min(reported, owed.since+startKept+answerWithin))
 	}
 	pause := time.Duration(0)
 	for i, e := range tries {
@@ -137,58 +136,58 @@ func (n notices) judgeNoticed(x *execution, owed owed) {
 	if n.givenUp(about, n.End) {
 		return
 	}
-	if due := max(last, n.Healed) + pause + leaderWithin; due > n.horizon() {
+	if due := max(last, n.Healed) + pause + leaderWithin; due > n.requiredUntil() {
 		return
 	}
-	n.breach(owed.since, "execution %d of %s %s at %s, but %s was never told, in %d tries; the run ended at %s",
-		x.id, x.job.name, did[owed.kind], moment(owed.since), who, len(tries), moment(n.End))
+	n.violation(owed.since, "execution %d of %s %s at %s, but %s was never notified, in %d tries; the run ended at %s",
+		x.id, x.job.name, notificationVerbs[owed.kind], moment(owed.since), who, len(tries), moment(n.End))
 }
 
 // checkUnwanted checks that no start or end is reported that the job's notify.on excludes.
-func (n notices) checkUnwanted(x *execution) {
+func (n deliveries) checkUnwanted(x *execution) {
 	if x.version == nil || x.version.def.Notify.On == orrery.NotifyDefault {
 		return
 	}
-	n.judged++
+	n.checks++
 	for _, kind := range []string{store.NotificationBefore, store.NotificationAfter} {
 		for _, own := range []bool{true, false} {
-			tries := n.tries[telling{x.id, kind, own}]
-			if len(tries) > 0 && !slices.ContainsFunc(x.owed, func(o owed) bool { return o.kind == kind && o.own == own }) {
-				n.breach(tries[0].At, "a notification that execution %d of %s had %s was sent at %s, although notify.on excludes it",
-					x.id, x.job.name, did[kind], moment(tries[0].At))
+			tries := n.tries[notificationKey{x.id, kind, own}]
+			if len(tries) > 0 && !slices.ContainsFunc(x.notifications, func(o requiredNotification) bool { return o.kind == kind && o.own == own }) {
+				n.violation(tries[0].At, "a notification that execution %d of %s had %s was sent at %s, although notify.on excludes it",
+					x.id, x.job.name, notificationVerbs[kind], moment(tries[0].At))
 			}
 		}
 	}
 }
 
-// did describes what each kind of notification reports.
-var did = map[string]string{
+// notificationVerbs describes what each kind of notification reports.
+var notificationVerbs = map[string]string{
 	store.NotificationBefore: "started", store.NotificationAfter: "ended",
-	store.NotificationMissed: "missed its time", store.NotificationSlow: "lasted too long",
+	store.NotificationMissed: "missed its time", store.NotificationSlow: "run too long",
 }
 
-// judgeWatched checks that an execution is reported as slow if it runs longer than its job allows. A
+// checkSlowReported checks that an execution is reported as slow if it runs longer than its job allows. A
 // leader that did not see it start counts from when it took over.
-func (n notices) judgeWatched(x *execution) {
-	if x.watched == 0 || x.slow.happened() {
+func (n deliveries) checkSlowReported(x *execution) {
+	if x.slowAfter == 0 || x.slow.happened() {
 		return
 	}
-	n.judged++
-	until := n.horizon()
+	n.checks++
+	until := n.requiredUntil()
 	if x.closed.happened() {
 		until = min(until, x.closed.at)
 	}
 	if len(x.attempts) == 0 {
-		return // the one that began was taken back
+		return // the only one was withdrawn
 	}
 	begun := x.attempts[0].assigned.at
-	if due := max(begun, n.Healed) + x.watched + leaderWithin; due < until {
-		n.breach(due, "execution %d of %s has run since %s, longer than %s, but was not reported as slow", x.id, x.job.name, moment(begun), x.watched)
+	if due := max(begun, n.Healed) + x.slowAfter + leaderWithin; due < until {
+		n.violation(due, "execution %d of %s has run since %s, longer than %s, but was not reported as slow", x.id, x.job.name, moment(begun), x.slowAfter)
 	}
 }
 
-// told returns when a notification was first received, or a time after the end of the run.
-func (n notices) told(about telling) time.Duration {
+// deliveredAt returns when a notification was first received, or a time after the end of the run.
+func (n deliveries) deliveredAt(about notificationKey) time.Duration {
 	for _, e := range n.tries[about] {
 		if e.Had {
 			return e.At

@@ -15,7 +15,7 @@ import (
 // An oracle computes the due times of a job as a person would with a calendar and a wall
 // clock: it goes through the dates, lists the times of day in the schedule, and looks up
 // in the zone data when the clock showed them. It is slow and shares no code with the
-// scheduler; from package orrery it uses only the definition of jobs and the zone data.
+// scheduler; from package orrery it uses only the job's definition and the zone data.
 type oracle struct {
 	list        []*oracle // for a list of schedules; then every only says whether one of them has a period
 	zone        *time.Location
@@ -255,8 +255,8 @@ func (f *fields) onDate(d date) bool {
 	return day && weekday
 }
 
-// sayings are the named schedules.
-var sayings = map[string]string{
+// namedSchedules are the named schedules.
+var namedSchedules = map[string]string{
 	"@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *", "@weekly": "0 0 * * 0",
 	"@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *", "@minutely": "* * * * *",
 }
@@ -272,12 +272,12 @@ func newOracle(def orrery.Job, cfg orrery.ClusterConfig, created time.Time) (*or
 	o.anchor = cmp.Or(o.from, unixNanos(created.Truncate(time.Second)))
 	lines := regexp.MustCompile("[;\n]+").Split(text, -1)
 	if len(lines) == 1 || !strings.ContainsAny(text, ";@") && len(strings.Fields(text)) < 8 {
-		return o, o.read(text, lotsOf(def, cfg))
+		return o, o.read(text, hashSourceOf(def, cfg))
 	}
 	for _, line := range lines {
 		line, _ = ownZone(line)
 		one := &oracle{zone: location, dst: def.DST, anchor: o.anchor}
-		if err := one.read(line, lotsOf(def, cfg)); err != nil {
+		if err := one.read(line, hashSourceOf(def, cfg)); err != nil {
 			return nil, err
 		}
 		o.list = append(o.list, one)
@@ -297,7 +297,7 @@ func ownZone(text string) (rest, zone string) {
 }
 
 // read parses a single schedule.
-func (o *oracle) read(text string, job lots) (err error) {
+func (o *oracle) read(text string, job hashSource) (err error) {
 	text = strings.Join(strings.Fields(text), " ")
 	word, said, _ := strings.Cut(text, " ")
 	switch {
@@ -310,7 +310,7 @@ func (o *oracle) read(text string, job lots) (err error) {
 		at, err = time.Parse(time.RFC3339, said)
 		o.once = unixNanos(at)
 	default:
-		o.fields, err = readFields(strings.Fields(cmp.Or(sayings[text], text)), job)
+		o.fields, err = readFields(strings.Fields(cmp.Or(namedSchedules[text], text)), job)
 	}
 	return err
 }
@@ -367,7 +367,7 @@ func unixNanos(t time.Time) int64 {
 }
 
 // readFields parses five fields, six with seconds first, or seven with years last.
-func readFields(texts []string, job lots) (*fields, error) {
+func readFields(texts []string, job hashSource) (*fields, error) {
 	crontab := len(texts) == 5
 	if crontab {
 		texts = append([]string{"0"}, texts...)
@@ -415,7 +415,7 @@ func field60(name string) fieldKind { return fieldKind{name: name, high: 59, las
 
 // fieldReader parses the fields of one schedule. It keeps the first error.
 type fieldReader struct {
-	job      lots
+	job      hashSource
 	fields   *fields
 	elapsing bool // a field has *, a range or a step
 	stars    int  // number of fields with an unrestricted *
@@ -527,8 +527,8 @@ func (r *fieldReader) drawn(base string, at fieldKind, step int, stepped bool) (
 	return low, high
 }
 
-// lot is the 64-bit FNV-1a hash.
-func lot(text string) uint64 {
+// fnv1a is the 64-bit FNV-1a hash.
+func fnv1a(text string) uint64 {
 	h := uint64(14695981039346656037)
 	for _, b := range []byte(text) {
 		h = (h ^ uint64(b)) * 1099511628211
@@ -590,20 +590,20 @@ func (r *fieldReader) specialWeekday(item string) func(date) bool {
 	return nil
 }
 
-// lots determine the values of ~ in the schedule of a job.
-type lots struct {
+// hashSource determine the values of ~ in the schedule of a job.
+type hashSource struct {
 	name  string
 	dkron bool // it draws from the sum of the name's characters, the same for each field
 }
 
-func lotsOf(def orrery.Job, cfg orrery.ClusterConfig) lots {
-	return lots{def.Name, followsDkron(def, cfg)}
+func hashSourceOf(def orrery.Job, cfg orrery.ClusterConfig) hashSource {
+	return hashSource{def.Name, followsDkron(def, cfg)}
 }
 
 // draw returns a number below n for a field.
-func (l lots) draw(field string, n int) int {
+func (l hashSource) draw(field string, n int) int {
 	if !l.dkron {
-		return int(lot(l.name+"\x00"+field) % uint64(n))
+		return int(fnv1a(l.name+"\x00"+field) % uint64(n))
 	}
 	sum := 0
 	for _, c := range l.name {

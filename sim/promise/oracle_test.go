@@ -11,9 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// TestOracleByHand holds the oracle against due times that were worked out with a
-// calendar, in times of the place.
-func TestOracleByHand(t *testing.T) {
+// TestOracleOnKnownTimes compares the oracle with known due times, in local time.
+func TestOracleOnKnownTimes(t *testing.T) {
 	berlin, newYork, lordHowe := "Europe/Berlin", "America/New_York", "Australia/Lord_Howe"
 	skip, last, both := orrery.DST{Gap: orrery.GapSkip}, orrery.DST{Repeat: orrery.RepeatLast}, orrery.DST{Repeat: orrery.RepeatBoth}
 	cases := map[string]struct {
@@ -32,8 +31,8 @@ func TestOracleByHand(t *testing.T) {
 		"an interval runs through both":            {berlin, "0 0 * * * *", orrery.DST{}, "2026-10-25T00:00:00Z", "10-25T02:00:00+01:00 10-25T03:00:00+01:00"},
 		"New York, a gap":                          {newYork, "0 30 2 * * *", orrery.DST{}, "2026-03-07T20:00:00Z", "03-08T03:00:00-04:00 03-09T02:30:00-04:00"},
 		"New York, a repeated hour":                {newYork, "30 1 * * *", last, "2026-10-31T20:00:00Z", "11-01T01:30:00-05:00 11-02T01:30:00-05:00"},
-		"Lord Howe turns by half an hour":          {lordHowe, "0 15 2 * * *", orrery.DST{}, "2026-10-03T00:00:00Z", "10-04T02:30:00+11:00 10-05T02:15:00+11:00"},
-		"Lord Howe turns back by half":             {lordHowe, "0 45 1 * * *", both, "2026-04-03T20:00:00Z", "04-05T01:45:00+11:00 04-05T01:45:00+10:30 04-06T01:45:00+10:30"},
+		"Lord Howe shifts by half an hour":         {lordHowe, "0 15 2 * * *", orrery.DST{}, "2026-10-03T00:00:00Z", "10-04T02:30:00+11:00 10-05T02:15:00+11:00"},
+		"Lord Howe shifts back by half an hour":    {lordHowe, "0 45 1 * * *", both, "2026-04-03T20:00:00Z", "04-05T01:45:00+11:00 04-05T01:45:00+10:30 04-06T01:45:00+10:30"},
 		"Kathmandu lost a quarter in 1986":         {"Asia/Kathmandu", "0 10 0 * * *", orrery.DST{}, "1985-12-30T20:00:00Z", "01-01T00:15:00+05:45 01-02T00:10:00+05:45"},
 		"New York had its own time till 1883":      {newYork, "0 0 12 18 11 *", orrery.DST{}, "1883-01-01T00:00:00Z", "11-18T12:00:00-04:56 11-18T12:00:00-05:00"},
 		"Apia had no 30 December 2011":             {"Pacific/Apia", "0 0 12 30 12 *", orrery.DST{}, "2011-12-01T00:00:00Z", "12-31T00:00:00+14:00 12-30T12:00:00+14:00"},
@@ -43,7 +42,7 @@ func TestOracleByHand(t *testing.T) {
 		"31st, or Fridays":                         {"UTC", "0 0 31 * FRI", orrery.DST{}, "2026-01-23T00:00:00Z", "01-30T00:00:00Z 01-31T00:00:00Z 02-06T00:00:00Z"},
 		"the second Monday":                        {"UTC", "0 0 * * MON#2", orrery.DST{}, "2026-01-01T00:00:00Z", "01-12T00:00:00Z 02-09T00:00:00Z"},
 		"the workday next to the 15th":             {"UTC", "0 0 15W * *", orrery.DST{}, "2026-02-01T00:00:00Z", "02-16T00:00:00Z 03-16T00:00:00Z 04-15T00:00:00Z"},
-		"a zone of its own":                        {"", "CRON_TZ=Europe/Berlin 0 30 2 * * *", orrery.DST{}, "2026-03-28T12:00:00Z", "03-29T01:00:00Z"},
+		"a zone in the schedule":                   {"", "CRON_TZ=Europe/Berlin 0 30 2 * * *", orrery.DST{}, "2026-03-28T12:00:00Z", "03-29T01:00:00Z"},
 		"every hour and a half":                    {"UTC", "@every 90m", orrery.DST{}, "2026-01-05T00:00:10Z", "01-05T01:30:00Z 01-05T03:00:00Z"},
 		"once":                                     {berlin, "@at 2026-02-03T04:05:06+02:00", orrery.DST{}, "2026-01-05T00:00:10Z", "02-03T03:05:06+01:00"},
 		"a step that begins with a star, as cron":  {"UTC", "0 0 */2 * 3", orrery.DST{}, "2026-01-01T00:00:00Z", "01-07T00:00:00Z 01-21T00:00:00Z 02-11T00:00:00Z"},
@@ -92,7 +91,7 @@ func TestOracleRefuses(t *testing.T) {
 	}
 }
 
-// zones are those whose clocks were turned in all the ways there are.
+// zones cover all kinds of clock changes.
 var zones = []string{
 	"UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kathmandu", "Pacific/Apia", "Africa/Cairo", "America/Sao_Paulo",
 	"Europe/Dublin", "Africa/Casablanca", "Antarctica/Troll", "Asia/Kolkata", "America/St_Johns", "Pacific/Kwajalein", "Africa/Monrovia", "Asia/Tehran",
@@ -163,8 +162,8 @@ func nightly(t *rapid.T, near time.Time) string {
 	return fmt.Sprintf("%d %s %d * * *", rapid.SampledFrom([]int{0, 1, 59}).Draw(t, "second"), minutes, hour)
 }
 
-// TestOracleAgainstTheScheduler asks both when a job is due, over zones and years, and
-// mostly where the zone's clock is turned.
+// TestOracleAgainstTheScheduler compares the due times of both over zones and years, mostly around clock
+// changes.
 func TestOracleAgainstTheScheduler(t *testing.T) {
 	compared := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -212,7 +211,7 @@ func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
 	}
 	for ; compared < 8; compared++ {
 		want := s.Next(at)
-		if want.Equal(time.Unix(0, 0)) { // which the oracle cannot tell from never
+		if want.Equal(time.Unix(0, 0)) { // the oracle uses this value for never
 			at = want.In(at.Location())
 			continue
 		}

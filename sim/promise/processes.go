@@ -22,47 +22,47 @@ func (p *Process) until() time.Duration {
 	return p.Ended
 }
 
-// oneAttemptAtATime judges processes. Each must belong to an assignment that was
+// oneAttemptAtATime checks processes. Each must belong to an assignment that was
 // committed before it started, each assignment may lead to at most one process, and
 // processes of one slot must not overlap. The exception is a lost attempt of a job with
 // at-least-once delivery, which may finish.
-func oneAttemptAtATime(t *trial) {
+func oneAttemptAtATime(t *checker) {
 	l := t.ledger()
 	for _, a := range l.fencedTwice {
-		t.breach(a.assigned.at, "attempts %v and %v of %s were assigned under the same fence, %d",
+		t.violation(a.assigned.at, "attempts %v and %v of %s were assigned under the same fence, %d",
 			l.byFence[a.fence].id, a.id, a.x.job.name, a.fence)
 	}
 	for _, x := range l.executions {
-		if running := l.processes[x.id]; len(running) > 0 && t.concerns(x.job.name) {
-			t.judgeSlots(running)
+		if running := l.processes[x.id]; len(running) > 0 && t.covers(x.job.name) {
+			t.checkSlots(running)
 		}
 	}
 	for i := range t.Processes {
-		if p := &t.Processes[i]; t.concerns(p.Job) {
-			t.judged++
-			t.judgeStart(p)
+		if p := &t.Processes[i]; t.covers(p.Job) {
+			t.checks++
+			t.checkStart(p)
 		}
 	}
 }
 
-// judgeStart checks the origin of a process.
-func (t *trial) judgeStart(p *Process) {
+// checkStart checks the origin of a process.
+func (t *checker) checkStart(p *Process) {
 	a := t.ledger().assignmentOf(p)
 	switch {
 	case a == nil:
-		t.breach(p.Started, "attempt %v of %s was started on %s at %s under fence %d, which was never assigned to it",
+		t.violation(p.Started, "attempt %v of %s was started on %s at %s under fence %d, which was never assigned to it",
 			p.Attempt, p.Job, p.Member, moment(p.Started), p.Fence)
 	case a.member != p.Member:
-		t.breach(p.Started, "attempt %v of %s was started on %s at %s; it was assigned to %s",
+		t.violation(p.Started, "attempt %v of %s was started on %s at %s; it was assigned to %s",
 			p.Attempt, p.Job, p.Member, moment(p.Started), a.member)
 	case a.assigned.at > p.Started:
-		t.breach(p.Started, "attempt %v of %s was started on %s at %s; it was not committed before %s",
+		t.violation(p.Started, "attempt %v of %s was started on %s at %s; it was not committed before %s",
 			p.Attempt, p.Job, p.Member, moment(p.Started), moment(a.assigned.at))
 	}
 }
 
-// judgeSlots compares the processes of one execution, slot by slot.
-func (t *trial) judgeSlots(running []*Process) {
+// checkSlots compares the processes of one execution, slot by slot.
+func (t *checker) checkSlots(running []*Process) {
 	if len(running) < 2 {
 		return
 	}
@@ -72,32 +72,32 @@ func (t *trial) judgeSlots(running []*Process) {
 	for i, p := range bySlot {
 		for _, former := range bySlot[:i] {
 			if former.Attempt.Slot == p.Attempt.Slot {
-				t.judgePair(former, p)
+				t.checkPair(former, p)
 			}
 		}
 	}
 }
 
-// judgePair compares two processes of one slot; former started first.
-func (t *trial) judgePair(former, p *Process) {
+// checkPair compares two processes of one slot; former started first.
+func (t *checker) checkPair(former, p *Process) {
 	switch {
 	case former.Attempt == p.Attempt:
-		t.breach(p.Started, "attempt %v of %s was started on %s at %s, and on %s at %s before",
+		t.violation(p.Started, "attempt %v of %s was started on %s at %s, and on %s at %s before",
 			p.Attempt, p.Job, p.Member, moment(p.Started), former.Member, moment(former.Started))
-	case former.until() > p.Started && !t.letFinish(former, p.Started):
-		t.breach(p.Started, "attempt %v of %s was started on %s at %s, while attempt %v ran on %s %s",
+	case former.until() > p.Started && !t.mayOverlap(former, p.Started):
+		t.violation(p.Started, "attempt %v of %s was started on %s at %s, while attempt %v ran on %s %s",
 			p.Attempt, p.Job, p.Member, moment(p.Started), former.Attempt, former.Member, t.span(former))
 	}
 }
 
-// letFinish reports whether a process may overlap with one that starts at the given time:
+// mayOverlap reports whether a process may overlap with one that starts at the given time:
 // it was lost by then, and its job has at-least-once delivery.
-func (t *trial) letFinish(p *Process, at time.Duration) bool {
+func (t *checker) mayOverlap(p *Process, at time.Duration) bool {
 	return !p.Exclusive && t.lostBy(p, at)
 }
 
 // lostBy reports whether the attempt of a process was declared lost by a given time.
-func (t *trial) lostBy(p *Process, at time.Duration) bool {
+func (t *checker) lostBy(p *Process, at time.Duration) bool {
 	a := t.ledger().assignmentOf(p)
 	return a != nil && a.lost.happened() && a.lost.at <= at
 }
@@ -120,50 +120,50 @@ func (l *ledger) processOf(id orrery.AttemptID, fence orrery.Fence) *Process {
 	return nil
 }
 
-// noOverlap judges processes of different executions of a job that ran at the same time.
+// noOverlap checks processes of different executions of a job that ran at the same time.
 // An execution is permitted to run at one moment, under the policy of that moment; it may
 // then run together with fewer than the limit of executions permitted earlier. A lost
-// attempt whose process continued does not count if nobody had to end it: its job has
-// at-least-once delivery, or allowed overlap when it was fired.
-func noOverlap(t *trial) {
+// attempt whose process continued does not count if it did not have to be stopped: its job
+// has at-least-once delivery, or allowed overlap when it was fired.
+func noOverlap(t *checker) {
 	l := t.ledger()
 	running := map[orrery.UID][]*Process{} // perhaps still running, by start
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
-		if x == nil || !t.concerns(p.Job) || !everLimited(x.job) {
+		if x == nil || !t.covers(p.Job) || !everLimited(x.job) {
 			continue
 		}
-		t.judged++
+		t.checks++
 		alive := slices.DeleteFunc(running[p.UID], func(o *Process) bool { return o.until() <= p.Started })
 		running[p.UID] = append(alive, p)
-		t.judgeBeside(x, p, alive)
+		t.checkConcurrent(x, p, alive)
 	}
 	for _, x := range l.executions {
-		if t.concerns(x.job.name) {
-			t.judgeQueue(x)
+		if t.covers(x.job.name) {
+			t.checkQueue(x)
 		}
 	}
 }
 
-// judgeBeside judges the start of a process next to others of its job. For each current
+// checkConcurrent checks the start of a process next to others of its job. For each current
 // execution it counts the others that were permitted earlier.
-func (t *trial) judgeBeside(x *execution, p *Process, alive []*Process) {
-	if t.crowded(x, p, alive) {
+func (t *checker) checkConcurrent(x *execution, p *Process, alive []*Process) {
+	if t.exceedsLimit(x, p, alive) {
 		return
 	}
 	for _, other := range alive {
 		// p may belong to the older execution, if this is a late retry.
 		y := t.ledger().byID[other.Attempt.Execution]
-		if y != x && x.permitted.before(y.permitted) && t.crowded(y, other, append(slices.Clone(alive), p)) {
+		if y != x && x.permitted.before(y.permitted) && t.exceedsLimit(y, other, append(slices.Clone(alive), p)) {
 			return
 		}
 	}
 }
 
-// crowded reports whether an execution runs together with more earlier ones than its
+// exceedsLimit reports whether an execution runs together with more earlier ones than its
 // policy allows.
-func (t *trial) crowded(x *execution, p *Process, alive []*Process) bool {
+func (t *checker) exceedsLimit(x *execution, p *Process, alive []*Process) bool {
 	limit := limitOf(x.policy)
 	if limit == 0 || x.ignoresOverlap() {
 		return false
@@ -184,18 +184,18 @@ func (t *trial) crowded(x *execution, p *Process, alive []*Process) bool {
 		return false
 	}
 	at := max(p.Started, first.Started)
-	t.breach(at, "execution %d of %s ran on %s at %s, while %d ran on %s %s; %s",
+	t.violation(at, "execution %d of %s ran on %s at %s, while %d ran on %s %s; %s",
 		x.id, p.Job, p.Member, moment(at), first.Attempt.Execution, first.Member, t.span(first), limitText(x.policy, 1+len(beside)))
 	return true
 }
 
 // excused reports whether a process of y does not count against a later execution.
-func (t *trial) excused(y *execution, other, p *Process) bool {
+func (t *checker) excused(y *execution, other, p *Process) bool {
 	free := !other.Exclusive || y.version != nil && limitOf(y.version) == 0
 	return free && t.lostBy(other, max(other.Started, p.Started))
 }
 
-// limitOf returns how many executions may run at once under a version; 0: no limit.
+// limitOf returns how many executions may run concurrently under a version; 0: no limit.
 func limitOf(v *version) int {
 	switch {
 	case v == nil:
@@ -206,7 +206,7 @@ func limitOf(v *version) int {
 	return v.def.MaxParallel
 }
 
-// everLimited reports whether there is anything to judge of a job.
+// everLimited reports whether any version of a job limits overlap.
 func everLimited(j *job) bool {
 	return slices.ContainsFunc(j.versions, func(v *version) bool { return limitOf(v) > 0 || v.def.Ephemeral })
 }
@@ -221,16 +221,16 @@ func limitText(v *version, ran int) string {
 	case orrery.OverlapReplace:
 		return "its overlap policy was replace"
 	}
-	return fmt.Sprintf("at most %d may run at once, and %d did", v.def.MaxParallel, ran)
+	return fmt.Sprintf("at most %d may run concurrently, and %d did", v.def.MaxParallel, ran)
 }
 
-// judgeQueue judges who was skipped because the queue of a job was full: it must have been full, and queue_keep says
-// whether the newest or the oldest in it goes. Missed due times and backfills have a queue of their own.
-func (t *trial) judgeQueue(x *execution) {
+// checkQueue checks an execution that was skipped because its job's queue was full: the queue must have been full, and
+// queue_keep decides whether the newest or the oldest is dropped. Catch-ups and backfills have a separate queue.
+func (t *checker) checkQueue(x *execution) {
 	if x.reason != orrery.ReasonQueueFull || x.skippedBy == nil || x.skippedBy.def.Overlap != orrery.OverlapQueue {
 		return
 	}
-	t.judged++
+	t.checks++
 	limit, others, older := max(1, x.skippedBy.def.QueueLimit), 0, 0
 	for _, y := range t.ledger().executions {
 		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill ||
@@ -245,16 +245,16 @@ func (t *trial) judgeQueue(x *execution) {
 	}
 	switch latest := x.skippedBy.def.QueueKeep == orrery.QueueKeepLatest; {
 	case others < limit:
-		t.breach(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
+		t.violation(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
 			x.id, x.job.name, moment(x.closed.at), others, limit)
 	case latest && older > 0, !latest && older < others:
-		t.breach(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but %d of %d others in it were older",
+		t.violation(x.closed.at, "execution %d of %s was skipped at %s because the queue was full, but %d of %d others in it were older",
 			x.id, x.job.name, moment(x.closed.at), older, others)
 	}
 }
 
-// targetsRespected judges on which members, and on how many, an execution ran.
-func targetsRespected(t *trial) {
+// targetsRespected checks on which members, and on how many, an execution ran.
+func targetsRespected(t *checker) {
 	tags := map[string]map[string]string{}
 	for _, m := range t.Members {
 		tags[m.Name] = m.Tags
@@ -263,32 +263,32 @@ func targetsRespected(t *trial) {
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
-		if x == nil || x.version == nil || !t.concerns(p.Job) {
+		if x == nil || x.version == nil || !t.covers(p.Job) {
 			continue
 		}
-		t.judged++
+		t.checks++
 		if where := x.placement; !where.Matches(tags[p.Member]) {
-			t.breach(p.Started, "attempt %v of %s ran on %s at %s, which does not match %v",
+			t.violation(p.Started, "attempt %v of %s ran on %s at %s, which does not match %v",
 				p.Attempt, p.Job, p.Member, moment(p.Started), where.Tags)
 		}
 	}
 	for _, x := range l.executions {
-		if x.version != nil && len(x.attempts) > 0 && t.concerns(x.job.name) {
-			t.judged++
-			t.judgeCount(x, tags)
+		if x.version != nil && len(x.attempts) > 0 && t.covers(x.job.name) {
+			t.checks++
+			t.checkCount(x, tags)
 		}
 	}
 }
 
-// judgeCount judges the first attempts of an execution, which determine its slots: each
+// checkCount checks the first attempts of an execution, which determine its slots: each
 // must be on its own member, no more than requested, and no fewer if all matching members
 // are available.
-func (t *trial) judgeCount(x *execution, tags map[string]map[string]string) {
+func (t *checker) checkCount(x *execution, tags map[string]map[string]string) {
 	begun := x.attempts[0].assigned
 	members := x.chosen
 	for i, m := range members {
 		if slices.Contains(members[:i], m) {
-			t.breach(begun.at, "execution %d of %s has two slots on %s", x.id, x.job.name, m)
+			t.violation(begun.at, "execution %d of %s has two slots on %s", x.id, x.job.name, m)
 		}
 	}
 	where := x.placement
@@ -307,56 +307,56 @@ func (t *trial) judgeCount(x *execution, tags map[string]map[string]string) {
 	}
 	calm := t.Healed > 0 && begun.at >= t.Healed+CalmBound(t.Config, Params{})
 	if len(members) > asked || len(members) < min(asked, there) && calm {
-		t.breach(begun.at, "execution %d of %s was begun on %d members at %s (%v); %d were requested of %d that match",
+		t.violation(begun.at, "execution %d of %s was started on %d members at %s (%v); %d were requested of %d that match",
 			x.id, x.job.name, len(members), moment(begun.at), members, asked, matching)
 	}
 }
 
 // resultKept compares the recorded results of attempts with their processes, and checks
 // that the result of each ended process was recorded.
-func resultKept(t *trial) {
+func resultKept(t *checker) {
 	l := t.ledger()
 	for _, x := range l.executions {
-		if !t.concerns(x.job.name) {
+		if !t.covers(x.job.name) {
 			continue
 		}
 		for _, a := range x.attempts {
 			if a.ended.happened() {
-				t.judged++
-				t.judgeRecord(a, l.processOf(a.id, a.fence))
+				t.checks++
+				t.checkRecord(a, l.processOf(a.id, a.fence))
 			}
 		}
 	}
 	for i := range t.Processes {
 		p := &t.Processes[i]
-		if a := l.assignmentOf(p); a != nil && t.concerns(p.Job) {
-			t.judgeKept(a, p)
+		if a := l.assignmentOf(p); a != nil && t.covers(p.Job) {
+			t.checkResultRecorded(a, p)
 		}
 	}
 }
 
-// judgeRecord compares a recorded result with the process, which is nil if there was none.
-func (t *trial) judgeRecord(a *attempt, p *Process) {
+// checkRecord compares a recorded result with the process, which is nil if there was none.
+func (t *checker) checkRecord(a *attempt, p *Process) {
 	result := wire.ToResult(a.result)
-	wrong := func(format string, args ...any) {
+	fail := func(format string, args ...any) {
 		args = append([]any{a.id, a.x.job.name, moment(a.ended.at)}, args...)
-		t.breach(a.ended.at, "attempt %v of %s was recorded at %s "+format, args...)
+		t.violation(a.ended.at, "attempt %v of %s was recorded at %s "+format, args...)
 	}
 	switch {
 	case p == nil:
 		if result.Succeeded {
-			wrong("as succeeded, but no process of it ever ran")
+			fail("as succeeded, but it never had a process")
 		}
 	case p.until() > a.ended.at:
-		wrong("as ended, but its process on %s ran %s", p.Member, t.span(p))
+		fail("as ended, but its process on %s ran %s", p.Member, t.span(p))
 	case p.PowerLost && !result.Succeeded && result.Reason == orrery.ReasonRestarted:
 		// The power failed before the end of the process could be reported.
 	case p.PowerLost && differ(result, p.Result) != "":
-		wrong("as %s, but its process died at %s with the power of %s", resultText(result), moment(p.Ended), p.Member)
+		fail("as %s, but its process died at %s in a power loss on %s", resultText(result), moment(p.Ended), p.Member)
 	case differ(result, p.Result) != "":
-		wrong("with %s", differ(result, p.Result))
+		fail("with %s", differ(result, p.Result))
 	case a.outcome != orrery.OutcomeLost && (a.outcome == orrery.OutcomeSucceeded) != p.Result.Succeeded:
-		wrong("with outcome %d, but its process %s", a.outcome, resultText(p.Result))
+		fail("with outcome %d, but its process %s", a.outcome, resultText(p.Result))
 	}
 }
 
@@ -384,19 +384,19 @@ func resultText(r orrery.Result) string {
 	return fmt.Sprintf("%s, exit %d", r.Reason, r.ExitCode)
 }
 
-// judgeKept checks that the result of an ended process was recorded. A result reported
+// checkResultRecorded checks that the result of an ended process was recorded. A result reported
 // after a loss may be missing, because the history may have been removed. So may that of a
 // member that the last heal left broken.
-func (t *trial) judgeKept(a *attempt, p *Process) {
-	t.judged++
-	if a.ended.happened() || p.PowerLost || p.until() > t.horizon() || !t.InCore(p.Member) {
+func (t *checker) checkResultRecorded(a *attempt, p *Process) {
+	t.checks++
+	if a.ended.happened() || p.PowerLost || p.until() > t.requiredUntil() || !t.InCore(p.Member) {
 		return
 	}
 	switch {
-	case !a.told.happened():
-		t.breach(p.Ended, "attempt %v of %s ended on %s at %s (%s), but its result was never committed; the run ended at %s",
+	case !a.reported.happened():
+		t.violation(p.Ended, "attempt %v of %s ended on %s at %s (%s), but its result was never committed; the run ended at %s",
 			a.id, p.Job, p.Member, moment(p.Ended), resultText(p.Result), moment(t.End))
 	case !a.lost.happened():
-		t.breach(a.told.at, "the result of attempt %v of %s was committed at %s but not recorded", a.id, p.Job, moment(a.told.at))
+		t.violation(a.reported.at, "the result of attempt %v of %s was committed at %s but not recorded", a.id, p.Job, moment(a.reported.at))
 	}
 }

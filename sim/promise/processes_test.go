@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// flaky fails each time and comes again twice.
+// flaky always fails and has two retries.
 var flaky = orrery.Job{
 	Name: "flaky", Schedule: "@every 1m", Executor: "shell",
 	Retry: orrery.Retry{Max: 2, Backoff: orrery.Backoff{Initial: 5 * time.Second}},
@@ -56,59 +56,59 @@ func TestOneAttemptAtATime(t *testing.T) {
 			}
 		}
 	}
-	judgeStories(t, "one-attempt-at-a-time", map[string]story{
-		"attempts follow each other":            {tell: retried(fails, nil), judged: 3},
-		"a lost one is cut off before the next": {tell: retried(silentFirst(false), nil)},
-		"at least once: a lost one may finish": {tell: func(m *model) {
+	runCases(t, "one-attempt-at-a-time", map[string]testCase{
+		"attempts follow each other":            {setup: retried(fails, nil), checks: 3},
+		"a lost one is cut off before the next": {setup: retried(silentFirst(false), nil)},
+		"at least once: a lost one may finish": {setup: func(m *model) {
 			m.plan = silentFirst(true)
 			j := flaky
 			j.Executor = orrery.ExecutorHTTP
 			m.play(j)
 		}},
-		"exclusive: a lost one went on": {tell: retried(silentFirst(true), nil),
-			breach: "attempt 1.0.2 of flaky was started on m1 at 00:01:1"},
-		"at least once: the next began before the loss": {tell: func(m *model) {
+		"exclusive: a lost one kept running": {setup: retried(silentFirst(true), nil),
+			violation: "attempt 1.0.2 of flaky was started on m1 at 00:01:1"},
+		"at least once: the next began before the loss": {setup: func(m *model) {
 			j := flaky
 			j.Executor = orrery.ExecutorHTTP
 			m.plan = fails
 			m.play(j)
 			m.process(1, 0, 1).Ended = m.process(1, 0, 2).Started + s
-		}, breach: "while attempt 1.0.1 ran on m1 from 00:01:00.010 to"},
-		"it runs at the end still": {tell: func(m *model) {
+		}, violation: "while attempt 1.0.1 ran on m1 from 00:01:00.010 to"},
+		"it still runs at the end": {setup: func(m *model) {
 			m.plan = takes(time.Hour)
 			m.play(flaky)
 		}},
-		"two that run at the end still": {tell: retried(fails, func(m *model) {
+		"two still run at the end": {setup: retried(fails, func(m *model) {
 			m.process(1, 0, 1).Ended = -1
-		}), breach: "while attempt 1.0.1 ran on m1 from 00:01:00.010 on"},
-		"touching is not overlapping": {tell: retried(fails, func(m *model) {
+		}), violation: "while attempt 1.0.1 ran on m1 from 00:01:00.010 on"},
+		"touching is not overlapping": {setup: retried(fails, func(m *model) {
 			m.process(1, 0, 1).Ended = m.process(1, 0, 2).Started
 		})},
-		"slots run at once": {tell: func(m *model) {
+		"slots run concurrently": {setup: func(m *model) {
 			j := flaky
 			j.Targets = orrery.TargetsAll
 			m.play(j)
-		}, judged: 5},
-		"an attempt was started twice": {tell: retried(fails, func(m *model) {
+		}, checks: 5},
+		"an attempt was started twice": {setup: retried(fails, func(m *model) {
 			again := *m.process(1, 0, 3)
 			again.Started, again.Ended = again.Ended+s, again.Ended+2*s
 			m.Processes = append(m.Processes, again)
-		}), breach: "attempt 1.0.3 of flaky was started on m1 at"},
-		"an attempt that nobody assigned": {tell: retried(fails, func(m *model) {
+		}), violation: "attempt 1.0.3 of flaky was started on m1 at"},
+		"an unassigned attempt": {setup: retried(fails, func(m *model) {
 			m.process(1, 0, 3).Fence = 77
-		}), breach: "under fence 77, which was never assigned to it"},
-		"on another member than was assigned": {tell: retried(fails, func(m *model) {
+		}), violation: "under fence 77, which was never assigned to it"},
+		"on another member than was assigned": {setup: retried(fails, func(m *model) {
 			m.process(1, 0, 3).Member = "m2"
-		}), breach: "on m2 at 00:01:17.994; it was assigned to m1"},
-		"before it was committed": {tell: retried(fails, func(m *model) {
+		}), violation: "on m2 at 00:01:17.994; it was assigned to m1"},
+		"before it was committed": {setup: retried(fails, func(m *model) {
 			p := m.process(1, 0, 1)
 			p.Started -= s
-		}), breach: "on m1 at 00:00:59.010; it was not committed before 00:01:00"},
-		"two attempts under one fence": {tell: func(m *model) {
+		}), violation: "on m1 at 00:00:59.010; it was not committed before 00:01:00"},
+		"two attempts under one fence": {setup: func(m *model) {
 			m.state.Mutate("fence-reuse")
 			m.with(backup, 30*s)
-		}, breach: "attempts 1.0.1 and 2.0.1 of backup were assigned under the same fence, 1"},
-		"another job is not to be judged": {tell: retried(fails, func(m *model) {
+		}, violation: "attempts 1.0.1 and 2.0.1 of backup were assigned under the same fence, 1"},
+		"other jobs are not checked": {setup: retried(fails, func(m *model) {
 			m.with(backup, m.now+30*s)
 			m.process(1, 0, 3).Fence = 77
 		}), params: Params{Jobs: []string{"backup"}}},
@@ -125,39 +125,39 @@ func TestNoOverlap(t *testing.T) {
 			overlapping(j)(m)
 		}
 	}
-	judgeStories(t, "no-overlap", map[string]story{
-		"skip":                {tell: slow(orrery.Job{Overlap: orrery.OverlapSkip}, false), judged: 3},
-		"queue":               {tell: slow(orrery.Job{Overlap: orrery.OverlapQueue}, false), judged: 3},
-		"replace":             {tell: slow(orrery.Job{Overlap: orrery.OverlapReplace}, false), judged: 3},
-		"at most two":         {tell: slow(orrery.Job{MaxParallel: 2}, false), judged: 3},
-		"skip, broken":        {tell: slow(orrery.Job{Overlap: orrery.OverlapSkip}, true), breach: "execution 2 of backup ran on m1 at 00:00:20.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; its overlap policy was skip"},
-		"queue, broken":       {tell: slow(orrery.Job{Overlap: orrery.OverlapQueue}, true), breach: "its overlap policy was queue"},
-		"replace, broken":     {tell: slow(orrery.Job{Overlap: orrery.OverlapReplace}, true), breach: "its overlap policy was replace"},
-		"at most two, broken": {tell: slow(orrery.Job{MaxParallel: 2}, true), breach: "execution 3 of backup ran on m1 at 00:00:30.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; at most 2 may run at once, and 3 did"},
-		"those that were begun under another policy run on": {tell: func(m *model) {
+	runCases(t, "no-overlap", map[string]testCase{
+		"skip":                {setup: slow(orrery.Job{Overlap: orrery.OverlapSkip}, false), checks: 3},
+		"queue":               {setup: slow(orrery.Job{Overlap: orrery.OverlapQueue}, false), checks: 3},
+		"replace":             {setup: slow(orrery.Job{Overlap: orrery.OverlapReplace}, false), checks: 3},
+		"at most two":         {setup: slow(orrery.Job{MaxParallel: 2}, false), checks: 3},
+		"skip, broken":        {setup: slow(orrery.Job{Overlap: orrery.OverlapSkip}, true), violation: "execution 2 of backup ran on m1 at 00:00:20.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; its overlap policy was skip"},
+		"queue, broken":       {setup: slow(orrery.Job{Overlap: orrery.OverlapQueue}, true), violation: "its overlap policy was queue"},
+		"replace, broken":     {setup: slow(orrery.Job{Overlap: orrery.OverlapReplace}, true), violation: "its overlap policy was replace"},
+		"at most two, broken": {setup: slow(orrery.Job{MaxParallel: 2}, true), violation: "execution 3 of backup ran on m1 at 00:00:30.010, while 1 ran on m1 from 00:00:10.010 to 00:00:35.010; at most 2 may run concurrently, and 3 did"},
+		"executions started under another policy continue": {setup: func(m *model) {
 			m.plan = takes(35 * s)
 			m.with(backup, 33*s)
 			j := backup
 			j.Overlap = orrery.OverlapSkip
 			m.play(j)
-		}, judged: 4},
-		"the next attempt of the elder comes late": {tell: func(m *model) {
+		}, checks: 4},
+		"a late retry of the older execution": {setup: func(m *model) {
 			j := flaky
 			j.Schedule, j.Overlap = "@every 10s", orrery.OverlapSkip
 			m.plan = fails
 			m.play(j)
 			m.process(1, 0, 2).Started, m.process(1, 0, 2).Ended = 41*s, 43*s
 			slices.SortStableFunc(m.Processes, func(a, b Process) int { return int(a.Started - b.Started) })
-		}, breach: "while 1 ran on m1 from 00:00:41 to 00:00:43"},
-		"what is lost at least once may finish beside the next": {tell: func(m *model) {
+		}, violation: "while 1 ran on m1 from 00:00:41 to 00:00:43"},
+		"a lost at-least-once attempt may finish beside the next": {setup: func(m *model) {
 			m.plan = silentFirst(true)
 			m.play(orrery.Job{Name: "mail", Schedule: "@every 15s", Executor: orrery.ExecutorHTTP, Overlap: orrery.OverlapSkip})
 		}},
-		"what is lost and exclusive must be gone": {tell: func(m *model) {
+		"a lost exclusive attempt must have ended": {setup: func(m *model) {
 			m.plan = silentFirst(true)
 			m.play(orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell", Overlap: orrery.OverlapSkip})
-		}, breach: "execution 2 of copy ran on m1 at 00:00:30.010, while 1 ran on m1"},
-		"what is lost and was free to overlap may go on": {tell: func(m *model) {
+		}, violation: "execution 2 of copy ran on m1 at 00:00:30.010, while 1 ran on m1"},
+		"a lost attempt that could overlap may continue": {setup: func(m *model) {
 			m.plan = silentFirst(true)
 			j := orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
 			m.with(j, 20*s)
@@ -165,8 +165,8 @@ func TestNoOverlap(t *testing.T) {
 			m.put(j)
 			m.plan = takes(s)
 			m.heal()
-		}, judged: 2},
-		"another job is not to be judged": {tell: func(m *model) {
+		}, checks: 2},
+		"other jobs are not checked": {setup: func(m *model) {
 			overlapping(orrery.Job{Overlap: orrery.OverlapSkip})(m)
 			m.put(orrery.Job{Name: "quiet", Schedule: "@every 15s", Overlap: orrery.OverlapSkip})
 			m.plan = takes(s)
@@ -200,70 +200,70 @@ func TestRetriesBounded(t *testing.T) {
 			}))
 		}
 	}
-	judgeStories(t, "retries-bounded", map[string]story{
-		"two retries after their back-offs": {tell: retried("", nil), judged: 3},
-		"retried after a loss": {tell: func(m *model) {
+	runCases(t, "retries-bounded", map[string]testCase{
+		"two retries after their back-offs": {setup: retried("", nil), checks: 3},
+		"retried after a loss": {setup: func(m *model) {
 			m.plan = silentFirst(false)
 			m.play(flaky)
-		}, judged: 2},
-		"for ever":      {tell: retried("retry-for-ever", nil), breach: "attempt 1.0.4 of flaky was assigned at 00:01:39.185, but the job has 2 retries"},
-		"at once":       {tell: retried("no-backoff", nil), breach: "attempt 1.0.2 of flaky was assigned at 00:01:02.020, 0s after attempt 1.0.1 was over; the back-off is "},
-		"at its stamps": {tell: retried("", nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(s) })), breach: "after attempt 1.0.1 was over; the back-off is"},
-		"the clocks of two leaders differ": {tell: func(m *model) {
+		}, checks: 2},
+		"unlimited":     {setup: retried("retry-for-ever", nil), violation: "attempt 1.0.4 of flaky was assigned at 00:01:39.185, but the job has 2 retries"},
+		"at once":       {setup: retried("no-backoff", nil), violation: "attempt 1.0.2 of flaky was assigned at 00:01:02.020, 0s after attempt 1.0.1 was over; the back-off is "},
+		"at its stamps": {setup: retried("", nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(s) })), violation: "after attempt 1.0.1 was over; the back-off is"},
+		"the clocks of two leaders differ": {setup: func(m *model) {
 			m.plan = fails
 			m.with(flaky, 65*s)
 			m.elect("m2")
 			m.heal()
 			nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(s) })(m)
-		}, judged: 3},
-		"the clock of the next leader is an hour behind": {tell: func(m *model) {
+		}, checks: 3},
+		"the clock of the next leader is an hour behind": {setup: func(m *model) {
 			m.plan = fails
 			m.with(flaky, 65*s)
 			m.elect("m2")
 			m.heal()
 			nth(store.EventAttemptAssigned, 2, func(e *orrerypb.Event) { e.AtNs -= int64(time.Hour) })(m)
-		}, judged: 3},
-		"after a success": {tell: retried("", nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeSucceeded) })),
-			breach: "although attempt 1.0.1 had succeeded"},
-		"after a loss that it does not retry": {tell: func(m *model) {
+		}, checks: 3},
+		"after a success": {setup: retried("", nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeSucceeded) })),
+			violation: "although attempt 1.0.1 had succeeded"},
+		"after a loss that it does not retry": {setup: func(m *model) {
 			j := flaky
 			j.Retry.On = orrery.RetryOnFailure
 			m.plan = fails
 			m.play(j)
 			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeLost) })(m)
-		}, breach: "although attempt 1.0.1 had been lost"},
-		"after a loss that is the end": {tell: func(m *model) {
+		}, violation: "although attempt 1.0.1 had been lost"},
+		"after a loss that is the end": {setup: func(m *model) {
 			j := flaky
 			j.OnLost = orrery.OnLostFail
 			m.plan = fails
 			m.play(j)
 			nth(store.EventAttemptEnded, 1, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeLost) })(m)
-		}, breach: "although attempt 1.0.1 had been lost"},
-		"before the former had ended": {tell: retried("", func(m *model) {
+		}, violation: "although attempt 1.0.1 had been lost"},
+		"before the former had ended": {setup: retried("", func(m *model) {
 			m.events(dropped(store.EventAttemptEnded, func(e *orrerypb.Event) bool { return e.GetAttempt().GetN() == 1 }))
-		}), breach: "before attempt 1.0.1 had ended or was declared lost"},
-		"while the former ran": {tell: retried("", func(m *model) {
+		}), violation: "before attempt 1.0.1 had ended or was declared lost"},
+		"while the former ran": {setup: retried("", func(m *model) {
 			m.process(1, 0, 1).Ended = m.process(1, 0, 2).Started + s
-		}), breach: "and ran from 00:01:0"},
-		"without the one before": {tell: retried("", func(m *model) {
+		}), violation: "and ran from 00:01:0"},
+		"without the one before": {setup: retried("", func(m *model) {
 			m.events(dropped(store.EventAttemptAssigned, func(e *orrerypb.Event) bool { return e.GetAttempt().GetN() == 2 }))
-		}), breach: "attempt 1.0.3 of flaky was assigned at"},
-		"after a cancel": {tell: retried("", func(m *model) {
+		}), violation: "attempt 1.0.3 of flaky was assigned at"},
+		"after a cancel": {setup: retried("", func(m *model) {
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
 				if e.GetKind() == store.EventAttemptEnded && e.GetAttempt().GetN() == 1 {
 					return []*orrerypb.Event{{Kind: store.EventCancelling, Execution: e.Execution, Uid: e.Uid, Job: e.Job, AtNs: e.AtNs}, e}
 				}
 				return []*orrerypb.Event{e}
 			})
-		}), breach: "after the execution was cancelled at 00:01:02.020"},
-		"after a delete": {tell: retried("", func(m *model) {
+		}), violation: "after the execution was cancelled at 00:01:02.020"},
+		"after a delete": {setup: retried("", func(m *model) {
 			m.events(func(c *Commit, e *orrerypb.Event) []*orrerypb.Event {
 				if e.GetKind() == store.EventAttemptEnded && e.GetAttempt().GetN() == 1 {
 					return []*orrerypb.Event{e, {Kind: store.EventJobDeleted, Uid: e.Uid, Job: e.Job, AtNs: e.AtNs}}
 				}
 				return []*orrerypb.Event{e}
 			})
-		}), breach: "after the job was deleted at 00:01:02.020"},
+		}), violation: "after the job was deleted at 00:01:02.020"},
 	})
 }
 
@@ -284,18 +284,18 @@ func TestTargetsRespected(t *testing.T) {
 			placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil)(m)
 		}
 	}
-	judgeStories(t, "targets-respected", map[string]story{
-		"one of all":              {tell: placed(nil, orrery.TargetsOne, nil), judged: 6},
-		"two of those that match": {tell: placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil), judged: 9},
-		"as many as there are":    {tell: placed(map[string]string{"role": "work:7"}, orrery.TargetsOne, nil), judged: 9},
-		"all that match":          {tell: placed(map[string]string{"role": "web"}, orrery.TargetsAll, nil), judged: 12},
-		"a member that does not match": {tell: placed(map[string]string{"role": "web"}, orrery.TargetsOne, func(m *model) {
+	runCases(t, "targets-respected", map[string]testCase{
+		"one of all":              {setup: placed(nil, orrery.TargetsOne, nil), checks: 6},
+		"two of those that match": {setup: placed(map[string]string{"role": "web:2"}, orrery.TargetsOne, nil), checks: 9},
+		"as many as there are":    {setup: placed(map[string]string{"role": "work:7"}, orrery.TargetsOne, nil), checks: 9},
+		"all that match":          {setup: placed(map[string]string{"role": "web"}, orrery.TargetsAll, nil), checks: 12},
+		"a member that does not match": {setup: placed(map[string]string{"role": "web"}, orrery.TargetsOne, func(m *model) {
 			m.process(2, 0, 1).Member = "m5"
-		}), breach: "attempt 2.0.1 of sweep ran on m5 at 00:00:41.010, which does not match map[role:web]"},
-		"more than were asked for":          {tell: choose("m1", "m2", "m3"), breach: "execution 1 of sweep was begun on 3 members at 00:00:21 ([m1 m2 m3]); 2 were requested of 3 that match"},
-		"two slots on one member":           {tell: choose("m1", "m1"), breach: "execution 1 of sweep has two slots on m1"},
-		"fewer, and all members were there": {tell: choose("m1"), breach: "was begun on 1 members at 00:01:01 ([m1]); 2 were requested of 3 that match"},
-		"fewer, in the midst of faults": {tell: func(m *model) {
+		}), violation: "attempt 2.0.1 of sweep ran on m5 at 00:00:41.010, which does not match map[role:web]"},
+		"more than were asked for":          {setup: choose("m1", "m2", "m3"), violation: "execution 1 of sweep was started on 3 members at 00:00:21 ([m1 m2 m3]); 2 were requested of 3 that match"},
+		"two slots on one member":           {setup: choose("m1", "m1"), violation: "execution 1 of sweep has two slots on m1"},
+		"fewer, and all members were there": {setup: choose("m1"), violation: "was started on 1 members at 00:01:01 ([m1]); 2 were requested of 3 that match"},
+		"fewer, during faults": {setup: func(m *model) {
 			m.choose = func(store.JobExecution, int) []string { return []string{"m1"} }
 			m.put(orrery.Job{Name: "sweep", Schedule: "@every 20s", Tags: map[string]string{"role": "web:2"}})
 			m.until(70 * time.Second)
@@ -312,39 +312,39 @@ func TestResultKept(t *testing.T) {
 		}
 	}
 	real := func(f func(*Process)) func(*model) { return kept(func(m *model) { f(m.process(3, 0, 1)) }) }
-	judgeStories(t, "result-kept", map[string]story{
-		"of each":                                 {tell: kept(func(*model) {}), judged: 14},
-		"of a failure":                            {tell: func(m *model) { m.plan = fails; kept(func(*model) {})(m) }, judged: 14},
-		"of one that comes late":                  {tell: func(m *model) { m.plan = silentFirst(false); m.put(flaky); m.heal() }},
-		"of one that was killed":                  {tell: func(m *model) { m.plan = takes(20 * s); m.put(backup); m.until(12 * s); m.cancel(1); m.heal() }},
-		"the output is another":                   {tell: real(func(p *Process) { p.Result.Output = []byte("else") }), breach: "attempt 3.0.1 of backup was recorded at 00:00:31.020 with the output \"backup 3.1\" (10 bytes), but its process wrote \"else\" (4 bytes)"},
-		"the output was cut":                      {tell: real(func(p *Process) { p.Result.Truncated = true }), breach: "with the output"},
-		"it had failed":                           {tell: real(func(p *Process) { p.Result.Succeeded, p.Result.ExitCode, p.Result.Reason = false, 3, orrery.ReasonExit }), breach: "with the end \"succeeded\", but its process ended with \"exit 3\""},
-		"it ran for longer":                       {tell: real(func(p *Process) { p.Result.Finished = p.Result.Finished.Add(s) }), breach: "with a run of 1s, but its process ran for 2s"},
-		"it ran on":                               {tell: real(func(p *Process) { p.Ended = -1 }), breach: "as ended, but its process on m1 ran from 00:00:30.010 on"},
-		"its machine lost power":                  {tell: real(func(p *Process) { p.PowerLost, p.Result = true, orrery.Result{} }), breach: "as succeeded, but its process died at 00:00:31.010 with the power of m1"},
-		"its machine lost power when it had told": {tell: real(func(p *Process) { p.PowerLost = true }), judged: 14},
-		"nothing of it ever ran":                  {tell: kept(func(m *model) { m.Processes = m.Processes[:3] }), breach: "attempt 4.0.1 of backup was recorded at 00:00:41.020 as succeeded, but no process of it ever ran"},
-		"the outcome is another": {tell: kept(func(m *model) {
+	runCases(t, "result-kept", map[string]testCase{
+		"of each":                                 {setup: kept(func(*model) {}), checks: 14},
+		"of a failure":                            {setup: func(m *model) { m.plan = fails; kept(func(*model) {})(m) }, checks: 14},
+		"of one that comes late":                  {setup: func(m *model) { m.plan = silentFirst(false); m.put(flaky); m.heal() }},
+		"of one that was killed":                  {setup: func(m *model) { m.plan = takes(20 * s); m.put(backup); m.until(12 * s); m.cancel(1); m.heal() }},
+		"the output differs":                      {setup: real(func(p *Process) { p.Result.Output = []byte("else") }), violation: "attempt 3.0.1 of backup was recorded at 00:00:31.020 with the output \"backup 3.1\" (10 bytes), but its process wrote \"else\" (4 bytes)"},
+		"the output was cut":                      {setup: real(func(p *Process) { p.Result.Truncated = true }), violation: "with the output"},
+		"it had failed":                           {setup: real(func(p *Process) { p.Result.Succeeded, p.Result.ExitCode, p.Result.Reason = false, 3, orrery.ReasonExit }), violation: "with the end \"succeeded\", but its process ended with \"exit 3\""},
+		"it ran for longer":                       {setup: real(func(p *Process) { p.Result.Finished = p.Result.Finished.Add(s) }), violation: "with a run of 1s, but its process ran for 2s"},
+		"it kept running":                         {setup: real(func(p *Process) { p.Ended = -1 }), violation: "as ended, but its process on m1 ran from 00:00:30.010 on"},
+		"its machine lost power":                  {setup: real(func(p *Process) { p.PowerLost, p.Result = true, orrery.Result{} }), violation: "as succeeded, but its process died at 00:00:31.010 in a power loss on m1"},
+		"its machine lost power after the report": {setup: real(func(p *Process) { p.PowerLost = true }), checks: 14},
+		"no process ever ran":                     {setup: kept(func(m *model) { m.Processes = m.Processes[:3] }), violation: "attempt 4.0.1 of backup was recorded at 00:00:41.020 as succeeded, but it never had a process"},
+		"the outcome differs": {setup: kept(func(m *model) {
 			m.events(changed(store.EventAttemptEnded, func(e *orrerypb.Event) { e.Outcome = uint32(orrery.OutcomeFailed) }))
-		}), breach: "with outcome 2, but its process succeeded"},
-		"the power took it":    {tell: powerLoss(orrery.ReasonRestarted), judged: 1},
-		"the power is not why": {tell: powerLoss(orrery.ReasonExit), breach: "died at 00:00:10.510 with the power of m1"},
-		"it ended on a member that was left broken": {tell: kept(func(m *model) {
+		}), violation: "with outcome 2, but its process succeeded"},
+		"killed by a power loss":           {setup: powerLoss(orrery.ReasonRestarted), checks: 1},
+		"a power loss recorded as an exit": {setup: powerLoss(orrery.ReasonExit), violation: "died at 00:00:10.510 in a power loss on m1"},
+		"it ended on a member that was left broken": {setup: kept(func(m *model) {
 			m.Core = []string{"m2", "m3"}
 			m.Commits = slices.DeleteFunc(m.Commits, func(c Commit) bool {
 				return c.Entry.Commands[0].GetFinish() != nil && c.Entry.Commands[0].GetFinish().Items[0].Attempt.Execution == 2
 			})
-		}), judged: 1},
-		"it was never committed": {tell: kept(func(m *model) {
+		}), checks: 1},
+		"it was never committed": {setup: kept(func(m *model) {
 			m.Commits = slices.DeleteFunc(m.Commits, func(c Commit) bool {
 				return c.Entry.Commands[0].GetFinish() != nil && c.Entry.Commands[0].GetFinish().Items[0].Attempt.Execution == 2
 			})
-		}), breach: "attempt 2.0.1 of backup ended on m1 at 00:00:21.010 (succeeded), but its result was never committed; the run ended at 00:01:15"},
-		"it was committed and ignored": {tell: kept(func(m *model) {
+		}), violation: "attempt 2.0.1 of backup ended on m1 at 00:00:21.010 (succeeded), but its result was never committed; the run ended at 00:01:15"},
+		"it was committed and ignored": {setup: kept(func(m *model) {
 			m.events(dropped(store.EventAttemptEnded, func(e *orrerypb.Event) bool { return e.GetExecution() == 2 }))
-		}), breach: "the result of attempt 2.0.1 of backup was committed at 00:00:21.020 but not recorded"},
-		"one that ends at the very end may be on its way": {tell: func(m *model) {
+		}), violation: "the result of attempt 2.0.1 of backup was committed at 00:00:21.020 but not recorded"},
+		"one that ends at the very end may be on its way": {setup: func(m *model) {
 			m.plan = takes(105 * s)
 			m.with(flaky, s)
 			m.heal()
@@ -353,8 +353,7 @@ func TestResultKept(t *testing.T) {
 	})
 }
 
-// powerLoss ends a process with its machine; what its member says of it later has a
-// reason.
+// powerLoss kills a process with its machine. Its member later reports the given reason.
 func powerLoss(reason orrery.Reason) func(*model) {
 	return func(m *model) {
 		m.with(backup, 10*time.Second+500*time.Millisecond+travels)

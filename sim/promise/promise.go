@@ -21,28 +21,28 @@ type Promise struct {
 // All lists the promises in the order of reports. None can be kept by doing nothing:
 // those that require progress require it after the cluster was healed and has settled.
 var All = []Promise{
-	promised("every-due-decided-once", "each due time of each enabled job has exactly one decision: an execution, or a skip with a reason that its policy allows", everyDueDecidedOnce),
-	promised("calendar", "due times match the calendar and the clock of the job's time zone", calendar),
-	promised("revision-atomic", "each due time is decided under exactly one version of its job, and an edit neither doubles nor loses the one at the boundary", revisionAtomic),
-	promised("clocks-do-no-harm", "a wrong clock makes no due time fire twice or early, and leaves none undecided", clocksDoNoHarm),
-	promised("one-attempt-at-a-time", "an attempt is started at most once, after it was committed, and two attempts of one slot never run at once", oneAttemptAtATime),
-	promised("no-overlap", "executions of a job never run at once beyond what its overlap policy allows", noOverlap),
-	promised("retries-bounded", "attempts ≤ 1 + retries; each starts only after the previous one ended or was declared lost, and after the back-off", retriesBounded),
-	promised("chain-once", "each qualifying parent execution has exactly one decision for each child, and the child starts only after the parent ended", chainOnce),
-	promised("result-kept", "each attempt's recorded outcome and output equal what its process did, and none is left out", resultKept),
-	promised("targets-respected", "attempts run only on members that match, and on as many as were asked for", targetsRespected),
-	promised("timely", "whenever a majority of the servers is connected and a matching member has room, due work starts in time, and keeps to its limits", fromOutside),
-	promised("acked-is-durable", "a change that a client was told is done happened exactly once, and one that it was told did not happen did not", ackedIsDurable),
-	promised("jobs-linearizable", "writes and consistent reads of each job take effect in one order, each between its request and its answer", jobsLinearizable),
-	promised("states-agree", "servers at the same applied index have the same state, and a restored snapshot equals the replayed log", statesAgree),
-	promised("one-leader-per-term", "a term has at most one leader", oneLeaderPerTerm),
-	promised("nothing-forged", "altered frames and frames from strangers have no effect, and nothing happens that was not requested", nothingForged),
-	promised("log-matching", "logs that have an entry of one index and term have the same entry and the same below it, and what was committed is what was logged", logMatching),
-	promised("bounded", "mailboxes, timers, logs, disks and the state stay within fixed bounds", bounded),
-	promised("notified", "each start, end and problem of an execution that a receiver asked for is reported at least once, and leaves the outbox only then", notified),
-	promised("counted", "each job's counts of its outcomes are correct", counted),
-	promised("own-promises", "what the scenario promises of its own jobs holds", fromOutside),
-	promised("calm", "soon after the last fault the cluster is calm, and it stays calm", calm),
+	newPromise("every-due-decided-once", "each due time of each enabled job has exactly one decision: an execution, or a skip with a reason that its policy allows", everyDueDecidedOnce),
+	newPromise("calendar", "due times match the calendar in the job's time zone", calendar),
+	newPromise("revision-atomic", "each due time is decided under exactly one version of its job, and an edit neither duplicates nor loses one", revisionAtomic),
+	newPromise("clocks-do-no-harm", "a wrong clock never makes a due time fire twice or early, or stay undecided", clocksDoNoHarm),
+	newPromise("one-attempt-at-a-time", "an attempt starts at most once, after it was committed, and two attempts of one slot never overlap", oneAttemptAtATime),
+	newPromise("no-overlap", "a job never has more concurrent executions than its overlap policy allows", noOverlap),
+	newPromise("retries-bounded", "attempts ≤ 1 + retries; each starts only after the previous one ended or was declared lost, and after the back-off", retriesBounded),
+	newPromise("chain-once", "each qualifying parent execution has exactly one decision for each child, and the child starts only after the parent ended", chainOnce),
+	newPromise("result-kept", "the recorded outcome and output of each attempt match its process, and no result is lost", resultKept),
+	newPromise("targets-respected", "attempts run only on matching members, and on as many as requested", targetsRespected),
+	newPromise("timely", "whenever a majority of the servers is connected and a matching member has a free slot, due work starts in time and obeys its time limits", needsScenario),
+	newPromise("acked-is-durable", "confirmed changes are never lost or applied twice, and rejected ones are never applied", ackedIsDurable),
+	newPromise("jobs-linearizable", "writes and consistent reads of each job take effect in one order, each between its request and its answer", jobsLinearizable),
+	newPromise("states-agree", "servers at the same applied index have the same state, and a restored snapshot equals the replayed log", statesAgree),
+	newPromise("one-leader-per-term", "a term has at most one leader", oneLeaderPerTerm),
+	newPromise("nothing-forged", "corrupted frames and frames from other clusters have no effect, and nothing happens that was not requested", nothingForged),
+	newPromise("log-matching", "logs that share an entry's index and term are identical up to that entry, and committed entries match the logs", logMatching),
+	newPromise("bounded", "mailboxes, timers, logs, disks and the state stay within fixed bounds", bounded),
+	newPromise("notified", "each requested notification is delivered at least once before it leaves the outbox", notified),
+	newPromise("counted", "each job's counts of successes and errors are correct", counted),
+	newPromise("own-promises", "the scenario's promises about its jobs hold", needsScenario),
+	newPromise("calm", "the cluster settles soon after the last fault, and stays stable", calm),
 }
 
 // Find returns the promise of that name.
@@ -54,10 +54,10 @@ func Find(name string) (Promise, bool) {
 	return All[i], true
 }
 
-// promised returns a promise with the given checker.
-func promised(name, sentence string, judge func(*trial)) Promise {
+// newPromise returns a promise with the given checker.
+func newPromise(name, sentence string, judge func(*checker)) Promise {
 	return Promise{Name: name, Sentence: sentence, Check: func(h *History, p Params) Verdict {
-		t := &trial{History: h, params: p}
+		t := &checker{History: h, params: p}
 		judge(t)
 		return t.verdict(name)
 	}}
@@ -76,53 +76,53 @@ func CalmBound(cfg orrery.ClusterConfig, p Params) time.Duration {
 	return 20*time.Second + cfg.LostAfter + cfg.MisfireAfter
 }
 
-// underWay returns how long before the end of a run required actions may still be in
+// inProgressMargin returns how long before the end of a run required actions may still be in
 // progress in a calm cluster: a due time is not late before MisfireAfter, and lost frames
 // are sent again within a few heartbeats.
-func underWay(cfg orrery.ClusterConfig) time.Duration {
+func inProgressMargin(cfg orrery.ClusterConfig) time.Duration {
 	cfg = cfg.WithDefaults()
 	return cfg.MisfireAfter + 5*cfg.HeartbeatEvery
 }
 
-// horizon returns the time up to which everything required must have been done at the end
+// requiredUntil returns the time up to which everything required must have been done at the end
 // of the run. It is negative for a run that was stopped, perhaps during a fault.
-func (h *History) horizon() time.Duration {
+func (h *History) requiredUntil() time.Duration {
 	if h.Stopped {
 		return -1
 	}
-	return h.End - underWay(h.Config)
+	return h.End - inProgressMargin(h.Config)
 }
 
-// fromOutside stands for the checkers of timely and own-promises, which need the scenario: see package blackbox.
-func fromOutside(t *trial) {
-	t.notes = append(t.notes, "the whole of it: there is no scenario")
+// needsScenario is a placeholder for the checkers of timely and own-promises, which need the scenario: see package blackbox.
+func needsScenario(t *checker) {
+	t.notes = append(t.notes, "there is no scenario")
 }
 
 // maxEvidence limits the evidence in a verdict. A broken rule may cause hundreds of
 // violations; after the first ones, only their number is shown.
 const maxEvidence = 10
 
-// trial is the state of judging a promise.
-type trial struct {
+// checker is the state of checking one promise.
+type checker struct {
 	*History
 	params Params
-	judged int
+	checks int
 	found  []Evidence
 	notes  []string
 }
 
-// breach records evidence against the promise.
-func (t *trial) breach(at time.Duration, format string, args ...any) {
+// violation records evidence against the promise.
+func (t *checker) violation(at time.Duration, format string, args ...any) {
 	t.found = append(t.found, Evidence{At: at, Text: fmt.Sprintf(format, args...)})
 }
 
-// concerns reports whether a job is to be judged.
-func (t *trial) concerns(job string) bool {
+// covers reports whether a job is to be checked.
+func (t *checker) covers(job string) bool {
 	return len(t.params.Jobs) == 0 || slices.Contains(t.params.Jobs, job)
 }
 
-func (t *trial) verdict(name string) Verdict {
-	v := Conclude(name, t.judged, t.found)
+func (t *checker) verdict(name string) Verdict {
+	v := Conclude(name, t.checks, t.found)
 	v.Notes = t.notes
 	return v
 }
@@ -164,13 +164,13 @@ func (h *History) wall(stamp int64) time.Duration {
 // stamp is the inverse of wall.
 func (h *History) stamp(at time.Duration) int64 { return h.Start.Add(at).UnixNano() }
 
-// Panics judges the promise no-panic: no actor panics. It is not in All, because no
+// Panics checks the promise no-panic: no actor panics. It is not in All, because no
 // scenario can waive it.
 func Panics(h *History) Verdict {
-	t := &trial{History: h, judged: len(h.Members)}
+	t := &checker{History: h, checks: len(h.Members)}
 	for _, p := range h.Panics {
 		reason, _, _ := strings.Cut(p.Reason, "\n") // the rest is the stack
-		t.breach(p.At, "the %s of %s panicked at %s: %s", p.Actor, p.Member, moment(p.At), reason)
+		t.violation(p.At, "the %s of %s panicked at %s: %s", p.Actor, p.Member, moment(p.At), reason)
 	}
 	return t.verdict("no-panic")
 }

@@ -2,17 +2,17 @@ package promise
 
 // oneLeaderPerTerm checks that no term has two leaders. Two servers may both believe they
 // lead, as a deposed leader may not know it yet, but never in the same term.
-func oneLeaderPerTerm(t *trial) {
+func oneLeaderPerTerm(t *checker) {
 	first := map[uint64]Leadership{}
 	for _, l := range t.Leaders {
-		t.judged++
+		t.checks++
 		other, known := first[l.Term]
 		if !known {
 			first[l.Term] = l
 			continue
 		}
 		if other.Member != l.Member {
-			t.breach(l.From, "%s led in term %d from %s, and so did %s from %s",
+			t.violation(l.From, "%s led in term %d from %s, and so did %s from %s",
 				l.Member, l.Term, moment(l.From), other.Member, moment(other.From))
 		}
 	}
@@ -22,13 +22,13 @@ func oneLeaderPerTerm(t *trial) {
 // with the same index and term, that entry and all before it are the same. It is enough to
 // compare each entry and the term of the previous one, because the previous entry is
 // compared in turn. Committed entries must also be those in the logs.
-func logMatching(t *trial) {
+func logMatching(t *checker) {
 	logged := make(map[entryKey]*Logged, len(t.Logged))
 	for i := range t.Logged {
 		e := &t.Logged[i]
-		t.judged++
+		t.checks++
 		if e.PrevTerm > e.Term {
-			t.breach(e.At, "%s wrote entry %d of term %d after one of term %d, but terms only grow", e.Member, e.Index, e.Term, e.PrevTerm)
+			t.violation(e.At, "%s wrote entry %d of term %d after one of term %d, but terms only grow", e.Member, e.Index, e.Term, e.PrevTerm)
 		}
 		at := entryKey{e.Index, e.Term}
 		other := logged[at]
@@ -36,22 +36,22 @@ func logMatching(t *trial) {
 			logged[at] = e
 			continue
 		}
-		t.judgeEntries(other, e)
+		t.checkEntries(other, e)
 	}
 	if len(t.Logged) == 0 {
 		return
 	}
 	for i := range t.Commits {
 		c := &t.Commits[i]
-		t.judged++
+		t.checks++
 		e := logged[entryKey{c.Index, c.Term}]
 		switch {
 		case e == nil:
-			t.breach(c.At, "entry %d of term %d was committed at %s but is in no log", c.Index, c.Term, moment(c.At))
+			t.violation(c.At, "entry %d of term %d was committed at %s but is in no log", c.Index, c.Term, moment(c.At))
 		case c.At < e.At:
-			t.breach(c.At, "entry %d of term %d was committed at %s, before any server wrote it, which was at %s", c.Index, c.Term, moment(c.At), moment(e.At))
+			t.violation(c.At, "entry %d of term %d was committed at %s, before any server wrote it, which was at %s", c.Index, c.Term, moment(c.At), moment(e.At))
 		case c.EntryHash != 0 && c.EntryHash != e.EntryHash:
-			t.breach(c.At, "entry %d of term %d was committed at %s with content %016x; %s wrote content %016x",
+			t.violation(c.At, "entry %d of term %d was committed at %s with content %016x; %s wrote content %016x",
 				c.Index, c.Term, moment(c.At), c.EntryHash, e.Member, e.EntryHash)
 		}
 	}
@@ -60,14 +60,14 @@ func logMatching(t *trial) {
 // entryKey identifies an entry in a log.
 type entryKey struct{ index, term uint64 }
 
-// judgeEntries compares two variants of an entry with the same index and term.
-func (t *trial) judgeEntries(a, b *Logged) {
+// checkEntries compares two variants of an entry with the same index and term.
+func (t *checker) checkEntries(a, b *Logged) {
 	if a.EntryHash != b.EntryHash {
-		t.breach(b.At, "entry %d of term %d is %016x in the log of %s and %016x in that of %s",
+		t.violation(b.At, "entry %d of term %d is %016x in the log of %s and %016x in that of %s",
 			a.Index, a.Term, a.EntryHash, a.Member, b.EntryHash, b.Member)
 	}
 	if a.PrevTerm != b.PrevTerm {
-		t.breach(b.At, "before entry %d of term %d, there is term %d in the log of %s and term %d in that of %s",
+		t.violation(b.At, "before entry %d of term %d, there is term %d in the log of %s and term %d in that of %s",
 			a.Index, a.Term, a.PrevTerm, a.Member, b.PrevTerm, b.Member)
 	}
 }
@@ -78,7 +78,7 @@ const replay = "replay"
 // statesAgree compares the state hashes of all servers with that of the replay at the
 // same index, or with the first one reported if there is none. Since a state that differs
 // keeps differing, only the first index of each divergence is evidence.
-func statesAgree(t *trial) {
+func statesAgree(t *checker) {
 	expected := make(map[uint64]int, len(t.Commits)) // by index of the log, the position in the hashes
 	for i, s := range t.Hashes {
 		if known, ok := expected[s.Index]; !ok || s.Member == replay && t.Hashes[known].Member != replay {
@@ -92,18 +92,18 @@ func statesAgree(t *trial) {
 			continue
 		}
 		want := &t.Hashes[known]
-		t.judged++
+		t.checks++
 		differs := s.Hash != want.Hash
 		if differs && !apart[s.Member] {
-			t.breach(s.At, "%s has state %016x after %s %d, %s has %016x",
-				s.Member, s.Hash, wayTo(s), s.Index, want.Member, want.Hash)
+			t.violation(s.At, "%s has state %016x after %s %d, %s has %016x",
+				s.Member, s.Hash, originText(s), s.Index, want.Member, want.Hash)
 		}
 		apart[s.Member] = differs
 	}
 }
 
-// wayTo describes how a server reached its state.
-func wayTo(s StateHash) string {
+// originText describes how a server reached its state.
+func originText(s StateHash) string {
 	if s.Restored {
 		return "restoring the snapshot at index"
 	}

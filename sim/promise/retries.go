@@ -9,87 +9,87 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// retriesBounded judges each retry, and what follows each attempt.
-func retriesBounded(t *trial) {
-	held := t.heldUp()
+// retriesBounded checks each retry, and what follows each attempt.
+func retriesBounded(t *checker) {
+	held := t.stallCheck()
 	for _, x := range t.ledger().executions {
-		if x.version == nil || !t.concerns(x.job.name) {
+		if x.version == nil || !t.covers(x.job.name) {
 			continue
 		}
 		for _, a := range x.attempts {
-			t.judged++
-			t.judgeRetry(x, a)
-			t.judgePatience(x, a)
-			held.judge(x, a)
+			t.checks++
+			t.checkRetry(x, a)
+			t.checkLostAfter(x, a)
+			held.check(x, a)
 		}
 	}
 	for _, fence := range slices.Sorted(maps.Keys(t.ledger().byFence)) {
-		if a := t.ledger().byFence[fence]; a.denied.happened() && a.x.version != nil && t.concerns(a.x.job.name) {
-			t.judgeRetry(a.x, a) // it never started, and was assigned all the same
+		if a := t.ledger().byFence[fence]; a.withdrawn.happened() && a.x.version != nil && t.covers(a.x.job.name) {
+			t.checkRetry(a.x, a) // it never started, but was assigned
 		}
 	}
 }
 
-func (t *trial) judgeRetry(x *execution, a *attempt) {
-	wrong := func(format string, args ...any) {
+func (t *checker) checkRetry(x *execution, a *attempt) {
+	fail := func(format string, args ...any) {
 		args = append([]any{a.id, x.job.name, moment(a.assigned.at)}, args...)
-		t.breach(a.assigned.at, "attempt %v of %s was assigned at %s, "+format, args...)
+		t.violation(a.assigned.at, "attempt %v of %s was assigned at %s, "+format, args...)
 	}
 	retry := x.version.def.Retry
 	switch former := a.slotBefore(); {
 	case a.id.N > 1+retry.Max:
-		wrong("but the job has %d retries", retry.Max)
+		fail("but the job has %d retries", retry.Max)
 	case a.id.N == 1 && former == nil:
 	case former == nil:
-		wrong("without an attempt %d before it", a.id.N-1)
+		fail("without an attempt %d before it", a.id.N-1)
 	case !former.over().before(a.assigned):
-		wrong("before attempt %v had ended or was declared lost", former.id)
+		fail("before attempt %v had ended or was declared lost", former.id)
 	case !retry.Again(former.id.N, former.outcome), former.outcome == orrery.OutcomeLost && x.version.def.OnLost == orrery.OnLostFail:
-		wrong("although attempt %v had %s", former.id, outcomeText(former.outcome))
+		fail("although attempt %v had %s", former.id, outcomeText(former.outcome))
 	case x.closed.before(a.assigned):
-		wrong("after the execution had closed")
-	case x.barred.before(a.assigned):
-		wrong("after the execution was cancelled at %s", moment(x.barred.at))
+		fail("after the execution had closed")
+	case x.cancelled.before(a.assigned):
+		fail("after the execution was cancelled at %s", moment(x.cancelled.at))
 	case x.job.deleted.before(a.assigned):
-		wrong("after the job was deleted at %s", moment(x.job.deleted.at))
+		fail("after the job was deleted at %s", moment(x.job.deleted.at))
 	default:
-		t.judgeSpacing(former, a, retry, wrong)
+		t.checkSpacing(former, a, retry, fail)
 	}
 }
 
-// judgePatience checks that an attempt is not given up too early because its member is
+// checkLostAfter checks that an attempt is not declared lost too early because its member is
 // silent. The member had been heard from shortly before the assignment, so most of the
 // silence must come after it; half of it is allowed for messages in transit.
-func (t *trial) judgePatience(x *execution, a *attempt) {
+func (t *checker) checkLostAfter(x *execution, a *attempt) {
 	if !a.lost.happened() || a.lostFor != orrery.ReasonSilent || a.lost.term != a.assigned.term {
 		return
 	}
 	lostAfter := t.Config.WithDefaults().LostAfter
 	if silence := time.Duration(a.lost.stamp - a.assigned.stamp); silence < lostAfter/2 {
-		t.breach(a.lost.at, "attempt %v of %s was given up at %s because of the silence of %s, %v after it was assigned; lost_after is %v",
+		t.violation(a.lost.at, "attempt %v of %s was declared lost at %s because %s was silent, %v after it was assigned; lost_after is %v",
 			a.id, x.job.name, moment(a.lost.at), a.member, silence, lostAfter)
 	}
 }
 
-// judgeSpacing checks the back-off between two attempts, from its start to the next
+// checkSpacing checks the back-off between two attempts, from its start to the next
 // assignment, and between the processes. A single leader measures it by its own stamps.
 // After a change of leader, the clocks may differ, and the cluster's time may have been set;
 // so either the stamps or the real time must show the back-off, within the normal
 // difference of clocks.
-func (t *trial) judgeSpacing(former, a *attempt, retry orrery.Retry, wrong func(string, ...any)) {
+func (t *checker) checkSpacing(former, a *attempt, retry orrery.Retry, fail func(string, ...any)) {
 	delay := retry.Delay(former.id.N, uint64(a.x.id)<<16|uint64(a.id.Slot))
 	spacing, tolerance := time.Duration(a.assigned.stamp-former.over().stamp), time.Duration(0)
 	if former.over().term != a.assigned.term || former.over().set != a.assigned.set {
 		spacing, tolerance = max(spacing, a.assigned.at-former.over().at), 2*t.Config.WithDefaults().MaxClockSkew
 	}
 	if spacing < delay-tolerance {
-		wrong("%v after attempt %v was over; the back-off is %v", spacing, former.id, delay)
+		fail("%v after attempt %v was over; the back-off is %v", spacing, former.id, delay)
 		return
 	}
 	l := t.ledger()
 	p, before := l.processOf(a.id, a.fence), l.processOf(former.id, former.fence)
 	if p != nil && before != nil && before.until() > p.Started && !t.lostBy(before, p.Started) {
-		wrong("and ran from %s on; attempt %v ran %s", moment(p.Started), former.id, t.span(before))
+		fail("and ran from %s on; attempt %v ran %s", moment(p.Started), former.id, t.span(before))
 	}
 }
 
@@ -109,23 +109,23 @@ func outcomeText(o orrery.Outcome) string {
 	return "not ended"
 }
 
-// This file checks that no member holds up an execution for good: when an attempt is over and
-// none is under way, the next one follows, or the execution ends.
+// The checks below make sure that no member stalls an execution: when an attempt has ended and no
+// other is in progress, the next one follows, or the execution ends.
 
-// heldUp judges the times in which nothing of an execution was under way.
-type heldUp struct {
-	*trial
-	from    time.Duration // since when the state ends what waits for a member that does not return
+// stallCheck checks the periods in which an execution had no attempt in progress.
+type stallCheck struct {
+	*checker
+	from    time.Duration // since when the state ends parts that wait for a member that does not return
 	servers spans         // when leaders may be late
 }
 
-func (t *trial) heldUp() heldUp {
-	return heldUp{t, t.raised(version6), t.troubled(t.hitsServer)}
+func (t *checker) stallCheck() stallCheck {
+	return stallCheck{t, t.raised(version6), t.excusedPeriods(t.hitsServer)}
 }
 
 // version6 of Apply has these changes: parts of an execution end if their member does not
-// return; attempts that never started are placed again; what can no longer start in time is
-// skipped.
+// return; attempts that never started are placed again; executions that can no longer start in
+// time are skipped.
 const version6 = 6
 
 // raised returns when the state had at least a version of Apply.
@@ -143,14 +143,14 @@ func (h *History) raised(version uint64) time.Duration {
 	return forever
 }
 
-// judge checks what follows an attempt.
-func (w heldUp) judge(x *execution, a *attempt) {
+// check checks what follows an attempt.
+func (w stallCheck) check(x *execution, a *attempt) {
 	over := a.over()
 	if !over.happened() || over.at < w.from || w.next(x, over) {
 		return
 	}
 	retry := x.version.def.Retry
-	within := retry.Delay(a.id.N, uint64(x.id)<<16|uint64(a.id.Slot)) + retry.Patience() + underWay(w.Config)
+	within := retry.Delay(a.id.N, uint64(x.id)<<16|uint64(a.id.Slot)) + retry.Patience() + inProgressMargin(w.Config)
 	late := w.servers.calm(over.at, within)
 	next := x.closed
 	for _, b := range x.attempts {
@@ -158,14 +158,14 @@ func (w heldUp) judge(x *execution, a *attempt) {
 			next = b.assigned
 		}
 	}
-	if next.happened() && next.at <= late || late >= w.horizon() || !w.tied(x) && !w.free(x, late-within, late) {
+	if next.happened() && next.at <= late || late >= w.requiredUntil() || !w.tied(x) && !w.free(x, late-within, late) {
 		return
 	}
-	w.breach(late, "nothing of execution %d of %s was under way from %s on, when attempt %v had %s; by %s no attempt followed, and it had not ended",
+	w.violation(late, "execution %d of %s had no attempt in progress from %s on, when attempt %v had %s; by %s it had neither retried nor ended",
 		x.id, x.job.name, moment(over.at), a.id, outcomeText(a.outcome), moment(late))
 }
 
-// calm returns the end of the first time of a length that is not in the spans.
+// calm returns the end of the first period of the given length, after from, that avoids the spans.
 func (s spans) calm(from, length time.Duration) time.Duration {
 	for _, busy := range s {
 		if busy.from <= from+length {
@@ -175,11 +175,11 @@ func (s spans) calm(from, length time.Duration) time.Duration {
 	return from + length
 }
 
-// next reports whether another attempt was under way when one was over. One that waits for a slot of its member
-// is, even if it is withdrawn later.
-func (w heldUp) next(x *execution, over point) bool {
+// next reports whether another attempt was in progress when one ended. Waiting for a slot on its member counts,
+// even if the attempt is withdrawn later.
+func (w stallCheck) next(x *execution, over point) bool {
 	waits := func(b *attempt) bool {
-		return b.assigned.seq <= over.seq && over.seq < b.denied.seq && w.full(b.member, over.at)
+		return b.assigned.seq <= over.seq && over.seq < b.withdrawn.seq && w.full(b.member, over.at)
 	}
 	return slices.ContainsFunc(x.withdrawn, waits) || slices.ContainsFunc(x.attempts, func(b *attempt) bool {
 		return b.assigned.seq <= over.seq && !(b.over().happened() && b.over().seq <= over.seq)
@@ -187,15 +187,15 @@ func (w heldUp) next(x *execution, over point) bool {
 }
 
 // tied reports whether each part of an execution may run on one member only.
-func (w heldUp) tied(x *execution) bool {
+func (w stallCheck) tied(x *execution) bool {
 	return x.cause == orrery.CauseBoot || x.placement.Targets == orrery.TargetsAll
 }
 
-// free reports whether a matching member had room for an execution all the time.
-func (w heldUp) free(x *execution, from, to time.Duration) bool {
+// free reports whether a matching member had a free slot throughout a period.
+func (w stallCheck) free(x *execution, from, to time.Duration) bool {
 	where := x.placement
 	return slices.ContainsFunc(w.Members, func(m Member) bool {
-		hits := w.troubled(func(f *Fault) bool { return len(f.Members) == 0 || slices.Contains(f.Members, m.Name) })
+		hits := w.excusedPeriods(func(f *Fault) bool { return len(f.Members) == 0 || slices.Contains(f.Members, m.Name) })
 		return m.Slots == 0 && where.Matches(m.Tags) && !hits.touch(from, to)
 	})
 }

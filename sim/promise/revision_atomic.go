@@ -13,8 +13,8 @@ import (
 // nothing due left before it, or sets a new one. So a due time that is lost, decided
 // twice or decided under two versions shows up as a head that does not follow from the
 // previous one, whatever the schedules are.
-func revisionAtomic(t *trial) {
-	w := &revisions{trial: t, jobs: map[orrery.UID]*revised{}}
+func revisionAtomic(t *checker) {
+	w := &revisions{checker: t, jobs: map[orrery.UID]*jobHead{}}
 	w.begin()
 	for i := range t.Commits {
 		c := &t.Commits[i]
@@ -27,21 +27,21 @@ func revisionAtomic(t *trial) {
 		}
 	}
 	for _, r := range t.ledger().revived {
-		if t.concerns(r.job.name) {
-			t.breach(r.at, "%s is ephemeral and was decided at %s; it had succeeded at %s", r.job.name, moment(r.at), moment(r.over.at))
+		if t.covers(r.job.name) {
+			t.violation(r.at, "%s is ephemeral and was decided at %s; it had succeeded at %s", r.job.name, moment(r.at), moment(r.over.at))
 		}
 	}
 }
 
 // revisions has the heads of all jobs at a point of the log.
 type revisions struct {
-	*trial
-	jobs  map[orrery.UID]*revised
-	bases map[headTaken][]uint64 // for the current commit: the versions for which its commands decide
+	*checker
+	jobs  map[orrery.UID]*jobHead
+	bases map[headKey][]uint64 // for the current commit: the versions for which its commands decide
 }
 
-// revised is a job with its current version.
-type revised struct {
+// jobHead is a job with its current version.
+type jobHead struct {
 	version  uint64
 	disabled bool
 	deleted  time.Duration
@@ -51,22 +51,22 @@ type revised struct {
 	under    uint64
 }
 
-// headTaken is a head decided by a command.
-type headTaken struct {
+// headKey is a head decided by a command.
+type headKey struct {
 	uid orrery.UID
 	due int64
 }
 
 // basesOf returns the versions for which the commands of a commit decide heads. This
 // includes refused decisions, which does no harm.
-func basesOf(c *Commit) map[headTaken][]uint64 {
-	var bases map[headTaken][]uint64
+func basesOf(c *Commit) map[headKey][]uint64 {
+	var bases map[headKey][]uint64
 	add := func(uid, version uint64, d *orrerypb.Decision) {
 		if d.GetDueNs() != 0 {
 			if bases == nil {
-				bases = map[headTaken][]uint64{}
+				bases = map[headKey][]uint64{}
 			}
-			at := headTaken{orrery.UID(uid), d.GetDueNs()}
+			at := headKey{orrery.UID(uid), d.GetDueNs()}
 			bases[at] = append(bases[at], version)
 		}
 	}
@@ -95,7 +95,7 @@ func basesOf(c *Commit) map[headTaken][]uint64 {
 }
 
 func (w *revisions) event(c *Commit, e *orrerypb.Event) {
-	if !w.concerns(e.GetJob()) {
+	if !w.covers(e.GetJob()) {
 		return
 	}
 	switch e.GetKind() {
@@ -124,31 +124,31 @@ func (w *revisions) event(c *Commit, e *orrerypb.Event) {
 // written checks that everything due before a write was decided before it, under the
 // version that the write replaces.
 func (w *revisions) written(c *Commit, e *orrerypb.Event) {
-	w.judged++
+	w.checks++
 	j := w.jobs[orrery.UID(e.GetUid())]
 	switch {
 	case j == nil:
-		j = &revised{}
+		j = &jobHead{}
 		w.jobs[orrery.UID(e.GetUid())] = j
 	case j.gone:
-		w.breach(c.At, "%s was written at %s; it was deleted at %s", e.GetJob(), moment(c.At), moment(j.deleted))
-	case e.GetReason() == string(store.ReasonOver): // it is no longer due once it has succeeded
+		w.violation(c.At, "%s was written at %s; it was deleted at %s", e.GetJob(), moment(c.At), moment(j.deleted))
+	case e.GetReason() == string(orrery.ReasonOver): // it is no longer due once it has succeeded
 	case j.head != 0 && j.head <= e.GetAtNs():
-		w.breach(c.At, "%s was %s at %s, when the due time at %s of version %d was not decided",
-			e.GetJob(), deed(e.GetKind()), moment(c.At), moment(w.wall(j.head)), j.version)
+		w.violation(c.At, "%s was %s at %s, when the due time at %s of version %d was not decided",
+			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), j.version)
 	}
 	if e.GetKind() == store.EventJobDeleted {
 		j.gone, j.deleted, j.head = true, c.At, 0
 		return
 	}
 	if e.GetVersion() != j.version+1 {
-		w.breach(c.At, "%s was %s at %s as version %d, after version %d", e.GetJob(), deed(e.GetKind()), moment(c.At), e.GetVersion(), j.version)
+		w.violation(c.At, "%s was %s at %s as version %d, after version %d", e.GetJob(), writeVerb(e.GetKind()), moment(c.At), e.GetVersion(), j.version)
 	}
 	j.version, j.head = e.GetVersion(), e.GetNextNs()
 	j.disabled = e.GetKind() == store.EventJobDisabled || e.GetKind() == store.EventJobPut && w.putDisabled(c, e)
 	if j.head != 0 && (j.head <= j.latest || j.disabled) {
-		w.breach(c.At, "%s was %s at %s, and is due at %s next; its due times are decided up to %s",
-			e.GetJob(), deed(e.GetKind()), moment(c.At), moment(w.wall(j.head)), moment(w.wall(j.latest)))
+		w.violation(c.At, "%s was %s at %s, and is due at %s next; its due times are decided up to %s",
+			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), moment(w.wall(j.latest)))
 	}
 }
 
@@ -163,41 +163,41 @@ func (w *revisions) putDisabled(c *Commit, e *orrerypb.Event) bool {
 	return false
 }
 
-// decided judges one step of a head.
+// decided checks one step of a head.
 func (w *revisions) decided(c *Commit, e *orrerypb.Event) {
-	w.judged++
+	w.checks++
 	j := w.jobs[orrery.UID(e.GetUid())]
 	due := moment(w.wall(e.GetDueNs()))
 	switch {
 	case j == nil:
-		w.breach(c.At, "%s was decided from %s on at %s, but it was never written", e.GetJob(), due, moment(c.At))
+		w.violation(c.At, "%s was decided from %s on at %s, but it was never written", e.GetJob(), due, moment(c.At))
 		return
 	case j.gone:
-		w.breach(c.At, "%s was decided from %s on at %s; it was deleted at %s", e.GetJob(), due, moment(c.At), moment(j.deleted))
+		w.violation(c.At, "%s was decided from %s on at %s; it was deleted at %s", e.GetJob(), due, moment(c.At), moment(j.deleted))
 	case j.disabled:
-		w.breach(c.At, "%s was decided from %s on at %s, while it was disabled by version %d", e.GetJob(), due, moment(c.At), j.version)
+		w.violation(c.At, "%s was decided from %s on at %s, while it was disabled by version %d", e.GetJob(), due, moment(c.At), j.version)
 	case e.GetDueNs() <= j.latest:
-		w.breach(c.At, "%s was decided from %s on at %s under version %d; up to %s it was decided under version %d",
+		w.violation(c.At, "%s was decided from %s on at %s under version %d; up to %s it was decided under version %d",
 			e.GetJob(), due, moment(c.At), j.version, moment(w.wall(j.latest)), j.under)
 	case e.GetDueNs() != j.head:
-		w.breach(c.At, "%s was decided from %s on at %s, and its next due time was %s", e.GetJob(), due, moment(c.At), headText(w.History, j.head))
+		w.violation(c.At, "%s was decided from %s on at %s, and its next due time was %s", e.GetJob(), due, moment(c.At), headText(w.History, j.head))
 	default:
-		w.judgeBase(c, e, j)
+		w.checkBase(c, e, j)
 	}
 	j.head, j.under = e.GetNextNs(), j.version
 	j.latest = max(j.latest, e.GetDueNs(), e.GetSkippedToNs())
 }
 
-// judgeBase checks that a command for the current version is behind a decision.
-func (w *revisions) judgeBase(c *Commit, e *orrerypb.Event, j *revised) {
-	bases := w.bases[headTaken{orrery.UID(e.GetUid()), e.GetDueNs()}]
+// checkBase checks that a command for the current version is behind a decision.
+func (w *revisions) checkBase(c *Commit, e *orrerypb.Event, j *jobHead) {
+	bases := w.bases[headKey{orrery.UID(e.GetUid()), e.GetDueNs()}]
 	for _, version := range bases {
 		if version == j.version {
 			return
 		}
 	}
 	if len(bases) > 0 {
-		w.breach(c.At, "%s was decided from %s on at %s for version %d, while version %d was in force",
+		w.violation(c.At, "%s was decided from %s on at %s for version %d, while version %d was in force",
 			e.GetJob(), moment(w.wall(e.GetDueNs())), moment(c.At), bases[0], j.version)
 	}
 }
@@ -209,7 +209,7 @@ func (w *revisions) fired(c *Commit, e *orrerypb.Event) {
 		return // the decision reports it
 	}
 	if e.GetVersion() != j.version {
-		w.breach(c.At, "%s was fired for %s at %s under version %d, while version %d was in force",
+		w.violation(c.At, "%s was fired for %s at %s under version %d, while version %d was in force",
 			e.GetJob(), moment(w.wall(e.GetDueNs())), moment(c.At), e.GetVersion(), j.version)
 	}
 	j.latest = max(j.latest, e.GetDueNs())
@@ -222,8 +222,8 @@ func headText(h *History, head int64) string {
 	return moment(h.wall(head)).String()
 }
 
-// deed names the kind of a write.
-func deed(kind string) string {
+// writeVerb names the kind of a write.
+func writeVerb(kind string) string {
 	switch kind {
 	case store.EventJobDeleted:
 		return "deleted"

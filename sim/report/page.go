@@ -161,7 +161,7 @@ func payload(p *picture, run Run) (plain []byte, left []string, err error) {
 	if omitted > 0 {
 		left = append(left, fmt.Sprintf("the content of %d messages", omitted))
 	}
-	c := &columns{lanes: laneOf, words: words{numbers: map[string]uint64{}}}
+	c := &columns{lanes: laneOf, strings: stringTable{numbers: map[string]uint64{}}}
 	for i, r := range records {
 		c.add(r, texts[i])
 	}

@@ -211,14 +211,14 @@ const (
 type columns struct {
 	step, cause, at, sort, lane, peer, what, text []byte
 
-	words words
-	last  sim.Record
-	lanes map[string]int
+	strings stringTable
+	last    sim.Record
+	lanes   map[string]int
 }
 
 // all lists the columns in the order in which the page holds them.
 func (c *columns) all() [][]byte {
-	return [][]byte{c.step, c.cause, c.at, c.sort, c.lane, c.peer, c.what, c.text, c.words.lengths, c.words.bytes}
+	return [][]byte{c.step, c.cause, c.at, c.sort, c.lane, c.peer, c.what, c.text, c.strings.lengths, c.strings.bytes}
 }
 
 func (c *columns) add(r sim.Record, text string) {
@@ -231,20 +231,20 @@ func (c *columns) add(r sim.Record, text string) {
 	c.at = binary.AppendUvarint(c.at, uint64(micros(r.At)-micros(c.last.At)))
 	c.sort = append(c.sort, byte(r.Kind)|byte(familyOf(r))<<4)
 	c.lane = binary.AppendUvarint(c.lane, uint64(c.lanes[r.Member]))
-	c.peer = c.words.add(c.peer, r.Actor)
-	c.what = c.words.add(c.what, r.What)
-	c.text = c.words.add(c.text, text)
+	c.peer = c.strings.add(c.peer, r.Actor)
+	c.what = c.strings.add(c.what, r.What)
+	c.text = c.strings.add(c.text, text)
 	c.last = r
 }
 
-// words stores each text once, in the order of first use.
-type words struct {
+// stringTable stores each text once, in the order of first use.
+type stringTable struct {
 	numbers        map[string]uint64
 	lengths, bytes []byte
 }
 
 // add appends a reference to a word to a column.
-func (w *words) add(column []byte, word string) []byte {
+func (w *stringTable) add(column []byte, word string) []byte {
 	if word == "" {
 		return append(column, 0)
 	}

@@ -136,7 +136,7 @@ func TestColumnsKeepRecords(t *testing.T) {
 			r := sim.Record{Step: step, At: at, Kind: sim.Kind(rapid.IntRange(1, int(sim.Asked)).Draw(t, "kind"))}
 			r.Cause = rapid.Uint64Range(0, step-1).Draw(t, "cause")
 			r.Member, r.Actor, r.What = names.Draw(t, "member"), names.Draw(t, "actor"), names.Draw(t, "what")
-			if rapid.Bool().Draw(t, "told") {
+			if rapid.Bool().Draw(t, "has data") {
 				r.Data = text(rapid.StringMatching(`[a-zé=]{1,6}`).Draw(t, "data"))
 			}
 			records = append(records, r)

@@ -8,6 +8,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/orrery-scheduler/orrery"
 )
 
 // token is a word, a quoted string, or one of the signs , | >.
@@ -326,41 +328,14 @@ func didYouMean[T ~string](word string, known []T) string {
 func nearest[T ~string](word string, known []T) (best T, ok bool) {
 	limit := min(2, len(word)/2)
 	for _, k := range known {
-		if d, near := distance(word, string(k), limit); near {
+		if len(word)-len(k) > limit || len(k)-len(word) > limit {
+			continue // too far apart, and expensive for a long word
+		}
+		if d := orrery.TypoDistance(word, string(k)); d <= limit {
 			best, ok, limit = k, true, d-1
 		}
 	}
 	return best, ok
-}
-
-// distance counts the letters to insert, delete, replace or swap with their neighbor to get from a to b, and reports whether
-// that is within limit. It skips words whose lengths differ too much.
-func distance(a, b string, limit int) (int, bool) {
-	if len(a)-len(b) > limit || len(b)-len(a) > limit {
-		return 0, false
-	}
-	rows := make([][]int, len(a)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(b)+1)
-		rows[i][0] = i
-	}
-	for j := range rows[0] {
-		rows[0][j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		for j := 1; j <= len(b); j++ {
-			replaced := rows[i-1][j-1]
-			if a[i-1] != b[j-1] {
-				replaced++
-			}
-			rows[i][j] = min(replaced, rows[i-1][j]+1, rows[i][j-1]+1)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				rows[i][j] = min(rows[i][j], rows[i-2][j-2]+1)
-			}
-		}
-	}
-	d := rows[len(a)][len(b)]
-	return d, d <= limit
 }
 
 // maxQuoted limits quoted words, so that an error fits on a line of a terminal.

@@ -41,8 +41,8 @@ func TestEveryExampleOfTheReferenceParses(t *testing.T) {
 	}
 }
 
-// words returns every word of the language, so that a word added to a table without an example in the reference is noticed.
-func words() []string {
+// allWords returns every word of the language, so that a word added to a table without an example in the reference is noticed.
+func allWords() []string {
 	var all []string
 	for _, s := range statements {
 		all = append(all, s.word)
@@ -77,7 +77,7 @@ func TestReferenceHasAnExampleOfEveryWord(t *testing.T) {
 			}
 		}
 	}
-	for _, word := range words() {
+	for _, word := range allWords() {
 		if !shown[word] {
 			t.Errorf("%q is in no example", word)
 		}

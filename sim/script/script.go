@@ -142,7 +142,7 @@ func Judge(s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[stri
 			continue
 		}
 		if why, not := unseen[p.Name]; not {
-			verdicts = append(verdicts, promise.Verdict{Promise: p.Name, Notes: []string{"the whole of it: " + why}})
+			verdicts = append(verdicts, promise.Verdict{Promise: p.Name, Notes: []string{why}})
 			continue
 		}
 		params := jobs.Params(s, p.Name)

@@ -125,7 +125,7 @@ func TestShrinkKeepsOnlyWhatAFailureNeeds(t *testing.T) {
 			func(s *scenario.Scenario) bool { return s.Members.Servers >= 3 && s.Lasts > 72*time.Second },
 			"members 3 servers\nseeds 7\nlasts 1m18s\nmust-break every-due-decided-once",
 		},
-		"the target of it": {
+		"the fault that it refers to": {
 			func(s *scenario.Scenario) bool {
 				return has(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Restart })
 			},

@@ -6,7 +6,7 @@
 // Times are microseconds of virtual time. A row is the index of an event in the columns, a
 // step its number in the trace: they differ where events were left out.
 
-const KIND = { delivered: 1, sent: 2, arrived: 3, dropped: 4, emitted: 5, noted: 6, faulted: 7, told: 8, said: 9 };
+const KIND = { delivered: 1, sent: 2, arrived: 3, dropped: 4, emitted: 5, noted: 6, faulted: 7, asked: 8, said: 9 };
 const KIND_WORDS = ["", "delivered", "sent", "arrived", "dropped", "emitted by an actor", "noted", "fault", "client", "printed"];
 const FAMILY = { none: 0, raft: 1, gossip: 2, session: 3, work: 4, client: 5 };
 const FAMILIES = 6;
@@ -193,7 +193,7 @@ class Run {
     const peer = this.word(this.peer[row]);
     if (!peer) return lane;
     switch (this.kind[row]) {
-      case KIND.sent: case KIND.told: return `${lane} → ${peer}`;
+      case KIND.sent: case KIND.asked: return `${lane} → ${peer}`;
       case KIND.arrived: case KIND.dropped: return `${peer} → ${lane}`;
     }
     return `${lane} · ${peer}`;

@@ -353,7 +353,7 @@ function dot(ctx, kind, x, y, size) {
     case KIND.arrived: ctx.moveTo(x + size, y - size); ctx.lineTo(x - size, y); ctx.lineTo(x + size, y + size); break;
     case KIND.noted: ctx.moveTo(x, y - size - 1); ctx.lineTo(x + size + 1, y); ctx.lineTo(x, y + size + 1); ctx.lineTo(x - size - 1, y); break;
     case KIND.dropped: ctx.rect(x - size, y - 0.7, 2 * size, 1.4); ctx.rect(x - 0.7, y - size, 1.4, 2 * size); break;
-    case KIND.told: ctx.rect(x - size, y - size, 2 * size, 2 * size); break;
+    case KIND.asked: ctx.rect(x - size, y - size, 2 * size, 2 * size); break;
     default: ctx.arc(x, y, size, 0, 7);
   }
   ctx.fill();

@@ -107,7 +107,7 @@ func (w *world) replay(replica *store.State, committed []logEntry) error {
 	term := uint64(0)
 	complete := func() {
 		samples[0].Term = term
-		h.Look(replica, &samples[0])
+		h.FillSample(replica, &samples[0])
 		samples = samples[1:]
 	}
 	for _, e := range committed {

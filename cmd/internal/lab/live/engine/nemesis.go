@@ -112,8 +112,8 @@ func (n *nemesis) Log(text string)           { n.say("  %s", text) }
 
 func (n *nemesis) Record(f scenario.Fault, members []string) (end func()) {
 	var i int
-	n.edit(func(h *promise.History) { i = h.Endure(script.HistoryFault(f, members), n.now()) })
-	return func() { n.edit(func(h *promise.History) { h.Mend(i, n.now()) }) }
+	n.edit(func(h *promise.History) { i = h.BeginFault(script.HistoryFault(f, members), n.now()) })
+	return func() { n.edit(func(h *promise.History) { h.EndFault(i, n.now()) }) }
 }
 
 // actions maps verbs to what they do to a member.
@@ -184,7 +184,7 @@ func (n *nemesis) healMembers(names []string) {
 	n.each(n.Members(), (*machine).endNamesake)
 	n.each(names, (*machine).heal)
 	n.edit(func(h *promise.History) {
-		h.MendAll(n.now(), func(member string) bool { return slices.Contains(names, member) })
+		h.EndFaults(n.now(), func(member string) bool { return slices.Contains(names, member) })
 	})
 }
 

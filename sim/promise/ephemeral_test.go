@@ -10,20 +10,20 @@ import (
 )
 
 // raised is a run of a state that has been raised to this release's version.
-func raised(tell func(m *model)) func(*model) {
+func raised(change func(m *model)) func(*model) {
 	return func(m *model) {
 		m.commit(&orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}})
-		tell(m)
+		change(m)
 	}
 }
 
-// looks has a client ask for all jobs.
+// looks makes a client list all jobs.
 func (m *model) looks() {
 	r := &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}
 	m.Requests = append(m.Requests, Request{Client: "c2", Member: "m1", Request: r, Sent: m.now, Answered: m.now, Tries: 1, Response: m.state.Answer(r)})
 }
 
-// once is there for one success.
+// once is an ephemeral job.
 var once = orrery.Job{Name: "once", Schedule: "@every 6s", Executor: "shell", Ephemeral: true}
 
 func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
@@ -38,14 +38,14 @@ func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
 	child := orrery.Job{Name: "child", Needs: []orrery.Need{{Job: "once"}}, Executor: "shell"}
 	for _, promise := range []string{"revision-atomic", "every-due-decided-once", "calendar", "nothing-forged"} {
 		t.Run(promise, func(t *testing.T) {
-			judgeStories(t, promise, map[string]story{
-				"it goes":                           {tell: history(func(*model) {})},
-				"it stays for a child, and is over": {tell: history(func(m *model) { m.put(child) })},
-				"and stays so when it is written as it was": {tell: history(func(m *model) {
+			runCases(t, promise, map[string]testCase{
+				"it goes":                           {setup: history(func(*model) {})},
+				"it stays for a child, and is over": {setup: history(func(m *model) { m.put(child) })},
+				"and stays so when it is written as it was": {setup: history(func(m *model) {
 					m.with(child, 20*time.Second)
 					m.put(once)
 				})},
-				"and begins anew with another schedule": {tell: history(func(m *model) {
+				"and is due again with another schedule": {setup: history(func(m *model) {
 					m.with(child, 20*time.Second)
 					other := once
 					other.Schedule = "@every 7s"
@@ -54,39 +54,39 @@ func TestAnEphemeralJobIsDecidedUntilItSucceeds(t *testing.T) {
 			})
 		})
 	}
-	judgeStories(t, "chain-once", map[string]story{
-		"its child runs": {tell: history(func(m *model) { m.put(child) })},
+	runCases(t, "chain-once", map[string]testCase{
+		"its child runs": {setup: history(func(m *model) { m.put(child) })},
 	})
-	judgeStories(t, "revision-atomic", map[string]story{
-		"it goes on": {tell: history(func(m *model) { m.state.Mutate("ephemeral-goes-on") }),
-			breach: "once is ephemeral and was decided at 00:00:12; it had succeeded at 00:00:07.020"},
+	runCases(t, "revision-atomic", map[string]testCase{
+		"it keeps running": {setup: history(func(m *model) { m.state.Mutate("ephemeral-goes-on") }),
+			violation: "once is ephemeral and was decided at 00:00:12; it had succeeded at 00:00:07.020"},
 	})
-	judgeStories(t, "no-overlap", map[string]story{
-		"two runs at once": {tell: history(func(m *model) {
+	runCases(t, "no-overlap", map[string]testCase{
+		"two runs at once": {setup: history(func(m *model) {
 			m.state.Mutate("no-overlap-check")
 			m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: 20 * time.Second, exit: 1} }
-		}), breach: "its overlap policy was skip"},
+		}), violation: "its overlap policy was skip"},
 	})
 }
 
-func TestJobsGoWhenSomebodyAsks(t *testing.T) {
-	expired := func(tell func(m *model)) func(*model) {
+func TestJobsAreDeletedOnlyOnRequest(t *testing.T) {
+	expired := func(change func(m *model)) func(*model) {
 		return raised(func(m *model) {
-			tell(m)
+			change(m)
 			m.with(orrery.Job{Name: "past", Schedule: "@every 5s", Executor: "shell", ExpiresAt: epoch.Add(12 * time.Second)}, time.Minute)
 			if forget := m.state.Retention(m.clock()); forget != nil {
 				m.propose(&orrerypb.Command{Body: &orrerypb.Command_Forget{Forget: forget}})
 			}
 		})
 	}
-	judgeStories(t, "nothing-forged", map[string]story{
-		"past its end it stays":     {tell: expired(func(*model) {})},
-		"somebody deletes it":       {tell: expired(func(m *model) { m.after(30*time.Second, func() { m.drop("past") }) })},
-		"its end is that of it all": {tell: expired(func(m *model) { m.state.Mutate("expiry-deletes") }), breach: "past was deleted at 00:01:00, but no client asked for it"},
+	runCases(t, "nothing-forged", map[string]testCase{
+		"past its end it stays": {setup: expired(func(*model) {})},
+		"a client deletes it":   {setup: expired(func(m *model) { m.after(30*time.Second, func() { m.drop("past") }) })},
+		"expiry deletes it":     {setup: expired(func(m *model) { m.state.Mutate("expiry-deletes") }), violation: "past was deleted at 00:01:00, but no client asked for it"},
 	})
 }
 
-func TestHistoriesAreTold(t *testing.T) {
+func TestReportedHistoriesMatchTheLog(t *testing.T) {
 	long := orrery.Job{Name: "long", Schedule: "@every 1s", Executor: "shell", Overlap: orrery.OverlapSkip, History: 2}
 	history := func(change func(m *model)) func(*model) {
 		return raised(func(m *model) {
@@ -108,16 +108,16 @@ func TestHistoriesAreTold(t *testing.T) {
 			change(m.Requests[len(m.Requests)-1].Response.GetJobs()[0].GetState())
 		}
 	}
-	judgeStories(t, "counted", map[string]story{
-		"runs, skips and the failure": {tell: history(func(*model) {}), judged: 10},
-		"skips push runs out":         {tell: history(func(m *model) { m.state.Mutate("skips-push-runs") }), breach: "c2 was told at 00:00:32 that long has 0 runs in its history; "},
-		"successes push the failure":  {tell: history(func(m *model) { m.state.Mutate("successes-push-failure") }), breach: "that long failed last in execution 0; it was 1"},
-		"another number of skips":     {tell: say(func(s *orrerypb.JobState) { s.SkipCount++ }), breach: "that long was skipped "},
-		"after a clearing they are few": {tell: func(m *model) {
+	runCases(t, "counted", map[string]testCase{
+		"runs, skips and the failure": {setup: history(func(*model) {}), checks: 10},
+		"skips push runs out":         {setup: history(func(m *model) { m.state.Mutate("skips-push-runs") }), violation: "c2 read at 00:00:32 that long has 0 runs in its history; "},
+		"successes push the failure":  {setup: history(func(m *model) { m.state.Mutate("successes-push-failure") }), violation: "that long failed last in execution 0; it was 1"},
+		"another number of skips":     {setup: say(func(s *orrerypb.JobState) { s.SkipCount++ }), violation: "that long was skipped "},
+		"after the history is cleared": {setup: func(m *model) {
 			history(func(*model) {})(m)
 			m.propose(&orrerypb.Command{Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "long"}}})
 			m.looks()
-		}, judged: 11},
+		}, checks: 11},
 	})
 }
 
@@ -132,9 +132,9 @@ func TestAPauseOfWritesHolds(t *testing.T) {
 			m.put(once)
 		})
 	}
-	judgeStories(t, "acked-is-durable", map[string]story{
-		"writes are refused": {tell: paused(func(*model) {}), judged: 3},
-		"a job is written all the same": {tell: paused(func(m *model) { m.state.Mutate("ignore-writes-paused") }),
-			breach: "once was written at 00:00:10; writes of jobs were paused at 00:00:00"},
+	runCases(t, "acked-is-durable", map[string]testCase{
+		"writes are refused": {setup: paused(func(*model) {}), checks: 3},
+		"a job is written anyway": {setup: paused(func(m *model) { m.state.Mutate("ignore-writes-paused") }),
+			violation: "once was written at 00:00:10; writes of jobs were paused at 00:00:00"},
 	})
 }

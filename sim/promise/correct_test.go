@@ -12,9 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// drawHonest draws a history of some minutes in which all is done as it should be: jobs of all
-// sorts, edited, deleted, toggled, run and cancelled, a paused scheduler, a leader that
-// does nothing for a while, processes that fail or whose member falls silent.
+// drawHonest draws a correct history of some minutes: jobs of all kinds that are edited, deleted, toggled, run
+// and cancelled, a paused scheduler, an idle leader, and processes that fail or whose member falls silent.
 func drawHonest(t *rapid.T, m *model) {
 	m.plan = func(job string, a *orrerypb.AttemptRef) plan {
 		p := plan{
@@ -130,7 +129,7 @@ func (m *model) deaf(on bool) {
 	m.deafFire = on
 }
 
-func TestWhatIsDoneAsItShouldBePassesAll(t *testing.T) {
+func TestCorrectHistoriesPassAllPromises(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModel(t)
 		drawHonest(rt, m)
