@@ -49,7 +49,7 @@ func (t *checker) checkRegister(name string, ops []porcupine.Operation) {
 	}
 	fail, former := firstImpossible(ops)
 	op, at := fail.Input.(operation), time.Duration(fail.Return)
-	text := fmt.Sprintf("%s got an answer at %s about %s: %s; sent at %s, it fits no order of the earlier requests and answers",
+	text := fmt.Sprintf("%s got an answer at %s about job %s: %s; sent at %s, it fits no order of the earlier requests and answers",
 		op.request.Client, moment(at), name, op.text(fail.Output.(outcome)), moment(fail.Call))
 	if former != nil {
 		before := former.Input.(operation)

@@ -99,24 +99,24 @@ func TestJobsLinearizable(t *testing.T) {
 		"a stale read": {setup: written(func(s said) {
 			s.ask("a", 2, 3, put("@daily", 0), done(1, 2))
 			s.ask("b", 4, 5, get(true), shows(1, 1, jobX(false, "@hourly")))
-		}), violation: "b got an answer at 00:00:05 about x: version 1; sent at 00:00:04, it fits no order of the earlier requests and answers (the answer before went to a at 00:00:03: put: version 2)"},
+		}), violation: "b got an answer at 00:00:05 about job x: version 1; sent at 00:00:04, it fits no order of the earlier requests and answers (the answer before went to a at 00:00:03: put: version 2)"},
 		"a stale read without the consistent option": {setup: written(func(s said) {
 			s.ask("a", 2, 3, put("@daily", 0), done(1, 2))
 			s.ask("b", 4, 5, get(false), shows(1, 1, jobX(false, "@hourly")))
 		}), checks: 2},
 		"a read of another content": {setup: written(func(s said) {
 			s.ask("b", 4, 5, get(true), shows(1, 1, jobX(false, "@daily")))
-		}), violation: "b got an answer at 00:00:05 about x: version 1; sent"},
+		}), violation: "b got an answer at 00:00:05 about job x: version 1; sent"},
 		"a read of another state": {setup: written(func(s said) {
 			s.ask("b", 4, 5, get(true), shows(1, 1, jobX(true, "@hourly")))
-		}), violation: "b got an answer at 00:00:05 about x: version 1, disabled; sent"},
+		}), violation: "b got an answer at 00:00:05 about job x: version 1, disabled; sent"},
 		"a lost update": {setup: written(func(s said) {
 			s.ask("a", 2, 3, put("@daily", 0), done(1, 2))
 			s.ask("b", 2, 4, put("@weekly", 0), done(1, 2))
-		}), violation: "b got an answer at 00:00:04 about x: put: version 2"},
+		}), violation: "b got an answer at 00:00:04 about job x: put: version 2"},
 		"a wrong version passes the check": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 7), done(1, 2))
-		}), violation: "b got an answer at 00:00:04 about x: put of version 7: version 2"},
+		}), violation: "b got an answer at 00:00:04 about job x: put of version 7: version 2"},
 		"a conflict": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 7), coded(orrery.Conflict))
 			s.ask("c", 5, 6, get(true), shows(1, 1, jobX(false, "@hourly")))
@@ -130,11 +130,11 @@ func TestJobsLinearizable(t *testing.T) {
 			s.ask("b", 2, 4, flip(), coded(orrery.Unknown))
 			s.ask("c", 5, 6, get(true), shows(1, 2, jobX(true, "@hourly")))
 			s.ask("c", 7, 8, get(true), shows(1, 3, jobX(false, "@hourly")))
-		}), violation: "c got an answer at 00:00:08 about x: version 3"},
+		}), violation: "c got an answer at 00:00:08 about job x: version 3"},
 		"not before it was asked": {setup: written(func(s said) {
 			s.ask("c", 2, 3, get(true), shows(1, 2, jobX(false, "@weekly")))
 			s.ask("b", 4, -1, put("@weekly", 0), nil)
-		}), violation: "c got an answer at 00:00:03 about x: version 2"},
+		}), violation: "c got an answer at 00:00:03 about job x: version 2"},
 		"what was never answered may have happened": {setup: written(func(s said) {
 			s.ask("b", 4, -1, remove(), nil)
 			s.ask("c", 5, 6, get(true), coded(orrery.NotFound))
@@ -142,17 +142,17 @@ func TestJobsLinearizable(t *testing.T) {
 		"what is unavailable did not happen": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unavailable))
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
-		}), violation: "c got an answer at 00:00:08 about x: version 2"},
+		}), violation: "c got an answer at 00:00:08 about job x: version 2"},
 		"unless it was tried before": {setup: written(func(s said) {
 			s.ask("b", 2, 4, put("@weekly", 0), coded(orrery.Unavailable)).Tries = 2
 			s.ask("c", 7, 8, get(true), shows(1, 2, jobX(false, "@weekly")))
 		}), checks: 3},
 		"not found, although it exists": {setup: written(func(s said) {
 			s.ask("c", 7, 8, get(true), coded(orrery.NotFound))
-		}), violation: "c got an answer at 00:00:08 about x: not_found"},
+		}), violation: "c got an answer at 00:00:08 about job x: not_found"},
 		"a list without it": {setup: written(func(s said) {
 			s.ask("c", 7, 8, listAll(), &orrerypb.Response{Answer: &orrerypb.Answer{}})
-		}), violation: "c got an answer at 00:00:08 about x: not_found"},
+		}), violation: "c got an answer at 00:00:08 about job x: not_found"},
 		"a list with it": {setup: written(func(s said) {
 			s.ask("c", 7, 8, listAll(), shows(1, 1, jobX(false, "@hourly")))
 		}), checks: 2},
