@@ -132,7 +132,7 @@ func (l *modelAgent) receive(from string, tag byte, body []byte) {
 	case frameActor:
 		envelope, msg, err := wire.DecodeEnvelope(body)
 		if err != nil {
-			l.member.world.note(Dropped, l.member.name, from, nil, "refused: %v", err)
+			l.member.world.note(Dropped, l.member.name, from, nil, "refused: %s", stableText(err))
 			return
 		}
 		if !l.accepts(from, envelope) {

@@ -162,7 +162,7 @@ func resultText(p *process.Process) string {
 
 // panicked records a panic and ends the member.
 func (w *World) panicked(m *member, actor string, p panicked) {
-	w.note(Noted, m.name, actor, nil, "panicked: %v", p.reason)
+	w.note(Noted, m.name, actor, nil, "panicked: %s", stableText(p.reason))
 	w.history.Panics = append(w.history.Panics, promise.Panic{At: w.now, Member: m.name, Actor: actor, Reason: fmt.Sprintf("%v\n%s", p.reason, p.stack)})
 	m.crash()
 }

@@ -85,3 +85,10 @@ func TestBadFramesAreDropped(t *testing.T) {
 func frameTo(member string, bytes []byte) netsim.Frame {
 	return netsim.Frame{From: "m2", To: member, Bytes: bytes}
 }
+
+// TestErrorsAreTheSameInEveryBuild uses both spellings of the protobuf library.
+func TestErrorsAreTheSameInEveryBuild(t *testing.T) {
+	if a, b := stableText("proto: cannot parse"), stableText("proto:\u00a0cannot parse"); a != b {
+		t.Errorf("%q and %q differ", a, b)
+	}
+}

@@ -174,6 +174,10 @@ func render(v any) string {
 	}
 }
 
+// stableText formats an error for the trace. The protobuf library writes a space or a no-break space in its
+// errors, depending on the binary, and that must not change the hash.
+func stableText(err any) string { return strings.ReplaceAll(fmt.Sprint(err), "\u00a0", " ") }
+
 // Clock formats virtual time as traces and stories do: 00:01:30.000.
 func Clock(d time.Duration) string {
 	ms := d.Milliseconds()

@@ -182,7 +182,7 @@ func looksAtALargeRun(t *testing.T, ctx context.Context) {
 	built := time.Since(started)
 	b := openTab(t, ctx, page, false)
 	b.Check("all members have a lane", `report.view.shown.length === 205`)
-	b.Check("what was left out is said", `/of the gossip packets/.test(story.textContent)`)
+	b.Check("what was left out is said", `/\d+ gossip packets/.test(story.textContent)`)
 	b.Picture(*pictures, "large")
 	first := browsertest.JS[float64](b, `report.times.first`)
 	whole := browsertest.JS[float64](b, steps(`view.pan(0.02)`, 20))

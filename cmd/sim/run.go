@@ -189,7 +189,7 @@ func (j job) do(ctx context.Context) *outcome {
 	opts := sim.Options{Cover: j.cover, Stop: func() bool { return ctx.Err() != nil }}
 	story := sim.NewStory(j.scenario.Starts, j.say)
 	if j.say != nil {
-		opts.Watch = story.Tell
+		opts.Watch = story.Add
 	}
 	started := time.Now()
 	o.result, o.err = j.runner.run(j.scenario, j.seed, opts)

@@ -48,7 +48,7 @@ func TestJobsAreReadAsTheyWerePut(t *testing.T) {
 		}
 		defined := script.JobsOf(s)
 		for _, name := range defined.Names {
-			j := script.Word(name, defined.Defs[name], s.Starts)
+			j := script.Definition(name, defined.Defs[name], s.Starts)
 			j.Disabled = jobs%2 == 0
 			put := wire.FromJob(j)
 			q := of(t, script.Put(j), "")

@@ -39,7 +39,7 @@ func (a *agent) Device(name string) (kernel.Device, error) {
 		d.opened = func() { d.port = supervisor.New(a.machine.at.Supervisor(), d.send) }
 		d.receive = func(msg []byte) {
 			if err := d.port.Receive(msg); err != nil {
-				a.machine.cluster.site.Wrong(fmt.Sprintf("%s: %v", a.machine.at.Name(), err))
+				a.machine.cluster.site.Bug(fmt.Sprintf("%s: %v", a.machine.at.Name(), err))
 			}
 		}
 	default:
@@ -95,7 +95,7 @@ var raftEvents = map[raftlog.RaftEvent]raft.EventKind{
 func (a *agent) tapped(msg []byte) {
 	record, err := tap.Decode(msg)
 	if err != nil {
-		a.machine.cluster.site.Wrong(fmt.Sprintf("%s: %v", a.machine.at.Name(), err))
+		a.machine.cluster.site.Bug(fmt.Sprintf("%s: %v", a.machine.at.Name(), err))
 		return
 	}
 	at := a.machine.at

@@ -349,7 +349,7 @@ func (c *cluster) openReceiver() {
 			if now("notify-fails") {
 				status = http.StatusServiceUnavailable
 			}
-			c.site.Had(promise.Effect{
+			c.site.Notified(promise.Effect{
 				Had: status == http.StatusOK || now("notify-fails-late"),
 				ID:  n.ID, Execution: n.Execution, Kind: n.Kind, Own: n.Own,
 			})
@@ -358,7 +358,7 @@ func (c *cluster) openReceiver() {
 			}
 		})
 	}, func(from socket.Address, err error) {
-		c.site.Wrong(fmt.Sprintf("the webhook receiver got an invalid notification from %s: %v", from.Host, err))
+		c.site.Bug(fmt.Sprintf("the webhook receiver got an invalid notification from %s: %v", from.Host, err))
 	})
 	if err != nil {
 		panic("sandbox: " + err.Error()) // unreachable: nothing else listens on that port

@@ -120,7 +120,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 		t.Errorf("later: %s", got)
 	}
 	for _, v := range r.Judge().Verdicts { // on the available data
-		want := "the whole of it: " + uncheckable[v.Promise]
+		want := uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
 			want = "the log before 00:01:40.738"
 		}
