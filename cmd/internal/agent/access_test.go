@@ -17,23 +17,23 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// facade is the system's network, except that a listener on all addresses silently listens on
+// loopbackNetwork is the system's network, except that a listener on all addresses silently listens on
 // loopback. It records the requested addresses.
-type facade struct {
+type loopbackNetwork struct {
 	network.Network
 	mu    sync.Mutex
 	asked []string // tcp 127.0.0.1:1
 }
 
-func newFacade() *facade { return &facade{Network: network.System()} }
+func newLoopbackNetwork() *loopbackNetwork { return &loopbackNetwork{Network: network.System()} }
 
-func (f *facade) note(protocol, address string) {
+func (f *loopbackNetwork) note(protocol, address string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.asked = append(f.asked, protocol+" "+address)
 }
 
-func (f *facade) Listen(ctx context.Context, address string) (net.Listener, error) {
+func (f *loopbackNetwork) Listen(ctx context.Context, address string) (net.Listener, error) {
 	f.note("tcp", address)
 	port, all := strings.CutPrefix(address, "0.0.0.0:")
 	if !all {
@@ -43,7 +43,7 @@ func (f *facade) Listen(ctx context.Context, address string) (net.Listener, erro
 	return front{l}, err
 }
 
-func (f *facade) ListenPacket(ctx context.Context, address string) (net.PacketConn, error) {
+func (f *loopbackNetwork) ListenPacket(ctx context.Context, address string) (net.PacketConn, error) {
 	f.note("udp", address)
 	return f.Network.ListenPacket(ctx, address)
 }
@@ -65,7 +65,7 @@ func TestReloadCannotExposeAPI(t *testing.T) {
 	for name, address := range map[string]string{"open to others": "0.0.0.0:0", "on loopback": "127.0.0.1:0"} {
 		t.Run(name, func(t *testing.T) {
 			save(t, file, tokenLine)
-			r := startWith(t, agent.Options{Config: devConfig(t, "--http-addr", address, "--api-token-file", file), Network: newFacade()}, token)
+			r := startWith(t, agent.Options{Config: devConfig(t, "--http-addr", address, "--api-token-file", file), Network: newLoopbackNetwork()}, token)
 			for what, next := range map[string]config.Config{
 				"no token":                         devConfig(t, "--tag", "zone=new"),
 				"allow-anonymous instead":          devConfig(t, "--tag", "zone=new", "--allow-anonymous", "--http-addr", address),
@@ -94,7 +94,7 @@ func TestReloadCannotExposeAPI(t *testing.T) {
 			if code, _ := r.ask("GET", "/v1/jobs", nil, token); code != http.StatusUnauthorized {
 				t.Errorf("a token that was taken away: %d", code)
 			}
-			r.endsWell()
+			r.stopCleanly()
 		})
 	}
 }
@@ -112,9 +112,9 @@ func TestGossipAndRPCListenOnOneHost(t *testing.T) {
 	for _, host := range []string{`{{ "" }}`, `{{ "127.0.0.1" }}`, "localhost"} {
 		t.Run(host, func(t *testing.T) {
 			port := networktest.Port(t)
-			seen := newFacade()
+			seen := newLoopbackNetwork()
 			r := startWith(t, agent.Options{Config: devConfig(t, "--insecure", "--bind-addr", host+":"+port), Network: seen})
-			r.endsWell()
+			r.stopCleanly()
 			seen.mu.Lock()
 			defer seen.mu.Unlock()
 			for _, address := range seen.asked {
@@ -134,8 +134,8 @@ func TestUnvalidatedConfigCannotExposePorts(t *testing.T) {
 	t.Parallel()
 	cfg := devConfig(t, "--bind-addr", "0.0.0.0:0")
 	cfg.Dev = false // no secret, then
-	r := begin(t, agent.Options{Config: cfg, Network: newFacade()})
-	if err := r.hasEnded(); err == nil || !strings.Contains(err.Error(), "without encrypt") {
+	r := begin(t, agent.Options{Config: cfg, Network: newLoopbackNetwork()})
+	if err := r.awaitExit(); err == nil || !strings.Contains(err.Error(), "without encrypt") {
 		t.Error(err)
 	}
 }
@@ -153,9 +153,9 @@ func TestExposureWarning(t *testing.T) {
 		"tokens":    {[]string{"--api-token", tokenLine}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := begin(t, agent.Options{Config: devConfig(t, c.flags...), Network: newFacade()})
+			r := begin(t, agent.Options{Config: devConfig(t, c.flags...), Network: newLoopbackNetwork()})
 			r.opens()
-			r.endsWell()
+			r.stopCleanly()
 			if log := r.log.String(); !strings.Contains(log, c.want) || strings.Contains(log, "may run commands") != (c.want != "") {
 				t.Errorf("want %q in it:\n%s", c.want, log)
 			}
@@ -180,5 +180,5 @@ func TestOnlyConfiguredHostsReachAPI(t *testing.T) {
 		code, _ := r.ask("GET", "/v1/jobs", nil, "Host: rebound.example")
 		return code == 200
 	})
-	r.endsWell()
+	r.stopCleanly()
 }

@@ -29,8 +29,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// patience is the timeout for anything here, generous for a busy machine.
-const patience = 3 * time.Minute
+// timeout is the timeout for anything here, generous for a busy machine.
+const timeout = 3 * time.Minute
 
 // client talks to agents under test without verifying their certificates.
 var client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
@@ -119,7 +119,7 @@ func begin(t *testing.T, o agent.Options) *running {
 		cancel()
 		select {
 		case <-over: // its folder is removed next
-		case <-time.After(patience):
+		case <-time.After(timeout):
 			t.Error("the agent does not end")
 		}
 		if t.Failed() {
@@ -136,7 +136,7 @@ func (r *running) opens() {
 	case r.api = <-r.ready:
 	case err := <-r.ended:
 		r.t.Fatalf("the agent ended: %v", err)
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		r.t.Fatal("the agent's API does not answer")
 	}
 }
@@ -152,24 +152,24 @@ func (r *running) answers(headers ...string) {
 func (r *running) ends() error {
 	r.t.Helper()
 	r.stop()
-	return r.hasEnded()
+	return r.awaitExit()
 }
 
-// endsWell stops the agent, which must not fail.
-func (r *running) endsWell() {
+// stopCleanly stops the agent, which must not fail.
+func (r *running) stopCleanly() {
 	r.t.Helper()
 	if err := r.ends(); err != nil {
 		r.t.Fatalf("the agent ended with %v", err)
 	}
 }
 
-// hasEnded waits for an agent that exits by itself.
-func (r *running) hasEnded() error {
+// awaitExit waits for an agent that exits by itself.
+func (r *running) awaitExit() error {
 	r.t.Helper()
 	select {
 	case err := <-r.ended:
 		return err
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		r.t.Fatal("the agent does not end")
 		return nil
 	}
@@ -177,9 +177,9 @@ func (r *running) hasEnded() error {
 
 func (r *running) until(what string, done func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(timeout); !done(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			r.t.Fatalf("timed out after %v waiting for: %s", patience, what)
+			r.t.Fatalf("timed out after %v waiting for: %s", timeout, what)
 		}
 	}
 }
@@ -234,8 +234,8 @@ func (r *running) executions(job string) (list []struct {
 	return list
 }
 
-// figure returns a metric without labels, or 0.
-func (r *running) figure(name string) float64 {
+// metric returns a metric without labels, or 0.
+func (r *running) metric(name string) float64 {
 	r.t.Helper()
 	for line := range strings.Lines(r.must("GET", "/metrics", nil)) {
 		if value, ok := strings.CutPrefix(line, name+" "); ok {
@@ -282,10 +282,10 @@ func TestDevAgentRunsJobs(t *testing.T) {
 			t.Errorf("the metrics have no %s", name)
 		}
 	}
-	if r.figure("orrery_members_alive") != 1 || r.figure("orrery_leader") != 1 {
-		t.Errorf("of one member that leads itself the metrics say:\n%s", page)
+	if r.metric("orrery_members_alive") != 1 || r.metric("orrery_leader") != 1 {
+		t.Errorf("metrics of a single leader:\n%s", page)
 	}
-	r.endsWell()
+	r.stopCleanly()
 	if strings.Contains(r.log.String(), "level=ERROR") {
 		t.Errorf("the log has errors:\n%s", r.log)
 	}
@@ -298,11 +298,11 @@ func TestRestartedAgentFindsItsAttempts(t *testing.T) {
 	cfg.Insecure = true
 	r := start(t, cfg)
 	dir := t.TempDir()
-	begun, done := filepath.Join(dir, "begun"), filepath.Join(dir, "done")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+begun+"; while [ ! -e "+done+" ]; do sleep 0.05; done; echo over"))
+	started, done := filepath.Join(dir, "begun"), filepath.Join(dir, "done")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; while [ ! -e "+done+" ]; do sleep 0.05; done; echo over"))
 	r.must("POST", "/v1/jobs/long/run", nil)
-	r.until("process", func() bool { return exists(begun) })
-	r.endsWell()
+	r.until("process", func() bool { return exists(started) })
+	r.stopCleanly()
 
 	again := start(t, cfg)
 	again.until("state as it was", func() bool { code, _ := again.ask("GET", "/v1/jobs/long", nil); return code == 200 })
@@ -313,17 +313,17 @@ func TestRestartedAgentFindsItsAttempts(t *testing.T) {
 		list := again.executions("long")
 		return len(list) == 1 && list[0].State == "succeeded" && list[0].Output == "over\n"
 	})
-	again.endsWell()
+	again.stopCleanly()
 }
 
 // Undoing the drain of a leaving member is refused, with the advice to join instead.
 func TestUndoDrainOfLeavingMember(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--stop", "leave"))
-	begun := filepath.Join(t.TempDir(), "begun")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+begun+"; sleep 1000"))
+	started := filepath.Join(t.TempDir(), "begun")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; sleep 1000"))
 	r.must("POST", "/v1/jobs/long/run", nil)
-	r.until("process", func() bool { return exists(begun) })
+	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave", nil)
 	r.until("advice", func() bool {
 		return strings.Contains(r.must("GET", "/v1/status", nil), "server n1 leaves the cluster when its jobs have ended: to keep it, run orrery member join there")
@@ -334,7 +334,7 @@ func TestUndoDrainOfLeavingMember(t *testing.T) {
 	r.must("POST", "/v1/join", nil)
 	r.until("a member that stays", func() bool { return !strings.Contains(r.must("GET", "/v1/status", nil), "n1 leaves") })
 	r.must("POST", "/v1/leave?now", nil)
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Error(err)
 	}
 }
@@ -343,12 +343,12 @@ func TestStopEndsAttempts(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	dir := t.TempDir()
-	begun, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+begun+"; while :; do sleep 0.05; done"))
+	started, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done"))
 	r.must("POST", "/v1/jobs/long/run", nil)
 	r.must("POST", "/v1/jobs", shell("more", "@every 1s", "sleep 1000"))
-	r.until("running execution of each", func() bool { return exists(begun) && r.figure("orrery_attempts_running") >= 3 })
-	r.endsWell()
+	r.until("running execution of each", func() bool { return exists(started) && r.metric("orrery_attempts_running") >= 3 })
+	r.stopCleanly()
 	if !exists(gone) {
 		t.Error("the attempt was not asked to end")
 	}
@@ -361,11 +361,11 @@ func TestStopWaitsForAttempts(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--stop", "wait"))
 	dir := t.TempDir()
-	begun, over := filepath.Join(dir, "begun"), filepath.Join(dir, "over")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+begun+"; sleep 0.5; echo > "+over))
+	started, over := filepath.Join(dir, "begun"), filepath.Join(dir, "over")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; sleep 0.5; echo > "+over))
 	r.must("POST", "/v1/jobs/long/run", nil)
-	r.until("process", func() bool { return exists(begun) })
-	r.endsWell()
+	r.until("process", func() bool { return exists(started) })
+	r.stopCleanly()
 	if !exists(over) {
 		t.Error("the agent ended before its attempt")
 	}
@@ -378,7 +378,7 @@ func TestLeaderAppliesClusterSettings(t *testing.T) {
 	for _, want := range []string{`"zone":"Europe/Berlin"`, `"dkron_placement":true`, `"notify_before":true`} {
 		r.until(want, func() bool { return strings.Contains(r.must("GET", "/v1/cluster/config", nil), want) })
 	}
-	r.endsWell()
+	r.stopCleanly()
 }
 
 func TestReload(t *testing.T) {
@@ -399,7 +399,7 @@ func TestReload(t *testing.T) {
 		log := r.log.String()
 		return strings.Contains(log, "need_restart=[slots]") && strings.Contains(log, "tags")
 	})
-	r.endsWell()
+	r.stopCleanly()
 }
 
 // Leaving ends the attempts and then the agent.
@@ -407,12 +407,12 @@ func TestLeaveEndsTheAgent(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t, "--stop", "leave"))
 	dir := t.TempDir()
-	begun, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+begun+"; while :; do sleep 0.05; done"))
+	started, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done"))
 	r.must("POST", "/v1/jobs/long/run", nil)
-	r.until("process", func() bool { return exists(begun) })
+	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave?now", nil)
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Error(err)
 	}
 	if !exists(gone) {
@@ -464,11 +464,11 @@ func TestStartErrors(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := devConfig(t)
 			c.change(&cfg)
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			err := agent.Run(ctx, agent.Options{Config: cfg, Version: "test", Log: slog.New(slog.DiscardHandler)})
 			if err == nil {
-				t.Fatal("it began")
+				t.Fatal("the agent started")
 			}
 			for _, want := range c.want {
 				if !strings.Contains(err.Error(), want) {
@@ -491,13 +491,13 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if response.Body.Close(); response.StatusCode != http.StatusOK {
-		t.Errorf("it is restored with %s", response.Status)
+		t.Errorf("restore answered %s", response.Status)
 	}
 	r.until("job of before", func() bool { code, _ := r.ask("GET", "/v1/jobs/kept", nil); return code == http.StatusOK })
 	if code, text := r.ask("DELETE", "/v1/raft/peers/n1", nil); code/100 != 4 || !strings.Contains(text, "the only voter") {
 		t.Errorf("the only server is removed: %d %s", code, text)
 	}
-	r.endsWell()
+	r.stopCleanly()
 }
 
 // A dev server numbers its executions from 1 again, and removes its temporary directory.
@@ -507,15 +507,15 @@ func TestDevServerKeepsNothing(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(old), 0o700), os.WriteFile(old, []byte("of another cluster"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	start(t, cfg).endsWell()
+	start(t, cfg).stopCleanly()
 	if exists(old) {
 		t.Error("the output is still there")
 	}
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
 	cfg.DataDir = ""
-	start(t, cfg).endsWell()
+	start(t, cfg).stopCleanly()
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
-		t.Errorf("it has left %v, %v", left, err)
+		t.Errorf("left behind %v, %v", left, err)
 	}
 }

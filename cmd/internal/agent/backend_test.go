@@ -48,6 +48,6 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 		}
 	}
 	if left := memberOf(gossip.Info{Status: actors.MemberLeft, Internal: map[string]string{drainTag: "1"}}, ""); left.Draining {
-		t.Error("who has left still drains")
+		t.Error("a member that has left is still draining")
 	}
 }

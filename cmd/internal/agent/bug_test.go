@@ -12,7 +12,7 @@ import (
 // it.
 func TestPanicInCommandSparesAgent(t *testing.T) {
 	t.Parallel()
-	j := newJudged()
+	j := newObserver()
 	j.knobs = []string{"apply-panics"}
 	r := startWith(t, agent.Options{Config: devConfig(t), Simulation: j})
 	r.must("POST", "/v1/jobs", shell("faulty", "@manually", "true"))
@@ -27,5 +27,5 @@ func TestPanicInCommandSparesAgent(t *testing.T) {
 	if _, status := r.ask("GET", "/v1/status", nil); !strings.Contains(status, "a bug in this release") || !strings.Contains(status, "job faulty") {
 		t.Errorf("the status does not say so: %s", status)
 	}
-	r.endsWell()
+	r.stopCleanly()
 }

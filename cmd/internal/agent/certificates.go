@@ -24,7 +24,7 @@ func (c certificate) String() string {
 	if time.Now().After(c.expiry) {
 		verb = "expired"
 	}
-	return fmt.Sprintf("the certificate in %s %s on %s: renew it, and reload the agent", c.key, verb, c.expiry.UTC().Format("2006-01-02 15:04 MST"))
+	return fmt.Sprintf("%s %s on %s: renew it, and reload the agent", c.key, verb, c.expiry.UTC().Format("2006-01-02 15:04 MST"))
 }
 
 // certificates returns the certificates in use that come from files.

@@ -27,7 +27,7 @@ func TestCertificateExpiryWarning(t *testing.T) {
 	cert, key := issue(29)
 	cfg := devConfig(t, "--tls-ca-file", ca, "--tls-cert-file", cert, "--tls-key-file", key)
 	r := start(t, cfg)
-	const problem = "server n1 needs a new certificate: the one in tls-cert-file ends on "
+	const problem = "server n1 needs a new certificate: tls-cert-file expires on "
 	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, problem) {
 		t.Errorf("status: %s", text)
 	}

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,14 +13,14 @@ import (
 // A server that already has a cluster does not join another one, and says why. Neither loses data.
 func TestTwoClustersStayTwo(t *testing.T) {
 	t.Parallel()
-	one, two := kept(t), kept(t, "--node-name", "n2")
+	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
 	a, b := start(t, one), start(t, two)
 	a.must("POST", "/v1/jobs", shell("of-a", "@manually", "true"))
 	b.must("POST", "/v1/jobs", shell("of-b", "@manually", "true"))
 	for _, cfg := range []string{one.DataDir, two.DataDir} {
 		a.until("name of its cluster", func() bool { return strings.Contains(read(t, cfg+"/member.json"), "cluster") })
 	}
-	b.endsWell()
+	b.stopCleanly()
 	two.RetryJoin = []string{one.BindAddr}
 	b = start(t, two)
 	b.until("reason", func() bool { return strings.Contains(b.log.String(), "not joining another cluster") })
@@ -27,14 +28,14 @@ func TestTwoClustersStayTwo(t *testing.T) {
 		if peers, jobs := r.must("GET", "/v1/raft/peers", nil), r.must("GET", "/v1/jobs", nil); strings.Count(peers, `"voter"`) != 1 || !strings.Contains(jobs, job) {
 			t.Errorf("the servers are %s, and the jobs %s", peers, jobs)
 		}
-		r.endsWell()
+		r.stopCleanly()
 	}
 }
 
 // Servers that all have bootstrap-expect 1, copied from the first, join the cluster that they find
 // instead of bootstrapping another.
 func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
-	one, two := kept(t), kept(t, "--node-name", "n2")
+	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
 	one.RetryJoin, two.RetryJoin = []string{two.BindAddr}, []string{one.BindAddr}
 	a := start(t, one)
 	b := start(t, two)
@@ -50,25 +51,25 @@ func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
 	a.must("POST", "/v1/raft/transfer-leader", nil)
 	a.until("other leader", func() bool { code, text := a.ask("GET", "/v1/leader", nil); return code == 200 && text != leads })
 	b.must("POST", "/v1/leave?now", nil)
-	if err := b.hasEnded(); err != nil {
+	if err := b.awaitExit(); err != nil {
 		t.Error(err)
 	}
 	if peers := a.must("GET", "/v1/raft/peers", nil); strings.Count(peers, `"voter"`) != 1 {
 		t.Errorf("after one has left the servers are %s", peers)
 	}
-	a.endsWell()
+	a.stopCleanly()
 }
 
 // If its server bootstraps again with an empty directory, an agent works for the new cluster and ends
 // the attempts of the old one.
 func TestAgentMovesToNewCluster(t *testing.T) {
 	t.Parallel()
-	server := kept(t)
-	worker := kept(t, "--node-name", "w1", "--tag", "role=worker")
+	server := persistentConfig(t)
+	worker := persistentConfig(t, "--node-name", "w1", "--tag", "role=worker")
 	worker.Server, worker.BootstrapExpect, worker.RetryJoin = false, 0, []string{server.BindAddr}
 	s, w := start(t, server), start(t, worker)
 	for range 3 { // so that the new cluster has lower terms
-		s.endsWell()
+		s.stopCleanly()
 		s = start(t, server)
 	}
 	dir := t.TempDir()
@@ -77,9 +78,9 @@ func TestAgentMovesToNewCluster(t *testing.T) {
 		job["tags"] = map[string]string{"role": "worker"}
 		return job
 	}
-	begun, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
+	started, gone := filepath.Join(dir, "begun"), filepath.Join(dir, "gone")
 	s.must("POST", "/v1/jobs", on("short", "true"))
-	s.must("POST", "/v1/jobs", on("long", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+begun+"; while :; do sleep 0.05; done"))
+	s.must("POST", "/v1/jobs", on("long", "trap 'echo > "+gone+"; exit 1' TERM; echo > "+started+"; while :; do sleep 0.05; done"))
 	for n := range 5 { // and lower numbers
 		s.must("POST", "/v1/jobs/short/run", nil)
 		s.until("run on the agent", func() bool {
@@ -88,9 +89,9 @@ func TestAgentMovesToNewCluster(t *testing.T) {
 		})
 	}
 	s.must("POST", "/v1/jobs/long/run", nil)
-	s.until("process", func() bool { return exists(begun) })
+	s.until("process", func() bool { return exists(started) })
 
-	s.endsWell()
+	s.stopCleanly()
 	if err := os.RemoveAll(server.DataDir); err != nil {
 		t.Fatal(err)
 	}
@@ -108,6 +109,82 @@ func TestAgentMovesToNewCluster(t *testing.T) {
 		t.Errorf("the agent does not say what happens:\n%s", w.log)
 	}
 	w.opens()
-	w.endsWell()
-	s.endsWell()
+	w.stopCleanly()
+	s.stopCleanly()
+}
+
+// With compat: dkron, jobs run as in Dkron unless they set their own compat.
+func TestDkronCompat(t *testing.T) {
+	t.Parallel()
+	r := start(t, devConfig(t, "--compat", "dkron"))
+	r.until("rules", func() bool { return strings.Contains(r.must("GET", "/v1/cluster/config", nil), `"compat":"dkron"`) })
+	there := map[string]any{
+		"name": "there", "schedule": "@manually", "executor": "shell", "retries": 1,
+		"executor_config": map[string]string{"command": `printf "a\tb"; false`, "colour": "red"},
+	}
+	here := map[string]any{
+		"name": "here", "schedule": "@manually", "executor": "shell", "compat": "none",
+		"executor_config": map[string]string{"command": `printf "a\tb"; printf c`},
+	}
+	for name, want := range map[string]string{"there": "a\tb", "here": "a\tbc"} {
+		r.must("POST", "/v1/jobs", map[string]any{"there": there, "here": here}[name])
+		r.must("POST", "/v1/jobs/"+name+"/run", nil)
+		r.until("output of "+name, func() bool {
+			x := r.executions(name)
+			return len(x) == 1 && x[0].State == "succeeded" && x[0].Output == want
+		})
+		r.must("POST", "/v1/jobs/"+name+"/toggle", nil)
+	}
+	if code, _ := r.ask("POST", "/v1/jobs/there/run", nil); code != http.StatusNotFound {
+		t.Errorf("a disabled job is run by hand: status %d", code)
+	}
+	r.must("POST", "/v1/jobs/here/run", nil)
+	r.stopCleanly()
+}
+
+// The cluster's compat can change while it has jobs; their next due times follow.
+func TestCompatChangeMovesDueTimes(t *testing.T) {
+	t.Parallel()
+	r := start(t, devConfig(t))
+	r.must("POST", "/v1/jobs", shell("invoice", "0 0 6 ~ * *", "true"))
+	day := func() string {
+		_, next, _ := strings.Cut(r.must("GET", "/v1/jobs/invoice", nil), `"next":"`)
+		return next[:min(len(next), len("2027-01-22"))][8:]
+	}
+	if got := day(); got != "12" {
+		t.Errorf("by our rules it is due on the %s", got)
+	}
+	r.must("PUT", "/v1/cluster/config", map[string]any{"compat": "dkron"})
+	r.until("the day that Dkron draws", func() bool { return day() == "22" })
+	r.stopCleanly()
+}
+
+// Jobs can select a member by every tag that it is shown with, including one added to the leader by a
+// reload.
+func TestEveryShownTagMatches(t *testing.T) {
+	t.Parallel()
+	cfg := devConfig(t)
+	r := start(t, cfg)
+	run := func(name string, tags map[string]string) {
+		job := shell(name, "@manually", "true")
+		job["tags"] = tags
+		r.must("POST", "/v1/jobs", job)
+		r.must("POST", "/v1/jobs/"+name+"/run", nil)
+	}
+	ends := func(name string) {
+		r.until("end of "+name, func() bool { x := r.executions(name); return len(x) == 1 && x[0].State == "succeeded" })
+	}
+	for name, tags := range map[string]map[string]string{
+		"server": {"server": "true:1"}, "python": {"server": "True"}, "dkron": {"role": "dkron:1"}, "shown": {"role": "orrery"},
+		"version": {"version": "test"}, "place": {"dc": "dc1", "region": "global:1"},
+	} {
+		run(name, tags)
+		ends(name)
+	}
+	run("later", map[string]string{"disk": "ssd"})
+	next := cfg
+	next.Tags = map[string]string{"disk": "ssd"}
+	r.reload <- next
+	ends("later")
+	r.stopCleanly()
 }

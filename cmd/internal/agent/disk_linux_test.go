@@ -60,17 +60,17 @@ func TestFullDiskIsReported(t *testing.T) {
 	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, "server "+why) {
 		t.Errorf("status: %s", text)
 	}
-	if code, _ := r.ask("GET", "/health/live", nil); code != http.StatusOK || r.figure("orrery_disk_unwritable") != 1 {
-		t.Errorf("live: %d, unwritable: %v", code, r.figure("orrery_disk_unwritable"))
+	if code, _ := r.ask("GET", "/health/live", nil); code != http.StatusOK || r.metric("orrery_disk_unwritable") != 1 {
+		t.Errorf("live: %d, unwritable: %v", code, r.metric("orrery_disk_unwritable"))
 	}
 	free()
 	r.becomesReady()
-	if r.figure("orrery_disk_unwritable") != 0 {
+	if r.metric("orrery_disk_unwritable") != 0 {
 		t.Error("it still says that it cannot write")
 	}
 	fill()
 	r.stop()
-	r.endsWell()
+	r.stopCleanly()
 	err := agent.Run(context.Background(), agent.Options{Config: cfg, Version: "test", Log: slog.New(slog.DiscardHandler)})
 	if err == nil || !strings.Contains(err.Error(), "no space left on device: free some space") {
 		t.Errorf("a start on a full disk: %v", err)

@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 )
 
-// kept returns the configuration of a single server with persistent data.
-func kept(t *testing.T, flags ...string) config.Config {
+// persistentConfig returns the configuration of a single server with persistent data.
+func persistentConfig(t *testing.T, flags ...string) config.Config {
 	cfg := devConfig(t, flags...)
 	cfg.Dev, cfg.Insecure = false, true
 	return cfg
@@ -22,14 +22,14 @@ func kept(t *testing.T, flags ...string) config.Config {
 // A member that has left stays out across restarts, says so, and rejoins on request.
 func TestLeftMemberStaysOut(t *testing.T) {
 	t.Parallel()
-	cfg := kept(t)
+	cfg := persistentConfig(t)
 	r := start(t, cfg)
 	ran := filepath.Join(t.TempDir(), "ran")
 	r.must("POST", "/v1/jobs", shell("tick", "@every 1s", "echo > "+ran))
 	r.until("run", func() bool { return exists(ran) })
 	r.until("name of the cluster", func() bool { return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster") })
 	r.must("POST", "/v1/leave?now", nil)
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(ran); err != nil {
@@ -47,14 +47,14 @@ func TestLeftMemberStaysOut(t *testing.T) {
 		if strings.Count(r.log.String(), "has left its cluster") != 1 {
 			t.Errorf("the log does not say once that it has left:\n%s", r.log)
 		}
-		r.endsWell()
+		r.stopCleanly()
 	}
 	if exists(ran) {
 		t.Error("a job has run on a member that has left")
 	}
 
 	if was := read(t, cfg.DataDir+"/member.json"); !strings.Contains(was, `"cluster":`) || !strings.Contains(was, `"left":`) {
-		t.Errorf("it knows of itself %s", was)
+		t.Errorf("its status is %s", was)
 	}
 	r = begin(t, agent.Options{Config: cfg})
 	r.opens()
@@ -65,30 +65,30 @@ func TestLeftMemberStaysOut(t *testing.T) {
 	r.must("POST", "/v1/join", nil)
 	r.answers()
 	if text := r.must("GET", "/v1/members", nil); !strings.Contains(text, "ssd") {
-		t.Errorf("what was configured while it was away is forgotten: %s", text)
+		t.Errorf("the configuration reloaded while it was out is lost: %s", text)
 	}
 	r.until("run", func() bool { return exists(ran) })
 	if code, _ := r.ask("POST", "/v1/join", nil); code != http.StatusConflict {
 		t.Errorf("a member that joins: %d", code)
 	}
 	r.must("POST", "/v1/leave?now", nil)
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Fatal(err)
 	}
-	startWith(t, agent.Options{Config: cfg, Rejoin: true}).endsWell()
+	startWith(t, agent.Options{Config: cfg, Rejoin: true}).stopCleanly()
 }
 
 // Leaving waits for running attempts unless `stop` says otherwise, also across a restart, and can be
 // cancelled.
 func TestLeavingWaitsForAttempts(t *testing.T) {
 	t.Parallel()
-	cfg := kept(t, "--stop", "leave")
+	cfg := persistentConfig(t, "--stop", "leave")
 	r := start(t, cfg)
 	dir := t.TempDir()
-	begun, done := filepath.Join(dir, "begun"), filepath.Join(dir, "done")
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+begun+"; while [ ! -e "+done+" ]; do sleep 0.05; done"))
+	started, done := filepath.Join(dir, "begun"), filepath.Join(dir, "done")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; while [ ! -e "+done+" ]; do sleep 0.05; done"))
 	r.must("POST", "/v1/jobs/long/run", nil)
-	r.until("process", func() bool { return exists(begun) })
+	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave", nil)
 	r.until("member that drains", func() bool { return strings.Contains(r.must("GET", "/v1/members", nil), `"draining":true`) })
 	r.must("POST", "/v1/join", nil)
@@ -97,7 +97,7 @@ func TestLeavingWaitsForAttempts(t *testing.T) {
 		t.Errorf("a member that stays joins: %d", code)
 	}
 	r.must("POST", "/v1/leave", nil)
-	r.endsWell()
+	r.stopCleanly()
 
 	r = start(t, cfg)
 	if x := r.executions("long"); len(x) != 1 || x[0].State != "running" {
@@ -106,7 +106,7 @@ func TestLeavingWaitsForAttempts(t *testing.T) {
 	if err := os.WriteFile(done, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Error(err)
 	}
 	if !strings.Contains(r.log.String(), "has left the cluster") {
@@ -117,7 +117,7 @@ func TestLeavingWaitsForAttempts(t *testing.T) {
 // A drained member gets no work until the drain is undone, even across restarts.
 func TestDrainedMemberGetsNoWork(t *testing.T) {
 	t.Parallel()
-	cfg := kept(t)
+	cfg := persistentConfig(t)
 	r := start(t, cfg)
 	r.must("POST", "/v1/members/n1/drain", nil)
 	r.must("POST", "/v1/jobs", shell("later", "@manually", "true"))
@@ -129,12 +129,12 @@ func TestDrainedMemberGetsNoWork(t *testing.T) {
 		})
 	}
 	waits()
-	r.endsWell()
+	r.stopCleanly()
 	r = start(t, cfg)
 	waits()
 	r.must("DELETE", "/v1/members/n1/drain", nil)
 	r.until("end of the execution", func() bool { x := r.executions("later"); return len(x) == 1 && x[0].State == "succeeded" })
-	r.endsWell()
+	r.stopCleanly()
 }
 
 // The log has one line for the leader and one for the missing servers.
@@ -142,27 +142,27 @@ func TestLogNamesLeaderAndMissingServers(t *testing.T) {
 	t.Parallel()
 	r := start(t, devConfig(t))
 	r.until("line that names the leader", func() bool { return strings.Contains(r.log.String(), `msg="the cluster has a leader" leader=n1`) })
-	r.endsWell()
+	r.stopCleanly()
 
-	cfg := kept(t)
+	cfg := persistentConfig(t)
 	cfg.BootstrapExpect, cfg.RetryJoin = 3, []string{networktest.Address(t)}
 	r = begin(t, agent.Options{Config: cfg})
 	r.opens()
 	want := "1 of 3 servers here: n1; waiting for 2 more; asked " + cfg.RetryJoin[0] + ": connection refused"
-	r.until("line that says who is waited for", func() bool { return strings.Contains(r.log.String(), want) })
+	r.until("line about the missing servers", func() bool { return strings.Contains(r.log.String(), want) })
 	if code, text := r.ask("GET", "/health", nil); code != 503 || !strings.Contains(text, want) {
 		t.Errorf("%d %s, want %q", code, text, want)
 	}
 	if log := r.log.String(); strings.Count(log, "level=WARN") > 3 {
 		t.Errorf("many warnings of one thing:\n%s", log)
 	}
-	r.endsWell()
+	r.stopCleanly()
 }
 
 // A request that cannot be saved takes effect anyway, and the error says so.
 func TestUnsavedRequestIsReported(t *testing.T) {
 	t.Parallel()
-	cfg := kept(t)
+	cfg := persistentConfig(t)
 	r := start(t, cfg)
 	r.until("name of the cluster", func() bool { return strings.Contains(read(t, cfg.DataDir+"/member.json"), "cluster") })
 	if err := os.Mkdir(cfg.DataDir+"/member.json.next", 0o700); err != nil { // blocks the temporary file
@@ -172,7 +172,7 @@ func TestUnsavedRequestIsReported(t *testing.T) {
 		t.Errorf("a drain: %d %s", code, text)
 	}
 	r.must("POST", "/v1/leave?now", nil)
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Error(err)
 	}
 	for _, what := range []string{"a restart forgets the request to leave", "after a restart this member will leave again"} {
@@ -185,17 +185,17 @@ func TestUnsavedRequestIsReported(t *testing.T) {
 // A second member with the same name learns which one has it, and waits.
 func TestDuplicateName(t *testing.T) {
 	t.Parallel()
-	one, two := kept(t), kept(t)
+	one, two := persistentConfig(t), persistentConfig(t)
 	r := start(t, one)
 	two.Server, two.BootstrapExpect, two.RetryJoin = false, 0, []string{one.BindAddr}
 	second := begin(t, agent.Options{Config: two})
 	second.opens()
 	taken := "another member at " + one.BindAddr + " has the name"
-	second.until("word of it to who asks", func() bool {
+	second.until("report of the name conflict", func() bool {
 		ready, why := second.isReady()
 		return !ready && strings.Contains(why, taken)
 	})
 	second.until("line about it", func() bool { return strings.Contains(second.log.String(), `why="`+taken) })
 	second.ends()
-	r.endsWell()
+	r.stopCleanly()
 }

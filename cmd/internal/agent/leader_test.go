@@ -185,7 +185,7 @@ func TestOnlyFirstAttemptsAreLate(t *testing.T) {
 	o := observe.New(slog.New(slog.DiscardHandler))
 	for due, n := range map[int64]uint32{0: 1, 1: 1, 2: 2} {
 		run := &orrerypb.RunAttempt{DueNs: due, Attempt: &orrerypb.AttemptRef{N: n}}
-		latenessSupervisor{still{}, o.Metrics}.Start(actors.StartProcess{Run: run})
+		latenessSupervisor{idlePorts{}, o.Metrics}.Start(actors.StartProcess{Run: run})
 	}
 	page := httptest.NewRecorder()
 	o.Metrics.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))

@@ -22,7 +22,7 @@ func TestMemberFileIsDurable(t *testing.T) {
 			t.Error("a member notes that it drains on a disk that syncs nothing")
 		}
 		if again, err := openMemberFile(m.path[:len(m.path)-len(memberFileName)]); err != nil || again.get() != (memberState{Name: "a"}) {
-			t.Errorf("it is known as %+v, %v", again, err)
+			t.Errorf("the file has %+v, %v", again, err)
 		}
 	})
 }

@@ -22,50 +22,50 @@ import (
 // After a restart no notification or log line is repeated, and no job's counter changes.
 func TestRestartRepeatsNothing(t *testing.T) {
 	t.Parallel()
-	var told atomic.Int32
-	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { told.Add(1) }))
+	var calls atomic.Int32
+	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
 	defer receiver.Close()
 	cfg := devConfig(t, "--webhook-endpoint", receiver.URL)
 	cfg.Dev, cfg.Insecure = false, true // the log is kept
 	r := start(t, cfg)
 	r.must("POST", "/v1/jobs", shell("first", "@manually", "true"))
-	r.until("webhook", func() bool { r.must("POST", "/v1/jobs/first/run", nil); return told.Load() > 0 }) // the state has learned of it
+	r.until("webhook", func() bool { r.must("POST", "/v1/jobs/first/run", nil); return calls.Load() > 0 }) // the state has the setting
 	quiet := func() bool {
-		return r.figure("orrery_executions_open") == 0 && r.figure("orrery_notifications_waiting") == 0
+		return r.metric("orrery_executions_open") == 0 && r.metric("orrery_notifications_waiting") == 0
 	}
 	r.until("end of all that", quiet)
-	begin := told.Load()
+	before := calls.Load()
 	for job, command := range map[string]string{"good": "true", "bad": "false"} {
 		r.must("POST", "/v1/jobs", shell(job, "@manually", command))
 		r.must("POST", "/v1/jobs/"+job+"/run", nil)
 	}
 	counted := func(r *running) bool {
-		return r.figure(`dkron_job_executions_failed_total{job_name="bad"}`) == 1 && r.figure(`dkron_job_executions_succeeded_total{job_name="good"}`) == 1
+		return r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) == 1 && r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) == 1
 	}
-	r.until("notifications of both ends", func() bool { return counted(r) && told.Load() == begin+2 && quiet() })
-	if n := r.figure(`orrery_state_executions_total{outcome="failed"}`); n != 1 {
+	r.until("notifications of both ends", func() bool { return counted(r) && calls.Load() == before+2 && quiet() })
+	if n := r.metric(`orrery_state_executions_total{outcome="failed"}`); n != 1 {
 		t.Errorf("%v failures are counted, want 1", n)
 	}
 	if !strings.Contains(r.log.String(), "execution ended") {
 		t.Error("the log does not warn of the failure")
 	}
-	r.endsWell()
+	r.stopCleanly()
 
 	again := start(t, cfg)
 	again.until("counters as they were", func() bool { return counted(again) })
 	again.must("POST", "/v1/jobs/good/run", nil)
-	again.until("notification of a new end", func() bool { return told.Load() > begin+2 })
-	if n := again.figure(`orrery_state_executions_total{outcome="failed"}`); n != 0 {
+	again.until("notification of a new end", func() bool { return calls.Load() > before+2 })
+	if n := again.metric(`orrery_state_executions_total{outcome="failed"}`); n != 0 {
 		t.Errorf("%v failures of before are counted again", n)
 	}
-	if n := again.figure(`orrery_state_executions_total{outcome="succeeded"}`); n != 1 {
+	if n := again.metric(`orrery_state_executions_total{outcome="succeeded"}`); n != 1 {
 		t.Errorf("%v successes are counted, want the one since the start", n)
 	}
 	if log := again.log.String(); strings.Contains(log, "job=bad") {
 		t.Errorf("the log repeats earlier events:\n%s", log)
 	}
-	again.endsWell()
-	if n := told.Load() - begin; n != 3 {
+	again.stopCleanly()
+	if n := calls.Load() - before; n != 3 {
 		t.Errorf("the webhook was called %d times, want once for each execution", n)
 	}
 }
@@ -94,7 +94,7 @@ func TestMetricsNeedTokenByDefault(t *testing.T) {
 				t.Errorf("%q, %s: %d %.100s, want %d", flag, what, code, text, c.want)
 			}
 		}
-		r.endsWell()
+		r.stopCleanly()
 	}
 }
 
@@ -118,7 +118,7 @@ func TestMetricsOfManyJobs(t *testing.T) {
 	for some := range slices.Chunk(jobs, 150) { // a busy machine takes its time for each list
 		r.must("POST", "/v1/jobs:apply", some)
 	}
-	r.until("figures", func() bool { return r.figure("orrery_jobs_without_metrics") == all-shown })
+	r.until("figures", func() bool { return r.metric("orrery_jobs_without_metrics") == all-shown })
 	page := r.must("GET", "/metrics", nil)
 	if n := strings.Count(page, "\norrery_job_running{"); n != shown {
 		t.Errorf("%d jobs have figures, want %d", n, shown)
@@ -141,7 +141,7 @@ func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
 	r.must("POST", "/v1/jobs", shell("good", "@every 1s", "true"))
 	r.must("POST", "/v1/jobs", shell("bad", "@every 1s", "false"))
 	r.until("success and failure", func() bool {
-		return r.figure(`dkron_job_executions_succeeded_total{job_name="good"}`) > 0 && r.figure(`dkron_job_executions_failed_total{job_name="bad"}`) > 0
+		return r.metric(`dkron_job_executions_succeeded_total{job_name="good"}`) > 0 && r.metric(`dkron_job_executions_failed_total{job_name="bad"}`) > 0
 	})
 	page := r.must("GET", "/metrics", nil)
 	for _, file := range []string{"alerts.yml", "alerts_test.yml", "dashboard.json"} {

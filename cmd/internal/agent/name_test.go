@@ -17,10 +17,10 @@ func TestNameBelongsToData(t *testing.T) {
 	t.Parallel()
 	for name, old := range map[string]bool{"this release": false, "a release without notes": true} {
 		t.Run(name, func(t *testing.T) {
-			cfg := kept(t, "--node-name", "old-container")
+			cfg := persistentConfig(t, "--node-name", "old-container")
 			r := start(t, cfg)
 			r.must("POST", "/v1/jobs", shell("job", "@manually", "true"))
-			r.endsWell()
+			r.stopCleanly()
 			if old {
 				if err := os.Remove(filepath.Join(cfg.DataDir, "member.json")); err != nil {
 					t.Fatal(err)
@@ -29,13 +29,13 @@ func TestNameBelongsToData(t *testing.T) {
 			cfg.NodeName = "" // the host's, which is another one
 			r = start(t, cfg)
 			if text := r.must("GET", "/v1/leader", nil); !strings.Contains(text, "old-container") {
-				t.Errorf("who leads is %s", text)
+				t.Errorf("the leader is %s", text)
 			}
 			r.must("GET", "/v1/jobs/job", nil)
-			r.endsWell()
+			r.stopCleanly()
 
 			cfg.NodeName = "other"
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			err := agent.Run(ctx, agent.Options{Config: cfg, Version: "test", Log: slog.New(slog.DiscardHandler)})
 			if err == nil || !strings.Contains(err.Error(), `"other"`) || !strings.Contains(err.Error(), `"old-container"`) || !strings.Contains(err.Error(), "expected that name") {
@@ -48,11 +48,11 @@ func TestNameBelongsToData(t *testing.T) {
 // A member that has left may rejoin under another name, unless it is the only server in its log.
 func TestRejoinUnderAnotherName(t *testing.T) {
 	t.Parallel()
-	one, two := kept(t), kept(t, "--node-name", "n2")
+	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
 	two.Server, two.BootstrapExpect, two.RetryJoin = false, 0, []string{one.BindAddr}
 	server, other := start(t, one), start(t, two)
 	other.must("POST", "/v1/leave?now", nil)
-	if err := other.hasEnded(); err != nil {
+	if err := other.awaitExit(); err != nil {
 		t.Fatal(err)
 	}
 	server.until("word that it has left", func() bool { return strings.Contains(server.must("GET", "/v1/members", nil), `"statusText":"left"`) })
@@ -65,17 +65,17 @@ func TestRejoinUnderAnotherName(t *testing.T) {
 	other.must("POST", "/v1/join", nil)
 	other.answers()
 	server.until("new name", func() bool { return strings.Contains(server.must("GET", "/v1/members", nil), `"Name":"n3"`) })
-	other.endsWell()
+	other.stopCleanly()
 
 	server.must("POST", "/v1/leave?now", nil)
-	if err := server.hasEnded(); err != nil {
+	if err := server.awaitExit(); err != nil {
 		t.Fatal(err)
 	}
 	one.NodeName = "n4"
 	server = begin(t, agent.Options{Config: one})
 	server.opens()
 	server.must("POST", "/v1/join", nil)
-	if err := server.hasEnded(); err == nil || !strings.Contains(err.Error(), `has only one server, "n1"`) {
+	if err := server.awaitExit(); err == nil || !strings.Contains(err.Error(), `has only one server, "n1"`) {
 		t.Errorf("it ended with %v", err)
 	}
 }

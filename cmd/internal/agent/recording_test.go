@@ -34,7 +34,7 @@ func TestRecording(t *testing.T) {
 	}
 	m, cfg := opens(dir, 1<<20)
 	h := host.New(cfg)
-	if err := h.Start(actors.Ports{Supervisor: still{}, Membership: still{}}); err != nil {
+	if err := h.Start(actors.Ports{Supervisor: idlePorts{}, Membership: idlePorts{}}); err != nil {
 		t.Fatal(err)
 	}
 	defer h.Stop()
@@ -63,11 +63,11 @@ func TestRecording(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m, cfg := opens(filepath.Join(dir, "full"), 1<<20); m.recording != nil || cfg.Actors != nil {
-		t.Error("it is recorded where nothing can be written")
+		t.Error("recording is on although its directory is unwritable")
 	}
 	m, cfg = opens(dir, 0)
 	if _, err := os.Stat(filepath.Join(dir, "recording")); !os.IsNotExist(err) || cfg.Actors != nil {
-		t.Errorf("it is recorded all the same: %v", err)
+		t.Errorf("recording is still on: %v", err)
 	}
 	if about, err := (backend{m}).Recording(); err != nil || about.Member != "n1" || about.Limit != 0 {
 		t.Errorf("no recording is %+v, %v", about, err)
@@ -77,12 +77,12 @@ func TestRecording(t *testing.T) {
 	}
 }
 
-// still implements the ports of an idle member.
-type still struct {
+// idlePorts implements the ports of an idle member.
+type idlePorts struct {
 	actors.Supervisor
 	actors.Membership
 }
 
-func (still) Start(actors.StartProcess) {}
-func (still) SetLease(time.Duration)    {}
-func (still) SetTags(map[string]string) {}
+func (idlePorts) Start(actors.StartProcess) {}
+func (idlePorts) SetLease(time.Duration)    {}
+func (idlePorts) SetTags(map[string]string) {}

@@ -50,8 +50,8 @@ func newReceiver(t *testing.T) *receiver {
 	return r
 }
 
-// hears runs a job and reports whether a call with all these parts arrived.
-func (r *receiver) hears(parts ...string) func(*running) bool {
+// receives runs a job and reports whether a call with all these parts arrived.
+func (r *receiver) receives(parts ...string) func(*running) bool {
 	return func(a *running) bool {
 		a.ask("POST", "/v1/jobs/job/run", nil, token)
 		r.mu.Lock()
@@ -110,8 +110,8 @@ func shows(t *testing.T, address func(*running) string, cert tls.Certificate, pr
 	}
 }
 
-// hearsMember reports whether the member at the address accepts a request with that certificate.
-func hearsMember(address string, cert tls.Certificate) bool {
+// acceptsCertificate reports whether the member at the address accepts a request with that certificate.
+func acceptsCertificate(address string, cert tls.Certificate) bool {
 	c, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}, Certificates: []tls.Certificate{cert}})
 	if err != nil {
 		return false
@@ -245,29 +245,29 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			return strings.Contains(text, "Orrery on n1")
 		}},
 
-		"tls-ca-file":        {func(c *config.Config) { c.TLSCAFile = bothCAs }, func(r *running) bool { return hearsMember(rpc(r), strangerPair) }},
+		"tls-ca-file":        {func(c *config.Config) { c.TLSCAFile = bothCAs }, func(r *running) bool { return acceptsCertificate(rpc(r), strangerPair) }},
 		"tls-cert-file":      {func(c *config.Config) { c.TLSCertFile, c.TLSKeyFile = memberCert, memberKey }, shows(t, rpc, memberPair, "http/1.1")},
 		"tls-key-file":       {func(c *config.Config) { c.TLSCertFile, c.TLSKeyFile = memberCert, memberKey }, shows(t, rpc, memberPair, "http/1.1")},
 		"tls-http-cert-file": {func(c *config.Config) { c.TLSHTTPCertFile, c.TLSHTTPKeyFile = apiCert, apiKey }, shows(t, api, apiPair, "http/1.1")},
 		"tls-http-key-file":  {func(c *config.Config) { c.TLSHTTPCertFile, c.TLSHTTPKeyFile = apiCert, apiKey }, shows(t, api, apiPair, "http/1.1")},
 
-		"webhook-endpoint": {func(c *config.Config) { c.WebhookEndpoint = hooks.URL + "/after" }, hooks.hears("/after")},
-		"webhook-payload":  {func(c *config.Config) { c.WebhookPayload = "new payload" }, hooks.hears("/after", "new payload")},
-		"webhook-headers":  {func(c *config.Config) { c.WebhookHeaders = []string{"X-Test: new"} }, hooks.hears("/after new")},
+		"webhook-endpoint": {func(c *config.Config) { c.WebhookEndpoint = hooks.URL + "/after" }, hooks.receives("/after")},
+		"webhook-payload":  {func(c *config.Config) { c.WebhookPayload = "new payload" }, hooks.receives("/after", "new payload")},
+		"webhook-headers":  {func(c *config.Config) { c.WebhookHeaders = []string{"X-Test: new"} }, hooks.receives("/after new")},
 		"webhook-only-on-failure": {func(c *config.Config) { c.WebhookOnlyFailure = true }, func(r *running) bool {
 			_, text := r.ask("GET", "/v1/cluster/config", nil, token)
 			return strings.Contains(text, `"notify_after":"failure"`)
 		}},
-		"pre-webhook-endpoint": {func(c *config.Config) { c.PreWebhookEndpoint = hooks.URL + "/before" }, hooks.hears("/before")},
-		"pre-webhook-payload":  {func(c *config.Config) { c.PreWebhookPayload = "new payload" }, hooks.hears("/before", "new payload")},
-		"pre-webhook-headers":  {func(c *config.Config) { c.PreWebhookHeaders = []string{"X-Test: new"} }, hooks.hears("/before new")},
+		"pre-webhook-endpoint": {func(c *config.Config) { c.PreWebhookEndpoint = hooks.URL + "/before" }, hooks.receives("/before")},
+		"pre-webhook-payload":  {func(c *config.Config) { c.PreWebhookPayload = "new payload" }, hooks.receives("/before", "new payload")},
+		"pre-webhook-headers":  {func(c *config.Config) { c.PreWebhookHeaders = []string{"X-Test: new"} }, hooks.receives("/before new")},
 
-		"notify": {func(c *config.Config) { c.Notify = []string{"healthchecks " + hooks.URL + "/checks"} }, hooks.hears("/checks/job/start")},
+		"notify": {func(c *config.Config) { c.Notify = []string{"healthchecks " + hooks.URL + "/checks"} }, hooks.receives("/checks/job/start")},
 		"notify-when": {func(c *config.Config) { c.NotifyWhen = []string{"slow"} }, func(r *running) bool {
 			_, text := r.ask("GET", "/v1/cluster/config", nil, token)
 			return strings.Contains(text, `"notify_when":["slow"]`)
 		}},
-		"cronitor-endpoint":   {func(c *config.Config) { c.CronitorEndpoint = hooks.URL + "/monitors" }, hooks.hears("/monitors/job")},
+		"cronitor-endpoint":   {func(c *config.Config) { c.CronitorEndpoint = hooks.URL + "/monitors" }, hooks.receives("/monitors/job")},
 		"mail-host":           {func(c *config.Config) { c.MailHost, c.MailPort = mails.Host, mails.Port }, mailed(mails, "")},
 		"mail-port":           {func(c *config.Config) { c.MailPort = otherMails.Port }, mailed(otherMails, "")},
 		"mail-username":       {func(c *config.Config) { c.MailUsername = "new-user" }, mailed(otherMails, "new-user:")},
@@ -290,19 +290,19 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			job["notify"] = map[string]any{"when": []string{"failure"}}
 			r.ask("POST", "/v1/jobs", job, token)
 			r.ask("POST", "/v1/jobs/alarming/run", nil, token)
-			return hooks.hears("/alerts", `"cluster":"new-name"`)(r)
+			return hooks.receives("/alerts", `"cluster":"new-name"`)(r)
 		}},
 
-		"statsd-addr":     {func(c *config.Config) { c.StatsdAddr = statsd.address }, statsd.hears("orrery.n1.leader:1|g")},
-		"dog-statsd-addr": {func(c *config.Config) { c.DogStatsdAddr = dogStatsd.address }, dogStatsd.hears("orrery_leader:1|g|#member:n1")},
-		"dog-statsd-tags": {func(c *config.Config) { c.DogStatsdTags = []string{"env:test"} }, dogStatsd.hears("orrery_leader:1|g|#member:n1,env:test")},
+		"statsd-addr":     {func(c *config.Config) { c.StatsdAddr = statsd.address }, statsd.receives("orrery.n1.leader:1|g")},
+		"dog-statsd-addr": {func(c *config.Config) { c.DogStatsdAddr = dogStatsd.address }, dogStatsd.receives("orrery_leader:1|g|#member:n1")},
+		"dog-statsd-tags": {func(c *config.Config) { c.DogStatsdTags = []string{"env:test"} }, dogStatsd.receives("orrery_leader:1|g|#member:n1,env:test")},
 		"otel-endpoint": {func(c *config.Config) { c.OTelEndpoint = collector.URL }, func(r *running) bool {
 			r.ask("POST", "/v1/jobs/job/run", nil, token)
 			return len(collector.named("job")) > 0
 		}},
 	}
 	if diff := cmp.Diff(slices.Sorted(slices.Values(config.Reloadable())), slices.Sorted(maps.Keys(effects))); diff != "" {
-		t.Errorf("what is tried is not what is reloadable (-reloadable +tried):\n%s", diff)
+		t.Errorf("the tested keys differ from the reloadable ones (-reloadable +tried):\n%s", diff)
 	}
 	r := startWith(t, agent.Options{Config: cfg}, token)
 	if code, text := r.ask("POST", "/v1/jobs", shell("job", "@manually", "true"), token); code != 201 {
@@ -358,5 +358,5 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 		}
 	}
 	r.replays(token)
-	r.endsWell()
+	r.stopCleanly()
 }

@@ -69,7 +69,7 @@ func TestRestoreRepeatsNoRun(t *testing.T) {
 	bills(1)
 	r.restore(snapshot, true) // this cluster knows that they have run
 	bills(1)
-	r.endsWell()
+	r.stopCleanly()
 	all := billed()
 	if slices.Sort(all); len(slices.Compact(slices.Clone(all))) != len(all) {
 		t.Errorf("due times ran twice: %v", all)

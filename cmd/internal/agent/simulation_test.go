@@ -14,8 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// judged is a Simulation that records what it observes.
-type judged struct {
+// observer is a Simulation that records what it observes.
+type observer struct {
 	knobs   []string
 	version uint32
 	every   uint64 // SnapshotEvery
@@ -28,47 +28,47 @@ type judged struct {
 	raft      []string
 }
 
-func newJudged() *judged {
-	return &judged{asked: map[string]bool{}, emitted: map[string]bool{}, logged: map[uint64]string{}}
+func newObserver() *observer {
+	return &observer{asked: map[string]bool{}, emitted: map[string]bool{}, logged: map[uint64]string{}}
 }
 
-func (j *judged) note(f func()) {
+func (j *observer) note(f func()) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	f()
 }
 
-func (j *judged) Chance(what string) bool {
+func (j *observer) Chance(what string) bool {
 	j.note(func() { j.asked[what] = true })
 	return false
 }
 
-func (j *judged) Knob(name string) bool {
+func (j *observer) Knob(name string) bool {
 	j.note(func() { j.asked[name] = true })
 	return slices.Contains(j.knobs, name)
 }
 
-func (j *judged) Knobs() []string       { return j.knobs }
-func (j *judged) ApplyVersion() uint32  { return j.version }
-func (j *judged) SnapshotEvery() uint64 { return j.every }
+func (j *observer) Knobs() []string       { return j.knobs }
+func (j *observer) ApplyVersion() uint32  { return j.version }
+func (j *observer) SnapshotEvery() uint64 { return j.every }
 
-func (j *judged) Emitted(actor string, _ any) { j.note(func() { j.emitted[actor] = true }) }
+func (j *observer) Emitted(actor string, _ any) { j.note(func() { j.emitted[actor] = true }) }
 
-func (j *judged) Committed(c store.Committed) {
+func (j *observer) Committed(c store.Committed) {
 	j.note(func() { j.committed = append(j.committed, c) })
 }
 
-func (j *judged) Logged(index, _, _ uint64, data []byte) {
+func (j *observer) Logged(index, _, _ uint64, data []byte) {
 	j.note(func() { j.logged[index] = string(data) })
 }
 
-func (j *judged) Raft(kind raftlog.RaftEvent, _ uint64, _ string) {
+func (j *observer) Raft(kind raftlog.RaftEvent, _ uint64, _ string) {
 	j.note(func() { j.raft = append(j.raft, string(kind)) })
 }
 
 func TestSimulationObservesAndBreaksRules(t *testing.T) {
 	t.Parallel()
-	j := newJudged()
+	j := newObserver()
 	j.knobs = []string{"no-overlap-check"} // a rule of the state
 	r := startWith(t, agent.Options{Config: devConfig(t), Simulation: j})
 	job := shell("tick", "@every 1s", "sleep 30")
@@ -83,7 +83,7 @@ func TestSimulationObservesAndBreaksRules(t *testing.T) {
 		}
 		return running >= 2 // a poll may be too late to see exactly two
 	})
-	r.endsWell()
+	r.stopCleanly()
 	if !j.asked[actors.KnobForgetDue] {
 		t.Errorf("no actor asked for its knob: %v", j.asked)
 	}
@@ -102,7 +102,7 @@ func TestSimulationObservesAndBreaksRules(t *testing.T) {
 
 func TestOlderApplyVersion(t *testing.T) {
 	t.Parallel()
-	j := newJudged()
+	j := newObserver()
 	j.version = store.Version + 1
 	ended := make(chan error, 1)
 	go func() {
@@ -113,17 +113,17 @@ func TestOlderApplyVersion(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "version") {
 			t.Errorf("a version that is not there: %v", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("the agent does not end")
 	}
 	j.version = 1
 	r := startWith(t, agent.Options{Config: devConfig(t), Simulation: j})
-	r.endsWell()
+	r.stopCleanly()
 }
 
 func TestSimulationSnapshotsEarly(t *testing.T) {
 	t.Parallel()
-	j := newJudged()
+	j := newObserver()
 	j.every = 8
 	r := startWith(t, agent.Options{Config: devConfig(t), Simulation: j})
 	r.must("POST", "/v1/jobs", shell("tick", "@every 1s", "true"))
@@ -131,7 +131,7 @@ func TestSimulationSnapshotsEarly(t *testing.T) {
 		j.note(func() { taken = slices.Contains(j.raft, string(raftlog.SnapshotTaken)) })
 		return taken
 	})
-	r.endsWell()
+	r.stopCleanly()
 }
 
 func TestOrders(t *testing.T) {
@@ -140,7 +140,7 @@ func TestOrders(t *testing.T) {
 	r := startWith(t, agent.Options{Config: devConfig(t), Orders: orders})
 	orders <- agent.HandOver // no effect: it is the only server
 	orders <- agent.Leave
-	if err := r.hasEnded(); err != nil {
+	if err := r.awaitExit(); err != nil {
 		t.Error(err)
 	}
 }

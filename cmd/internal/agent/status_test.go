@@ -11,7 +11,7 @@ import (
 func TestNoLeaderReason(t *testing.T) {
 	one := raftlog.Server{Name: "s1", Expect: 3, Alive: true}
 	two, gone := raftlog.Server{Name: "s2", Expect: 3, Alive: true}, raftlog.Server{Name: "s3", Expect: 3}
-	five, begun := raftlog.Server{Name: "s5", Expect: 5, Alive: true}, raftlog.Server{Name: "s9", Expect: 3, Alive: true, Bootstrapped: true}
+	five, bootstrapped := raftlog.Server{Name: "s5", Expect: 5, Alive: true}, raftlog.Server{Name: "s9", Expect: 3, Alive: true, Bootstrapped: true}
 	refused := []string{"10.0.0.2:8946: connection refused"}
 	for want, v := range map[string]clusterView{
 		"1 of 3 servers here: s1; waiting for 2 more; asked 10.0.0.2:8946: connection refused": {
@@ -23,7 +23,7 @@ func TestNoLeaderReason(t *testing.T) {
 		"all servers are reachable, and the cluster is bootstrapping: s1, s2; the last try failed: no space left on device": {
 			self: "s1", server: true, expect: 2, servers: []raftlog.Server{{Name: "s1", Expect: 2, Alive: true}, {Name: "s2", Expect: 2, Alive: true}}, bootstrapErr: syscall.ENOSPC,
 		},
-		"waiting to be admitted to the cluster of s9": {self: "s1", server: true, expect: 3, servers: []raftlog.Server{one, begun}},
+		"waiting to be admitted to the cluster of s9": {self: "s1", server: true, expect: 3, servers: []raftlog.Server{one, bootstrapped}},
 		"waiting for a cluster to join: without bootstrap-expect, this server does not bootstrap one": {
 			self: "s1", server: true, servers: []raftlog.Server{{Name: "s1", Alive: true}},
 		},

@@ -89,7 +89,7 @@ func TestClusterRejectsStrangers(t *testing.T) {
 		r.stop()
 	}
 	for _, r := range members {
-		r.endsWell()
+		r.stopCleanly()
 	}
 }
 
@@ -124,7 +124,7 @@ func gossipWith(t *testing.T, at endpoints, key []byte, stranger bool) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(timeout); ; {
 		if _, err = list.Ping(at.name, to); err == nil || stranger || time.Now().After(end) {
 			return err
 		}
@@ -158,7 +158,7 @@ func speak(at endpoints, config *tls.Config, protocol string) error {
 		return err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(timeout))
 	opening := openings[protocol]
 	if config == nil {
 		opening = fmt.Sprintf("\xa7%c%s\x08stranger\x00", len(protocol), protocol) + opening

@@ -64,9 +64,9 @@ type executions struct{ *member }
 
 var _ telemetry.State = executions{}
 
-func (e executions) Cluster() string              { return e.file.get().Cluster }
-func (e executions) Leads() bool                  { return e.leader.get() == e.name }
-func (e executions) News(of *orrerypb.Event) bool { return e.observer.IsLive(of) }
+func (e executions) Cluster() string                   { return e.file.get().Cluster }
+func (e executions) Leads() bool                       { return e.leader.get() == e.name }
+func (e executions) IsLive(event *orrerypb.Event) bool { return e.observer.IsLive(event) }
 
 func (e executions) Execution(ctx context.Context, id uint64) (*orrerypb.ExecutionRecord, error) {
 	response, err := e.ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}})

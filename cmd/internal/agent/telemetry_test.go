@@ -45,8 +45,8 @@ func newDatagrams(t *testing.T) *datagrams {
 	return d
 }
 
-// hears reports whether a line came.
-func (d *datagrams) hears(line string) func(*running) bool {
+// receives reports whether a line came.
+func (d *datagrams) receives(line string) func(*running) bool {
 	return func(*running) bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -118,7 +118,7 @@ func TestTraceSpansChain(t *testing.T) {
 	r.until("the trace of the third", func() bool { return len(c.named("third")) == 1 })
 	first, second, third := c.named("first")[0], c.named("second")[0], c.named("third")[0]
 	if string(second.ParentSpanId) != string(first.SpanId) || string(third.ParentSpanId) != string(second.SpanId) || string(third.TraceId) != string(first.TraceId) {
-		t.Errorf("the executions are no chain of one trace:\n%v\n%v\n%v", first, second, third)
+		t.Errorf("the executions are not a chain in one trace:\n%v\n%v\n%v", first, second, third)
 	}
 	if page := r.must("GET", "/metrics", nil); !strings.Contains(page, "\norrery_traces_dropped_total ") {
 		t.Error("the metrics do not say how many traces were dropped")

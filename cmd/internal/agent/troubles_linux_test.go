@@ -55,7 +55,7 @@ func (p prometheus) fires(alerts ...string) {
 	}
 	expr := fmt.Sprintf(`group by (alertname) (ALERTS{alertstate="firing",alertname=~"(%s).*"})`, strings.Join(alerts, "|"))
 	file := filepath.Join(p.t.TempDir(), "test.yml")
-	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(timeout); ; time.Sleep(200 * time.Millisecond) {
 		test, _ := json.Marshal(map[string]any{"rule_files": []string{p.rules}, "tests": []any{map[string]any{
 			"interval": "1m", "input_series": p.scrape(),
 			"promql_expr_test": []any{map[string]any{"eval_time": "15m", "expr": expr, "exp_samples": want}},
@@ -76,7 +76,7 @@ func (p prometheus) fires(alerts ...string) {
 // says waits until the answer at a path has all these texts, whatever its status.
 func (r *running) says(path string, texts ...string) {
 	r.t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
 		_, answer := r.ask("GET", path, nil)
 		all := true
 		for _, text := range texts {
@@ -105,7 +105,7 @@ func TestProblemsFireAlerts(t *testing.T) {
 		var disk string
 		disk, fill, free = smallDisk(t, "128m") // in the end those of m3
 		cfgs[i].DataDir = filepath.Join(disk, "data")
-		p.targets[cfgs[i].NodeName] = begins(t, cfgs[i])
+		p.targets[cfgs[i].NodeName] = startLeaderless(t, cfgs[i])
 	}
 	m1, m2, m3 := p.targets["m1"], p.targets["m2"], p.targets["m3"]
 	well := func() {
@@ -124,7 +124,7 @@ func TestProblemsFireAlerts(t *testing.T) {
 	t.Log("a disk is full, and then the log on it")
 	fill()
 	p.fires("OrreryDiskFull", "OrreryCannotWrite")
-	for n := 0; n%20 > 0 || m3.figure("orrery_voting") == 1; n++ {
+	for n := 0; n%20 > 0 || m3.metric("orrery_voting") == 1; n++ {
 		writes(fmt.Sprint(n, strings.Repeat("x", 60_000)))
 	}
 	writes("without m3")
@@ -132,14 +132,14 @@ func TestProblemsFireAlerts(t *testing.T) {
 	m1.says("/v1/status", "server m3 cannot write to its disk: no ", "it does not count for the majority", `"no_spare":true`)
 
 	t.Log("another server fails")
-	m2.endsWell()
+	m2.stopCleanly()
 	delete(p.targets, "m2")
 	p.fires("OrreryNoLeader", "OrreryMemberFailed")
 	m1.says("/v1/status", "nothing is being scheduled until a majority of the servers can write", "server m3 cannot write")
 	m1.says("/health/ready", "unhealthy", "nothing is being scheduled", "m3 cannot write to its log", "missing: m2")
 	free()
 	writes("with m3")
-	m2 = begins(t, cfgs[1])
+	m2 = startLeaderless(t, cfgs[1])
 	p.targets["m2"] = m2
 	well()
 
@@ -157,12 +157,12 @@ func TestProblemsFireAlerts(t *testing.T) {
 	m1.says("/v1/status", "server m3 cannot write to its disk: its log was deleted", "restart the agent")
 
 	t.Log("it starts without its log while another server is down")
-	m2.endsWell()
+	m2.stopCleanly()
 	_ = m3.ends()
 	m1.says("/health/ready", "no leader is known")
-	p.targets["m3"] = begins(t, cfgs[2])
+	p.targets["m3"] = startLeaderless(t, cfgs[2])
 	m1.says("/health/ready", "nothing is being scheduled", "m3 started without a log", "missing: m2")
-	p.targets["m2"] = begins(t, cfgs[1])
+	p.targets["m2"] = startLeaderless(t, cfgs[1])
 	well()
 
 	t.Log("a clock is wrong, and a certificate ends")
@@ -183,23 +183,23 @@ func TestOutdatedServerGetsNoVote(t *testing.T) {
 	cfgs[0].BootstrapExpect, cfgs[1].BootstrapExpect = 1, 0
 	first := start(t, cfgs[0])
 	first.until("raised state", func() bool { return strings.Contains(first.log.String(), "state upgraded") })
-	older := newJudged()
+	older := newObserver()
 	older.version = store.Version - 1
 	second := begin(t, agent.Options{Config: cfgs[1], Simulation: older})
 	second.opens()
 	first.says("/v1/status", "server m2 runs a release that is too old", `"well":false`)
-	if peers := first.must("GET", "/v1/raft/peers", nil); strings.Contains(peers, "m2") || second.figure("orrery_voting") != 0 {
+	if peers := first.must("GET", "/v1/raft/peers", nil); strings.Contains(peers, "m2") || second.metric("orrery_voting") != 0 {
 		t.Errorf("it was admitted: %s", peers)
 	}
-	second.endsWell()
-	second = begins(t, cfgs[1])
-	second.until("its vote after the upgrade", func() bool { return second.figure("orrery_voting") == 1 })
+	second.stopCleanly()
+	second = startLeaderless(t, cfgs[1])
+	second.until("its vote after the upgrade", func() bool { return second.metric("orrery_voting") == 1 })
 }
 
 // A single server survives the loss of its data-dir if a snapshot is saved before the restart.
 func TestSingleServerSurvivesDeletedDataDir(t *testing.T) {
 	t.Parallel()
-	cfg := kept(t, "--profile", "local")
+	cfg := persistentConfig(t, "--profile", "local")
 	cfg.Server, cfg.BootstrapExpect = true, 1
 	r := start(t, cfg)
 	r.must("POST", "/v1/jobs", shell("precious", "@manually", "true"))

@@ -38,8 +38,8 @@ func (r *running) becomesReady() {
 	r.until("readiness", func() bool { ready, _ := r.isReady(); return ready })
 }
 
-// begins is begin for a member without a leader.
-func begins(t *testing.T, cfg config.Config) *running {
+// startLeaderless is begin for a member without a leader.
+func startLeaderless(t *testing.T, cfg config.Config) *running {
 	r := begin(t, agent.Options{Config: cfg})
 	r.opens()
 	return r
@@ -49,7 +49,7 @@ func begins(t *testing.T, cfg config.Config) *running {
 // test is not parallel, like all whose servers hold a real election.
 func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 	cfgs := trio(t)
-	cannotTell := func(r *running, why string) {
+	refuses := func(r *running, why string) {
 		t.Helper()
 		for _, path := range []string{"/v1/jobs", "/v1/jobs/none", "/v1/executions", "/v1/busy", "/v1/cluster/config"} {
 			if code, text := r.ask("GET", path, nil); code != http.StatusServiceUnavailable || !strings.Contains(text, why) {
@@ -63,9 +63,9 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 			t.Errorf("live: %d", code)
 		}
 	}
-	first := begins(t, cfgs[0])
-	cannotTell(first, "1 of 3 servers here")
-	members := []*running{first, begins(t, cfgs[1]), begins(t, cfgs[2]), begins(t, cfgs[3])}
+	first := startLeaderless(t, cfgs[0])
+	refuses(first, "1 of 3 servers here")
+	members := []*running{first, startLeaderless(t, cfgs[1]), startLeaderless(t, cfgs[2]), startLeaderless(t, cfgs[3])}
 	for _, m := range members {
 		m.becomesReady()
 	}
@@ -93,11 +93,11 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 		m.stop()
 	}
 	for _, m := range members {
-		m.endsWell()
+		m.stopCleanly()
 	}
-	again := begins(t, cfgs[1])
-	cannotTell(again, "1 of 3 voting servers here, 2 needed")
-	begins(t, cfgs[2])
+	again := startLeaderless(t, cfgs[1])
+	refuses(again, "1 of 3 voting servers here, 2 needed")
+	startLeaderless(t, cfgs[2])
 	again.becomesReady()
 	if code, text := again.ask("GET", "/v1/jobs", nil); code != http.StatusOK || strings.Count(text, `"name":"job`) != 20 {
 		t.Errorf("%d %s, want 20 jobs", code, text)
@@ -108,14 +108,14 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 // be gone.
 func TestReplacementAtOldAddress(t *testing.T) {
 	cfgs := trio(t)
-	first, second, third := begins(t, cfgs[0]), begins(t, cfgs[1]), begins(t, cfgs[2])
+	first, second, third := startLeaderless(t, cfgs[0]), startLeaderless(t, cfgs[1]), startLeaderless(t, cfgs[2])
 	for _, m := range []*running{first, second, third} {
 		m.becomesReady()
 	}
-	third.endsWell()
+	third.stopCleanly()
 	next := cfgs[2]
 	next.NodeName, next.DataDir = "m5", t.TempDir()
-	replacement := begins(t, next)
+	replacement := startLeaderless(t, next)
 	replacement.becomesReady()
 	first.until("its vote", func() bool {
 		peers := first.must("GET", "/v1/raft/peers", nil)

@@ -21,18 +21,18 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// happening is a scenario for an execution, with the expected output of orrery execution why.
-type happening struct {
+// whyCase is a scenario for an execution, with the expected output of orrery execution why.
+type whyCase struct {
 	about     string // the reason or the state
 	scenario  string // what happens to a cluster of the server m1 and the agent m2, whose tag is x=y
 	execution int
 	want      string
 }
 
-// byChance matches the numbers that depend on latencies and randomness.
-var byChance = regexp.MustCompile(`(:\d\d:|again |code )[\d.]+`)
+// randomDigits matches the numbers that depend on latencies and randomness.
+var randomDigits = regexp.MustCompile(`(:\d\d:|again |code )[\d.]+`)
 
-var happenings = []happening{
+var whyCases = []whyCase{
 	{"succeeded", "job a at 2s", 1, "It succeeded on m2 with attempt 1 of 1."},
 	{"late", "job a every 20s takes 30s overlap queue", 2, "It succeeded on m2 with attempt 1 of 1. It started 10s late: it waited 10s for its turn or a free member."},
 	{"early", "job a at 10s on x=y\nat 5s skew m2 behind 5m", 1, "It succeeded on m2 with attempt 1 of 1. By the clock of its member it started 5m before it was due: that clock or the leader's was wrong."},
@@ -113,8 +113,8 @@ func (s *simulated) Members() (all []api.Member) {
 // Every reason has an explanation. The simulator runs the production code in virtual time.
 func TestWhyKnowsEveryReason(t *testing.T) {
 	t.Parallel()
-	told := map[string]bool{}
-	for _, h := range happenings {
+	covered := map[string]bool{}
+	for _, h := range whyCases {
 		s, err := scenario.Parse("why", []byte("members 1 server, 1 agent\nlasts 1h\ntag m2 x=y\n"+h.scenario))
 		if err != nil {
 			t.Fatalf("%s: %v", h.about, err)
@@ -132,19 +132,19 @@ func TestWhyKnowsEveryReason(t *testing.T) {
 		if err := json.Unmarshal(answer.Body.Bytes(), &why); err != nil {
 			t.Fatalf("%s: %v: %s", h.about, err, answer.Body)
 		}
-		told[h.about], told[why.State] = true, true
-		if got := byChance.ReplaceAllString(strings.Join(explain.Lines(why), "\n"), "$1…"); got != h.want {
+		covered[h.about], covered[why.State] = true, true
+		if got := randomDigits.ReplaceAllString(strings.Join(explain.Lines(why), "\n"), "$1…"); got != h.want {
 			t.Errorf("%s:\n%s\nwant\n%s", h.about, got, h.want)
 		}
 	}
 	for reason, answer := range whyForReal(t) {
-		told[reason] = true
+		covered[reason] = true
 		if answer[0] != answer[1] {
 			t.Errorf("%s:\n%s\nwant\n%s", reason, answer[0], answer[1])
 		}
 	}
 	for _, reason := range allReasons(t) {
-		if !told[reason] {
+		if !covered[reason] {
 			t.Errorf("nothing here has an execution end, wait or be skipped for the reason %s", reason)
 		}
 	}
@@ -154,7 +154,7 @@ func TestWhyKnowsEveryReason(t *testing.T) {
 // explanation of each.
 func whyForReal(t *testing.T) map[string][2]string {
 	t.Helper()
-	cfg := kept(t)
+	cfg := persistentConfig(t)
 	r := start(t, cfg)
 	r.must("POST", "/v1/jobs", map[string]any{"name": "lost", "schedule": "@manually", "executor": "shell", "executor_config": map[string]string{"command": "pwd", "cwd": "/nowhere"}})
 	r.must("POST", "/v1/jobs", shell("long", "@manually", "sleep 1000"))
@@ -165,7 +165,7 @@ func whyForReal(t *testing.T) map[string][2]string {
 	r.until("failure", is("lost", "failed"))
 	r.must("POST", "/v1/jobs/long/run", nil)
 	r.until("process", is("long", "running"))
-	r.endsWell()
+	r.stopCleanly()
 	r = start(t, cfg)
 	r.until("end of the process", is("long", "lost"))
 	r.must("POST", "/v1/jobs", shell("undone", "@manually", "sleep 1000"))

@@ -23,7 +23,7 @@ type Config struct {
 	NodeName   string            `koanf:"node-name"`  // "": the name stored in the data directory, else the host name
 	Datacenter string            `koanf:"datacenter"` // value of the tag dc
 	Region     string            `koanf:"region"`     // value of the tag region
-	DataDir    string            `koanf:"data-dir"`   // "" with dev: a temporary folder
+	DataDir    string            `koanf:"data-dir"`   // "" with dev: a temporary directory
 	Tags       map[string]string `koanf:"tags"`       // also `tag`, a list of key=value
 
 	BindAddr         string `koanf:"bind-addr"` // address for gossip; a go-sockaddr template, default port 8946
@@ -68,7 +68,7 @@ type Config struct {
 	DisableSu     bool          `koanf:"disable-su"`
 	RunAs         string        `koanf:"run-as"`     // default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's
 	JobEnv        []string      `koanf:"job-env"`    // variables of the agent that jobs inherit; NAME* matches a prefix
-	PluginDirs    []string      `koanf:"plugin-dir"` // in addition to the folder plugins next to the configuration file
+	PluginDirs    []string      `koanf:"plugin-dir"` // in addition to plugins/ next to the configuration file
 	Stop          string        `koanf:"stop"`       // what happens to running attempts on a graceful stop: leave, wait or end
 	StopTimeout   time.Duration `koanf:"stop-timeout"`
 	SpoolMaxBytes int64         `koanf:"spool-max-bytes"`

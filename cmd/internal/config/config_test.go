@@ -323,7 +323,7 @@ func TestAPIDefaultsToLoopbackWithoutTokens(t *testing.T) {
 		"--encrypt=" + secret + " --http-addr=127.0.0.1":      "127.0.0.1:8080",
 	} {
 		cfg, notices, err := load(t, "", nil, strings.Fields(args)...)
-		if told := strings.Contains(strings.Join(notices, "\n"), "no API token is configured"); err != nil || cfg.HTTPAddr != want || told != (args == "--encrypt="+secret) {
+		if reported := strings.Contains(strings.Join(notices, "\n"), "no API token is configured"); err != nil || cfg.HTTPAddr != want || reported != (args == "--encrypt="+secret) {
 			t.Errorf("%s: listens at %s, want %s; %v", args, cfg.HTTPAddr, want, err)
 		}
 	}
@@ -479,7 +479,7 @@ func TestInForce(t *testing.T) {
 		t.Errorf("%q, %q", applied, restart)
 	}
 	if len(old.APITokens) != 1 {
-		t.Error("it changed what was")
+		t.Error("the old configuration was modified")
 	}
 }
 

@@ -24,7 +24,7 @@ func explainDenied(err error, self uint32) error {
 	}
 	path := denied.Path
 	info, failed := os.Stat(path)
-	for failed != nil && path != filepath.Dir(path) { // a folder above it is closed, or it cannot be created there
+	for failed != nil && path != filepath.Dir(path) { // a parent directory is inaccessible, or does not allow creating it
 		path = filepath.Dir(path)
 		info, failed = os.Stat(path)
 	}

@@ -47,7 +47,7 @@ func (s Source) findFile() (path string, hidden []string) {
 // misnamed lists files whose names differ only in case or by an extra .txt, which editors on Windows add and
 // hide.
 func misnamed(folder string, names []string) (others []string) {
-	entries, _ := os.ReadDir(folder) // a missing folder has none
+	entries, _ := os.ReadDir(folder) // a missing directory has none
 	for _, entry := range entries {
 		name := strings.TrimSuffix(strings.ToLower(entry.Name()), ".txt")
 		if slices.Contains(names, name) && !slices.Contains(names, entry.Name()) {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 // kind is the format of a key's value.
@@ -213,24 +214,12 @@ func formatDefault(value any) string {
 	case nil:
 		return ""
 	case time.Duration:
-		return shortDuration(value)
+		return text.FormatDuration(value)
 	case string:
 		return value
 	default:
 		return fmt.Sprint(value)
 	}
-}
-
-// shortDuration formats a duration without trailing zero units.
-func shortDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }
 
 // flagValue is a flag's unparsed text. [Load] parses it, to report its errors with all others.

@@ -97,7 +97,7 @@ type loader struct {
 	source   Source
 	given    *koanf.Koanf
 	where    map[string]string // source of each key
-	plugins  string            // folder plugins next to the file; "": there is no file
+	plugins  string            // plugins/ next to the file; "": there is no file
 	dkron    bool              // part of the configuration was written for Dkron
 	notices  []string
 	problems Problems

@@ -150,8 +150,8 @@ func TestWorldReadableSecretWarning(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, notices, err := Load(Source{Folders: []string{folder}})
-			told := strings.Contains(strings.Join(notices, "\n"), "chmod o-r")
-			if want := mode&4 != 0 && strings.HasPrefix(text, "encrypt"); err != nil || told != want {
+			reported := strings.Contains(strings.Join(notices, "\n"), "chmod o-r")
+			if want := mode&4 != 0 && strings.HasPrefix(text, "encrypt"); err != nil || reported != want {
 				t.Errorf("%s with mode %o: %q, %v", text, mode, notices, err)
 			}
 		}
@@ -176,8 +176,8 @@ func TestProblemsOmitSecrets(t *testing.T) {
 	for _, k := range keys {
 		p := &checks{}
 		p.add(k.name, "s3cret", "expected another")
-		if told := strings.Contains(p.problems.Error(), "s3cret"); told == k.secret {
-			t.Errorf("%s: the problem reveals the value: %t", k.name, told)
+		if reported := strings.Contains(p.problems.Error(), "s3cret"); reported == k.secret {
+			t.Errorf("%s: the problem reveals the value: %t", k.name, reported)
 		}
 	}
 }

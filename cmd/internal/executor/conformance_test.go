@@ -32,7 +32,7 @@ func TestConformanceInFakeTime(t *testing.T) {
 	supervisortest.Run(t, func(t *testing.T, test func(*testing.T, supervisortest.Machine)) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMachine(t)
-			s := &powered{machine: m, dir: t.TempDir()}
+			s := &realSupervisor{machine: m, dir: t.TempDir()}
 			m.connect, m.cut = s.connect, s.powerOn
 			s.powerOn()
 			defer m.Crash()
@@ -61,24 +61,24 @@ type machine struct {
 type Inbox struct {
 	Hear func(msg any)
 
-	mu   sync.Mutex
-	told []any
+	mu       sync.Mutex
+	messages []any
 }
 
 // Deliver is the client's Config.Deliver.
 func (i *Inbox) Deliver(msg any) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.told = append(i.told, msg)
+	i.messages = append(i.messages, msg)
 }
 
 // Take returns the messages since the last call.
 func (i *Inbox) Take() []any {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	told := i.told
-	i.told = nil
-	return told
+	reported := i.messages
+	i.messages = nil
+	return reported
 }
 
 // Listen passes the buffered messages to the test.
@@ -145,14 +145,14 @@ func (m *machine) Runs(fence orrery.Fence) bool {
 	return m.runs[fence]
 }
 
-// look is the polling interval.
-const look = time.Millisecond
+// pollInterval is the polling interval.
+const pollInterval = time.Millisecond
 
 func (m *machine) Now() time.Duration { return time.Since(m.start) }
-func (*machine) Late() time.Duration  { return look }
+func (*machine) Late() time.Duration  { return pollInterval }
 
 func (m *machine) Until(within time.Duration, cond func() bool) bool {
-	for end := m.Now() + within; ; time.Sleep(look) {
+	for end := m.Now() + within; ; time.Sleep(pollInterval) {
 		synctest.Wait()
 		m.inbox.Listen()
 		if cond() {
@@ -164,8 +164,8 @@ func (m *machine) Until(within time.Duration, cond func() bool) bool {
 	}
 }
 
-// powered is a machine with a real supervisor.
-type powered struct {
+// realSupervisor is a machine with a real supervisor.
+type realSupervisor struct {
 	*machine
 	dir        string
 	lives      int // boots of the machine
@@ -173,7 +173,7 @@ type powered struct {
 }
 
 // powerOn starts a supervisor with a copy of the previous one's journal.
-func (s *powered) powerOn() {
+func (s *realSupervisor) powerOn() {
 	path := filepath.Join(supervisor.Dir(s.dir, 1), "journal")
 	written, err := os.ReadFile(path)
 	if err == nil {
@@ -197,7 +197,7 @@ func (s *powered) powerOn() {
 	s.t.Cleanup(s.supervisor.Close)
 }
 
-func (s *powered) connect(c *Client, ctx context.Context) (*connection, error) {
+func (s *realSupervisor) connect(c *Client, ctx context.Context) (*connection, error) {
 	ours, theirs := net.Pipe()
 	go s.supervisor.Serve(theirs)
 	conn, err := c.hello(ctx, ours)
@@ -207,7 +207,7 @@ func (s *powered) connect(c *Client, ctx context.Context) (*connection, error) {
 	return conn, err
 }
 
-func (s *powered) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (task.Plan, error) {
+func (s *realSupervisor) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (task.Plan, error) {
 	return task.Plan{Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -219,7 +219,7 @@ func (s *powered) plan(run *orrerypb.RunAttempt, _ *supervisorpb.Settings) (task
 		s.began[fence]++
 		s.runs[fence] = true
 		out.WriteAll([]byte(does.Output))
-		p := &played{s: s, life: s.lives, fence: fence, ignores: does.IgnoresTERM, ended: ended}
+		p := &fakeProcess{s: s, life: s.lives, fence: fence, ignores: does.IgnoresTERM, ended: ended}
 		if !does.Hangs {
 			go p.end(does.ExitCode)
 		}
@@ -231,25 +231,25 @@ func fenceIn(run *orrerypb.RunAttempt) orrery.Fence {
 	return orrery.Fence(run.GetAttempt().GetFence())
 }
 
-// played is a fake process.
-type played struct {
-	s       *powered
+// fakeProcess is a fake process.
+type fakeProcess struct {
+	s       *realSupervisor
 	life    int // the boot of the machine in which it started
 	fence   orrery.Fence
 	ignores bool // TERM
 	ended   func(task.Exit)
 }
 
-func (p *played) Term() bool {
+func (p *fakeProcess) Term() bool {
 	if !p.ignores {
 		p.end(128 + 15)
 	}
 	return true
 }
 
-func (p *played) Kill() { p.end(128 + 9) }
+func (p *fakeProcess) Kill() { p.end(128 + 9) }
 
-func (p *played) end(code int) {
+func (p *fakeProcess) end(code int) {
 	p.s.mu.Lock()
 	defer p.s.mu.Unlock()
 	if p.life == p.s.lives && p.s.runs[p.fence] {

@@ -17,8 +17,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// obliging is a script that exits with 0 when it is terminated half-way.
-const obliging = "trap 'exit 0' TERM; echo half; while :; do sleep 0.02; done"
+// exitsZeroOnTerm is a script that exits with 0 when it is terminated half-way.
+const exitsZeroOnTerm = "trap 'exit 0' TERM; echo half; while :; do sleep 0.02; done"
 
 // A terminated process has not finished its work, whatever its exit code.
 func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
@@ -45,7 +45,7 @@ func TestTerminatedAttemptNeverSucceeds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fence := nextFence()
-			p := startOf(fence, obliging)
+			p := startOf(fence, exitsZeroOnTerm)
 			if c.change != nil {
 				c.change(&p)
 			}

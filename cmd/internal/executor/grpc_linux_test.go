@@ -151,7 +151,7 @@ func TestGRPCStream(t *testing.T) {
 func TestGRPCMetadata(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	m := boot(t, dir, "r1", secretive(io.Discard))
+	m := boot(t, dir, "r1", withVault(io.Discard))
 	got := make(chan metadata.MD, 1)
 	address := serving(t, reflects, grpc.UnaryInterceptor(func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any, error) {
 		md, _ := metadata.FromIncomingContext(ctx)

@@ -394,7 +394,7 @@ func TestRedirects(t *testing.T) {
 func TestRedirectBodies(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	m, plain := boot(t, dir, "r1", secretive(io.Discard)), redirecting(t)
+	m, plain := boot(t, dir, "r1", withVault(io.Discard)), redirecting(t)
 	safe := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, plain.URL+"/end?token=hidden", http.StatusPermanentRedirect)
 	}))

@@ -139,8 +139,8 @@ type member struct {
 	dir   string
 	found []actors.ProcessFound
 
-	mu   sync.Mutex
-	said []any
+	mu       sync.Mutex
+	messages []any
 }
 
 func newMember(t testing.TB) *member {
@@ -157,7 +157,7 @@ func boot(t testing.TB, dir, release string, change ...func(*executor.Config)) *
 		t.Cleanup(func() { stopSupervisor(t, dir); inUse.Delete(dir) })
 	}
 	m := &member{t: t, dir: dir}
-	cfg := config(dir, release, m.hear)
+	cfg := config(dir, release, m.receive)
 	for _, f := range change {
 		f(&cfg)
 	}
@@ -173,10 +173,10 @@ func boot(t testing.TB, dir, release string, change ...func(*executor.Config)) *
 	return m
 }
 
-func (m *member) hear(msg any) {
+func (m *member) receive(msg any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.said = append(m.said, msg)
+	m.messages = append(m.messages, msg)
 }
 
 // ends counts the reported ends by fence.
@@ -184,7 +184,7 @@ func (m *member) ends() map[orrery.Fence]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := map[orrery.Fence]int{}
-	for _, msg := range m.said {
+	for _, msg := range m.messages {
 		if e, ok := msg.(actors.ProcessEnded); ok {
 			n[e.Fence]++
 		}
@@ -195,7 +195,7 @@ func (m *member) ends() map[orrery.Fence]int {
 func (m *member) result(fence orrery.Fence) (r orrery.Result, ended bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, msg := range m.said {
+	for _, msg := range m.messages {
 		if e, ok := msg.(actors.ProcessEnded); ok && e.Fence == fence {
 			return e.Result, true
 		}
@@ -206,7 +206,7 @@ func (m *member) result(fence orrery.Fence) (r orrery.Result, ended bool) {
 func (m *member) started(fence orrery.Fence) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, msg := range m.said {
+	for _, msg := range m.messages {
 		if msg == (actors.ProcessStarted{Fence: fence}) {
 			return true
 		}

@@ -39,8 +39,8 @@ func natsServer(t *testing.T, change func(*natsserver.Options)) string {
 	return s.Addr().String()
 }
 
-// nobody returns an address without a server.
-func nobody(t *testing.T) string {
+// unusedAddress returns an address without a server.
+func unusedAddress(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +61,7 @@ func silent(t *testing.T) string {
 
 func TestMessagesToNATS(t *testing.T) {
 	t.Parallel()
-	m, at, away, mute := newMember(t), natsServer(t, nil), nobody(t), silent(t)
+	m, at, away, mute := newMember(t), natsServer(t, nil), unusedAddress(t), silent(t)
 	conn, err := nats.Connect(at, nats.UserInfo("bob", "hidden/1"))
 	if err != nil {
 		t.Fatal(err)

@@ -19,20 +19,20 @@ import (
 func TestNextSupervisorRepeatsResult(t *testing.T) {
 	run := &orrerypb.RunAttempt{Attempt: wire.FromAttempt(orrery.AttemptID{Execution: 2, N: 1}, 2)}
 	found := []*supervisorpb.Held{{Run: run, Ended: wire.FromResult(orrery.Result{Succeeded: true})}}
-	told := 0
-	c := &Client{cfg: Config{Deliver: func(any) { told++ }}}
+	reported := 0
+	c := &Client{cfg: Config{Deliver: func(any) { reported++ }}}
 	p := c.newPeer(&connection{found: found}, nil)
 	c.peers = []*peer{p}
 
 	p.resume(&connection{found: found})
-	if told != 0 {
-		t.Errorf("an end that was found is reported %d times", told)
+	if reported != 0 {
+		t.Errorf("an end that was found is reported %d times", reported)
 	}
 	c.Start(actors.StartProcess{Run: run})
 	p.orders(&connection{}) // the order is on its way when the supervisor is killed
 	p.resume(&connection{found: found})
-	if told != 1 || c.Count() != 0 {
-		t.Errorf("the end is reported %d times, and %d run", told, c.Count())
+	if reported != 1 || c.Count() != 0 {
+		t.Errorf("the end is reported %d times, and %d run", reported, c.Count())
 	}
 }
 

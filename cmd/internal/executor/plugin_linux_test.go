@@ -134,7 +134,7 @@ func TestPluginReplacedWhileRunning(t *testing.T) {
 func TestSecretsOfPlugins(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	m, _ := newMemberWithPlugins(t, secretive(&log))
+	m, _ := newMemberWithPlugins(t, withVault(&log))
 	p := withSecret(t, order(nextFence(), "odd", map[string]string{"do": "secret", "password": "secret://db"}), password)
 	if r := m.run(p); !r.Succeeded || string(r.Output) != "21 bytes: [redacted]\n" {
 		t.Errorf("%+v: %q", r, r.Output)

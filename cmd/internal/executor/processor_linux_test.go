@@ -33,26 +33,26 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// heard collects what a receiver got.
-type heard struct {
+// inbox collects what a receiver got.
+type inbox struct {
 	t  testing.TB
 	mu sync.Mutex
 	of []string
 }
 
-func (h *heard) add(text string) {
+func (h *inbox) add(text string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.of = append(h.of, text)
 }
 
-func (h *heard) forget() {
+func (h *inbox) forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.of = nil
 }
 
-func (h *heard) want(all ...string) {
+func (h *inbox) want(all ...string) {
 	h.t.Helper()
 	eventually(h.t, fmt.Sprintf("%q", all), func() bool {
 		h.mu.Lock()
@@ -65,7 +65,7 @@ func (h *heard) want(all ...string) {
 }
 
 // message records one syslog message, as parsed by another implementation.
-func (h *heard) message(m syslog.Message, err error) {
+func (h *inbox) message(m syslog.Message, err error) {
 	var b syslog.Base
 	switch m := m.(type) {
 	case *rfc5424.SyslogMessage:
@@ -128,7 +128,7 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 	m := newMember(t)
 	for name, secure := range map[string]*tls.Config{"tcp": nil, "tls": {Certificates: certified.TLS.Certificates}, "udp": nil} {
 		t.Run(name, func(t *testing.T) {
-			h := &heard{t: t}
+			h := &inbox{t: t}
 			address := ""
 			if name == "udp" {
 				conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -178,7 +178,7 @@ func TestSyslogOverTheNetwork(t *testing.T) {
 
 func TestLocalSyslog(t *testing.T) {
 	for _, network := range []string{"unixgram", "unix"} {
-		h := &heard{t: t}
+		h := &inbox{t: t}
 		path := filepath.Join(t.TempDir(), "log")
 		hear := func(text []byte) {
 			for line := range bytes.Lines(text) {
@@ -225,7 +225,7 @@ func TestLocalSyslog(t *testing.T) {
 // The variables of Dkron's plugin are enough to configure it. If the receiver disconnects before its
 // acknowledgement, the record is sent again.
 func TestFluent(t *testing.T) {
-	h := &heard{t: t}
+	h := &inbox{t: t}
 	calls := 0
 	address := listen(t, nil, func(conn net.Conn) {
 		var m fluent.MessageExt
@@ -279,7 +279,7 @@ func TestUndelivered(t *testing.T) {
 
 // secureFluentd acts like Fluentd with a security section: it starts the handshake and only accepts
 // records from clients that know its key. Fluentd writes its nonce as bytes, Fluent Bit as text.
-func secureFluentd(t *testing.T, h *heard, key string, asText bool) (address string) {
+func secureFluentd(t *testing.T, h *inbox, key string, asText bool) (address string) {
 	return listen(t, nil, func(conn net.Conn) {
 		const nonce = "\x00\xff0123456789abcd"
 		helo := msgp.AppendArrayHeader(nil, 2)
@@ -337,7 +337,7 @@ func TestFluentWithASharedKey(t *testing.T) {
 		{"", "true", "set sharedKeyFile"}, {"", "false", "set sharedKeyFile"},
 	} {
 		for _, asText := range []bool{false, true} {
-			h := &heard{t: t}
+			h := &inbox{t: t}
 			config := map[string]string{"address": "tcp://" + secureFluentd(t, h, "s3cret", asText), "requestAck": c.ack}
 			if c.keyFile != "" {
 				config["sharedKeyFile"] = filepath.Join(dir, c.keyFile)
@@ -367,7 +367,7 @@ func TestFluentWithASharedKey(t *testing.T) {
 func TestReceiverClosesWithReset(t *testing.T) {
 	t.Parallel()
 	for processor, config := range map[string]map[string]string{"fluent": {"requestAck": "false"}, "syslog": {}} {
-		h := &heard{t: t}
+		h := &inbox{t: t}
 		config["address"] = "tcp://" + listen(t, nil, func(conn net.Conn) {
 			_ = conn.(*net.TCPConn).SetLinger(0)
 			if all, _ := io.ReadAll(conn); bytes.Contains(all, []byte("the output")) {
@@ -407,7 +407,7 @@ func newRsyslog(t *testing.T, driver string) *rsyslog {
 	dir := t.TempDir()
 	certificate, key := certificateOf(t, "logs")
 	s := &rsyslog{
-		plain: nobody(t), secure: nobody(t), packets: nobody(t), strict: nobody(t),
+		plain: unusedAddress(t), secure: unusedAddress(t), packets: unusedAddress(t), strict: unusedAddress(t),
 		socket: filepath.Join(dir, "log"), written: filepath.Join(dir, "written"), certificate: certificate, key: key,
 	}
 	port := func(address string) string {

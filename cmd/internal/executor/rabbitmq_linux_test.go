@@ -26,10 +26,10 @@ func rabbitMQServer(t *testing.T) string {
 	if _, err := os.Stat(program); err != nil {
 		t.Skip("RabbitMQ is not installed: apt-get install rabbitmq-server")
 	}
-	dir, at := t.TempDir(), nobody(t)
+	dir, at := t.TempDir(), unusedAddress(t)
 	_, port, _ := net.SplitHostPort(at)
-	_, between, _ := net.SplitHostPort(nobody(t))
-	_, names, _ := net.SplitHostPort(nobody(t))
+	_, between, _ := net.SplitHostPort(unusedAddress(t))
+	_, names, _ := net.SplitHostPort(unusedAddress(t))
 	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
 		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+between,
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
@@ -77,7 +77,7 @@ func TestMessagesToRabbitMQ(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	at := rabbitMQServer(t)
-	m, away := newMember(t), nobody(t)
+	m, away := newMember(t), unusedAddress(t)
 	url := "amqp://guest:guest@" + at + "/"
 	conn, err := amqp.Dial(url)
 	if err != nil {
@@ -159,15 +159,15 @@ func (s *newRabbitMQ) listen(t *testing.T) (address string) {
 	return l.Addr().String()
 }
 
-// word is an AMQP method: its class and its number.
-type word [2]uint16
+// amqpMethod is an AMQP method: its class and its number.
+type amqpMethod [2]uint16
 
 func short(text string) string { return string(rune(len(text))) + text }
 
 func (s *newRabbitMQ) serve(conn net.Conn) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
-	say := func(channel uint16, w word, args string) {
+	say := func(channel uint16, w amqpMethod, args string) {
 		frame := binary.BigEndian.AppendUint16([]byte{1}, channel)
 		frame = binary.BigEndian.AppendUint32(frame, uint32(4+len(args)))
 		frame = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(frame, w[0]), w[1])
@@ -176,7 +176,7 @@ func (s *newRabbitMQ) serve(conn net.Conn) {
 	if _, err := io.ReadFull(in, make([]byte, len("AMQP\x00\x00\x09\x01"))); err != nil {
 		return
 	}
-	say(0, word{10, 10}, "\x00\x09"+"\x00\x00\x00\x00"+"\x00\x00\x00\x05PLAIN"+"\x00\x00\x00\x05en_US")
+	say(0, amqpMethod{10, 10}, "\x00\x09"+"\x00\x00\x00\x00"+"\x00\x00\x00\x05PLAIN"+"\x00\x00\x00\x05en_US")
 	for {
 		head := make([]byte, 7)
 		if _, err := io.ReadFull(in, head); err != nil {
@@ -190,23 +190,23 @@ func (s *newRabbitMQ) serve(conn net.Conn) {
 		if head[0] != 1 {
 			continue // the content of a message
 		}
-		switch w := (word{binary.BigEndian.Uint16(body), binary.BigEndian.Uint16(body[2:])}); w {
-		case word{10, 11}:
-			say(0, word{10, 30}, "\x00\x00"+"\x00\x00\x00\x00"+"\x00\x00")
-		case word{10, 40}:
-			say(0, word{10, 41}, "\x00")
-		case word{10, 50}:
-			say(0, word{10, 51}, "")
+		switch w := (amqpMethod{binary.BigEndian.Uint16(body), binary.BigEndian.Uint16(body[2:])}); w {
+		case amqpMethod{10, 11}:
+			say(0, amqpMethod{10, 30}, "\x00\x00"+"\x00\x00\x00\x00"+"\x00\x00")
+		case amqpMethod{10, 40}:
+			say(0, amqpMethod{10, 41}, "\x00")
+		case amqpMethod{10, 50}:
+			say(0, amqpMethod{10, 51}, "")
 			return
-		case word{10, 51}:
+		case amqpMethod{10, 51}:
 			return
-		case word{20, 10}:
-			say(channel, word{20, 11}, "\x00\x00\x00\x00")
-		case word{85, 10}:
-			say(channel, word{85, 11}, "")
-		case word{60, 40}:
-			say(channel, word{60, 80}, "\x00\x00\x00\x00\x00\x00\x00\x01\x00")
-		case word{50, 10}:
+		case amqpMethod{20, 10}:
+			say(channel, amqpMethod{20, 11}, "\x00\x00\x00\x00")
+		case amqpMethod{85, 10}:
+			say(channel, amqpMethod{85, 11}, "")
+		case amqpMethod{60, 40}:
+			say(channel, amqpMethod{60, 80}, "\x00\x00\x00\x00\x00\x00\x00\x01\x00")
+		case amqpMethod{50, 10}:
 			name, rest := string(body[7:7+body[6]]), body[7+body[6]:]
 			durable, exclusive := rest[0]&2 != 0, rest[0]&4 != 0
 			s.mu.Lock()
@@ -217,11 +217,11 @@ func (s *newRabbitMQ) serve(conn net.Conn) {
 			s.mu.Unlock()
 			switch {
 			case there && is != durable:
-				say(channel, word{20, 40}, "\x01\x96"+short("PRECONDITION_FAILED - inequivalent arg 'durable'")+"\x00\x32\x00\x0a")
+				say(channel, amqpMethod{20, 40}, "\x01\x96"+short("PRECONDITION_FAILED - inequivalent arg 'durable'")+"\x00\x32\x00\x0a")
 			case !there && !durable && !exclusive:
-				say(0, word{10, 50}, "\x02\x1d"+short("INTERNAL_ERROR - Feature `transient_nonexcl_queues` is deprecated.\nBy default, this feature is not permitted anymore.")+"\x00\x32\x00\x0a")
+				say(0, amqpMethod{10, 50}, "\x02\x1d"+short("INTERNAL_ERROR - Feature `transient_nonexcl_queues` is deprecated.\nBy default, this feature is not permitted anymore.")+"\x00\x32\x00\x0a")
 			default:
-				say(channel, word{50, 11}, short(name)+"\x00\x00\x00\x00\x00\x00\x00\x00")
+				say(channel, amqpMethod{50, 11}, short(name)+"\x00\x00\x00\x00\x00\x00\x00\x00")
 			}
 		}
 	}

@@ -110,8 +110,8 @@ func pause(t *testing.T, pid int) {
 	})
 }
 
-// impatient sets the shortest HangTimeout that is safe on a busy machine.
-func impatient(c *executor.Config) { c.HangTimeout = 2 * time.Second }
+// shortHangTimeout sets the shortest HangTimeout that is safe on a busy machine.
+func shortHangTimeout(c *executor.Config) { c.HangTimeout = 2 * time.Second }
 
 // An agent that finds a suspended supervisor kills it and its attempts.
 func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
@@ -124,9 +124,9 @@ func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
 	m.Close()
 	stopped := supervisorPID(m.dir)
 	pause(t, stopped)
-	m = boot(t, m.dir, "r1", impatient)
+	m = boot(t, m.dir, "r1", shortHangTimeout)
 	if slices.Contains(supervisors(m.dir), stopped) || len(m.found) != 1 || m.found[0].Ended == nil || m.found[0].Ended.Reason != orrery.ReasonRestarted {
-		t.Error("it is there still", m.found)
+		t.Error("the stopped supervisor still runs", m.found)
 	}
 	waitGone(t, job)
 	if r := m.run(startOf(2, "true")); !r.Succeeded {
@@ -139,7 +139,7 @@ func TestStoppedSupervisorIsReplaced(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
 	m.Close()
-	m = boot(t, m.dir, "r1", impatient)
+	m = boot(t, m.dir, "r1", shortHangTimeout)
 	m.Start(startOf(1, "sleep 1000"))
 	m.waitStarted(1)
 	pause(t, supervisorPID(m.dir))

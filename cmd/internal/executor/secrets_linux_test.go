@@ -33,7 +33,7 @@ func withSecret(t *testing.T, p actors.StartProcess, value string) actors.StartP
 	return p
 }
 
-func secretive(log io.Writer) func(*executor.Config) {
+func withVault(log io.Writer) func(*executor.Config) {
 	return func(c *executor.Config) {
 		c.Options.OpenSecret = vault.New([]byte("the key of the cluster")).Open
 		c.Log = slog.New(slog.NewTextHandler(log, nil))
@@ -45,7 +45,7 @@ func TestSecretsOfCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	var log bytes.Buffer
-	m := boot(t, dir, "r1", secretive(&log))
+	m := boot(t, dir, "r1", withVault(&log))
 	said := make(chan string, 1)
 	go func() {
 		var text strings.Builder
@@ -101,7 +101,7 @@ func TestSecretsOfCalls(t *testing.T) {
 	}))
 	defer server.Close()
 	dir := t.TempDir()
-	m := boot(t, dir, "r1", secretive(io.Discard))
+	m := boot(t, dir, "r1", withVault(io.Discard))
 	r := m.run(withSecret(t, order(1, "http", map[string]string{
 		"url": server.URL + `/?p={{secret "db"}}`, "method": "POST", "body": `{"p": "{{secret "db"}}"}`, "headers": `["X-Token: {{secret \"db\"}}"]`, "debug": "true",
 	}), password))
@@ -117,7 +117,7 @@ func TestSecretsOfCalls(t *testing.T) {
 func TestMissingSecrets(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	m := boot(t, dir, "r1", secretive(io.Discard))
+	m := boot(t, dir, "r1", withVault(io.Discard))
 	elsewhere, err := vault.New([]byte("another")).Seal("db", password)
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ func TestAttemptsOutliveTheAgent(t *testing.T) {
 		t.Fatal(m.found)
 	}
 	if m.Count() < 1 || !m.Running(idOf(1)) {
-		t.Error("what was found running does not count as running")
+		t.Error("an attempt that was found running is not counted")
 	}
 	if m.found[1].Ended == nil {
 		m.wait(2)
@@ -100,7 +100,7 @@ func TestSupervisorIsKilled(t *testing.T) {
 		t.Error(again.found)
 	}
 	if len(again.Former()) != 1 {
-		t.Errorf("of the agents before it knows %d", again.Former())
+		t.Errorf("Former() = %d", again.Former())
 	}
 }
 
@@ -306,7 +306,7 @@ func TestPortGuarantees(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := &drive{t: t, dir: dir, marks: filepath.Join(dir, "marks"), told: map[orrery.Fence]bool{}, over: map[orrery.Fence]bool{}}
+		d := &driver{t: t, dir: dir, marks: filepath.Join(dir, "marks"), reported: map[orrery.Fence]bool{}, over: map[orrery.Fence]bool{}}
 		if err := os.Mkdir(d.marks, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -348,7 +348,7 @@ func TestPortGuarantees(t *testing.T) {
 				}
 			}
 		}
-		d.calm(rt)
+		d.settle(rt)
 	})
 }
 
@@ -361,28 +361,28 @@ func fewer(t *testing.T, n int) {
 	}
 }
 
-// drive is a member and the history of its orders.
-type drive struct {
-	t      *testing.T
-	m      *member
-	dir    string
-	marks  string
-	fences int
-	told   map[orrery.Fence]bool
-	over   map[orrery.Fence]bool // forgotten, or lost and never to be asked for again
+// driver is a member and the history of its orders.
+type driver struct {
+	t        *testing.T
+	m        *member
+	dir      string
+	marks    string
+	fences   int
+	reported map[orrery.Fence]bool
+	over     map[orrery.Fence]bool // forgotten, or lost and never to be asked for again
 }
 
 // order leaves a mark for each process that begins.
-func (d *drive) order(fence orrery.Fence, line string) actors.StartProcess {
+func (d *driver) order(fence orrery.Fence, line string) actors.StartProcess {
 	p := startOf(uint64(fence), fmt.Sprintf("echo $$ >> %s/%d; %s", d.marks, fence, line))
 	p.Grace = 100 * time.Millisecond
 	return p
 }
 
 // reopen restarts the agent.
-func (d *drive) reopen(t *rapid.T) {
+func (d *driver) reopen(t *rapid.T) {
 	d.m.Close()
-	d.hear()
+	d.collect()
 	d.m = boot(d.t, d.dir, "r1")
 	last := orrery.Fence(0)
 	lost := map[orrery.Fence]bool{} // not found: the Executor treats them as over
@@ -396,27 +396,27 @@ func (d *drive) reopen(t *rapid.T) {
 		}
 		last = fence
 		delete(lost, fence)
-		if d.told[fence] && f.Ended == nil {
+		if d.reported[fence] && f.Ended == nil {
 			t.Fatalf("%d was reported as ended and is found running", fence)
 		}
 		if f.Ended != nil {
-			d.told[fence] = true
+			d.reported[fence] = true
 		}
 	}
-	maps.Copy(d.told, lost)
+	maps.Copy(d.reported, lost)
 	maps.Copy(d.over, lost)
 }
 
-// hear records the reported ends.
-func (d *drive) hear() {
+// collect records the reported ends.
+func (d *driver) collect() {
 	for fence := range d.m.ends() {
-		d.told[fence] = true
+		d.reported[fence] = true
 	}
 }
 
-// calm ends everything, and checks that each fence started at most once, that the end of each known
+// settle ends everything, and checks that each fence started at most once, that the end of each known
 // one was reported, and that nothing runs.
-func (d *drive) calm(t *rapid.T) {
+func (d *driver) settle(t *rapid.T) {
 	d.m.EndAll(orrery.ReasonUser)
 	eventually(d.t, "calm", func() bool { return d.m.Count() == 0 })
 	d.reopen(t)
@@ -426,7 +426,7 @@ func (d *drive) calm(t *rapid.T) {
 	for fence := range d.fences {
 		b, _ := os.ReadFile(filepath.Join(d.marks, fmt.Sprint(fence+1)))
 		began := strings.Fields(string(b))
-		if !d.told[orrery.Fence(fence+1)] {
+		if !d.reported[orrery.Fence(fence+1)] {
 			t.Fatalf("the end of %d was never reported", fence+1)
 		}
 		if len(began) > 1 {
@@ -455,8 +455,8 @@ func (m *member) wantNothingLeft() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.said)+len(m.found) > 0 {
-		m.t.Errorf("the Executor heard of a test run: %v %v", m.said, m.found)
+	if len(m.messages)+len(m.found) > 0 {
+		m.t.Errorf("the Executor heard of a test run: %v %v", m.messages, m.found)
 	}
 }
 

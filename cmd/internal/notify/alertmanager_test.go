@@ -69,9 +69,9 @@ func (a *alertmanagerServer) stop() {
 
 func (a *alertmanagerServer) until(what string, holds func() bool) {
 	a.t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(timeout); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			a.t.Fatal("it is not so: " + what)
+			a.t.Fatal("timed out waiting: " + what)
 		}
 	}
 }
@@ -95,11 +95,11 @@ func (a *alertmanagerServer) alerts() (all []alert) {
 func TestRealAlertmanager(t *testing.T) {
 	server := newAlertmanager(t)
 	defer http.DefaultClient.CloseIdleConnections()
-	b := &board{jobs: map[string]*troubled{"backup": failing(42)}}
-	o := open(t, Hooks{Services: services(t, "alertmanager http://"+server.address), Cluster: "main"}, b.ask)
-	o.cfg.Leads = func() bool { return true }
+	b := &fakeState{jobs: map[string]*troubled{"backup": failing(42)}}
+	h := open(t, Hooks{Services: services(t, "alertmanager http://"+server.address), Cluster: "main"}, b.ask)
+	h.cfg.Leads = func() bool { return true }
 
-	if done := o.told(end(7, orrery.OutcomeFailed)); done.Err != "" {
+	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" {
 		t.Fatalf("%+v", done)
 	}
 	server.until("the alert is active", func() bool { return len(server.alerts()) == 1 })
@@ -112,7 +112,7 @@ func TestRealAlertmanager(t *testing.T) {
 	if all := server.alerts(); len(all) != 0 {
 		t.Fatalf("it still has %+v", all)
 	}
-	if err := o.repeatAlerts(t.Context()); err != nil {
+	if err := h.repeatAlerts(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	server.until("the alert is active again", func() bool { return len(server.alerts()) == 1 })
@@ -123,16 +123,16 @@ func TestRealAlertmanager(t *testing.T) {
 	b.mu.Lock()
 	b.jobs["backup"].state = &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
 	b.mu.Unlock()
-	recovery := again(8, orrery.NewsFailure)
+	recovery := recovered(8, orrery.NewsFailure)
 	recovery.AtNs = time.Now().Add(3 * time.Second).UnixNano()
-	if done := o.told(recovery); done.Err != "" {
+	if done := h.notify(recovery); done.Err != "" {
 		t.Fatalf("%+v", done)
 	}
 	server.until("the alert is over", func() bool { return len(server.alerts()) == 0 })
 }
 
-// board is a fake cluster state for a Sender.
-type board struct {
+// fakeState is a fake cluster state for a Sender.
+type fakeState struct {
 	mu   sync.Mutex
 	jobs map[string]*troubled
 }
@@ -144,7 +144,7 @@ type troubled struct {
 	runs  []*orrerypb.ExecutionRecord
 }
 
-func (b *board) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+func (b *fakeState) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
@@ -200,7 +200,7 @@ func alertsIn(t *testing.T, body string) (all []alert) {
 
 // The leader repeats exactly the unresolved alerts.
 func TestFiringAlertsAreRepeated(t *testing.T) {
-	b := &board{jobs: map[string]*troubled{
+	b := &fakeState{jobs: map[string]*troubled{
 		"fails": failing(1), "was-disabled": failing(2), "only-recoveries": failing(3),
 		"works": {state: &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}},
 		"missed": {
@@ -221,14 +221,14 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 	b.jobs["was-disabled"].state.Disabled = true
 	b.jobs["only-recoveries"].job.Notify.When = orrery.NewsRecovery
 	url, got := listen(t, nil)
-	o := open(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"), When: orrery.NewsAll, Cluster: "main"}, b.ask)
+	h := open(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"), When: orrery.NewsAll, Cluster: "main"}, b.ask)
 	leads := false
-	o.cfg.Leads = func() bool { return leads }
-	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 0 {
+	h.cfg.Leads = func() bool { return leads }
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 0 {
 		t.Fatalf("one that does not lead: %v, received %v", err, got())
 	}
 	leads = true
-	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
 		t.Fatalf("%v, received %v", err, got())
 	}
 	if r := got()[0]; r.path != "/am/api/v2/alerts" || r.header.Get("Authorization") != "Bearer KEY" {
@@ -254,15 +254,15 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 
 // A repetition that was read before a recovery does not raise the alert again.
 func TestRecoveryOvertakesRepetition(t *testing.T) {
-	b := &board{jobs: map[string]*troubled{"fails": failing(1)}}
+	b := &fakeState{jobs: map[string]*troubled{"fails": failing(1)}}
 	url, got := listen(t, func(http.ResponseWriter, *http.Request) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.jobs["fails"].state = &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
 	})
-	o := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
-	o.cfg.Leads = func() bool { return true }
-	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
+	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
+	h.cfg.Leads = func() bool { return true }
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
 		t.Fatalf("%v, received %v", err, got())
 	}
 	if a := alertsIn(t, got()[1].body); len(a) != 1 || a[0].EndsAt == nil {
@@ -272,14 +272,14 @@ func TestRecoveryOvertakesRepetition(t *testing.T) {
 
 // Thousands of alerts are split into requests that a service accepts.
 func TestThousandsOfAlerts(t *testing.T) {
-	b := &board{jobs: map[string]*troubled{}}
+	b := &fakeState{jobs: map[string]*troubled{}}
 	for i := range uint64(alertsPerRequest + 1) {
 		b.jobs[fmt.Sprintf("job-%04d", i)] = failing(i + 1)
 	}
 	url, got := listen(t, nil)
-	o := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
-	o.cfg.Leads = func() bool { return true }
-	if err := o.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
+	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
+	h.cfg.Leads = func() bool { return true }
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
 		t.Fatalf("%v, received %d requests", err, len(got()))
 	}
 	if first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body); len(first) != alertsPerRequest || len(second) != 1 {
@@ -290,16 +290,16 @@ func TestThousandsOfAlerts(t *testing.T) {
 // The cluster's name is the configured one, or the part of its id that survives a recovery from a lost
 // quorum.
 func TestClusterName(t *testing.T) {
-	o := open(t, Hooks{}, nil)
-	if name := o.clusterName(); name != "" {
+	h := open(t, Hooks{}, nil)
+	if name := h.clusterName(); name != "" {
 		t.Errorf("%q", name)
 	}
-	o.cfg.Cluster = func() string { return "ABCDEFGH-2345" }
-	if name := o.clusterName(); name != "ABCDEFGH" {
+	h.cfg.Cluster = func() string { return "ABCDEFGH-2345" }
+	if name := h.clusterName(); name != "ABCDEFGH" {
 		t.Errorf("%q", name)
 	}
-	o.Reload(Hooks{Cluster: "main"})
-	if name := o.clusterName(); name != "main" {
+	h.Reload(Hooks{Cluster: "main"})
+	if name := h.clusterName(); name != "main" {
 		t.Errorf("%q", name)
 	}
 }

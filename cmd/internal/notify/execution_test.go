@@ -55,11 +55,11 @@ func TestNoticeWithoutRecord(t *testing.T) {
 	n, record := failed("x")
 	gone := noticeOf(n, nil, "m3")
 	if gone.Outcome != "failed" || gone.JobName != "backup" || !gone.FinishedAt.Equal(ended) || gone.Output != "" || gone.ExitCode != 255 {
-		t.Errorf("of one that is gone: %+v", gone)
+		t.Errorf("an execution that is gone: %+v", gone)
 	}
 	n.Kind, n.Outcome = "before", 0
 	if starts := noticeOf(n, record, "m3"); !starts.FinishedAt.IsZero() || starts.Output != "" || starts.Outcome != "none" || starts.Success || starts.ExitCode != 0 {
-		t.Errorf("of one that starts: %+v", starts)
+		t.Errorf("an execution that starts: %+v", starts)
 	}
 }
 
@@ -70,15 +70,15 @@ func TestFailureHasExitCode(t *testing.T) {
 	record.Slots[0].Attempts[0].Result.ExitCode = 0
 	n.Outcome = uint32(orrery.OutcomeSucceeded)
 	if e := noticeOf(n, record, "m3"); !e.Success || e.ExitCode != 0 {
-		t.Errorf("of a success it says %d", e.ExitCode)
+		t.Errorf("exit code of a success: %d", e.ExitCode)
 	}
 	n.Outcome = uint32(orrery.OutcomeFailed)
 	if e := noticeOf(n, record, "m3"); e.ExitCode != 255 {
-		t.Errorf("of a time-out that ended with 0 it says %d", e.ExitCode)
+		t.Errorf("exit code of a timeout that exited with 0: %d", e.ExitCode)
 	}
 	record.Slots[1].Attempts[0].Result = nil
 	if e := noticeOf(n, record, "m3"); e.ExitCode != 255 {
-		t.Errorf("of a lost one it says %d", e.ExitCode)
+		t.Errorf("exit code of a lost attempt: %d", e.ExitCode)
 	}
 }
 
@@ -156,9 +156,9 @@ func TestPartsThatNeverStarted(t *testing.T) {
 // Receivers may serve several clusters, each of which numbers its executions from 1.
 func TestKeysNameTheCluster(t *testing.T) {
 	url, got := listen(t, nil)
-	o := open(t, Hooks{}, nil)
-	o.cfg.Cluster = func() string { return "C1" }
-	if done := o.post(orrery.Webhook{URL: url}); done.Err != "" || len(got()) != 1 || got()[0].header.Get("Idempotency-Key") != "C1-42-after" {
+	h := open(t, Hooks{}, nil)
+	h.cfg.Cluster = func() string { return "C1" }
+	if done := h.post(orrery.Webhook{URL: url}); done.Err != "" || len(got()) != 1 || got()[0].header.Get("Idempotency-Key") != "C1-42-after" {
 		t.Errorf("%+v: received %+v", done, got())
 	}
 }

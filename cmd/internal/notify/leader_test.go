@@ -59,7 +59,7 @@ func (l *leader) Send(_ actors.Address, msg any) {
 	}
 }
 
-func (l *leader) tell(kind string, execution uint64, url string) {
+func (l *leader) enqueue(kind string, execution uint64, url string) {
 	l.last++
 	l.outbox[l.last] = &orrerypb.Notification{
 		Id: l.last, Kind: kind, Job: "beat", Execution: execution, AtNs: time.Now().UnixNano(), Webhook: &orrerypb.Webhook{Url: url},
@@ -71,20 +71,20 @@ func (l *leader) tell(kind string, execution uint64, url string) {
 func TestStartsArriveBeforeEnds(t *testing.T) {
 	const executions = 25
 	var mu sync.Mutex
-	told := map[string]int{}
+	received := map[string]int{}
 	var wrong []string
 	all := make(chan struct{})
 	works, _ := listen(t, func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
 		mu.Lock()
-		told[key]++
-		first, n := told[key] == 1, 0
+		received[key]++
+		first, n := received[key] == 1, 0
 		_, _ = fmt.Sscanf(key, "%d-", &n)
 		start := key == fmt.Sprintf("%d-before", n)
-		if !start && told[fmt.Sprintf("%d-before", n)] < 1+(n%5)/4 {
+		if !start && received[fmt.Sprintf("%d-before", n)] < 1+(n%5)/4 {
 			wrong = append(wrong, key)
 		}
-		if first && len(told) == 2*executions {
+		if first && len(received) == 2*executions {
 			close(all)
 		}
 		mu.Unlock()
@@ -104,16 +104,16 @@ func TestStartsArriveBeforeEnds(t *testing.T) {
 	})
 
 	l := &leader{mail: make(chan any, 10_000), begin: time.Now(), outbox: map[uint64]*orrerypb.Notification{}, empty: make(chan struct{})}
-	o := open(t, Hooks{}, nil)
-	o.cfg.Deliver = l.post
+	h := open(t, Hooks{}, nil)
+	h.cfg.Deliver = l.post
 	for i := range uint64(200) {
-		l.tell(store.NotificationAfter, 1000+i, silent)
+		l.enqueue(store.NotificationAfter, 1000+i, silent)
 	}
 	for i := range uint64(executions) {
-		l.tell(store.NotificationBefore, i, works)
-		l.tell(store.NotificationAfter, i, works)
+		l.enqueue(store.NotificationBefore, i, works)
+		l.enqueue(store.NotificationAfter, i, works)
 	}
-	l.notifier = actors.NewNotifier(l, o.Sender)
+	l.notifier = actors.NewNotifier(l, h.Sender)
 	done, over := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(over)
@@ -133,8 +133,8 @@ func TestStartsArriveBeforeEnds(t *testing.T) {
 	wait(t, "all are notified", l.empty)
 	mu.Lock()
 	defer mu.Unlock()
-	if len(wrong) > 0 || len(told) != 2*executions {
-		t.Errorf("%d were sent; ends before their start: %v", len(told), wrong)
+	if len(wrong) > 0 || len(received) != 2*executions {
+		t.Errorf("%d were sent; ends before their start: %v", len(received), wrong)
 	}
 }
 
@@ -142,7 +142,7 @@ func wait(t *testing.T, what string, c <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-c:
-	case <-time.After(patience):
-		t.Fatal("it is not so: " + what)
+	case <-time.After(timeout):
+		t.Fatal("timed out waiting: " + what)
 	}
 }

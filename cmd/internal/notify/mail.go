@@ -106,7 +106,7 @@ func (m Mail) compose(r *report, recipients []*mail.Address, others []string, li
 	return msg, nil
 }
 
-// subject follows Dkron's format, which people use to sort their mail.
+// subject follows Dkron's format, which users filter their mail by.
 func (m Mail) subject(r *report, others int) string {
 	how := "Failed"
 	switch {

@@ -114,21 +114,21 @@ func TestUnreadableStateIsRetried(t *testing.T) {
 			*orrerypb.Response
 			error
 		}{"an error": {nil, orrery.Invalidf("broken")}, "a refusal": {&orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Invalid), Text: "broken"}}, nil}} {
-			o := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port}}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+			h := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port}}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 				if (r.GetGetJob() != nil) == (of == "job") {
 					return answer.Response, answer.error
 				}
 				return whole(ctx, r)
 			})
-			if done := o.told(end(7, orrery.OutcomeFailed)); done.Final || !strings.HasPrefix(done.Err, "read "+of) || !strings.HasSuffix(done.Err, "broken") {
+			if done := h.notify(end(7, orrery.OutcomeFailed)); done.Final || !strings.HasPrefix(done.Err, "read "+of) || !strings.HasSuffix(done.Err, "broken") {
 				t.Errorf("%s about the %s: %+v", name, of, done)
 			}
 		}
 	}
-	o := mailer(t, server, Mail{}, owned("ann@example.org"))
+	h := mailer(t, server, Mail{}, owned("ann@example.org"))
 	another := end(7, orrery.OutcomeFailed)
 	another.Uid = 9 // of a job that had the name before
-	if done := o.told(another); done.Err != "" || len(server.Letters()) != 0 {
+	if done := h.notify(another); done.Err != "" || len(server.Letters()) != 0 {
 		t.Errorf("the owner of another job was notified: %+v, %v", done, server.Letters())
 	}
 }
@@ -190,8 +190,8 @@ func TestTryAllEvents(t *testing.T) {
 // One refused address does not keep the mail from the others.
 func TestOneRefusedAddress(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"}})
-	o := mailer(t, server, Mail{}, owned("ann@example.org; eve@example.org, ops"))
-	if done := o.told(end(7, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "no such user") {
+	h := mailer(t, server, Mail{}, owned("ann@example.org; eve@example.org, ops"))
+	if done := h.notify(end(7, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "no such user") {
 		t.Errorf("%+v", done)
 	}
 	var to []string
@@ -207,21 +207,21 @@ func TestOneRefusedAddress(t *testing.T) {
 func TestSlowMailServer(t *testing.T) {
 	slow := make(chan bool)
 	server := mailtest.New(t, mailtest.Options{Accept: slow})
-	o := mailer(t, server, Mail{}, owned("ann@example.org"))
-	view, err := o.reportOf(t.Context(), end(7, orrery.OutcomeFailed))
+	h := mailer(t, server, Mail{}, owned("ann@example.org"))
+	view, err := h.reportOf(t.Context(), end(7, orrery.OutcomeFailed))
 	if err != nil {
 		t.Fatal(err)
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 3 {
-		if err := o.mail(gone, o.hooks.Load().Mail, view, ""); err == nil {
+		if err := h.mail(gone, h.hooks.Load().Mail, view, ""); err == nil {
 			t.Fatal("it is confirmed before the server has accepted the mail")
 		}
 	}
 	close(slow)
 	for err = errors.New("not yet"); err != nil; {
-		err = o.mail(gone, o.hooks.Load().Mail, view, "")
+		err = h.mail(gone, h.hooks.Load().Mail, view, "")
 	}
 	if letters := server.Letters(); len(letters) != 1 {
 		t.Errorf("%d mails", len(letters))

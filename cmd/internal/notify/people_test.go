@@ -48,25 +48,25 @@ func end(id uint64, how orrery.Outcome) *orrerypb.Notification {
 	return n
 }
 
-// again returns the first success after a problem.
-func again(id uint64, event orrery.News) *orrerypb.Notification {
+// recovered returns the first success after a problem.
+func recovered(id uint64, event orrery.News) *orrerypb.Notification {
 	n := end(id, orrery.OutcomeSucceeded)
 	n.Recovers = uint32(event)
 	return n
 }
 
-func (o *office) told(n *orrerypb.Notification) actors.NotifyDone {
-	o.t.Helper()
-	o.Notify(n)
-	return o.next()
+func (h *harness) notify(n *orrerypb.Notification) actors.NotifyDone {
+	h.t.Helper()
+	h.Notify(n)
+	return h.next()
 }
 
 // mailer returns an office that sends mail through a server.
-func mailer(t *testing.T, server *mailtest.Server, m Mail, job orrery.Job) *office {
+func mailer(t *testing.T, server *mailtest.Server, m Mail, job orrery.Job) *harness {
 	m.Host, m.Port, m.From = server.Host, server.Port, "Jobs <jobs@example.org>"
-	o := open(t, Hooks{Mail: m, Link: "https://orrery.example.org/"}, state(job))
-	o.roots = server.Roots
-	return o
+	h := open(t, Hooks{Mail: m, Link: "https://orrery.example.org/"}, state(job))
+	h.roots = server.Roots
+	return h
 }
 
 func TestTheOwnerIsMailed(t *testing.T) {
@@ -81,8 +81,8 @@ func TestTheOwnerIsMailed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
-			o := mailer(t, server, test.mail, owned("ann@example.org, Bob <bob@example.org>"))
-			if done := o.told(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
+			h := mailer(t, server, test.mail, owned("ann@example.org, Bob <bob@example.org>"))
+			if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
 				t.Fatalf("%+v, received %v", done, server.Letters())
 			}
 			l := server.Letters()[0]
@@ -112,7 +112,7 @@ func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 	now := owned("ann@example.org")
 	now.Retry.Max = 5
 	ask := state(now)
-	o := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	h := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response, err := ask(ctx, r)
 		for _, view := range response.GetJobs() {
 			view.Record.Version = 2
@@ -122,8 +122,8 @@ func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 		}
 		return response, err
 	})
-	o.roots = server.Roots
-	if done := o.told(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
+	h.roots = server.Roots
+	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
 	}
 	if text := server.Letters()[0].Text; !strings.Contains(text, "Attempt 2 of 2 failed on m2") {
@@ -134,18 +134,18 @@ func TestEditedJobIsExplainedAsItWas(t *testing.T) {
 // Whatever a job is called, it cannot add a header, a recipient or a line.
 func TestJobNameCannotInjectHeaders(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
-	o := mailer(t, server, Mail{SubjectPrefix: "a\r\nX-Evil: 1\r\n"}, owned("ann@example.org"))
+	h := mailer(t, server, Mail{SubjectPrefix: "a\r\nX-Evil: 1\r\n"}, owned("ann@example.org"))
 	n := end(7, orrery.OutcomeFailed)
 	n.Job = "näme\r\nBcc: evil@example.org\r\n\r\n.\r\nQUIT"
-	if done := o.told(n); done.Err != "" || len(server.Letters()) != 1 {
+	if done := h.notify(n); done.Err != "" || len(server.Letters()) != 1 {
 		t.Fatalf("%+v, received %v", done, server.Letters())
 	}
 	l := server.Letters()[0]
 	if l.Header.Get("Bcc") != "" || l.Header.Get("X-Evil") != "" || len(l.To) != 1 || !strings.Contains(l.Subject, "näme Bcc: evil@example.org") {
 		t.Errorf("received %+v", l)
 	}
-	o = mailer(t, server, Mail{}, owned("ann@example.org\r\nBcc: evil@example.org"))
-	if done := o.told(end(8, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "expected email addresses") {
+	h = mailer(t, server, Mail{}, owned("ann@example.org\r\nBcc: evil@example.org"))
+	if done := h.notify(end(8, orrery.OutcomeFailed)); !done.Final || !strings.Contains(done.Err, "expected email addresses") {
 		t.Errorf("an address of two lines: %+v", done)
 	}
 }
@@ -163,20 +163,20 @@ func TestMailServersThatFail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := mailtest.New(t, test.server)
-			o := mailer(t, server, Mail{Username: "jobs", Password: "s3cret"}, owned("ann@example.org"))
-			done := o.told(end(7, orrery.OutcomeFailed))
+			h := mailer(t, server, Mail{Username: "jobs", Password: "s3cret"}, owned("ann@example.org"))
+			done := h.notify(end(7, orrery.OutcomeFailed))
 			if !strings.Contains(done.Err, test.want) || done.Final != test.final {
 				t.Errorf("%+v, want %q, final %t", done, test.want, test.final)
 			}
-			if strings.Contains(done.Err+o.log.String(), "s3cret") {
-				t.Errorf("shows the password: %s\n%s", done.Err, o.log.String())
+			if strings.Contains(done.Err+h.log.String(), "s3cret") {
+				t.Errorf("shows the password: %s\n%s", done.Err, h.log.String())
 			}
 		})
 	}
 	gone := Mail{Host: "127.0.0.1", Port: 1}
 	_, gone.Port = hostPort(t, networktest.Address(t))
-	o := open(t, Hooks{Mail: gone}, state(owned("ann@example.org")))
-	if done := o.told(end(7, orrery.OutcomeFailed)); done.Final || !strings.Contains(done.Err, "refused") {
+	h := open(t, Hooks{Mail: gone}, state(owned("ann@example.org")))
+	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Final || !strings.Contains(done.Err, "refused") {
 		t.Errorf("one that is away: %+v", done)
 	}
 }
@@ -210,12 +210,12 @@ func TestSilentMailServerTimesOut(t *testing.T) {
 func TestManyFailuresAreOneMail(t *testing.T) {
 	const failures = 100
 	server := mailtest.New(t, mailtest.Options{})
-	o := mailer(t, server, Mail{}, owned("ann@example.org"))
+	h := mailer(t, server, Mail{}, owned("ann@example.org"))
 	now := time.Now()
-	o.batcher.now = func() time.Time { return now }
+	h.batcher.now = func() time.Time { return now }
 	var left []uint64
 	for id := range uint64(failures) {
-		if done := o.told(end(id, orrery.OutcomeFailed)); done.Wait > 0 {
+		if done := h.notify(end(id, orrery.OutcomeFailed)); done.Wait > 0 {
 			left = append(left, id)
 		}
 	}
@@ -224,7 +224,7 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 	}
 	now = now.Add(batchWindow)
 	for _, id := range left {
-		if done := o.told(end(id, orrery.OutcomeFailed)); done.Err != "" {
+		if done := h.notify(end(id, orrery.OutcomeFailed)); done.Err != "" {
 			t.Errorf("%d: %+v", id, done)
 		}
 	}
@@ -232,7 +232,7 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 	if len(letters) != 2 || letters[1].Subject != "Failed backup and 98 more, execution report" || !strings.Contains(letters[1].Text, "\nand 78 more\n") {
 		t.Fatalf("%d mails, the last: %+v", len(letters), letters[len(letters)-1])
 	}
-	if done := o.told(end(failures, orrery.OutcomeLost)); done.Err != "" || len(server.Letters()) != 3 {
+	if done := h.notify(end(failures, orrery.OutcomeLost)); done.Err != "" || len(server.Letters()) != 3 {
 		t.Errorf("another cause waits: %+v", done)
 	}
 }
@@ -240,14 +240,14 @@ func TestManyFailuresAreOneMail(t *testing.T) {
 // A recovery is not sent before the failure, which may wait for its batch.
 func TestRecoveryFollowsFailure(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
-	o := mailer(t, server, Mail{OnlyFailure: true}, owned("ann@example.org"))
+	h := mailer(t, server, Mail{OnlyFailure: true}, owned("ann@example.org"))
 	now := ended
-	o.batcher.now = func() time.Time { return now }
-	if done := o.told(again(8, orrery.NewsFailure)); done.Wait <= batchWindow || len(server.Letters()) != 0 {
+	h.batcher.now = func() time.Time { return now }
+	if done := h.notify(recovered(8, orrery.NewsFailure)); done.Wait <= batchWindow || len(server.Letters()) != 0 {
 		t.Fatalf("sent immediately: %+v", done)
 	}
 	now = now.Add(recoveryDelay)
-	if done := o.told(again(8, orrery.NewsFailure)); done.Err != "" || len(server.Letters()) != 1 {
+	if done := h.notify(recovered(8, orrery.NewsFailure)); done.Err != "" || len(server.Letters()) != 1 {
 		t.Errorf("not sent: %+v", done)
 	}
 }
@@ -257,8 +257,8 @@ func TestBatchSurvivesFailedSend(t *testing.T) {
 	b := newBatcher()
 	now := time.Now()
 	b.now = func() time.Time { return now }
-	if _, told, err := b.join("a", 1, "one"); told || err != nil {
-		t.Fatal(told, err)
+	if _, sent, err := b.join("a", 1, "one"); sent || err != nil {
+		t.Fatal(sent, err)
 	}
 	if _, _, err := b.join("a", 2, "two"); err == nil {
 		t.Fatal("two messages at once")
@@ -268,12 +268,12 @@ func TestBatchSurvivesFailedSend(t *testing.T) {
 		t.Fatal(others, err)
 	}
 	b.finish("a", true)
-	if _, told, err := b.join("a", 2, "two"); !told || err != nil {
-		t.Error(told, err)
+	if _, sent, err := b.join("a", 2, "two"); !sent || err != nil {
+		t.Error(sent, err)
 	}
 	now = now.Add(batchWindow)
-	if others, told, err := b.join("a", 3, "three"); told || err != nil || len(others) > 0 {
-		t.Errorf("sent again: %q, %t, %v", others, told, err)
+	if others, sent, err := b.join("a", 3, "three"); sent || err != nil || len(others) > 0 {
+		t.Errorf("sent again: %q, %t, %v", others, sent, err)
 	}
 }
 
@@ -302,9 +302,9 @@ func TestServiceFormats(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			url, got := listen(t, nil)
-			o := open(t, Hooks{Services: services(t, fmt.Sprintf(test.line, url)), Link: "https://o"}, state(owned("")))
-			for i, n := range []*orrerypb.Notification{end(7, orrery.OutcomeFailed), again(8, orrery.NewsFailure)} {
-				if done := o.told(n); done.Err != "" || len(got()) != i+1 {
+			h := open(t, Hooks{Services: services(t, fmt.Sprintf(test.line, url)), Link: "https://o"}, state(owned("")))
+			for i, n := range []*orrerypb.Notification{end(7, orrery.OutcomeFailed), recovered(8, orrery.NewsFailure)} {
+				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
 				}
 			}
@@ -327,11 +327,11 @@ func TestWhichServicesGetWhichEvents(t *testing.T) {
 		}
 	})
 	hooks := Hooks{Services: services(t, "slack "+url+"/slack", "healthchecks "+url+"/hc", "healthchecks "+url+"/none")}
-	o := open(t, hooks, state(owned("")))
+	h := open(t, hooks, state(owned("")))
 	start := end(7, orrery.OutcomeNone)
 	start.Kind = "before"
 	for _, n := range []*orrerypb.Notification{start, end(8, orrery.OutcomeSucceeded)} {
-		if done := o.told(n); done.Err != "" {
+		if done := h.notify(n); done.Err != "" {
 			t.Errorf("%+v", done)
 		}
 	}
@@ -358,14 +358,14 @@ func TestOneReceiverDoesNotHoldUpTheOthers(t *testing.T) {
 	})
 	good, got := listen(t, nil)
 	hooks := Hooks{After: orrery.Webhook{URL: good + "/hook"}, Services: services(t, "ntfy "+bad+"/s3cret", "discord "+good+"/s3cret")}
-	o := open(t, hooks, state(owned("")))
-	if done := o.told(end(7, orrery.OutcomeFailed)); done.Err == "" || done.Final || len(got()) != 2 {
+	h := open(t, hooks, state(owned("")))
+	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err == "" || done.Final || len(got()) != 2 {
 		t.Fatalf("%+v, received %v", done, got())
-	} else if strings.Contains(done.Err+o.log.String(), "s3cret") {
-		t.Errorf("shows an address: %s\n%s", done.Err, o.log.String())
+	} else if strings.Contains(done.Err+h.log.String(), "s3cret") {
+		t.Errorf("shows an address: %s\n%s", done.Err, h.log.String())
 	}
 	down = false
-	if done := o.told(end(7, orrery.OutcomeFailed)); done.Err != "" || len(got()) != 2 || len(badly()) != 2 {
+	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(got()) != 2 || len(badly()) != 2 {
 		t.Errorf("%+v, received %d and %d", done, len(got()), len(badly()))
 	}
 }
@@ -433,7 +433,7 @@ func TestTry(t *testing.T) {
 			failed = append(failed, one.Receiver+": "+one.Err.Error())
 		}
 	}
-	if want := "slack " + url + ": " + url + " answers 403 Forbidden"; len(tried) != 4 || len(failed) != 1 || failed[0] != want {
+	if want := "slack " + url + ": " + url + " answered 403 Forbidden"; len(tried) != 4 || len(failed) != 1 || failed[0] != want {
 		t.Errorf("%+v", tried)
 	}
 	if letters := server.Letters(); len(letters) != 1 || letters[0].To[0] != "me@example.org" || !strings.Contains(letters[0].Text, "Nothing is wrong") {
@@ -459,9 +459,9 @@ func TestServicesGetMissedAndSlow(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			url, got := listen(t, nil)
-			o := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, state(owned("")))
-			for i, n := range []*orrerypb.Notification{missed, slow, again(9, orrery.NewsMissed|orrery.NewsSlow)} {
-				if done := o.told(n); done.Err != "" || len(got()) != i+1 {
+			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, state(owned("")))
+			for i, n := range []*orrerypb.Notification{missed, slow, recovered(9, orrery.NewsMissed|orrery.NewsSlow)} {
+				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
 				}
 				if body := got()[i].body; !strings.Contains(body, want[i]) {
@@ -478,14 +478,14 @@ func TestLateAlertIsResolved(t *testing.T) {
 	url, got := listen(t, nil)
 	ask := state(owned(""))
 	ok := &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
-	o := open(t, Hooks{Services: services(t, "pagerduty "+url+"/v2 KEY")}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	h := open(t, Hooks{Services: services(t, "pagerduty "+url+"/v2 KEY")}, func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 		response, err := ask(ctx, r)
 		for _, job := range response.GetJobs() {
 			job.State = ok
 		}
 		return response, err
 	})
-	if done := o.told(end(7, orrery.OutcomeFailed)); done.Err != "" || len(got()) != 2 {
+	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" || len(got()) != 2 {
 		t.Fatalf("%+v, received %v", done, got())
 	}
 	if last := got()[1].body; !strings.Contains(last, `"event_action":"resolve"`) {
@@ -493,8 +493,8 @@ func TestLateAlertIsResolved(t *testing.T) {
 	}
 	for i, now := range []*orrerypb.JobState{{LastOutcome: uint32(orrery.OutcomeSucceeded), Trouble: 1}, {LastOutcome: uint32(orrery.OutcomeFailed)}} {
 		ok = now
-		if done := o.told(end(8+uint64(i), orrery.OutcomeFailed)); done.Err != "" || len(got()) != 3+i {
-			t.Errorf("of a job that fails still: %+v, received %v", done, got()[2:])
+		if done := h.notify(end(8+uint64(i), orrery.OutcomeFailed)); done.Err != "" || len(got()) != 3+i {
+			t.Errorf("a job that still fails: %+v, received %v", done, got()[2:])
 		}
 	}
 }
@@ -504,7 +504,7 @@ func TestLateAlertIsResolved(t *testing.T) {
 func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 	url, got := listen(t, nil)
 	hooks := Hooks{After: orrery.Webhook{URL: url + "/hook"}, Services: services(t, "ntfy "+url+"/ntfy", "cronitor "+url+"/cronitor")}
-	o := open(t, hooks, state(owned("")))
+	h := open(t, hooks, state(owned("")))
 	for audience, want := range map[orrery.Audience][]string{
 		orrery.AudienceAll:      {"/cronitor/backup", "/hook", "/ntfy"},
 		orrery.AudienceRegular:  {"/cronitor/backup", "/hook"},
@@ -512,7 +512,7 @@ func TestAudienceOfJobWithNotifyWhen(t *testing.T) {
 	} {
 		n, before := end(20+uint64(audience), orrery.OutcomeFailed), len(got())
 		n.Audience, n.Reason = uint32(audience), fmt.Sprint(audience)
-		if done := o.told(n); done.Err != "" {
+		if done := h.notify(n); done.Err != "" {
 			t.Fatalf("%+v", done)
 		}
 		var paths []string

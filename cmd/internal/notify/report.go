@@ -352,7 +352,7 @@ func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string,
 	}
 	for _, service := range hooks.Services {
 		of, examples := events.String(), ofEvents
-		if service.kind.pings { // a failure would raise an alert that somebody must resolve
+		if service.kind.pings { // a failure would raise an alert that must be resolved manually
 			of, examples = "a start and a success", []*orrerypb.Notification{start, example(orrery.NewsRecovery, self)}
 		}
 		try(service.Name+" "+orrery.Webhook{URL: service.url}.Receiver(), of, examples, func(ctx context.Context, n *orrerypb.Notification) error {

@@ -11,30 +11,30 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// tell posts the webhook of a job whose secrets were sealed by a vault.
-func (o *office) tell(v *vault.Vault, hook orrery.Webhook, secrets map[string]string) (string, bool) {
-	o.t.Helper()
+// postWithSecrets posts the webhook of a job whose secrets were sealed by a vault.
+func (h *harness) postWithSecrets(v *vault.Vault, hook orrery.Webhook, secrets map[string]string) (string, bool) {
+	h.t.Helper()
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: hook.URL, Headers: hook.Headers, Payload: hook.Payload}
 	n.Secrets = map[string][]byte{"admins": nil}
 	for name, value := range secrets {
 		sealed, err := v.Seal(name, value)
 		if err != nil {
-			o.t.Fatal(err)
+			h.t.Fatal(err)
 		}
 		n.Secrets[name] = sealed
 	}
-	o.Notify(n)
-	done := o.next()
+	h.Notify(n)
+	done := h.next()
 	return done.Err, done.Final
 }
 
 func TestWebhooksGetTheirSecrets(t *testing.T) {
 	url, got := listen(t, nil)
-	o := open(t, Hooks{}, nil)
+	h := open(t, Hooks{}, nil)
 	v := vault.New([]byte("key"))
-	o.cfg.OpenSecret = v.Open
-	err, _ := o.tell(v, orrery.Webhook{
+	h.cfg.OpenSecret = v.Open
+	err, _ := h.postWithSecrets(v, orrery.Webhook{
 		URL: `{{secret "hook"}}/x`, Headers: map[string]string{"Authorization": `Bearer {{secret "api"}}`}, Payload: `{"k": "{{secret "api"}}"}`,
 	}, map[string]string{"hook": url + "/services", "api": `s3"cret`})
 	if err != "" {
@@ -50,9 +50,9 @@ func TestWebhooksGetTheirSecrets(t *testing.T) {
 func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 	url, _ := listen(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
 	gone := "http://" + networktest.Address(t)
-	o := open(t, Hooks{}, nil)
+	h := open(t, Hooks{}, nil)
 	v := vault.New([]byte("key"))
-	o.cfg.OpenSecret = v.Open
+	h.cfg.OpenSecret = v.Open
 	hook := orrery.Webhook{URL: "secret://hook"}
 	for name, test := range map[string]struct {
 		vault *vault.Vault
@@ -60,7 +60,7 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 		value string
 		want  string
 	}{
-		"an answer":       {v, hook, url + "/s3cret", "secret://hook answers 500"},
+		"an answer":       {v, hook, url + "/s3cret", "secret://hook answered 500"},
 		"unreachable":     {v, hook, gone + "/s3cret", "post to secret://hook: "},
 		"no address":      {v, hook, "s3cret", "post to secret://hook: "},
 		"another key":     {vault.New([]byte("other")), hook, url, "orrery secret set hook"},
@@ -68,14 +68,14 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 		"one for admins":  {v, orrery.Webhook{URL: url, Payload: "secret://admins"}, "", `secret "admins" is restricted to jobs written by an admin`},
 		"an invalid URL":  {v, hook, "http://s3cret\n.h/%zz", "invalid webhook URL"},
 	} {
-		o.receivers = newReceivers()
-		err, final := o.tell(test.vault, test.hook, map[string]string{"hook": test.value})
+		h.receivers = newReceivers()
+		err, final := h.postWithSecrets(test.vault, test.hook, map[string]string{"hook": test.value})
 		if !strings.Contains(err, test.want) || final && name != "an invalid URL" {
 			t.Errorf("%s: %q, final %t, want %q", name, err, final, test.want)
 		}
 		for _, secret := range []string{"s3cret", strings.TrimPrefix(gone, "http://")} {
-			if strings.Contains(err+o.log.String(), secret) {
-				t.Errorf("%s: shows %s: %s\n%s", name, secret, err, o.log.String())
+			if strings.Contains(err+h.log.String(), secret) {
+				t.Errorf("%s: shows %s: %s\n%s", name, secret, err, h.log.String())
 			}
 		}
 	}

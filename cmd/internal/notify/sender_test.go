@@ -27,54 +27,54 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is far beyond what any test needs on any machine.
-const patience = 2 * time.Minute
+// timeout is far beyond what any test needs on any machine.
+const timeout = 2 * time.Minute
 
-// office is a Sender with its results and its log.
-type office struct {
+// harness is a Sender with its results and its log.
+type harness struct {
 	*Sender
 	t    *testing.T
 	done chan actors.NotifyDone
 	log  witness.Log
 }
 
-func open(t *testing.T, hooks Hooks, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error)) *office {
-	o := &office{t: t, done: make(chan actors.NotifyDone, 1000)}
+func open(t *testing.T, hooks Hooks, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error)) *harness {
+	h := &harness{t: t, done: make(chan actors.NotifyDone, 1000)}
 	if ask == nil {
 		_, record := failed("the \"disk\" is full")
 		ask = func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 			return &orrerypb.Response{Answer: &orrerypb.Answer{}, Executions: []*orrerypb.ExecutionRecord{record}}, nil
 		}
 	}
-	o.Sender = New(Config{
+	h.Sender = New(Config{
 		Self: "m3", Network: network.System(), Hooks: hooks, Ask: ask,
-		Log:     slog.New(slog.NewTextHandler(&o.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Deliver: func(msg any) { o.done <- msg.(actors.NotifyDone) },
+		Log:     slog.New(slog.NewTextHandler(&h.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Deliver: func(msg any) { h.done <- msg.(actors.NotifyDone) },
 	})
-	t.Cleanup(o.Close)
-	return o
+	t.Cleanup(h.Close)
+	return h
 }
 
-func (o *office) next() actors.NotifyDone {
-	o.t.Helper()
+func (h *harness) next() actors.NotifyDone {
+	h.t.Helper()
 	select {
-	case done := <-o.done:
+	case done := <-h.done:
 		return done
-	case <-time.After(patience):
-		o.t.Fatal("nothing was delivered")
+	case <-time.After(timeout):
+		h.t.Fatal("nothing was delivered")
 		return actors.NotifyDone{}
 	}
 }
 
 // post sends a notification to a webhook and returns what is delivered.
-func (o *office) post(hook orrery.Webhook) actors.NotifyDone {
-	o.t.Helper()
+func (h *harness) post(hook orrery.Webhook) actors.NotifyDone {
+	h.t.Helper()
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: hook.URL, Headers: hook.Headers, Payload: hook.Payload}
-	o.Notify(n)
-	done := o.next()
+	h.Notify(n)
+	done := h.next()
 	if done.ID != n.GetId() {
-		o.t.Fatalf("delivered %v of %d", done, n.GetId())
+		h.t.Fatalf("delivered %v of %d", done, n.GetId())
 	}
 	return done
 }
@@ -108,8 +108,8 @@ func listen(t *testing.T, answer func(w http.ResponseWriter, r *http.Request)) (
 
 func TestJobWebhook(t *testing.T) {
 	url, got := listen(t, nil)
-	o := open(t, Hooks{}, nil)
-	done := o.post(orrery.Webhook{
+	h := open(t, Hooks{}, nil)
+	done := h.post(orrery.Webhook{
 		URL: url + "/hook", Headers: map[string]string{"X-Token": "s3cret", "Host": "receiver.test"},
 		Payload: `{"text": "{{.JobName}}: {{.Output}}"}`,
 	})
@@ -133,23 +133,23 @@ func TestJobWebhook(t *testing.T) {
 func TestConfiguredWebhooks(t *testing.T) {
 	url, got := listen(t, nil)
 	hooks := Hooks{Before: orrery.Webhook{URL: url + "/before", Payload: "x"}, After: orrery.Webhook{URL: url + "/after", Payload: "x"}}
-	o := open(t, hooks, nil)
-	tell := func(kind string) {
+	h := open(t, hooks, nil)
+	notify := func(kind string) {
 		n, _ := failed("")
 		n.Kind = kind
-		o.Notify(n)
-		if done := o.next(); done.Err != "" {
+		h.Notify(n)
+		if done := h.next(); done.Err != "" {
 			t.Fatal(done.Err)
 		}
 	}
-	tell("before")
-	tell("after")
-	tell("closed") // of version 1
+	notify("before")
+	notify("after")
+	notify("closed") // of version 1
 	hooks.After.URL = url + "/elsewhere"
-	o.Reload(hooks)
-	tell("after")
-	o.Reload(Hooks{}) // no receivers any more
-	tell("after")
+	h.Reload(hooks)
+	notify("after")
+	h.Reload(Hooks{}) // no receivers any more
+	notify("after")
 	var paths []string
 	for _, r := range got() {
 		paths = append(paths, r.path)
@@ -199,13 +199,13 @@ func TestRetryAfter(t *testing.T) {
 		after  string
 		wait   time.Duration // at least
 	}{
-		"too many requests":        {429, "30", 29 * time.Second},
-		"until a date":             {429, time.Now().Add(time.Hour).UTC().Format(http.TimeFormat), 59 * time.Minute},
-		"for longer than it may":   {429, "1e9", 59 * time.Minute},
-		"a host that is busy":      {503, "120", time.Minute},
-		"no word of how long":      {429, "", 0},
-		"not a time":               {429, "soon", 0},
-		"what must be mended here": {401, "", 0},
+		"too many requests":      {429, "30", 29 * time.Second},
+		"until a date":           {429, time.Now().Add(time.Hour).UTC().Format(http.TimeFormat), 59 * time.Minute},
+		"for longer than it may": {429, "1e9", 59 * time.Minute},
+		"a host that is busy":    {503, "120", time.Minute},
+		"no word of how long":    {429, "", 0},
+		"not a time":             {429, "soon", 0},
+		"wrong credentials":      {401, "", 0},
 	} {
 		url, got := listen(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/busy" {
@@ -213,23 +213,23 @@ func TestRetryAfter(t *testing.T) {
 				w.WriteHeader(test.status)
 			}
 		})
-		o := open(t, Hooks{}, nil)
+		h := open(t, Hooks{}, nil)
 		busy := orrery.Webhook{URL: url + "/busy"}
 		tries := 1
 		if test.wait == 0 {
 			tries = failuresUntilPause
 		}
 		for range tries {
-			if done := o.post(busy); done.Err == "" || done.Final || done.Wait != 0 {
+			if done := h.post(busy); done.Err == "" || done.Final || done.Wait != 0 {
 				t.Errorf("%s: delivered %+v", name, done)
 			}
 		}
 		if test.wait > 0 { // otherwise the pause is a second, which a slow machine may overrun
-			if done := o.post(busy); done.Wait < test.wait || done.Wait > maxRetryAfter || len(got()) != tries {
+			if done := h.post(busy); done.Wait < test.wait || done.Wait > maxRetryAfter || len(got()) != tries {
 				t.Errorf("%s: then %+v after %d requests", name, done, len(got()))
 			}
 		}
-		if done := o.post(orrery.Webhook{URL: url + "/other"}); done.Err != "" {
+		if done := h.post(orrery.Webhook{URL: url + "/other"}); done.Err != "" {
 			t.Errorf("%s: another address there: %+v", name, done)
 		}
 	}
@@ -279,15 +279,15 @@ func TestRedirects(t *testing.T) {
 			http.Redirect(w, r, "/round", http.StatusTemporaryRedirect)
 		}
 	})
-	o := open(t, Hooks{}, nil)
-	if done := o.post(orrery.Webhook{URL: url + "/moved", Payload: "x"}); done.Err != "" || got()[1].path != "/here" || got()[1].body != "x" {
+	h := open(t, Hooks{}, nil)
+	if done := h.post(orrery.Webhook{URL: url + "/moved", Payload: "x"}); done.Err != "" || got()[1].path != "/here" || got()[1].body != "x" {
 		t.Errorf("to the same host: %+v, received %v", done, got())
 	}
-	if done := o.post(orrery.Webhook{URL: url + "/abroad"}); !strings.Contains(done.Err, "307") || len(gotOther()) != 0 {
+	if done := h.post(orrery.Webhook{URL: url + "/abroad"}); !strings.Contains(done.Err, "307") || len(gotOther()) != 0 {
 		t.Errorf("to another host, which must not see the headers: %+v", done)
 	}
 	before := len(got())
-	if done := o.post(orrery.Webhook{URL: url + "/round"}); done.Err == "" || len(got())-before != 1+maxRedirects {
+	if done := h.post(orrery.Webhook{URL: url + "/round"}); done.Err == "" || len(got())-before != 1+maxRedirects {
 		t.Errorf("in a circle: %+v after %d requests", done, len(got())-before)
 	}
 }
@@ -299,16 +299,16 @@ func TestSecretsAreNotShown(t *testing.T) {
 		_, _ = io.WriteString(w, r.Header.Get("X-Token"))
 	})
 	gone := "http://" + networktest.Address(t)
-	o := open(t, Hooks{}, nil)
+	h := open(t, Hooks{}, nil)
 	for _, base := range []string{url, gone} {
-		done := o.post(orrery.Webhook{
+		done := h.post(orrery.Webhook{
 			URL: strings.Replace(base, "://", "://me:s3cret@", 1) + "/s3cret?key=s3cret", Headers: map[string]string{"X-Token": "s3cret"},
 		})
 		if done.Err == "" || strings.Contains(done.Err, "s3cret") || !strings.Contains(done.Err, base) {
 			t.Errorf("delivered %q, want an error that names %s alone", done.Err, base)
 		}
 	}
-	if log := o.log.String(); strings.Contains(log, "s3cret") || log == "" {
+	if log := h.log.String(); strings.Contains(log, "s3cret") || log == "" {
 		t.Errorf("logged %s", log)
 	}
 }
@@ -337,38 +337,38 @@ func TestHangingReceiver(t *testing.T) {
 		}
 	})
 	hanging, works := host+"/hangs", host+"/works"
-	o := open(t, Hooks{}, nil)
+	h := open(t, Hooks{}, nil)
 	var rested atomic.Int64 // the first pause is shorter than this test may be stalled
 	begin := time.Now()
-	o.receivers.now = func() time.Time { return begin.Add(time.Duration(rested.Load())) }
+	h.receivers.now = func() time.Time { return begin.Add(time.Duration(rested.Load())) }
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: hanging} // shared from here on, and not to be changed
 	for range failuresUntilPause {
-		o.Notify(n)
+		h.Notify(n)
 	}
-	if done := o.post(orrery.Webhook{URL: works}); done.Err != "" {
+	if done := h.post(orrery.Webhook{URL: works}); done.Err != "" {
 		t.Errorf("another address there: %+v", done)
 	}
 	for range failuresUntilPause {
-		if done := o.next(); !strings.Contains(done.Err, "no answer within 8s") || done.Final {
+		if done := h.next(); !strings.Contains(done.Err, "no answer within 8s") || done.Final {
 			t.Errorf("delivered %+v", done)
 		}
 	}
-	if done := o.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is paused for") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
+	if done := h.post(orrery.Webhook{URL: hanging}); !strings.Contains(done.Err, "is paused for") || done.Final || done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
 		t.Errorf("then: %+v after %d requests", done, len(got()))
 	}
-	if done := o.post(orrery.Webhook{URL: works}); done.Err != "" {
+	if done := h.post(orrery.Webhook{URL: works}); done.Err != "" {
 		t.Errorf("another address there, then: %+v", done)
 	}
-	if log := o.log.String(); strings.Count(log, "keeps failing: pausing it") != 1 {
+	if log := h.log.String(); strings.Count(log, "keeps failing: pausing it") != 1 {
 		t.Errorf("logged %s", log)
 	}
 	close(release)
 	rested.Store(int64(firstPause))
-	if done := o.post(orrery.Webhook{URL: hanging}); done.Err != "" {
+	if done := h.post(orrery.Webhook{URL: hanging}); done.Err != "" {
 		t.Errorf("after the rest: %+v", done)
 	}
-	if log := o.log.String(); strings.Count(log, "has recovered") != 1 {
+	if log := h.log.String(); strings.Count(log, "has recovered") != 1 {
 		t.Errorf("logged %s", log)
 	}
 }
@@ -381,20 +381,20 @@ func TestHostRecoversForAllURLs(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		}
 	})
-	o := open(t, Hooks{}, nil)
+	h := open(t, Hooks{}, nil)
 	now := time.Now()
-	o.receivers.now = func() time.Time { return now }
+	h.receivers.now = func() time.Time { return now }
 	for range failuresUntilPause {
-		o.receivers.record(orrery.Webhook{URL: host}.Receiver(), 0, errors.New("refused"), 0)
+		h.receivers.record(orrery.Webhook{URL: host}.Receiver(), 0, errors.New("refused"), 0)
 	}
-	if done := o.post(orrery.Webhook{URL: host + "/works"}); !strings.Contains(done.Err, "is paused for") {
+	if done := h.post(orrery.Webhook{URL: host + "/works"}); !strings.Contains(done.Err, "is paused for") {
 		t.Fatalf("while it is gone: %+v", done)
 	}
 	now = now.Add(firstPause)
-	if done := o.post(orrery.Webhook{URL: host + "/breaks"}); done.Err == "" {
+	if done := h.post(orrery.Webhook{URL: host + "/breaks"}); done.Err == "" {
 		t.Fatalf("delivered %+v", done)
 	}
-	if done := o.post(orrery.Webhook{URL: host + "/works"}); done.Err != "" {
+	if done := h.post(orrery.Webhook{URL: host + "/works"}); done.Err != "" {
 		t.Errorf("another address there: %+v", done)
 	}
 }
@@ -491,7 +491,7 @@ func TestInvalidPayloadIsFinal(t *testing.T) {
 // Concurrent requests are bounded, and Close cancels them without a result.
 func TestBoundAndClose(t *testing.T) {
 	asked := make(chan struct{}, 2*maxInFlight)
-	o := open(t, Hooks{}, func(ctx context.Context, _ *orrerypb.Request) (*orrerypb.Response, error) {
+	h := open(t, Hooks{}, func(ctx context.Context, _ *orrerypb.Request) (*orrerypb.Response, error) {
 		asked <- struct{}{}
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -499,15 +499,15 @@ func TestBoundAndClose(t *testing.T) {
 	n, _ := failed("")
 	n.Webhook = &orrerypb.Webhook{Url: "http://127.0.0.1:1"}
 	for range maxInFlight + 1 {
-		o.Notify(n)
+		h.Notify(n)
 	}
-	if done := o.next(); done.Err != "128 notifications are under way" || done.Final {
+	if done := h.next(); done.Err != "too many notifications in progress (128)" || done.Final {
 		t.Errorf("delivered %+v", done)
 	}
-	o.Close()
-	o.Notify(n)
-	o.Close()
-	if len(o.done) != 0 || len(asked) > maxInFlight {
-		t.Errorf("%d were delivered after the end, %d asked", len(o.done), len(asked))
+	h.Close()
+	h.Notify(n)
+	h.Close()
+	if len(h.done) != 0 || len(asked) > maxInFlight {
+		t.Errorf("%d were delivered after the end, %d asked", len(h.done), len(asked))
 	}
 }

@@ -85,7 +85,7 @@ func TestOwnOutput(t *testing.T) {
 	}
 	s := report{Notice: orrery.Notice{Success: true, Output: "exit status 0; output:\nx"}}
 	if got := s.message(nil, "").output; got != s.Output {
-		t.Errorf("of a success it quotes %q", got)
+		t.Errorf("a success quotes %q", got)
 	}
 }
 

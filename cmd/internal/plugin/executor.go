@@ -139,7 +139,7 @@ func (u *updates) update(m *pluginpb.UpdateRequest) error {
 const maxCompared = 1 << 20
 
 // writeFinal writes a plugin's final result. Many return output that they have already sent, or the
-// end of it; that is not written twice.
+// tail of that output; it is not written twice.
 func (u *updates) writeFinal(output []byte) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()

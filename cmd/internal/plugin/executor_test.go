@@ -13,7 +13,7 @@ import (
 // Output that a plugin has streamed is not repeated from its answer.
 func TestOutputIsWrittenOnce(t *testing.T) {
 	const most = 8 // bytes kept for comparison
-	for name, c := range map[string]struct{ told, answer, want string }{
+	for name, c := range map[string]struct{ streamed, answer, want string }{
 		"only while it works": {"a\nb\n", "", "a\nb\n"},
 		"nothing":             {"", "", ""},
 		"only in the answer":  {"", "a\n", "a\n"},
@@ -27,7 +27,7 @@ func TestOutputIsWrittenOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var stdout, stderr strings.Builder
 			u := &updates{stdout: &stdout, stderr: &stderr, tail: spool.NewTail(most)}
-			for _, b := range []byte(c.told) {
+			for _, b := range []byte(c.streamed) {
 				if err := u.update(&pluginpb.UpdateRequest{Output: []byte{b}}); err != nil {
 					t.Error(err)
 				}

@@ -75,7 +75,7 @@ func Find(dirs []string, kind Kind, name string) (path string) {
 	return ""
 }
 
-// Names lists the plugins of a kind, sorted. Missing folders are ignored.
+// Names lists the plugins of a kind, sorted. Missing directories are ignored.
 func Names(dirs []string, kind Kind) (names []string) {
 	for _, dir := range dirs {
 		entries, _ := os.ReadDir(dir)

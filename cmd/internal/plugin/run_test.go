@@ -85,7 +85,7 @@ func TestCalls(t *testing.T) {
 					t.Error("this process has another standard error or folder for temporary files")
 				}
 				if left, _ := filepath.Glob(os.Getenv("TMPDIR") + "/*"); len(left) > 0 {
-					t.Errorf("it leaves %q", left)
+					t.Errorf("left behind %q", left)
 				}
 				if _, err := os.Stat(call.Sockets); call.Sockets != "" && err == nil {
 					t.Error("its sockets stay")

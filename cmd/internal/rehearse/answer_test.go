@@ -115,7 +115,7 @@ func TestAnswerIsMedianDay(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := []int{a.Least, a.Trouble(), a.Most}; a.Days != 6 || !slices.Equal(got, []int{troubles[0], troubles[2], troubles[5]}) || a.Sentence != a.Report.Sentence() {
-		t.Errorf("of %v the answer, of %d days, has %v", troubles, a.Days, got)
+		t.Errorf("troubles %v: the answer over %d days has %v", troubles, a.Days, got)
 	}
 	for until, days := range map[float64]int{0.1: 1, 0.3: 1, 0.6: 2} { // of four days
 		last := 0.0

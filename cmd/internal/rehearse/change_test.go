@@ -19,7 +19,7 @@ func TestChanges(t *testing.T) {
 		return hours(1, 4, 1, job("a", "0 1 * * * *", time.Minute), job("b", "0 2 * * * *", time.Hour))
 	}
 	r := day()
-	told := func(r Rehearsal) (text string) {
+	describe := func(r Rehearsal) (text string) {
 		for _, j := range r.Jobs {
 			text += fmt.Sprintf("%s at %s for %v, ", j.Name, strings.Fields(j.Schedule)[1], j.Takes)
 		}
@@ -36,8 +36,8 @@ func TestChanges(t *testing.T) {
 		"a at 3 for 1m0s, b at 2 for 1h0m0s, d at 5 for 0s, c at 4 for 0s, 4 members": r.PutAll([]orrery.Job{needs, job("a", "0 3 * * * *", 0).Job, job("d", "0 5 * * * *", 0).Job}),
 		"a at 1 for 1m0s, b at 2 for 1h0m0s, 3 members":                               fewer,
 	} {
-		if told(got) != want {
-			t.Errorf("%s; want %s", told(got), want)
+		if describe(got) != want {
+			t.Errorf("%s; want %s", describe(got), want)
 		}
 	}
 	if !reflect.DeepEqual(r, day()) {

@@ -78,7 +78,7 @@ func TestMemberJoins(t *testing.T) {
 		}
 	}, "12:10 join m4")
 	if known != joins.Truncate(time.Minute) || works < known || works > joins {
-		t.Errorf("it was there after %v, and worked after %v", known, works)
+		t.Errorf("joined after %v, and ran a job after %v", known, works)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestRollingRestart(t *testing.T) {
 		last = away
 	}, "12:10 rolling-restart all for 15s")
 	if got := fmt.Sprint(order, ended); got != "[m1 m2 m3 m4] map[m1:15 m2:15 m3:15 m4:15]" {
-		t.Errorf("who was away, and for how many seconds: %s", got)
+		t.Errorf("members that were down, with seconds: %s", got)
 	}
 }
 

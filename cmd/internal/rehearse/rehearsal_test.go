@@ -61,7 +61,7 @@ func TestWaitingForSlotIsLate(t *testing.T) {
 	}
 	const sentence = "4 of 6 runs start more than 1m late. All members are full from 13:00 to 13:20 and from 13:30 to 13:50."
 	if got := report.Sentence(); got != sentence {
-		t.Errorf("it says\n%s\nwant\n%s", got, sentence)
+		t.Errorf("got\n%s\nwant\n%s", got, sentence)
 	}
 	if m := report.Members[0]; m.Runs != 6 || m.Peak != 1 || m.Used < 0.49 || m.Used > 0.51 {
 		t.Errorf("the member ran %+v", m)
@@ -86,8 +86,8 @@ func TestNothingFromBeforeTheDayIsCaughtUp(t *testing.T) {
 func TestStarvedJobIsNamed(t *testing.T) {
 	r := hours(2, 1, 1, job("hog", "0 0 12 * * *", 3*time.Hour), job("starved", "0 */10 * * * *", time.Second))
 	report, _ := rehearsed(t, r, 1)
-	if says := report.Sentence(); !strings.Contains(says, "starved, due every 10m, does not start for 2h10m.") {
-		t.Errorf("it says: %s", says)
+	if sentence := report.Sentence(); !strings.Contains(sentence, "starved, due every 10m, does not start for 2h10m.") {
+		t.Errorf("sentence: %s", sentence)
 	}
 }
 
@@ -119,8 +119,8 @@ func TestWhyRunsDoNotStart(t *testing.T) {
 	if !maps.Equal(got, want) {
 		t.Errorf("runs, late, missed, skipped and why: %v, want %v", got, want)
 	}
-	if says := report.Sentence(); !strings.Contains(says, " There is no member with disk=fast.") {
-		t.Errorf("it says: %s", says)
+	if sentence := report.Sentence(); !strings.Contains(sentence, " There is no member with disk=fast.") {
+		t.Errorf("sentence: %s", sentence)
 	}
 }
 
@@ -145,8 +145,8 @@ func TestWhenMembersAreFull(t *testing.T) {
 	turns := []Job{job("a", "0 */5 * * * *", 30*time.Second), job("b", "0 */5 * * * *", 30*time.Second)}
 	for want, r := range map[string]Rehearsal{"": hours(2, 1, 8, queue), " All members are full 10 % of the time.": hours(2, 1, 1, turns...)} {
 		report, _ := rehearsed(t, r, 1)
-		if says := report.Sentence(); want == "" && strings.Contains(says, "full") || !strings.Contains(says, want) {
-			t.Errorf("it says %q, want %q", says, want)
+		if sentence := report.Sentence(); want == "" && strings.Contains(sentence, "full") || !strings.Contains(sentence, want) {
+			t.Errorf("got %q, want %q", sentence, want)
 		}
 	}
 }
@@ -178,16 +178,16 @@ func TestStillWaitingAtTheEnd(t *testing.T) {
 	r := hours(1, 1, 4, job("nowhere", once, time.Minute, lacks("disk")), job("fine", "0 * * * * *", time.Second), job("long", "0 0 12 * * *", 5*time.Hour))
 	report, _ := rehearsed(t, r, 1)
 	const want = "1 of 62 runs is still waiting at the end. There is no member with disk=fast."
-	if says := report.Sentence(); says != want || report.Trouble() != 1 || report.Jobs[0].Name != "nowhere" || report.Jobs[0].Waiting != 1 {
-		t.Errorf("%d runs are troubled, most of them of %+v, and it says: %s", report.Trouble(), report.Jobs[0], says)
+	if sentence := report.Sentence(); sentence != want || report.Trouble() != 1 || report.Jobs[0].Name != "nowhere" || report.Jobs[0].Waiting != 1 {
+		t.Errorf("%d runs are troubled, most of them of %+v, and it says: %s", report.Trouble(), report.Jobs[0], sentence)
 	}
 	for _, tag := range []string{"disk", "gpu", "net", "tape", "wifi"} {
 		r.Jobs = append(r.Jobs, job("without "+tag, once, time.Minute, lacks(tag)))
 	}
 	report, _ = rehearsed(t, r, 1)
 	const more = "6 of 67 runs are still waiting at the end. There is no member with disk=fast or gpu=fast or net=fast or others."
-	if says := report.Sentence(); says != more {
-		t.Errorf("it says: %s", says)
+	if sentence := report.Sentence(); sentence != more {
+		t.Errorf("sentence: %s", sentence)
 	}
 }
 
@@ -319,10 +319,10 @@ func TestInvalidRehearsals(t *testing.T) {
 // A stopped rehearsal reports the part that was simulated.
 func TestStoppedRehearsal(t *testing.T) {
 	r := hours(24, 1, 0, job("a", "0 * * * * *", time.Second))
-	told := 0
-	report, err := r.Run(1, func(part float64) bool { told++; return part < 0.5 })
-	if err != nil || told > 200 || report.Runs < 600 || report.Runs > 800 || report.To.Sub(report.From) > 13*time.Hour {
-		t.Errorf("%d runs until %v, %d progress reports, error %v", report.Runs, report.To, told, err)
+	reports := 0
+	report, err := r.Run(1, func(part float64) bool { reports++; return part < 0.5 })
+	if err != nil || reports > 200 || report.Runs < 600 || report.Runs > 800 || report.To.Sub(report.From) > 13*time.Hour {
+		t.Errorf("%d runs until %v, %d progress reports, error %v", report.Runs, report.To, reports, err)
 	}
 }
 

@@ -70,7 +70,7 @@ type Minute struct {
 type Span struct {
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
-	Share float64   `json:"share"` // the fraction of it in which any run waited, from 0 to 1
+	Share float64   `json:"share"` // the fraction of the period in which any run waited, from 0 to 1
 }
 
 // full returns how long runs waited.

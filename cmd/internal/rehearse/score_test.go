@@ -37,7 +37,7 @@ func TestScore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Agree != s.Runs || s.Runs != s.Due || s.Forecast.Error != (Errors{}) || s.Named != s.Troubled || s.Troubled != report.Trouble() || s.Was != (Tally{Late: report.Late, Missed: report.Missed, Skipped: report.Skipped}) {
-		t.Errorf("of the same day: %+v", s)
+		t.Errorf("score of the same day: %+v", s)
 	}
 	longest := slices.MaxFunc(report.Jobs, func(a, b JobReport) int { return int(a.Delay - b.Delay) }).Delay
 	if same.Sentence() != report.Sentence() || s.Baseline.Error.Max != longest || s.Baseline.Delay == 0 || s.Baseline.Late != 0 {
@@ -50,10 +50,10 @@ func TestScore(t *testing.T) {
 	}
 	s, _, err = r.Score(past, 3, nil)
 	if err != nil || s.Forecast.Error.P99 <= s.Baseline.Error.P99 || s.Agree == s.Runs || len(s.Differ) == 0 {
-		t.Errorf("of a day without a crowd: %v, %+v", err, s)
+		t.Errorf("score of an idle day: %v, %+v", err, s)
 	}
 	if _, _, err := r.Score(nil, 1, nil); orrery.CodeOf(err) != orrery.NotFound {
-		t.Errorf("of a day without a history: %v", err)
+		t.Errorf("score of a day without history: %v", err)
 	}
 	r.Members = nil
 	if _, _, err := r.Score(past, 1, nil); orrery.CodeOf(err) != orrery.Invalid {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
 // Sentence summarizes what matters most to an operator. Times are in the zone of r.From.
@@ -85,19 +87,11 @@ func plural(n int, one, many string) string {
 	return many
 }
 
-// formatDuration formats a duration without zero parts: 1m, 2h30m.
-func formatDuration(d time.Duration) string {
-	text := d.Round(time.Second).String()
-	for _, none := range []string{"m0s", "h0m"} {
-		if strings.HasSuffix(text, none) {
-			text = text[:len(text)-2]
-		}
-	}
-	return text
-}
+// formatDuration formats a duration in whole seconds.
+func formatDuration(d time.Duration) string { return text.FormatDuration(d.Round(time.Second)) }
 
 // A period still counts as full if its slots are free for at most maxBreak in a row, and runs wait
-// for at least the fraction mostly of it.
+// for at least the share mostly.
 const (
 	maxBreak = 5 * time.Minute
 	mostly   = 0.8

@@ -40,8 +40,8 @@ func TestSentence(t *testing.T) {
 		"1 of 9 runs starts more than 1m late. a, due every 1m30s, does not start for 3m.": {Runs: 9, Late: 1, Jobs: []JobReport{gap("a", 1, 90*time.Second, 3*time.Minute)}},
 	} {
 		r.From, r.To, r.LateAfter = from, from.Add(24*time.Hour), time.Minute
-		if says := r.Sentence(); says != want {
-			t.Errorf("it says %q, expected %q", says, want)
+		if sentence := r.Sentence(); sentence != want {
+			t.Errorf("got %q, want %q", sentence, want)
 		}
 	}
 	days := Report{From: from, To: from.Add(48 * time.Hour)}

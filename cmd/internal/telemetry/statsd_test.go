@@ -20,9 +20,9 @@ import (
 
 const patience = 2 * time.Minute
 
-// figures returns a registry with one metric of each kind, and a function that increments the
+// testRegistry returns a registry with one metric of each kind, and a function that increments the
 // counters.
-func figures() (registry *prometheus.Registry, grow func()) {
+func testRegistry() (registry *prometheus.Registry, grow func()) {
 	attempts := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "orrery_attempts_total"}, []string{"outcome", "reason"})
 	failed := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dkron_job_executions_failed_total"}, []string{"job_name"})
 	took := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "orrery_attempt_duration_seconds"})
@@ -115,7 +115,7 @@ func TestStatsd(t *testing.T) {
 			if c.network == "unixgram" {
 				c.sender.address = unixScheme + c.address
 			}
-			from, grow := figures()
+			from, grow := testRegistry()
 			grow() // before the first send, so it is not sent as an increment
 			if diff := cmp.Diff(c.first, sent(t, &c.sender, from, server)); diff != "" {
 				t.Errorf("at first (-want +got):\n%s", diff)
@@ -147,9 +147,9 @@ func TestEachStatsdGetsItsLines(t *testing.T) {
 			t.Errorf("received %q, want %s", got, want)
 		}
 	}
-	var told []string
-	tel.Measure(func(_, _ string, _ bool, _ float64, labels ...string) { told = append(told, labels...) })
-	if diff := cmp.Diff([]string{"to", "statsd-addr", "to", "dog-statsd-addr"}, told); diff != "" {
+	var got []string
+	tel.Measure(func(_, _ string, _ bool, _ float64, labels ...string) { got = append(got, labels...) })
+	if diff := cmp.Diff([]string{"to", "statsd-addr", "to", "dog-statsd-addr"}, got); diff != "" {
 		t.Errorf("failures are counted (-want +got):\n%s", diff)
 	}
 }
@@ -187,7 +187,7 @@ func TestFullSocketDoesNotBlock(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	from, _ := figures()
+	from, _ := testRegistry()
 	families, _ := from.Gather()
 	sender := statsd{member: "n1", address: unixScheme + path}
 	for end := time.Now().Add(patience); err == nil && time.Now().Before(end); {
@@ -212,7 +212,7 @@ func TestTags(t *testing.T) {
 func TestIncrementsSurviveOutage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	sender := statsd{member: "n1", address: unixScheme + path}
-	from, grow := figures()
+	from, grow := testRegistry()
 	for range 2 {
 		families, _ := from.Gather()
 		if err := sender.send(context.Background(), families); err == nil {

@@ -43,8 +43,8 @@ type State interface {
 	// Cluster returns an identifier of the cluster, the same on all servers; "" until known.
 	Cluster() string
 
-	// News reports whether an event happened after the server started, rather than being replayed.
-	News(e *orrerypb.Event) bool
+	// IsLive reports whether an event happened after the server started, rather than being replayed.
+	IsLive(e *orrerypb.Event) bool
 
 	// Leads reports whether this server is the leader, which sends the traces.
 	Leads() bool

@@ -91,9 +91,9 @@ func (c onlyMetrics) Export(_ context.Context, r *metricspb.ExportMetricsService
 // state is a fake State with the test's records.
 type state map[uint64]*orrerypb.ExecutionRecord
 
-func (state) Cluster() string           { return "abc" }
-func (state) News(*orrerypb.Event) bool { return true }
-func (state) Leads() bool               { return true }
+func (state) Cluster() string             { return "abc" }
+func (state) IsLive(*orrerypb.Event) bool { return true }
+func (state) Leads() bool                 { return true }
 func (s state) Execution(_ context.Context, id uint64) (*orrerypb.ExecutionRecord, error) {
 	return s[id], nil
 }
@@ -115,7 +115,7 @@ func (s state) Latest(before uint64) (records []*orrerypb.ExecutionRecord, more 
 }
 
 func open(t *testing.T, s State, log io.Writer, o Options) *Telemetry {
-	registry, _ := figures()
+	registry, _ := testRegistry()
 	tel := New(Config{Member: "n1", Version: "test", Metrics: registry, Log: slog.New(slog.NewTextHandler(log, nil)), State: s})
 	tel.Configure(o)
 	t.Cleanup(tel.Close)
@@ -234,14 +234,14 @@ func TestOTLP(t *testing.T) {
 			second := next(t, c.traces)
 			want = []string{"upload 1101-1200 in backup, after 1 more, lost: silent", "attempt 1101-1200 in upload, lost: silent"}
 			if diff := cmp.Diff(want, drawing(second, known)); diff != "" {
-				t.Errorf("what followed from it (-want +got):\n%s", diff)
+				t.Errorf("its child (-want +got):\n%s", diff)
 			}
 			want = []string{"job=upload execution=9 cause=chain outcome=lost reason=silent", "member=n1 attempt=1 outcome=lost reason=silent"}
 			if diff := cmp.Diff(want, attributes(second)); diff != "" {
 				t.Errorf("attributes of its child (-want +got):\n%s", diff)
 			}
 			if a, b := first.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId, second.ResourceSpans[0].ScopeSpans[0].Spans[0].TraceId; !bytes.Equal(a, b) {
-				t.Errorf("what followed is of trace %x, and the first execution of %x", b, a)
+				t.Errorf("the child has trace %x, and the first execution %x", b, a)
 			}
 			var others []string
 			for _, id := range []uint64{11, 12} {
@@ -275,28 +275,28 @@ func TestNewLeaderResendsRecentTraces(t *testing.T) {
 		5: ended(5, 10*time.Minute-resendWindow, orrery.OutcomeFailed),
 	}, io.Discard, Options{OTel: server.URL})
 	tel.Lead()
-	var told []string
-	for len(told) < 2 {
+	var got []string
+	for len(got) < 2 {
 		for _, line := range drawing(next(t, c.traces), map[string]string{}) {
 			if name, _, _ := strings.Cut(line, " "); strings.HasPrefix(name, "job") {
-				told = append(told, name)
+				got = append(got, name)
 			}
 		}
 	}
-	if diff := cmp.Diff([]string{"job1", "job5"}, told); diff != "" {
+	if diff := cmp.Diff([]string{"job1", "job5"}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
-// partly is a State that differs in some answers.
-type partly struct {
+// partialState is a State that differs in some answers.
+type partialState struct {
 	state
 	follows, past, nameless bool
 }
 
-func (p partly) Leads() bool               { return !p.follows }
-func (p partly) News(*orrerypb.Event) bool { return !p.past }
-func (p partly) Cluster() string {
+func (p partialState) Leads() bool                 { return !p.follows }
+func (p partialState) IsLive(*orrerypb.Event) bool { return !p.past }
+func (p partialState) Cluster() string {
 	if p.nameless {
 		return ""
 	}
@@ -312,11 +312,11 @@ func TestOnlyLeaderSendsNewTraces(t *testing.T) {
 		}
 	}
 	for name, test := range map[string]struct {
-		state   partly
+		state   partialState
 		dropped uint64
 	}{
-		"a follower": {partly{state: chain, follows: true}, 0}, "what is past": {partly{state: chain, past: true}, 0},
-		"a cluster without a name": {partly{state: chain, nameless: true}, 1}, "what is forgotten": {partly{state: state{}}, 1},
+		"a follower": {partialState{state: chain, follows: true}, 0}, "what is past": {partialState{state: chain, past: true}, 0},
+		"a cluster without a name": {partialState{state: chain, nameless: true}, 1}, "what is forgotten": {partialState{state: state{}}, 1},
 	} {
 		c := newCollector()
 		server := httptest.NewServer(c)
@@ -370,11 +370,11 @@ func TestCollectorOutage(t *testing.T) {
 			t.Fatalf("%d traces and %d times metrics are counted as dropped, want 1 and 1", tel.counts.traces.Load(), tel.counts.otel.Load())
 		}
 	}
-	told := map[string]float64{}
+	got := map[string]float64{}
 	tel.Measure(func(name, _ string, _ bool, value float64, labels ...string) {
-		told[name+strings.Join(labels, "=")] = value
+		got[name+strings.Join(labels, "=")] = value
 	})
-	if diff := cmp.Diff(map[string]float64{"orrery_metrics_unsent_totalto=otel-endpoint": 1, "orrery_traces_dropped_total": 1}, told); diff != "" {
+	if diff := cmp.Diff(map[string]float64{"orrery_metrics_unsent_totalto=otel-endpoint": 1, "orrery_traces_dropped_total": 1}, got); diff != "" {
 		t.Errorf("the metrics say (-want +got):\n%s", diff)
 	}
 	mu.Lock()
@@ -488,7 +488,7 @@ func TestServerCatchingUp(t *testing.T) {
 			cancel()
 			synctest.Wait()
 			if want := map[time.Duration]int{0: len(chain)}[begins]; len(tr.ended) != want || len(tr.roots) != want {
-				t.Errorf("of a state that is known in %v %d ends and %d roots are known, want %d", begins, len(tr.ended), len(tr.roots), want)
+				t.Errorf("with a state that is ready after %v, %d ends and %d roots are known, want %d", begins, len(tr.ended), len(tr.roots), want)
 			}
 		}
 	})
@@ -516,7 +516,7 @@ func TestPieces(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if pieces([]*dto.MetricFamily{}, 4) != nil {
-		t.Error("of nothing there are pieces")
+		t.Error("an empty list has pieces")
 	}
 }
 

@@ -80,7 +80,7 @@ func (t *Telemetry) Handle(e *orrerypb.Event) {
 		tr.forget(e.GetExecution())
 	case store.EventExecutionClosed:
 		tr.forget(e.GetExecution())
-		if !tr.state.Leads() || !tr.state.News(e) {
+		if !tr.state.Leads() || !tr.state.IsLive(e) {
 			return
 		}
 		tr.enqueue(e.GetExecution())

@@ -1,9 +1,9 @@
 // Package call has the executors that call another server instead of starting a process: http,
 // grpc, kafka, nats and rabbitmq, one file each.
 //
-// To add an option, declare it with the executor's other options in the root package (see
-// [orrery.ExecutorOptions]), which validates and documents it. Then read it in the executor's plan
-// function here.
+// To add an option, declare it in options_table.go of the root package, from which it is
+// validated and documented. Then read it in the executor's plan function here, such as
+// httpExecutor.plan in http.go.
 package call
 
 import (

@@ -206,7 +206,7 @@ func findProgram(name, dir, path string) (string, error) {
 	}
 	for _, folder := range filepath.SplitList(path + ":" + os.Getenv("PATH")) {
 		if folder == "" {
-			continue // a shell would search the job's folder, which is never intended
+			continue // a shell would search the working directory, which is never intended
 		}
 		if !filepath.IsAbs(folder) {
 			folder = filepath.Join(dir, folder)

@@ -104,7 +104,7 @@ func TestTextIsAReader(t *testing.T) {
 		}
 	}
 	if _, err := text.Seek(-1, io.SeekStart); err == nil {
-		t.Error("there is something before the beginning")
+		t.Error("seeking to a negative position succeeded")
 	}
 	if _, err := d.Reader().Text(attempt(2), spool.Any); orrery.CodeOf(err) != orrery.NotFound {
 		t.Error(err)

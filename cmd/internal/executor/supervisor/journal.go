@@ -70,7 +70,7 @@ type journal struct {
 	rewrittenSize int64 // the size after the last rewrite
 	waiting       []chan error
 	syncing       bool
-	synced        time.Time // when the latest sync began
+	synced        time.Time // when the latest sync started
 }
 
 // fenceRecords are the current records for one fence. An ended attempt may still have running

@@ -36,6 +36,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/plugin"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -211,7 +212,7 @@ func (s *Supervisor) leaseExpired(p *process) bool {
 	return p.leased && s.boot() >= s.leaseEnd-p.grace
 }
 
-// pastStartDeadline reports whether p may no longer begin: it waited too long, or this process was suspended.
+// pastStartDeadline reports whether p may no longer start: it waited too long, or this process was suspended.
 func (s *Supervisor) pastStartDeadline(p *process) bool {
 	by := time.Duration(p.run.GetStartByNs())
 	return by != 0 && s.boot() >= by
@@ -533,7 +534,7 @@ func (s *Supervisor) fences() []orrery.Fence { return slices.Sorted(maps.Keys(s.
 
 // failureLine returns the first line in the record of a failed attempt.
 func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
-	text, end := "", "killed"
+	line, end := "", "killed"
 	switch {
 	case e.Survived:
 		end = "asked to stop"
@@ -544,22 +545,22 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	case orrery.ReasonNone:
 		return ""
 	case orrery.ReasonExit, orrery.ReasonStartFailed:
-		text = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
+		line = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
 	case orrery.ReasonTimeout:
-		text = end + " after its timeout of " + formatDuration(p.timeout)
+		line = end + " after its timeout of " + text.FormatDuration(p.timeout)
 		if e.Step != "" {
-			text += ": could not " + e.Step
+			line += ": could not " + e.Step
 		}
 	default:
-		text = end + ": " + describeReason(reason)
+		line = end + ": " + describeReason(reason)
 		if p.result.Started.IsZero() {
-			text = "not started: " + describeReason(reason)
+			line = "not started: " + describeReason(reason)
 		}
 	}
 	if e.Survived {
-		text += "; it is still running as another user, whose processes this member cannot kill"
+		line += "; it is still running as another user, whose processes this member cannot kill"
 	}
-	return task.OneLine(p.out.Masks.Apply(text))
+	return task.OneLine(p.out.Masks.Apply(line))
 }
 
 // describeReason explains why an attempt was ended.
@@ -583,16 +584,4 @@ func describeReason(reason orrery.Reason) string {
 		return "the supervisor of its member ended"
 	}
 	return strings.ReplaceAll(string(reason), "_", " ")
-}
-
-// formatDuration formats a duration as people write it: 1h30m, not 1h30m0s.
-func formatDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }

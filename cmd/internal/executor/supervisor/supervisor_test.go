@@ -27,22 +27,22 @@ type bubble struct {
 	slept atomic.Int64
 }
 
-// stubborn is an attempt that ends by KILL, or by TERM if heeds.
-type stubborn struct {
-	heeds bool
-	ended func(task.Exit)
-	once  sync.Once // it exits once, however often it is signalled
+// fakeProcess is an attempt that ends by KILL, or by TERM if heeds.
+type fakeProcess struct {
+	exitsOnTerm bool
+	ended       func(task.Exit)
+	once        sync.Once // it exits once, however often it is signalled
 }
 
-func (s *stubborn) Term() bool {
-	if s.heeds {
+func (s *fakeProcess) Term() bool {
+	if s.exitsOnTerm {
 		s.end(exitForced)
 	}
 	return true
 }
-func (s *stubborn) Kill() { s.end(128 + 9) }
+func (s *fakeProcess) Kill() { s.end(128 + 9) }
 
-func (s *stubborn) end(code int) { s.once.Do(func() { go s.ended(task.Exit{Code: code}) }) }
+func (s *fakeProcess) end(code int) { s.once.Do(func() { go s.ended(task.Exit{Code: code}) }) }
 
 func newBubble(t *testing.T) *bubble {
 	dir := t.TempDir()
@@ -53,7 +53,7 @@ func newBubble(t *testing.T) *bubble {
 	attempt := func(heeds bool) task.Planner {
 		return func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
 			return task.Plan{Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
-				return &stubborn{heeds: heeds, ended: ended}, nil
+				return &fakeProcess{exitsOnTerm: heeds, ended: ended}, nil
 			}}, nil
 		}
 	}
@@ -229,20 +229,12 @@ func TestFailureLine(t *testing.T) {
 	if got := shell.failureLine(orrery.ReasonExit, task.Exit{Message: strings.Repeat("ä", task.MaxLine)}); len(got) > task.MaxLine || !strings.HasSuffix(got, "ä…") {
 		t.Errorf("a long reason has %d bytes and ends in %q", len(got), got[len(got)-5:])
 	}
-	var told []string
+	var seen []string
 	for _, reason := range orrery.Reasons {
 		text := describeReason(reason)
-		if text == "" || slices.Contains(told, text) {
+		if text == "" || slices.Contains(seen, text) {
 			t.Errorf("%s is described as %q, like another reason", reason, text)
 		}
-		told = append(told, text)
-	}
-}
-
-func TestFormatDuration(t *testing.T) {
-	for want, d := range map[string]time.Duration{"10s": 10 * time.Second, "1m": time.Minute, "1m30s": 90 * time.Second, "2h": 2 * time.Hour, "1h0m5s": time.Hour + 5*time.Second, "1h10m": 70 * time.Minute} {
-		if got := formatDuration(d); got != want {
-			t.Errorf("%v is %s, want %s", d, got, want)
-		}
+		seen = append(seen, text)
 	}
 }

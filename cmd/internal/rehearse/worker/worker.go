@@ -156,7 +156,7 @@ func stripped(day rehearse.Rehearsal) rehearse.Rehearsal {
 	return day
 }
 
-// maxMemory bounds the live heap of a rehearsal, in bytes. Ten thousand jobs need a third of it.
+// maxMemory bounds the live heap of a rehearsal, in bytes. Ten thousand jobs need a third.
 const maxMemory = 400 << 20
 
 // Serve reads an [Order] from in, runs it, and writes progress and the answer to out.

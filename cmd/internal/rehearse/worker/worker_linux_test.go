@@ -22,13 +22,13 @@ func TestLowPriorityAndCancel(t *testing.T) {
 	var pid string
 	var since time.Time
 	var worked time.Duration
-	told, last := 0, 0.0
+	reports, last := 0, 0.0
 	_, err := Run(ctx, Order{Day: day, Zone: "UTC"}, func(part float64) {
-		if part < last || part == 0 && told > 1 {
+		if part < last || part == 0 && reports > 1 {
 			t.Errorf("progress went from %v to %v", last, part)
 		}
 		last = part
-		switch told++; told {
+		switch reports++; reports {
 		case 1:
 			if pid = child(t); pid == "" {
 				t.Fatal("the rehearsal has no separate process")

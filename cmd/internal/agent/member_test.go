@@ -5,22 +5,27 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/cmd/internal/telemetry"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Every key that is documented as reloadable has a handler.
@@ -96,20 +101,20 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	runs := m.executorConfig()
 	runs.Options.RunAs = m.executorOptions(config.Config{RunAs: "nobody"}).RunAs // opening it this way would need root
 	for part, c := range map[string]struct {
-		told any
-		not  []string // fields that only tests and simulations set, or nothing
+		cfg any
+		not []string // fields that only tests and simulations set, or nothing
 	}{
 		"gossip":    {m.gossipConfig(), []string{"Claim"}},
 		"transport": {m.transportConfig(new(net.TCPListener)), []string{"Fault"}},
 		"raft":      {m.raftConfig(), []string{"Watch", "SnapshotEvery"}},
 		"notify":    {m.notifyConfig(notify.Hooks{Link: "a"}), nil},
-		"executor":  {runs, []string{"Command", "Patience", "Attempt"}},
+		"executor":  {runs, []string{"Command", "HangTimeout", "Attempt"}},
 		"api":       {m.apiOptions([]httpapi.Token{{}}, errNoServer), []string{"MaxRestore"}},
 		"its API":   {backend{m}.Self(), nil},
 		"telemetry": {telemetryOf(m.cfg), nil},
 		"actors":    {m.ports(), []string{"Disk", "Records", "Status"}},
 	} {
-		for _, name := range unset(reflect.ValueOf(c.told)) {
+		for _, name := range unset(reflect.ValueOf(c.cfg)) {
 			if !slices.Contains(c.not, name) {
 				t.Errorf("%s lacks %s", part, name)
 			}
@@ -166,5 +171,74 @@ func TestDevServerSecret(t *testing.T) {
 		if is != want || m.trust.Secure() != (want != "none") {
 			t.Errorf("%+v has %s, want %s", cfg, is, want)
 		}
+	}
+}
+
+// The host names in addresses of members are accepted by their APIs.
+func TestHostsOf(t *testing.T) {
+	got := hostsOf(config.Config{
+		HTTPHosts: []string{"proxy.example"}, HTTPAddr: ":8080", AdvertiseAddr: "{{ \"s1.example\" }}",
+		Join: []string{"s2.example:8946"}, RetryJoin: []string{"orrery.default.svc", "10.0.0.1", "a:b:c"},
+	})
+	if want := []string{"proxy.example", "s1.example", "s2.example", "orrery.default.svc", "10.0.0.1"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// An agent whose API has failed exits: it could not be monitored.
+func TestAgentExitsWithItsAPI(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Close()
+	m := newMember(Options{})
+	(&apiServer{server: &http.Server{}, listener: l}).start(m.fail)
+	if err := <-m.failures; !strings.Contains(err.Error(), "serve the API: ") {
+		t.Error(err)
+	}
+}
+
+func TestHasPrivateTmp(t *testing.T) {
+	for mounts, want := range map[string]bool{
+		"": false,
+		"35 24 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n41 35 0:33 / /tmp rw,nosuid - tmpfs tmpfs rw\n": false,
+		"35 24 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n" +
+			"612 35 8:1 /tmp/systemd-private-2f1c-orrery.service-Zk3vXe/tmp /tmp rw,relatime shared:313 - ext4 /dev/sda1 rw\n": true,
+	} {
+		if got := hasPrivateTmp(mounts); got != want {
+			t.Errorf("%t, want %t, of\n%s", got, want, mounts)
+		}
+	}
+}
+
+func TestInternalTagsFitIntoGossip(t *testing.T) {
+	for mark, server := range map[string]bool{drainTag: false, bootstrappedTag: true, removedTag: true} {
+		if !slices.Contains(gossip.Marks(server), mark) {
+			t.Errorf("the limit of tags does not count %q", mark)
+		}
+	}
+}
+
+// starts is a Supervisor that records the last start.
+type starts struct {
+	actors.Supervisor
+	run *orrerypb.RunAttempt
+}
+
+func (s *starts) Start(p actors.StartProcess) { s.run = p.Run }
+
+// Attempts carry their cluster's id on every member, without changing the actors' copy.
+func TestAttemptsNameTheirCluster(t *testing.T) {
+	m := &member{name: "m1", file: &memberFile{state: memberState{Cluster: "c1"}}, telemetry: telemetry.New(telemetry.Config{})}
+	run := &orrerypb.RunAttempt{Job: "a"}
+	if sent, is := m.traced(run).(*orrerypb.RunAttempt); !is || sent.Cluster != "c1" || sent.Job != "a" || run.Cluster != "" {
+		t.Errorf("to another member: %v, of %v", sent, run)
+	}
+	m.leader.update(1, "m1")
+	here := &starts{}
+	tracingSupervisor{here, m}.Start(actors.StartProcess{Run: run})
+	if here.run.GetCluster() != "c1" || run.Cluster != "" {
+		t.Errorf("here: %v, of %v", here.run, run)
 	}
 }
