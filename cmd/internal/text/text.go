@@ -11,6 +11,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -255,3 +256,14 @@ func Shorten(text string, limit int) string {
 // IsBidiControl reports whether r is a bidirectional control character. These can disguise a command: text that is
 // displayed as `true # never` may run something else.
 func IsBidiControl(r rune) bool { return 0x202a <= r && r <= 0x202e || 0x2066 <= r && r <= 0x2069 }
+
+// FormatDuration formats a duration without trailing zero units: 1h30m, not 1h30m0s.
+func FormatDuration(d time.Duration) string {
+	s := d.String()
+	for _, zero := range []string{"m0s", "h0m"} {
+		if strings.HasSuffix(s, zero) {
+			s = s[:len(s)-2]
+		}
+	}
+	return s
+}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 	"unicode/utf16"
 
 	"pgregory.net/rapid"
@@ -169,4 +170,12 @@ func TestDecodingIsDoneOnce(t *testing.T) {
 			t.Fatalf("%q, then %q, %v", once, twice, err)
 		}
 	})
+}
+
+func TestFormatDuration(t *testing.T) {
+	for want, d := range map[string]time.Duration{"10s": 10 * time.Second, "1m": time.Minute, "1m30s": 90 * time.Second, "2h": 2 * time.Hour, "1h0m5s": time.Hour + 5*time.Second, "1h10m": 70 * time.Minute} {
+		if got := text.FormatDuration(d); got != want {
+			t.Errorf("%v is %s, want %s", d, got, want)
+		}
+	}
 }
