@@ -1,9 +1,10 @@
-// Package httpapi implements the HTTP API: Dkron's paths, status codes, headers and formats, with our
-// additions. It does not decide anything about jobs: it turns each request into messages to the member's
-// Gateway and forwards what only another member can answer.
+// Package httpapi implements the HTTP API: Dkron's paths, status codes, headers and formats, with Orrery's
+// additions. It makes no decisions about jobs: it turns each request into messages to the member's Gateway, and
+// forwards requests that only another member can answer.
 //
-// The table [operations] defines both the routes and the OpenAPI document. The package uses huma's types
-// for OpenAPI and JSON Schema, but not its handlers, whose errors and status codes differ from Dkron's.
+// Start at the table [operations], which defines both the routes and the OpenAPI document; params.go explains how
+// parameters are declared. The package uses huma's types for OpenAPI and JSON Schema, but not its handlers, whose
+// errors and status codes differ from Dkron's.
 //
 // Errors are one line of plain text, as in Dkron, or application/problem+json for clients that accept it.
 // Each code of package orrery has one status: invalid 400, not found 404, conflict 409 (412 with If-Match),
@@ -34,15 +35,15 @@ import (
 
 // Options configure the API.
 type Options struct {
-	Tokens      []Token  // none: everyone may do everything
+	Tokens      []Token  // none: every caller has scope admin
 	Hosts       []string // accepted host names in addition to those of members; see [CheckHost]
 	CORSOrigins []string // allowed origins of web pages; "*" is all, if there are tokens; none: only the API's own origin
 	MaxBody     int64    // bytes; 0 is 1 MiB
-	MaxRestore  int64    // maximum length of a list of jobs, in bytes; 0 is 256 MiB, some hundred thousand jobs
+	MaxRestore  int64    // maximum size of a list of jobs, in bytes; 0 is 256 MiB, a few hundred thousand jobs
 	Rate        int      // maximum requests per second from one client; 0: unlimited
-	Pages       bool     // there is a web interface
+	Pages       bool     // serve the web interface
 
-	Out error // why the member is not part of a cluster: the response to all but health requests; nil: it is part of one
+	Out error // why the member is not part of a cluster, returned by most operations; nil: it is part of one
 
 	Metrics     http.Handler // nil: none
 	OpenMetrics bool         // serve metrics without a token
@@ -62,29 +63,29 @@ type API struct {
 	mux     *http.ServeMux
 	tokens  atomic.Pointer[[]Token]
 	hosts   atomic.Pointer[[]string]
-	pages   atomic.Bool // there is a web interface
+	pages   atomic.Bool // the web interface is enabled
 	rates   *rates
 	guesses *guesses
 
-	sessions sessions
-	open     room // all requests
-	lists    room // long lists of jobs
-	yamls    room // YAML bodies being parsed
-	calendar *calendar
-	foreign  *http.CrossOriginProtection
+	sessions    sessions
+	requests    semaphore // limits concurrent requests
+	longLists   semaphore // limits long lists of jobs
+	yamlParsers semaphore // limits YAML bodies being parsed
+	calendar    *calendar
+	crossOrigin *http.CrossOriginProtection
 
-	told     atomic.Uint64 // highest log index that this member has reported as done
-	settled  atomic.Uint64 // same, for changes of the settings and pauses
-	recent   atomic.Pointer[knownStatus]
-	underWay underWay
-	digests  *digests
-	refusals *rate.Limiter // limits the log lines about refused requests
+	reportedIndex atomic.Uint64 // highest log index that this member has confirmed to a client
+	settingsIndex atomic.Uint64 // likewise, for changes to the settings and pauses
+	statusCache   atomic.Pointer[cachedStatus]
+	active        activeCalls
+	digests       *digests
+	hostWarnings  *rate.Limiter // limits log lines about rejected host names
 
-	ownOverview, leadersOverview *shared[api.Overview]
+	ownOverview, leadersOverview *cached[api.Overview]
 
 	rehearsals rehearsals
-	testRuns   room
-	picks      recentPicks
+	testRuns   semaphore
+	selections selectionCache
 
 	document func() ([]byte, error) // the OpenAPI document, created on first use
 }
@@ -104,11 +105,11 @@ func New(b Backend, o Options) *API {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	a := &API{
-		backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(), foreign: http.NewCrossOriginProtection(),
-		rates: newRates(o.Rate, 2*o.Rate), guesses: newGuesses(), sessions: newSessions(o.Key), open: make(room, maxRequests), lists: make(room, maxLists),
-		yamls: make(room, maxLists), calendar: newCalendar(), rehearsals: newRehearsals(), testRuns: make(room, maxTestRuns),
-		ownOverview: newShared[api.Overview](), leadersOverview: newShared[api.Overview](),
-		underWay: underWay{calls: map[*call]context.CancelFunc{}}, refusals: rate.NewLimiter(rate.Every(time.Minute), 5),
+		backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(), crossOrigin: http.NewCrossOriginProtection(),
+		rates: newRates(o.Rate, 2*o.Rate), guesses: newGuesses(), sessions: newSessions(o.Key), requests: make(semaphore, maxRequests), longLists: make(semaphore, maxLists),
+		yamlParsers: make(semaphore, maxLists), calendar: newCalendar(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
+		ownOverview: newCached[api.Overview](), leadersOverview: newCached[api.Overview](),
+		active: activeCalls{calls: map[*call]context.CancelFunc{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
 	a.digests = &digests{api: a}
 	a.document = sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) })
@@ -125,7 +126,7 @@ func New(b Backend, o Options) *API {
 	}
 	for _, origin := range o.CORSOrigins {
 		if origin != "*" {
-			_ = a.foreign.AddTrustedOrigin(origin) // an invalid origin matches no page
+			_ = a.crossOrigin.AddTrustedOrigin(origin) // an invalid origin matches no page
 		}
 	}
 	return a
@@ -143,7 +144,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // be reachable by anyone else.
 func (a *API) Members() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		a.serve(w, r.WithContext(withCaller(r.Context(), passedOn(r))))
+		a.serve(w, r.WithContext(withCaller(r.Context(), forwardedCaller(r))))
 	})
 }
 
@@ -157,15 +158,15 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	if path := r.URL.Path; len(path) > 1 && strings.HasSuffix(path, "/") && !strings.HasSuffix(path, "//") {
 		if _, pattern := a.mux.Handler(r); pattern == "" {
-			a.withoutSlash(w, r)
+			a.redirectWithoutSlash(w, r)
 			return
 		}
 	}
 	a.mux.ServeHTTP(w, r)
 }
 
-// withoutSlash redirects to the path without the trailing slash, preserving the method.
-func (a *API) withoutSlash(w http.ResponseWriter, r *http.Request) {
+// redirectWithoutSlash redirects to the path without the trailing slash, preserving the method.
+func (a *API) redirectWithoutSlash(w http.ResponseWriter, r *http.Request) {
 	u := *r.URL
 	u.Path, u.RawPath = "/"+strings.Trim(u.Path, "/"), ""
 	u.Host, u.Scheme = "", ""
@@ -176,41 +177,42 @@ func (a *API) withoutSlash(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, u.String(), status)
 }
 
-// handle wraps an operation with everything that all operations have in common.
+// handle wraps an operation with authentication, limits, audit logging and error responses.
 func (a *API) handle(op operation) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		began := time.Now()
-		c := &call{api: a, op: op, w: newAnswer(w, r), r: r}
+		start := time.Now()
+		c := &call{api: a, op: op, w: newResponseWriter(w, r), r: r, query: r.URL.Query()}
+		_ = parseParams(&c.params, c.query, r.Header) // flags and strings cannot be invalid
 		defer c.w.release()
 		if op.scope > ScopeRead {
-			defer func() { c.logAfter(time.Since(began)) }() // also when the connection is cut
+			defer func() { c.logAfter(time.Since(start)) }() // also if the connection is aborted
 		}
 		err := a.admit(c)
 		if err == nil {
-			defer a.begin(c)()
-			err = c.outcome(a.answer(c))
+			defer a.track(c)()
+			err = c.checkRevoked(a.dispatch(c))
 		}
 		if err != nil {
-			c.refuseAll(err)
+			c.rejectAndDrain(err)
 		}
 		c.w.end()
 	})
 }
 
-// answer runs the operation if there is capacity. Health checks and requests forwarded by other members are
+// dispatch runs the operation if there is capacity. Health checks and requests forwarded by other members are
 // always served.
-func (a *API) answer(c *call) error {
-	if a.opts.Out != nil && !c.op.out {
+func (a *API) dispatch(c *call) error {
+	if a.opts.Out != nil && !c.op.standalone {
 		return a.opts.Out
 	}
-	if c.op.scope != ScopeNone && !c.who.passedOn {
-		if !a.open.enter() {
-			return c.full("%s is already serving %d requests, the maximum: try another member or retry soon", a.self, maxRequests)
+	if c.op.scope != ScopeNone && !c.who.forwarded {
+		if !a.requests.tryAcquire() {
+			return c.overloaded("%s is already serving %d requests, the maximum: try another member or retry soon", a.self, maxRequests)
 		}
-		defer a.open.leave()
+		defer a.requests.release()
 	}
-	if c.r.Method == http.MethodHead && c.takesLong() {
-		if kind := c.op.media; c.has("follow") {
+	if c.r.Method == http.MethodHead && c.isLongRunning() {
+		if kind := c.op.media; isSet(c.query["follow"]) {
 			c.w.Header().Set("Content-Type", sse)
 		} else if kind != anything {
 			c.w.Header().Set("Content-Type", kind)
@@ -218,18 +220,18 @@ func (a *API) answer(c *call) error {
 		c.w.WriteHeader(http.StatusOK)
 		return nil
 	}
-	if err := c.note(); err != nil {
+	if err := c.auditBefore(); err != nil {
 		return err
 	}
-	return c.op.serve(a, c)
+	return c.op.handler.run(a, c)
 }
 
-// takesLong reports whether a response is a stream or expensive. HEAD requests get only its headers.
-func (c *call) takesLong() bool {
-	return c.op.media == sse || c.op.media == octets || c.op.media == anything || c.op.media == plainText && c.has("follow")
+// isLongRunning reports whether a response is a stream or expensive, so that HEAD requests should not compute it.
+func (c *call) isLongRunning() bool {
+	return c.op.media == sse || c.op.media == octets || c.op.media == anything || c.op.media == plainText && isSet(c.query["follow"])
 }
 
-// admit checks the limits and origin before a request is processed.
+// admit authenticates a request and applies the limits on rate and size.
 func (a *API) admit(c *call) error {
 	if err := a.identify(c); err != nil {
 		return err
@@ -237,7 +239,7 @@ func (a *API) admit(c *call) error {
 	if err := a.rates.admit(c); err != nil {
 		return err
 	}
-	if err := c.noteHorizon(); err != nil {
+	if err := c.setFreshness(); err != nil {
 		return err
 	}
 	return a.limit(c)
@@ -248,21 +250,21 @@ func (a *API) admit(c *call) error {
 func Server(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           h,
-		ReadHeaderTimeout: headersWithin,
-		ReadTimeout:       stillFor,
-		WriteTimeout:      answerWithin,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       stallTimeout,
+		WriteTimeout:      writeTimeout,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    maxHeaders,
-		ConnState:         connections(maxConnections),
+		ConnState:         limitConnections(maxConnections),
 	}
 }
 
 // health returns the response to a health check and its status.
 func (a *API) health() (api.Health, int) {
-	h := api.Health{Status: "healthy", Leader: a.leads()}
+	h := api.Health{Status: "healthy", Leader: a.isLeader()}
 	err := a.backend.Ready()
 	if why := a.backend.Standing().Unwritable; why != "" {
-		err = errors.New(a.self + cannotWrite + why)
+		err = errors.New(a.self + markUnwritable + why)
 	}
 	if err != nil {
 		h.Status, h.Reason = "unhealthy", err.Error()
@@ -271,24 +273,24 @@ func (a *API) health() (api.Health, int) {
 	return h, http.StatusOK
 }
 
-// What is in the reason of a member that needs help, by which others know it.
+// Other members look for these phrases in the reason of a health response, so they must not change.
 const (
-	cannotWrite = " cannot write to its disk: "
-	outdated    = " needs a new certificate: "
+	markUnwritable  = " cannot write to its disk: "
+	markCertificate = " needs a new certificate: "
 )
 
-// needsHelp reports whether the reason of a member is a problem of its own, which does not pass by itself.
-func needsHelp(reason string) bool {
-	return strings.Contains(reason, cannotWrite) || strings.Contains(reason, outdated)
+// needsOperator reports whether a member's health reason is a local problem that only an operator can fix.
+func needsOperator(reason string) bool {
+	return strings.Contains(reason, markUnwritable) || strings.Contains(reason, markCertificate)
 }
 
-func (a *API) leads() bool { return a.backend.Leader() == a.self }
+func (a *API) isLeader() bool { return a.backend.Leader() == a.self }
 
 // Backend is the member behind the API. Its errors have codes of package orrery.
 type Backend interface {
 	Self() Self
 
-	// Ask sends a request to the Gateway, and calls [Sent] when it is behind those sent before. The error
+	// Ask sends a request to the Gateway, and calls [Sent] once it is queued behind earlier ones. The only error
 	// is that of the context.
 	Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error)
 
@@ -310,16 +312,15 @@ type Backend interface {
 	// Events subscribes to the events of the state. The channel is closed if the reader falls too far behind,
 	// or if the state is replaced. It is nil on members without a state.
 	//
-	// The first event is the one after an earlier event, the nth of the log entry with that index. If the
-	// member no longer has all events since then, all is false, and the first is the next one. So it is
-	// with index 0, where all is true.
+	// The subscription starts after event nth of the log entry index. If the member no longer has all events since
+	// then, it starts with the next new event and all is false. Index 0 also starts with the next new event, but
+	// all is true.
 	Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func())
 
-	// RoundTripper sends requests to [API.Members] of another member, which trusts what they say about the
-	// caller.
+	// RoundTripper sends requests to [API.Members] of another member, which trusts their claims about the caller.
 	RoundTripper(member string) http.RoundTripper
 
-	// Leave makes this member leave the cluster once its running jobs have ended; with now it ends them. It
+	// Leave makes this member leave the cluster once its running jobs have ended, or kills them if now is set. It
 	// returns before the agent exits, so the client gets a response.
 	Leave(ctx context.Context, now bool) error
 	// Join cancels a leave or makes this member rejoin. The error is Conflict if it neither left nor was
@@ -327,7 +328,7 @@ type Backend interface {
 	Join(context.Context) error
 	// Drain stops or resumes new work on this member. The setting survives restarts.
 	Drain(ctx context.Context, yes bool) error
-	// Leaves reports whether a member that gets no new work will leave the cluster when its attempts have ended.
+	// Leaves reports whether a draining member will leave the cluster when its attempts have ended.
 	Leaves(member string) bool
 	// Remove removes a member that will not return.
 	Remove(ctx context.Context, member string) error
@@ -341,8 +342,8 @@ type Backend interface {
 	Lags() map[string]uint64
 	TransferLeadership(context.Context) error
 
-	// Backup is only called on servers, Restore and PlanRestore only on the leader. Restore leaves out the
-	// work that was missed since the snapshot, unless runMissed is set. PlanRestore changes nothing.
+	// Backup is only called on servers, Restore and PlanRestore only on the leader. Restore skips the work that
+	// was missed since the snapshot, unless runMissed is set. PlanRestore changes nothing.
 	Backup(context.Context, io.Writer) error
 	Restore(ctx context.Context, snapshot io.Reader, runMissed bool) error
 	PlanRestore(ctx context.Context, snapshot io.Reader) (store.Restoration, error)
@@ -350,13 +351,13 @@ type Backend interface {
 	// Recording describes the recording of this member's latest decisions.
 	Recording() (api.Recording, error)
 
-	// SaveRecording writes the recording. With masked, commands and output of jobs are left out.
+	// SaveRecording writes the recording. If masked is set, it omits the commands and output of jobs.
 	SaveRecording(ctx context.Context, w io.Writer, masked bool) error
 }
 
 // Standing is a member's view of its cluster.
 type Standing struct {
-	Leader string    // the leader last heard of; "": none is known
+	Leader string    // the last known leader; "": none
 	Since  time.Time // when the member learned of Leader; without a leader, when it lost the last one or started
 
 	// CaughtUp reports that the state has reached everything committed before this agent started. Until
@@ -367,24 +368,25 @@ type Standing struct {
 	// that are present, missing and unreachable. "": it knows a leader.
 	Waits string
 
-	// Bugs describes the commands that met a bug in this server's release. "": there were none.
+	// Bugs describes the commands that triggered a bug on this server. "": none did.
 	Bugs string
 
-	// Unwritable says why the member cannot write to its disk. "": it can. It ends with [OutOfMajority]
-	// if that includes its log.
+	// Unwritable says why the member cannot write to its disk, and ends with [OutOfMajority] if its log is
+	// affected. "": it can.
 	Unwritable string
 
 	// TooOld lists, on the leader, the servers whose release is too old for the state.
 	TooOld []string
 
-	// Certificate says which certificate of the member ends soon or has ended, when, and what to do. "": none.
+	// Certificate describes a certificate of the member that has expired or soon will, and what to do. "": none.
 	Certificate string
 
 	// ClockAhead is how far the member's clock is ahead of the cluster's time; negative if it is behind.
 	ClockAhead time.Duration
 }
 
-// OutOfMajority is how other members recognize a server that takes no part in the majority.
+// OutOfMajority marks the health reason of a server that does not count towards the quorum. Other members look for
+// it, so it must not change.
 const OutOfMajority = "; it does not count for the majority"
 
 // Self describes a member.
@@ -392,7 +394,7 @@ type Self struct {
 	Name    string
 	Version string
 	Server  bool
-	Serf    map[string]string // numbers of the gossip
+	Serf    map[string]string // serf's statistics
 	Tags    map[string]string
 }
 

@@ -25,50 +25,68 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
+// pruneParams say which jobs a list replaces. The body may set them too.
+type pruneParams struct {
+	Prune      bool   `query:"prune" doc:"delete all jobs that are not in the list, except those with a scope"`
+	Scope      string `query:"scope" doc:"scope that the jobs of the list belong to"`
+	PruneScope bool   `query:"prune_scope" doc:"delete all jobs of the scope that are not in the list"`
+}
+
+type planParams struct {
+	pruneParams
+	Next   int  `query:"next" max:"10" doc:"number of due times to return for each job, at most 10"`
+	DryRun bool `query:"dry_run" doc:"-"`
+}
+
+// applyParams differs from planParams only in its documentation.
+type applyParams struct {
+	pruneParams
+	Next   int  `query:"next" max:"10" doc:"-"`
+	DryRun bool `query:"dry_run" doc:"only plan the changes, like /v1/jobs:plan"`
+}
+
 // planJobs returns the changes that applying a list of jobs would make.
-func (a *API) planJobs(c *call) error {
-	end, err := c.beginList()
+func (a *API) planJobs(c *call, q planParams) error {
+	end, err := c.acquireList()
 	if err != nil {
 		return err
 	}
 	defer end()
-	d, err := a.readList(c)
+	d, err := a.readList(c, q)
 	if err != nil {
 		return err
 	}
 	return c.plan(d.planned, false)
 }
 
-// applyJobs makes the changes: all at once or, if one is refused, none. Only a list that is too long for a
-// log entry is applied job by job.
+// applyJobs makes the changes atomically. Only a list that is too long for a log entry is applied job by job.
 //
-// The state keeps the answer to an idempotency key. So a repeated request does not undo what others have
-// changed since.
-func (a *API) applyJobs(c *call) error {
-	if c.has("dry_run") {
-		return a.planJobs(c)
+// The state stores the response under the idempotency key, so a retry does not undo what others have changed since.
+func (a *API) applyJobs(c *call, q applyParams) error {
+	if q.DryRun {
+		return a.planJobs(c, planParams(q))
 	}
-	end, err := c.beginList()
+	end, err := c.acquireList()
 	if err != nil {
 		return err
 	}
 	defer end()
-	d, err := a.readList(c)
+	d, err := a.readList(c, planParams(q))
 	if err != nil {
 		if first := c.firstMemo(); first != nil {
-			return c.plan(repeated(nil, first), true)
+			return c.plan(retriedPlan(nil, first), true)
 		}
 		return err
 	}
-	c.stay(manyJobs)
-	all, own, err := d.write()
+	c.extendDeadline(bulkTimeout)
+	all, own, err := d.asOneRequest()
 	if err != nil {
 		return err
 	}
 	knowsLists := store.KnowsLists(d.version)
 	if all == nil && knowsLists {
 		if first := c.firstMemo(); first != nil {
-			return c.plan(repeated(d.changes, first), true)
+			return c.plan(retriedPlan(d.changes, first), true)
 		}
 	}
 	if all == nil || !knowsLists {
@@ -84,32 +102,32 @@ func (a *API) applyJobs(c *call) error {
 			return err
 		}
 		if !bytes.Equal(first, own) {
-			return c.plan(repeated(d.changes, first), true)
+			return c.plan(retriedPlan(d.changes, first), true)
 		}
 	}
-	c.stay(manyJobs)
+	c.extendDeadline(bulkTimeout)
 	return c.plan(d.planned, true)
 }
 
 const (
-	// maxMemo limits the answer that is kept for a repeated request: about a thousand changes.
+	// maxMemo limits the response that is stored for retries: about a thousand changes.
 	maxMemo = 64 << 10
 
-	// roomForJobs is the size of a request without its memo and what the Gateway adds.
-	roomForJobs = actors.MaxRequest - maxMemo - 4<<10
+	// maxJobsBytes is the space for jobs in one request, after its memo and the Gateway's additions.
+	maxJobsBytes = actors.MaxRequest - maxMemo - 4<<10
 )
 
-// write returns the changes as one request, or nil if they do not fit in one. memo is what the state keeps of
-// the answer: the changes without their values. If those are too many it is empty, and a repeated request
-// reports that nothing changes, which is true.
-func (d *declaring) write() (all *orrerypb.WriteJobsRequest, memo []byte, err error) {
+// asOneRequest returns the changes as one request, or nil if they do not fit in one. memo is the response to store for
+// retries: the changes without their values. If there are too many it is empty, and a retry correctly reports that
+// nothing changes.
+func (d *planner) asOneRequest() (all *orrerypb.WriteJobsRequest, memo []byte, err error) {
 	all, memo = &orrerypb.WriteJobsRequest{}, []byte("[")
 	size := 0
 	for _, l := range d.changes {
 		if d.ctx.Err() != nil {
-			return nil, nil, errGone
+			return nil, nil, errClientGone
 		}
-		w, one := d.change(l), &orrerypb.WriteJobsRequest{}
+		w, one := d.decode(l), &orrerypb.WriteJobsRequest{}
 		switch {
 		case w.writes():
 			one.Puts = append(one.Puts, &orrerypb.PutJobRequest{Job: wire.FromJob(w.job), CheckVersion: cmp.Or(w.version, wire.NoJob), Tally: w.tally})
@@ -118,17 +136,17 @@ func (d *declaring) write() (all *orrerypb.WriteJobsRequest, memo []byte, err er
 		default:
 			continue
 		}
-		if size += proto.Size(one); size <= roomForJobs {
+		if size += proto.Size(one); size <= maxJobsBytes {
 			all.Puts, all.Deletes = append(all.Puts, one.Puts...), append(all.Deletes, one.Deletes...)
 		}
 		if len(memo) < maxMemo {
-			text, _ := json.Marshal(api.Change{Name: w.name, Action: w.action, Fields: w.fields}) // texts never fail
+			text, _ := json.Marshal(api.Change{Name: w.name, Action: w.action, Fields: w.fields}) // strings never fail
 			memo = append(append(memo, text...), ',')
-		} else if size > roomForJobs {
+		} else if size > maxJobsBytes {
 			break
 		}
 	}
-	if size > roomForJobs {
+	if size > maxJobsBytes {
 		all = nil
 	}
 	if len(memo) >= maxMemo {
@@ -137,10 +155,10 @@ func (d *declaring) write() (all *orrerypb.WriteJobsRequest, memo []byte, err er
 	return all, append(bytes.TrimSuffix(memo, []byte(",")), ']'), nil
 }
 
-// writeAll makes all changes at once. It returns the memo of the first request with this idempotency key.
+// writeAll makes all changes atomically. It returns the memo of the first request with this idempotency key.
 func (c *call) writeAll(all *orrerypb.WriteJobsRequest) (memo []byte, err error) {
 	request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: all}}
-	if err := c.sign("", request); err != nil {
+	if err := c.addIdentity("", request); err != nil {
 		return nil, err
 	}
 	if len(all.Puts)+len(all.Deletes) == 0 && request.RequestId == "" {
@@ -155,9 +173,9 @@ func (c *call) writeAll(all *orrerypb.WriteJobsRequest) (memo []byte, err error)
 		}
 	}
 	each(c.logBefore)
-	response, err := c.api.askToChange(c.r.Context(), request)
+	response, err := c.api.askWrite(c.r.Context(), request)
 	each(func(action, job string) { c.logChange(action, job, err) })
-	c.index(response.GetAnswer().GetIndex())
+	c.setIndex(response.GetAnswer().GetIndex())
 	if code := orrery.CodeOf(err); err != nil && code != orrery.Unknown {
 		err = orrery.Errorf(code, "nothing was changed: %v", err)
 	}
@@ -168,7 +186,7 @@ func (c *call) writeAll(all *orrerypb.WriteJobsRequest) (memo []byte, err error)
 // it failed.
 func (c *call) firstMemo() []byte {
 	request := &orrerypb.Request{}
-	if c.sign("", request) != nil || request.RequestId == "" {
+	if c.addIdentity("", request) != nil || request.RequestId == "" {
 		return nil
 	}
 	response, err := c.api.askLeader(c.r.Context(), &orrerypb.Request{Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: request.RequestId}}})
@@ -178,12 +196,12 @@ func (c *call) firstMemo() []byte {
 	return response.GetAnswer().GetMemo()
 }
 
-// repeated returns the answer to a repeated request: the changes that the first one made, and the other jobs
-// of the list as unchanged.
-func repeated(list []*listed, memo []byte) iter.Seq[api.Change] {
+// retriedPlan returns the response to a retry: the changes that the first try made, and the other jobs of the list as
+// unchanged.
+func retriedPlan(list []*listedJob, memo []byte) iter.Seq[api.Change] {
 	return func(yield func(api.Change) bool) {
 		var changes []api.Change
-		_ = json.Unmarshal(memo, &changes) // encoded by write
+		_ = json.Unmarshal(memo, &changes) // encoded by asOneRequest
 		made := map[string]bool{}
 		for _, change := range changes {
 			if made[change.Name] = true; !yield(change) {
@@ -198,62 +216,62 @@ func repeated(list []*listed, memo []byte) iter.Seq[api.Change] {
 	}
 }
 
-// applyEach makes one change after the other, in the order of the list, but needed jobs first. Each is
-// independent and requires that the job is unchanged since the comparison.
-func (a *API) applyEach(c *call, d *declaring) error {
+// applyEach makes the changes one by one, in the order of the list, but dependencies first. Each may fail
+// independently, and requires that its job is unchanged since the comparison.
+func (a *API) applyEach(c *call, d *planner) error {
 	var first []error
 	made, failed := 0, 0
-	for _, some := range levels(d.changes) {
+	for _, some := range batches(d.changes) {
 		if d.ctx.Err() != nil {
-			return errGone
+			return errClientGone
 		}
-		level := d.changesOf(some)
-		for i, err := range inTurn(d.ctx, level, func(ctx context.Context, w declared) error { return a.change(ctx, c, w) }) {
+		level := d.decodeAll(some)
+		for i, err := range inSequence(d.ctx, level, func(ctx context.Context, w jobChange) error { return a.applyOne(ctx, c, w) }) {
 			switch {
 			case level[i].action == api.ActionNone:
 			case err == nil:
 				made++
 			default:
-				if failed++; failed <= maxLines {
+				if failed++; failed <= maxListedErrors {
 					first = append(first, orrery.Errorf(orrery.CodeOf(err), "%s %q: %v", level[i].action, level[i].name, err))
 				}
 			}
 		}
 	}
-	if failed > maxLines {
-		first = append(first, fmt.Errorf("and %d more", failed-maxLines))
+	if failed > maxListedErrors {
+		first = append(first, fmt.Errorf("and %d more", failed-maxListedErrors))
 	}
 	if failed > 0 {
-		return orrery.Errorf(orrery.CodeOf(first[0]), "%d of %d changes were made; these failed:\n%s", made, made+failed, lines(first))
+		return orrery.Errorf(orrery.CodeOf(first[0]), "%d of %d changes were made; these failed:\n%s", made, made+failed, joinErrors(first))
 	}
 	return nil
 }
 
-// change makes one change.
-func (a *API) change(ctx context.Context, c *call, d declared) error {
+// applyOne makes one change.
+func (a *API) applyOne(ctx context.Context, c *call, d jobChange) error {
 	switch d.action {
 	case api.ActionDelete:
-		_, err := c.changeIn(ctx, "/"+d.name, deleteRequest(d.name, d.version))
+		_, err := c.submitIn(ctx, "/"+d.name, deleteRequest(d.name, d.version))
 		return err
 	case api.ActionNone:
 		return nil
 	}
 	put := &orrerypb.PutJobRequest{Job: wire.FromJob(d.job), CheckVersion: d.version, Tally: d.tally}
-	_, err := c.changeIn(ctx, "/"+d.name, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: put}})
+	_, err := c.submitIn(ctx, "/"+d.name, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: put}})
 	return err
 }
 
 // step is the part of a change that determines its order.
 type step struct {
-	name    string
-	needs   []string
-	nth     int32 // position in the list, from 1; 0 for jobs that are not in it
-	deletes bool
+	name     string
+	needs    []string
+	position int32 // position in the list, from 1; 0 for jobs that are not in it
+	deletes  bool
 }
 
 func (s *step) order() step { return *s }
 
-func (d declared) order() step {
+func (d jobChange) order() step {
 	return step{name: d.name, needs: namesOf(d.job.Needs), deletes: d.action == api.ActionDelete}
 }
 
@@ -264,14 +282,14 @@ func namesOf(needs []orrery.Need) (names []string) {
 	return slices.Clip(names)
 }
 
-// ordered is a change of a job.
+// ordered is a change that can be sorted by its dependencies.
 type ordered interface{ order() step }
 
-// arrange orders the changes: needed jobs first and deletions last, dependents before the jobs that they
-// need. It refuses lists with impossible dependencies.
-func arrange(ctx context.Context, there map[string]*existing, wanted map[string]*listed) ([]*listed, error) {
-	g := graph{there: there, wanted: wanted, needs: map[string][]string{}}
-	for name, e := range there {
+// arrange orders the changes: dependencies before their dependents, and deletions last, in the opposite order. It
+// rejects lists with impossible dependencies.
+func arrange(ctx context.Context, current map[string]*existingJob, wanted map[string]*listedJob) ([]*listedJob, error) {
+	g := graph{existing: current, wanted: wanted, needs: map[string][]string{}}
+	for name, e := range current {
 		if w := wanted[name]; e.needs != nil && (w == nil || w.deletes) {
 			g.needs[name] = e.needs
 		}
@@ -282,14 +300,14 @@ func arrange(ctx context.Context, there map[string]*existing, wanted map[string]
 		}
 	}
 	depths := orrery.Depths(g.needs)
-	for job, needs := range g.needs { // a cycle has a job that is no deeper than one that it needs
+	for job, needs := range g.needs { // in a cycle, some job is no deeper than one that it needs
 		g.cyclic = g.cyclic || slices.ContainsFunc(needs, func(need string) bool { return depths[need] >= depths[job] })
 	}
 	for _, name := range slices.Sorted(maps.Keys(g.needs)) {
 		if ctx.Err() != nil {
-			return nil, errGone
+			return nil, errClientGone
 		}
-		if g.check(name); len(g.invalid) >= maxLines {
+		if g.check(name); len(g.invalid) >= maxListedErrors {
 			break
 		}
 	}
@@ -302,13 +320,13 @@ func arrange(ctx context.Context, there map[string]*existing, wanted map[string]
 	return byDepth(wanted, depths), nil
 }
 
-// graph is the dependencies between jobs after a list is applied.
+// graph holds the dependencies between jobs after a list is applied.
 type graph struct {
-	there   map[string]*existing
-	wanted  map[string]*listed
-	needs   map[string][]string // only of jobs that have some
-	cyclic  bool
-	invalid []api.Mistake
+	existing map[string]*existingJob
+	wanted   map[string]*listedJob
+	needs    map[string][]string // only jobs that have needs
+	cyclic   bool
+	invalid  []api.Mistake
 }
 
 func (g *graph) needsOf(job string) []string { return g.needs[job] }
@@ -324,22 +342,22 @@ func (g *graph) check(name string) {
 	for _, need := range needs {
 		switch {
 		case !inList && g.deletes(need):
-			g.blame(need, "cannot be deleted: %q, which is not in the list, needs it", name)
-		case inList && (g.deletes(need) || g.there[need] == nil && g.wanted[need] == nil):
-			g.blame(name, "specified parent job not found: %q", need)
+			g.addError(need, "cannot be deleted: %q, which is not in the list, needs it", name)
+		case inList && (g.deletes(need) || g.existing[need] == nil && g.wanted[need] == nil):
+			g.addError(name, "specified parent job not found: %q", need)
 		}
 	}
 	if inList && g.cyclic {
 		if cycle := orrery.FindCycle(name, g.needsOf); cycle != nil {
-			g.blame(name, "needs itself: %s", text.Shorten(strings.Join(cycle, " needs "), maxWarning))
+			g.addError(name, "needs itself: %s", text.Shorten(strings.Join(cycle, " needs "), maxWarning))
 		}
 	}
 	if len(needs) > 1 && !orrery.HaveCommonRoot(needs, g.needsOf) {
-		g.blame(name, "the jobs that it needs do not start from a common job: %s", strings.Join(needs, ", "))
+		g.addError(name, "the jobs that it needs do not start from a common job: %s", strings.Join(needs, ", "))
 	}
 }
 
-func (g *graph) blame(name, format string, args ...any) {
+func (g *graph) addError(name, format string, args ...any) {
 	var source definition.Source
 	if w := g.wanted[name]; w != nil {
 		source = w.source
@@ -347,8 +365,8 @@ func (g *graph) blame(name, format string, args ...any) {
 	g.invalid = append(g.invalid, source.MistakeIn(name, "needs ", fmt.Errorf(format, args...)))
 }
 
-// inOrder sorts needed jobs before their dependents, all else as in the list, and puts deletions last, in
-// reverse order.
+// inOrder sorts dependencies before their dependents and otherwise keeps the order of the list. Deletions come last,
+// in reverse order.
 func inOrder[T ordered](wanted map[string]T, needs map[string][]string) []T {
 	return byDepth(wanted, orrery.Depths(needs))
 }
@@ -363,17 +381,17 @@ func byDepth[T ordered](wanted map[string]T, depths map[string]int) []T {
 	all := slices.AppendSeq(make([]T, 0, len(wanted)), maps.Values(wanted))
 	slices.SortFunc(all, func(a, b T) int {
 		x, y := a.order(), b.order()
-		return cmp.Or(rank(x)-rank(y), int(x.nth-y.nth), strings.Compare(x.name, y.name))
+		return cmp.Or(rank(x)-rank(y), int(x.position-y.position), strings.Compare(x.name, y.name))
 	})
 	return all
 }
 
-// atOnce is the maximum number of changes in a batch. They are decoded together, and each may have 64 KiB.
-const atOnce = 250
+// maxBatch is the maximum number of changes in a batch. They are decoded together, and each may have 64 KiB.
+const maxBatch = 250
 
-// levels splits ordered changes into batches without dependencies within a batch. Deletions have their own
-// batches: they start once all other changes have been tried.
-func levels[T ordered](changes []T) (all [][]T) {
+// batches splits ordered changes into batches whose jobs do not depend on each other. Deletions get separate batches,
+// which start once all other changes have been tried.
+func batches[T ordered](changes []T) (all [][]T) {
 	from := 0
 	in, needed := map[string]bool{}, map[string]bool{}
 	for i, change := range changes {
@@ -382,7 +400,7 @@ func levels[T ordered](changes []T) (all [][]T) {
 		if s.deletes {
 			depends = needed[s.name] || !changes[from].order().deletes
 		}
-		if depends || i-from == atOnce {
+		if depends || i-from == maxBatch {
 			all, from = append(all, changes[from:i]), i
 			clear(in)
 			clear(needed)
@@ -398,8 +416,8 @@ func levels[T ordered](changes []T) (all [][]T) {
 	return all
 }
 
-// longestPlan is the size in bytes above which a plan is sent in pieces, without a length.
-const longestPlan = 1 << 20
+// maxBufferedPlan is the size in bytes above which a plan is streamed, without a Content-Length.
+const maxBufferedPlan = 1 << 20
 
 // plan responds with an [api.Plan]. It encodes one change at a time, since a plan can be many times as long
 // as its list.
@@ -410,44 +428,44 @@ func (c *call) plan(changes iter.Seq[api.Change], applied bool) error {
 	}
 	head, tail, _ := bytes.Cut(c.indented(empty), []byte("[]"))
 	indent, encode := "", json.Marshal
-	if c.has("pretty") {
+	if c.params.Pretty {
 		indent = "\n        "
 		encode = func(v any) ([]byte, error) { return json.MarshalIndent(v, indent[1:], "    ") }
 	}
 	c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	out, before, begun := fmt.Appendf(nil, "%s[", head), indent, false
+	out, before, streaming := fmt.Appendf(nil, "%s[", head), indent, false
 	for change := range changes {
 		text, err := encode(change)
 		if err != nil {
 			return fmt.Errorf("write the answer: %w", err)
 		}
-		if out, before = append(append(out, before...), text...), ","+indent; len(out) > longestPlan {
+		if out, before = append(append(out, before...), text...), ","+indent; len(out) > maxBufferedPlan {
 			if _, err := c.w.Write(out); err != nil {
-				return errGone
+				return errClientGone
 			}
-			out, begun = out[:0], true
+			out, streaming = out[:0], true
 		}
 	}
 	if c.r.Context().Err() != nil { // the changes ended early
-		return errGone
+		return errClientGone
 	}
 	if before != indent && indent != "" {
 		out = append(out, "\n    "...)
 	}
-	if out = append(append(out, ']'), tail...); !begun {
+	if out = append(append(out, ']'), tail...); !streaming {
 		return c.send(http.StatusOK, out)
 	}
-	_, _ = c.w.Write(out) // the client disconnected
+	_, _ = c.w.Write(out) // fails only if the client disconnected
 	return nil
 }
 
-// planned returns the changes of a list as a plan shows them. It ends early if the request does.
-func (d *declaring) planned(yield func(api.Change) bool) {
+// planned yields the changes as a plan shows them. It stops early if the request ends.
+func (d *planner) planned(yield func(api.Change) bool) {
 	for _, l := range d.changes {
 		if d.ctx.Err() != nil {
 			return
 		}
-		w := d.explain(l)
+		w := d.describe(l)
 		if !yield(api.Change{
 			Name: w.name, Action: w.action, Fields: w.fields, Warnings: w.warnings,
 			Changes: w.changes, Version: w.version, ScheduleText: w.schedule, Next: w.next,

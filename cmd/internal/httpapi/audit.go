@@ -24,28 +24,28 @@ var withoutLeader = map[string]bool{
 	store.ActionRemoveMember: true, store.ActionTakeSnapshot: true, store.ActionSaveRecording: true,
 }
 
-const noteWait = 2 * time.Second
+const auditTimeout = 2 * time.Second
 
-// note records an action that does not change the state, before it runs.
-func (c *call) note() error {
-	if c.op.noted == "" || c.who.passedOn || c.api.opts.Out != nil { // the member that forwarded it has recorded it
+// auditBefore records an action outside the replicated state, before it runs.
+func (c *call) auditBefore() error {
+	if c.op.auditAction == "" || c.who.forwarded || c.api.opts.Out != nil { // the member that forwarded it has recorded it
 		return nil
 	}
 	if c.op.body == bodyJob { // the handler records it, once it knows the job
 		return nil
 	}
-	return c.record(c.op.noted, c.r.PathValue("name")+c.r.PathValue("id"))
+	return c.record(c.op.auditAction, c.r.PathValue("name")+c.r.PathValue("id"))
 }
 
 // record adds a row to the audit log.
 func (c *call) record(action, about string) error {
 	ctx, cancel := c.r.Context(), func() {}
 	if withoutLeader[action] {
-		ctx, cancel = context.WithTimeout(ctx, noteWait)
+		ctx, cancel = context.WithTimeout(ctx, auditTimeout)
 	}
 	defer cancel()
 	request := &orrerypb.Request{Body: &orrerypb.Request_Note{Note: &orrerypb.Note{Action: action, About: about}}}
-	if err := c.sign("/note", request); err != nil {
+	if err := c.addIdentity("/note", request); err != nil {
 		return err
 	}
 	c.logBefore(action, about)
@@ -84,16 +84,16 @@ func (c *call) logChange(action, on string, err error) {
 
 // logAfter logs the result of a request that changed something or was refused.
 func (c *call) logAfter(took time.Duration) {
-	read := c.op.method == http.MethodGet && c.op.noted == "" && c.failed == ""
-	if read || c.who.passedOn { // the forwarding member logs it
+	read := c.op.method == http.MethodGet && c.op.auditAction == "" && c.errorText == ""
+	if read || c.who.forwarded { // the forwarding member logs it
 		return
 	}
-	c.api.logAudit(c, "after", slog.Int("status", c.w.status()), slog.String("error", c.failed), slog.Duration("took", took))
+	c.api.logAudit(c, "after", slog.Int("status", c.w.status()), slog.String("error", c.errorText), slog.Duration("took", took))
 }
 
 // logSession logs a login or logout and whether it succeeded.
 func (a *API) logSession(c *call, action string) {
-	a.logAudit(c, "after", slog.String("action", action), slog.String("error", c.failed))
+	a.logAudit(c, "after", slog.String("action", action), slog.String("error", c.errorText))
 }
 
 // logAudit writes a line regardless of the log level.
@@ -104,19 +104,18 @@ func (a *API) logAudit(c *call, when string, more ...slog.Attr) {
 		slog.String("from", c.r.RemoteAddr),
 		slog.String("method", c.r.Method),
 		slog.String("path", c.r.URL.Path),
-		slog.String("request_id", c.r.Header.Get(headerKey)),
+		slog.String("request_id", c.params.Key),
 		slog.String("when", when),
 	}, more...)
 	line.AddAttrs(slog.Attr{Key: "audit", Value: slog.GroupValue(attrs...)})
-	_ = a.log.Handler().Handle(context.WithoutCancel(c.r.Context()), line) // a log error has no one to go to
+	_ = a.log.Handler().Handle(context.WithoutCancel(c.r.Context()), line) // there is nowhere to report a logging error
 }
 
-// actionWriteJob stands for creating or updating a job: before it is done, it is not known which.
+// actionWriteJob is logged before a job is written, when it is not yet known whether it is created or updated.
 const actionWriteJob = "write_job"
 
-// changeOf names the action and target of a request, in the state's terms, as far as they are known in
-// advance.
-func changeOf(r *orrerypb.Request) (action, on string) {
+// actionOf returns the action and target of a request, as far as they are known in advance.
+func actionOf(r *orrerypb.Request) (action, on string) {
 	switch b := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		return actionWriteJob, b.PutJob.GetJob().GetName()
@@ -144,26 +143,22 @@ func changeOf(r *orrerypb.Request) (action, on string) {
 	return "", ""
 }
 
+type auditParams struct {
+	Job string `query:"job" doc:"only actions on this job"`
+	Who string `query:"who" doc:"only actions with the token of this name"`
+	createdParams
+	listParams
+}
+
 // audit returns the audit log.
-func (a *API) audit(c *call) error {
-	p, err := c.page()
-	if err != nil {
-		return err
-	}
-	descending, err := c.order("DESC")
-	if err != nil {
-		return err
-	}
-	from, to, err := c.period()
-	if err != nil {
-		return err
-	}
-	rows, total, err := collect(p, true, (*orrerypb.AuditRecord).GetId, func(start, limit uint64) ([]*orrerypb.AuditRecord, uint64, error) {
+func (a *API) audit(c *call, q auditParams) error {
+	from, to := q.nanos()
+	rows, total, err := collect(q.page(), true, (*orrerypb.AuditRecord).GetId, func(start, limit uint64) ([]*orrerypb.AuditRecord, uint64, error) {
 		response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{
-			Job: c.text("job"), Who: c.text("who"), FromNs: from, ToNs: to,
-			Ascending: !descending, Start: start, Limit: limit,
+			Job: q.Job, Who: q.Who, FromNs: from, ToNs: to,
+			Ascending: !q.descending("DESC"), Start: start, Limit: limit,
 		}}})
-		c.index(response.GetIndex())
+		c.setIndex(response.GetIndex())
 		return response.GetAudit(), response.GetTotal(), err
 	})
 	if err != nil {

@@ -22,10 +22,10 @@ import (
 
 // caller is the identity and the rights of a client.
 type caller struct {
-	name     string
-	scope    Scope
-	token    digest // zero: none was asked for
-	passedOn bool   // forwarded by another member, which has authenticated the caller
+	name      string
+	scope     Scope
+	token     tokenHash // zero if no token is required
+	forwarded bool      // forwarded by another member, which has authenticated the caller
 
 	until time.Time // expiry of the session cookie; zero: authenticated otherwise
 }
@@ -42,9 +42,9 @@ func withCaller(ctx context.Context, c caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }
 
-func passedOn(r *http.Request) caller {
-	scope, _ := parseScope(r.Header.Get(headerScope)) // else none
-	return caller{name: r.Header.Get(headerWho), scope: scope, passedOn: true}
+func forwardedCaller(r *http.Request) caller {
+	scope, _ := parseScope(r.Header.Get(headerScope)) // ScopeNone if invalid
+	return caller{name: r.Header.Get(headerWho), scope: scope, forwarded: true}
 }
 
 // identify authenticates and authorizes the caller.
@@ -61,23 +61,23 @@ func (a *API) identify(c *call) (err error) {
 		}
 		who = caller{name: api.Anonymous, scope: ScopeAdmin}
 	default:
-		if who, err = a.recognise(c, tokens); err != nil {
+		if who, err = a.authenticate(c, tokens); err != nil {
 			return err
 		}
 	}
 	c.who = who
 	if who.scope < c.op.scope {
-		return denied(http.StatusForbidden, "%s %s needs scope %s; token %q has scope %s", c.r.Method, c.op.path, c.op.scope, who.name, who.scope)
+		return statusError(http.StatusForbidden, "%s %s needs scope %s; token %q has scope %s", c.r.Method, c.op.path, c.op.scope, who.name, who.scope)
 	}
 	return nil
 }
 
-// recognise authenticates a request by its token or session cookie. The cookie wins over a password that
-// the browser may have added by itself, since that may be meant for a proxy.
-func (a *API) recognise(c *call, tokens []Token) (who caller, err error) {
-	presented, kept := presentedBy(c.r)
-	if presented == "" || kept {
-		if who = a.resume(c, tokens); who.name != "" {
+// authenticate authenticates a request by its token or session cookie. The cookie takes precedence over a password
+// that the browser may have added automatically, since that may be meant for a proxy.
+func (a *API) authenticate(c *call, tokens []Token) (who caller, err error) {
+	presented, ambient := presentedToken(c.r)
+	if presented == "" || ambient {
+		if who = a.sessionCaller(c, tokens); who.name != "" {
 			return who, a.sameSite(c.r)
 		}
 	}
@@ -88,7 +88,7 @@ func (a *API) recognise(c *call, tokens []Token) (who caller, err error) {
 		return caller{}, c.challenge("no token: expected the header Authorization: Bearer <token>, or basic authentication with the token as password")
 	}
 	t, err := a.findToken(c, tokens, presented)
-	if err == nil && kept {
+	if err == nil && ambient {
 		err = a.sameSite(c.r)
 	}
 	return caller{name: t.Name, scope: t.Scope, token: t.hash}, err
@@ -96,21 +96,21 @@ func (a *API) recognise(c *call, tokens []Token) (who caller, err error) {
 
 // findToken looks up the presented token.
 func (a *API) findToken(c *call, tokens []Token, presented string) (Token, error) {
-	hash := digestOf(presented)
+	hash := hashToken(presented)
 	if err := a.guesses.wait(c, hash); err != nil {
 		return Token{}, err
 	}
-	t, ok := find(tokens, hash)
-	a.guesses.note(c.r, hash, ok)
+	t, ok := matchToken(tokens, hash)
+	a.guesses.record(c.r, hash, ok)
 	if !ok {
 		return Token{}, c.challenge("this member does not know the token")
 	}
 	return t, nil
 }
 
-// presentedBy returns the token of a request. Dkron's clients send it as the password of basic
-// authentication; kept reports that a browser may have added that by itself.
-func presentedBy(r *http.Request) (token string, kept bool) {
+// presentedToken returns the token of a request. Dkron's clients send it as the password of basic authentication;
+// ambient reports that a browser may have added it automatically.
+func presentedToken(r *http.Request) (token string, ambient bool) {
 	if name, password, ok := r.BasicAuth(); ok {
 		return cmp.Or(password, name), fromBrowser(r)
 	}
@@ -129,7 +129,7 @@ func (c *call) challenge(why string) error {
 	if strings.Contains(c.r.Header.Get("Accept"), "text/html") && (mode == "" || mode == "navigate") {
 		c.w.Header().Add("WWW-Authenticate", `Basic realm="API token as password"`)
 	}
-	return denied(http.StatusUnauthorized, "%s", why)
+	return statusError(http.StatusUnauthorized, "%s", why)
 }
 
 func hostOf(address string) string {
@@ -163,16 +163,16 @@ func parseScope(text string) (Scope, error) {
 	return 0, orrery.Invalidf("scope %q: expected read, run, write or admin", text)
 }
 
-// digest is the hash of a token.
-type digest [sha256.Size]byte
+// tokenHash is the hash of a token.
+type tokenHash [sha256.Size]byte
 
-func digestOf(token string) digest { return sha256.Sum256([]byte(token)) }
+func hashToken(token string) tokenHash { return sha256.Sum256([]byte(token)) }
 
 // Token is an accepted API token. Only its hash is stored.
 type Token struct {
 	Name  string
-	Scope Scope // the highest
-	hash  digest
+	Scope Scope // the highest of its scopes
+	hash  tokenHash
 }
 
 // ParseToken reads name:scope+scope:sha256, with the hash of the token in hexadecimal.
@@ -193,8 +193,8 @@ func ParseToken(text string) (Token, error) {
 	if err != nil || len(hash) != len(t.hash) {
 		return Token{}, orrery.Invalidf("api token %q: its hash must be the SHA-256 of the token, 64 hexadecimal digits", t.Name)
 	}
-	t.hash = digest(hash)
-	if t.hash == digestOf("") {
+	t.hash = tokenHash(hash)
+	if t.hash == hashToken("") {
 		return Token{}, orrery.Invalidf("api token %q: its hash is that of an empty text: expected a line printed by orrery token create", t.Name)
 	}
 	return t, nil
@@ -202,11 +202,11 @@ func ParseToken(text string) (Token, error) {
 
 // TokenLine returns the configuration line for a token, as read by ParseToken.
 func TokenLine(name, scopes, token string) string {
-	return fmt.Sprintf("%s:%s:%x", name, scopes, digestOf(token))
+	return fmt.Sprintf("%s:%s:%x", name, scopes, hashToken(token))
 }
 
-// find compares with all tokens, so that its duration reveals nothing.
-func find(tokens []Token, presented digest) (found Token, ok bool) {
+// matchToken compares with all tokens in constant time.
+func matchToken(tokens []Token, presented tokenHash) (found Token, ok bool) {
 	for _, t := range tokens {
 		if subtle.ConstantTimeCompare(presented[:], t.hash[:]) == 1 {
 			found, ok = t, true
@@ -215,26 +215,26 @@ func find(tokens []Token, presented digest) (found Token, ok bool) {
 	return found, ok
 }
 
-// A scope is the owner of a job, such as a team or a repository. Applying a list never deletes jobs of
-// another scope; jobs without a scope form one, too.
+// A job's scope, unrelated to a token's, is its owner, such as a team or a repository. Applying a list never deletes
+// jobs of another scope; jobs without a scope count as one scope.
 
 // scopeOf returns the scope of an existing job.
 func scopeOf(v *orrerypb.JobView) string { return v.GetRecord().GetJob().GetMetadata()[api.ScopeKey] }
 
-// belong sets the scope of a job in a list: that of its definition, else that of the list, else that of the
+// assignScope sets the scope of a job in a list: that of its definition, else that of the list, else that of the
 // existing job.
-func belong(job *orrery.Job, there *orrerypb.JobView, scope string) error {
-	said, says := job.Metadata[api.ScopeKey]
-	is := scopeOf(there)
+func assignScope(job *orrery.Job, current *orrerypb.JobView, scope string) error {
+	declared, hasScope := job.Metadata[api.ScopeKey]
+	existing := scopeOf(current)
 	switch {
-	case says && scope != "" && said != scope:
-		return orrery.Invalidf("the job has scope %q, but the list has scope %q", said, scope)
-	case !says && scope != "" && is != "" && is != scope:
-		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, set metadata: {%s: %s} in its definition", is, api.ScopeKey, scope)
-	case !says && scope == "":
-		scope = is
+	case hasScope && scope != "" && declared != scope:
+		return orrery.Invalidf("the job has scope %q, but the list has scope %q", declared, scope)
+	case !hasScope && scope != "" && existing != "" && existing != scope:
+		return orrery.Errorf(orrery.Conflict, "it belongs to scope %q: to move it, set metadata: {%s: %s} in its definition", existing, api.ScopeKey, scope)
+	case !hasScope && scope == "":
+		scope = existing
 	}
-	if says || scope == "" {
+	if hasScope || scope == "" {
 		return nil
 	}
 	job.Metadata = maps.Clone(job.Metadata)
@@ -260,8 +260,8 @@ func checkScope(d api.Declaration) error {
 }
 
 const (
-	// Each address may present this many wrong tokens at once, then one per second: enough for clients with
-	// an outdated token, but too few to guess one.
+	// Each address may present a burst of this many wrong tokens, then one per second: enough for clients with an
+	// outdated token, but too few to guess one.
 	freeGuesses      = 20
 	guessesPerSecond = 1
 
@@ -269,31 +269,31 @@ const (
 	guessWait = 5 * time.Second
 )
 
-// guesses limits attempts to guess tokens. After too many wrong tokens, further ones from the same address
-// are delayed before they are checked, right or wrong, so a guess learns nothing sooner. Tokens that were
-// valid before from this address are not delayed.
+// guesses throttles token guessing. After too many wrong tokens from an address, further tokens from it, right or
+// wrong, are delayed before they are checked, so a correct guess is not revealed sooner. Tokens that the address has
+// used successfully before are not delayed.
 type guesses struct {
 	wrong *rates
 
 	mu    sync.Mutex
-	right map[proof]struct{} // at most maxClients
+	valid map[tokenUse]struct{} // at most maxClients
 }
 
-// proof is a token presented by an address.
-type proof struct {
+// tokenUse is a token presented by an address.
+type tokenUse struct {
 	from  string
-	token digest
+	token tokenHash
 }
 
 func newGuesses() *guesses {
-	return &guesses{wrong: newRates(guessesPerSecond, freeGuesses), right: map[proof]struct{}{}}
+	return &guesses{wrong: newRates(guessesPerSecond, freeGuesses), valid: map[tokenUse]struct{}{}}
 }
 
 // wait must be called before a token is checked.
-func (g *guesses) wait(c *call, token digest) error {
+func (g *guesses) wait(c *call, token tokenHash) error {
 	from := sourceOf(c.r)
-	limit := g.wrong.known(from)
-	if limit == nil || g.has(proof{from, token}) {
+	limit := g.wrong.lookup(from)
+	if limit == nil || g.has(tokenUse{from, token}) {
 		return nil
 	}
 	turn := limit.Reserve()
@@ -301,7 +301,7 @@ func (g *guesses) wait(c *call, token digest) error {
 	if delay > guessWait {
 		turn.Cancel()
 		c.w.Header().Set("Retry-After", "5")
-		return denied(http.StatusTooManyRequests, "too many unknown tokens from %s", from)
+		return statusError(http.StatusTooManyRequests, "too many unknown tokens from %s", from)
 	}
 	select {
 	case <-time.After(delay):
@@ -311,32 +311,32 @@ func (g *guesses) wait(c *call, token digest) error {
 	}
 }
 
-func (g *guesses) has(p proof) bool {
+func (g *guesses) has(p tokenUse) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, ok := g.right[p]
+	_, ok := g.valid[p]
 	return ok
 }
 
-// note must be called after a token is checked.
-func (g *guesses) note(r *http.Request, token digest, right bool) {
-	p := proof{sourceOf(r), token}
-	if !right {
-		g.wrong.of(p.from)
+// record must be called after a token is checked.
+func (g *guesses) record(r *http.Request, token tokenHash, valid bool) {
+	p := tokenUse{sourceOf(r), token}
+	if !valid {
+		g.wrong.limiter(p.from)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !right {
-		delete(g.right, p)
+	if !valid {
+		delete(g.valid, p)
 		return
 	}
-	if len(g.right) >= maxClients {
-		clear(g.right)
+	if len(g.valid) >= maxClients {
+		clear(g.valid)
 	}
-	g.right[p] = struct{}{}
+	g.valid[p] = struct{}{}
 }
 
-// sourceOf returns the address of the client, or for IPv6 its network, since one machine has all of it.
+// sourceOf returns the address of the client or, for IPv6, its /64 network, which one machine usually owns.
 func sourceOf(r *http.Request) string {
 	host := hostOf(r.RemoteAddr)
 	ip, err := netip.ParseAddr(host)
@@ -347,27 +347,27 @@ func sourceOf(r *http.Request) string {
 	return network.String()
 }
 
-// underWay tracks the calls in progress, which end when the caller loses the right to make them.
-type underWay struct {
+// activeCalls tracks the calls in progress, to cancel them when their token is revoked.
+type activeCalls struct {
 	mu    sync.Mutex
 	calls map[*call]context.CancelFunc
 }
 
-// begin makes the call's context end when the caller loses its rights. The caller must call over at the
-// end.
-func (a *API) begin(c *call) (over func()) {
+// track makes the call's context end when the caller's rights are revoked or expire. The caller must call done at
+// the end.
+func (a *API) track(c *call) (done func()) {
 	ctx, cancel := context.WithCancel(c.r.Context())
 	c.r = c.r.WithContext(ctx)
-	u := &a.underWay
+	u := &a.active
 	u.mu.Lock()
 	u.calls[c] = cancel
 	u.mu.Unlock()
-	if !c.mayGoOn(*a.tokens.Load()) { // the tokens were replaced since the call was admitted
-		c.end(cancel)
+	if !c.stillAuthorized(*a.tokens.Load()) { // the tokens were replaced since the call was admitted
+		c.revoke(cancel)
 	}
 	stop := func() bool { return true }
 	if !c.who.until.IsZero() {
-		stop = time.AfterFunc(time.Until(c.who.until), func() { c.end(cancel) }).Stop
+		stop = time.AfterFunc(time.Until(c.who.until), func() { c.revoke(cancel) }).Stop
 	}
 	return func() {
 		stop()
@@ -382,36 +382,36 @@ func (a *API) begin(c *call) (over func()) {
 // the new tokens would not allow.
 func (a *API) SetTokens(tokens []Token) {
 	a.tokens.Store(&tokens)
-	a.underWay.mu.Lock()
-	defer a.underWay.mu.Unlock()
-	for c, cancel := range a.underWay.calls {
-		if !c.mayGoOn(tokens) {
-			c.end(cancel)
+	a.active.mu.Lock()
+	defer a.active.mu.Unlock()
+	for c, cancel := range a.active.calls {
+		if !c.stillAuthorized(tokens) {
+			c.revoke(cancel)
 		}
 	}
 }
 
-func (c *call) end(cancel context.CancelFunc) {
-	c.takenBack.Store(true)
+func (c *call) revoke(cancel context.CancelFunc) {
+	c.revoked.Store(true)
 	cancel()
 }
 
-// mayGoOn reports whether the caller still has all the rights that it started with.
-func (c *call) mayGoOn(tokens []Token) bool {
+// stillAuthorized reports whether the caller still has all the rights that it started with.
+func (c *call) stillAuthorized(tokens []Token) bool {
 	switch {
-	case c.op.scope == ScopeNone || c.who.passedOn:
+	case c.op.scope == ScopeNone || c.who.forwarded:
 		return true
-	case c.who.token == digest{}:
+	case c.who.token == tokenHash{}:
 		return len(tokens) == 0
 	}
-	t, ok := find(tokens, c.who.token)
+	t, ok := matchToken(tokens, c.who.token)
 	return ok && t.Scope >= c.who.scope
 }
 
-// outcome returns the error of a call, replaced if the call was ended because of its token.
-func (c *call) outcome(err error) error {
-	if c.w.code != 0 || !c.takenBack.Load() {
+// checkRevoked returns err, or status 401 if the call was cancelled because of its token.
+func (c *call) checkRevoked(err error) error {
+	if c.w.code != 0 || !c.revoked.Load() {
 		return err
 	}
-	return denied(http.StatusUnauthorized, "the token was revoked or restricted, or the session expired, during this request: it may or may not have happened")
+	return statusError(http.StatusUnauthorized, "the token was revoked or restricted, or the session expired, during this request: it may or may not have happened")
 }

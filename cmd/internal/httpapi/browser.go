@@ -22,12 +22,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-var sessionOperations = []operation{
-	{method: "POST", path: "/v1/session", id: "logIn", about: "log in: exchange an API token for a session cookie", body: bodyLogin, answer: typeOf[api.Session](), serve: (*API).logIn, out: true},
-	{method: "GET", path: "/v1/session", id: "session", about: "identity and scope of the caller", scope: ScopeRead, answer: typeOf[api.Session](), serve: (*API).session, out: true},
-	{method: "DELETE", path: "/v1/session", id: "logOut", about: "log out: delete the session cookie", status: http.StatusNoContent, serve: (*API).logOut, out: true},
-}
-
 // logIn exchanges a valid token for a cookie. It is recorded in the audit log.
 func (a *API) logIn(c *call) error {
 	err := a.sameSite(c.r)
@@ -35,14 +29,14 @@ func (a *API) logIn(c *call) error {
 		err = a.checkLogin(c)
 	}
 	if err != nil {
-		c.failed = err.Error()
+		c.errorText = err.Error()
 	}
 	a.logSession(c, "log_in")
 	if err != nil {
 		return err
 	}
-	if c.who.token != (digest{}) {
-		c.setCookie(a.sessions.begin(c.r, c.who))
+	if c.who.token != (tokenHash{}) {
+		c.setCookie(a.sessions.create(c.r, c.who))
 	}
 	return a.session(c)
 }
@@ -50,7 +44,7 @@ func (a *API) logIn(c *call) error {
 // checkLogin identifies the token in the body.
 func (a *API) checkLogin(c *call) error {
 	var sent api.Login
-	if err := c.read(&sent); err != nil {
+	if err := c.decodeBody(&sent); err != nil {
 		return err
 	}
 	tokens := *a.tokens.Load()
@@ -69,7 +63,7 @@ func (a *API) checkLogin(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: time.Now().Add(sessionLasts)}
+	c.who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: time.Now().Add(sessionLifetime)}
 	return nil
 }
 
@@ -79,7 +73,7 @@ func (a *API) session(c *call) error {
 	return c.json(http.StatusOK, api.Session{
 		Name: c.who.name, Scope: c.who.scope.String(), Tokens: len(*a.tokens.Load()) > 0,
 		Cookie: !c.who.until.IsZero(), ExpiresAt: c.who.until.UTC().Truncate(time.Second),
-		Member: a.self, Clear: inTheClear(c.r),
+		Member: a.self, Clear: isPlaintext(c.r),
 	})
 }
 
@@ -95,17 +89,17 @@ func (a *API) logOut(c *call) error {
 	return nil
 }
 
-// inTheClear reports whether the connection is unencrypted. It trusts a proxy's claim to use TLS, since the
+// isPlaintext reports whether the connection is unencrypted. It trusts a proxy's claim to use TLS, since the
 // result is only a hint for the user.
-func inTheClear(r *http.Request) bool {
+func isPlaintext(r *http.Request) bool {
 	if proto := r.Header.Get("X-Forwarded-Proto"); proto != "" && r.TLS == nil {
 		return !strings.HasPrefix(strings.ToLower(proto), "https")
 	}
 	return r.TLS == nil && !IsLoopback(r.RemoteAddr)
 }
 
-// sessionLasts is the lifetime of a session: a working day. Use in its second half renews it.
-const sessionLasts = 12 * time.Hour
+// sessionLifetime is the lifetime of a session: a working day. A request in its second half renews it.
+const sessionLifetime = 12 * time.Hour
 
 // sessions creates and verifies session cookies. A cookie contains the name of a token and an expiry time.
 // It is signed, together with the token's hash, with a key derived from the cluster's secret. So nothing is
@@ -120,23 +114,23 @@ func newSessions(clusterKey []byte) sessions {
 	}
 	key, err := hkdf.Key(sha256.New, clusterKey, nil, "orrery sessions, HMAC-SHA-256, 1", sha256.Size)
 	if err != nil {
-		panic("httpapi: " + err.Error()) // only of sizes that SHA-256 cannot make
+		panic("httpapi: " + err.Error()) // only for key sizes that SHA-256 cannot produce
 	}
 	return sessions{key}
 }
 
-// Marks in a cookie: whether the browser uses TLS, which requires the attribute Secure.
+// The format of a cookie. Its mark records whether the browser uses TLS, which requires the attribute Secure.
 const (
-	overTLS   = "s"
-	inClear   = "c"
-	parted    = "."
-	cookieHas = 4 // parts: name, end, mark, signature
+	overTLS         = "s"
+	overPlaintext   = "c"
+	cookieSeparator = "."
+	cookieParts     = 4 // name, expiry, mark, signature
 )
 
-// begin creates the cookie for a caller that presented a token. The Origin header tells whether the browser
-// uses TLS, even behind proxies.
-func (s sessions) begin(r *http.Request, who caller) *http.Cookie {
-	mark := inClear
+// create creates the cookie for a caller that presented a token. The Origin header shows whether the browser uses
+// TLS, even behind proxies.
+func (s sessions) create(r *http.Request, who caller) *http.Cookie {
+	mark := overPlaintext
 	if r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") {
 		mark = overTLS
 	}
@@ -146,50 +140,50 @@ func (s sessions) begin(r *http.Request, who caller) *http.Cookie {
 // cookie sets no path, so the browser returns the cookie only to URLs next to the one that set it, even if
 // a proxy serves the API under a prefix.
 func (s sessions) cookie(r *http.Request, who caller, mark string) *http.Cookie {
-	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(who.name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, parted)
+	text := strings.Join([]string{base64.RawURLEncoding.EncodeToString([]byte(who.name)), strconv.FormatInt(who.until.UnixMilli(), 10), mark}, cookieSeparator)
 	return &http.Cookie{
-		Name: cookieName(r), Value: text + parted + s.sign(text, who.token),
+		Name: cookieName(r), Value: text + cookieSeparator + s.sign(text, who.token),
 		MaxAge: int(time.Until(who.until).Round(time.Second).Seconds()), HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: mark == overTLS,
 	}
 }
 
-func (s sessions) sign(text string, token digest) string {
+func (s sessions) sign(text string, token tokenHash) string {
 	mac := hmac.New(sha256.New, s.key)
 	mac.Write(token[:])
 	mac.Write([]byte(text))
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// find returns the caller identified by a valid session cookie. again is a renewed cookie to send, or nil.
-func (s sessions) find(r *http.Request, tokens []Token) (who caller, again *http.Cookie) {
+// find returns the caller identified by a valid session cookie, and a renewed cookie to send or nil.
+func (s sessions) find(r *http.Request, tokens []Token) (who caller, renewed *http.Cookie) {
 	cookie, err := r.Cookie(cookieName(r))
 	if err != nil {
 		return caller{}, nil
 	}
-	parts := strings.Split(cookie.Value, parted)
-	if len(parts) != cookieHas {
+	parts := strings.Split(cookie.Value, cookieSeparator)
+	if len(parts) != cookieParts {
 		return caller{}, nil
 	}
 	name, _ := base64.RawURLEncoding.DecodeString(parts[0])
 	end, _ := strconv.ParseInt(parts[1], 10, 64)
-	text, until := strings.Join(parts[:cookieHas-1], parted), time.UnixMilli(end)
+	text, until := strings.Join(parts[:cookieParts-1], cookieSeparator), time.UnixMilli(end)
 	for _, t := range tokens {
-		if t.Name == string(name) && hmac.Equal([]byte(parts[cookieHas-1]), []byte(s.sign(text, t.hash))) && time.Now().Before(until) {
+		if t.Name == string(name) && hmac.Equal([]byte(parts[cookieParts-1]), []byte(s.sign(text, t.hash))) && time.Now().Before(until) {
 			who = caller{name: t.Name, scope: t.Scope, token: t.hash, until: until}
 		}
 	}
-	if who.name != "" && time.Until(until) < sessionLasts/2 && path.Dir(r.URL.Path) == "/v1" { // same path as at login
-		who.until = time.Now().Add(sessionLasts)
-		again = s.cookie(r, who, parts[2])
+	if who.name != "" && time.Until(until) < sessionLifetime/2 && path.Dir(r.URL.Path) == "/v1" { // same path as at login
+		who.until = time.Now().Add(sessionLifetime)
+		renewed = s.cookie(r, who, parts[2])
 	}
-	return who, again
+	return who, renewed
 }
 
-// resume authenticates the caller by cookie. Without a valid one, the result has no name.
-func (a *API) resume(c *call, tokens []Token) caller {
-	who, again := a.sessions.find(c.r, tokens)
-	if again != nil {
-		c.setCookie(again)
+// sessionCaller authenticates the caller by cookie. Without a valid one, the result has no name.
+func (a *API) sessionCaller(c *call, tokens []Token) caller {
+	who, renewed := a.sessions.find(c.r, tokens)
+	if renewed != nil {
+		c.setCookie(renewed)
 	}
 	if who.name != "" {
 		c.w.Header().Set("Cache-Control", "private, no-cache") // caches handle Authorization correctly, but not cookies
@@ -210,27 +204,27 @@ func cookieName(r *http.Request) string {
 	return "orrery"
 }
 
-// sameSite refuses requests from web pages of other sites that abuse a browser's access to this API: anyone
-// who can use it can run commands.
+// sameSite rejects cross-site requests and DNS rebinding, by which a web page could use a browser's access to this
+// API to run commands.
 func (a *API) sameSite(r *http.Request) error {
-	if err := a.foreign.Check(r); err != nil {
-		return denied(http.StatusForbidden, "a page of another origin, which cors-origin does not allow: %v", err)
+	if err := a.crossOrigin.Check(r); err != nil {
+		return statusError(http.StatusForbidden, "a page of another origin, which cors-origin does not allow: %v", err)
 	}
 	host := hostOf(r.Host)
-	if a.leadsHere(host) {
+	if a.isOwnHost(host) {
 		return nil
 	}
-	err := denied(http.StatusForbidden, "host %q: expected an IP address, localhost, a member's name or a configured name: http-hosts: [%s]. "+
+	err := statusError(http.StatusForbidden, "host %q: expected an IP address, localhost, a member's name or a configured name: http-hosts: [%s]. "+
 		"This protects the API from DNS rebinding", host, host)
-	if a.refusals.Allow() {
+	if a.hostWarnings.Allow() {
 		a.log.Warn("request refused: unknown host name", "host", host, "from", r.RemoteAddr, "error", err)
 	}
 	return err
 }
 
-// leadsHere reports whether a host name belongs to this cluster. Otherwise an attacker could point a name
-// of theirs to this API after the browser has loaded their page (DNS rebinding).
-func (a *API) leadsHere(host string) bool {
+// isOwnHost reports whether a host name belongs to this cluster. Otherwise an attacker could point their own name
+// at this API after the browser has loaded their page (DNS rebinding).
+func (a *API) isOwnHost(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	if _, err := netip.ParseAddr(host); err == nil || host == "" || host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return true
@@ -252,11 +246,11 @@ func (a *API) leadsHere(host string) bool {
 // SetHosts replaces the accepted host names, in addition to addresses and names of members. It may be
 // called while requests are served. See [CheckHost] for the format.
 func (a *API) SetHosts(hosts []string) {
-	small := make([]string, len(hosts))
+	normalized := make([]string, len(hosts))
 	for i, host := range hosts {
-		small[i] = strings.ToLower(strings.TrimSuffix(host, "."))
+		normalized[i] = strings.ToLower(strings.TrimSuffix(host, "."))
 	}
-	a.hosts.Store(&small)
+	a.hosts.Store(&normalized)
 }
 
 var hostPattern = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*\.?$`)
@@ -276,8 +270,8 @@ func fromBrowser(r *http.Request) bool {
 	return cmp.Or(h.Get("Origin"), h.Get("Sec-Fetch-Site")) != "" || strings.HasPrefix(h.Get("User-Agent"), "Mozilla/")
 }
 
-// CheckExposure refuses an address that is reachable from other machines if everyone may use the API, since
-// that allows running commands.
+// CheckExposure rejects an address that is reachable from other machines if the API requires no token, since anyone
+// could then run commands.
 func CheckExposure(addr string, tokens int, insecure, allowAnonymous bool) error {
 	if IsLoopback(addr) || tokens > 0 || insecure || allowAnonymous {
 		return nil

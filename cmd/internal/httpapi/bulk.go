@@ -17,10 +17,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-var bulkOperations = []operation{
-	{method: "POST", path: "/v1/jobs:bulk", id: "bulk", about: "run, enable, disable or delete many jobs; anything but run needs scope write", scope: ScopeRun, params: []param{key, issued, pretty}, body: bodyBulk, answer: typeOf[api.BulkDone](), serve: (*API).bulk},
-}
-
 // maxBulk limits the jobs per call to a few seconds of writes on a busy cluster.
 const maxBulk = 10_000
 
@@ -38,19 +34,19 @@ func toggleRequest(job string, enabled bool) *orrerypb.Request {
 
 // bulk applies an action to many jobs. Each change is independent of the others.
 func (a *API) bulk(c *call) error {
-	var asked api.Bulk
-	if err := c.read(&asked); err != nil {
+	var request api.Bulk
+	if err := c.decodeBody(&request); err != nil {
 		return err
 	}
-	request, known := bulkActions[asked.Action]
+	newRequest, known := bulkActions[request.Action]
 	switch {
 	case !known:
-		return orrery.Invalidf("action %q: expected run, enable, disable or delete", asked.Action)
-	case asked.Action != "run" && c.who.scope < ScopeWrite:
-		return denied(http.StatusForbidden, "action %s needs scope %s; token %q has scope %s", asked.Action, ScopeWrite, c.who.name, c.who.scope)
+		return orrery.Invalidf("action %q: expected run, enable, disable or delete", request.Action)
+	case request.Action != "run" && c.who.scope < ScopeWrite:
+		return statusError(http.StatusForbidden, "action %s needs scope %s; token %q has scope %s", request.Action, ScopeWrite, c.who.name, c.who.scope)
 	}
-	c.stay(manyJobs)
-	names, err := c.chosen(asked)
+	c.extendDeadline(bulkTimeout)
+	names, err := c.selectJobs(request)
 	if err != nil {
 		return err
 	}
@@ -59,11 +55,11 @@ func (a *API) bulk(c *call) error {
 	for i, name := range names {
 		index[name] = i
 	}
-	for _, level := range a.bulkOrder(c, asked.Action, names) {
-		inParallel(level, func(_ int, d declared) error {
-			answer, err := c.write("/"+d.name, request(d.name))
+	for _, level := range a.bulkOrder(c, request.Action, names) {
+		inParallel(level, func(_ int, d jobChange) error {
+			answer, err := c.write("/"+d.name, newRequest(d.name))
 			r := resultOf(d.name, answer, err)
-			r.Unchanged = r.Done && !answer.GetChanged() && (asked.Action == "enable" || asked.Action == "disable")
+			r.Unchanged = r.Done && !answer.GetChanged() && (request.Action == "enable" || request.Action == "disable")
 			done.Results[index[d.name]] = r
 			return nil
 		})
@@ -89,66 +85,68 @@ func resultOf(job string, answer *orrerypb.Answer, err error) api.BulkResult {
 	return r
 }
 
-// chosen returns the names of the selected jobs.
-func (c *call) chosen(asked api.Bulk) ([]string, error) {
+// selectJobs returns the names of the selected jobs.
+func (c *call) selectJobs(request api.Bulk) ([]string, error) {
 	switch {
-	case asked.Filter != nil && asked.Jobs != nil:
+	case request.Filter != nil && request.Jobs != nil:
 		return nil, orrery.Invalidf("jobs and filter: expected only one of them")
-	case asked.Filter != nil && asked.Expected == nil:
+	case request.Filter != nil && request.Expected == nil:
 		return nil, orrery.Invalidf("expected: missing: a filter needs the number of jobs that it should match")
-	case asked.Filter != nil:
-		return c.picked(*asked.Filter, func() ([]string, error) { return c.found(*asked.Filter, *asked.Expected) })
-	case len(asked.Jobs) == 0:
+	case request.Filter != nil:
+		return c.stableSelection(*request.Filter, func() ([]string, error) { return c.matchFilter(*request.Filter, *request.Expected) })
+	case len(request.Jobs) == 0:
 		return nil, orrery.Invalidf("jobs: missing: expected the names of jobs, or filter and expected")
-	case len(asked.Jobs) > maxBulk:
-		return nil, tooManyChosen(len(asked.Jobs))
+	case len(request.Jobs) > maxBulk:
+		return nil, tooManySelected(len(request.Jobs))
 	}
-	seen := make(map[string]bool, len(asked.Jobs))
-	for _, name := range asked.Jobs {
+	seen := make(map[string]bool, len(request.Jobs))
+	for _, name := range request.Jobs {
 		if name == "" || seen[name] {
 			return nil, orrery.Invalidf("jobs: %q: expected each job once, by its name", name)
 		}
 		seen[name] = true
 	}
-	return asked.Jobs, nil
+	return request.Jobs, nil
 }
 
-func tooManyChosen(n int) error {
+func tooManySelected(n int) error {
 	return orrery.Invalidf("%d jobs: expected at most %d in one call", n, maxBulk)
 }
 
-// filters are the parameters of a job list that filter it.
-var filters = []string{"search", "q", "owner", "executor", "running", "status", "disabled", "metadata", "labels"}
-
-// found returns the jobs that match a filter on the leader. It fails if their number differs from expected.
-func (c *call) found(filter string, expected int) (names []string, err error) {
+// matchFilter returns the jobs that match a filter on the leader. It fails if their number differs from expected.
+func (c *call) matchFilter(filter string, expected int) (names []string, err error) {
 	query, err := url.ParseQuery(strings.TrimPrefix(filter, "?"))
 	if err != nil {
 		return nil, orrery.Invalidf("filter: %v", err)
 	}
+	var filters []string
+	for _, p := range paramsOf(typeOf[jobFilter]()) {
+		filters = append(filters, p.name)
+	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if plain, _, _ := strings.Cut(name, "["); !slices.Contains(filters, plain) {
+		if base, _, _ := strings.Cut(name, "["); !slices.Contains(filters, base) {
 			return nil, orrery.Invalidf("filter: unknown parameter %q: expected %s", name, strings.Join(filters, ", "))
 		}
 	}
-	r := c.r.Clone(c.r.Context())
-	r.URL = &url.URL{RawQuery: query.Encode()}
-	list := &call{api: c.api, op: c.op, w: c.w, r: r, who: c.who}
-	req, _, err := list.listJobsRequest()
+	var params jobFilter
+	if err := parseParams(&params, query, nil); err != nil {
+		return nil, err
+	}
+	req, err := c.listJobsRequest(params)
 	if err != nil {
 		return nil, err
 	}
-	h := horizonOf(c.r.Context())
-	h.latest = true
-	defer func() { h.latest = false }()
-	views, total, err := list.findJobs(req, pageOf{end: math.MaxInt}, nil)
+	h := freshnessOf(c.r.Context())
+	h.linearizable = true
+	defer func() { h.linearizable = false }()
+	views, total, err := c.findJobs(req, pageRange{end: math.MaxInt}, nil)
 	switch {
 	case err != nil:
 		return nil, err
 	case total != expected:
 		return nil, orrery.Errorf(orrery.Conflict, "the filter now matches %d jobs instead of %d: nothing was done", total, expected)
 	case total > maxBulk:
-		return nil, tooManyChosen(total)
+		return nil, tooManySelected(total)
 	}
 	for _, v := range views {
 		names = append(names, v.GetState().GetName())
@@ -158,20 +156,20 @@ func (c *call) found(filter string, expected int) (names []string, err error) {
 
 // bulkOrder groups the jobs into batches that can run in parallel. Only deletion needs an order: a job is
 // deleted after those that need it.
-func (a *API) bulkOrder(c *call, action string, names []string) [][]declared {
-	all := make([]declared, len(names))
+func (a *API) bulkOrder(c *call, action string, names []string) [][]jobChange {
+	all := make([]jobChange, len(names))
 	for i, name := range names {
-		all[i] = declared{name: name, action: api.ActionDelete}
+		all[i] = jobChange{name: name, action: api.ActionDelete}
 	}
 	if action != "delete" {
-		return [][]declared{all}
+		return [][]jobChange{all}
 	}
 	views := make([]*orrerypb.JobView, len(names))
-	inParallel(all, func(i int, d declared) (err error) {
+	inParallel(all, func(i int, d jobChange) (err error) {
 		views[i], err = c.job(d.name) // a missing job is reported when it is deleted
 		return err
 	})
-	wanted, needs := map[string]declared{}, map[string][]string{}
+	wanted, needs := map[string]jobChange{}, map[string][]string{}
 	for i, d := range all {
 		d.job = wire.ToJob(views[i].GetRecord().GetJob())
 		for _, need := range d.job.Needs {
@@ -179,17 +177,15 @@ func (a *API) bulkOrder(c *call, action string, names []string) [][]declared {
 		}
 		wanted[d.name] = d
 	}
-	return levels(inOrder(wanted, needs))
+	return batches(inOrder(wanted, needs))
 }
 
-// There are two pauses. Dkron's paths pause writes of jobs while the schedule continues; ours pause the
-// schedule.
+// There are two pauses. Dkron's paths pause writes to jobs while scheduling continues; Orrery's pause the schedule.
 
-// errWritesPaused refuses a write while writes are paused. Since only people end the pause, clients should
-// not retry every second.
-var errWritesPaused = &refusal{
+// errWritesPaused rejects a write during a pause. Only an operator ends it, so clients should not retry every second.
+var errWritesPaused = &httpError{
 	cause: orrery.Errorf(orrery.Unavailable, store.WritesPausedText), status: http.StatusServiceUnavailable,
-	advice: ": run orrery resume --writes to allow them again", after: time.Minute,
+	advice: ": run orrery resume --writes to allow them again", retryAfter: time.Minute,
 }
 
 func (a *API) pause(c *call) error {
@@ -212,12 +208,12 @@ func (a *API) schedule(c *call) error { return c.showPaused((*orrerypb.Response)
 
 // writesPaused reports whether writes of jobs are paused.
 func writesPaused(status *orrerypb.Response) bool {
-	return status.GetWritesPaused() || onePause(status)
+	return status.GetWritesPaused() || legacyPause(status)
 }
 
-// onePause reports whether the schedule is paused in a state of an older version, which knows only that
-// pause. The API must then refuse writes itself.
-func onePause(status *orrerypb.Response) bool {
+// legacyPause reports whether the schedule is paused in a state of an older version, which has only that pause. The
+// API must then reject writes itself.
+func legacyPause(status *orrerypb.Response) bool {
 	return status.GetPaused() && !store.KnowsPauseOfWrites(status.GetVersion())
 }
 
@@ -226,6 +222,6 @@ func (c *call) showPaused(which func(*orrerypb.Response) bool) error {
 	if err != nil {
 		return err
 	}
-	c.index(status.GetIndex())
+	c.setIndex(status.GetIndex())
 	return c.json(http.StatusOK, api.Paused{Paused: which(status)})
 }

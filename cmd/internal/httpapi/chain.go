@@ -18,11 +18,11 @@ const maxChain = 500
 
 // chain returns the jobs that run before and after a job.
 func (a *API) chain(c *call) error {
-	response, err := c.askNew(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: c.r.PathValue("job"), Limit: maxChain}}})
+	response, err := c.askUpgraded(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: c.r.PathValue("job"), Limit: maxChain}}})
 	if err != nil {
 		return err
 	}
-	c.index(response.GetIndex())
+	c.setIndex(response.GetIndex())
 	runs, err := c.runsOf(uidsOf(response.GetJobs()), 1)
 	if err != nil {
 		return err
@@ -51,26 +51,17 @@ func (a *API) chain(c *call) error {
 	return c.json(http.StatusOK, chain)
 }
 
-var chainOperations = []operation{
-	{method: "GET", path: "/v1/jobs/{job}/chain/runs", id: "runsOfChain", about: "the latest runs of a job's chain, with the execution of each job in each run", scope: ScopeRead, answer: typeOf[api.ChainRuns](), serve: (*API).chainRuns,
-		params: []param{{"limit", "number of runs; default 20, at most 50", isNumber, nil}, consistent, least, pretty}},
+// maxGridJobs limits a grid to a screen or two, since it needs one query for each job.
+const maxGridJobs = 50
+
+type chainRunsParams struct {
+	Limit int `query:"limit" default:"20" max:"50" doc:"number of runs; default 20, at most 50"`
 }
 
-// A grid needs one query for each job, so it is bounded by what fits on a screen or two.
-const (
-	maxGridJobs = 50
-	maxGridRuns = 50
-)
-
-// chainRuns returns the runs that reached a job or could have: those with an execution of it or of a job
-// before it.
-func (a *API) chainRuns(c *call) error {
-	limit, err := c.number("limit", 20, maxGridRuns)
-	if err != nil {
-		return err
-	}
-	name := c.r.PathValue("job")
-	chain, err := c.askNew(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: name, Limit: maxGridJobs}}})
+// chainRuns returns the runs that include an execution of a job or of a job upstream of it.
+func (a *API) chainRuns(c *call, q chainRunsParams) error {
+	name, limit := c.r.PathValue("job"), q.Limit
+	chain, err := c.askUpgraded(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: name, Limit: maxGridJobs}}})
 	if err != nil {
 		return err
 	}
@@ -80,8 +71,8 @@ func (a *API) chainRuns(c *call) error {
 	runs, wanted := map[uint64]*api.ChainRun{}, map[uint64]bool{}
 	for _, view := range chain.GetJobs() {
 		job := view.GetState().GetName()
-		// Twice as many, because a job also runs by hand or by its own schedule.
-		records, total, err := c.executions(&orrerypb.ListExecutionsRequest{Job: job}, pageOf{end: 2 * limit})
+		// Twice as many, because a job may also run manually or on its own schedule.
+		records, total, err := c.executions(&orrerypb.ListExecutionsRequest{Job: job}, pageRange{end: 2 * limit})
 		if orrery.CodeOf(err) == orrery.NotFound { // deleted meanwhile
 			continue
 		}
@@ -111,7 +102,7 @@ func (a *API) chainRuns(c *call) error {
 	return c.json(http.StatusOK, grid)
 }
 
-// needsWithin returns what each job needs among the given ones.
+// needsWithin returns each job's needs among the given jobs.
 func needsWithin(views []*orrerypb.JobView) map[string][]string {
 	needs := make(map[string][]string, len(views))
 	for _, v := range views {
@@ -127,7 +118,7 @@ func needsWithin(views []*orrerypb.JobView) map[string][]string {
 	return needs
 }
 
-// upstream returns a job and all that it needs, directly or not.
+// upstream returns a job and all its direct and indirect dependencies.
 func upstream(job string, needs map[string][]string) map[string]bool {
 	found := map[string]bool{}
 	for next := []string{job}; len(next) > 0; next = next[1:] {
@@ -138,11 +129,11 @@ func upstream(job string, needs map[string][]string) map[string]bool {
 	return found
 }
 
-// knownSince returns the time from which the latest records of a job are all of its executions. total is
-// the number that it keeps.
+// knownSince returns the time since which records has all executions of a job. total is the length of the job's
+// history.
 func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, total int) int64 {
 	state := view.GetState()
-	var oldest int64 // of those that are not skips, which have a history of their own
+	var oldest int64 // ignores skips, which have a separate history
 	var counted uint64
 	for _, x := range records {
 		switch orrery.Outcome(x.GetOutcome()) {
@@ -162,7 +153,7 @@ func knownSince(view *orrerypb.JobView, records []*orrerypb.ExecutionRecord, tot
 	return max(view.GetRecord().GetCreatedNs(), state.GetCountsSinceNs())
 }
 
-// cellOf summarizes an execution. Of several parts, the one that decided the outcome counts.
+// cellOf summarizes an execution. If it has several slots, it uses the one that decided the outcome.
 func cellOf(x *orrerypb.ExecutionRecord) api.ChainCell {
 	parts := api.FromExecution(x)
 	decides := func(part api.Execution) bool { return part.State == orrery.Outcome(x.GetOutcome()).String() }

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-func (a *API) index(c *call) error {
+func (a *API) showAgent(c *call) error {
 	self := a.backend.Self()
 	return c.json(http.StatusOK, api.Agent{
 		Agent: map[string]string{"name": self.Name, "version": self.Version}, Serf: self.Serf, Tags: self.Tags,
@@ -25,20 +25,20 @@ func (a *API) showHealth(c *call) error {
 	return c.json(status, h)
 }
 
-// live reports that the process responds, regardless of its state.
-func (a *API) live(c *call) error { return c.json(http.StatusOK, a.alive()) }
+// showLiveness reports that the process responds, regardless of its state.
+func (a *API) showLiveness(c *call) error { return c.json(http.StatusOK, a.liveness()) }
 
-// alive returns what this member says of itself to those who only need to know whether it responds, and to the status.
-func (a *API) alive() api.Health {
+// liveness returns the liveness response, which other members also read for their status.
+func (a *API) liveness() api.Health {
 	h, _ := a.health()
-	if why := a.backend.Standing().Certificate; why != "" && !needsHelp(h.Reason) {
-		h.Reason = a.self + outdated + why
+	if why := a.backend.Standing().Certificate; why != "" && !needsOperator(h.Reason) {
+		h.Reason = a.self + markCertificate + why
 	}
 	h.Status, h.ClockAhead = "healthy", api.Duration(a.clockAhead())
 	return h
 }
 
-// clockAhead returns the error of this member's clock, or 0 if it is usual.
+// clockAhead returns the offset of this member's clock, or 0 if it is within tolerance.
 func (a *API) clockAhead() time.Duration {
 	ahead := a.backend.Standing().ClockAhead
 	if ahead.Abs() <= (orrery.ClusterConfig{}).WithDefaults().MaxClockSkew {
@@ -62,25 +62,29 @@ func (a *API) leader(c *call) error {
 	return orrery.Errorf(orrery.NotFound, "no leader is known")
 }
 
-func (a *API) isLeader(c *call) error {
-	if a.leads() {
+func (a *API) showIsLeader(c *call) error {
+	if a.isLeader() {
 		return c.json(http.StatusOK, "I am a leader")
 	}
 	return c.json(http.StatusNotFound, "I am a follower")
 }
 
+type leaveParams struct {
+	Now bool `query:"now" doc:"kill running jobs instead of waiting for them"`
+}
+
 // leave responds with the remaining servers.
-func (a *API) leave(c *call) error {
-	if err := a.backend.Leave(c.r.Context(), c.has("now")); err != nil {
+func (a *API) leave(c *call, q leaveParams) error {
+	if err := a.backend.Leave(c.r.Context(), q.Now); err != nil {
 		return err
 	}
-	stay := []string{}
+	remaining := []string{}
 	for _, m := range a.backend.Members() {
 		if m.Server && m.Status == api.MemberAlive && m.Name != a.self {
-			stay = append(stay, m.Name)
+			remaining = append(remaining, m.Name)
 		}
 	}
-	return c.json(http.StatusOK, stay)
+	return c.json(http.StatusOK, remaining)
 }
 
 func (a *API) join(c *call) error {
@@ -90,7 +94,7 @@ func (a *API) join(c *call) error {
 	return c.json(http.StatusOK, a.self+" joins")
 }
 
-// drain makes the member itself store the setting, from which the leader learns it. DELETE undoes it.
+// drain runs on the member itself, which stores the setting and reports it to the leader. DELETE undoes it.
 func (a *API) drain(c *call) error {
 	yes, name, self := c.r.Method == http.MethodPost, c.r.PathValue("name"), a.self
 	if name != self {
@@ -121,9 +125,9 @@ func (a *API) member(name string) (api.Member, error) {
 	return api.Member{}, orrery.Errorf(orrery.NotFound, "no member %q", name)
 }
 
-// removeMember removes a member from the cluster. It removes a server from raft first, which only the
-// leader can do: once gossip has forgotten the member, nobody could tell that it was a server. For the same
-// reason a member unknown to gossip may still be a server.
+// removeMember removes a member from the cluster. It removes a server from raft first, which only the leader can do,
+// because once gossip has forgotten the member, nothing shows that it was a server. For the same reason a member
+// unknown to gossip may still be a server.
 func (a *API) removeMember(c *call) error {
 	name := c.r.PathValue("name")
 	m, unknown := a.member(name)
@@ -151,13 +155,13 @@ func (a *API) removeMember(c *call) error {
 	return c.json(http.StatusOK, m)
 }
 
+type statsParams struct {
+	Days int `query:"days" default:"30" max:"365" doc:"number of days; default 30"`
+}
+
 // stats returns counts by day, including days without executions.
-func (a *API) stats(c *call) error {
-	days, err := c.number("days", 30, 365)
-	if err != nil {
-		return err
-	}
-	days = max(days, 1)
+func (a *API) stats(c *call, q statsParams) error {
+	days := max(q.Days, 1)
 	response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{}}})
 	if err != nil {
 		return err
@@ -172,7 +176,7 @@ func (a *API) stats(c *call) error {
 		day := today.AddDate(0, 0, -i)
 		answer.Stats = append(answer.Stats, api.DayCount{Date: day, SuccessCount: counts[day].GetSucceeded(), FailedCount: counts[day].GetFailed()})
 	}
-	c.index(response.GetIndex())
+	c.setIndex(response.GetIndex())
 	return c.json(http.StatusOK, answer)
 }
 
@@ -181,28 +185,28 @@ func (a *API) getConfig(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.index(status.GetIndex())
+	c.setIndex(status.GetIndex())
 	return c.json(http.StatusOK, api.FromConfig(wire.ToConfig(status.GetConfig())))
 }
 
 // putConfig replaces all settings. Missing fields get their defaults.
 func (a *API) putConfig(c *call) error {
 	var cfg api.ClusterConfig
-	if err := c.read(&cfg); err != nil {
+	if err := c.decodeBody(&cfg); err != nil {
 		return err
 	}
-	words, err := cfg.ToDomain()
+	settings, err := cfg.ToDomain()
 	if err != nil {
 		return err
 	}
-	if words.Compat != orrery.CompatDefault {
-		a.raised(c.r.Context(), store.KnowsCompat)
+	if settings.Compat != orrery.CompatDefault {
+		a.awaitVersion(c.r.Context(), store.KnowsCompat)
 	}
-	set := &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(words)}}
+	set := &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(settings)}}
 	if _, err := c.write("", &orrerypb.Request{Body: set}); err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, api.FromConfig(words.WithDefaults()))
+	return c.json(http.StatusOK, api.FromConfig(settings.WithDefaults()))
 }
 
 func (a *API) peers(c *call) error {
@@ -237,31 +241,35 @@ func (a *API) transferLeadership(c *call) error {
 	return c.json(http.StatusOK, "leadership transferred")
 }
 
-// snapshot sends a snapshot of the leader's state. If it fails midway, the connection is cut.
+// snapshot sends a snapshot of the leader's state. If it fails midway, the connection is aborted.
 func (a *API) snapshot(c *call) error {
 	self := a.backend.Self()
-	switch is := a.backend.Standing(); {
-	case a.leads():
-	case is.Leader != "" && !c.who.passedOn:
-		return a.forward(c, is.Leader, self.Name+" is not the leader")
+	switch standing := a.backend.Standing(); {
+	case a.isLeader():
+	case standing.Leader != "" && !c.who.forwarded:
+		return a.forward(c, standing.Leader, self.Name+" is not the leader")
 	case !self.Server:
 		return a.toServer(c)
-	case !is.CaughtUp:
-		return orrery.Errorf(orrery.Unavailable, "%s may not have the latest state: %s", self.Name, is.Waits)
+	case !standing.CaughtUp:
+		return orrery.Errorf(orrery.Unavailable, "%s may not have the latest state: %s", self.Name, standing.Waits)
 	default:
 		c.warn(self.Name + " knows no leader: this answer may be outdated")
 	}
 	c.w.Header().Set("Content-Type", "application/octet-stream")
 	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.snapshot"`)
-	return a.backend.Backup(c.r.Context(), lasting{c.w, c})
+	return a.backend.Backup(c.r.Context(), slowWriter{c.w, c})
+}
+
+type restoreSnapshotParams struct {
+	RunMissed bool `query:"run_missed" doc:"run the work that was due or open since the snapshot, according to each job's misfire and on_lost"`
 }
 
 // restoreSnapshot replaces the state of the cluster.
-func (a *API) restoreSnapshot(c *call) error {
+func (a *API) restoreSnapshot(c *call, q restoreSnapshotParams) error {
 	if done, err := a.toLeader(c); done {
 		return err
 	}
-	if err := a.backend.Restore(c.r.Context(), patiently{c}, c.has("run_missed")); err != nil {
+	if err := a.backend.Restore(c.r.Context(), slowBody{c}, q.RunMissed); err != nil {
 		return err
 	}
 	return c.json(http.StatusOK, "restored")
@@ -272,7 +280,7 @@ func (a *API) planRestore(c *call) error {
 	if done, err := a.toLeader(c); done {
 		return err
 	}
-	r, err := a.backend.PlanRestore(c.r.Context(), patiently{c})
+	r, err := a.backend.PlanRestore(c.r.Context(), slowBody{c})
 	if err != nil {
 		return err
 	}
@@ -290,8 +298,12 @@ func (a *API) recording(c *call) error {
 	return c.json(http.StatusOK, about)
 }
 
-// saveRecording sends the recording of a member. If it fails midway, the connection is cut.
-func (a *API) saveRecording(c *call) error {
+type recordingParams struct {
+	Plain bool `query:"plain" doc:"do not mask commands and output"`
+}
+
+// saveRecording sends the recording of a member. If it fails midway, the connection is aborted.
+func (a *API) saveRecording(c *call, q recordingParams) error {
 	if done, err := a.toMember(c); done {
 		return err
 	}
@@ -302,7 +314,7 @@ func (a *API) saveRecording(c *call) error {
 	}
 	c.w.Header().Set("Content-Type", "application/octet-stream")
 	c.w.Header().Set("Content-Disposition", `attachment; filename="orrery.recording"`)
-	return a.backend.SaveRecording(c.r.Context(), lasting{c.w, c}, !c.has("plain"))
+	return a.backend.SaveRecording(c.r.Context(), slowWriter{c.w, c}, !q.Plain)
 }
 
 // toMember forwards a request to the member named in the path. done is false on that member.
@@ -321,11 +333,11 @@ func (a *API) toMember(c *call) (done bool, err error) {
 	return true, a.forward(c, name, self+" is not "+name)
 }
 
-// patiently reads a long body, which may take any time as long as it makes progress.
-type patiently struct{ c *call }
+// slowBody reads a long body, extending the deadline as long as it makes progress.
+type slowBody struct{ c *call }
 
-func (p patiently) Read(b []byte) (int, error) {
-	p.c.stay(time.Minute)
+func (p slowBody) Read(b []byte) (int, error) {
+	p.c.extendDeadline(time.Minute)
 	return p.c.r.Body.Read(b)
 }
 
@@ -339,7 +351,7 @@ func (a *API) metrics(c *call) error {
 
 // profile serves what net/http/pprof has registered, without the usual deadline.
 func (a *API) profile(c *call) error {
-	c.stay(5 * time.Minute)
+	c.extendDeadline(5 * time.Minute)
 	http.DefaultServeMux.ServeHTTP(c.w, c.r)
 	return nil
 }

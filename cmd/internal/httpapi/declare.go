@@ -22,40 +22,40 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// listed is all that is kept of each job of a list, about 100 bytes. A decoded job takes ten to twenty times
-// as much, so it is decoded again whenever it is needed.
-type listed struct {
+// listedJob is the compact form of a job in a list, about 100 bytes. A decoded job takes ten to twenty times as much,
+// so it is decoded again whenever it is needed.
+type listedJob struct {
 	step
 	source definition.Source // unset for deletions
 }
 
-// declared is a job to write or delete.
-type declared struct {
+// jobChange is a job to write or delete.
+type jobChange struct {
 	name    string
 	action  string
 	fields  []string
 	job     orrery.Job // unset for deletions
 	version uint64     // version of the existing job that the change requires
 
-	tally *orrerypb.Tally // what a new job has counted elsewhere; nil: nothing
+	tally *orrerypb.Tally // counters imported with a new job; nil: none
 
 	warnings []string
 	changes  []api.FieldChange
-	schedule string // in words
+	schedule string // human-readable
 	next     []api.Occurrence
 	source   definition.Source // position in the list
 }
 
 // writes reports whether the job is created or updated.
-func (d declared) writes() bool { return d.action == api.ActionCreate || d.action == api.ActionUpdate }
+func (d jobChange) writes() bool { return d.action == api.ActionCreate || d.action == api.ActionUpdate }
 
-// maxLines limits the number of errors listed in one.
-const maxLines = 100
+// maxListedErrors limits how many errors a response lists.
+const maxListedErrors = 100
 
-func lines(errs []error) string {
+func joinErrors(errs []error) string {
 	var text []string
 	for i, err := range errs {
-		if i == maxLines && len(errs) > i+1 {
+		if i == maxListedErrors && len(errs) > i+1 {
 			text = append(text, fmt.Sprintf("and %d more", len(errs)-i))
 			break
 		}
@@ -64,8 +64,8 @@ func lines(errs []error) string {
 	return strings.Join(text, "\n")
 }
 
-// manyJobs is the time limit for writing a list of jobs.
-const manyJobs = 10 * time.Minute
+// bulkTimeout is the time limit for writing a list of jobs.
+const bulkTimeout = 10 * time.Minute
 
 // workers is the number of parallel changes, enough to fill the log's batches.
 const workers = 64
@@ -89,28 +89,28 @@ func inParallel[T any](level []T, do func(i int, change T) error) []error {
 	return errs
 }
 
-// maxJobs limits the jobs of a list and their needs together, which take about as much memory. With it, a
-// list takes at most 150 MB or six times its size.
+// maxJobs limits the number of jobs plus needs in a list; a need takes about as much memory as a job. A list thus
+// takes at most 150 MB or six times its size.
 const maxJobs = 250_000
 
-// maxDeclared limits the size in bytes of jobs that are all decoded at once. Aliases let a short YAML text
-// stand for gigabytes.
+// maxDeclared limits the total size in bytes of jobs that are decoded together. With aliases, a short YAML text can
+// expand to gigabytes.
 const maxDeclared = 16 << 20
 
-// declare returns all changes of the list in the body at once. It is for bodies of at most MaxBody.
-func (a *API) declare(c *call) (changes []declared, version uint32, err error) {
-	end, err := c.beginList()
+// decodeChanges returns all changes of the list in the body, decoded. It is for bodies of at most MaxBody.
+func (a *API) decodeChanges(c *call, q pruneParams) (changes []jobChange, version uint32, err error) {
+	end, err := c.acquireList()
 	if err != nil {
 		return nil, 0, err
 	}
 	defer end()
-	d, err := a.readList(c)
+	d, err := a.readList(c, planParams{pruneParams: q})
 	if err != nil {
 		return nil, 0, err
 	}
-	changes, size := make([]declared, len(d.changes)), 0
+	changes, size := make([]jobChange, len(d.changes)), 0
 	for i, l := range d.changes {
-		if changes[i] = d.change(l); !l.deletes {
+		if changes[i] = d.decode(l); !l.deletes {
 			size += proto.Size(wire.FromJob(changes[i].job))
 		}
 		if size > maxDeclared {
@@ -120,19 +120,14 @@ func (a *API) declare(c *call) (changes []declared, version uint32, err error) {
 	return changes, d.version, nil
 }
 
-// readList reads the list in the body, checks it against the existing jobs and orders its changes. It
-// validates each job as it is read and stops after more mistakes than it can report. The caller must have
-// called beginList.
-func (a *API) readList(c *call) (*declaring, error) {
-	next, err := c.number("next", 0, maxNextOfMany)
-	if err != nil {
-		return nil, err
-	}
+// readList reads the list in the body, checks it against the existing jobs and orders its changes. It validates each
+// job as it is read, and stops after maxLines errors. The caller must have called beginList.
+func (a *API) readList(c *call, q planParams) (*planner, error) {
 	body, err := c.body()
 	if err != nil {
 		return nil, err
 	}
-	c.stay(manyJobs)
+	c.extendDeadline(bulkTimeout)
 	read := a.ask
 	if c.op.scope > ScopeRead { // a write must be compared with the latest state
 		read = a.askLeader
@@ -141,22 +136,21 @@ func (a *API) readList(c *call) (*declaring, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &declaring{
+	d := &planner{
 		api: a, ctx: c.r.Context(), cfg: wire.ToConfig(status.GetConfig()), version: status.GetVersion(),
-		now: time.Now(), next: next, secrets: c.seesSecrets(), wanted: map[string]*listed{},
+		now: time.Now(), next: q.Next, secrets: c.seesSecrets(), wanted: map[string]*listedJob{},
 	}
-	if d.there, err = c.existingJobs(); err != nil { // at least as new as the status
+	if d.existing, err = c.existingJobs(); err != nil { // at least as new as the status
 		return nil, err
 	}
-	list, unknown, err := c.decodeJobs(body, d.take)
+	list, unknown, err := c.decodeJobs(body, d.add)
 	if len(unknown) > 0 {
 		c.warn("ignored unknown fields: " + strings.Join(unknown, ", "))
 	}
-	if err := d.outcome(err); err != nil {
+	if err := d.listError(err); err != nil {
 		return nil, err
 	}
-	list.Prune, list.PruneScope = list.Prune || c.has("prune"), list.PruneScope || c.has("prune_scope")
-	list.Scope = cmp.Or(list.Scope, c.text("scope"))
+	list.Prune, list.PruneScope, list.Scope = list.Prune || q.Prune, list.PruneScope || q.PruneScope, cmp.Or(list.Scope, q.Scope)
 	d.scope = list.Scope
 	if err := cmp.Or(checkScope(list), d.checkOwners()); err != nil {
 		return nil, err
@@ -164,111 +158,111 @@ func (a *API) readList(c *call) (*declaring, error) {
 	if list.Prune || list.PruneScope {
 		d.prune()
 	}
-	if d.changes, err = arrange(d.ctx, d.there, d.wanted); err != nil {
+	if d.changes, err = arrange(d.ctx, d.existing, d.wanted); err != nil {
 		return nil, err
 	}
 	d.wanted = nil
-	for some := range slices.Chunk(d.withSecrets, atOnce) {
-		if err := c.checkSecrets(d.changesOf(some)); err != nil {
+	for some := range slices.Chunk(d.withSecrets, maxBatch) {
+		if err := c.checkSecrets(d.decodeAll(some)); err != nil {
 			return nil, err
 		}
 	}
-	if c.has("dry_run") {
+	if q.DryRun {
 		return d, nil
 	}
-	if c.op.scope > ScopeRead && writesPaused(status) && slices.ContainsFunc(d.changes, func(l *listed) bool { return d.change(l).writes() }) {
+	if c.op.scope > ScopeRead && writesPaused(status) && slices.ContainsFunc(d.changes, func(l *listedJob) bool { return d.decode(l).writes() }) {
 		return nil, errWritesPaused // before the first change
 	}
 	if d.knows != nil {
-		d.version = a.raised(d.ctx, d.knows) // it is now the latest that all servers know
+		d.version = a.awaitVersion(d.ctx, d.knows) // the latest version that all servers support
 	}
 	return d, nil
 }
 
-// declaring is a list of jobs and the state that it is compared with.
-type declaring struct {
-	api     *API
-	ctx     context.Context // of the request
-	cfg     orrery.ClusterConfig
-	version uint32 // of the state
-	secrets bool   // the caller may see secrets
-	there   map[string]*existing
-	now     time.Time
-	next    int    // number of due times to return for each job
-	scope   string // of the list
+// planner compares a list of jobs with the state.
+type planner struct {
+	api      *API
+	ctx      context.Context // of the request
+	cfg      orrery.ClusterConfig
+	version  uint32 // of the state
+	secrets  bool   // the caller may see secrets
+	existing map[string]*existingJob
+	now      time.Time
+	next     int    // number of due times to return for each job
+	scope    string // of the list
 
-	changes []*listed // in order
+	changes []*listedJob // in order
 
 	// While the list is read:
-	wanted      map[string]*listed
-	withSecrets []*listed                 // jobs that refer to secrets
-	needs       int                       // of all jobs
-	knows       func(version uint32) bool // for the first job that the state cannot store yet; nil: none
+	wanted      map[string]*listedJob
+	withSecrets []*listedJob              // jobs that refer to secrets
+	needs       int                       // total over all jobs
+	knows       func(version uint32) bool // whether a version can store the first job that the current one cannot; nil: there is no such job
 	invalid     []api.Mistake
-	unread      error // the first unreadable value
+	decodeErr   error // the first decoding error
 }
 
 var (
-	errEnough  = errors.New("too many mistakes")
-	notChecked = api.Mistake{Message: "the rest was not checked"}
+	errTooManyErrors = errors.New("too many mistakes")
+	notChecked       = api.Mistake{Message: "the rest was not checked"}
 )
 
-func (d *declaring) take(read *definition.Definition) error {
+func (d *planner) add(read *definition.Definition) error {
 	if d.ctx.Err() != nil {
-		return errGone
+		return errClientGone
 	}
 	if read.Errors != nil {
-		d.unread = cmp.Or(d.unread, read.Errors[0])
-		d.blame(read, read.Errors...)
-		return d.enough()
+		d.decodeErr = cmp.Or(d.decodeErr, read.Errors[0])
+		d.addErrors(read, read.Errors...)
+		return d.checkErrorLimit()
 	}
 	j := &read.Job
-	job, _, err := d.api.judge(j, d.cfg)
+	job, _, err := d.api.validateJob(j, d.cfg)
 	_, twice := d.wanted[job.Name]
 	switch {
 	case err != nil:
-		d.blame(read, d.api.problemsOf(j, d.cfg, err)...)
+		d.addErrors(read, d.api.problemsOf(j, d.cfg, err)...)
 	case twice:
-		d.blame(read, errors.New("is in the list twice"))
+		d.addErrors(read, errors.New("is in the list twice"))
 	default:
 		if d.needs += len(job.Needs); len(d.wanted)+d.needs >= maxJobs {
 			return tooManyJobs()
 		}
-		l := &listed{step{name: job.Name, needs: namesOf(job.Needs), nth: int32(len(d.wanted) + 1)}, read.Source.Compact()}
+		l := &listedJob{step{name: job.Name, needs: namesOf(job.Needs), position: int32(len(d.wanted) + 1)}, read.Source.Compact()}
 		d.wanted[job.Name] = l
 		if len(job.SecretNames()) > 0 {
 			d.withSecrets = append(d.withSecrets, l)
 		}
-		if knows := knowsAllOf(job, broughtBy(j)); d.knows == nil && !knows(d.version) {
+		if knows := canStore(job, importedTally(j)); d.knows == nil && !knows(d.version) {
 			d.knows = knows
 		}
 	}
-	return d.enough()
+	return d.checkErrorLimit()
 }
 
-func (d *declaring) blame(read *definition.Definition, all ...error) {
-	for _, err := range all[:min(len(all), maxLines)] {
+func (d *planner) addErrors(read *definition.Definition, all ...error) {
+	for _, err := range all[:min(len(all), maxListedErrors)] {
 		d.invalid = append(d.invalid, read.Mistake(read.Job.Name, err))
 	}
 }
 
-func (d *declaring) enough() error {
-	if len(d.invalid) < maxLines {
+func (d *planner) checkErrorLimit() error {
+	if len(d.invalid) < maxListedErrors {
 		return nil
 	}
-	d.invalid = append(d.invalid[:maxLines], notChecked)
-	return errEnough
+	d.invalid = append(d.invalid[:maxListedErrors], notChecked)
+	return errTooManyErrors
 }
 
-// outcome returns the error for the list. err is that of reading it.
-func (d *declaring) outcome(err error) error {
+// listError returns the error response for the list, or nil. err is the error of the decoder.
+func (d *planner) listError(err error) error {
 	switch {
-	case errors.Is(err, errGone):
+	case errors.Is(err, errClientGone):
 		return err
-	case err != nil && !errors.Is(err, errEnough):
-		return unreadable(err, d.invalid...)
-	case d.unread != nil:
-		return unreadable(d.unread, d.invalid...)
+	case err != nil && !errors.Is(err, errTooManyErrors):
+		return parseError(err, d.invalid...)
+	case d.decodeErr != nil:
+		return parseError(d.decodeErr, d.invalid...)
 	case len(d.invalid) > 0:
 		return invalidJobs(d.invalid)
 	}
@@ -276,7 +270,7 @@ func (d *declaring) outcome(err error) error {
 }
 
 // checkOwners refuses a list with jobs that belong to another scope.
-func (d *declaring) checkOwners() error {
+func (d *planner) checkOwners() error {
 	if d.scope == "" {
 		return nil
 	}
@@ -284,73 +278,70 @@ func (d *declaring) checkOwners() error {
 	var code orrery.Code
 	for _, name := range slices.Sorted(maps.Keys(d.wanted)) {
 		if d.ctx.Err() != nil {
-			return errGone
+			return errClientGone
 		}
 		read := d.wanted[name].source.Read()
-		if err := belong(&orrery.Job{Metadata: read.Job.Metadata}, d.there[name].view(), d.scope); err != nil {
+		if err := assignScope(&orrery.Job{Metadata: read.Job.Metadata}, d.existing[name].view(), d.scope); err != nil {
 			code = cmp.Or(code, orrery.CodeOf(err))
-			if foreign = append(foreign, read.MistakeIn(name, "metadata ", err)); len(foreign) == maxLines {
+			if foreign = append(foreign, read.MistakeIn(name, "metadata ", err)); len(foreign) == maxListedErrors {
 				foreign = append(foreign, notChecked)
 				break
 			}
 		}
 	}
 	if len(foreign) > 0 {
-		return &refusal{cause: orrery.Errorf(code, "%s", lines(texts(foreign))), status: statusOf(code), mistakes: foreign[:min(len(foreign), maxLines)]}
+		return &httpError{cause: orrery.Errorf(code, "%s", joinErrors(mistakeLines(foreign))), status: statusOf(code), mistakes: foreign[:min(len(foreign), maxListedErrors)]}
 	}
 	return nil
 }
 
-// change decodes a job and compares it with the existing one.
-func (d *declaring) change(l *listed) declared {
+// decode decodes a job and compares it with the existing one.
+func (d *planner) decode(l *listedJob) jobChange {
 	if l.deletes {
-		there := d.there[l.name]
-		return declared{name: l.name, action: api.ActionDelete, job: wire.ToJob(there.view().GetRecord().GetJob()), version: there.version}
+		current := d.existing[l.name]
+		return jobChange{name: l.name, action: api.ActionDelete, job: wire.ToJob(current.view().GetRecord().GetJob()), version: current.version}
 	}
 	read := l.source.Read()
 	job, _ := read.Job.ToDomain(d.cfg) // validated by take
 	return d.compare(read, job)
 }
 
-func (d *declaring) changesOf(some []*listed) (all []declared) {
+func (d *planner) decodeAll(some []*listedJob) (all []jobChange) {
 	for _, l := range some {
-		all = append(all, d.change(l))
+		all = append(all, d.decode(l))
 	}
 	return all
 }
 
-// explain is change with warnings and due times.
-func (d *declaring) explain(l *listed) declared {
+// describe is like decode, and adds warnings and due times.
+func (d *planner) describe(l *listedJob) jobChange {
 	if l.deletes {
-		return d.change(l)
+		return d.decode(l)
 	}
 	read := l.source.Read()
-	job, warnings, err := d.api.judge(&read.Job, d.cfg)
-	if err != nil { // the cluster has changed since take accepted the job
+	job, warnings, err := d.api.validateJob(&read.Job, d.cfg)
+	if err != nil { // the cluster has changed since add accepted the job
 		job, _ = read.Job.ToDomain(d.cfg)
 	}
 	wanted := d.compare(read, job)
-	wanted.warnings = slices.Concat(ignored(read), warnings, wanted.warnings)
-	d.foresee(&wanted)
+	wanted.warnings = slices.Concat(textWarnings(read), warnings, wanted.warnings)
+	d.addSchedule(&wanted)
 	return wanted
 }
 
-func (d *declaring) compare(read *definition.Definition, job orrery.Job) declared {
-	there := d.there[job.Name].view()
-	_ = belong(&job, there, d.scope) // checked by checkOwners
-	wanted := compare(there, job, d.cfg, d.secrets)
-	wanted.source, wanted.tally = read.Source.Compact(), broughtBy(&read.Job)
+func (d *planner) compare(read *definition.Definition, job orrery.Job) jobChange {
+	current := d.existing[job.Name].view()
+	_ = assignScope(&job, current, d.scope) // checked by checkOwners
+	wanted := compare(current, job, d.cfg, d.secrets)
+	wanted.source, wanted.tally = read.Source.Compact(), importedTally(&read.Job)
 	return wanted
 }
 
-// maxNextOfMany is the maximum number of due times for each job in a list.
-const maxNextOfMany = 10
-
-// foresee adds the schedule in words and the next due times.
-func (d *declaring) foresee(wanted *declared) {
+// addSchedule adds the description of the schedule and the next due times.
+func (d *planner) addSchedule(wanted *jobChange) {
 	created := d.now
-	if there := d.there[wanted.name]; there != nil {
-		created = wire.Time(there.createdNs)
+	if current := d.existing[wanted.name]; current != nil {
+		created = wire.Time(current.createdNs)
 	}
 	wanted.schedule = api.DescribeSchedule(wanted.job, d.cfg, created)
 	if d.next == 0 || wanted.job.Disabled {
@@ -362,10 +353,10 @@ func (d *declaring) foresee(wanted *declared) {
 }
 
 // prune deletes the jobs of the list's scope that are not in the list.
-func (d *declaring) prune() {
-	for name, there := range d.there {
-		if d.wanted[name] == nil && there.scope == d.scope {
-			d.wanted[name] = &listed{step: step{name: name, needs: there.needs, deletes: true}}
+func (d *planner) prune() {
+	for name, current := range d.existing {
+		if d.wanted[name] == nil && current.scope == d.scope {
+			d.wanted[name] = &listedJob{step: step{name: name, needs: current.needs, deletes: true}}
 		}
 	}
 }
@@ -375,12 +366,12 @@ func tooManyJobs() error {
 }
 
 func (c *call) allJobs() ([]*orrerypb.JobView, int, error) {
-	return c.findJobs(&orrerypb.ListJobsRequest{}, pageOf{end: math.MaxInt}, nil)
+	return c.findJobs(&orrerypb.ListJobsRequest{}, pageRange{end: math.MaxInt}, nil)
 }
 
-// explicit returns a job with its defaults, and the options of its executor as written: compat: dkron translates
-// those.
-func explicit(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
+// withExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since compat: dkron
+// would translate them.
+func withExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
 	options := job.ExecutorConfig
 	job = job.WithDefaults(cfg)
 	job.ExecutorConfig = options
@@ -389,41 +380,41 @@ func explicit(job orrery.Job, cfg orrery.ClusterConfig) api.Job {
 
 // compare determines the change of a job. Explicit and omitted defaults are equal. Without secrets,
 // possible secrets are not compared, since that would let the caller guess them.
-func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secrets bool) declared {
-	d := declared{name: job.Name, action: api.ActionCreate, job: job}
+func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secrets bool) jobChange {
+	d := jobChange{name: job.Name, action: api.ActionCreate, job: job}
 	if v == nil {
 		return d
 	}
-	is := wire.ToJob(v.GetRecord().GetJob())
+	current := wire.ToJob(v.GetRecord().GetJob())
 	d.version = v.GetState().GetVersion()
-	if api.HasEmptyConcurrency(is) {
+	if api.HasEmptyConcurrency(current) {
 		api.KeepEmptyConcurrency(&d.job)
 	}
-	will := d.job
+	desired := d.job
 	if !secrets {
-		shown := will.Redacted()
-		if !reflect.DeepEqual(shown, will) {
+		shown := desired.Redacted()
+		if !reflect.DeepEqual(shown, desired) {
 			d.warnings = []string{"possible secrets are not compared without scope write: plan with such a token to see whether they change"}
 		}
-		is, will = is.Redacted(), shown
+		current, desired = current.Redacted(), shown
 	}
-	d.action, d.fields = api.ActionUpdate, api.Differing(explicit(is, cfg), explicit(will, cfg))
+	d.action, d.fields = api.ActionUpdate, api.Differing(withExplicitDefaults(current, cfg), withExplicitDefaults(desired, cfg))
 	if len(d.fields) == 0 {
 		d.action = api.ActionNone
 		return d
 	}
 	show := orrery.Job.ForReaders
 	if secrets {
-		show = orrery.Job.Redacted // plans end up in the logs of pipelines
+		show = orrery.Job.Redacted // plans end up in CI logs
 	}
-	before, after := api.FromDomain(show(is).WithDefaults(cfg)), api.FromDomain(show(will).WithDefaults(cfg))
+	before, after := api.FromDomain(show(current).WithDefaults(cfg)), api.FromDomain(show(desired).WithDefaults(cfg))
 	for _, name := range d.fields {
 		d.changes = append(d.changes, api.FieldChange{Field: name, Before: detached(before.Field(name)), After: detached(after.Field(name))})
 	}
 	return d
 }
 
-// detached returns a copy of a field's value. The value itself keeps the whole job in memory.
+// detached returns a copy of a field's value, since the original keeps the whole job in memory.
 func detached(value any) any {
 	if value == nil {
 		return nil
@@ -433,9 +424,9 @@ func detached(value any) any {
 	return own.Interface()
 }
 
-// existing is a job of the cluster, as a list is compared with it. It stays encoded, which takes a fraction
-// of the memory.
-type existing struct {
+// existingJob is a job of the cluster that a list is compared with. It stays encoded, which takes a fraction of the
+// memory.
+type existingJob struct {
 	name, scope  string
 	needs        []string
 	uid, version uint64
@@ -444,27 +435,27 @@ type existing struct {
 }
 
 // existingJobs returns all jobs by name.
-func (c *call) existingJobs() (map[string]*existing, error) {
-	all, _, err := collect(pageOf{end: math.MaxInt}, true,
-		func(e *existing) uint64 { return e.uid },
-		func(start, limit uint64) (page []*existing, total uint64, err error) {
-			response, err := c.askNew(pageOfJobs(&orrerypb.ListJobsRequest{}, start, limit))
-			c.index(response.GetIndex())
+func (c *call) existingJobs() (map[string]*existingJob, error) {
+	all, _, err := collect(pageRange{end: math.MaxInt}, true,
+		func(e *existingJob) uint64 { return e.uid },
+		func(start, limit uint64) (page []*existingJob, total uint64, err error) {
+			response, err := c.askUpgraded(pageOfJobs(&orrerypb.ListJobsRequest{}, start, limit))
+			c.setIndex(response.GetIndex())
 			for _, v := range response.GetJobs() {
-				page = append(page, existingOf(v))
+				page = append(page, newExistingJob(v))
 			}
 			return page, response.GetTotal(), err
 		})
-	there := make(map[string]*existing, len(all))
+	current := make(map[string]*existingJob, len(all))
 	for _, e := range all {
-		there[e.name] = e
+		current[e.name] = e
 	}
-	return there, err
+	return current, err
 }
 
-func existingOf(v *orrerypb.JobView) *existing {
+func newExistingJob(v *orrerypb.JobView) *existingJob {
 	state, job := v.GetState(), v.GetRecord().GetJob()
-	e := &existing{name: state.GetName(), scope: scopeOf(v), uid: state.GetUid(), version: state.GetVersion(), createdNs: v.GetRecord().GetCreatedNs()}
+	e := &existingJob{name: state.GetName(), scope: scopeOf(v), uid: state.GetUid(), version: state.GetVersion(), createdNs: v.GetRecord().GetCreatedNs()}
 	for _, need := range job.GetNeeds() {
 		e.needs = append(e.needs, need.GetJob())
 	}
@@ -473,7 +464,7 @@ func existingOf(v *orrerypb.JobView) *existing {
 }
 
 // view returns the definition, version and creation time of the job, or nil if e is nil.
-func (e *existing) view() *orrerypb.JobView {
+func (e *existingJob) view() *orrerypb.JobView {
 	if e == nil {
 		return nil
 	}

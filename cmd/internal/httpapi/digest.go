@@ -17,9 +17,9 @@ const (
 	// digestEvery is the minimum interval between digests.
 	digestEvery = time.Second
 
-	// gatherFor is how long a digest waits for related events after a quiet period: one step of an
+	// debounce is how long a digest waits for related events after a quiet period: one step of an
 	// execution causes several.
-	gatherFor = 50 * time.Millisecond
+	debounce = 50 * time.Millisecond
 )
 
 // digests creates digests once for all readers, and only while there are any.
@@ -36,7 +36,7 @@ type digests struct {
 // passed are garbage collected. A slow reader gets several links merged into one. The write timeout limits
 // how far a reader can fall behind.
 type link struct {
-	made    chan struct{} // closed once the other fields are set
+	done    chan struct{} // closed once the other fields are set
 	changes *changes
 	text    func() string // the digest of all jobs
 	next    *link
@@ -55,10 +55,10 @@ func (d *digests) join() (next *link, leave func()) {
 		}
 		var ctx context.Context
 		ctx, d.end = context.WithCancel(context.Background())
-		d.next = &link{made: make(chan struct{})}
+		d.next = &link{done: make(chan struct{})}
 		m := &digestMaker{digests: d, events: events, stop: stop, next: d.next, changes: newChanges()}
 		m.leader, m.members = m.cluster()
-		go m.make(ctx)
+		go m.run(ctx)
 	}
 	d.readers++
 	return d.next, func() {
@@ -82,10 +82,10 @@ type digestMaker struct {
 	members []api.Member
 }
 
-func (m *digestMaker) make(ctx context.Context) {
+func (m *digestMaker) run(ctx context.Context) {
 	defer func() { m.stop() }()
-	look := time.NewTicker(digestEvery)
-	defer look.Stop()
+	poll := time.NewTicker(digestEvery)
+	defer poll.Stop()
 	var due <-chan time.Time
 	var last time.Time
 	for {
@@ -93,12 +93,12 @@ func (m *digestMaker) make(ctx context.Context) {
 		case e, more := <-m.events:
 			if more {
 				m.changes.event(e)
-			} else { // the process was suspended for a while
+			} else { // the subscription was dropped, for example while the process was suspended
 				m.stop()
 				m.events, _, m.stop = m.api.backend.Events(0, 0)
 				m.changes.more, m.changes.cluster = true, true
 			}
-		case <-look.C:
+		case <-poll.C:
 			leader, members := m.cluster()
 			m.changes.cluster = m.changes.cluster || leader != m.leader || !reflect.DeepEqual(members, m.members)
 			m.leader, m.members = leader, members
@@ -108,31 +108,31 @@ func (m *digestMaker) make(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if due == nil && !m.changes.none() {
-			due = time.After(max(gatherFor, digestEvery-time.Since(last)))
+		if due == nil && !m.changes.empty() {
+			due = time.After(max(debounce, digestEvery-time.Since(last)))
 		}
 	}
 }
 
-// cluster returns what events of the state do not cover.
+// cluster returns the leader and members, which are not part of the state and have no events.
 func (m *digestMaker) cluster() (leader string, members []api.Member) {
 	return m.api.backend.Leader(), m.api.backend.Members()
 }
 
 // publish completes the current link.
 func (m *digestMaker) publish(ctx context.Context) {
-	made, all := m.next, m.changes
+	current, all := m.next, m.changes
 	all.at = time.Now().UTC()
-	made.changes, made.next = all, &link{made: make(chan struct{})}
-	made.text = sync.OnceValue(func() string { return digestText(all, "") })
-	m.next, m.changes = made.next, newChanges()
+	current.changes, current.next = all, &link{done: make(chan struct{})}
+	current.text = sync.OnceValue(func() string { return digestText(all, "") })
+	m.next, m.changes = current.next, newChanges()
 	m.changes.index = all.index
 	m.mu.Lock()
 	if ctx.Err() == nil { // otherwise a new list may have started
 		m.digests.next = m.next
 	}
 	m.mu.Unlock()
-	close(made.made)
+	close(current.done)
 }
 
 func digestText(c *changes, job string) string {
@@ -145,22 +145,22 @@ func digestText(c *changes, job string) string {
 
 // read returns the text for a reader that has reached a completed link and the next link to wait for.
 func (l *link) read(job string) (text string, next *link) {
-	if next = l.next; !next.isMade() && job == "" {
+	if next = l.next; !next.isDone() && job == "" {
 		return l.text(), next
 	}
 	all := l.changes
-	if next.isMade() {
+	if next.isDone() {
 		all = newChanges()
-		for next = l; next.isMade(); next = next.next {
+		for next = l; next.isDone(); next = next.next {
 			all.add(next.changes)
 		}
 	}
 	return digestText(all, job), next
 }
 
-func (l *link) isMade() bool {
+func (l *link) isDone() bool {
 	select {
-	case <-l.made:
+	case <-l.done:
 		return true
 	default:
 		return false
@@ -168,8 +168,8 @@ func (l *link) isMade() bool {
 }
 
 // streamDigests sends changes, at most once a second.
-func (a *API) streamDigests(c *call) error {
-	if c.text("kind") != "" {
+func (a *API) streamDigests(c *call, q eventParams) error {
+	if len(q.Kinds) > 0 {
 		return orrery.Invalidf("kind and digest: expected only one of them")
 	}
 	at, leave := a.digests.join()
@@ -178,18 +178,18 @@ func (a *API) streamDigests(c *call) error {
 	}
 	defer leave()
 	s := c.events()
-	missed := c.r.Header.Get("Last-Event-ID") != "" // digests are not sent again
-	if err := a.beginEvents(c, s, missed); err != nil {
+	missed := q.LastEventID != "" // digests are not replayed
+	if err := a.beginEvents(c, s, q, missed); err != nil {
 		return err
 	}
-	defer s.beats()()
-	for job := c.text("job"); ; {
+	defer s.startHeartbeats()()
+	for {
 		select {
-		case <-at.made:
+		case <-at.done:
 		case <-c.r.Context().Done():
 			return nil
 		}
-		text, next := at.read(job)
+		text, next := at.read(q.Job)
 		if text != "" && s.write(text) != nil {
 			return nil
 		}
@@ -198,12 +198,12 @@ func (a *API) streamDigests(c *call) error {
 }
 
 const (
-	// mostTold is the maximum number of jobs and executions in a digest, more than a page shows.
-	mostTold = 200
+	// maxDigestItems is the maximum number of jobs and executions in a digest, more than a page shows.
+	maxDigestItems = 200
 
-	// mostNoted is the maximum number of executions recorded for digests of a single job, twice what the
-	// busiest cluster has in a second.
-	mostNoted = 10_000
+	// maxTrackedExecutions is the maximum number of executions tracked for digests of single jobs, twice what the busiest
+	// cluster has in a second.
+	maxTrackedExecutions = 10_000
 )
 
 // changes accumulates events.
@@ -228,7 +228,7 @@ func newChanges() *changes {
 	return &changes{jobs: map[string]*jobChanges{}, positions: map[string]int{}}
 }
 
-func (c *changes) none() bool { return len(c.jobs) == 0 && !c.more && !c.cluster }
+func (c *changes) empty() bool { return len(c.jobs) == 0 && !c.more && !c.cluster }
 
 func (c *changes) job(name string) *jobChanges {
 	job := c.jobs[name]
@@ -246,16 +246,16 @@ func (c *changes) write(name string) {
 	}
 }
 
-// stand records the current state of an execution.
-func (c *changes) stand(x api.ExecutionDigest) {
+// setState records the current state of an execution.
+func (c *changes) setState(x api.ExecutionDigest) {
 	i, known := c.positions[x.Execution]
 	switch {
 	case known:
-		if x.Attempt == 0 { // already known
+		if x.Attempt == 0 { // keep the known attempt
 			x.Attempt, x.NodeName = c.executions[i].Attempt, c.executions[i].NodeName
 		}
 		c.executions[i] = x
-	case len(c.executions) == mostNoted:
+	case len(c.executions) == maxTrackedExecutions:
 		c.more = true
 	default:
 		c.positions[x.Execution] = len(c.executions)
@@ -296,7 +296,7 @@ func (c *changes) event(e *orrerypb.Event) {
 	}
 	if state != "" {
 		c.job(e.GetJob())
-		c.stand(api.ExecutionDigest{
+		c.setState(api.ExecutionDigest{
 			Execution: strconv.FormatUint(e.GetExecution(), 10), JobName: e.GetJob(), State: state,
 			NodeName: e.GetMember(), Attempt: int(e.GetAttempt().GetN()),
 		})
@@ -324,7 +324,7 @@ func (c *changes) add(later *changes) {
 		c.job(name).counts.Add(job.counts)
 	}
 	for _, x := range later.executions {
-		c.stand(x)
+		c.setState(x)
 	}
 	c.more, c.cluster = c.more || later.more, c.cluster || later.cluster
 }
@@ -347,14 +347,14 @@ func (c *changes) digest(name string) *api.Digest {
 		for _, job := range c.jobs {
 			d.Counts.Add(job.counts)
 		}
-		d.Jobs = append(d.Jobs, c.written[:min(mostTold, len(c.written))]...)
-		d.More = d.More || len(c.written) > mostTold
+		d.Jobs = append(d.Jobs, c.written[:min(maxDigestItems, len(c.written))]...)
+		d.More = d.More || len(c.written) > maxDigestItems
 	}
 	for _, x := range c.executions {
 		if name != "" && x.JobName != name {
 			continue
 		}
-		if len(d.Executions) == mostTold {
+		if len(d.Executions) == maxDigestItems {
 			d.More = true
 			break
 		}

@@ -78,7 +78,7 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 		}
 		for round := range 5 {
 			member.steps(1+round*20, 1+round*20+20)
-			<-quick.made
+			<-quick.done
 			if one, _ := quick.read("job-3"); len(digestOfText(t, one).Executions) != 2 {
 				t.Errorf("of one job: %s", one)
 			}
@@ -104,7 +104,7 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 			t.Errorf("of a job of which nothing happened: %q", text)
 		}
 		member.leader.Store("b")
-		<-quick.made
+		<-quick.done
 		text, _ = quick.read("")
 		if d := digestOfText(t, text); !d.Cluster || d.Index != 100 {
 			t.Errorf("of another leader, after all that happened: %+v", d)
@@ -129,7 +129,7 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 		read := func() api.Digest {
 			began := time.Now()
 			select {
-			case <-at.made:
+			case <-at.done:
 			case <-time.After(time.Minute):
 				t.Fatal("nothing is told")
 			}
@@ -139,7 +139,7 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 			return digestOfText(t, text)
 		}
 		member.steps(1, 1001)
-		if d := read(); len(d.Executions) != mostTold || !d.More || d.Counts.Succeeded != 1000 || d.Cluster {
+		if d := read(); len(d.Executions) != maxDigestItems || !d.More || d.Counts.Succeeded != 1000 || d.Cluster {
 			t.Errorf("%d executions, more %t, %+v", len(d.Executions), d.More, d.Counts)
 		}
 		member.events <- &orrerypb.Event{Index: 2000, Kind: store.EventJobPut, Job: "new"}
@@ -160,7 +160,7 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 				t.Errorf("of nothing but %s: %+v", kind, d)
 			}
 		}
-		if took[0] != gatherFor || took[1] != digestEvery || took[2] > 2*digestEvery {
+		if took[0] != debounce || took[1] != digestEvery || took[2] > 2*digestEvery {
 			t.Errorf("they came after %v", took)
 		}
 	})

@@ -15,9 +15,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// BeginEvent is the data of the first event of a stream. The stream contains all events after the log index
-// Index, so a list with this index or a higher one plus the stream is complete. Missed reports that events
-// after the client's Last-Event-ID were lost: reload lists.
+// BeginEvent is the data of the first event of a stream. The stream contains all events after the log index Index,
+// so together with a list at this index or later it is complete. Missed reports that events after the client's
+// Last-Event-ID were lost, so it must reload its lists.
 type BeginEvent struct {
 	Member string `json:"member"`
 	Index  uint64 `json:"index"`
@@ -29,8 +29,8 @@ type LostEvent struct {
 	Reason string `json:"reason"`
 }
 
-// eventID returns the id of an event: the index of its log entry and, unless it is the first of that, its
-// number in it. It is the same on all members.
+// eventID returns the id of an event: the index of its log entry and, except for the entry's first event, its
+// position within the entry. It is the same on all members.
 func eventID(e *orrerypb.Event) string {
 	id := strconv.FormatUint(e.GetIndex(), 10)
 	if nth := e.GetNth(); nth > 0 {
@@ -39,9 +39,16 @@ func eventID(e *orrerypb.Event) string {
 	return id
 }
 
-// lastSeen reads the id of the last event that the client has received; index 0: none.
-func (c *call) lastSeen() (index uint64, nth uint32, err error) {
-	last := c.r.Header.Get("Last-Event-ID")
+type eventParams struct {
+	Digest      bool      `query:"digest" doc:"send a summary of changes at most once a second, in the schema Digest"`
+	Job         string    `query:"job" doc:"only for this job"`
+	Kinds       commaList `query:"kind" doc:"only these comma-separated kinds"`
+	LastEventID string    `header:"Last-Event-ID" doc:"id of the last event received"`
+}
+
+// lastSeen parses the id of the last event that the client has received; index 0: none.
+func (q eventParams) lastSeen() (index uint64, nth uint32, err error) {
+	last := q.LastEventID
 	if last == "" {
 		return 0, 0, nil
 	}
@@ -57,29 +64,28 @@ func (c *call) lastSeen() (index uint64, nth uint32, err error) {
 	return index, uint32(n), nil
 }
 
-// beginEvents starts a stream of events. missed reports whether it lacks some since the last that the client
-// has seen.
-func (a *API) beginEvents(c *call, s *eventStream, missed bool) error {
+// beginEvents starts a stream of events. missed reports that events after the client's last one are unavailable.
+func (a *API) beginEvents(c *call, s *eventStream, q eventParams, missed bool) error {
 	status, err := a.status(c.r.Context())
 	if err != nil {
 		return err
 	}
-	seen, _, err := c.lastSeen()
+	seen, _, err := q.lastSeen()
 	if err != nil {
 		return err
 	}
-	missed = missed || seen > status.GetIndex() // in another cluster, or before an older snapshot was restored
+	missed = missed || seen > status.GetIndex() // the id is from another cluster, or from before an older snapshot was restored
 	_ = s.begin()
 	_ = s.send("begin", "", BeginEvent{Member: a.self, Index: status.GetIndex(), Missed: missed})
 	return nil
 }
 
 // events streams all events, or only those of a job or of some kinds.
-func (a *API) events(c *call) error {
-	if c.has("digest") {
-		return a.streamDigests(c)
+func (a *API) events(c *call, q eventParams) error {
+	if q.Digest {
+		return a.streamDigests(c, q)
 	}
-	seen, nth, err := c.lastSeen()
+	seen, nth, err := q.lastSeen()
 	if err != nil {
 		return err
 	}
@@ -88,12 +94,11 @@ func (a *API) events(c *call) error {
 		return a.toServer(c)
 	}
 	defer stop()
-	job, kinds := c.text("job"), strings.FieldsFunc(c.text("kind"), func(r rune) bool { return r == ',' })
 	s := c.events()
-	if err := a.beginEvents(c, s, !all); err != nil {
+	if err := a.beginEvents(c, s, q, !all); err != nil {
 		return err
 	}
-	defer s.beats()()
+	defer s.startHeartbeats()()
 	for {
 		select {
 		case e, more := <-events:
@@ -101,7 +106,7 @@ func (a *API) events(c *call) error {
 				_ = s.send("lost", "", LostEvent{"the client read too slowly, or the state was replaced: reconnect and reload lists"})
 				return nil
 			}
-			if (job == "" || e.GetJob() == job) && (len(kinds) == 0 || slices.Contains(kinds, e.GetKind())) {
+			if (q.Job == "" || e.GetJob() == q.Job) && (len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.GetKind())) {
 				if s.send("event", eventID(e), api.FromEvent(e)) != nil {
 					return nil
 				}
@@ -118,18 +123,18 @@ type eventStream struct {
 	c       *call
 	control *http.ResponseController
 
-	mu     sync.Mutex
-	begun  bool
-	failed error
+	mu      sync.Mutex
+	started bool
+	failed  error
 }
 
 const (
-	// beatEvery is the interval of heartbeats on a silent stream, shorter than the timeouts of proxies.
-	beatEvery = 15 * time.Second
+	// heartbeatInterval is the interval of heartbeats on a silent stream, shorter than the timeouts of proxies.
+	heartbeatInterval = 15 * time.Second
 
-	// writeFor is how long a client may take to read an event. Since over HTTP/2 this deadline also ends
+	// eventWriteTimeout is how long a client may take to read an event. Since over HTTP/2 this deadline also ends
 	// silent streams, it is longer than the interval of heartbeats.
-	writeFor = beatEvery + 15*time.Second
+	eventWriteTimeout = heartbeatInterval + 15*time.Second
 )
 
 // endID is the id of the last event of a completed stream. A browser reconnects with it and stops when it
@@ -150,19 +155,19 @@ func (s *eventStream) send(kind, id string, data any) error {
 
 // eventText formats an event. Without an id, a reconnecting client continues after the previous event.
 func eventText(kind, id string, data any) string {
-	text, _ := json.Marshal(data) // events have only texts, numbers and times
+	text, _ := json.Marshal(data) // strings, numbers and times never fail
 	if id != "" {
 		id = "id: " + id + "\n"
 	}
 	return "event: " + kind + "\n" + id + "data: " + string(text) + "\n\n"
 }
 
-// beats sends heartbeats until stop is called.
-func (s *eventStream) beats() (stop func()) {
+// startHeartbeats sends heartbeats until stop is called.
+func (s *eventStream) startHeartbeats() (stop func()) {
 	done := make(chan struct{})
 	var wait sync.WaitGroup
 	wait.Go(func() {
-		tick := time.NewTicker(beatEvery)
+		tick := time.NewTicker(heartbeatInterval)
 		defer tick.Stop()
 		for {
 			select {
@@ -182,15 +187,15 @@ func (s *eventStream) write(text string) error {
 	if s.failed != nil {
 		return s.failed
 	}
-	if !s.begun {
-		s.begun = true
+	if !s.started {
+		s.started = true
 		h := s.c.w.Header()
 		h.Set("Content-Type", sse)
 		h.Set("Cache-Control", "no-store")
 		h.Set("X-Accel-Buffering", "no") // otherwise nginx buffers events
 		s.c.w.WriteHeader(http.StatusOK)
 	}
-	_ = s.control.SetWriteDeadline(time.Now().Add(writeFor))
+	_ = s.control.SetWriteDeadline(time.Now().Add(eventWriteTimeout))
 	_ = s.control.SetReadDeadline(time.Time{})
 	if _, s.failed = s.c.w.Write([]byte(text)); s.failed == nil {
 		s.failed = s.control.Flush()
@@ -198,28 +203,28 @@ func (s *eventStream) write(text string) error {
 	return s.failed
 }
 
-// hasBegun reports whether the response has started. If not, it also prevents that it does.
-func (s *eventStream) hasBegun() bool {
+// hasStarted reports whether the response has started. If not, it prevents all further writes.
+func (s *eventStream) hasStarted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.begun {
-		s.failed = errNotBegun
+	if !s.started {
+		s.failed = errNotStarted
 	}
-	return s.begun
+	return s.started
 }
 
-var errNotBegun = errors.New("the answer is an error")
+var errNotStarted = errors.New("the response is an error")
 
 // close reports an error. If it is permanent, it is the last event.
 func (s *eventStream) close(err error) error {
-	if err == nil || !s.hasBegun() {
+	if err == nil || !s.hasStarted() {
 		return err
 	}
 	code, id := orrery.CodeOf(err), endID
 	if code == orrery.Unavailable || code == orrery.Unknown {
 		id = ""
 	}
-	s.c.failed = err.Error()
+	s.c.errorText = err.Error()
 	_ = s.send("error", id, api.Problem{Type: "urn:orrery:" + string(code), Code: code, Detail: err.Error(), Status: statusOf(code)})
 	return nil
 }

@@ -134,7 +134,7 @@ func (hesitant) RoundTripper(string) http.RoundTripper {
 		reader, writer := io.Pipe()
 		go func() {
 			io.WriteString(writer, "event: output\ndata: he")
-			time.Sleep(2 * beatEvery)
+			time.Sleep(2 * heartbeatInterval)
 			io.WriteString(writer, "llo\n\n")
 			writer.Close()
 		}()
@@ -255,7 +255,7 @@ func (c crowd) RoundTripper(name string) http.RoundTripper {
 // TestServersAreAskedFirst, of more members than can be asked for their status.
 func TestServersAreAskedFirst(t *testing.T) {
 	c := crowd{asked: &sync.Map{}}
-	for i := range 2 * asked {
+	for i := range 2 * maxProbed {
 		c.members = append(c.members, api.Member{Name: fmt.Sprint(i), Status: api.MemberAlive, Server: i%40 == 0})
 	}
 	r := httptest.NewRequest("GET", "/v1/status", nil)
@@ -268,8 +268,8 @@ func TestServersAreAskedFirst(t *testing.T) {
 			t.Errorf("server %s is not asked", m.Name)
 		}
 	}
-	if n != asked {
-		t.Errorf("%d of %d are asked, want %d", n, len(c.members), asked)
+	if n != maxProbed {
+		t.Errorf("%d of %d are asked, want %d", n, len(c.members), maxProbed)
 	}
 }
 
@@ -332,15 +332,15 @@ func TestWhoLeavesAStreamIsGone(t *testing.T) {
 						w := httptest.NewRecorder()
 						go a.ServeHTTP(w, r)
 						time.Sleep(time.Hour)
-						if there := member.listeners.Load(); (last == "") != (there == 1) {
-							t.Fatalf("%d listen after an hour; the answer is %d %s", there, w.Code, w.Body)
+						if current := member.listeners.Load(); (last == "") != (current == 1) {
+							t.Fatalf("%d listen after an hour; the answer is %d %s", current, w.Code, w.Body)
 						}
 						leave()
 						synctest.Wait()
-						if there := member.listeners.Load(); there != 0 {
-							t.Fatalf("%d listen, and nobody is there", there)
+						if current := member.listeners.Load(); current != 0 {
+							t.Fatalf("%d listen, and nobody is there", current)
 						}
-						if calls := len(a.underWay.calls); calls != 0 {
+						if calls := len(a.active.calls); calls != 0 {
 							t.Fatalf("%d calls are under way, and nobody is there", calls)
 						}
 					}

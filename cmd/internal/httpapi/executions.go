@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"net/http"
@@ -29,7 +28,7 @@ func (a *API) readExecution(ctx context.Context, id uint64) (*orrerypb.Execution
 // execution reads an execution.
 func (c *call) execution(id orrery.ExecutionID) (*orrerypb.ExecutionRecord, error) {
 	record, err := c.api.readExecution(c.r.Context(), uint64(id))
-	c.index(horizonOf(c.r.Context()).index.Load())
+	c.setIndex(freshnessOf(c.r.Context()).minIndex.Load())
 	return record, err
 }
 
@@ -50,35 +49,60 @@ func (c *call) executionOfPath() (*orrerypb.ExecutionRecord, int, error) {
 	return record, slot, nil
 }
 
-// executionStates maps the words for states to outcomes; open executions have none.
+// executionStates maps the names of states to outcomes; open executions have none.
 var executionStates = map[string]orrery.Outcome{
 	"queued": 0, "running": 0, "backoff": 0, "cancelling": 0, "succeeded": orrery.OutcomeSucceeded, "failed": orrery.OutcomeFailed,
 	"lost": orrery.OutcomeLost, "cancelled": orrery.OutcomeCancelled, "skipped": orrery.OutcomeSkipped,
 }
 
-// listExecutions lists the executions of the job in the path, or of all jobs. Paging and the total count
-// executions, but one that runs on several members has several elements in the list.
-func (a *API) listExecutions(c *call) error {
-	if c.r.URL.Query().Has("limit") {
-		return a.recentExecutions(c)
+type executionListParams struct {
+	Sort    string `query:"_sort" values:"id,started_at,finished_at,due,attempt"`
+	State   string `query:"state" values:"queued,running,backoff,cancelling,succeeded,failed,lost,cancelled,skipped"`
+	Skipped *bool  `query:"skipped" doc:"include skipped executions; the default for the list of all jobs, with state, and for clients that accept application/problem+json"`
+	Waiting *bool  `query:"waiting" doc:"include executions that have not started or were cancelled before they did; same default"`
+	createdParams
+	Limit       *int      `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason and cause. The header X-Orrery-More has the value of before for the next page"`
+	Before      int       `query:"before" doc:"only executions older than this one"`
+	Member      string    `query:"member" doc:"only executions with an attempt on this member"`
+	Reasons     commaList `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
+	Causes      commaList `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
+	OutputLimit int       `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
+	listParams
+}
+
+type allExecutionsParams struct {
+	Job string `query:"job" doc:"only for this job"`
+	executionListParams
+}
+
+func (a *API) listAllExecutions(c *call, q allExecutionsParams) error {
+	return a.listExecutions(c, q.Job, q.executionListParams)
+}
+
+func (a *API) listJobExecutions(c *call, q executionListParams) error {
+	return a.listExecutions(c, c.r.PathValue("job"), q)
+}
+
+// listExecutions lists the executions of a job, or of all jobs if job is "". Paging and the total count executions,
+// but one that runs on several members has several elements in the list.
+func (a *API) listExecutions(c *call, job string, q executionListParams) error {
+	req := &orrerypb.ListExecutionsRequest{Job: job}
+	req.FromNs, req.ToNs = q.nanos()
+	if q.Limit != nil {
+		return a.recentExecutions(c, req, q)
 	}
-	p, err := c.page()
-	if err != nil {
-		return err
+	p, state, shown := q.page(), q.State, c.visibility(q)
+	req.Sort, req.Ascending, req.Real = q.Sort, !q.descending("DESC"), !shown.skipped
+	if state != "" {
+		outcome, known := executionStates[state]
+		if !known {
+			return orrery.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", state)
+		}
+		req.Outcome, req.Open = uint32(outcome), outcome == orrery.OutcomeNone
 	}
-	req, err := c.listExecutionsRequest()
-	if err != nil {
-		return err
-	}
-	limit, err := c.number("output_size_limit", math.MaxInt, math.MaxInt32)
-	if err != nil {
-		return err
-	}
-	shown := c.shown()
-	req.Real = !shown.skipped
-	state, ofRecords := c.text("state"), !req.Open && shown.waiting
-	part := pageOf{end: math.MaxInt}
-	if ofRecords { // the state filters and pages the list
+	storePages := !req.Open && shown.waiting
+	part := pageRange{end: math.MaxInt}
+	if storePages { // the store can filter and page the list
 		part = p
 	}
 	records, total, err := c.executions(req, part)
@@ -94,39 +118,33 @@ func (a *API) listExecutions(c *call) error {
 		all = append(all, slices.DeleteFunc(of, shown.hides)...)
 	}
 	switch {
-	case !ofRecords:
+	case !storePages:
 		total = len(all)
-		if all, err = cut(all, p); err != nil {
+		if all, err = slicePage(all, p); err != nil {
 			return err
 		}
-	case p == (pageOf{end: math.MaxInt}):
+	case p == (pageRange{end: math.MaxInt}):
 		total = len(all)
 	}
 	a.explainWaits(c.r.Context(), records, all)
-	a.fillOutputs(all, limit)
+	a.fillOutputs(all, q.OutputLimit)
 	return c.list(total, emptyNotNull(all))
 }
 
-// shown says which executions a list includes besides those that ran.
-type shown struct {
+// visibility says which executions that never ran a list includes.
+type visibility struct {
 	skipped bool
 	waiting bool // not started, or cancelled before they were
 }
 
-// shown includes all executions in the list of all jobs, in lists filtered by state and for our own
-// clients. Dkron's clients would take executions that never ran for failures.
-func (c *call) shown() shown {
-	all := c.r.PathValue("job") == "" || c.text("state") != "" || c.readsProblems()
-	asked := func(name string) bool {
-		if c.r.URL.Query().Has(name) {
-			return c.has(name)
-		}
-		return all
-	}
-	return shown{skipped: asked("skipped"), waiting: asked("waiting")}
+// visibility applies the default: all executions are included in the list of all jobs, in lists filtered by state, and for
+// Orrery's own clients. Dkron's clients would mistake executions that never ran for failures.
+func (c *call) visibility(q executionListParams) visibility {
+	all := c.r.PathValue("job") == "" || q.State != "" || c.acceptsProblems()
+	return visibility{skipped: valueOr(q.Skipped, all), waiting: valueOr(q.Waiting, all)}
 }
 
-func (s shown) hides(x api.Execution) bool {
+func (s visibility) hides(x api.Execution) bool {
 	if x.State == "skipped" {
 		return !s.skipped
 	}
@@ -140,48 +158,21 @@ func emptyNotNull[T any](all []T) []T {
 	return all
 }
 
-// executionsAsked reads the parameters for the job and the period, common to all lists.
-func (c *call) executionsAsked() (req *orrerypb.ListExecutionsRequest, err error) {
-	req = &orrerypb.ListExecutionsRequest{Job: cmp.Or(c.r.PathValue("job"), c.text("job"))}
-	req.FromNs, req.ToNs, err = c.period()
-	return req, err
-}
-
-func (c *call) listExecutionsRequest() (*orrerypb.ListExecutionsRequest, error) {
-	descending, err := c.order("DESC")
-	if err != nil {
-		return nil, err
-	}
-	req, err := c.executionsAsked()
-	if err != nil {
-		return nil, err
-	}
-	req.Sort, req.Ascending = c.text("_sort"), !descending
-	if state := c.text("state"); state != "" {
-		outcome, known := executionStates[state]
-		if !known {
-			return nil, orrery.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", state)
-		}
-		req.Outcome, req.Open = uint32(outcome), outcome == orrery.OutcomeNone
-	}
-	return req, nil
-}
-
-// executions reads a part of a list.
-func (c *call) executions(req *orrerypb.ListExecutionsRequest, p pageOf) ([]*orrerypb.ExecutionRecord, int, error) {
+// executions reads a range of a list.
+func (c *call) executions(req *orrerypb.ListExecutionsRequest, p pageRange) ([]*orrerypb.ExecutionRecord, int, error) {
 	return collect(p, req.Sort == "" || req.Sort == "id", (*orrerypb.ExecutionRecord).GetId,
 		func(start, limit uint64) ([]*orrerypb.ExecutionRecord, uint64, error) {
-			page := proto.CloneOf(req) // the Gateway keeps those that it gets
+			page := proto.CloneOf(req) // the Gateway retains requests
 			page.Start, page.Limit = start, limit
 			response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: page}})
-			c.index(response.GetIndex())
+			c.setIndex(response.GetIndex())
 			return response.GetExecutions(), response.GetTotal(), err
 		})
 }
 
 // busy lists the running executions, by start.
 func (a *API) busy(c *call) error {
-	records, _, err := c.executions(&orrerypb.ListExecutionsRequest{Open: true}, pageOf{end: math.MaxInt})
+	records, _, err := c.executions(&orrerypb.ListExecutionsRequest{Open: true}, pageRange{end: math.MaxInt})
 	if err != nil {
 		return err
 	}
@@ -197,16 +188,17 @@ func (a *API) busy(c *call) error {
 	return c.list(len(running), running)
 }
 
+type executionParams struct {
+	OutputLimit int `query:"output_size_limit" default:"256000" max:"256000" doc:"maximum bytes of output"`
+}
+
 // getExecution returns an execution with as much output as Dkron keeps, read from the member that ran it.
-func (a *API) getExecution(c *call) error {
+func (a *API) getExecution(c *call, q executionParams) error {
 	record, slot, err := c.executionOfPath()
 	if err != nil {
 		return err
 	}
-	limit, err := c.number("output_size_limit", maxOutput, maxOutput)
-	if err != nil {
-		return err
-	}
+	limit := q.OutputLimit
 	parts := api.FromExecution(record)
 	a.explainWaits(c.r.Context(), []*orrerypb.ExecutionRecord{record}, parts)
 	x := parts[slot]
@@ -216,18 +208,14 @@ func (a *API) getExecution(c *call) error {
 			fillOutput(&x, text, limit)
 		}
 	}
-	cutOutput(&x, limit)
+	truncateOutput(&x, limit)
 	return c.json(http.StatusOK, x)
 }
 
 // getParts returns all parts of an execution, or a single one, without naming the job in the path. Outputs
 // are as in lists.
-func (a *API) getParts(c *call) error {
+func (a *API) getParts(c *call, q executionParams) error {
 	id, slot, err := api.ParseExecutionID(c.r.PathValue("id"))
-	if err != nil {
-		return err
-	}
-	limit, err := c.number("output_size_limit", maxOutput, maxOutput)
 	if err != nil {
 		return err
 	}
@@ -243,7 +231,7 @@ func (a *API) getParts(c *call) error {
 		parts = parts[slot : slot+1]
 	}
 	a.explainWaits(c.r.Context(), []*orrerypb.ExecutionRecord{record}, parts)
-	a.fillOutputs(parts, limit)
+	a.fillOutputs(parts, q.OutputLimit)
 	children := c.childrenOf(record)
 	for i := range parts {
 		parts[i].Children = children
@@ -252,11 +240,11 @@ func (a *API) getParts(c *call) error {
 }
 
 const (
-	mostParented = 20  // maximum number of dependent jobs to search for child executions
-	firstAfter   = 100 // maximum number of executions to search in each: a minute of a job that runs every second, and some more
+	maxDependentsSearched = 20  // maximum number of dependent jobs to search for child executions
+	maxChildrenSearched   = 100 // maximum number of executions to search in each; covers a minute of a job that runs every second
 )
 
-// childrenOf returns the executions triggered by x, as far as they are in the history.
+// childrenOf returns the executions triggered by x that are still in the history.
 func (c *call) childrenOf(x *orrerypb.ExecutionRecord) (children []api.Child) {
 	if orrery.State(x.GetState()) != orrery.StateClosed {
 		return nil
@@ -267,9 +255,9 @@ func (c *call) childrenOf(x *orrerypb.ExecutionRecord) (children []api.Child) {
 	}
 	since := x.GetClosedNs() - int64(time.Minute) // the timestamps may be from different leaders
 	dependents := view.GetDependents()
-	for _, job := range dependents[:min(mostParented, len(dependents))] {
+	for _, job := range dependents[:min(maxDependentsSearched, len(dependents))] {
 		response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{
-			Job: job, FromNs: since, Ascending: true, Limit: firstAfter,
+			Job: job, FromNs: since, Ascending: true, Limit: maxChildrenSearched,
 		}}})
 		if err != nil {
 			continue // children are optional
@@ -286,8 +274,8 @@ func (c *call) childrenOf(x *orrerypb.ExecutionRecord) (children []api.Child) {
 // maxOutput is the maximum output per execution in Dkron, in bytes.
 const maxOutput = 256_000
 
-// cutOutput shortens an output to its end, but keeps the reason at the start of a failed one.
-func cutOutput(x *api.Execution, limit int) {
+// truncateOutput truncates an output to its last limit bytes, but keeps the reason that a failed one starts with.
+func truncateOutput(x *api.Execution, limit int) {
 	if len(x.Output) <= limit {
 		return
 	}
@@ -314,12 +302,12 @@ func (a *API) fillOutputs(all []api.Execution, limit int) {
 				fillOutput(x, string(text), n)
 			}
 		}
-		cutOutput(x, limit)
+		truncateOutput(x, limit)
 	}
 }
 
-// fillOutput replaces the end of an output with up to n bytes of the one on the member's disk. If that lacks what
-// the record has, the disk was full.
+// fillOutput replaces the stored end of an output with text, up to n bytes from the member's disk. If text lacks
+// the stored end, the disk was full.
 func fillOutput(x *api.Execution, text string, n int) {
 	end := x.Output
 	if !x.Success {
@@ -333,7 +321,7 @@ func fillOutput(x *api.Execution, text string, n int) {
 
 // attemptOf returns the latest attempt of an execution.
 func attemptOf(x *api.Execution) orrery.AttemptID {
-	_, slot, _ := api.ParseExecutionID(x.ID) // the id is our own
+	_, slot, _ := api.ParseExecutionID(x.ID) // we formatted the id
 	return orrery.AttemptID{Execution: orrery.ExecutionID(x.Group), Slot: slot, N: x.Attempt}
 }
 
@@ -341,16 +329,16 @@ func attemptOf(x *api.Execution) orrery.AttemptID {
 func (a *API) clearHistory(c *call) error {
 	name := c.r.PathValue("job")
 	clear := &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: name}}
-	done, err := c.change("", &orrerypb.Request{Body: clear})
+	done, err := c.submit("", &orrerypb.Request{Body: clear})
 	if err != nil {
 		return err
 	}
-	return c.showAfter(http.StatusOK, done, &orrerypb.Job{Name: name})
+	return c.showWritten(http.StatusOK, done, &orrerypb.Job{Name: name})
 }
 
-// noLongerKept returns the execution named in the path as an earlier try to cancel it left it, or err if the
-// execution is of another job.
-func (c *call) noLongerKept(err error) (*orrerypb.ExecutionRecord, error) {
+// cancelledEarlier returns a placeholder for an execution that an earlier try cancelled and that has since left the
+// history. It returns err if the execution exists but belongs to another job.
+func (c *call) cancelledEarlier(err error) (*orrerypb.ExecutionRecord, error) {
 	id, _, invalid := api.ParseExecutionID(c.r.PathValue("id"))
 	if invalid != nil {
 		return nil, err
@@ -365,8 +353,8 @@ func (c *call) noLongerKept(err error) (*orrerypb.ExecutionRecord, error) {
 
 func (a *API) cancelExecution(c *call) error {
 	record, slot, err := c.executionOfPath()
-	if c.mayHaveBeen(err) {
-		record, err = c.noLongerKept(err)
+	if c.mayBeRetry(err) {
+		record, err = c.cancelledEarlier(err)
 	}
 	if err != nil {
 		return err
@@ -382,42 +370,35 @@ func (a *API) cancelExecution(c *call) error {
 	return c.json(http.StatusOK, all[min(slot, len(all)-1)])
 }
 
-// A list of executions with a limit is read from the newest back and only as far as needed, so that
-// searching for last night's failures does not scan a year of history.
+// A list of executions with a limit is scanned from the newest back and only as far as needed, so that a search
+// for last night's failures does not read a year of history.
 
 const (
-	looksAtOnce = 5_000     // records per request to the state, a few milliseconds of work
-	looksInAll  = 1_000_000 // records per response; the client continues from there
-	mostRecent  = 10_000    // executions per response
-	openAtOnce  = 500       // minimum number of open executions to request when filtering by state
+	scanPerRequest  = 5_000     // records per request to the state, a few milliseconds of work
+	scanPerResponse = 1_000_000 // records per response; the client continues from there
+	minOpenPage     = 500       // minimum number of open executions to request when filtering by state
 )
 
-// recentExecutions lists the latest matching executions. headerMore tells where the next page starts.
-func (a *API) recentExecutions(c *call) error {
-	limit, err := c.number("limit", mostRecent, mostRecent)
+// recentExecutions lists the latest matching executions. headerMore has the start of the next page.
+func (a *API) recentExecutions(c *call, req *orrerypb.ListExecutionsRequest, q executionListParams) error {
+	states, err := q.addRecentFilters(req)
 	if err != nil {
 		return err
 	}
-	size, err := c.number("output_size_limit", math.MaxInt, math.MaxInt32)
-	if err != nil {
-		return err
-	}
-	req, states, err := c.recentRequest()
-	if err != nil {
-		return err
-	}
+	limit := *q.Limit
+	req.Real = len(states) == 0 && !c.visibility(q).skipped
 	var records []*orrerypb.ExecutionRecord
 	var all []api.Execution
-	for looked := 0; len(records) < limit; looked += looksAtOnce {
+	for scanned := 0; len(records) < limit; scanned += scanPerRequest {
 		req.Limit = uint64(min(limit-len(records), pageSize))
 		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) {
-			req.Limit = max(req.Limit, openAtOnce)
+			req.Limit = max(req.Limit, minOpenPage)
 		}
 		response, err := c.recentPage(req)
 		if err != nil {
 			return err
 		}
-		c.index(response.GetIndex())
+		c.setIndex(response.GetIndex())
 		found := response.GetExecutions()
 		for i, r := range found {
 			parts := slices.DeleteFunc(api.FromExecution(r), func(x api.Execution) bool { return len(states) > 0 && !slices.Contains(states, x.State) })
@@ -429,7 +410,7 @@ func (a *API) recentExecutions(c *call) error {
 				break
 			}
 		}
-		if req.Before = response.GetMore(); req.Before == 0 || looked+looksAtOnce >= looksInAll {
+		if req.Before = response.GetMore(); req.Before == 0 || scanned+scanPerRequest >= scanPerResponse {
 			break
 		}
 	}
@@ -437,8 +418,8 @@ func (a *API) recentExecutions(c *call) error {
 		c.w.Header().Set(headerMore, strconv.FormatUint(req.Before, 10))
 	}
 	a.explainWaits(c.r.Context(), records, all)
-	a.fillOutputs(all, size)
-	return c.json(200, emptyNotNull(all))
+	a.fillOutputs(all, q.OutputLimit)
+	return c.json(http.StatusOK, emptyNotNull(all))
 }
 
 // recentPage requests a page, and a shorter one if it is too long for a message.
@@ -446,17 +427,17 @@ func (c *call) recentPage(req *orrerypb.ListExecutionsRequest) (*orrerypb.Respon
 	for ; ; req.Limit /= 2 {
 		response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: req}})
 		if err == nil {
-			return response, heeded(req, response)
+			return response, checkFiltersApplied(req, response)
 		}
-		if !tooLongForMember(err) || req.Limit <= 1 {
+		if !exceedsMessageSize(err) || req.Limit <= 1 {
 			return nil, err
 		}
 	}
 }
 
-// heeded checks that the server supports these lists. An older release ignores unknown filters and counts
-// the whole list. Without filters, its answer is still correct.
-func heeded(req *orrerypb.ListExecutionsRequest, response *orrerypb.Response) error {
+// checkFiltersApplied checks that the server applied the filters. An older release ignores them, and is recognized by returning a
+// total. Without filters, its response is still correct.
+func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb.Response) error {
 	found := response.GetExecutions()
 	switch {
 	case response.GetTotal() == 0:
@@ -469,51 +450,36 @@ func heeded(req *orrerypb.ListExecutionsRequest, response *orrerypb.Response) er
 	return nil
 }
 
-// recentRequest reads the parameters. states filters by state; none: all.
-func (c *call) recentRequest() (req *orrerypb.ListExecutionsRequest, states []string, err error) {
-	for _, name := range []string{"_start", "_end", "_sort", "_order"} {
-		if c.text(name) != "" {
-			return nil, nil, orrery.Invalidf("%s and limit: expected only one of them; with limit the newest come first", name)
-		}
+// addRecentFilters adds the filters of a list with a limit to req. It returns the requested states; none: all.
+func (q executionListParams) addRecentFilters(req *orrerypb.ListExecutionsRequest) (states commaList, err error) {
+	given := []bool{q.Start != nil, q.End != nil, q.Sort != "", q.Order != ""}
+	if i := slices.Index(given, true); i >= 0 {
+		return nil, orrery.Invalidf("%s and limit: expected only one of them; with limit the newest come first", []string{"_start", "_end", "_sort", "_order"}[i])
 	}
-	if req, err = c.executionsAsked(); err != nil {
-		return nil, nil, err
-	}
-	req.Looks, req.Member = looksAtOnce, c.text("member")
-	before, err := c.number("before", 0, math.MaxInt)
-	if err != nil {
-		return nil, nil, err
-	}
-	req.Before = uint64(before)
-	req.Open = c.text("state") != ""
-	for state := range words(c.text("state")) {
+	req.Looks, req.Member, req.Before, req.Open = scanPerRequest, q.Member, uint64(q.Before), q.State != ""
+	_ = states.UnmarshalText([]byte(q.State)) // never fails
+	for _, state := range states {
 		outcome, known := executionStates[state]
 		if !known {
-			return nil, nil, orrery.Invalidf("state %q: expected any of queued, running, backoff, cancelling, succeeded, failed, lost, cancelled and skipped", state)
+			return nil, orrery.Invalidf("state %q: expected any of queued, running, backoff, cancelling, succeeded, failed, lost, cancelled and skipped", state)
 		}
 		req.Open = req.Open && outcome == orrery.OutcomeNone
-		req.Outcomes, states = append(req.Outcomes, uint32(outcome)), append(states, state)
+		req.Outcomes = append(req.Outcomes, uint32(outcome))
 	}
-	for cause := range words(c.text("cause")) {
+	for _, cause := range q.Causes {
 		i := slices.Index(causes, cause)
 		if i < 0 {
-			return nil, nil, orrery.Invalidf("cause %q: expected any of %s", cause, strings.Join(causes, ", "))
+			return nil, orrery.Invalidf("cause %q: expected any of %s", cause, strings.Join(causes, ", "))
 		}
 		req.Causes = append(req.Causes, uint32(i)+1)
 	}
-	for reason := range words(c.text("reason")) {
+	for _, reason := range q.Reasons {
 		if !slices.Contains(orrery.Reasons, orrery.Reason(reason)) {
-			return nil, nil, orrery.Invalidf("reason %q: expected any of %s", reason, reasons)
+			return nil, orrery.Invalidf("reason %q: expected any of %s", reason, reasons)
 		}
 		req.Reasons = append(req.Reasons, reason)
 	}
-	req.Real = len(states) == 0 && !c.shown().skipped
-	return req, states, nil
-}
-
-// words splits a comma-separated list.
-func words(text string) func(yield func(string) bool) {
-	return strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ' ' })
+	return states, nil
 }
 
 // reasons lists all reasons for an outcome, for error messages.

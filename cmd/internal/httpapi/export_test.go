@@ -14,9 +14,9 @@ var Document = sync.OnceValue(func() *huma.OpenAPI { return document("test") })
 
 // UnderWay is how many calls are being answered.
 func (a *API) UnderWay() int {
-	a.underWay.mu.Lock()
-	defer a.underWay.mu.Unlock()
-	return len(a.underWay.calls)
+	a.active.mu.Lock()
+	defer a.active.mu.Unlock()
+	return len(a.active.calls)
 }
 
 // Guessers is how many addresses are known for wrong tokens.
@@ -32,7 +32,7 @@ func Noted() map[string]string {
 	noted := map[string]string{}
 	for _, op := range operations {
 		if op.scope > ScopeRead {
-			noted[op.id] = op.noted
+			noted[op.id] = op.auditAction
 		}
 	}
 	return noted
@@ -55,8 +55,8 @@ func Operations() (all []Operation) {
 // AnswerTypes are those of all answers in JSON.
 func AnswerTypes() (all []reflect.Type) {
 	for _, op := range operations {
-		if op.answer != nil {
-			all = append(all, op.answer)
+		if op.response != nil {
+			all = append(all, op.response)
 		}
 	}
 	return all
@@ -64,14 +64,14 @@ func AnswerTypes() (all []reflect.Type) {
 
 // CookieUntil is the cookie of a token that ends then, as a browser sends it that asks at host.
 func (a *API) CookieUntil(t Token, host string, until time.Time) string {
-	cookie := a.sessions.cookie(&http.Request{Host: host}, caller{name: t.Name, token: t.hash, until: until}, inClear)
+	cookie := a.sessions.cookie(&http.Request{Host: host}, caller{name: t.Name, token: t.hash, until: until}, overPlaintext)
 	return cookie.Name + "=" + cookie.Value
 }
 
 // Answering has a handler answer as operations do.
 func Answering(h http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		a := newAnswer(w, r)
+		a := newResponseWriter(w, r)
 		defer a.release()
 		h(a, r)
 		a.end()

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	recentRuns = 20  // recent runs shown with a job
-	runsAtOnce = 100 // jobs per request for their runs, a few milliseconds of work
+	recentRuns     = 20  // recent runs shown with a job
+	runsPerRequest = 100 // jobs per request for their runs, a few milliseconds of work
 )
 
-// runsFor returns the runs that fields of jobs need.
+// runsFor reads the runs of jobs, if any of the fields needs them.
 func (c *call) runsFor(fields api.JobFields, views []*orrerypb.JobView) (map[uint64]*orrerypb.JobRuns, error) {
 	latest := uint32(0)
 	if fields.Has("recent") {
@@ -50,9 +50,9 @@ func uidsOf(views []*orrerypb.JobView) (uids []uint64) {
 func (c *call) runsOf(uids []uint64, latest uint32) (map[uint64]*orrerypb.JobRuns, error) {
 	all := make(map[uint64]*orrerypb.JobRuns, len(uids))
 	for len(uids) > 0 {
-		some := uids[:min(runsAtOnce, len(uids))]
+		some := uids[:min(runsPerRequest, len(uids))]
 		uids = uids[len(some):]
-		response, err := c.askNew(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: some, Latest: latest}}})
+		response, err := c.askUpgraded(&orrerypb.Request{Body: &orrerypb.Request_ListRuns{ListRuns: &orrerypb.ListRunsRequest{Uids: some, Latest: latest}}})
 		if err != nil {
 			return nil, err
 		}
@@ -63,24 +63,24 @@ func (c *call) runsOf(uids []uint64, latest uint32) (map[uint64]*orrerypb.JobRun
 	return all, nil
 }
 
-// mostPause is the longest pause of askNew: it tries for three seconds.
-const mostPause = 1600 * time.Millisecond
+// maxAskDelay is the longest delay between the tries of askNew, which add up to three seconds.
+const maxAskDelay = 1600 * time.Millisecond
 
-// askNew sends a request that servers of an older release do not know. It retries until another server
+// askUpgraded sends a request that servers of an older release do not know. It retries until another server
 // answers or the local state has caught up; if all are too old, the error says so.
-func (c *call) askNew(body *orrerypb.Request) (*orrerypb.Response, error) {
+func (c *call) askUpgraded(body *orrerypb.Request) (*orrerypb.Response, error) {
 	for pause := 50 * time.Millisecond; ; pause *= 2 {
 		response, err := c.ask(body)
 		switch {
 		case orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), "a kind that this member does not know"):
 			return response, err
-		case pause > mostPause:
+		case pause > maxAskDelay:
 			return nil, orrery.Errorf(orrery.Unavailable, "the servers run an older release that does not support this: upgrade the cluster first")
 		}
 		select {
 		case <-time.After(pause):
 		case <-c.r.Context().Done():
-			return nil, errGone
+			return nil, errClientGone
 		}
 	}
 }
@@ -100,15 +100,15 @@ func describeFields(doc *huma.OpenAPI, schemas huma.Registry) {
 	doc.Paths["/v1/jobs/{job}"].Get.Responses["200"].Content["application/json"].Schema = either
 }
 
-// picked returns the jobs that a filter matched when its request was made first: a repeated one must apply to
-// the same jobs, even if the first one deleted them. The state keeps their names with the idempotency key, so
-// any member can repeat the request.
-func (c *call) picked(filter string, find func() ([]string, error)) ([]string, error) {
-	key := c.r.Header.Get(headerKey)
+// stableSelection returns the jobs that a bulk filter matched on the first try of its request: a retry must apply to the same
+// jobs, even if the first try deleted them. The state stores their names under the idempotency key, so any member can
+// serve the retry.
+func (c *call) stableSelection(filter string, find func() ([]string, error)) ([]string, error) {
+	key := c.params.Key
 	if key == "" {
 		return find()
 	}
-	if first, err := c.pickOf(filter); first != nil || err != nil {
+	if first, err := c.storedSelection(filter); first != nil || err != nil {
 		return first, err
 	}
 	status, err := c.api.status(c.r.Context())
@@ -116,45 +116,45 @@ func (c *call) picked(filter string, find func() ([]string, error)) ([]string, e
 		return nil, err
 	}
 	if !store.KnowsLists(status.GetVersion()) {
-		return c.api.picks.of(c.who.name+"/"+key, filter, find)
+		return c.api.selections.get(c.who.name+"/"+key, filter, find)
 	}
 	names, err := find()
 	if err != nil {
 		return nil, err
 	}
-	parts := packed(pick{Filter: filter, Jobs: names})
-	for i := len(parts) - 1; i >= 0; i-- { // the first is written last, and says that all are there
+	parts := packSelection(selection{Filter: filter, Jobs: names})
+	for i := len(parts) - 1; i >= 0; i-- { // the first part is written last, so it proves that all exist
 		request := &orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: &orrerypb.WriteJobsRequest{Memo: parts[i]}}}
-		if err := c.sign(partOfPick(i), request); err != nil {
+		if err := c.addIdentity(selectionKey(i), request); err != nil {
 			return nil, err
 		}
-		response, err := c.api.askToChange(c.r.Context(), request)
+		response, err := c.api.askWrite(c.r.Context(), request)
 		if err != nil {
 			return nil, err
 		}
-		if !bytes.Equal(response.GetAnswer().GetMemo(), parts[i]) { // another member was asked at the same time
-			return c.pickOf(filter)
+		if !bytes.Equal(response.GetAnswer().GetMemo(), parts[i]) { // a concurrent try on another member won
+			return c.storedSelection(filter)
 		}
 	}
 	return names, nil
 }
 
-// pick is what is kept of a filtered request.
-type pick struct {
+// selection is the stored result of a bulk filter.
+type selection struct {
 	Filter string   `json:"filter"`
 	Jobs   []string `json:"jobs"`
 }
 
-// partOfPick distinguishes the parts of a pick from the changes of the request, whose parts begin with a slash
-// and a job's name.
-func partOfPick(i int) string { return fmt.Sprintf("/#%d", i) }
+// selectionKey returns the suffix of the idempotency key for a part of a selection. It cannot collide with those of
+// the request's changes, which are a slash and a job name.
+func selectionKey(i int) string { return fmt.Sprintf("/#%d", i) }
 
-// pickOf returns the jobs of an earlier request with the same idempotency key, or nil if there was none.
-func (c *call) pickOf(filter string) ([]string, error) {
+// storedSelection returns the jobs of an earlier request with the same idempotency key, or nil if there was none.
+func (c *call) storedSelection(filter string) ([]string, error) {
 	var text []byte
 	for i := 0; ; i++ {
 		request := &orrerypb.Request{}
-		if err := c.sign(partOfPick(i), request); err != nil {
+		if err := c.addIdentity(selectionKey(i), request); err != nil {
 			return nil, err
 		}
 		response, err := c.api.askLeader(c.r.Context(), &orrerypb.Request{Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: request.RequestId}}})
@@ -173,7 +173,7 @@ func (c *call) pickOf(filter string) ([]string, error) {
 			break
 		}
 	}
-	var first pick
+	var first selection
 	unpacked, err := io.ReadAll(flate.NewReader(bytes.NewReader(text)))
 	if err == nil {
 		err = json.Unmarshal(unpacked, &first)
@@ -193,13 +193,13 @@ const (
 	innerPart = 1
 )
 
-// maxPart bounds a part, as it takes its place in an entry of the log. The names of 10,000 jobs have a few.
+// maxPart limits a part, which must fit in a log entry. The names of 10,000 jobs need a few parts.
 const maxPart = 16 << 10
 
-// packed returns a pick in parts.
-func packed(p pick) (parts [][]byte) {
+// packSelection compresses a selection and splits it into parts.
+func packSelection(p selection) (parts [][]byte) {
 	var b bytes.Buffer
-	w, _ := flate.NewWriter(&b, flate.BestSpeed) // the level is valid, and a buffer takes all
+	w, _ := flate.NewWriter(&b, flate.BestSpeed) // the level is valid, and writes to a buffer never fail
 	_ = json.NewEncoder(w).Encode(p)
 	_ = w.Close()
 	for rest := b.Bytes(); ; rest = rest[maxPart-1:] {
@@ -210,22 +210,21 @@ func packed(p pick) (parts [][]byte) {
 	}
 }
 
-// recentPicks is what picked has before the state can keep it: the matches of the latest requests, known to this
-// member alone.
-type recentPicks struct {
+// selectionCache caches the latest selections on this member, while the state's version is too old to store them.
+type selectionCache struct {
 	mu     sync.Mutex
-	latest []recentPick
+	latest []cachedSelection
 }
 
-type recentPick struct {
+type cachedSelection struct {
 	key string
-	pick
+	selection
 }
 
-// picksKept covers retries within seconds and limits the cache to a few megabytes.
-const picksKept = 16
+// maxCachedSelections covers retries within seconds and limits the cache to a few megabytes.
+const maxCachedSelections = 16
 
-func (r *recentPicks) of(key, filter string, find func() ([]string, error)) ([]string, error) {
+func (r *selectionCache) get(key, filter string, find func() ([]string, error)) ([]string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, known := range r.latest {
@@ -235,7 +234,7 @@ func (r *recentPicks) of(key, filter string, find func() ([]string, error)) ([]s
 	}
 	names, err := find()
 	if err == nil {
-		r.latest = append(r.latest[max(0, len(r.latest)+1-picksKept):], recentPick{key, pick{filter, names}})
+		r.latest = append(r.latest[max(0, len(r.latest)+1-maxCachedSelections):], cachedSelection{key, selection{filter, names}})
 	}
 	return names, err
 }
@@ -244,15 +243,14 @@ func (r *recentPicks) of(key, filter string, find func() ([]string, error)) ([]s
 // to fit in a message between members.
 const pageSize = 1000
 
-// maxTries limits how often a list that keeps changing is read again.
+// maxTries limits how often a list that changes during paging is read again.
 const maxTries = 5
 
-// collect reads a part of a list page by page. Records that stay in the list are returned exactly once,
-// even if others come and go: each page repeats the last record of the previous one, and if they differ,
-// the list has changed and is read again. After maxTries the result is returned as it is. If ordered is
-// false, each page costs as much as the whole list, so that is requested at once, unless it is too long for
-// a message.
-func collect[T any](p pageOf, ordered bool, id func(T) uint64, fetch fetcher[T]) (all []T, total int, err error) {
+// collect reads a range of a list page by page. Records that stay in the list are returned exactly once, even if
+// others are added or removed: each page repeats the last record of the previous one, and if they differ, the list
+// has changed and is read again. After maxTries the result is returned as it is. If ordered is false, each page costs
+// as much as the whole list, so the list is requested in one piece, unless that is too long for a message.
+func collect[T any](p pageRange, ordered bool, id func(T) uint64, fetch fetcher[T]) (all []T, total int, err error) {
 	size := math.MaxInt32
 	if ordered {
 		size = pageSize
@@ -260,7 +258,7 @@ func collect[T any](p pageOf, ordered bool, id func(T) uint64, fetch fetcher[T])
 	for try := 1; ; try++ {
 		all, total, moved, err := collectOnce(p, size, id, fetch, try == maxTries)
 		switch {
-		case tooLongForMember(err) && size > 1:
+		case exceedsMessageSize(err) && size > 1:
 			size, try = min(size, 2*pageSize)/2, try-1
 		case err != nil || !moved:
 			return all, total, err
@@ -271,20 +269,20 @@ func collect[T any](p pageOf, ordered bool, id func(T) uint64, fetch fetcher[T])
 // fetcher requests a page. limit 0 means no limit. total is the length of the whole list.
 type fetcher[T any] func(start, limit uint64) (page []T, total uint64, err error)
 
-func collectOnce[T any](p pageOf, size int, id func(T) uint64, fetch fetcher[T], whatever bool) (all []T, total int, moved bool, err error) {
+func collectOnce[T any](p pageRange, size int, id func(T) uint64, fetch fetcher[T], lastTry bool) (all []T, total int, moved bool, err error) {
 	seen := map[uint64]bool{}
 	wanted := p.end - p.start
 	for next := p.start; ; {
 		overlap := min(1, len(all))
 		limit := min(size, p.end-next) + overlap
 		got, found, err := fetch(uint64(next-overlap), wireLimit(max(limit, 1))) // at least one, to get the total
-		shrunk := overlap == 1 && orrery.CodeOf(err) == orrery.Invalid && !tooLongForMember(err)
+		shrunk := overlap == 1 && orrery.CodeOf(err) == orrery.Invalid && !exceedsMessageSize(err)
 		switch {
 		case err != nil && !shrunk:
 			return nil, 0, false, err
-		case shrunk && whatever:
+		case shrunk && lastTry:
 			return all, total, false, nil
-		case !whatever && overlap == 1 && (len(got) == 0 || id(got[0]) != id(all[len(all)-1])):
+		case !lastTry && overlap == 1 && (len(got) == 0 || id(got[0]) != id(all[len(all)-1])):
 			return nil, 0, true, nil
 		}
 		for _, record := range got {
@@ -308,8 +306,8 @@ func wireLimit(n int) uint64 {
 	return uint64(n)
 }
 
-// tooLongForMember reports whether the Gateway refused an answer that is too long for a message.
-func tooLongForMember(err error) bool {
+// exceedsMessageSize reports whether the Gateway refused an answer that is too long for a message.
+func exceedsMessageSize(err error) bool {
 	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), "longer than a message between members")
 }
 
@@ -328,13 +326,13 @@ func (c *call) view() func(*orrerypb.JobView) api.Job {
 	return api.FromViewRedacted
 }
 
-// encoder returns how the caller wants each of the jobs in JSON: as a whole, or only some fields.
-func (c *call) encoder(views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
+// encoder returns a function that encodes any of views: completely or, if names is set, only those fields.
+func (c *call) encoder(names *string, views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
 	view := c.view()
-	if !c.r.URL.Query().Has("fields") {
+	if names == nil {
 		return func(b []byte, v *orrerypb.JobView) []byte { j := view(v); return j.AppendJSON(b) }, nil
 	}
-	fields, err := api.ParseJobFields(c.text("fields"))
+	fields, err := api.ParseJobFields(*names)
 	if err != nil {
 		return nil, err
 	}
@@ -348,16 +346,16 @@ func (c *call) encoder(views []*orrerypb.JobView) (func(b []byte, v *orrerypb.Jo
 	}, err
 }
 
-// jobTexts encodes jobs in pieces, while further ones are read. The zero value needs only encode.
-type jobTexts struct {
+// listEncoder encodes pages of jobs concurrently, while further pages are read. Only encode must be set.
+type listEncoder struct {
 	encode func([]byte, *orrerypb.JobView) []byte
-	views  []*orrerypb.JobView // in pieces
+	views  []*orrerypb.JobView // the jobs in pieces
 	pieces []*[]byte
 	work   sync.WaitGroup
 }
 
-// add starts to encode a page, which may begin with the last job of the one before.
-func (t *jobTexts) add(page []*orrerypb.JobView) {
+// add starts to encode a page, which may repeat the last job of the previous one.
+func (t *listEncoder) add(page []*orrerypb.JobView) {
 	if n := len(t.views); n > 0 && len(page) > 0 && page[0].GetState().GetUid() == t.views[n-1].GetState().GetUid() {
 		page = page[1:]
 	}
@@ -375,9 +373,9 @@ func (t *jobTexts) add(page []*orrerypb.JobView) {
 	})
 }
 
-// list returns the JSON list of views in pieces, as a long one is not copied together. It encodes them all
-// if they are not those that were added, for example because the list changed while it was read.
-func (t *jobTexts) list(views []*orrerypb.JobView) [][]byte {
+// list returns the JSON list of views in pieces, to avoid copying a long one. If views differs from the pages that
+// were added, for example because the list changed while it was read, it encodes them again.
+func (t *listEncoder) list(views []*orrerypb.JobView) [][]byte {
 	if !slices.Equal(t.views, views) {
 		t.views, t.pieces = nil, nil
 		for page := range slices.Chunk(views, pageSize) {

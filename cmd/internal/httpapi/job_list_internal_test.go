@@ -58,7 +58,7 @@ func TestPagesOfAListThatMoves(t *testing.T) {
 			}
 			return page, total, nil
 		}
-		all, _, err := collect(pageOf{end: math.MaxInt}, ordered, func(n uint64) uint64 { return n }, fetch)
+		all, _, err := collect(pageRange{end: math.MaxInt}, ordered, func(n uint64) uint64 { return n }, fetch)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,17 +76,17 @@ func TestPagesOfAListThatMoves(t *testing.T) {
 // TestAListThatRestsIsReadOnce, in as few pages as it has.
 func TestAListThatRestsIsReadOnce(t *testing.T) {
 	for length, want := range map[int]int{0: 1, pageSize: 1, pageSize + 1: 2, 2*pageSize + 1: 3} {
-		asked := 0
-		all, total, err := collect(pageOf{end: math.MaxInt}, true, func(n uint64) uint64 { return n }, func(start, limit uint64) ([]uint64, uint64, error) {
-			asked++
+		request := 0
+		all, total, err := collect(pageRange{end: math.MaxInt}, true, func(n uint64) uint64 { return n }, func(start, limit uint64) ([]uint64, uint64, error) {
+			request++
 			var page []uint64
 			for n := start; n < min(start+limit, uint64(length)); n++ {
 				page = append(page, n)
 			}
 			return page, uint64(length), nil
 		})
-		if err != nil || len(all) != length || total != length || asked != want {
-			t.Errorf("%d of %d and %d, %v, in %d requests, want %d", len(all), total, length, err, asked, want)
+		if err != nil || len(all) != length || total != length || request != want {
+			t.Errorf("%d of %d and %d, %v, in %d requests, want %d", len(all), total, length, err, request, want)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestAListThatRestsIsReadOnce(t *testing.T) {
 // TestAListThatShrinksToItsPage is read again, though nothing comes behind the page.
 func TestAListThatShrinksToItsPage(t *testing.T) {
 	length := uint64(pageSize + 1)
-	all, _, err := collect(pageOf{end: math.MaxInt}, true, func(n uint64) uint64 { return n }, func(start, limit uint64) (page []uint64, total uint64, err error) {
+	all, _, err := collect(pageRange{end: math.MaxInt}, true, func(n uint64) uint64 { return n }, func(start, limit uint64) (page []uint64, total uint64, err error) {
 		for n := start; n < min(start+limit, length); n++ {
 			page = append(page, n)
 		}
@@ -108,9 +108,9 @@ func TestAListThatShrinksToItsPage(t *testing.T) {
 
 // TestManyMistakesAreCounted, of which only some are told.
 func TestManyMistakesAreCounted(t *testing.T) {
-	for n, want := range map[int]string{1: "x", maxLines + 1: "x", maxLines + 2: "and 2 more"} {
-		text := strings.Split(lines(slices.Repeat([]error{errors.New("x")}, n)), "\n")
-		if len(text) != min(n, maxLines+1) || text[len(text)-1] != want {
+	for n, want := range map[int]string{1: "x", maxListedErrors + 1: "x", maxListedErrors + 2: "and 2 more"} {
+		text := strings.Split(joinErrors(slices.Repeat([]error{errors.New("x")}, n)), "\n")
+		if len(text) != min(n, maxListedErrors+1) || text[len(text)-1] != want {
 			t.Errorf("%d mistakes are %d lines, the last is %s, want %s", n, len(text), text[len(text)-1], want)
 		}
 	}
@@ -119,13 +119,13 @@ func TestManyMistakesAreCounted(t *testing.T) {
 // TestADigestHasItsBounds: of more executions is told that there are more.
 func TestADigestHasItsBounds(t *testing.T) {
 	c := newChanges()
-	for n := range mostNoted + 1 {
+	for n := range maxTrackedExecutions + 1 {
 		if c.more {
 			t.Fatalf("%d are too many", n)
 		}
-		c.stand(api.ExecutionDigest{Execution: fmt.Sprint(n)})
+		c.setState(api.ExecutionDigest{Execution: fmt.Sprint(n)})
 	}
-	if !c.more || len(c.executions) != mostNoted {
+	if !c.more || len(c.executions) != maxTrackedExecutions {
 		t.Errorf("%d are noted, more: %t", len(c.executions), c.more)
 	}
 }
@@ -140,12 +140,12 @@ func TestDigestsAreJoined(t *testing.T) {
 			t.Errorf("of %+v and %+v follows %+v", c[0], c[1], all)
 		}
 	}
-	for n, more := range map[int]bool{mostTold: false, mostTold + 1: true} {
+	for n, more := range map[int]bool{maxDigestItems: false, maxDigestItems + 1: true} {
 		all := newChanges()
 		for i := range n {
 			all.write(fmt.Sprint(i))
 		}
-		if d := all.digest(""); d.More != more || len(d.Jobs) != mostTold {
+		if d := all.digest(""); d.More != more || len(d.Jobs) != maxDigestItems {
 			t.Errorf("of %d jobs %d are told, and more: %t", n, len(d.Jobs), d.More)
 		}
 	}
@@ -154,7 +154,7 @@ func TestDigestsAreJoined(t *testing.T) {
 // TestWhatIsSharedGrowsOld: it is found out again, and only then.
 func TestWhatIsSharedGrowsOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newShared[int]()
+		s := newCached[int]()
 		n := 0
 		for _, want := range []int{1, 1, 2, 2} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -162,7 +162,7 @@ func TestWhatIsSharedGrowsOld(t *testing.T) {
 				t.Errorf("%d, %v, want %d", got, err, want)
 			}
 			cancel()
-			time.Sleep(overviewAge/2 + 1)
+			time.Sleep(overviewMaxAge/2 + 1)
 		}
 	})
 }

@@ -18,63 +18,66 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
+type writeJobParams struct {
+	Run bool `query:"runoncreate" doc:"also run the job immediately"`
+}
+
 // writeJob creates or replaces a job: POST, PATCH and PUT are equivalent, as in Dkron. The name in the body
-// wins over that in the path, so writing a job back to its path under another name copies it.
-func (a *API) writeJob(c *call) error {
+// overrides that in the path, so writing a job back to its path under another name copies it.
+func (a *API) writeJob(c *call, q writeJobParams) error {
 	status, err := a.recentStatus(c.r.Context())
 	if err != nil {
 		return err
 	}
-	if onePause(status) {
+	if legacyPause(status) {
 		return errWritesPaused
 	}
 	job, tally, source, err := c.jobOfBody(wire.ToConfig(status.GetConfig()))
 	if err != nil {
 		return err
 	}
-	asked, err := c.condition(job.Name)
+	cond, err := c.condition(job.Name)
 	if err != nil {
 		return err
 	}
-	if knows := knowsAllOf(job, tally); !knows(status.GetVersion()) {
-		a.raised(c.r.Context(), knows)
+	if knows := canStore(job, tally); !knows(status.GetVersion()) {
+		a.awaitVersion(c.r.Context(), knows)
 	}
-	run := c.has("runoncreate")
-	put := &orrerypb.PutJobRequest{Job: wire.FromJob(job), CheckVersion: asked.version, RunOnCreate: run, Tally: tally}
-	done, err := c.change("", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: put}})
+	put := &orrerypb.PutJobRequest{Job: wire.FromJob(job), CheckVersion: cond.version, RunOnCreate: q.Run, Tally: tally}
+	done, err := c.submit("", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: put}})
 	if orrery.CodeOf(err) == orrery.Invalid {
 		err = invalidJob(err, []api.Mistake{source.Mistake(job.Name, err)})
 	}
 	if err != nil {
-		return asked.refuse(err)
+		return cond.explainConflict(err)
 	}
-	if run && done.GetAnswer().GetExecution() == 0 { // the Gateway only runs new jobs, Dkron also existing ones
-		ran, err := c.change("/update/run", runRequest(job.Name))
+	if q.Run && done.GetAnswer().GetExecution() == 0 { // the Gateway only runs new jobs, Dkron also existing ones
+		ran, err := c.submit("/update/run", runRequest(job.Name))
 		switch {
 		case err == nil:
 			done = ran
-		case job.Disabled && orrery.CodeOf(err) == orrery.NotFound: // it is written, and by Dkron's rules does not run
-			c.warnOf(job.Name, err.Error())
+		case job.Disabled && orrery.CodeOf(err) == orrery.NotFound: // the write succeeded; Dkron does not run a disabled job
+			c.warnAboutJob(job.Name, err.Error())
 		default:
 			return err
 		}
 	}
-	c.made(done.GetAnswer())
+	c.setResultHeaders(done.GetAnswer())
 	c.w.Header().Set("Location", "/v1/jobs/"+url.PathEscape(job.Name))
-	return c.showAfter(http.StatusCreated, done, put.Job)
+	return c.showWritten(http.StatusCreated, done, put.Job)
 }
 
-// broughtBy returns the counters that a new job keeps from Dkron, or nil. A job as this cluster shows it has a
-// version: a copy of that begins anew.
-func broughtBy(j *api.Job) *orrerypb.Tally {
+// importedTally returns the counters that a job imported from Dkron keeps, or nil. A job with a version comes from
+// Orrery, and its copy starts at zero.
+func importedTally(j *api.Job) *orrerypb.Tally {
 	if j.Version != 0 {
 		return nil
 	}
 	return tallyOf(j)
 }
 
-// jobOfBody reads and validates the job in a request and returns it with its counters and its position in the
-// body. It first uses cached settings; if they make the job invalid, it tries again with the current ones.
+// jobOfBody decodes and validates the job in the body, and returns it with its counters and its source. If the job
+// is invalid under cfg, which may be cached, it tries again with the current settings.
 func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrerypb.Tally, source definition.Source, err error) {
 	body, err := c.body()
 	if err != nil {
@@ -82,41 +85,41 @@ func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrer
 	}
 	read, unknown, err := c.decodeJob(body)
 	if err != nil {
-		return job, nil, source, unreadable(err)
+		return job, nil, source, parseError(err)
 	}
 	j, source := &read.Job, read.Source
 	path := c.r.PathValue("job")
 	j.Name = cmp.Or(j.Name, path)
 	if read.Errors != nil {
-		return job, nil, source, unreadable(read.Errors[0], mistakesOf(read, read.Errors)...)
+		return job, nil, source, parseError(read.Errors[0], mistakesOf(read, read.Errors)...)
 	}
 	if len(unknown) > 0 {
 		c.warn("ignored unknown fields: " + strings.Join(unknown, ", "))
 	} else {
-		for _, text := range ignored(read) {
-			c.warnOf(j.Name, text)
+		for _, text := range textWarnings(read) {
+			c.warnAboutJob(j.Name, text)
 		}
 	}
-	if job, err = c.api.words(c, j, cfg); err != nil {
+	if job, err = c.api.validateAndWarn(c, j, cfg); err != nil {
 		status, failed := c.api.status(c.r.Context())
 		if failed != nil {
 			return job, nil, source, failed
 		}
 		cfg = wire.ToConfig(status.GetConfig())
-		job, err = c.api.words(c, j, cfg)
+		job, err = c.api.validateAndWarn(c, j, cfg)
 	}
 	if err != nil {
 		return job, nil, source, invalidJob(err, mistakesOf(read, c.api.problemsOf(j, cfg, err)))
 	}
 	if path != "" && path != job.Name {
-		c.warnOf(job.Name, "created as a copy: job "+path+", named in the path, is unchanged")
+		c.warnAboutJob(job.Name, "created as a copy: job "+path+", named in the path, is unchanged")
 	}
-	keepAsSent(body, &job)
-	return job, broughtBy(j), source, nil
+	keepEmptyConcurrency(body, &job)
+	return job, importedTally(j), source, nil
 }
 
-// keepAsSent preserves an explicit concurrency of "": Terraform compares it.
-func keepAsSent(body []byte, job *orrery.Job) {
+// keepEmptyConcurrency preserves an explicit concurrency of "": Terraform compares it.
+func keepEmptyConcurrency(body []byte, job *orrery.Job) {
 	if !bytes.Contains(bytes.ToLower(body), []byte("concurrency")) {
 		return
 	}
@@ -126,12 +129,11 @@ func keepAsSent(body []byte, job *orrery.Job) {
 	}
 }
 
-// Job definitions arrive as JSON from programs and as YAML from people. All mistakes are reported at once:
-// as text for all clients, and with positions for those that accept problems.
+// All errors of a job are reported together: as text for every client, and with positions for clients that accept
+// problem responses.
 
-// unreadable refuses a body that cannot be read. all lists the mistakes; if it is empty, err is the only
-// one.
-func unreadable(err error, all ...api.Mistake) error {
+// parseError rejects a body that cannot be decoded. all lists the mistakes; if it is empty, err is the only one.
+func parseError(err error, all ...api.Mistake) error {
 	if all == nil {
 		m := api.Mistake{Message: err.Error()}
 		var located *text.Error
@@ -140,21 +142,21 @@ func unreadable(err error, all ...api.Mistake) error {
 		}
 		all = []api.Mistake{m}
 	}
-	return &refusal{cause: orrery.Invalidf("Unable to parse payload: %v", err), status: http.StatusBadRequest, mistakes: all}
+	return &httpError{cause: orrery.Invalidf("Unable to parse payload: %v", err), status: http.StatusBadRequest, mistakes: all}
 }
 
-// invalidJob refuses a job that can never work.
+// invalidJob rejects a job that fails validation.
 func invalidJob(err error, all []api.Mistake) error {
-	return &refusal{cause: orrery.Invalidf("Job validation failed: %v", err), status: http.StatusBadRequest, mistakes: all}
+	return &httpError{cause: orrery.Invalidf("Job validation failed: %v", err), status: http.StatusBadRequest, mistakes: all}
 }
 
-// invalidJobs refuses a list with jobs that can never work.
+// invalidJobs rejects a list with jobs that fail validation.
 func invalidJobs(all []api.Mistake) error {
-	return invalidJob(errors.New(lines(texts(all))), all[:min(len(all), maxLines)])
+	return invalidJob(errors.New(joinErrors(mistakeLines(all))), all[:min(len(all), maxListedErrors)])
 }
 
-// texts formats mistakes for clients that do not accept problems: one line each, with the name of the job.
-func texts(all []api.Mistake) []error {
+// mistakeLines formats mistakes for clients that do not accept problems: one line each, with the name of the job.
+func mistakeLines(all []api.Mistake) []error {
 	errs := make([]error, len(all))
 	for i, m := range all {
 		errs[i] = fmt.Errorf("job %q: %s", m.Job, m.Message)
@@ -173,7 +175,7 @@ func mistakesOf(read *definition.Definition, errs []error) []api.Mistake {
 	return all
 }
 
-// problemsOf returns all mistakes in a job that was refused with err.
+// problemsOf returns all errors of a job that was rejected with err.
 func (a *API) problemsOf(j *api.Job, cfg orrery.ClusterConfig, err error) []error {
 	all := j.Problems(cfg)
 	if all == nil {
@@ -187,8 +189,8 @@ func (a *API) problemsOf(j *api.Job, cfg orrery.ClusterConfig, err error) []erro
 	return all
 }
 
-// ignored returns warnings about unknown fields, with their positions, and about the text.
-func ignored(read *definition.Definition) (all []string) {
+// textWarnings returns warnings about unknown fields, with their positions, and about the job's text.
+func textWarnings(read *definition.Definition) (all []string) {
 	for _, err := range read.Unknown {
 		all = append(all, "ignored: "+err.Error())
 	}
@@ -200,7 +202,7 @@ func (c *call) decodeJobs(body []byte, take func(*definition.Definition) error) 
 	if !definition.IsYAML(c.r.Header.Get("Content-Type"), body) {
 		return definition.DecodeJobs(body, take)
 	}
-	done, err := c.beginYAML(body)
+	done, err := c.acquireYAMLParser(body)
 	if err != nil {
 		return d, nil, err
 	}
@@ -211,7 +213,7 @@ func (c *call) decodeJobs(body []byte, take func(*definition.Definition) error) 
 func (c *call) decodeJob(body []byte) (read *definition.Definition, unknown []string, err error) {
 	isYAML := definition.IsYAML(c.r.Header.Get("Content-Type"), body)
 	if isYAML {
-		done, err := c.beginYAML(body)
+		done, err := c.acquireYAMLParser(body)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -223,10 +225,10 @@ func (c *call) decodeJob(body []byte) (read *definition.Definition, unknown []st
 // maxYAMLValues limits the values in a YAML body, which take up to 700 bytes each once they are parsed.
 const maxYAMLValues = 200_000
 
-// beginYAML waits for its turn, since parsed YAML takes a hundred times the memory of its text.
-func (c *call) beginYAML(body []byte) (done func(), err error) {
-	if most := c.api.opts.MaxBody; int64(len(body)) > most {
-		return nil, orrery.Invalidf("%d bytes of YAML: expected at most %d; JSON, which orrery job apply sends, may be larger", len(body), most)
+// acquireYAMLParser limits the size and concurrency of YAML parsing, which takes a hundred times the memory of the text.
+func (c *call) acquireYAMLParser(body []byte) (done func(), err error) {
+	if limit := c.api.opts.MaxBody; int64(len(body)) > limit {
+		return nil, orrery.Invalidf("%d bytes of YAML: expected at most %d; JSON, which orrery job apply sends, may be larger", len(body), limit)
 	}
 	values := 0
 	for _, begins := range []string{"\n", ",", "[", "{", "- ", "? "} { // an estimate: only the parser knows what is quoted
@@ -235,5 +237,5 @@ func (c *call) beginYAML(body []byte) (done func(), err error) {
 	if values > maxYAMLValues {
 		return nil, orrery.Invalidf("%d lines and list items of YAML: expected at most %d; JSON, which orrery job apply sends, may have more", values, maxYAMLValues)
 	}
-	return c.api.yamls.leave, c.api.yamls.wait(c.r.Context())
+	return c.api.yamlParsers.release, c.api.yamlParsers.acquire(c.r.Context())
 }

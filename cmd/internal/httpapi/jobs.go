@@ -29,13 +29,13 @@ func statusRequest() *orrerypb.Request {
 // job reads a job.
 func (c *call) job(name string) (*orrerypb.JobView, error) {
 	view, response, err := c.api.readJob(c.r.Context(), name)
-	c.index(response.GetIndex())
+	c.setIndex(response.GetIndex())
 	return view, err
 }
 
-// toChange reads a job that is about to be changed. If this member does not know the job, it asks the
+// jobForWrite reads a job that is about to be changed. If this member does not know the job, it asks the
 // leader, whose state may be newer.
-func (c *call) toChange(name string) (*orrerypb.JobView, error) {
+func (c *call) jobForWrite(name string) (*orrerypb.JobView, error) {
 	view, err := c.job(name)
 	if orrery.CodeOf(err) == orrery.NotFound {
 		view, _, err = jobOf(c.api.askLeader(c.r.Context(), getRequest(name)))
@@ -63,9 +63,9 @@ func jobOf(response *orrerypb.Response, err error) (*orrerypb.JobView, *orrerypb
 	return response.GetJobs()[0], response, nil
 }
 
-// jobAfter reads a job again after a write by this call. The write has succeeded in any case: a job deleted
+// rereadJob reads a job again after a write by this call. The write has succeeded in any case: a job deleted
 // since is returned as known, and if the state is unavailable the error is Unknown.
-func (c *call) jobAfter(known *orrerypb.JobView) (*orrerypb.JobView, error) {
+func (c *call) rereadJob(known *orrerypb.JobView) (*orrerypb.JobView, error) {
 	name := known.GetState().GetName()
 	view, _, err := c.api.readJob(c.r.Context(), name)
 	switch {
@@ -77,20 +77,20 @@ func (c *call) jobAfter(known *orrerypb.JobView) (*orrerypb.JobView, error) {
 	return view, nil
 }
 
-// showAfter responds to a write with the job after it. job is the written definition.
-func (c *call) showAfter(status int, done *orrerypb.Response, job *orrerypb.Job) error {
+// showWritten responds to a write with the job after it. job is the written definition.
+func (c *call) showWritten(status int, done *orrerypb.Response, job *orrerypb.Job) error {
 	if jobs := done.GetJobs(); len(jobs) > 0 {
 		return c.showJob(status, jobs[0])
 	}
-	view, err := c.jobAfter(written(job, done.GetAnswer())) // it was deleted again, or the leader runs an older release
+	view, err := c.rereadJob(writtenView(job, done.GetAnswer())) // it was deleted again, or the leader runs an older release
 	if err != nil {
 		return err
 	}
 	return c.showJob(status, view)
 }
 
-// written returns the job as far as the write alone determines it.
-func written(job *orrerypb.Job, a *orrerypb.Answer) *orrerypb.JobView {
+// writtenView returns a view of a job with only what the write itself determines.
+func writtenView(job *orrerypb.Job, a *orrerypb.Answer) *orrerypb.JobView {
 	return &orrerypb.JobView{
 		Record: &orrerypb.JobRecord{Version: a.GetVersion(), Job: job},
 		State:  &orrerypb.JobState{Name: job.GetName(), Version: a.GetVersion(), Disabled: job.GetDisabled()},
@@ -108,26 +108,51 @@ func versionTag(v *orrerypb.JobView) string {
 	return strconv.Quote(strconv.FormatUint(v.GetState().GetVersion(), 10))
 }
 
-func (a *API) listJobs(c *call) error {
-	req, p, err := c.listJobsRequest()
+// jobFilter selects jobs, in a list or in a bulk action.
+type jobFilter struct {
+	Search   string            `query:"search" doc:"part of the name, display name, owner or command, ignoring case"`
+	Name     string            `query:"q" doc:"part of the name or display name"`
+	Owner    string            `query:"owner"`
+	Executor string            `query:"executor"`
+	Running  bool              `query:"running" doc:"only jobs with a running execution"`
+	Status   string            `query:"status" values:"success,failed,partially_failed,cancelled,untriggered,unplaced" doc:"outcome of the last execution; unplaced: no member was found for the latest due time"`
+	Disabled string            `query:"disabled" enum:"true,false"`
+	Metadata map[string]string `query:"metadata" doc:"required value of this metadata key"`
+	Labels   map[string]string `query:"labels" doc:"required value of this label"`
+}
+
+type fieldsParams struct {
+	Fields *string `query:"fields" doc:"comma-separated fields to return: any field of a job, recent (latest runs), running and waiting (numbers of executions), failing (the current streak of failures) and command (what it runs, in one line)"`
+}
+
+type jobListParams struct {
+	jobFilter
+	fieldsParams
+	Sort string `query:"_sort" values:"id,name,displayname,display_name,schedule,owner,success_count,error_count,last_success,last_error,last_run,next"`
+	listParams
+}
+
+func (a *API) listJobs(c *call, q jobListParams) error {
+	req, err := c.listJobsRequest(q.jobFilter)
 	if err != nil {
 		return err
 	}
-	var texts jobTexts
+	req.Sort, req.Descending = cmp.Or(dkronSortFields[q.Sort], q.Sort), q.descending("ASC")
+	var texts listEncoder
 	defer texts.work.Wait() // also after an error: nothing outlives the request
 	read := texts.add
-	if c.r.URL.Query().Has("fields") { // some are of runs, which are asked for when all jobs are known
+	if q.Fields != nil { // some fields need the runs, which are read once all jobs are known
 		read = nil
 	}
-	if texts.encode, err = c.encoder(nil); err != nil { // the fields are wrong
+	if texts.encode, err = c.encoder(q.Fields, nil); err != nil { // invalid fields
 		return err
 	}
-	views, total, err := c.findJobs(req, p, read)
+	views, total, err := c.findJobs(req, q.page(), read)
 	if err != nil {
 		return err
 	}
 	if read == nil {
-		if texts.encode, err = c.encoder(views); err != nil {
+		if texts.encode, err = c.encoder(q.Fields, views); err != nil {
 			return err
 		}
 	}
@@ -135,13 +160,13 @@ func (a *API) listJobs(c *call) error {
 	return c.jsonText(http.StatusOK, texts.list(views)...)
 }
 
-// findJobs reads a part of a list. It passes each page to read, unless that is nil, before it fetches the next.
-func (c *call) findJobs(req *orrerypb.ListJobsRequest, p pageOf, read func([]*orrerypb.JobView)) ([]*orrerypb.JobView, int, error) {
+// findJobs reads a range of a list. Unless read is nil, it gets each page before the next is fetched.
+func (c *call) findJobs(req *orrerypb.ListJobsRequest, p pageRange, read func([]*orrerypb.JobView)) ([]*orrerypb.JobView, int, error) {
 	return collect(p, req.Sort == "" || req.Sort == "name",
 		func(v *orrerypb.JobView) uint64 { return v.GetState().GetUid() },
 		func(start, limit uint64) ([]*orrerypb.JobView, uint64, error) {
-			response, err := c.askNew(pageOfJobs(req, start, limit))
-			c.index(response.GetIndex())
+			response, err := c.askUpgraded(pageOfJobs(req, start, limit))
+			c.setIndex(response.GetIndex())
 			if read != nil {
 				read(response.GetJobs())
 			}
@@ -149,8 +174,8 @@ func (c *call) findJobs(req *orrerypb.ListJobsRequest, p pageOf, read func([]*or
 		})
 }
 
-// pageOfJobs copies a request, since the Gateway keeps those that it gets. It encodes filters that older
-// releases would ignore in a way that makes them refuse the request.
+// pageOfJobs returns the request for a page. It copies r, since the Gateway retains requests. Filters that older
+// releases would ignore use a request type that those releases reject.
 func pageOfJobs(r *orrerypb.ListJobsRequest, start, limit uint64) *orrerypb.Request {
 	page := proto.CloneOf(r)
 	page.Start, page.Limit = start, limit
@@ -160,48 +185,37 @@ func pageOfJobs(r *orrerypb.ListJobsRequest, start, limit uint64) *orrerypb.Requ
 	return &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: page}}
 }
 
-// sortWords maps Dkron's sort fields to ours.
-var sortWords = map[string]string{"id": "name", "displayname": "display_name"}
+// dkronSortFields maps Dkron's sort fields to ours.
+var dkronSortFields = map[string]string{"id": "name", "displayname": "display_name"}
 
-func (c *call) listJobsRequest() (*orrerypb.ListJobsRequest, pageOf, error) {
-	p, err := c.page()
-	if err != nil {
-		return nil, p, err
-	}
-	descending, err := c.order("ASC")
-	if err != nil {
-		return nil, p, err
-	}
+// Values of [orrerypb.ListJobsRequest].Disabled.
+const (
+	onlyDisabled = 1
+	onlyEnabled  = 2
+)
+
+func (c *call) listJobsRequest(f jobFilter) (*orrerypb.ListJobsRequest, error) {
 	req := &orrerypb.ListJobsRequest{
-		Query: c.text("q"), Metadata: c.mapped("metadata"), Labels: c.mapped("labels"),
-		Search: strings.TrimSpace(c.text("search")), Masked: !c.seesSecrets(), Owner: c.text("owner"), Executor: c.text("executor"), Running: c.has("running"),
-		Status: c.text("status"), Sort: cmp.Or(sortWords[c.text("_sort")], c.text("_sort")), Descending: descending,
+		Query: f.Name, Metadata: f.Metadata, Labels: f.Labels, Search: strings.TrimSpace(f.Search), Masked: !c.seesSecrets(),
+		Owner: f.Owner, Executor: f.Executor, Running: f.Running, Status: f.Status,
+		Disabled: map[string]uint32{"true": onlyDisabled, "false": onlyEnabled}[f.Disabled],
 	}
 	for _, notes := range []map[string]string{req.Metadata, req.Labels} {
 		for name := range notes {
 			if !c.seesSecrets() && orrery.LooksSecret(name) {
-				return nil, p, denied(http.StatusForbidden, "%q may be a secret: filtering by it needs scope %s", name, ScopeWrite)
+				return nil, statusError(http.StatusForbidden, "%q may be a secret: filtering by it needs scope %s", name, ScopeWrite)
 			}
 		}
 	}
-	switch c.text("disabled") {
-	case "":
-	case "true":
-		req.Disabled = 1
-	case "false":
-		req.Disabled = 2
-	default:
-		return nil, p, orrery.Invalidf("disabled %q: expected true or false", c.text("disabled"))
-	}
-	return req, p, nil
+	return req, nil
 }
 
-func (a *API) getJob(c *call) error {
+func (a *API) getJob(c *call, q fieldsParams) error {
 	view, err := c.job(c.r.PathValue("job"))
 	if err != nil {
 		return err
 	}
-	encode, err := c.encoder([]*orrerypb.JobView{view})
+	encode, err := c.encoder(q.Fields, []*orrerypb.JobView{view})
 	if err != nil {
 		return err
 	}
@@ -209,19 +223,19 @@ func (a *API) getJob(c *call) error {
 	return c.jsonText(http.StatusOK, encode(nil, view))
 }
 
-// words converts and validates a job. It adds warnings to the response.
-func (a *API) words(c *call, j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, error) {
-	job, warnings, err := a.judge(j, cfg)
+// validateAndWarn is validateJob that adds the warnings to the response.
+func (a *API) validateAndWarn(c *call, j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, error) {
+	job, warnings, err := a.validateJob(j, cfg)
 	for _, text := range warnings {
-		c.warnOf(job.Name, text)
+		c.warnAboutJob(job.Name, text)
 	}
 	return job, err
 }
 
-// maxWarnings limits the response headers: clients and proxies accept only some kilobytes.
+// maxWarnings limits the number of Warning headers: clients and proxies accept only a few kilobytes.
 const maxWarnings = 8
 
-func (c *call) warnOf(job, text string) {
+func (c *call) warnAboutJob(job, text string) {
 	switch given := len(c.w.Header()["Warning"]); {
 	case given < maxWarnings:
 		c.warn("job " + job + ": " + text)
@@ -230,11 +244,11 @@ func (c *call) warnOf(job, text string) {
 	}
 }
 
-// judge checks a job before it is written. It returns the converted job, warnings about valid but probably
+// validateJob converts a job and checks it against the cluster. It returns warnings about valid but probably
 // unintended settings, and an error if the job can never work.
-func (a *API) judge(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
+func (a *API) validateJob(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warnings []string, err error) {
 	if job, err = j.ToDomain(cfg); err != nil {
-		if job, warnings, err = a.asEdit(j, job, cfg, err); err != nil {
+		if job, warnings, err = a.validateAsEdit(j, job, cfg, err); err != nil {
 			return job, nil, err
 		}
 	}
@@ -252,19 +266,19 @@ func (a *API) judge(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job, warni
 	return job, append(warnings, j.Warnings(job, cfg, time.Now())...), nil
 }
 
-// asEdit accepts a job that was refused only for what its stored version has too, and warns of that.
-func (a *API) asEdit(j *api.Job, refused orrery.Job, cfg orrery.ClusterConfig, refusal error) (job orrery.Job, warnings []string, err error) {
-	if _, err := j.ToDomainAsEdit(refused, cfg); err != nil {
-		return job, nil, refusal // no stored job would excuse it, so none is read
+// validateAsEdit accepts a rejected job, with a warning, if its stored version has the same invalid values.
+func (a *API) validateAsEdit(j *api.Job, rejected orrery.Job, cfg orrery.ClusterConfig, rejection error) (job orrery.Job, warnings []string, err error) {
+	if _, err := j.ToDomainAsEdit(rejected, cfg); err != nil {
+		return job, nil, rejection // no stored version could make it valid, so none is read
 	}
 	view, _, err := a.readJob(context.Background(), j.Name)
 	if err != nil {
-		return job, nil, refusal
+		return job, nil, rejection
 	}
 	if job, err = j.ToDomainAsEdit(wire.ToJob(view.GetRecord().GetJob()), cfg); err != nil {
 		return job, nil, err
 	}
-	return job, []string{"kept as stored, but refused in new jobs: " + refusal.Error()}, nil
+	return job, []string{"kept as stored, but refused in new jobs: " + rejection.Error()}, nil
 }
 
 // shortfall returns why no alive member matches the job's tags, or "" if one does. checkExecutor covers
@@ -280,8 +294,8 @@ func (a *API) shortfall(job orrery.Job, cfg orrery.ClusterConfig) string {
 	return p.Shortfall(members)
 }
 
-// checkExecutor reports whether an alive member offers an executor. It refuses unknown executors that no
-// member offers; known ones may be used before a member offers them.
+// checkExecutor reports whether an alive member offers an executor. An executor that no member offers is an
+// error, unless it is built in.
 func (a *API) checkExecutor(name string) (offered bool, err error) {
 	var known []string
 	for _, set := range orrery.ExecutorSets() {
@@ -311,35 +325,35 @@ func (a *API) checkExecutor(name string) (offered bool, err error) {
 // Dkron, or 409 with their names for clients that accept problems.
 func (a *API) deleteJob(c *call) error {
 	name := c.r.PathValue("job")
-	asked, err := c.condition(name)
+	cond, err := c.condition(name)
 	if err != nil {
 		return err
 	}
-	view, err := c.toChange(name)
-	if err != nil && !c.mayHaveBeen(err) {
+	view, err := c.jobForWrite(name)
+	if err != nil && !c.mayBeRetry(err) {
 		return err
 	}
-	answer, err := c.write("", deleteRequest(name, asked.version))
-	c.made(answer)
+	answer, err := c.write("", deleteRequest(name, cond.version))
+	c.setResultHeaders(answer)
 	switch {
 	case err == nil && view == nil:
 		return c.json(http.StatusOK, api.Job{ID: name, Name: name})
 	case err == nil:
 		return c.showJob(http.StatusOK, view)
-	case orrery.CodeOf(err) == orrery.Conflict && (len(view.GetDependents()) > 0 || asked.version == 0): // a repeated request may find them gone
+	case orrery.CodeOf(err) == orrery.Conflict && (len(view.GetDependents()) > 0 || cond.version == 0): // on a retry, the dependents may be gone
 		status := http.StatusNotFound
 		if strings.Contains(c.r.Header.Get("Accept"), problemType) {
 			status = http.StatusConflict
 		}
-		return &refusal{cause: orrery.Errorf(orrery.Conflict, "%s", err), status: status, dependents: view.GetDependents()}
+		return &httpError{cause: orrery.Errorf(orrery.Conflict, "%s", err), status: status, dependents: view.GetDependents()}
 	}
-	return asked.refuse(err)
+	return cond.explainConflict(err)
 }
 
-// mayHaveBeen reports whether err only says that the object of a write is missing, while an earlier try with
-// the same idempotency key may have found it. The state has the answer to that one.
-func (c *call) mayHaveBeen(err error) bool {
-	return c.r.Header.Get(headerKey) != "" && orrery.CodeOf(err) == orrery.NotFound
+// mayBeRetry reports whether err is a NotFound that an earlier try with the same idempotency key may not have had.
+// The write is then sent anyway, since the state has the response to that try.
+func (c *call) mayBeRetry(err error) bool {
+	return c.params.Key != "" && orrery.CodeOf(err) == orrery.NotFound
 }
 
 func deleteRequest(name string, check uint64) *orrerypb.Request {
@@ -354,47 +368,44 @@ func (a *API) disableJob(c *call) error { return c.toggle(&orrerypb.ToggleReques
 
 func (c *call) toggle(toggle *orrerypb.ToggleRequest) error {
 	name := c.r.PathValue("job")
-	asked, err := c.condition(name)
+	cond, err := c.condition(name)
 	if err != nil {
 		return err
 	}
-	toggle.Name, toggle.CheckVersion = name, asked.version
-	done, err := c.change("", &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: toggle}})
+	toggle.Name, toggle.CheckVersion = name, cond.version
+	done, err := c.submit("", &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: toggle}})
 	if err != nil {
-		return asked.refuse(err)
+		return cond.explainConflict(err)
 	}
-	c.made(done.GetAnswer())
+	c.setResultHeaders(done.GetAnswer())
 	c.w.Header().Set("Location", c.r.URL.RequestURI())
-	return c.showAfter(http.StatusOK, done, &orrerypb.Job{Name: name})
+	return c.showWritten(http.StatusOK, done, &orrerypb.Job{Name: name})
 }
 
 func runRequest(job string) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: job}}}
 }
 
-// maxWait limits how long a client may wait for an execution to end.
-const maxWait = time.Hour
+type runParams struct {
+	Wait time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
+}
 
 // runJob starts an execution. With the parameter wait, it responds when the execution has ended or the time
 // is up.
-func (a *API) runJob(c *call) error {
-	name := c.r.PathValue("job")
-	wait, err := c.duration("wait", maxWait)
-	if err != nil {
+func (a *API) runJob(c *call, q runParams) error {
+	name, wait := c.r.PathValue("job"), q.Wait
+	before, err := c.jobForWrite(name) // an ephemeral job may be gone after its run
+	if err != nil && !c.mayBeRetry(err) {
 		return err
 	}
-	before, err := c.toChange(name) // an ephemeral job may be gone after its run
-	if err != nil && !c.mayHaveBeen(err) {
-		return err
-	}
-	done, err := c.change("", runRequest(name))
+	done, err := c.submit("", runRequest(name))
 	if err != nil {
 		return err
 	}
 	if before == nil {
-		before = written(&orrerypb.Job{Name: name}, done.GetAnswer())
+		before = writtenView(&orrerypb.Job{Name: name}, done.GetAnswer())
 	}
-	c.made(done.GetAnswer())
+	c.setResultHeaders(done.GetAnswer())
 	c.w.Header().Set("Location", c.r.URL.RequestURI())
 	if wait == 0 && len(done.GetJobs()) > 0 {
 		return c.showJob(http.StatusOK, done.GetJobs()[0])
@@ -404,15 +415,15 @@ func (a *API) runJob(c *call) error {
 			return err
 		}
 	}
-	view, err := c.jobAfter(before)
+	view, err := c.rereadJob(before)
 	if err != nil {
 		view = before
 	}
 	return c.showJob(http.StatusOK, view)
 }
 
-// made adds the results of a write to the response headers.
-func (c *call) made(answer *orrerypb.Answer) {
+// setResultHeaders sets the headers for the version and the execution that a write created.
+func (c *call) setResultHeaders(answer *orrerypb.Answer) {
 	if version := answer.GetVersion(); version > 0 {
 		c.w.Header().Set(headerVersion, strconv.FormatUint(version, 10))
 	}
@@ -421,7 +432,7 @@ func (c *call) made(answer *orrerypb.Answer) {
 	}
 }
 
-// await waits for an execution to end, at most for d. One that is no longer kept has ended.
+// await waits at most d for an execution to end. One that is no longer in the history has ended.
 func (c *call) await(id uint64, d time.Duration) error {
 	end := time.Now().Add(d)
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
@@ -439,7 +450,7 @@ func (c *call) await(id uint64, d time.Duration) error {
 		if left <= 0 {
 			return nil
 		}
-		c.stay(time.Minute)
+		c.extendDeadline(time.Minute)
 		select {
 		case <-time.After(min(pause, left)):
 		case <-c.r.Context().Done():
@@ -448,15 +459,12 @@ func (c *call) await(id uint64, d time.Duration) error {
 	}
 }
 
-// maxNext limits the number of returned due times.
-const maxNext = 1000
+type nextParams struct {
+	Count int `query:"count" default:"10" max:"1000" doc:"number of due times; default 10, at most 1000"`
+}
 
 // nextOfJob returns the next due times, none for a disabled job.
-func (a *API) nextOfJob(c *call) error {
-	count, err := c.number("count", 10, maxNext)
-	if err != nil {
-		return err
-	}
+func (a *API) nextOfJob(c *call, q nextParams) error {
 	view, err := c.job(c.r.PathValue("job"))
 	if err != nil {
 		return err
@@ -473,7 +481,7 @@ func (a *API) nextOfJob(c *call) error {
 	if err != nil {
 		return err
 	}
-	dues := Occurrences(schedule, time.Now(), count)
+	dues := Occurrences(schedule, time.Now(), q.Count)
 	return c.list(len(dues), dues)
 }
 
@@ -483,16 +491,16 @@ func (a *API) versions(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.index(response.GetIndex())
+	c.setIndex(response.GetIndex())
 	records := append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...)
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
-		words := wire.ToJob(record.GetJob())
+		job := wire.ToJob(record.GetJob())
 		if !c.seesSecrets() {
-			words = words.ForReaders()
+			job = job.ForReaders()
 		}
 		versions[i] = api.Version{
-			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(words),
+			Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(), Job: api.FromDomain(job),
 		}
 		if i > 0 {
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)

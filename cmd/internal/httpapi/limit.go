@@ -22,22 +22,22 @@ import (
 
 // Maximum sizes of the parts of a request, in bytes.
 const (
-	maxHeaders = 32 << 10  // with the first line and so with the query
-	maxKey     = 200       // of headerKey
-	maxBody    = 1 << 20   // unless told otherwise
-	maxNames   = 4 << 20   // of the names of jobs, maxBulk of which have half of it
-	maxList    = 256 << 20 // of jobs: some hundred thousand
-	maxPlan    = 25 << 20  // of jobs, from callers that may not write them
+	maxHeaders  = 32 << 10  // includes the request line
+	maxKey      = 200       // the idempotency key
+	maxBody     = 1 << 20   // default of Options.MaxBody
+	maxBulkBody = 4 << 20   // a bulk request: twice the size of maxBulk names
+	maxList     = 256 << 20 // a list of jobs: a few hundred thousand
+	maxPlan     = 25 << 20  // a list of jobs from a caller without scope write
 )
 
-// headersWithin limits the time to receive headers; answerWithin the time to send a response, except for
-// streams and long ones.
+// headerTimeout limits the time to receive headers, answerWithin the time to send a response. Streams and long
+// responses extend it.
 const (
-	headersWithin = 10 * time.Second
-	answerWithin  = 60 * time.Second
+	headerTimeout = 10 * time.Second
+	writeTimeout  = 60 * time.Second
 )
 
-// Limits of concurrent work per member, far above normal use and far below a member's capacity.
+// Limits on concurrent work per member, far above normal use and far below a member's capacity.
 const (
 	maxConnections = 10_000 // client connections; further ones are closed
 	maxRequests    = 4_000  // concurrent requests, streams included; further ones are refused
@@ -46,95 +46,94 @@ const (
 
 // A body must make progress: at least pace bytes within stillFor. Its total time is not limited.
 const (
-	stillFor = 30 * time.Second
-	pace     = 1 << 10
+	stallTimeout = 30 * time.Second
+	minProgress  = 1 << 10
 )
 
-// limit bounds the size of the body. It refuses a request whose Content-Length is too large before reading
-// it.
+// limit bounds the size of the body. It rejects a request whose Content-Length is too large without reading it.
 func (a *API) limit(c *call) error {
-	c.sent = &moving{ReadCloser: c.r.Body, call: c}
-	c.r.Body = c.sent
-	most := a.opts.MaxBody
+	c.requestBody = &progressBody{ReadCloser: c.r.Body, call: c}
+	c.r.Body = c.requestBody
+	limit := a.opts.MaxBody
 	switch c.op.body {
 	case bodyStream, bodyFile: // bounded by its reader
 		return nil
 	case bodyJobs:
-		most = a.opts.MaxRestore
+		limit = a.opts.MaxRestore
 		if !c.seesSecrets() {
-			most = min(most, max(a.opts.MaxBody, maxPlan))
+			limit = min(limit, max(a.opts.MaxBody, maxPlan))
 		}
 	case bodyBulk:
-		most = max(most, maxNames)
+		limit = max(limit, maxBulkBody)
 	case bodyLogin: // anyone may send it, and decoding takes many times its size. A token has to fit in a header
-		most = min(most, maxHeaders)
+		limit = min(limit, maxHeaders)
 	}
-	if c.r.ContentLength > most {
+	if c.r.ContentLength > limit {
 		c.w.Header().Set("Connection", "close")
-		return tooLong(most)
+		return bodyTooLarge(limit)
 	}
-	c.r.Body = http.MaxBytesReader(c.w.ResponseWriter, c.r.Body, most)
+	c.r.Body = http.MaxBytesReader(c.w.ResponseWriter, c.r.Body, limit)
 	return nil
 }
 
-func tooLong(most int64) error {
-	return denied(http.StatusRequestEntityTooLarge, "the body exceeds the maximum of %d bytes", most)
+func bodyTooLarge(limit int64) error {
+	return statusError(http.StatusRequestEntityTooLarge, "the body exceeds the maximum of %d bytes", limit)
 }
 
-// moving is a request body whose deadline is extended as long as it makes progress.
-type moving struct {
+// progressBody is a request body whose deadline is extended as long as it makes progress.
+type progressBody struct {
 	io.ReadCloser
-	call  *call
-	came  int // bytes since the deadline was last extended
-	ended bool
+	call     *call
+	received int // bytes since the deadline was last extended
+	ended    bool
 }
 
-func (m *moving) Read(p []byte) (int, error) {
+func (m *progressBody) Read(p []byte) (int, error) {
 	n, err := m.ReadCloser.Read(p)
-	m.came += n
+	m.received += n
 	m.ended = err != nil
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		err = fmt.Errorf("fewer than %d bytes arrived in %s", pace, stillFor)
-	case m.came >= pace, errors.Is(err, io.EOF):
-		m.came = 0
-		m.call.stay(answerWithin) // from the end on
+		err = fmt.Errorf("fewer than %d bytes arrived in %s", minProgress, stallTimeout)
+	case m.received >= minProgress, errors.Is(err, io.EOF):
+		m.received = 0
+		m.call.extendDeadline(writeTimeout) // the time to respond starts when the body ends
 		if err == nil {
-			_ = http.NewResponseController(m.call.w).SetReadDeadline(time.Now().Add(stillFor))
+			_ = http.NewResponseController(m.call.w).SetReadDeadline(time.Now().Add(stallTimeout))
 		}
 	}
 	return n, err
 }
 
 const (
-	// hearFor is how long a refused client may continue to send its body.
-	hearFor = 10 * time.Second
+	// drainTimeout is how long a rejected client may continue to send its body.
+	drainTimeout = 10 * time.Second
 
-	// shortRest is how much of an unread body package http reads itself.
-	shortRest = 256 << 10
+	// autoDrainBytes is how much of an unread body package http drains by itself.
+	autoDrainBytes = 256 << 10
 )
 
-// refuseAll refuses a request whose body may still be arriving. Most clients read the response only after
-// sending everything, and not at all if the connection is cut.
-func (c *call) refuseAll(err error) {
-	if c.sent == nil || c.sent.ended || 0 <= c.r.ContentLength && c.r.ContentLength <= shortRest {
-		c.refuse(err)
+// rejectAndDrain rejects a request whose body may still be arriving. Most clients read the response only after
+// sending everything, and not at all if the connection is aborted.
+func (c *call) rejectAndDrain(err error) {
+	if c.requestBody == nil || c.requestBody.ended || 0 <= c.r.ContentLength && c.r.ContentLength <= autoDrainBytes {
+		c.reject(err)
 		return
 	}
 	c.w.Header().Set("Connection", "close") // the rest of the body must not be taken for a request
 	control := http.NewResponseController(c.w)
 	_ = control.EnableFullDuplex() // only needed for HTTP/1
-	c.refuse(err)
-	if control.Flush() == nil && control.SetReadDeadline(time.Now().Add(hearFor)) == nil {
-		_, _ = io.Copy(io.Discard, c.sent.ReadCloser)
+	c.reject(err)
+	if control.Flush() == nil && control.SetReadDeadline(time.Now().Add(drainTimeout)) == nil {
+		_, _ = io.Copy(io.Discard, c.requestBody.ReadCloser)
 	}
 }
 
-// room is a semaphore.
-type room chan struct{}
+// semaphore is a counting semaphore.
+type semaphore chan struct{}
 
-// enter does not block. If it is true, the caller must call leave once.
-func (r room) enter() bool {
+// tryAcquire does not block. If it returns true, the caller must call release once.
+func (r semaphore) tryAcquire() bool {
 	select {
 	case r <- struct{}{}:
 		return true
@@ -143,46 +142,46 @@ func (r room) enter() bool {
 	}
 }
 
-// wait is enter, but blocks until there is room or ctx ends.
-func (r room) wait(ctx context.Context) error {
+// acquire blocks until a slot is free or ctx ends.
+func (r semaphore) acquire(ctx context.Context) error {
 	select {
 	case r <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return errGone
+		return errClientGone
 	}
 }
 
-func (r room) leave() { <-r }
+func (r semaphore) release() { <-r }
 
-// errGone ends work for a disconnected client.
-var errGone = orrery.Errorf(orrery.Unavailable, "the client disconnected")
+// errClientGone ends work for a disconnected client.
+var errClientGone = orrery.Errorf(orrery.Unavailable, "the client disconnected")
 
-// full refuses a request that may succeed a moment later.
-func (c *call) full(format string, args ...any) error {
+// overloaded rejects a request for lack of capacity.
+func (c *call) overloaded(format string, args ...any) error {
 	c.w.Header().Set("Connection", "close") // its body is not read
 	c.w.Header().Set("Retry-After", "5")
-	return denied(http.StatusTooManyRequests, format, args...)
+	return statusError(http.StatusTooManyRequests, format, args...)
 }
 
-// beginList must be called before reading a list of jobs, and end after it has been processed.
-func (c *call) beginList() (end func(), err error) {
+// acquireList must be called before reading a list of jobs, and end after it has been processed.
+func (c *call) acquireList() (end func(), err error) {
 	switch {
 	case 0 <= c.r.ContentLength && c.r.ContentLength <= c.api.opts.MaxBody:
 		return func() {}, nil
-	case !c.api.lists.enter():
-		return nil, c.full("%d long lists of jobs are being processed, the maximum: retry soon", maxLists)
+	case !c.api.longLists.tryAcquire():
+		return nil, c.overloaded("%d long lists of jobs are being processed, the maximum: retry soon", maxLists)
 	}
-	return c.api.lists.leave, nil
+	return c.api.longLists.release, nil
 }
 
-// connections closes new connections above the limit.
-func connections(most int64) func(net.Conn, http.ConnState) {
+// limitConnections closes new connections above the limit.
+func limitConnections(limit int64) func(net.Conn, http.ConnState) {
 	var open atomic.Int64
 	return func(conn net.Conn, state http.ConnState) {
 		switch state {
 		case http.StateNew:
-			if open.Add(1) > most {
+			if open.Add(1) > limit {
 				_ = conn.Close()
 			}
 		case http.StateClosed, http.StateHijacked:
@@ -191,10 +190,10 @@ func connections(most int64) func(net.Conn, http.ConnState) {
 	}
 }
 
-// maxClients limits the table of rates. Forgotten clients start afresh.
+// maxClients limits the number of tracked clients. An evicted client starts with a full allowance.
 const maxClients = 10_000
 
-// rates limits how often each client may do something.
+// rates has a rate limiter for each client.
 type rates struct {
 	perSecond, burst int
 
@@ -208,44 +207,44 @@ func newRates(perSecond, burst int) *rates {
 
 // admit refuses a client that exceeds its rate. Clients are identified by token or address.
 func (t *rates) admit(c *call) error {
-	if t.perSecond <= 0 || c.who.passedOn || c.op.scope == ScopeNone {
+	if t.perSecond <= 0 || c.who.forwarded || c.op.scope == ScopeNone {
 		return nil
 	}
 	client := c.who.name
 	if client == api.Anonymous {
 		client = hostOf(c.r.RemoteAddr)
 	}
-	if t.of(client).Allow() {
+	if t.limiter(client).Allow() {
 		return nil
 	}
 	c.w.Header().Set("Retry-After", "1")
-	return denied(http.StatusTooManyRequests, "%s exceeds %d requests per second", client, t.perSecond)
+	return statusError(http.StatusTooManyRequests, "%s exceeds %d requests per second", client, t.perSecond)
 }
 
-// known returns the existing limiter of a client, or nil.
-func (t *rates) known(client string) *rate.Limiter {
+// lookup returns the existing limiter of a client, or nil.
+func (t *rates) lookup(client string) *rate.Limiter {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.clients[client]
 }
 
-// of returns the limiter of a client.
-func (t *rates) of(client string) *rate.Limiter {
+// limiter returns the limiter of a client, creating it if necessary.
+func (t *rates) limiter(client string) *rate.Limiter {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l := t.clients[client]; l != nil {
 		return l
 	}
 	if len(t.clients) >= maxClients {
-		t.forget()
+		t.evict()
 	}
 	l := rate.NewLimiter(rate.Limit(t.perSecond), t.burst)
 	t.clients[client] = l
 	return l
 }
 
-// forget removes idle clients or, under a flood of addresses, all.
-func (t *rates) forget() {
+// evict evicts idle clients or, if none is idle, all clients.
+func (t *rates) evict() {
 	now := time.Now()
 	for client, l := range t.clients {
 		if l.TokensAt(now) >= float64(l.Burst()) {
@@ -264,7 +263,7 @@ func (a *API) cors(w http.ResponseWriter, r *http.Request) (answered bool) {
 		return false
 	}
 	h := w.Header()
-	h.Add("Vary", "Origin") // also without one: a cache must not give that response to a page
+	h.Add("Vary", "Origin") // also without an Origin: a cache must not serve that response to another origin
 	if origin == "" || !a.allOrigins() && !slices.Contains(a.opts.CORSOrigins, origin) {
 		return false
 	}

@@ -115,7 +115,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		return fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After"), " ", w.Body)
 	}
 	for range maxLists {
-		a.lists.enter()
+		a.longLists.tryAcquire()
 	}
 	if got := ask("POST", "/v1/jobs:plan", 2<<20); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "2 long lists of jobs are being processed") {
 		t.Error(got)
@@ -124,7 +124,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		t.Errorf("of a length that is not told: %s", got)
 	}
 	for range maxRequests {
-		a.open.enter()
+		a.requests.tryAcquire()
 	}
 	if got := ask("GET", "/v1/jobs", 0); !strings.HasPrefix(got, "429 5 ") || !strings.Contains(got, "a is already serving 4000 requests") {
 		t.Error(got)
@@ -135,7 +135,7 @@ func TestFullMembersRefuse(t *testing.T) {
 }
 
 func TestConnectionsAreCounted(t *testing.T) {
-	count := connections(2)
+	count := limitConnections(2)
 	open := func() net.Conn {
 		ours, theirs := net.Pipe()
 		t.Cleanup(func() { ours.Close(); theirs.Close() })
@@ -160,13 +160,13 @@ func TestTablesOfClientsAreBounded(t *testing.T) {
 		rates, g := newRates(0, 1), newGuesses() // who was busy stays so
 		for n := range maxClients + 1 {
 			client := fmt.Sprintf("192.0.%d.%d", n>>8, n&0xff)
-			if l := rates.of(client); n < busy {
+			if l := rates.limiter(client); n < busy {
 				l.Allow()
 			}
-			g.note(&http.Request{RemoteAddr: client + ":1"}, digestOf("right"), true)
+			g.record(&http.Request{RemoteAddr: client + ":1"}, hashToken("right"), true)
 		}
-		if len(rates.clients) != left || len(g.right) != 1 {
-			t.Errorf("of %d clients, %d of them busy, %d and %d are known, want %d and the last one", maxClients+1, busy, len(rates.clients), len(g.right), left)
+		if len(rates.clients) != left || len(g.valid) != 1 {
+			t.Errorf("of %d clients, %d of them busy, %d and %d are known, want %d and the last one", maxClients+1, busy, len(rates.clients), len(g.valid), left)
 		}
 	}
 }
@@ -183,8 +183,8 @@ func TestRoomOfLists(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		d := declaring{api: New(alone{}, Options{}), ctx: t.Context(), wanted: map[string]*listed{}}
-		if _, _, err := definition.DecodeJobs([]byte(list), d.take); len(d.invalid) == 0 {
+		d := planner{api: New(alone{}, Options{}), ctx: t.Context(), wanted: map[string]*listedJob{}}
+		if _, _, err := definition.DecodeJobs([]byte(list), d.add); len(d.invalid) == 0 {
 			t.Errorf("%s: nothing is wrong: %v", name, err)
 		}
 		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 50<<20 {
@@ -196,9 +196,9 @@ func TestRoomOfLists(t *testing.T) {
 // TestARevokedTokenIsAGuess: only who has a token that is right is never made to wait.
 func TestARevokedTokenIsAGuess(t *testing.T) {
 	g, r := newGuesses(), httptest.NewRequest("GET", "/", nil)
-	token := digestOf("x")
+	token := hashToken("x")
 	for _, right := range []bool{true, false, true} {
-		if g.note(r, token, right); g.has(proof{sourceOf(r), token}) != right {
+		if g.record(r, token, right); g.has(tokenUse{sourceOf(r), token}) != right {
 			t.Errorf("a token is known as right although it was %t", right)
 		}
 	}
@@ -208,10 +208,10 @@ func TestARevokedTokenIsAGuess(t *testing.T) {
 func TestTurnsDoNotWaitForAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent string
-		all := []declared{{name: "a"}, {name: "b"}, {name: "c"}}
+		all := []jobChange{{name: "a"}, {name: "b"}, {name: "c"}}
 		var wait sync.WaitGroup
 		wait.Add(len(all))
-		inTurn(t.Context(), all, func(ctx context.Context, d declared) error {
+		inSequence(t.Context(), all, func(ctx context.Context, d jobChange) error {
 			sent += d.name
 			Sent(ctx)
 			wait.Done()
@@ -230,20 +230,20 @@ func TestAnswersAreSentAsTheyAreWhileManyArePacked(t *testing.T) {
 	r.Header.Set("Accept-Encoding", "gzip")
 	ask := func() string {
 		recorder := httptest.NewRecorder()
-		c := &call{w: newAnswer(recorder, r), r: r}
+		c := &call{w: newResponseWriter(recorder, r), r: r}
 		defer c.w.release()
-		_ = c.json(200, strings.Repeat("x", worthPacking))
+		_ = c.json(200, strings.Repeat("x", maxUncompressed))
 		c.w.end()
 		return recorder.Header().Get("Content-Encoding")
 	}
 	taken := 0
-	for ; packing.enter(); taken++ {
+	for ; compressors.tryAcquire(); taken++ {
 	}
 	if got := ask(); got != "" {
 		t.Errorf("beside %d others one is sent as %q", taken, got)
 	}
 	for range taken {
-		packing.leave()
+		compressors.release()
 	}
 	if got := ask(); got != "gzip" {
 		t.Errorf("alone it is sent as %q", got)

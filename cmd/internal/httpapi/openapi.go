@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// document creates the OpenAPI document from the table of operations and the types of the responses.
+// document builds the OpenAPI document from the table of operations and their types.
 func document(version string) *huma.OpenAPI {
 	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
 	doc := &huma.OpenAPI{
@@ -31,9 +31,9 @@ func document(version string) *huma.OpenAPI {
 	problem := schemas.Schema(reflect.TypeFor[api.Problem](), true, "")
 	for _, op := range operations {
 		o := &huma.Operation{
-			Method: op.method, Path: op.path, OperationID: op.id, Summary: op.about, Parameters: paramsOf(op), RequestBody: bodyOf(op.body, schemas),
+			Method: op.method, Path: op.path, OperationID: op.id, Summary: op.summary, Parameters: operationParams(op), RequestBody: bodyOf(op.body, schemas),
 			Responses: map[string]*huma.Response{
-				strconv.Itoa(max(op.status, http.StatusOK)): answerOf(op, schemas),
+				strconv.Itoa(max(op.status, http.StatusOK)): responseOf(op, schemas),
 				"default": {Description: "what is wrong and what is accepted", Content: map[string]*huma.MediaType{
 					plainText: {Schema: &huma.Schema{Type: huma.TypeString}}, problemType: {Schema: problem},
 				}},
@@ -52,17 +52,17 @@ func document(version string) *huma.OpenAPI {
 	return doc
 }
 
-func answerOf(op operation, schemas huma.Registry) *huma.Response {
-	r := &huma.Response{Description: op.about, Content: map[string]*huma.MediaType{}}
+func responseOf(op operation, schemas huma.Registry) *huma.Response {
+	r := &huma.Response{Description: op.summary, Content: map[string]*huma.MediaType{}}
 	if op.status == http.StatusNoContent {
 		return r
 	}
-	if op.answer == nil {
+	if op.response == nil {
 		r.Content[op.media] = &huma.MediaType{}
 		return r
 	}
-	schema := schemas.Schema(op.answer, true, "")
-	if op.answer.Kind() == reflect.Slice {
+	schema := schemas.Schema(op.response, true, "")
+	if op.response.Kind() == reflect.Slice {
 		schema.Nullable = false // lists may be empty, but never null
 	}
 	r.Content["application/json"] = &huma.MediaType{Schema: schema}
@@ -70,7 +70,7 @@ func answerOf(op operation, schemas huma.Registry) *huma.Response {
 }
 
 // jobSchema describes a job as written by clients: only name and executor are required, unknown fields are
-// allowed and read-only ones are left out.
+// allowed and read-only ones are omitted.
 func jobSchema(schemas huma.Registry) *huma.Schema {
 	whole := schemas.Map()["Job"]
 	d := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{}, Required: []string{"name", "executor"}, AdditionalProperties: true}
@@ -112,7 +112,7 @@ func optionsSchema(of string, sets []*orrery.OptionSet, schemas huma.Registry) *
 	return options
 }
 
-// optionSchema describes the accepted values of an option. Responses always contain texts.
+// optionSchema describes the accepted values of an option. Responses always contain strings.
 func optionSchema(o orrery.Option) *huma.Schema {
 	s := &huma.Schema{Description: o.About + " (" + o.Form() + ")"}
 	if o.Default != "" {
@@ -151,7 +151,7 @@ func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
 		return nil
 	case bodyConfig:
 		schema = schemas.Schema(reflect.TypeFor[api.ClusterConfig](), true, "")
-	case bodyJobs, bodyEdits:
+	case bodyJobs, bodyOptionalJobs:
 		list := &huma.Schema{Type: huma.TypeArray, Items: schema}
 		object := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{"jobs": list, "prune": {Type: huma.TypeBoolean}}}
 		schema = &huma.Schema{OneOf: []*huma.Schema{list, object}}
@@ -170,8 +170,8 @@ func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
 	case bodyStream:
 		media, schema = octets, &huma.Schema{Type: huma.TypeString, Format: "binary"}
 	}
-	body := &huma.RequestBody{Required: kind != bodyEdits, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
-	if kind == bodyJob || kind == bodyJobs || kind == bodyEdits {
+	body := &huma.RequestBody{Required: kind != bodyOptionalJobs, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
+	if kind == bodyJob || kind == bodyJobs || kind == bodyOptionalJobs {
 		body.Content["application/yaml"] = body.Content[media]
 	}
 	return body
@@ -179,24 +179,15 @@ func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
 
 var inPath = regexp.MustCompile(`\{(\w+)\}`)
 
-func paramsOf(op operation) (all []*huma.Param) {
+func operationParams(op operation) (all []*huma.Param) {
 	for _, found := range inPath.FindAllStringSubmatch(op.path, -1) {
 		all = append(all, &huma.Param{Name: found[1], In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString}})
 	}
-	for _, p := range op.params {
-		described := &huma.Param{Name: p.name, In: "query", Description: p.about, Schema: &huma.Schema{Type: huma.TypeString}}
-		switch p.kind {
-		case isNumber:
-			described.Schema.Type = huma.TypeInteger
-		case isFlag:
-			described.Schema.Type, described.AllowEmptyValue = huma.TypeBoolean, true
-		case isHeader:
-			described.In = "header"
-		}
-		for _, word := range p.words {
-			described.Schema.Enum = append(described.Schema.Enum, word)
-		}
-		all = append(all, described)
+	if op.handler.params != nil {
+		all = append(all, describeParams(op.handler.params)...)
+	}
+	for _, common := range op.common {
+		all = append(all, describeParams(common)...)
 	}
 	return all
 }

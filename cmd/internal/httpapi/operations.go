@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -16,24 +15,24 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// operation is an entry of the API: both the route and its description.
+// operation is a route of the API and its entry in the OpenAPI document.
 type operation struct {
-	method string
-	path   string
-	id     string
-	about  string
-	scope  Scope
-	params []param
-	body   bodyKind
-	status int          // on success; 0 is 200
-	answer reflect.Type // type of the JSON response; nil: media applies
-	media  string
-	serve  func(*API, *call) error
-	out    bool // also available on a member that is not part of a cluster
+	method     string
+	path       string
+	id         string
+	summary    string
+	scope      Scope
+	common     []reflect.Type // the parts of [commonParams] that apply
+	body       bodyKind
+	status     int          // on success; 0 is 200
+	response   reflect.Type // type of the JSON response; nil: media applies
+	media      string
+	handler    handler
+	standalone bool // also available on a member that is not part of a cluster
 
-	// noted is the action to record in the audit log before the operation runs. It is only set for
-	// operations that do not change the state, since changes are recorded with the state.
-	noted string
+	// auditAction is the action to record in the audit log before the operation runs. It is only set for operations
+	// outside the replicated state, since changes to the state are recorded with the change.
+	auditAction string
 }
 
 // patterns returns the paths in the format of ServeMux.
@@ -53,97 +52,28 @@ func (op operation) patterns() []string {
 type bodyKind uint8
 
 const (
-	bodyNone   bodyKind = iota
-	bodyJob             // a job
-	bodyConfig          // the settings
-	bodyJobs            // a declaration, or a list of jobs
-	bodyFile            // a form with a file
-	bodyStream          // a snapshot
-	bodySecret          // the value of a secret
-	bodyLogin           // a token
-	bodyBulk            // names of jobs
-	bodyEdits           // as bodyJobs, or nothing
-	bodyMove            // new schedules
+	bodyNone         bodyKind = iota
+	bodyJob                   // a job
+	bodyConfig                // the settings
+	bodyJobs                  // a declaration, or a list of jobs
+	bodyFile                  // a form with a file
+	bodyStream                // a snapshot
+	bodySecret                // the value of a secret
+	bodyLogin                 // a token
+	bodyBulk                  // names of jobs
+	bodyOptionalJobs          // like bodyJobs, but optional
+	bodyMove                  // new schedules
 )
 
-// param is a query parameter or header.
-type param struct {
-	name  string
-	about string
-	kind  paramKind
-	words []string // accepted values; nil: any
-}
-
-type paramKind uint8
-
-const (
-	isText paramKind = iota
-	isNumber
-	isFlag
-	isHeader
-)
-
+// Combinations of common parameters.
 var (
-	pretty     = param{"pretty", "indent the JSON", isFlag, nil}
-	consistent = param{"consistent", "linearizable read: the leader answers after confirming its leadership", isFlag, nil}
-	least      = param{headerIndex, "value from an earlier response; this response will not be older", isHeader, nil}
-	start      = param{"_start", "index of the first item, from 0", isNumber, nil}
-	end        = param{"_end", "index after the last item", isNumber, nil}
-	sizeLimit  = param{"output_size_limit", "maximum bytes of output", isNumber, nil}
-	key        = param{headerKey, "writes with the same key take effect once", isHeader, nil}
-	issued     = param{headerIssued, "time at which the write was first sent, in RFC 3339 format", isHeader, nil}
-	ifMatch    = param{"If-Match", "required version of the job; * is any", isHeader, nil}
-	ifNone     = param{"If-None-Match", "*: only if there is no job of that name", isHeader, nil}
-	resume     = param{"Last-Event-ID", "id of the last event received", isHeader, nil}
-	wait       = param{"wait", "how long to wait for the execution to end, such as 30s", isText, nil}
-	onCreate   = param{"runoncreate", "also run the job immediately", isFlag, nil}
-	prune      = param{"prune", "delete all jobs that are not in the list, except those with a scope", isFlag, nil}
-	inScope    = param{"scope", "scope that the jobs of the list belong to", isText, nil}
-	pruneScope = param{"prune_scope", "delete all jobs of the scope that are not in the list", isFlag, nil}
-	order      = param{"_order", "", isText, []string{"ASC", "DESC"}}
+	prettyOnly       = []reflect.Type{typeOf[pretty]()}
+	plainRead        = []reflect.Type{typeOf[consistent]()}
+	prettyRead       = []reflect.Type{typeOf[consistent](), typeOf[pretty]()}
+	plainWrite       = []reflect.Type{typeOf[idempotent]()}
+	prettyWrite      = []reflect.Type{typeOf[idempotent](), typeOf[pretty]()}
+	conditionalWrite = []reflect.Type{typeOf[conditional](), typeOf[idempotent](), typeOf[pretty]()}
 )
-
-var fieldsOfJobs = param{"fields", "comma-separated fields to return: any field of a job, recent (latest runs), running and waiting (numbers of executions), failing (since when, and how often in a row) and command (what it runs, in one line)", isText, nil}
-
-var listOfJobs = []param{
-	{"search", "part of the name, display name, owner or command, ignoring case", isText, nil},
-	{"owner", "", isText, nil},
-	{"executor", "", isText, nil},
-	{"running", "only jobs with a running execution", isFlag, nil},
-	fieldsOfJobs,
-	{"metadata[key]", "required value of this metadata key", isText, nil},
-	{"labels[key]", "required value of this label", isText, nil},
-	{"_sort", "", isText, []string{"id", "name", "displayname", "display_name", "schedule", "owner", "success_count", "error_count", "last_success", "last_error", "last_run", "next"}},
-	order,
-	{"q", "part of the name or display name", isText, nil},
-	{"status", "outcome of the last execution; unplaced: no member was found for the latest due time", isText, []string{"success", "failed", "partially_failed", "cancelled", "untriggered", "unplaced"}},
-	{"disabled", "", isText, []string{"true", "false"}},
-	start, end, consistent, least, pretty,
-}
-
-var listOfExecutions = []param{
-	{"_sort", "", isText, []string{"id", "started_at", "finished_at", "due", "attempt"}},
-	order,
-	{"state", "", isText, []string{"queued", "running", "backoff", "cancelling", "succeeded", "failed", "lost", "cancelled", "skipped"}},
-	{"skipped", "include skipped executions; the default for the list of all jobs, with state, and for clients that accept application/problem+json", isFlag, nil},
-	{"waiting", "include executions that have not started or were cancelled before they did; same default", isFlag, nil},
-	{"from", "only executions created at or after this time", isText, nil},
-	{"to", "created before", isText, nil},
-	{"limit", "return only this many of the latest executions; allows several comma-separated states and the parameters below. The header " + headerMore + " has the value of before for the next page", isNumber, nil},
-	{"before", "only executions older than this one", isNumber, nil},
-	{"member", "only executions with an attempt on this member", isText, nil},
-	{"reason", "only executions that ended for one of these comma-separated reasons", isText, nil},
-	{"cause", "only executions with one of these comma-separated causes: " + strings.Join(causes, ", "), isText, nil},
-	sizeLimit, start, end, consistent, least, pretty,
-}
-
-var listOfAudit = []param{
-	{"job", "only actions on this job", isText, nil},
-	{"who", "only actions with the token of this name", isText, nil},
-	{"from", "not before", isText, nil},
-	{"to", "before", isText, nil},
-	order, start, end, consistent, least, pretty,
-}
 
 func typeOf[T any]() reflect.Type { return reflect.TypeFor[T]() }
 
@@ -154,89 +84,99 @@ const (
 	anything  = "*/*"
 )
 
-// operations is the whole API. Further tables are next to their handlers.
-var operations = slices.Concat(generalOperations, sessionOperations, overviewOperations, bulkOperations, scheduleOperations, rehearsalOperations, testRunOperations, moveOperations, chainOperations)
+// operations is the whole API.
+var operations = []operation{
+	{method: "GET", path: "/", id: "start", summary: "redirect to the web interface or, if it is disabled, a page with links", media: "text/html", handler: plain((*API).showStartPage), standalone: true},
+	{method: "GET", path: "/ui/", id: "ui", summary: "the web interface and its files", media: "text/html", handler: plain((*API).serveUI), standalone: true},
+	{method: "GET", path: "/health", id: "health", summary: "whether the member is ready to serve; 503 if not", response: typeOf[api.Health](), handler: plain((*API).showHealth), standalone: true},
+	{method: "GET", path: "/health/live", id: "healthLive", summary: "whether the process responds", response: typeOf[api.Health](), handler: plain((*API).showLiveness), standalone: true},
+	{method: "GET", path: "/health/ready", id: "healthReady", summary: "the same as /health", response: typeOf[api.Health](), handler: plain((*API).showHealth), standalone: true},
+	{method: "GET", path: "/metrics", id: "metrics", summary: "metrics of the member, for Prometheus", scope: ScopeRead, media: anything, handler: plain((*API).metrics), standalone: true},
+	{method: "GET", path: "/openapi.json", id: "openapi", summary: "this document", media: "application/json", handler: plain((*API).openapi), standalone: true},
+	{method: "GET", path: "/debug/vars", id: "variables", summary: "variables of the process, in the format of Go's expvar", scope: ScopeRead, response: typeOf[map[string]any](), handler: plain((*API).variables)},
+	{method: "GET", path: "/debug/pprof/", id: "profile", summary: "profiles of the process", scope: ScopeAdmin, media: anything, handler: plain((*API).profile)},
 
-var generalOperations = []operation{
-	{method: "GET", path: "/", id: "start", about: "redirect to the web interface or, if it is disabled, a page with links", media: "text/html", serve: (*API).start, out: true},
-	{method: "GET", path: "/ui/", id: "ui", about: "the web interface and its files", media: "text/html", serve: (*API).page, out: true},
-	{method: "GET", path: "/health", id: "health", about: "whether the member is ready to serve; 503 if not", answer: typeOf[api.Health](), serve: (*API).showHealth, out: true},
-	{method: "GET", path: "/health/live", id: "healthLive", about: "whether the process responds", answer: typeOf[api.Health](), serve: (*API).live, out: true},
-	{method: "GET", path: "/health/ready", id: "healthReady", about: "the same as /health", answer: typeOf[api.Health](), serve: (*API).showHealth, out: true},
-	{method: "GET", path: "/metrics", id: "metrics", about: "metrics of the member, for Prometheus", scope: ScopeRead, media: anything, serve: (*API).metrics, out: true},
-	{method: "GET", path: "/openapi.json", id: "openapi", about: "this document", media: "application/json", serve: (*API).openapi, out: true},
-	{method: "GET", path: "/debug/vars", id: "variables", about: "variables of the process, in the format of Go's expvar", scope: ScopeRead, answer: typeOf[map[string]any](), serve: (*API).variables},
-	{method: "GET", path: "/debug/pprof/", id: "profile", about: "profiles of the process", scope: ScopeAdmin, media: anything, serve: (*API).profile},
+	{method: "GET", path: "/v1", id: "agent", summary: "information about the member", scope: ScopeRead, response: typeOf[api.Agent](), common: prettyOnly, handler: plain((*API).showAgent)},
+	{method: "GET", path: "/v1/members", id: "members", summary: "all members", scope: ScopeRead, response: typeOf[[]api.Member](), common: prettyOnly, handler: plain((*API).members)},
+	{method: "DELETE", path: "/v1/members/{name}", id: "removeMember", summary: "remove a member that will not return", scope: ScopeAdmin, response: typeOf[api.Member](), handler: plain((*API).removeMember), auditAction: store.ActionRemoveMember},
+	{method: "POST", path: "/v1/members/{name}/drain", id: "drainMember", summary: "stop giving new work to a member; running jobs continue", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).drain), auditAction: store.ActionDrainMember},
+	{method: "DELETE", path: "/v1/members/{name}/drain", id: "undrainMember", summary: "give new work to a drained member again", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).drain), auditAction: store.ActionUndrainMember},
+	{method: "GET", path: "/v1/members/{name}/recording", id: "recording", summary: "start and size of the recording of a member's decisions", scope: ScopeAdmin, response: typeOf[api.Recording](), common: prettyOnly, handler: plain((*API).recording)},
+	{method: "GET", path: "/v1/members/{name}/recording/file", id: "saveRecording", summary: "the recording, for sim replay; commands and output of jobs are masked", scope: ScopeAdmin, media: octets, handler: withParams((*API).saveRecording), auditAction: store.ActionSaveRecording},
+	{method: "GET", path: "/v1/status", id: "status", summary: "health of the cluster and its current problems", scope: ScopeRead, response: typeOf[api.Status](), common: prettyOnly, handler: plain((*API).showStatus)},
+	{method: "GET", path: "/v1/leader", id: "leader", summary: "the leader; 404 if none is known", scope: ScopeRead, response: typeOf[api.Member](), common: prettyOnly, handler: plain((*API).leader)},
+	{method: "GET", path: "/v1/isleader", id: "isLeader", summary: "whether this member is the leader; 404 if not", scope: ScopeRead, response: typeOf[string](), handler: plain((*API).showIsLeader)},
+	{method: "POST", path: "/v1/leave", id: "leave", summary: "make this member leave the cluster, also across restarts, once its running jobs have ended", scope: ScopeAdmin, response: typeOf[[]string](), handler: withParams((*API).leave), auditAction: store.ActionLeave},
+	{method: "POST", path: "/v1/join", id: "join", summary: "make this member rejoin the cluster that it left, or cancel its leaving", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).join), auditAction: store.ActionJoin, standalone: true},
 
-	{method: "GET", path: "/v1", id: "agent", about: "information about the member", scope: ScopeRead, params: []param{pretty}, answer: typeOf[api.Agent](), serve: (*API).index},
-	{method: "GET", path: "/v1/members", id: "members", about: "all members", scope: ScopeRead, params: []param{pretty}, answer: typeOf[[]api.Member](), serve: (*API).members},
-	{method: "DELETE", path: "/v1/members/{name}", id: "removeMember", about: "remove a member that will not return", scope: ScopeAdmin, answer: typeOf[api.Member](), serve: (*API).removeMember, noted: store.ActionRemoveMember},
-	{method: "POST", path: "/v1/members/{name}/drain", id: "drainMember", about: "stop giving new work to a member; running jobs continue", scope: ScopeAdmin, answer: typeOf[string](), serve: (*API).drain, noted: store.ActionDrainMember},
-	{method: "DELETE", path: "/v1/members/{name}/drain", id: "undrainMember", about: "give new work to a drained member again", scope: ScopeAdmin, answer: typeOf[string](), serve: (*API).drain, noted: store.ActionUndrainMember},
-	{method: "GET", path: "/v1/members/{name}/recording", id: "recording", about: "start and size of the recording of a member's decisions", scope: ScopeAdmin, params: []param{pretty}, answer: typeOf[api.Recording](), serve: (*API).recording},
-	{method: "GET", path: "/v1/members/{name}/recording/file", id: "saveRecording", about: "the recording, for sim replay; commands and output of jobs are masked", scope: ScopeAdmin, params: []param{{"plain", "mask nothing", isFlag, nil}}, media: octets, serve: (*API).saveRecording, noted: store.ActionSaveRecording},
-	{method: "GET", path: "/v1/status", id: "status", about: "health of the cluster and its current problems", scope: ScopeRead, params: []param{pretty}, answer: typeOf[api.Status](), serve: (*API).showStatus},
-	{method: "GET", path: "/v1/leader", id: "leader", about: "the leader; 404 if none is known", scope: ScopeRead, params: []param{pretty}, answer: typeOf[api.Member](), serve: (*API).leader},
-	{method: "GET", path: "/v1/isleader", id: "isLeader", about: "whether this member is the leader; 404 if not", scope: ScopeRead, answer: typeOf[string](), serve: (*API).isLeader},
-	{method: "POST", path: "/v1/leave", id: "leave", about: "make this member leave the cluster, also across restarts, once its running jobs have ended", scope: ScopeAdmin, params: []param{{"now", "end running jobs instead of waiting for them", isFlag, nil}}, answer: typeOf[[]string](), serve: (*API).leave, noted: store.ActionLeave},
-	{method: "POST", path: "/v1/join", id: "join", about: "make this member rejoin the cluster that it left, or cancel its leaving", scope: ScopeAdmin, answer: typeOf[string](), serve: (*API).join, noted: store.ActionJoin, out: true},
-
-	{method: "GET", path: "/v1/raft/peers", id: "peers", about: "the raft servers", scope: ScopeRead, params: []param{pretty}, answer: typeOf[[]api.Peer](), serve: (*API).peers},
-	{method: "DELETE", path: "/v1/raft/peers/{id}", id: "removePeer", about: "remove a raft server", scope: ScopeAdmin, answer: typeOf[string](), serve: (*API).removePeer, noted: store.ActionRemoveServer},
-	{method: "POST", path: "/v1/raft/transfer-leader", id: "transferLeadership", about: "transfer leadership to another server", scope: ScopeAdmin, answer: typeOf[string](), serve: (*API).transferLeadership, noted: store.ActionTransferLeadership},
-	{method: "GET", path: "/v1/cluster/config", id: "getConfig", about: "the settings that all members share", scope: ScopeRead, params: []param{consistent, least, pretty}, answer: typeOf[api.ClusterConfig](), serve: (*API).getConfig},
-	{method: "PUT", path: "/v1/cluster/config", id: "putConfig", about: "replace the settings that all members share", scope: ScopeAdmin, params: []param{key, issued}, body: bodyConfig, answer: typeOf[api.ClusterConfig](), serve: (*API).putConfig},
-	{method: "GET", path: "/v1/snapshot", id: "snapshot", about: "a snapshot of the current state", scope: ScopeAdmin, media: octets, serve: (*API).snapshot, noted: store.ActionTakeSnapshot},
-	{method: "POST", path: "/v1/snapshot", id: "restoreSnapshot", about: "replace the state of the cluster with a snapshot", scope: ScopeAdmin, params: []param{{"run_missed", "run what was due or open since the snapshot, as each job's misfire and on_lost say", isFlag, nil}}, body: bodyStream, answer: typeOf[string](), serve: (*API).restoreSnapshot, noted: store.ActionRestoreSnapshot},
-	{method: "POST", path: "/v1/snapshot:plan", id: "planRestore", about: "what restoring a snapshot would leave out, or run with run_missed", scope: ScopeAdmin, params: []param{pretty}, body: bodyStream, answer: typeOf[api.RestorePlan](), serve: (*API).planRestore},
+	{method: "GET", path: "/v1/raft/peers", id: "peers", summary: "the raft servers", scope: ScopeRead, response: typeOf[[]api.Peer](), common: prettyOnly, handler: plain((*API).peers)},
+	{method: "DELETE", path: "/v1/raft/peers/{id}", id: "removePeer", summary: "remove a raft server", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).removePeer), auditAction: store.ActionRemoveServer},
+	{method: "POST", path: "/v1/raft/transfer-leader", id: "transferLeadership", summary: "transfer leadership to another server", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).transferLeadership), auditAction: store.ActionTransferLeadership},
+	{method: "GET", path: "/v1/cluster/config", id: "getConfig", summary: "the settings that all members share", scope: ScopeRead, response: typeOf[api.ClusterConfig](), common: prettyRead, handler: plain((*API).getConfig)},
+	{method: "PUT", path: "/v1/cluster/config", id: "putConfig", summary: "replace the settings that all members share", scope: ScopeAdmin, body: bodyConfig, response: typeOf[api.ClusterConfig](), common: plainWrite, handler: plain((*API).putConfig)},
+	{method: "GET", path: "/v1/snapshot", id: "snapshot", summary: "a snapshot of the current state", scope: ScopeAdmin, media: octets, handler: plain((*API).snapshot), auditAction: store.ActionTakeSnapshot},
+	{method: "POST", path: "/v1/snapshot", id: "restoreSnapshot", summary: "replace the state of the cluster with a snapshot", scope: ScopeAdmin, body: bodyStream, response: typeOf[string](), handler: withParams((*API).restoreSnapshot), auditAction: store.ActionRestoreSnapshot},
+	{method: "POST", path: "/v1/snapshot:plan", id: "planRestore", summary: "what restoring a snapshot would leave out, or run with run_missed", scope: ScopeAdmin, body: bodyStream, response: typeOf[api.RestorePlan](), common: prettyOnly, handler: plain((*API).planRestore)},
 	// The audit log is only for admins, since it shows token names and client addresses.
-	{method: "GET", path: "/v1/audit", id: "audit", about: "the audit log, latest first", scope: ScopeAdmin, params: listOfAudit, answer: typeOf[[]api.AuditRow](), serve: (*API).audit},
-	{method: "GET", path: "/v1/secrets", id: "listSecrets", about: "the secrets that jobs can refer to, without their values", scope: ScopeWrite, params: []param{consistent, least, pretty}, answer: typeOf[[]api.Secret](), serve: (*API).listSecrets},
-	{method: "PUT", path: "/v1/secrets/{name}", id: "setSecret", about: "create or replace a secret; one for jobs of admins needs scope admin", scope: ScopeWrite, params: []param{key, issued}, body: bodySecret, answer: typeOf[string](), serve: (*API).setSecret},
-	{method: "DELETE", path: "/v1/secrets/{name}", id: "removeSecret", about: "remove a secret that no job refers to", scope: ScopeWrite, params: []param{{"force", "remove it even if jobs refer to it; their next runs fail", isFlag, nil}, key, issued}, answer: typeOf[string](), serve: (*API).removeSecret},
-	{method: "GET", path: "/v1/events", id: "events", about: "events of the cluster, as server-sent events", scope: ScopeRead, media: sse, serve: (*API).events,
-		params: []param{{"digest", "at most once a second, a summary of what changed, in the schema Digest", isFlag, nil}, {"job", "only for this job", isText, nil}, {"kind", "only these comma-separated kinds", isText, nil}, resume}},
+	{method: "GET", path: "/v1/audit", id: "audit", summary: "the audit log, latest first", scope: ScopeAdmin, response: typeOf[[]api.AuditRow](), common: prettyRead, handler: withParams((*API).audit)},
+	{method: "GET", path: "/v1/secrets", id: "listSecrets", summary: "the secrets that jobs can refer to, without their values", scope: ScopeWrite, response: typeOf[[]api.Secret](), common: prettyRead, handler: plain((*API).listSecrets)},
+	{method: "PUT", path: "/v1/secrets/{name}", id: "setSecret", summary: "create or replace a secret; one for jobs of admins needs scope admin", scope: ScopeWrite, body: bodySecret, response: typeOf[string](), common: plainWrite, handler: plain((*API).setSecret)},
+	{method: "DELETE", path: "/v1/secrets/{name}", id: "removeSecret", summary: "remove a secret that no job refers to", scope: ScopeWrite, response: typeOf[string](), common: plainWrite, handler: withParams((*API).removeSecret)},
+	{method: "GET", path: "/v1/events", id: "events", summary: "events of the cluster, as server-sent events", scope: ScopeRead, media: sse, handler: withParams((*API).events)},
 
-	{method: "GET", path: "/v1/pause", id: "getPause", about: "whether creating and changing jobs is paused", scope: ScopeRead, params: []param{consistent, least}, answer: typeOf[api.Paused](), serve: (*API).paused},
-	{method: "POST", path: "/v1/pause", id: "pause", about: "refuse to create or change jobs; scheduling, runs, toggles and deletes continue", scope: ScopeWrite, params: []param{key, issued}, answer: typeOf[api.Paused](), serve: (*API).pause},
-	{method: "POST", path: "/v1/unpause", id: "unpause", about: "allow jobs to be created and changed again", scope: ScopeWrite, params: []param{key, issued}, answer: typeOf[api.Paused](), serve: (*API).unpause},
-	{method: "GET", path: "/v1/schedule", id: "getSchedule", about: "whether the schedule is paused", scope: ScopeRead, params: []param{consistent, least}, answer: typeOf[api.Paused](), serve: (*API).schedule},
-	{method: "POST", path: "/v1/schedule/pause", id: "pauseSchedule", about: "stop firing due times; the jobs' misfire policies decide which of them run later", scope: ScopeWrite, params: []param{key, issued}, answer: typeOf[api.Paused](), serve: (*API).pauseSchedule},
-	{method: "POST", path: "/v1/schedule/resume", id: "resumeSchedule", about: "resume firing due times", scope: ScopeWrite, params: []param{key, issued}, answer: typeOf[api.Paused](), serve: (*API).resumeSchedule},
-	{method: "GET", path: "/v1/stats", id: "stats", about: "outcomes of executions, by day", scope: ScopeRead, params: []param{{"days", "number of days; default 30", isNumber, nil}, consistent, least, pretty}, answer: typeOf[api.Stats](), serve: (*API).stats},
-	{method: "GET", path: "/v1/busy", id: "busy", about: "running executions, by start", scope: ScopeRead, params: []param{consistent, least, pretty}, answer: typeOf[[]api.Execution](), serve: (*API).busy},
-	{method: "POST", path: "/v1/restore", id: "restoreJobs", about: "create or replace the jobs in an uploaded file", scope: ScopeWrite, params: []param{key, issued}, body: bodyFile, answer: typeOf[string](), serve: (*API).restoreJobs},
-	{method: "POST", path: "/v1/jobs:plan", id: "planJobs", about: "what applying a list of jobs would change", scope: ScopeRead, params: []param{prune, inScope, pruneScope, {"next", "number of due times to return for each job, at most 10", isNumber, nil}, consistent, least, pretty}, body: bodyJobs, answer: typeOf[api.Plan](), serve: (*API).planJobs},
-	{method: "POST", path: "/v1/jobs:apply", id: "applyJobs", about: "create, update and optionally delete jobs to match a list", scope: ScopeWrite, params: []param{prune, inScope, pruneScope, {"dry_run", "only plan the changes, like /v1/jobs:plan", isFlag, nil}, key, issued, pretty}, body: bodyJobs, answer: typeOf[api.Plan](), serve: (*API).applyJobs},
+	{method: "GET", path: "/v1/pause", id: "getPause", summary: "whether creating and changing jobs is paused", scope: ScopeRead, response: typeOf[api.Paused](), common: plainRead, handler: plain((*API).paused)},
+	{method: "POST", path: "/v1/pause", id: "pause", summary: "refuse to create or change jobs; scheduling, runs, toggles and deletes continue", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).pause)},
+	{method: "POST", path: "/v1/unpause", id: "unpause", summary: "allow jobs to be created and changed again", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).unpause)},
+	{method: "GET", path: "/v1/schedule", id: "getSchedule", summary: "whether the schedule is paused", scope: ScopeRead, response: typeOf[api.Paused](), common: plainRead, handler: plain((*API).schedule)},
+	{method: "POST", path: "/v1/schedule/pause", id: "pauseSchedule", summary: "stop firing due times; the jobs' misfire policies decide which of them run later", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).pauseSchedule)},
+	{method: "POST", path: "/v1/schedule/resume", id: "resumeSchedule", summary: "resume firing due times", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).resumeSchedule)},
+	{method: "GET", path: "/v1/stats", id: "stats", summary: "outcomes of executions, by day", scope: ScopeRead, response: typeOf[api.Stats](), common: prettyRead, handler: withParams((*API).stats)},
+	{method: "GET", path: "/v1/busy", id: "busy", summary: "running executions, by start", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: plain((*API).busy)},
+	{method: "POST", path: "/v1/restore", id: "restoreJobs", summary: "create or replace the jobs in an uploaded file", scope: ScopeWrite, body: bodyFile, response: typeOf[string](), common: plainWrite, handler: plain((*API).restoreJobs)},
+	{method: "POST", path: "/v1/jobs:plan", id: "planJobs", summary: "what applying a list of jobs would change", scope: ScopeRead, body: bodyJobs, response: typeOf[api.Plan](), common: prettyRead, handler: withParams((*API).planJobs)},
+	{method: "POST", path: "/v1/jobs:apply", id: "applyJobs", summary: "create, update and optionally delete jobs to match a list", scope: ScopeWrite, body: bodyJobs, response: typeOf[api.Plan](), common: prettyWrite, handler: withParams((*API).applyJobs)},
 
-	{method: "GET", path: "/v1/jobs", id: "listJobs", about: "jobs", scope: ScopeRead, params: listOfJobs, answer: typeOf[[]api.Job](), serve: (*API).listJobs},
-	{method: "POST", path: "/v1/jobs", id: "createJob", about: "create or replace a job", scope: ScopeWrite, params: []param{onCreate, ifMatch, ifNone, key, issued, pretty}, body: bodyJob, status: 201, answer: typeOf[api.Job](), serve: (*API).writeJob},
-	{method: "PATCH", path: "/v1/jobs", id: "patchJob", about: "the same as POST", scope: ScopeWrite, params: []param{onCreate, ifMatch, ifNone, key, issued, pretty}, body: bodyJob, status: 201, answer: typeOf[api.Job](), serve: (*API).writeJob},
-	{method: "GET", path: "/v1/jobs/{job}", id: "getJob", about: "a job", scope: ScopeRead, params: []param{fieldsOfJobs, consistent, least, pretty}, answer: typeOf[api.Job](), serve: (*API).getJob},
-	{method: "PUT", path: "/v1/jobs/{job}", id: "replaceJob", about: "create or replace a job; another name in the body creates a copy", scope: ScopeWrite, params: []param{onCreate, ifMatch, ifNone, key, issued, pretty}, body: bodyJob, status: 201, answer: typeOf[api.Job](), serve: (*API).writeJob},
-	{method: "DELETE", path: "/v1/jobs/{job}", id: "deleteJob", about: "delete a job that no other job needs", scope: ScopeWrite, params: []param{ifMatch, ifNone, key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).deleteJob},
-	{method: "POST", path: "/v1/jobs/{job}", id: "runJob", about: "run a job", scope: ScopeRun, params: []param{wait, key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).runJob},
-	{method: "POST", path: "/v1/jobs/{job}/run", id: "runJobToo", about: "the same", scope: ScopeRun, params: []param{wait, key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).runJob},
-	{method: "POST", path: "/v1/jobs/{job}/toggle", id: "toggleJob", about: "enable a disabled job, disable an enabled one", scope: ScopeWrite, params: []param{ifMatch, ifNone, key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).toggleJob},
-	{method: "POST", path: "/v1/jobs/{job}/enable", id: "enableJob", about: "enable a job", scope: ScopeWrite, params: []param{ifMatch, ifNone, key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).enableJob},
-	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", about: "disable a job; it can still be run by hand", scope: ScopeWrite, params: []param{ifMatch, ifNone, key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).disableJob},
-	{method: "GET", path: "/v1/jobs/{job}/chain", id: "chainOfJob", about: "the jobs connected to a job through needs, nearest first", scope: ScopeRead, params: []param{consistent, least, pretty}, answer: typeOf[api.Chain](), serve: (*API).chain},
-	{method: "GET", path: "/v1/jobs/{job}/next", id: "nextOfJob", about: "the next due times", scope: ScopeRead, params: []param{{"count", "number of due times; default 10, at most 1000", isNumber, nil}, consistent, least, pretty}, answer: typeOf[[]api.Occurrence](), serve: (*API).nextOfJob},
+	{method: "GET", path: "/v1/jobs", id: "listJobs", summary: "jobs", scope: ScopeRead, response: typeOf[[]api.Job](), common: prettyRead, handler: withParams((*API).listJobs)},
+	{method: "POST", path: "/v1/jobs", id: "createJob", summary: "create or replace a job", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
+	{method: "PATCH", path: "/v1/jobs", id: "patchJob", summary: "the same as POST", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
+	{method: "GET", path: "/v1/jobs/{job}", id: "getJob", summary: "a job", scope: ScopeRead, response: typeOf[api.Job](), common: prettyRead, handler: withParams((*API).getJob)},
+	{method: "PUT", path: "/v1/jobs/{job}", id: "replaceJob", summary: "create or replace a job; another name in the body creates a copy", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
+	{method: "DELETE", path: "/v1/jobs/{job}", id: "deleteJob", summary: "delete a job that no other job needs", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).deleteJob)},
+	{method: "POST", path: "/v1/jobs/{job}", id: "runJob", summary: "run a job", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
+	{method: "POST", path: "/v1/jobs/{job}/run", id: "runJobToo", summary: "the same", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
+	{method: "POST", path: "/v1/jobs/{job}/toggle", id: "toggleJob", summary: "enable a disabled job, disable an enabled one", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).toggleJob)},
+	{method: "POST", path: "/v1/jobs/{job}/enable", id: "enableJob", summary: "enable a job", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).enableJob)},
+	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", summary: "disable a job; it can still be run by hand", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).disableJob)},
+	{method: "GET", path: "/v1/jobs/{job}/chain", id: "chainOfJob", summary: "the jobs connected to a job through needs, nearest first", scope: ScopeRead, response: typeOf[api.Chain](), common: prettyRead, handler: plain((*API).chain)},
+	{method: "GET", path: "/v1/jobs/{job}/next", id: "nextOfJob", summary: "the next due times", scope: ScopeRead, response: typeOf[[]api.Occurrence](), common: prettyRead, handler: withParams((*API).nextOfJob)},
 
-	{method: "GET", path: "/v1/jobs/{job}/why", id: "whyDue", about: "what became of a due time of a job, also where it did not run, or when it is due", scope: ScopeRead, answer: typeOf[api.Why](), serve: (*API).whyDue,
-		params: []param{{"due", "such as 2027-01-31T02:30:00Z or, in the job's time zone, 2027-01-31 02:30 or 02:30, which is the latest; the latest due time unless said", isText, nil}, consistent, least, pretty}},
+	{method: "GET", path: "/v1/jobs/{job}/why", id: "whyDue", summary: "what became of a due time of a job, also where it did not run, or when it is due", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: withParams((*API).whyDue)},
 
-	{method: "GET", path: "/v1/jobs/{job}/executions", id: "listExecutionsOfJob", about: "the executions of a job", scope: ScopeRead, params: listOfExecutions, answer: typeOf[[]api.Execution](), serve: (*API).listExecutions},
-	{method: "GET", path: "/v1/jobs/{job}/versions", id: "versionsOfJob", about: "the latest twenty versions of a job, current one first", scope: ScopeRead, params: []param{consistent, least, pretty}, answer: typeOf[[]api.Version](), serve: (*API).versions},
-	{method: "DELETE", path: "/v1/jobs/{job}/executions", id: "clearHistory", about: "delete the history of a job", scope: ScopeWrite, params: []param{key, issued, pretty}, answer: typeOf[api.Job](), serve: (*API).clearHistory},
-	{method: "GET", path: "/v1/jobs/{job}/executions/{id}", id: "getExecution", about: "an execution", scope: ScopeRead, params: []param{sizeLimit, consistent, least, pretty}, answer: typeOf[api.Execution](), serve: (*API).getExecution},
-	{method: "POST", path: "/v1/jobs/{job}/executions/{id}/cancel", id: "cancelExecution", about: "cancel an execution on all its members", scope: ScopeRun, params: []param{key, issued, pretty}, answer: typeOf[api.Execution](), serve: (*API).cancelExecution},
-	{method: "GET", path: "/v1/jobs/{job}/executions/{id}/output", id: "output", about: "output of an attempt so far, or a range of it. With follow, server-sent events; the last has the id end. The header " + headerFollow + " has the value of after that continues this response", scope: ScopeRead, media: plainText, serve: (*API).output,
-		params: []param{{"follow", "stream the output until the attempt ends", isFlag, nil}, {"records", "return JSON lines with the stream and time of each part, in the schema OutputEvent; the header " + headerLine + " has the number of the first line", isFlag, nil}, {"stream", "", isText, []string{"stdout", "stderr", "any"}}, {"attempt", "number of the attempt; default the latest", isNumber, nil}, {"tail", "return only this many bytes from the end", isNumber, nil},
-			{"Range", "such as bytes=0-999, or bytes=-1000 for the end", isHeader, nil}, {"after", "with follow: start after this event id or value of " + headerFollow, isText, nil}, resume}},
-	{method: "GET", path: "/v1/executions", id: "listExecutions", about: "the executions of all jobs", scope: ScopeRead, params: append([]param{{"job", "only for this job", isText, nil}}, listOfExecutions...), answer: typeOf[[]api.Execution](), serve: (*API).listExecutions},
-	{method: "GET", path: "/v1/executions/{id}", id: "getParts", about: "an execution, with one part for each member that runs it", scope: ScopeRead, params: []param{sizeLimit, consistent, least, pretty}, answer: typeOf[[]api.Execution](), serve: (*API).getParts},
-	{method: "GET", path: "/v1/executions/{id}/why", id: "why", about: "why an execution is waiting, was skipped, ran late or ended as it did, and why other members do not run it", scope: ScopeRead, params: []param{consistent, least, pretty}, answer: typeOf[api.Why](), serve: (*API).why},
+	{method: "GET", path: "/v1/jobs/{job}/executions", id: "listExecutionsOfJob", summary: "the executions of a job", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: withParams((*API).listJobExecutions)},
+	{method: "GET", path: "/v1/jobs/{job}/versions", id: "versionsOfJob", summary: "the latest twenty versions of a job, current one first", scope: ScopeRead, response: typeOf[[]api.Version](), common: prettyRead, handler: plain((*API).versions)},
+	{method: "DELETE", path: "/v1/jobs/{job}/executions", id: "clearHistory", summary: "delete the history of a job", scope: ScopeWrite, response: typeOf[api.Job](), common: prettyWrite, handler: plain((*API).clearHistory)},
+	{method: "GET", path: "/v1/jobs/{job}/executions/{id}", id: "getExecution", summary: "an execution", scope: ScopeRead, response: typeOf[api.Execution](), common: prettyRead, handler: withParams((*API).getExecution)},
+	{method: "POST", path: "/v1/jobs/{job}/executions/{id}/cancel", id: "cancelExecution", summary: "cancel an execution on all its members", scope: ScopeRun, response: typeOf[api.Execution](), common: prettyWrite, handler: plain((*API).cancelExecution)},
+	{method: "GET", path: "/v1/jobs/{job}/executions/{id}/output", id: "output", summary: "output of an attempt so far, or a range of it. With follow, server-sent events; the last has the id end. The header " + headerFollow + " has the value of after that continues this response", scope: ScopeRead, media: plainText, handler: withParams((*API).output)},
+	{method: "GET", path: "/v1/executions", id: "listExecutions", summary: "the executions of all jobs", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: withParams((*API).listAllExecutions)},
+	{method: "GET", path: "/v1/executions/{id}", id: "getParts", summary: "an execution, with one part for each member that runs it", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: withParams((*API).getParts)},
+	{method: "GET", path: "/v1/executions/{id}/why", id: "why", summary: "why an execution is waiting, was skipped, ran late or ended as it did, and why other members do not run it", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: plain((*API).why)},
+
+	{method: "POST", path: "/v1/session", id: "logIn", summary: "log in: exchange an API token for a session cookie", body: bodyLogin, response: typeOf[api.Session](), handler: plain((*API).logIn), standalone: true},
+	{method: "GET", path: "/v1/session", id: "session", summary: "identity and scope of the caller", scope: ScopeRead, response: typeOf[api.Session](), handler: plain((*API).session), standalone: true},
+	{method: "DELETE", path: "/v1/session", id: "logOut", summary: "log out: delete the session cookie", status: http.StatusNoContent, handler: plain((*API).logOut), standalone: true},
+	{method: "GET", path: "/v1/overview", id: "overview", summary: "the status with more details for people; updated at most once a second", scope: ScopeRead, response: typeOf[api.Overview](), common: prettyOnly, handler: plain((*API).overview)},
+	{method: "POST", path: "/v1/jobs:bulk", id: "bulk", summary: "run, enable, disable or delete many jobs; anything but run needs scope write", scope: ScopeRun, body: bodyBulk, response: typeOf[api.BulkDone](), common: prettyWrite, handler: plain((*API).bulk)},
+	{method: "GET", path: "/v1/schedules:check", id: "checkSchedule", summary: "check a schedule: its meaning in words, its next due times and possible mistakes", scope: ScopeRead, response: typeOf[api.ScheduleCheck](), common: prettyOnly, handler: withParams((*API).checkSchedule)},
+	{method: "GET", path: "/v1/schedules:crowd", id: "crowdOfSchedule", summary: "how many other jobs start at the next due time of a schedule, and a quieter minute", scope: ScopeRead, response: typeOf[api.Crowd](), common: prettyOnly, handler: withParams((*API).crowd)},
+	{method: "GET", path: "/v1/upcoming", id: "upcoming", summary: "number of due times of all jobs, over time", scope: ScopeRead, response: typeOf[api.Upcoming](), common: prettyRead, handler: withParams((*API).upcoming)},
+	{method: "GET", path: "/v1/jobs/{job}/definition", id: "definitionOfJob", summary: "a job in YAML without defaults, as written by orrery job export", scope: ScopeRead, media: "text/yaml", common: plainRead, handler: plain((*API).definition)},
+	{method: "POST", path: "/v1/rehearsal", id: "rehearse", summary: "run a day in advance: which runs will be late, missed or skipped. Nothing is started or changed. The body may hold changed or new jobs, whose effect is to be seen; a list with prune also leaves out jobs", scope: ScopeRead, body: bodyOptionalJobs, response: typeOf[api.Rehearsal](), common: prettyOnly, handler: withParams((*API).rehearse)},
+	{method: "POST", path: "/v1/jobs:test", id: "testJob", scope: ScopeWrite, body: bodyJob, media: sse, handler: withParams((*API).testJob), auditAction: store.ActionTestJob,
+		summary: "run a job once on one member without saving it: no retries, processors, notifications, dependent jobs or history. " +
+			"The events are start (TestRunStart), output (OutputEvent), and end (TestRunEnd) or error. Closing the connection cancels the run"},
+	{method: "POST", path: "/v1/jobs:move", id: "moveJobs", summary: "change the schedules of several jobs: all of them or, if one is refused, none", scope: ScopeWrite, body: bodyMove, response: typeOf[api.Moved](), common: prettyWrite, handler: withParams((*API).moveJobs)},
+	{method: "GET", path: "/v1/jobs/{job}/chain/runs", id: "runsOfChain", summary: "the latest runs of a job's chain, with the execution of each job in each run", scope: ScopeRead, response: typeOf[api.ChainRuns](), common: prettyRead, handler: withParams((*API).chainRuns)},
 }
 
 // startPage is shown to browsers if the web interface is disabled.
@@ -258,8 +198,8 @@ var startPage = template.Must(template.New("start").Parse(`<!doctype html>
 </html>
 `))
 
-// start redirects to the web interface or, if it is disabled, shows a page with links.
-func (a *API) start(c *call) error {
+// showStartPage redirects to the web interface or, if it is disabled, shows a page with links.
+func (a *API) showStartPage(c *call) error {
 	if a.pages.Load() {
 		c.w.Header().Set("Location", "ui/") // relative, since a proxy may serve the API under a prefix
 		c.w.WriteHeader(http.StatusSeeOther)
@@ -274,28 +214,28 @@ func (a *API) start(c *call) error {
 	return startPage.Execute(c.w, a.self)
 }
 
-// page serves a file of the web interface.
-func (a *API) page(c *call) error {
+// serveUI serves a file of the web interface.
+func (a *API) serveUI(c *call) error {
 	name, below := strings.CutPrefix(c.r.URL.Path, "/ui/")
 	if !below || !a.pages.Load() {
-		return a.start(c)
+		return a.showStartPage(c)
 	}
 	file := web.Find(name)
 	if file == nil {
 		return orrery.Errorf(orrery.NotFound, "the web interface has no file %q: start at ui/", name)
 	}
-	file.Serve(c.w, c.r, c.w.packs)
+	file.Serve(c.w, c.r, c.w.acceptsGzip)
 	return nil
 }
 
 // SetPages enables or disables the web interface. It may be called while requests are served.
-func (a *API) SetPages(are bool) { a.pages.Store(are) }
+func (a *API) SetPages(enabled bool) { a.pages.Store(enabled) }
 
 // variables returns the variables of package expvar, plus Dkron's. The command line is reduced to the
 // program, since flags may contain secrets.
 func (a *API) variables(c *call) error {
 	started := 0
-	if a.leads() {
+	if a.isLeader() {
 		started = 1
 	}
 	all := map[string]any{"cmdline": os.Args[:1], "node": a.self, "scheduler_started": started}

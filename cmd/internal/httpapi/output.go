@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,9 +22,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// patience is how long to wait for a member that has the output of an execution. The end of it is also in
-// the state.
-const patience = 2 * time.Second
+// peerTimeout is how long to wait for another member's output or status, for which there is a local fallback.
+const peerTimeout = 2 * time.Second
 
 // outputOf returns the end of an output, read from the member that ran the execution.
 func (a *API) outputOf(c *call, x *api.Execution, n int) (text string, ok bool) {
@@ -31,53 +31,70 @@ func (a *API) outputOf(c *call, x *api.Execution, n int) (text string, ok bool) 
 		tail, err := a.backend.Spool().Tail(attemptOf(x), spool.Any, n)
 		return string(tail), err == nil
 	}
-	ctx, cancel := context.WithTimeout(c.r.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.r.Context(), peerTimeout)
 	defer cancel()
 	path := fmt.Sprintf("/v1/jobs/%s/executions/%s/output?tail=%d&attempt=%d", url.PathEscape(x.JobName), url.PathEscape(x.ID), n, x.Attempt)
 	text, err := a.fetch(ctx, c, x.NodeName, path, n)
 	return text, err == nil
 }
 
+type outputParams struct {
+	Follow      bool       `query:"follow" doc:"stream the output until the attempt ends"`
+	Records     bool       `query:"records" doc:"return JSON lines with the stream and time of each part, in the schema OutputEvent; the header X-Orrery-Line has the number of the first line"`
+	Stream      string     `query:"stream" enum:"stdout,stderr,any"`
+	Attempt     numberText `query:"attempt" doc:"number of the attempt; default the latest"`
+	Tail        int        `query:"tail" max:"256000" doc:"return only this many bytes from the end"`
+	Range       string     `header:"Range" doc:"such as bytes=0-999, or bytes=-1000 for the end"` // handled by http.ServeContent
+	After       string     `query:"after" doc:"with follow: start after this event id or value of X-Orrery-Follow"`
+	LastEventID string     `header:"Last-Event-ID" doc:"id of the last event received"`
+}
+
+func (q outputParams) stream() spool.Stream {
+	switch q.Stream {
+	case "stdout":
+		return spool.Stdout
+	case "stderr":
+		return spool.Stderr
+	}
+	return spool.Any
+}
+
 // output returns the output of an attempt, or a range of it, from the member that ran it; with follow, as
 // server-sent events until the attempt ends. If that member is unreachable or no longer has the output, the
 // response is the end kept in the state, with a warning. If that is gone too, the status is 404.
-func (a *API) output(c *call) error {
-	stream, err := c.stream()
-	if err != nil {
-		return err
-	}
+func (a *API) output(c *call, q outputParams) error {
 	record, slot, err := c.executionOfPath()
 	if err != nil {
 		return err
 	}
-	if c.has("follow") {
-		return a.followOutput(c, record, slot, stream)
+	if q.Follow {
+		return a.followOutput(c, q, record, slot)
 	}
-	attempt, id, err := c.attempt(record, slot)
+	attempt, id, err := q.attempt(record, slot)
 	if err != nil {
 		return err
 	}
 	if attempt == nil {
-		return c.content(noText{bytes.NewReader(nil)}) // it was skipped or is waiting
+		return c.content(q, memoryOutput{bytes.NewReader(nil)}) // it was skipped or is waiting
 	}
 	if member := attempt.GetMember(); member != a.self {
 		err := a.forward(c, member, "the output is on "+member)
 		if orrery.CodeOf(err) == orrery.Unavailable {
-			return c.fromRecord(attempt, a.whyAway(member, err))
+			return c.fromRecord(q, attempt, a.explainUnavailable(member, err))
 		}
 		return err
 	}
-	return a.whole(c, id, stream, attempt)
+	return a.localOutput(c, q, id, attempt)
 }
 
 // attempt returns the requested attempt, by default the latest, or nil if there is none.
-func (c *call) attempt(record *orrerypb.ExecutionRecord, slot int) (*orrerypb.AttemptRecord, orrery.AttemptID, error) {
+func (q outputParams) attempt(record *orrerypb.ExecutionRecord, slot int) (*orrerypb.AttemptRecord, orrery.AttemptID, error) {
 	id := orrery.AttemptID{Execution: orrery.ExecutionID(record.GetId()), Slot: slot}
 	if slot >= len(record.GetSlots()) {
 		return nil, id, nil
 	}
 	latest := int(record.GetSlots()[slot].GetN())
-	n, err := c.number("attempt", latest, latest)
+	n, err := parseNumber("attempt", cmp.Or(string(q.Attempt), strconv.Itoa(latest)), latest)
 	if err != nil || n == 0 {
 		return nil, id, err
 	}
@@ -90,7 +107,7 @@ func (c *call) attempt(record *orrerypb.ExecutionRecord, slot int) (*orrerypb.At
 	return attempt, id, nil
 }
 
-// recordOf returns an attempt by its number, or nil if it is no longer kept: the state has the latest ones.
+// recordOf returns an attempt by its number, or nil if it is no longer kept: the state has only the latest ones.
 func recordOf(record *orrerypb.ExecutionRecord, id orrery.AttemptID) *orrerypb.AttemptRecord {
 	for _, attempt := range record.GetSlots()[id.Slot].GetAttempts() {
 		if int(attempt.GetN()) == id.N {
@@ -100,8 +117,8 @@ func recordOf(record *orrerypb.ExecutionRecord, id orrery.AttemptID) *orrerypb.A
 	return nil
 }
 
-// whyAway explains why a member cannot provide an output.
-func (a *API) whyAway(member string, err error) error {
+// explainUnavailable explains why a member cannot provide an output.
+func (a *API) explainUnavailable(member string, err error) error {
 	for _, m := range a.backend.Members() {
 		if m.Name == member && m.Status != api.MemberLeft {
 			return err
@@ -110,24 +127,9 @@ func (a *API) whyAway(member string, err error) error {
 	return orrery.Errorf(orrery.NotFound, "the output was on %s, which is no longer a member", member)
 }
 
-func (c *call) stream() (spool.Stream, error) {
-	for _, s := range []spool.Stream{spool.Any, spool.Stdout, spool.Stderr} {
-		if c.text("stream") == s.String() {
-			return s, nil
-		}
-	}
-	if c.text("stream") == "" {
-		return spool.Any, nil
-	}
-	return 0, orrery.Invalidf("stream %q: expected stdout, stderr or any", c.text("stream"))
-}
-
-// whole returns the output so far or a range of it.
-func (a *API) whole(c *call, id orrery.AttemptID, stream spool.Stream, attempt *orrerypb.AttemptRecord) error {
-	tail, err := c.number("tail", 0, maxOutput)
-	if err != nil {
-		return err
-	}
+// localOutput serves the output so far, or a range of it, from this member's spool.
+func (a *API) localOutput(c *call, q outputParams, id orrery.AttemptID, attempt *orrerypb.AttemptRecord) (err error) {
+	stream, tail := q.stream(), q.Tail
 	var text *spool.Text
 	var end []byte
 	if tail > 0 {
@@ -137,7 +139,7 @@ func (a *API) whole(c *call, id orrery.AttemptID, stream spool.Stream, attempt *
 	}
 	switch {
 	case orrery.CodeOf(err) == orrery.NotFound:
-		return c.fromRecord(attempt, errRemoved)
+		return c.fromRecord(q, attempt, errRemoved)
 	case err != nil:
 		return err
 	case tail > 0:
@@ -145,34 +147,31 @@ func (a *API) whole(c *call, id orrery.AttemptID, stream spool.Stream, attempt *
 		return c.send(http.StatusOK, end)
 	}
 	defer text.Close()
-	return c.content(text)
+	return c.content(q, text)
 }
 
 // errRemoved says that the output of an ended attempt has been deleted.
 var errRemoved = orrery.Errorf(orrery.NotFound, "the full output is no longer kept")
 
-// fromRecord responds with the output kept in the state: all of a short one, or the end. If there is none,
-// it returns why.
-func (c *call) fromRecord(attempt *orrerypb.AttemptRecord, why error) error {
-	text, missing := kept(attempt, why)
+// fromRecord responds with the output kept in the state: all of a short output, or the end of a long one. If there
+// is none, it returns why.
+func (c *call) fromRecord(q outputParams, attempt *orrerypb.AttemptRecord, why error) error {
+	text, missing := storedOutput(attempt, why)
 	if missing != nil && len(text) == 0 {
 		return missing
 	}
-	tail, err := c.number("tail", 0, maxOutput)
-	if err != nil {
-		return err
-	}
-	if tail > 0 {
-		text = text[max(0, len(text)-tail):]
+	if q.Tail > 0 {
+		text = text[max(0, len(text)-q.Tail):]
 	}
 	if missing != nil {
 		c.warn(missing.Error() + "; this is the end of it, as kept by the cluster")
 	}
-	return c.content(noText{bytes.NewReader(text)})
+	return c.content(q, memoryOutput{bytes.NewReader(text)})
 }
 
-// kept returns the output kept in the state. attempt is nil if it is not. missing explains why it is incomplete; nil: it is complete.
-func kept(attempt *orrerypb.AttemptRecord, why error) (text []byte, missing error) {
+// storedOutput returns the output kept in the state. attempt is nil if its record is gone. missing explains why the output
+// is incomplete; nil: it is complete.
+func storedOutput(attempt *orrerypb.AttemptRecord, why error) (text []byte, missing error) {
 	result := attempt.GetResult()
 	switch {
 	case attempt == nil:
@@ -207,27 +206,27 @@ func parsePosition(text string) (p position, err error) {
 	return p, nil
 }
 
-// outputNow is a snapshot of a growing output. Position returns where to continue after so many bytes.
-type outputNow interface {
+// outputSnapshot is a snapshot of a growing output. Position returns where to continue after the first at bytes.
+type outputSnapshot interface {
 	io.ReadSeeker
 	Size() int64
 	Position(at int64) (offset, skip int64)
 	Of() (spool.Stream, time.Time)
 }
 
-// noText is an output without a file.
-type noText struct{ *bytes.Reader }
+// memoryOutput is an output without a file.
+type memoryOutput struct{ *bytes.Reader }
 
-func (noText) Position(at int64) (offset, skip int64) { return 0, at }
+func (memoryOutput) Position(at int64) (offset, skip int64) { return 0, at }
 
-func (noText) Of() (stream spool.Stream, at time.Time) { return spool.Stdout, at }
+func (memoryOutput) Of() (stream spool.Stream, at time.Time) { return spool.Stdout, at }
 
 // content responds with an output or the requested range of it.
-func (c *call) content(t outputNow) error {
-	w := followable{lasting{c.w, c}, t}
-	if c.has("records") {
+func (c *call) content(q outputParams, t outputSnapshot) error {
+	w := followable{slowWriter{c.w, c}, t}
+	if q.Records {
 		c.w.Header().Set("Content-Type", recordLines)
-		http.ServeContent(&recording{w}, c.r, "", time.Time{}, t)
+		http.ServeContent(&recordWriter{w}, c.r, "", time.Time{}, t)
 		return nil
 	}
 	c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -237,19 +236,19 @@ func (c *call) content(t outputNow) error {
 
 // followable adds the header that says where to continue after the response.
 type followable struct {
-	lasting
-	text outputNow
+	slowWriter
+	text outputSnapshot
 }
 
 func (w *followable) WriteHeader(status int) {
-	_, end := w.given(status)
+	_, end := w.servedRange(status)
 	offset, skip := w.text.Position(end)
 	w.Header().Set(headerFollow, position{offset, skip}.String())
-	w.lasting.WriteHeader(status)
+	w.slowWriter.WriteHeader(status)
 }
 
-// given returns the range of a response.
-func (w *followable) given(status int) (from, to int64) {
+// servedRange returns the range of a response.
+func (w *followable) servedRange(status int) (from, to int64) {
 	if status == http.StatusPartialContent {
 		var first, last int64
 		if n, _ := fmt.Sscanf(w.Header().Get("Content-Range"), "bytes %d-%d/", &first, &last); n == 2 { // otherwise there are several ranges
@@ -262,20 +261,20 @@ func (w *followable) given(status int) (from, to int64) {
 // recordLines is the media type of outputs with separate records.
 const recordLines = "application/x-ndjson"
 
-// recording converts output to records as it is written, one [OutputEvent] per line.
-type recording struct{ followable }
+// recordWriter converts output to records as it is written, one [OutputEvent] per line.
+type recordWriter struct{ followable }
 
-func (w *recording) WriteHeader(status int) {
+func (w *recordWriter) WriteHeader(status int) {
 	if status == http.StatusOK || status == http.StatusPartialContent {
 		w.Header().Del("Content-Length")
-		from, _ := w.given(status)
+		from, _ := w.servedRange(status)
 		w.Header().Set(headerLine, strconv.FormatInt(1+w.linesBefore(from), 10))
 	}
 	w.followable.WriteHeader(status)
 }
 
 // linesBefore counts the lines that end before a position.
-func (w *recording) linesBefore(at int64) (n int64) {
+func (w *recordWriter) linesBefore(at int64) (n int64) {
 	_, _ = w.text.Seek(0, io.SeekStart)
 	buffer := make([]byte, 64<<10)
 	for rest := io.LimitReader(w.text, at); ; {
@@ -288,7 +287,7 @@ func (w *recording) linesBefore(at int64) (n int64) {
 	}
 }
 
-func (w *recording) Write(p []byte) (int, error) {
+func (w *recordWriter) Write(p []byte) (int, error) {
 	if w.Header().Get("Content-Type") != recordLines {
 		return w.followable.Write(p) // an error
 	}
@@ -336,13 +335,9 @@ type EndEvent struct {
 
 // followOutput streams the output of an attempt as server-sent events until it ends. If the execution is
 // waiting, it waits for an attempt.
-func (a *API) followOutput(c *call, record *orrerypb.ExecutionRecord, slot int, stream spool.Stream) error {
-	if c.r.Header.Get("Last-Event-ID") == "" { // browsers send it when they reconnect
-		c.r.Header.Set("Last-Event-ID", c.text("after"))
-	}
+func (a *API) followOutput(c *call, q outputParams, record *orrerypb.ExecutionRecord, slot int) (err error) {
 	var from position
-	var err error
-	switch last := c.r.Header.Get("Last-Event-ID"); last {
+	switch last := cmp.Or(q.LastEventID, q.After); last { // browsers send the header when they reconnect
 	case "":
 	case endID:
 		c.w.WriteHeader(http.StatusNoContent)
@@ -353,23 +348,23 @@ func (a *API) followOutput(c *call, record *orrerypb.ExecutionRecord, slot int, 
 		}
 	}
 	events := c.events()
-	defer events.beats()()
+	defer events.startHeartbeats()()
 	if !assigned(record, slot) {
 		_ = events.begin()
-		if record, err = a.untilAssigned(c.r.Context(), record, slot); err != nil {
+		if record, err = a.awaitAssignment(c.r.Context(), record, slot); err != nil {
 			return events.close(err)
 		}
 	}
-	attempt, id, err := c.attempt(record, slot)
+	attempt, id, err := q.attempt(record, slot)
 	switch member := attempt.GetMember(); {
 	case err != nil:
 	case attempt == nil:
 		events.end(record, slot, EndEvent{})
 	case member == a.self:
-		err = a.follow(c.r.Context(), events, id, stream, from)
+		err = a.follow(c.r.Context(), events, id, q.stream(), from)
 	default:
 		if err = a.relay(c, events, member); orrery.CodeOf(err) == orrery.Unavailable && attempt.GetEndedNs() > 0 {
-			events.endFromRecord(record, id, from, a.whyAway(member, err))
+			events.endFromRecord(record, id, from, a.explainUnavailable(member, err))
 			err = nil
 		}
 	}
@@ -382,13 +377,13 @@ func assigned(record *orrerypb.ExecutionRecord, slot int) bool {
 	return slot < len(slots) && len(slots[slot].GetAttempts()) > 0 || orrery.State(record.GetState()) == orrery.StateClosed
 }
 
-// untilAssigned waits until a waiting execution gets an attempt.
-func (a *API) untilAssigned(ctx context.Context, record *orrerypb.ExecutionRecord, slot int) (*orrerypb.ExecutionRecord, error) {
+// awaitAssignment waits until a waiting execution gets an attempt.
+func (a *API) awaitAssignment(ctx context.Context, record *orrerypb.ExecutionRecord, slot int) (*orrerypb.ExecutionRecord, error) {
 	for !assigned(record, slot) {
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():
-			return nil, errGone
+			return nil, errClientGone
 		}
 		again, err := a.readExecution(ctx, record.GetId())
 		if err != nil {
@@ -401,7 +396,7 @@ func (a *API) untilAssigned(ctx context.Context, record *orrerypb.ExecutionRecor
 
 // relay forwards the events of the member that runs the attempt.
 func (a *API) relay(c *call, events *eventStream, member string) error {
-	response, err := a.pass(c.r.Context(), c, member, c.r.URL.RequestURI())
+	response, err := a.getFrom(c.r.Context(), c, member, c.r.URL.RequestURI())
 	if err != nil {
 		return orrery.Errorf(orrery.Unavailable, "the output is on %s, which cannot be reached: %v", member, err)
 	}
@@ -486,7 +481,7 @@ func (a *API) follow(ctx context.Context, events *eventStream, id orrery.Attempt
 // that have already received a part get no more output.
 func (s *eventStream) endFromRecord(record *orrerypb.ExecutionRecord, id orrery.AttemptID, seen position, why error) {
 	attempt := recordOf(record, id)
-	text, missing := kept(attempt, why)
+	text, missing := storedOutput(attempt, why)
 	if seen.offset == 0 && seen.skip < int64(len(text)) {
 		_ = s.send("output", position{skip: int64(len(text))}.String(), outputEvent(spool.Stdout, wire.Time(attempt.GetEndedNs()), text[seen.skip:]))
 	}

@@ -52,7 +52,7 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 	a := New(writer{wrote: wrote{records: []string{"a", "\xc3", "\xbcb\xf0\x9f", "\x98\x80c", "\xc3"}}}, Options{})
 	follow := func(from position) (events []string) {
 		r, client := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
-		c := &call{api: a, w: newAnswer(client, r), r: r}
+		c := &call{api: a, w: newResponseWriter(client, r), r: r}
 		if err := a.follow(t.Context(), c.events(), orrery.AttemptID{Execution: 7, N: 1}, spool.Any, from); err != nil {
 			t.Fatal(err)
 		}
@@ -100,7 +100,7 @@ func TestACutOutputKeepsWhyItFailed(t *testing.T) {
 		"no room for that":  {api.Execution{Output: failed}, 5, "last\n", true},
 		"a success":         {api.Execution{Output: failed, Success: true}, 28, failed[len(failed)-28:], true},
 	} {
-		cutOutput(&tt.x, tt.limit)
+		truncateOutput(&tt.x, tt.limit)
 		if tt.x.Output != tt.want || tt.x.OutputTruncated != tt.cut {
 			t.Errorf("%s: %q, truncated %t; want %q", name, tt.x.Output, tt.x.OutputTruncated, tt.want)
 		}
@@ -179,7 +179,7 @@ func (k known) Members() []api.Member { return k.members }
 func TestWhereAnOutputWas(t *testing.T) {
 	a, away := &API{backend: known{members: []api.Member{{Name: "left", Status: api.MemberLeft}, {Name: "failed", Status: api.MemberFailed}}}}, orrery.Errorf(orrery.Unavailable, "away")
 	for member, want := range map[string]orrery.Code{"failed": orrery.Unavailable, "left": orrery.NotFound, "forgotten": orrery.NotFound} {
-		if err := a.whyAway(member, away); orrery.CodeOf(err) != want {
+		if err := a.explainUnavailable(member, away); orrery.CodeOf(err) != want {
 			t.Errorf("%s: %v, want %s", member, err, want)
 		}
 	}
@@ -195,7 +195,7 @@ func TestNobodyReadsRecords(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	client := away{httptest.NewRecorder()}
 	client.Header().Set("Content-Type", recordLines)
-	w := recording{followable{lasting{client, &call{w: newAnswer(client, r), r: r}}, noText{bytes.NewReader(nil)}}}
+	w := recordWriter{followable{slowWriter{client, &call{w: newResponseWriter(client, r), r: r}}, memoryOutput{bytes.NewReader(nil)}}}
 	if n, err := w.Write([]byte("a")); n != 0 || err != io.ErrClosedPipe {
 		t.Errorf("%d, %v", n, err)
 	}

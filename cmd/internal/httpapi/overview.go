@@ -17,26 +17,22 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var overviewOperations = []operation{
-	{method: "GET", path: "/v1/overview", id: "overview", about: "the status with more details for people; updated at most once a second", scope: ScopeRead, params: []param{pretty}, answer: typeOf[api.Overview](), serve: (*API).overview},
-}
-
 const (
-	failedShown   = 20  // jobs in an overview
-	lineShown     = 300 // bytes of a last line
-	periodMinutes = 10  // failures are counted in periods long enough to show a trend with few of them
-	overviewAge   = time.Second
-	overviewTime  = 10 * time.Second // time limit for an overview
+	maxOverviewFailures = 20  // jobs in an overview
+	maxLastLine         = 300 // bytes of a last line
+	periodMinutes       = 10  // long enough to show a trend even with few failures
+	overviewMaxAge      = time.Second
+	overviewTimeout     = 10 * time.Second // time limit for an overview
 )
 
 // overview returns the leader's overview if possible, like showStatus.
 func (a *API) overview(c *call) error {
-	find, from := a.oversee, a.ownOverview
-	if leader := a.backend.Leader(); leader != "" && !a.leads() && !c.who.passedOn {
+	find, from := a.buildOverview, a.ownOverview
+	if leader := a.backend.Leader(); leader != "" && !a.isLeader() && !c.who.forwarded {
 		find, from = func(c *call) api.Overview { return a.overviewOf(c, leader) }, a.leadersOverview
 	}
 	o, err := from.get(c.r.Context(), func() api.Overview {
-		ctx, cancel := context.WithTimeout(context.Background(), overviewTime) // other callers share the result, so it must outlive this request
+		ctx, cancel := context.WithTimeout(context.Background(), overviewTimeout) // other callers share the result, so it must outlive this request
 		defer cancel()
 		r, _ := http.NewRequestWithContext(ctx, http.MethodGet, "/v1/overview", nil)
 		return find(&call{api: a, r: r, who: caller{scope: ScopeRead}})
@@ -49,20 +45,20 @@ func (a *API) overview(c *call) error {
 
 // overviewOf returns the overview of the leader, or this member's own if that fails.
 func (a *API) overviewOf(c *call, leader string) (o api.Overview) {
-	if err := a.toldBy(c, leader, "/v1/overview", &o); err != nil {
-		o = a.oversee(c)
-		notTold(&o.Status, leader, err)
+	if err := a.fetchJSON(c, leader, "/v1/overview", &o); err != nil {
+		o = a.buildOverview(c)
+		reportLeaderError(&o.Status, leader, err)
 		o.Well = len(o.Problems) == 0
 	}
 	return o
 }
 
-// oversee creates this member's own overview.
-func (a *API) oversee(c *call) api.Overview {
+// buildOverview creates this member's own overview.
+func (a *API) buildOverview(c *call) api.Overview {
 	o := api.Overview{At: time.Now(), Waits: []api.Wait{}}
-	o.Status = a.look(c, true)
+	o.Status = a.buildStatus(c, true)
 	if !o.JobsUnknown {
-		if err := a.lookCloser(c, &o); err != nil {
+		if err := a.addCounts(c, &o); err != nil {
 			o.JobsUnknown = true
 			o.Problem("the state of jobs is unknown: %v", err)
 		}
@@ -71,8 +67,8 @@ func (a *API) oversee(c *call) api.Overview {
 	return o
 }
 
-func (a *API) lookCloser(c *call, o *api.Overview) error {
-	response, err := c.askNew(&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(o.At)}}})
+func (a *API) addCounts(c *call, o *api.Overview) error {
+	response, err := c.askUpgraded(&orrerypb.Request{Body: &orrerypb.Request_Count{Count: &orrerypb.CountRequest{NowNs: wire.Nanos(o.At)}}})
 	if err != nil {
 		return err
 	}
@@ -87,8 +83,8 @@ func (a *API) lookCloser(c *call, o *api.Overview) error {
 	return nil
 }
 
-// failurePeriods sums up failures by minute, the current one first, to periods, oldest first. The periods
-// end with the current minute, not at round times, so that the latest can be compared with the others.
+// failurePeriods groups failure counts, given by minute with the current one first, into periods, oldest first. The
+// periods end with the current minute, not at round times, so that the latest is comparable to the others.
 func failurePeriods(byMinute []uint64, now time.Time) (all []api.Failures) {
 	to := now.UTC().Truncate(time.Minute).Add(time.Minute)
 	for minutes := range slices.Chunk(byMinute, periodMinutes) {
@@ -102,11 +98,11 @@ func failurePeriods(byMinute []uint64, now time.Time) (all []api.Failures) {
 	return all
 }
 
-// failingJobs lists the enabled jobs that are failing, newest first. For an overview that is by when they
-// began to fail, an order that further failures do not change.
-func (c *call) failingJobs(most int, overview bool) (*orrerypb.Response, error) {
+// failingJobs lists the enabled jobs that are failing, newest first. An overview sorts by the start of the streak,
+// so that further failures do not change the order.
+func (c *call) failingJobs(limit int, overview bool) (*orrerypb.Response, error) {
 	by := func(order string) (*orrerypb.Response, error) {
-		return c.someJobs(most, &orrerypb.ListJobsRequest{Status: "failed", Disabled: onlyEnabled, Sort: order, Descending: true})
+		return c.firstJobs(limit, &orrerypb.ListJobsRequest{Status: "failed", Disabled: onlyEnabled, Sort: order, Descending: true})
 	}
 	if overview {
 		if failed, err := by("failing_since"); orrery.CodeOf(err) != orrery.Invalid { // a server of an older release does not know this order
@@ -123,7 +119,7 @@ func (a *API) waits(c *call, n *orrerypb.Count) []api.Wait {
 	if status, err := a.status(c.r.Context()); err == nil {
 		cfg, members := wire.ToConfig(status.GetConfig()), a.candidates()
 		for _, job := range n.GetReadyJobs()[:min(len(n.GetReadyJobs()), maxExplained)] {
-			if reason := a.waitOf(c.r.Context(), job.GetName(), cfg, members); reason != "" {
+			if reason := a.waitReason(c.r.Context(), job.GetName(), cfg, members); reason != "" {
 				why[reason] += int(job.GetCount())
 				rest -= int(job.GetCount())
 			}
@@ -153,24 +149,24 @@ func lastLine(x *orrerypb.ExecutionRecord) string {
 			break
 		}
 	}
-	return text.Shorten(line, lineShown)
+	return text.Shorten(line, maxLastLine)
 }
 
-// shared computes a value at most once a second, for all who ask.
-type shared[T any] struct {
-	turn  room // of one
+// cached caches a value for a second and computes it for one caller at a time.
+type cached[T any] struct {
+	lock  semaphore // a mutex that honors contexts
 	value T
 	at    time.Time
 }
 
-func newShared[T any]() *shared[T] { return &shared[T]{turn: make(room, 1)} }
+func newCached[T any]() *cached[T] { return &cached[T]{lock: make(semaphore, 1)} }
 
-func (s *shared[T]) get(ctx context.Context, find func() T) (value T, err error) {
-	if err := s.turn.wait(ctx); err != nil {
+func (s *cached[T]) get(ctx context.Context, find func() T) (value T, err error) {
+	if err := s.lock.acquire(ctx); err != nil {
 		return value, err
 	}
-	defer s.turn.leave()
-	if time.Since(s.at) >= overviewAge {
+	defer s.lock.release()
+	if time.Since(s.at) >= overviewMaxAge {
 		s.value = find()
 		s.at = time.Now()
 	}

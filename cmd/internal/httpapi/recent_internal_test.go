@@ -24,7 +24,7 @@ func TestListsOfAFormerRelease(t *testing.T) {
 		"members": {&orrerypb.ListExecutionsRequest{Member: "m"}, 2, two, 0, orrery.Unavailable},
 	} {
 		response := &orrerypb.Response{Total: c.total, Executions: c.found}
-		if err := heeded(c.req, response); orrery.CodeOf(err) != c.code || response.GetMore() != c.more {
+		if err := checkFiltersApplied(c.req, response); orrery.CodeOf(err) != c.code || response.GetMore() != c.more {
 			t.Errorf("%s: %v, more before %d; want %q and %d", name, err, response.GetMore(), c.code, c.more)
 		}
 	}

@@ -17,62 +17,62 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-var rehearsalOperations = []operation{
-	{method: "POST", path: "/v1/rehearsal", id: "rehearse", about: "run a day in advance: which runs will be late, missed or skipped. Nothing is started or changed. The body may hold changed or new jobs, whose effect is to be seen; a list with prune also leaves out jobs",
-		scope: ScopeRead, body: bodyEdits, answer: typeOf[api.Rehearsal](), serve: (*API).rehearse, params: []param{
-			{"from", "start; default the next midnight", isText, nil}, {"to", "end; default one day later, at most 7 days", isText, nil},
-			{"timezone", "of the sentence and of fault; default the cluster's", isText, nil},
-			{"without", "members to take away, separated by commas", isText, nil},
-			{"fault", "what happens to members, such as 02:10 power-loss db1,db2 for 30m, 02:10 slow-runs db1 x3 or 04:00 rolling-restart all: " + rehearse.FaultNames() + ". Repeatable", isText, nil},
-			{"score", "rehearse a day that has passed, by default yesterday, as it was planned when it began, and compare it with the history: see score in the response. Changes are not possible", isFlag, nil},
-			{"suggest", "look for better start times for the jobs that may be moved: see suggestion in the response. Other changes are not possible", isFlag, nil},
-			{"move", "with suggest: how much later jobs may start that have no " + rehearse.MoveKey + " in their metadata, such as backup-*=2h, or 1h for all. Repeatable", isText, nil},
-			{"takes", "how long jobs take that have never run; default 1m", isText, nil},
-			{"progress", "respond with server-sent events: progress, in the schema RehearsalProgress, and finally answer or error", isFlag, nil},
-			prune, inScope, pruneScope, pretty,
-		}},
-}
-
 const (
-	longestRehearsal = 7 * 24 * time.Hour
+	maxRehearsalSpan = 7 * 24 * time.Hour
 
-	// maxRehearsals is how many may wait on a member. One at a time is run.
+	// maxRehearsals limits the rehearsals that run or wait on a member. Only one runs at a time.
 	maxRehearsals = 4
 )
 
 // Rehearse runs a rehearsal. It is [worker.Run].
 type Rehearse func(ctx context.Context, order worker.Order, progress func(part float64)) (*api.Rehearsal, error)
 
-// rehearsals limits them.
-type rehearsals struct{ line, turn room }
+// rehearsals limits the rehearsals that are admitted, and those that run.
+type rehearsals struct{ admitted, running semaphore }
 
-func newRehearsals() rehearsals { return rehearsals{make(room, maxRehearsals), make(room, 1)} }
+func newRehearsals() rehearsals {
+	return rehearsals{make(semaphore, maxRehearsals), make(semaphore, 1)}
+}
 
-func (a *API) rehearse(c *call) error {
+type rehearsalParams struct {
+	From     api.Time      `query:"from" doc:"start; default the next midnight"`
+	To       api.Time      `query:"to" doc:"end; default one day later, at most 7 days"`
+	Timezone string        `query:"timezone" doc:"time zone of the summary and of fault; default the cluster's"`
+	Without  commaList     `query:"without" doc:"comma-separated members to remove"`
+	Faults   []string      `query:"fault" doc:"a fault to inject, such as 02:10 power-loss db1,db2 for 30m, 02:10 slow-runs db1 x3 or 04:00 rolling-restart all: $faults. Repeatable"`
+	Score    bool          `query:"score" doc:"rehearse a past day, by default yesterday, with the jobs as they were at its start, and compare it with the history: see score in the response. Cannot be combined with changes"`
+	Suggest  bool          `query:"suggest" doc:"search for better start times for the jobs that may be moved: see suggestion in the response. Cannot be combined with other changes"`
+	Moves    []string      `query:"move" doc:"with suggest: maximum delay for jobs without $moveKey in their metadata, such as backup-*=2h, or 1h for all. Repeatable"`
+	Takes    time.Duration `query:"takes" max:"168h" doc:"assumed duration of jobs that have never run; default 1m"`
+	Progress bool          `query:"progress" doc:"respond with server-sent events: progress, in the schema RehearsalProgress, and finally answer or error"`
+	pruneParams
+}
+
+func (a *API) rehearse(c *call, q rehearsalParams) error {
 	if a.opts.Rehearse == nil {
 		return orrery.Errorf(orrery.Unavailable, "%s cannot rehearse: ask another member", a.backend.Self().Name)
 	}
-	if !a.rehearsals.line.enter() {
-		return c.full("%s already has %d rehearsals to run, the maximum: retry later or ask another member", a.backend.Self().Name, maxRehearsals)
+	if !a.rehearsals.admitted.tryAcquire() {
+		return c.overloaded("%s already has %d rehearsals to run, the maximum: retry later or ask another member", a.backend.Self().Name, maxRehearsals)
 	}
-	defer a.rehearsals.line.leave()
-	order, err := a.orderOf(c)
+	defer a.rehearsals.admitted.release()
+	order, err := a.rehearsalOrder(c, q)
 	if err != nil {
 		return err
 	}
-	if !c.has("progress") {
-		c.stay(maxRehearsals*worker.Timeout + answerWithin)
-		answer, err := a.inTurn(c.r.Context(), order, func(float64) {})
+	if !q.Progress {
+		c.extendDeadline(maxRehearsals*worker.Timeout + writeTimeout)
+		answer, err := a.runRehearsal(c.r.Context(), order, func(float64) {})
 		if err != nil {
 			return err
 		}
 		return c.json(http.StatusOK, answer)
 	}
 	events := c.events()
-	defer events.beats()()
-	tell := func(part float64) { _ = events.send("progress", "", api.RehearsalProgress{Part: part}) } // if the client is gone, so is the context
-	tell(0)
-	answer, err := a.inTurn(c.r.Context(), order, tell)
+	defer events.startHeartbeats()()
+	report := func(part float64) { _ = events.send("progress", "", api.RehearsalProgress{Part: part}) } // a disconnect also cancels the context
+	report(0)
+	answer, err := a.runRehearsal(c.r.Context(), order, report)
 	if err != nil {
 		return events.close(err)
 	}
@@ -80,24 +80,24 @@ func (a *API) rehearse(c *call) error {
 	return nil
 }
 
-// inTurn rehearses once no other rehearsal runs here.
-func (a *API) inTurn(ctx context.Context, order worker.Order, progress func(part float64)) (*api.Rehearsal, error) {
-	if err := a.rehearsals.turn.wait(ctx); err != nil {
+// runRehearsal runs a rehearsal once no other runs on this member.
+func (a *API) runRehearsal(ctx context.Context, order worker.Order, progress func(part float64)) (*api.Rehearsal, error) {
+	if err := a.rehearsals.running.acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer a.rehearsals.turn.leave()
+	defer a.rehearsals.running.release()
 	answer, err := a.opts.Rehearse(ctx, order, progress)
 	if ctx.Err() != nil {
-		return nil, errGone
+		return nil, errClientGone
 	}
 	return answer, err
 }
 
-// orderOf reads what to rehearse.
-func (a *API) orderOf(c *call) (order worker.Order, err error) {
-	var changes []declared
+// rehearsalOrder builds the input of a rehearsal from the request and the state.
+func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, err error) {
+	var changes []jobChange
 	if c.r.ContentLength != 0 {
-		if changes, _, err = a.declare(c); err != nil {
+		if changes, _, err = a.decodeChanges(c, q.pruneParams); err != nil {
 			return order, err
 		}
 	}
@@ -106,32 +106,28 @@ func (a *API) orderOf(c *call) (order worker.Order, err error) {
 		return order, err
 	}
 	day := rehearse.Rehearsal{Config: wire.ToConfig(status.GetConfig()), Members: rehearse.MembersOf(a.backend.Members()), Late: time.Minute}
-	order.Zone = cmp.Or(c.text("timezone"), day.Config.Zone, "UTC")
-	scores := c.has("score")
-	if day.From, day.To, err = c.dayIn(order.Zone, scores); err != nil {
+	order.Zone = cmp.Or(q.Timezone, day.Config.Zone, "UTC")
+	if day.From, day.To, err = q.period(order.Zone); err != nil {
 		return order, err
 	}
-	takes, err := c.duration("takes", longestRehearsal)
-	if err != nil {
-		return order, err
-	}
+	takes := cmp.Or(q.Takes, rehearse.DefaultDuration)
 	views, _, err := c.allJobs()
 	if err != nil {
 		return order, err
 	}
 	slices.SortFunc(views, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })
-	edited := changes != nil || c.text("without") != "" || c.text("fault") != ""
-	switch order.Suggest = c.has("suggest"); {
-	case order.Suggest && (edited || scores):
+	edited := changes != nil || len(q.Without) > 0 || cmp.Or(q.Faults...) != ""
+	switch order.Suggest = q.Suggest; {
+	case order.Suggest && (edited || q.Score):
 		return order, orrery.Invalidf("suggest: expected no other changes with it")
-	case !order.Suggest && c.text("move") != "":
+	case !order.Suggest && cmp.Or(q.Moves...) != "":
 		return order, orrery.Invalidf("move: expected suggest too")
 	}
-	if scores {
+	if q.Score {
 		if edited {
 			return order, orrery.Invalidf("score: expected no changes with it, because the day has passed")
 		}
-		err = c.orderPast(&order, day, views, cmp.Or(takes, rehearse.DefaultDuration))
+		err = c.orderPast(&order, day, views, takes)
 		return order, err
 	}
 	for _, v := range views {
@@ -140,26 +136,25 @@ func (a *API) orderOf(c *call) (order worker.Order, err error) {
 		}
 	}
 	order.Day = day
-	order.Day.Jobs = changed(day.Jobs, changes)
+	order.Day.Jobs = withChanges(day.Jobs, changes)
 	for _, jobs := range [][]rehearse.Job{day.Jobs, order.Day.Jobs} {
 		for i := range jobs {
-			jobs[i].Takes = cmp.Or(takes, rehearse.DefaultDuration)
+			jobs[i].Takes = takes
 		}
 	}
 	if order.Suggest {
-		return order, allowMoves(order.Day.Jobs, c.r.URL.Query()["move"])
+		return order, allowMoves(order.Day.Jobs, q.Moves)
 	}
-	without := strings.FieldsFunc(c.text("without"), func(r rune) bool { return r == ',' || r == ' ' })
-	for _, member := range without {
+	for _, member := range q.Without {
 		if order.Day, err = order.Day.Without(member); err != nil {
 			return order, orrery.Invalidf("without: %v", err)
 		}
 	}
-	if order.Day.Faults, err = order.Day.ReadFaults(c.r.URL.Query()["fault"]); err != nil {
+	if order.Day.Faults, err = order.Day.ReadFaults(q.Faults); err != nil {
 		return order, orrery.Invalidf("fault %v", err)
 	}
-	planned := len(without) > 0 || slices.ContainsFunc(changes, func(d declared) bool { return d.action != api.ActionNone })
-	if planned { // a fault strikes both days: it is the change that is judged
+	planned := len(q.Without) > 0 || slices.ContainsFunc(changes, func(d jobChange) bool { return d.action != api.ActionNone })
+	if planned { // faults apply to both days, so that only the change is compared
 		day.Faults = order.Day.Faults
 	}
 	if planned || len(order.Day.Faults) > 0 {
@@ -168,8 +163,8 @@ func (a *API) orderOf(c *call) (order worker.Order, err error) {
 	return order, nil
 }
 
-// allowMoves sets how much later each job may start: as its metadata says, or else the last of the moves
-// that matches its name.
+// allowMoves sets the maximum delay of each job: from its metadata, or else from the last of the moves that matches
+// its name.
 func allowMoves(jobs []rehearse.Job, moves []string) error {
 	for _, move := range moves {
 		pattern, text, named := strings.Cut(move, "=")
@@ -200,9 +195,9 @@ func allowMoves(jobs []rehearse.Job, moves []string) error {
 // maxScored is how many executions are read for a score, the latest first.
 const maxScored = 50_000
 
-// orderPast orders a day that has passed, with the jobs as they were when it began.
+// orderPast sets up the rehearsal of a past day, with the jobs as they were at its start.
 func (c *call) orderPast(order *worker.Order, day rehearse.Rehearsal, views []*orrerypb.JobView, takes time.Duration) error {
-	records, _, err := c.executions(&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(day.From)}, pageOf{end: maxScored})
+	records, _, err := c.executions(&orrerypb.ListExecutionsRequest{FromNs: wire.Nanos(day.From)}, pageRange{end: maxScored})
 	if err != nil {
 		return err
 	}
@@ -218,16 +213,16 @@ func (c *call) orderPast(order *worker.Order, day rehearse.Rehearsal, views []*o
 	return err
 }
 
-// changed returns the jobs after changes. A changed job takes as long as before.
-func changed(jobs []rehearse.Job, changes []declared) []rehearse.Job {
-	will := make(map[string]declared, len(changes))
+// withChanges returns the jobs after changes. A changed job keeps its duration.
+func withChanges(jobs []rehearse.Job, changes []jobChange) []rehearse.Job {
+	byName := make(map[string]jobChange, len(changes))
 	for _, d := range changes {
-		will[d.name] = d
+		byName[d.name] = d
 	}
 	var all []rehearse.Job
 	for _, j := range jobs {
-		d, changes := will[j.Name]
-		delete(will, j.Name)
+		d, changes := byName[j.Name]
+		delete(byName, j.Name)
 		switch {
 		case d.action == api.ActionDelete:
 			continue
@@ -237,41 +232,37 @@ func changed(jobs []rehearse.Job, changes []declared) []rehearse.Job {
 		all = append(all, j)
 	}
 	for _, d := range changes {
-		if _, is := will[d.name]; is {
+		if _, is := byName[d.name]; is {
 			all = append(all, rehearse.Job{Job: d.job})
 		}
 	}
 	return all
 }
 
-// dayIn reads from when to when to rehearse, by default tomorrow, or yesterday if the day is to have passed.
-func (c *call) dayIn(name string, passed bool) (from, to time.Time, err error) {
+// period returns the period to rehearse: by default tomorrow or, with score, yesterday.
+func (q rehearsalParams) period(name string) (from, to time.Time, err error) {
 	zone, err := orrery.LoadZone(name)
 	if err != nil {
 		return from, to, orrery.Invalidf("timezone %v", err)
 	}
-	begin, end, err := c.period()
-	if err != nil {
-		return from, to, err
-	}
 	now := time.Now().In(zone)
 	days := 1
-	if passed {
+	if q.Score {
 		days = -1
 	}
 	from = time.Date(now.Year(), now.Month(), now.Day()+days, 0, 0, 0, 0, zone)
-	if begin != 0 {
-		from = wire.Time(begin).In(zone).Truncate(time.Minute)
+	if !q.From.IsZero() {
+		from = q.From.Time.In(zone).Truncate(time.Minute)
 	}
 	to = from.AddDate(0, 0, 1)
-	if end != 0 {
-		to = wire.Time(end).In(zone)
+	if !q.To.IsZero() {
+		to = q.To.Time.In(zone)
 	}
-	if passed && to.After(now) {
+	if q.Score && to.After(now) {
 		to = now
 	}
-	if length := to.Sub(from); length < time.Minute || length > longestRehearsal {
-		return from, to, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", to.Format(time.RFC3339), from.Format(time.RFC3339), longestRehearsal/(24*time.Hour))
+	if length := to.Sub(from); length < time.Minute || length > maxRehearsalSpan {
+		return from, to, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", to.Format(time.RFC3339), from.Format(time.RFC3339), maxRehearsalSpan/(24*time.Hour))
 	}
 	return from, to, nil
 }

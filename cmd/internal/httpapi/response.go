@@ -19,126 +19,129 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// answer records the status of a response and compresses it if that is worthwhile.
-type answer struct {
+// responseWriter records the status of a response and compresses it if that is worthwhile.
+//
+// The middleware gzhttp does not fit: it hides flush errors, by which event streams detect stuck clients, has no
+// limit on concurrent compressors, and completes the gzip stream of a truncated body.
+type responseWriter struct {
 	http.ResponseWriter
-	code  int
-	packs bool // the client takes gzip
-	head  bool // and wants the headers alone
+	code        int
+	acceptsGzip bool // the client accepts gzip
+	head        bool // the request's method is HEAD
 
-	packer *gzip.Writer // nil: the answer goes out as it is
-	left   int64        // bytes that it said would come, and did not yet
+	gzip      *gzip.Writer // nil: the response is not compressed
+	remaining int64        // bytes of the announced length that are still to be written
 }
 
-// worthPacking is the minimum size of a compressed response: at 1 kB or less it fits in one packet anyway.
-// Responses without a length are not compressed: they are streams or compressed already.
-const worthPacking = 1 << 10
+// maxUncompressed is the size up to which a response is not compressed, since it fits in one packet anyway. Nor are
+// responses without a length: they are streams or already compressed.
+const maxUncompressed = 1 << 10
 
-// maxPackers limits the number of responses compressed at once, each of which takes about a megabyte until
+// maxCompressors limits the number of responses compressed at once, each of which takes about a megabyte until
 // its client has read it. Further responses are sent uncompressed.
-const maxPackers = 64
+const maxCompressors = 64
 
 var (
-	packers = sync.Pool{New: func() any {
-		w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // only an unknown level is an error
+	gzipPool = sync.Pool{New: func() any {
+		w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 		return w
 	}}
-	packing = make(room, maxPackers)
+	compressors = make(semaphore, maxCompressors)
 )
 
-func newAnswer(w http.ResponseWriter, r *http.Request) *answer {
-	return &answer{ResponseWriter: w, packs: takesGzip(r), head: r.Method == http.MethodHead}
+func newResponseWriter(w http.ResponseWriter, r *http.Request) *responseWriter {
+	return &responseWriter{ResponseWriter: w, acceptsGzip: acceptsGzip(r), head: r.Method == http.MethodHead}
 }
 
-func (w *answer) WriteHeader(status int) {
-	if w.code == 0 && status >= http.StatusOK { // else it says that there will be an answer
+func (w *responseWriter) WriteHeader(status int) {
+	if w.code == 0 && status >= http.StatusOK { // not for informational responses
 		w.code = status
-		if length, gains := w.gains(); gains {
-			w.pack(length)
+		if length, ok := w.shouldCompress(); ok {
+			w.startCompression(length)
 		}
 	}
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// gains reports whether to compress the response. One with an ETag is left alone, since compression would
+// shouldCompress reports whether to compress the response. One with an ETag is left alone, since compression would
 // have to change the ETag, which clients send back in conditions.
-func (w *answer) gains() (length int64, gains bool) {
+func (w *responseWriter) shouldCompress() (length int64, ok bool) {
 	h := w.Header()
-	length, _ = strconv.ParseInt(h.Get("Content-Length"), 10, 64) // 0: it is not told
+	length, _ = strconv.ParseInt(h.Get("Content-Length"), 10, 64) // 0 if unknown
 	kind, _, _ := strings.Cut(h.Get("Content-Type"), ";")
 	isText := strings.HasPrefix(kind, "text/") || strings.Contains(kind, "json") || strings.Contains(kind, "yaml")
-	return length, length > worthPacking && w.code < 300 && w.code != http.StatusPartialContent &&
+	return length, length > maxUncompressed && w.code < 300 && w.code != http.StatusPartialContent &&
 		isText && h.Get("ETag") == "" && h.Get("Content-Encoding") == ""
 }
 
-func (w *answer) pack(length int64) {
+func (w *responseWriter) startCompression(length int64) {
 	h := w.Header()
 	h.Add("Vary", "Accept-Encoding")
-	if !w.packs || !packing.enter() {
+	if !w.acceptsGzip || !compressors.tryAcquire() {
 		return
 	}
 	h.Set("Content-Encoding", "gzip")
 	h.Del("Content-Length")
-	w.packer = packers.Get().(*gzip.Writer)
-	w.packer.Reset(w.ResponseWriter)
-	w.left = length
+	w.gzip = gzipPool.Get().(*gzip.Writer)
+	w.gzip.Reset(w.ResponseWriter)
+	w.remaining = length
 	if w.head {
-		w.packer.Reset(io.Discard)
-		w.left = 0
+		w.gzip.Reset(io.Discard)
+		w.remaining = 0
 	}
 }
 
-func (w *answer) Write(p []byte) (int, error) {
+func (w *responseWriter) Write(p []byte) (int, error) {
 	if w.code == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
-	if w.packer != nil && w.head {
+	if w.gzip != nil && w.head {
 		return len(p), nil
 	}
-	if w.packer != nil {
-		n, err := w.packer.Write(p)
-		w.left -= int64(n)
+	if w.gzip != nil {
+		n, err := w.gzip.Write(p)
+		w.remaining -= int64(n)
 		return n, err
 	}
 	return w.ResponseWriter.Write(p)
 }
 
 // FlushError sends buffered data.
-func (w *answer) FlushError() error {
-	if w.packer != nil {
-		if err := w.packer.Flush(); err != nil {
+func (w *responseWriter) FlushError() error {
+	if w.gzip != nil {
+		if err := w.gzip.Flush(); err != nil {
 			return err
 		}
 	}
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
-// end completes the response. If it is shorter than announced, end cuts the connection, so the client
+// end completes the response. If it is shorter than announced, end aborts the connection, so the client
 // notices that it is incomplete.
-func (w *answer) end() {
-	if w.packer != nil && (w.left != 0 || w.packer.Close() != nil) {
+func (w *responseWriter) end() {
+	if w.gzip != nil && (w.remaining != 0 || w.gzip.Close() != nil) {
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// release returns the resources. It must be called last, even after a panic.
-func (w *answer) release() {
-	if w.packer == nil {
+// release returns the compressor to its pool. It must be called last, even after a panic.
+func (w *responseWriter) release() {
+	if w.gzip == nil {
 		return
 	}
-	w.packer.Reset(io.Discard)
-	packers.Put(w.packer)
-	w.packer = nil
-	packing.leave()
+	w.gzip.Reset(io.Discard)
+	gzipPool.Put(w.gzip)
+	w.gzip = nil
+	compressors.release()
 }
 
-func (w *answer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (w *answer) status() int { return max(w.code, http.StatusOK) }
+func (w *responseWriter) status() int { return max(w.code, http.StatusOK) }
 
-// takesGzip reports whether the client accepts compressed responses. Range requests refer to uncompressed
+// acceptsGzip reports whether the client accepts compressed responses. Range requests refer to uncompressed
 // bytes.
-func takesGzip(r *http.Request) bool {
+func acceptsGzip(r *http.Request) bool {
 	if r.Header.Get("Range") != "" {
 		return false
 	}
@@ -146,41 +149,41 @@ func takesGzip(r *http.Request) bool {
 		name, weight, _ := strings.Cut(coding, ";")
 		if strings.EqualFold(strings.TrimSpace(name), "gzip") {
 			_, q, _ := strings.Cut(weight, "=")
-			least, err := strconv.ParseFloat(strings.TrimSpace(q), 64)
-			return err != nil || least > 0
+			quality, err := strconv.ParseFloat(strings.TrimSpace(q), 64)
+			return err != nil || quality > 0
 		}
 	}
 	return false
 }
 
-// refusal is an error with a status other than that of its code.
-type refusal struct {
+// httpError is an error with an explicit HTTP status and details for a problem response.
+type httpError struct {
 	cause      *orrery.Error
 	status     int
 	dependents []string
 	mistakes   []api.Mistake // mistakes in the submitted jobs
 	at         *int          // position of the mistake in the checked text; nil: unknown
 
-	// For our own clients: advice to append to the text, and when to retry; 0 is the default of the status.
-	advice string
-	after  time.Duration
+	// For Orrery's own clients: advice to append to the text, and when to retry; 0 is the default of the status.
+	advice     string
+	retryAfter time.Duration
 }
 
-func (r *refusal) Error() string { return r.cause.Text }
-func (r *refusal) Unwrap() error { return r.cause }
+func (r *httpError) Error() string { return r.cause.Text }
+func (r *httpError) Unwrap() error { return r.cause }
 
-// denied returns an error about the request itself rather than a job.
-func denied(status int, format string, args ...any) error {
+// statusError returns an error about the request itself rather than a job.
+func statusError(status int, format string, args ...any) error {
 	code := orrery.Invalid
 	if status == http.StatusTooManyRequests {
 		code = orrery.Unavailable
 	}
-	return &refusal{cause: orrery.Errorf(code, format, args...), status: status}
+	return &httpError{cause: orrery.Errorf(code, format, args...), status: status}
 }
 
 // withStatus overrides the status of an error.
 func withStatus(err error, status int) error {
-	return &refusal{cause: orrery.Errorf(orrery.CodeOf(err), "%s", err), status: status}
+	return &httpError{cause: orrery.Errorf(orrery.CodeOf(err), "%s", err), status: status}
 }
 
 var statuses = map[orrery.Code]int{
@@ -191,8 +194,8 @@ var statuses = map[orrery.Code]int{
 // statusOf returns the status for a code.
 func statusOf(code orrery.Code) int { return cmp.Or(statuses[code], http.StatusInternalServerError) }
 
-// answered returns the error in an answer, or nil on success.
-func answered(a *orrerypb.Answer) error {
+// answerError returns the error in an answer, or nil on success.
+func answerError(a *orrerypb.Answer) error {
 	switch {
 	case a.GetCode() == "":
 		return nil
@@ -202,33 +205,33 @@ func answered(a *orrerypb.Answer) error {
 	return orrery.Errorf(orrery.Code(a.GetCode()), "%s", a.GetText())
 }
 
-// refuse responds with an error. If the response has already started, it cuts the connection, so the client
+// reject responds with an error. If the response has already started, it aborts the connection, so the client
 // notices that it is incomplete.
-func (c *call) refuse(err error) {
-	c.failed = err.Error()
+func (c *call) reject(err error) {
+	c.errorText = err.Error()
 	if c.w.code != 0 {
 		panic(http.ErrAbortHandler)
 	}
 	var long *http.MaxBytesError
 	if errors.As(err, &long) {
-		err = tooLong(long.Limit)
+		err = bodyTooLarge(long.Limit)
 	}
-	r := &refusal{}
+	r := &httpError{}
 	if !errors.As(err, &r) {
 		code := orrery.CodeOf(err)
-		r = &refusal{cause: orrery.Errorf(code, "%s", err), status: statusOf(code)}
+		r = &httpError{cause: orrery.Errorf(code, "%s", err), status: statusOf(code)}
 	}
 	h := c.w.Header()
 	if r.status == http.StatusServiceUnavailable && h.Get("Retry-After") == "" {
 		after := time.Second // roughly the duration of an election
-		if r.after > 0 && c.readsProblems() {
-			after = r.after
+		if r.retryAfter > 0 && c.acceptsProblems() {
+			after = r.retryAfter
 		}
 		h.Set("Retry-After", strconv.Itoa(int(after.Seconds())))
 	}
-	if c.readsProblems() {
+	if c.acceptsProblems() {
 		h.Set("Content-Type", problemType)
-		text, _ := json.Marshal(api.Problem{ // which has only texts and numbers
+		text, _ := json.Marshal(api.Problem{ // strings and numbers never fail
 			Type: "urn:orrery:" + string(r.cause.Code), Title: http.StatusText(r.status), Status: r.status,
 			Detail: r.cause.Text + r.advice, Code: r.cause.Code, Dependents: r.dependents, Errors: r.mistakes, At: r.at,
 		})
@@ -237,11 +240,11 @@ func (c *call) refuse(err error) {
 	}
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	c.w.WriteHeader(r.status)
-	_, _ = fmt.Fprint(c.w, asDkron(r.cause.Text))
+	_, _ = fmt.Fprint(c.w, withDkronPrefix(r.cause.Text))
 }
 
-// asDkron adds the prefix that Dkron's clients look for.
-func asDkron(text string) string {
+// withDkronPrefix adds the prefix that Dkron's clients look for.
+func withDkronPrefix(text string) string {
 	const failed = "Job validation failed: "
 	reason, ok := strings.CutPrefix(text, failed)
 	switch {
@@ -255,7 +258,7 @@ func asDkron(text string) string {
 
 const problemType = "application/problem+json"
 
-// readsProblems distinguishes our own clients from Dkron's.
-func (c *call) readsProblems() bool {
+// acceptsProblems reports whether the client accepts problem responses, which Orrery's clients do and Dkron's do not.
+func (c *call) acceptsProblems() bool {
 	return strings.Contains(c.r.Header.Get("Accept"), problemType)
 }

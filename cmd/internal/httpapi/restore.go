@@ -21,9 +21,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// restoreJobs writes the jobs of a file, parents first, and responds like Dkron: with a JSON array of one
-// line per job, within a text. Jobs keep their counters, and their version if nothing changes. Failures do
-// not affect other jobs.
+// restoreJobs writes the jobs of a file, parents first, and responds like Dkron: with a JSON string that contains a
+// JSON array of one line per job. Jobs keep their counters, and their version if nothing changes. One job's failure
+// does not affect the others.
 func (a *API) restoreJobs(c *call) error {
 	status, err := a.status(c.r.Context())
 	if err != nil {
@@ -32,7 +32,7 @@ func (a *API) restoreJobs(c *call) error {
 	if writesPaused(status) {
 		return errWritesPaused
 	}
-	end, err := c.beginList()
+	end, err := c.acquireList()
 	if err != nil {
 		return err
 	}
@@ -41,65 +41,65 @@ func (a *API) restoreJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	r := restoring{call: c, cfg: wire.ToConfig(status.GetConfig()), wanted: map[string]*restored{}}
-	err = definition.EachElement(file, r.take)
+	r := restorer{call: c, cfg: wire.ToConfig(status.GetConfig()), wanted: map[string]*restoredJob{}}
+	err = definition.EachElement(file, r.add)
 	switch {
 	case err == nil:
 		r.write()
-	case errors.Is(err, errGone):
+	case errors.Is(err, errClientGone):
 		return err
-	case r.told.begun:
+	case r.report.started:
 		r.fail("all others", err)
 	default:
 		return orrery.Invalidf("Unable to parse payload: %v", err)
 	}
-	return r.told.end(c)
+	return r.report.end(c)
 }
 
-// raiseTakes is how long a request waits for a state version that can store what it brings. A new cluster
-// reaches it within moments.
-const raiseTakes = 5 * time.Second
+// versionTimeout is how long a request waits for the state to reach the version that it needs. A new cluster reaches it
+// within moments.
+const versionTimeout = 5 * time.Second
 
-// raised returns the version of the state, once it is one that knows what a request needs, or after raiseTakes.
-func (a *API) raised(ctx context.Context, knows func(version uint32) bool) (version uint32) {
-	for since := time.Now(); ; time.Sleep(raiseTakes / 20) {
+// awaitVersion waits at most versionTimeout for a state version that satisfies knows, and returns the version.
+func (a *API) awaitVersion(ctx context.Context, knows func(version uint32) bool) (version uint32) {
+	for since := time.Now(); ; time.Sleep(versionTimeout / 20) {
 		if status, err := a.status(ctx); err == nil {
 			version = status.GetVersion()
 		}
-		if knows(version) || time.Since(since) >= raiseTakes || ctx.Err() != nil {
+		if knows(version) || time.Since(since) >= versionTimeout || ctx.Err() != nil {
 			return version
 		}
 	}
 }
 
-// knowsAllOf returns whether a version can store a job with its counters.
-func knowsAllOf(job orrery.Job, tally *orrerypb.Tally) func(version uint32) bool {
+// canStore returns a function that reports whether a state version can store a job with its counters.
+func canStore(job orrery.Job, tally *orrerypb.Tally) func(version uint32) bool {
 	return func(version uint32) bool {
 		return (tally == nil || store.KnowsTally(version)) && (job.Compat == orrery.CompatDefault || store.KnowsCompat(version))
 	}
 }
 
-// restoring is the state of a restore.
-type restoring struct {
+// restorer is the state of a restore.
+type restorer struct {
 	*call
 	cfg     orrery.ClusterConfig
-	wanted  map[string]*restored
-	needs   int  // of all jobs
+	wanted  map[string]*restoredJob
+	needs   int  // total over all jobs
 	tallies bool // some job has counters
-	told    lineByLine
+	report  restoreReport
 }
 
-// restored is all that is kept of each job of the file; see [listed].
-type restored struct {
+// restoredJob is the compact form of a job in the file; see [listedJob].
+type restoredJob struct {
 	step
 	element json.RawMessage
 }
 
-// take checks one job of the file. An invalid job does not affect others.
-func (r *restoring) take(i int, element json.RawMessage) error {
+// add checks one job of the file. An invalid job does not affect others.
+func (r *restorer) add(i int, element json.RawMessage) error {
 	switch {
 	case r.r.Context().Err() != nil:
-		return errGone
+		return errClientGone
 	case i+r.needs >= maxJobs:
 		return tooManyJobs()
 	}
@@ -112,43 +112,43 @@ func (r *restoring) take(i int, element json.RawMessage) error {
 		return tooManyJobs()
 	}
 	for _, note := range d.warnings { // including those that every write gets
-		r.warnOf(d.name, note)
+		r.warnAboutJob(d.name, note)
 	}
 	if r.wanted[d.name] != nil {
 		r.fail(d.name, errors.New("the file contains this job twice: the later one is used"))
 	}
-	r.wanted[d.name] = &restored{step{name: d.name, needs: namesOf(d.job.Needs), nth: int32(i + 1)}, element}
+	r.wanted[d.name] = &restoredJob{step{name: d.name, needs: namesOf(d.job.Needs), position: int32(i + 1)}, element}
 	r.tallies = r.tallies || d.tally != nil
 	return nil
 }
 
-// decode reads one job of the file. It returns the name, if there is one, with an error too.
-func (r *restoring) decode(element json.RawMessage) (declared, error) {
+// decode decodes one job of the file. Even with an error it returns the name, if there is one.
+func (r *restorer) decode(element json.RawMessage) (jobChange, error) {
 	if err := definition.CheckSize(element); err != nil {
-		return declared{}, err
+		return jobChange{}, err
 	}
 	var j api.Job
 	unknown, err := definition.Decode(element, &j)
 	if err != nil {
 		var named struct{ Name string }
 		_ = json.Unmarshal(element, &named) // err describes the mistake
-		return declared{name: named.Name}, err
+		return jobChange{name: named.Name}, err
 	}
-	job, notes, err := r.api.keep(&j, r.cfg)
+	job, notes, err := r.api.validateImported(&j, r.cfg)
 	if err != nil {
-		return declared{name: j.Name}, err
+		return jobChange{name: j.Name}, err
 	}
-	keepAsSent(element, &job)
+	keepEmptyConcurrency(element, &job)
 	if len(unknown) > 0 {
 		notes = append(notes, "ignored unknown fields: "+strings.Join(unknown, ", "))
 	}
-	return declared{name: job.Name, job: job, tally: tallyOf(&j), warnings: notes}, nil
+	return jobChange{name: job.Name, job: job, tally: tallyOf(&j), warnings: notes}, nil
 }
 
-// keep is judge for a job from another scheduler. It also accepts unknown executors: the job waits for a
+// validateImported is validateJob for a job from another scheduler. It also accepts unknown executors: the job waits for a
 // member that offers one.
-func (a *API) keep(j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, error) {
-	job, notes, err := a.judge(j, cfg)
+func (a *API) validateImported(j *api.Job, cfg orrery.ClusterConfig) (orrery.Job, []string, error) {
+	job, notes, err := a.validateJob(j, cfg)
 	if _, ours := orrery.ExecutorOptions(j.Executor); err == nil || ours {
 		return job, notes, err
 	}
@@ -164,22 +164,22 @@ func tallyOf(j *api.Job) *orrerypb.Tally {
 	return &orrerypb.Tally{Successes: j.SuccessCount, Errors: j.ErrorCount, LastSuccessNs: wire.Nanos(j.LastSuccess.Time), LastErrorNs: wire.Nanos(j.LastError.Time)}
 }
 
-// present returns the current jobs by name, as new as the leader's. If they cannot be read, it returns none,
-// and the writes say why.
-func (r *restoring) present() map[string]*existing {
+// currentJobs returns the current jobs by name, as up to date as the leader's. If they cannot be read it returns none,
+// and the writes report the error.
+func (r *restorer) currentJobs() map[string]*existingJob {
 	if _, err := r.api.askLeader(r.r.Context(), statusRequest()); err != nil {
 		return nil
 	}
-	there, _ := r.existingJobs()
-	return there
+	current, _ := r.existingJobs()
+	return current
 }
 
 // write writes all jobs that differ from the current ones. Without a leader it gives up early. Counters are
 // dropped, with a warning, if the state cannot store them: while a server is down or runs an older release.
-func (r *restoring) write() {
+func (r *restorer) write() {
 	ctx := r.r.Context()
-	dropTallies := r.tallies && !store.KnowsTally(r.api.raised(ctx, store.KnowsTally))
-	there, needs := r.present(), map[string][]string{}
+	dropTallies := r.tallies && !store.KnowsTally(r.api.awaitVersion(ctx, store.KnowsTally))
+	current, needs := r.currentJobs(), map[string][]string{}
 	for name, l := range r.wanted {
 		if l.needs != nil {
 			needs[name] = l.needs
@@ -187,15 +187,15 @@ func (r *restoring) write() {
 	}
 	all := inOrder(r.wanted, needs)
 	r.wanted = nil
-	var over error
-	for _, some := range levels(all) {
+	var unavailable error
+	for _, some := range batches(all) {
 		if ctx.Err() != nil {
 			return
 		}
-		var level []declared
+		var level []jobChange
 		for _, l := range some {
 			d, err := r.decode(l.element)
-			if err != nil { // the cluster has changed since take accepted the job
+			if err != nil { // the cluster has changed since add accepted the job
 				r.fail(l.name, err)
 				continue
 			}
@@ -204,12 +204,12 @@ func (r *restoring) write() {
 			}
 			level = append(level, d)
 		}
-		errs := inTurn(ctx, level, func(ctx context.Context, d declared) error {
-			if over != nil || !compare(there[d.name].view(), d.job, r.cfg, true).writes() {
-				return over
+		errs := inSequence(ctx, level, func(ctx context.Context, d jobChange) error {
+			if unavailable != nil || !compare(current[d.name].view(), d.job, r.cfg, true).writes() {
+				return unavailable
 			}
 			put := &orrerypb.PutJobRequest{Job: wire.FromJob(d.job), Tally: d.tally}
-			_, err := r.changeIn(ctx, "/"+d.name, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: put}})
+			_, err := r.submitIn(ctx, "/"+d.name, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: put}})
 			return err
 		})
 		for i, d := range level {
@@ -217,44 +217,44 @@ func (r *restoring) write() {
 			case errs[i] != nil:
 				r.fail(d.name, errs[i])
 			case d.warnings != nil:
-				r.told.add(r.call, "success create "+d.name+" ("+strings.Join(d.warnings, "; ")+")")
+				r.report.add(r.call, "success create "+d.name+" ("+strings.Join(d.warnings, "; ")+")")
 			default:
-				r.told.add(r.call, "success create "+d.name)
+				r.report.add(r.call, "success create "+d.name)
 			}
 		}
 		if n := len(errs); n > 0 && orrery.CodeOf(errs[n-1]) == orrery.Unavailable {
-			over = errs[n-1]
+			unavailable = errs[n-1]
 		}
-		r.told.flush(r.call)
+		r.report.flush(r.call)
 	}
 }
 
-func (r *restoring) fail(name string, err error) {
-	r.told.add(r.call, "fail create "+name+": "+err.Error())
+func (r *restorer) fail(name string, err error) {
+	r.report.add(r.call, "fail create "+name+": "+err.Error())
 }
 
-// lineByLine is a JSON array of texts within a text. It is sent incrementally to show progress and to keep
-// proxies from timing out.
-type lineByLine struct{ begun bool }
+// restoreReport writes a JSON string that contains a JSON array of strings. It streams them to show progress and to
+// keep proxies from timing out.
+type restoreReport struct{ started bool }
 
-func (l *lineByLine) add(c *call, line string) {
-	element, _ := json.Marshal(line) // a text never fails
+func (l *restoreReport) add(c *call, line string) {
+	element, _ := json.Marshal(line) // strings never fail
 	within, _ := json.Marshal(string(element))
 	before := ","
-	if !l.begun {
-		l.begun, before = true, `"[`
+	if !l.started {
+		l.started, before = true, `"[`
 		c.w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	}
-	_, _ = io.WriteString(c.w, before+string(within[1:len(within)-1])) // the client disconnected
+	_, _ = io.WriteString(c.w, before+string(within[1:len(within)-1])) // fails only if the client disconnected
 }
 
-func (l *lineByLine) flush(c *call) {
-	c.stay(time.Minute)
+func (l *restoreReport) flush(c *call) {
+	c.extendDeadline(time.Minute)
 	_ = http.NewResponseController(c.w).Flush()
 }
 
-func (l *lineByLine) end(c *call) error {
-	if !l.begun {
+func (l *restoreReport) end(c *call) error {
+	if !l.started {
 		return c.json(http.StatusOK, "[]")
 	}
 	_, _ = io.WriteString(c.w, `]"`)
@@ -263,12 +263,12 @@ func (l *lineByLine) end(c *call) error {
 
 // file returns the upload in the form field file. Without it the status is 404, as in Dkron.
 func (c *call) file() ([]byte, error) {
-	most := c.api.opts.MaxRestore
-	if c.r.ContentLength > most {
+	limit := c.api.opts.MaxRestore
+	if c.r.ContentLength > limit {
 		c.w.Header().Set("Connection", "close")
-		return nil, tooLong(most)
+		return nil, bodyTooLarge(limit)
 	}
-	c.r.Body = http.MaxBytesReader(c.w.ResponseWriter, c.r.Body, most)
+	c.r.Body = http.MaxBytesReader(c.w.ResponseWriter, c.r.Body, limit)
 	reader, err := c.r.MultipartReader()
 	var part *multipart.Part
 	for err == nil && (part == nil || part.FormName() != "file") {
@@ -285,7 +285,7 @@ func (c *call) file() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.stay(manyJobs)
+	c.extendDeadline(bulkTimeout)
 	if data, err = text.Decode(data); err != nil {
 		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -21,18 +20,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-var scheduleOperations = []operation{
-	{method: "GET", path: "/v1/schedules:check", id: "checkSchedule", about: "check a schedule: its meaning in words, its next due times and possible mistakes", scope: ScopeRead, answer: typeOf[api.ScheduleCheck](), serve: (*API).checkSchedule,
-		params: []param{{"schedule", "as in a job", isText, nil}, {"timezone", "as in a job", isText, nil}, {"name", "name of the job, which determines ~; @every counts from the job's creation", isText, nil}, {"count", "number of due times; default 5, at most 1000", isNumber, nil}, pretty}},
-	{method: "GET", path: "/v1/schedules:crowd", id: "crowdOfSchedule", about: "how many other jobs start at the next due time of a schedule, and a quieter minute", scope: ScopeRead, answer: typeOf[api.Crowd](), serve: (*API).crowd,
-		params: []param{{"schedule", "as in a job", isText, nil}, {"timezone", "as in a job", isText, nil}, {"name", "name of the job, which is not counted", isText, nil}, pretty}},
-	{method: "GET", path: "/v1/upcoming", id: "upcoming", about: "number of due times of all jobs, over time", scope: ScopeRead, answer: typeOf[api.Upcoming](), serve: (*API).upcoming,
-		params: []param{{"from", "start, rounded down to a minute; default now", isText, nil}, {"to", "end; default one day later, at most 35 days", isText, nil}, {"step", "length of a bucket in whole minutes, such as 1h; default 5m", isText, nil},
-			{"job", "only jobs with this name; * and ? are wildcards", isText, nil}, {"search", "part of the name, display name, owner or command", isText, nil},
-			{"fold", "leave out frequent jobs: those that are due at least hourly for six hours in a row", isFlag, nil}, {"names", "number of jobs to name in each bucket; default 6. At most 60,000 in all buckets", isNumber, nil}, consistent, least, pretty}},
-	{method: "GET", path: "/v1/jobs/{job}/definition", id: "definitionOfJob", about: "a job in YAML without defaults, as written by orrery job export", scope: ScopeRead, params: []param{consistent, least}, media: "text/yaml", serve: (*API).definition},
-}
-
 // Occurrences returns the next due times of a schedule.
 func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrence {
 	dues := []api.Occurrence{}
@@ -42,20 +29,28 @@ func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrenc
 	return dues
 }
 
+// scheduleParams describe a schedule that has not been saved yet.
+type scheduleParams struct {
+	Schedule string `query:"schedule" doc:"as in a job"`
+	Timezone string `query:"timezone" doc:"as in a job"`
+	Name     string `query:"name" doc:"name of the job: it determines ~, @every counts from the job's creation, and a crowd does not include the job"`
+}
+
+type checkScheduleParams struct {
+	scheduleParams
+	Count int `query:"count" default:"5" max:"1000" doc:"number of due times; default 5, at most 1000"`
+}
+
 // checkSchedule checks a schedule before it is saved.
-func (a *API) checkSchedule(c *call) error {
-	count, err := c.number("count", 5, maxNext)
-	if err != nil {
-		return err
-	}
-	asked, err := c.askedSchedule()
+func (a *API) checkSchedule(c *call, q checkScheduleParams) error {
+	draft, err := c.parseDraft(q.scheduleParams)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
 	return c.json(http.StatusOK, api.ScheduleCheck{
-		ScheduleText: api.DescribeSchedule(asked.job, asked.cfg, asked.created), Timezone: asked.schedule.Zone().String(),
-		Next: Occurrences(asked.schedule, now, count), Warnings: append([]string{}, asked.job.Warnings(asked.cfg, now)...),
+		ScheduleText: api.DescribeSchedule(draft.job, draft.cfg, draft.created), Timezone: draft.schedule.Zone().String(),
+		Next: Occurrences(draft.schedule, now, q.Count), Warnings: append([]string{}, draft.job.Warnings(draft.cfg, now)...),
 	})
 }
 
@@ -67,14 +62,14 @@ type draftSchedule struct {
 	schedule *orrery.Schedule
 }
 
-// askedSchedule reads the parameters schedule, timezone and name.
-func (c *call) askedSchedule() (d draftSchedule, err error) {
+// parseDraft parses the schedule in a request.
+func (c *call) parseDraft(q scheduleParams) (d draftSchedule, err error) {
 	status, err := c.api.status(c.r.Context())
 	if err != nil {
 		return d, err
 	}
 	d.cfg, d.created = wire.ToConfig(status.GetConfig()), time.Now()
-	d.job = orrery.Job{Name: c.text("name"), Schedule: c.text("schedule"), Timezone: c.text("timezone")}
+	d.job = orrery.Job{Name: q.Name, Schedule: q.Schedule, Timezone: q.Timezone}
 	if d.job.Schedule == "" {
 		return d, orrery.Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually`)
 	}
@@ -86,7 +81,7 @@ func (c *call) askedSchedule() (d draftSchedule, err error) {
 	spec := d.job.ScheduleSpec(d.cfg, d.created)
 	spec.Stored = false
 	if d.schedule, err = orrery.ParseSchedule(spec); err != nil {
-		return d, &refusal{cause: orrery.Invalidf("%s", err), status: http.StatusBadRequest, at: mistakeAt(spec)}
+		return d, &httpError{cause: orrery.Invalidf("%s", err), status: http.StatusBadRequest, at: mistakeAt(spec)}
 	}
 	return d, nil
 }
@@ -112,46 +107,45 @@ func (a *API) definition(c *call) error {
 		return err
 	}
 	if !c.seesSecrets() && strings.Contains(string(text), orrery.Redacted) {
-		text = append([]byte(whyHidden), text...)
+		text = append([]byte(redactedComment), text...)
 	}
-	c.w.Header().Set("ETag", strconv.Quote(strconv.FormatUint(view.GetState().GetVersion(), 10)))
+	c.w.Header().Set("ETag", versionTag(view))
 	c.w.Header().Set("Content-Type", "text/yaml; charset=utf-8")
 	return c.send(http.StatusOK, text)
 }
 
-// whyHidden begins the definition of a job for a caller that does not see all of it.
-const whyHidden = "# Your token may not write jobs, so anything that could be a password is hidden,\n" +
+// redactedComment is the first comment of a redacted definition.
+const redactedComment = "# Your token may not write jobs, so anything that could be a password is hidden,\n" +
 	"# including arguments of the command that are not known to be harmless.\n"
 
-var moveOperations = []operation{
-	{method: "POST", path: "/v1/jobs:move", id: "moveJobs", about: "change the schedules of several jobs: all of them or, if one is refused, none", scope: ScopeWrite, body: bodyMove, answer: typeOf[api.Moved](), serve: (*API).moveJobs,
-		params: []param{{"dry_run", "only show what would change", isFlag, nil}, key, issued, pretty}},
+type moveParams struct {
+	DryRun bool `query:"dry_run" doc:"only show what would change"`
 }
 
 // moveJobs changes schedules.
-func (a *API) moveJobs(c *call) error {
-	var asked api.Moving
-	if err := c.read(&asked); err != nil {
+func (a *API) moveJobs(c *call, q moveParams) error {
+	var request api.Moving
+	if err := c.decodeBody(&request); err != nil {
 		return err
 	}
-	if first := c.firstMemo(); first != nil && !c.has("dry_run") { // a repeated request must not shift the jobs again
+	if first := c.firstMemo(); first != nil && !q.DryRun { // a retry must not shift the jobs again
 		return c.jsonText(http.StatusOK, first)
 	}
 	status, err := a.askLeader(c.r.Context(), statusRequest())
 	if err != nil {
 		return err
 	}
-	c.stay(manyJobs)
+	c.extendDeadline(bulkTimeout)
 	views, _, err := c.allJobs() // at least as new as the status
 	if err != nil {
 		return err
 	}
 	m := newMover(views, wire.ToConfig(status.GetConfig()))
-	moved, changes, err := m.plan(asked)
+	moved, changes, err := m.plan(request)
 	switch {
 	case err != nil:
 		return err
-	case c.has("dry_run"):
+	case q.DryRun:
 		return c.json(http.StatusOK, moved)
 	case len(moved.Fixed) > 0:
 		return orrery.Invalidf("nothing was changed: the schedule of job %q cannot be shifted like that: expected one with a fixed minute that stays on its day", moved.Fixed[0])
@@ -168,17 +162,17 @@ func (a *API) moveJobs(c *call) error {
 	return c.json(http.StatusOK, moved)
 }
 
-// writeMoves writes the jobs, and keeps the answer for a repeated request. Like applyJobs, it goes job by
-// job if they do not fit in a log entry, or the state does not know lists yet.
-func (c *call) writeMoves(changes []declared, answer api.Moved, knowsLists bool) error {
+// writeMoves writes the jobs and stores the response for retries. Like applyJobs, it writes job by job if they do
+// not fit in a log entry, or the state's version does not support lists.
+func (c *call) writeMoves(changes []jobChange, answer api.Moved, knowsLists bool) error {
 	all := &orrerypb.WriteJobsRequest{}
 	for _, d := range changes {
 		all.Puts = append(all.Puts, &orrerypb.PutJobRequest{Job: wire.FromJob(d.job), CheckVersion: d.version})
 	}
-	if !knowsLists || proto.Size(all) > roomForJobs {
-		errs := inParallel(changes, func(_ int, d declared) error { return c.api.change(c.r.Context(), c, d) })
+	if !knowsLists || proto.Size(all) > maxJobsBytes {
+		errs := inParallel(changes, func(_ int, d jobChange) error { return c.api.applyOne(c.r.Context(), c, d) })
 		if failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(failed) > 0 {
-			return orrery.Errorf(orrery.CodeOf(failed[0]), "%d of %d jobs were moved; the others failed:\n%s", len(changes)-len(failed), len(changes), lines(failed))
+			return orrery.Errorf(orrery.CodeOf(failed[0]), "%d of %d jobs were moved; the others failed:\n%s", len(changes)-len(failed), len(changes), joinErrors(failed))
 		}
 		if all.Puts = nil; !knowsLists {
 			return nil
@@ -209,18 +203,18 @@ func newMover(views []*orrerypb.JobView, cfg orrery.ClusterConfig) mover {
 func (m mover) schedule(job string) string { return m.jobs[job].GetRecord().GetJob().GetSchedule() }
 
 // plan validates a request and returns its answer and the jobs to write.
-func (m mover) plan(asked api.Moving) (moved api.Moved, changes []declared, err error) {
-	names := asked.Jobs
-	for _, move := range asked.Moves {
+func (m mover) plan(request api.Moving) (moved api.Moved, changes []jobChange, err error) {
+	names := request.Jobs
+	for _, move := range request.Moves {
 		names = append(names, move.Job)
 	}
 	switch {
 	case len(names) == 0:
 		return moved, nil, orrery.Invalidf("moves: missing: expected moves, or jobs with by_minutes or spread_minutes")
-	case len(asked.Moves) > 0 && (len(asked.Jobs) > 0 || asked.By != 0 || asked.Spread != 0):
+	case len(request.Moves) > 0 && (len(request.Jobs) > 0 || request.By != 0 || request.Spread != 0):
 		return moved, nil, orrery.Invalidf("moves: expected no jobs, by_minutes or spread_minutes with it")
 	case len(names) > maxBulk:
-		return moved, nil, tooManyChosen(len(names))
+		return moved, nil, tooManySelected(len(names))
 	}
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -232,9 +226,9 @@ func (m mover) plan(asked api.Moving) (moved api.Moved, changes []declared, err 
 		}
 		seen[name] = true
 	}
-	moves := asked.Moves
+	moves := request.Moves
 	if len(moves) == 0 {
-		if moves, moved.Fixed, err = m.shifted(asked); err != nil {
+		if moves, moved.Fixed, err = m.shifted(request); err != nil {
 			return moved, nil, err
 		}
 	}
@@ -246,23 +240,23 @@ func (m mover) plan(asked api.Moving) (moved api.Moved, changes []declared, err 
 		}
 		if move.To != move.From {
 			moved.Moves = append(moved.Moves, move)
-			changes = append(changes, declared{name: job.Name, action: api.ActionUpdate, job: job, version: m.jobs[job.Name].GetState().GetVersion()})
+			changes = append(changes, jobChange{name: job.Name, action: api.ActionUpdate, job: job, version: m.jobs[job.Name].GetState().GetVersion()})
 		}
 	}
 	return moved, changes, nil
 }
 
-// shifted returns the moves that shift and spread jobs, and the jobs for which there is none.
-func (m mover) shifted(asked api.Moving) (moves []api.Move, fixed []string, err error) {
+// shifted returns the moves that shift and spread jobs, and the jobs that cannot be moved.
+func (m mover) shifted(request api.Moving) (moves []api.Move, fixed []string, err error) {
 	const day = 24 * 60
 	switch {
-	case asked.By <= -day || asked.By >= day:
-		return nil, nil, orrery.Invalidf("by_minutes %d: expected less than a day", asked.By)
-	case asked.Spread < 0 || asked.Spread >= day:
-		return nil, nil, orrery.Invalidf("spread_minutes %d: expected 0 to %d", asked.Spread, day-1)
+	case request.By <= -day || request.By >= day:
+		return nil, nil, orrery.Invalidf("by_minutes %d: expected less than a day", request.By)
+	case request.Spread < 0 || request.Spread >= day:
+		return nil, nil, orrery.Invalidf("spread_minutes %d: expected 0 to %d", request.Spread, day-1)
 	}
 	var movable []string
-	for _, name := range asked.Jobs {
+	for _, name := range request.Jobs {
 		if _, ok := rehearse.Shift(m.schedule(name), 0); ok {
 			movable = append(movable, name)
 		} else {
@@ -270,7 +264,7 @@ func (m mover) shifted(asked api.Moving) (moves []api.Move, fixed []string, err 
 		}
 	}
 	for i, name := range movable {
-		minutes := asked.By + i*asked.Spread/max(1, len(movable)-1)
+		minutes := request.By + i*request.Spread/max(1, len(movable)-1)
 		if to, ok := rehearse.Shift(m.schedule(name), minutes); ok {
 			moves = append(moves, api.Move{Job: name, From: m.schedule(name), To: to})
 		} else {
@@ -281,18 +275,18 @@ func (m mover) shifted(asked api.Moving) (moves []api.Move, fixed []string, err 
 }
 
 // check returns a move with its effects, and the job after it.
-func (m mover) check(asked api.Move) (move api.Move, job orrery.Job, err error) {
-	record := m.jobs[asked.Job].GetRecord()
+func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error) {
+	record := m.jobs[request.Job].GetRecord()
 	job = wire.ToJob(record.GetJob())
-	move = api.Move{Job: job.Name, From: job.Schedule, To: strings.TrimSpace(asked.To), Scope: scopeOf(m.jobs[asked.Job])}
+	move = api.Move{Job: job.Name, From: job.Schedule, To: strings.TrimSpace(request.To), Scope: scopeOf(m.jobs[request.Job])}
 	switch {
 	case move.To == "":
 		return move, job, orrery.Invalidf("job %q: to: missing: expected a schedule", job.Name)
-	case cmp.Or(asked.From, job.Schedule) != job.Schedule:
-		return move, job, orrery.Errorf(orrery.Conflict, "nothing was changed: job %q now has the schedule %q, not %q", job.Name, job.Schedule, asked.From)
+	case cmp.Or(request.From, job.Schedule) != job.Schedule:
+		return move, job, orrery.Errorf(orrery.Conflict, "nothing was changed: job %q now has the schedule %q, not %q", job.Name, job.Schedule, request.From)
 	}
 	created := wire.Time(record.GetCreatedNs())
-	before, _ := orrery.ParseSchedule(job.ScheduleSpec(m.cfg, created)) // one that became invalid can be replaced
+	before, _ := orrery.ParseSchedule(job.ScheduleSpec(m.cfg, created)) // a schedule that has become invalid can be replaced
 	job.Schedule = move.To
 	if err := job.Validate(m.cfg); err != nil {
 		return move, job, orrery.Invalidf("nothing was changed: job %q: %v", job.Name, err)
@@ -302,14 +296,14 @@ func (m mover) check(asked api.Move) (move api.Move, job orrery.Job, err error) 
 		return move, job, err
 	}
 	if move.Next = after.Next(m.now); before != nil {
-		move.Was, move.Once = before.Next(m.now), onceOf(before, after, m.now)
+		move.Was, move.Once = before.Next(m.now), oneTimeEffect(before, after, m.now)
 	}
 	return move, job, nil
 }
 
-// onceOf returns what happens once if a schedule is replaced now: the run that is moved past now
-// repeats or is skipped.
-func onceOf(before, after *orrery.Schedule, now time.Time) string {
+// oneTimeEffect returns the one-time effect of replacing a schedule now: a run that is moved across the current time is
+// repeated or skipped.
+func oneTimeEffect(before, after *orrery.Schedule, now time.Time) string {
 	last, next := before.Prev(now), before.Next(now)
 	if last.IsZero() || next.IsZero() {
 		return ""

@@ -28,7 +28,7 @@ func (a *API) listSecrets(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.index(horizonOf(c.r.Context()).index.Load())
+	c.setIndex(freshnessOf(c.r.Context()).minIndex.Load())
 	all := []api.Secret{}
 	for _, s := range secrets {
 		all = append(all, api.FromSecret(s))
@@ -85,17 +85,21 @@ func (c *call) mayChangeSecret(name string, admin bool) error {
 		return err
 	}
 	if admin || slices.ContainsFunc(known, (*orrerypb.SecretView).GetAdmin) {
-		return denied(http.StatusForbidden, "secret %q is for jobs of admins and needs scope admin; token %q has scope %s", name, c.who.name, c.who.scope)
+		return statusError(http.StatusForbidden, "secret %q is for jobs of admins and needs scope admin; token %q has scope %s", name, c.who.name, c.who.scope)
 	}
 	return nil
 }
 
-func (a *API) removeSecret(c *call) error {
+type removeSecretParams struct {
+	Force bool `query:"force" doc:"remove it even if jobs refer to it; their next runs fail"`
+}
+
+func (a *API) removeSecret(c *call, q removeSecretParams) error {
 	name := c.r.PathValue("name")
 	if err := c.mayChangeSecret(name, false); err != nil {
 		return err
 	}
-	remove := &orrerypb.RemoveSecret{Name: name, Force: c.has("force")}
+	remove := &orrerypb.RemoveSecret{Name: name, Force: q.Force}
 	if _, err := c.write("", &orrerypb.Request{Body: &orrerypb.Request_RemoveSecret{RemoveSecret: remove}}); err != nil {
 		return err
 	}
@@ -121,10 +125,10 @@ func (a *API) missingSecrets(job orrery.Job) (warnings []string) {
 	return warnings
 }
 
-// checkSecrets refuses a list with jobs that refer to secrets which the caller may not use. The state checks
-// this again. Callers that cannot apply the list are not refused: they plan it for others.
-func (c *call) checkSecrets(changes []declared) error {
-	jobs := map[string][]declared{}
+// checkSecrets rejects a list with jobs that refer to secrets that the caller may not use. The state checks this
+// again. Callers without scope write are exempt: they only plan the list.
+func (c *call) checkSecrets(changes []jobChange) error {
+	jobs := map[string][]jobChange{}
 	for _, d := range changes {
 		if !d.writes() {
 			continue

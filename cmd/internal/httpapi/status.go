@@ -24,44 +24,44 @@ const (
 	// stuckAfter is how long an execution may wait to start before it is reported.
 	stuckAfter = time.Minute
 
-	// farBehind is the number of missing log entries from which a server is reported: a few seconds of a
+	// lagThreshold is the number of missing log entries from which a server is reported: a few seconds of a
 	// busy cluster.
-	farBehind = 5000
+	lagThreshold = 5000
 
-	// named is the maximum number of jobs, executions and members of each kind in a status, so that it fits
+	// maxStatusItems is the maximum number of jobs, executions and members of each kind in a status, so that it fits
 	// on a screen.
-	named = 5
+	maxStatusItems = 5
 
-	// looked is the maximum number of open executions checked, oldest first.
-	looked = 200
+	// maxOpenChecked is the maximum number of open executions checked, oldest first.
+	maxOpenChecked = 200
 )
 
-// showStatus returns the cluster's health. It asks the leader, which knows most, if there is one.
+// showStatus returns the cluster's health, from the leader if there is one, since it has the most complete view.
 func (a *API) showStatus(c *call) error {
 	var s api.Status
 	leader := a.backend.Leader()
-	if leader == "" || a.leads() || c.who.passedOn {
-		s = a.look(c, false)
-	} else if err := a.toldBy(c, leader, "/v1/status", &s); err != nil {
-		s = a.look(c, false)
-		notTold(&s, leader, err)
+	if leader == "" || a.isLeader() || c.who.forwarded {
+		s = a.buildStatus(c, false)
+	} else if err := a.fetchJSON(c, leader, "/v1/status", &s); err != nil {
+		s = a.buildStatus(c, false)
+		reportLeaderError(&s, leader, err)
 	}
 	s.Well = len(s.Problems) == 0
 	return c.json(http.StatusOK, s)
 }
 
-// notTold reports that the leader did not return its status, if that is a problem.
-func notTold(s *api.Status, leader string, err error) {
-	if !errors.Is(err, errFormer) && !slices.Contains(s.Failed, leader) {
+// reportLeaderError reports that the leader did not return its status, unless that is expected or already reported.
+func reportLeaderError(s *api.Status, leader string, err error) {
+	if !errors.Is(err, errOlderRelease) && !slices.Contains(s.Failed, leader) {
 		s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("leader %s did not report its status to %s: %v", leader, s.Member, err))
 	}
 }
 
-// toldBy requests the status or overview of another member.
-func (a *API) toldBy(c *call, member, path string, s any) error {
-	ctx, cancel := context.WithTimeout(c.r.Context(), patience)
+// fetchJSON requests the status or overview of another member.
+func (a *API) fetchJSON(c *call, member, path string, s any) error {
+	ctx, cancel := context.WithTimeout(c.r.Context(), peerTimeout)
 	defer cancel()
-	response, err := a.pass(ctx, c, member, path)
+	response, err := a.getFrom(ctx, c, member, path)
 	if err != nil {
 		return err
 	}
@@ -69,33 +69,32 @@ func (a *API) toldBy(c *call, member, path string, s any) error {
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound:
-		return errFormer
+		return errOlderRelease
 	default:
 		return fmt.Errorf("it answered %s", response.Status)
 	}
 	return json.NewDecoder(response.Body).Decode(s)
 }
 
-// errFormer says that the leader's release has no status.
-var errFormer = errors.New("it runs an older release")
+// errOlderRelease means that the leader's release lacks the requested path.
+var errOlderRelease = errors.New("it runs an older release")
 
-// look creates the status as seen by this member. With closely, it includes more details of failed jobs,
-// for an overview.
-func (a *API) look(c *call, closely bool) api.Status {
-	is := a.backend.Standing()
+// buildStatus builds the status as seen by this member. With detailed, it includes more about failed jobs, for an overview.
+func (a *API) buildStatus(c *call, detailed bool) api.Status {
+	standing := a.backend.Standing()
 	s := api.Status{
-		Member: a.self, Leader: is.Leader, Since: is.Since, Problems: []string{},
+		Member: a.self, Leader: standing.Leader, Since: standing.Since, Problems: []string{},
 		Failed: []string{}, Behind: []api.Lag{}, Stuck: []api.StuckRun{}, FailedJobs: []api.FailedJob{}, Next: []api.UpcomingStart{},
 	}
 	if s.Leader == "" {
-		s.Problem("%s knows no leader: %s", s.Member, is.Waits)
+		s.Problem("%s knows no leader: %s", s.Member, standing.Waits)
 	}
-	if is.Bugs != "" {
-		s.Problem("%s", is.Bugs)
+	if standing.Bugs != "" {
+		s.Problem("%s", standing.Bugs)
 	}
-	a.lookAtMembers(c, &s, is.TooOld)
-	lookAtFailed := func(c *call, s *api.Status) error { return a.lookAtFailed(c, s, closely) }
-	for _, part := range []func(*call, *api.Status) error{a.lookAtPauses, a.lookAtNext, lookAtFailed, a.lookAtUnplaced, a.lookAtExecutions} {
+	a.addMembers(c, &s, standing.TooOld)
+	addFailed := func(c *call, s *api.Status) error { return a.addFailed(c, s, detailed) }
+	for _, part := range []func(*call, *api.Status) error{a.addPauses, a.addNext, addFailed, a.addUnplaced, a.addStuck} {
 		if err := part(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported
@@ -107,11 +106,11 @@ func (a *API) look(c *call, closely bool) api.Status {
 	return s
 }
 
-func (a *API) lookAtMembers(c *call, s *api.Status, tooOld []string) {
+func (a *API) addMembers(c *call, s *api.Status, tooOld []string) {
 	members := slices.DeleteFunc(a.backend.Members(), func(m api.Member) bool { return m.Status == api.MemberLeft })
-	silent, health := a.askAll(c, members)
+	silent, health := a.probeMembers(c, members)
 	servers := map[string]bool{} // whether each server responds
-	var full, out []string       // servers that cannot write, and those of them whose log has no room either
+	var full, out []string       // servers that cannot write to their disk, and those among them whose log is full too
 	lags := a.backend.Lags()
 	for i, m := range members {
 		if m.Foreign {
@@ -119,33 +118,33 @@ func (a *API) lookAtMembers(c *call, s *api.Status, tooOld []string) {
 			continue
 		}
 		s.Members++
-		what := "member"
+		role := "member"
 		if m.Server {
 			s.Servers++
-			what, servers[m.Name] = "server", !silent[i]
+			role, servers[m.Name] = "server", !silent[i]
 		}
 		_, votes := lags[m.Name]
 		switch {
 		case slices.Contains(tooOld, m.Name):
 			s.Problem("server %s runs a release that is too old for the cluster's state: upgrade it, or stop it and run orrery member remove %s", m.Name, m.Name)
-		case silent[i] && needsHelp(health[i].Reason):
-			s.Problem("%s %s", what, health[i].Reason)
+		case silent[i] && needsOperator(health[i].Reason):
+			s.Problem("%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:
-			s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("%s %s was the leader and does not answer: no job starts until there is a leader again", what, m.Name))
+			s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("%s %s was the leader and does not answer: no job starts until there is a leader again", role, m.Name))
 		case silent[i]:
-			s.Problem("%s %s does not answer", what, m.Name)
+			s.Problem("%s %s does not answer", role, m.Name)
 		case m.Draining && a.backend.Leaves(m.Name):
-			s.Problem("%s %s leaves the cluster when its jobs have ended: to keep it, run orrery member join there", what, m.Name)
+			s.Problem("%s %s leaves the cluster when its jobs have ended: to keep it, run orrery member join there", role, m.Name)
 		case m.Draining:
-			s.Problem("%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s", what, m.Name, m.Name)
-		case m.Server && lags != nil && !votes && m.Name != s.Member && !needsHelp(health[i].Reason):
+			s.Problem("%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s", role, m.Name, m.Name)
+		case m.Server && lags != nil && !votes && m.Name != s.Member && !needsOperator(health[i].Reason):
 			s.Problem("server %s has no vote: %s", m.Name, cmp.Or(health[i].Reason, "it gets one when it has caught up"))
 		}
 		if silent[i] {
 			s.Failed = append(s.Failed, m.Name)
-		} else if needsHelp(health[i].Reason) {
-			s.Problem("%s %s", what, health[i].Reason)
-			if m.Server && strings.Contains(health[i].Reason, cannotWrite) {
+		} else if needsOperator(health[i].Reason) {
+			s.Problem("%s %s", role, health[i].Reason)
+			if m.Server && strings.Contains(health[i].Reason, markUnwritable) {
 				full = append(full, m.Name)
 			}
 			if strings.HasSuffix(health[i].Reason, OutOfMajority) {
@@ -153,13 +152,13 @@ func (a *API) lookAtMembers(c *call, s *api.Status, tooOld []string) {
 			}
 		}
 	}
-	lookAtClocks(s, members, silent, health)
-	lookAtLags(s, servers, lags)
-	lookAtMajority(s, servers, full, out)
+	checkClocks(s, members, silent, health)
+	checkLags(s, servers, lags)
+	checkQuorum(s, servers, full, out)
 }
 
-// lookAtMajority reports whether enough of the servers respond and can write.
-func lookAtMajority(s *api.Status, servers map[string]bool, full, out []string) {
+// checkQuorum reports whether a quorum of servers responds and can write.
+func checkQuorum(s *api.Status, servers map[string]bool, full, out []string) {
 	without := func(some []string) (n int) {
 		for name, responds := range servers {
 			if responds && !slices.Contains(some, name) {
@@ -178,9 +177,9 @@ func lookAtMajority(s *api.Status, servers map[string]bool, full, out []string) 
 	}
 }
 
-// lookAtClocks reports clocks that are wrong. If they are half of all, no majority confirms the cluster's
-// time: it continues as it was, from one leader to the next.
-func lookAtClocks(s *api.Status, members []api.Member, silent []bool, health []api.Health) {
+// checkClocks reports skewed clocks. If at least half are skewed, no majority confirms cluster time, and each
+// leader carries over that of its predecessor.
+func checkClocks(s *api.Status, members []api.Member, silent []bool, health []api.Health) {
 	off, all := 0, 0
 	for i, m := range members {
 		if silent[i] {
@@ -201,8 +200,8 @@ func lookAtClocks(s *api.Status, members []api.Member, silent []bool, health []a
 	}
 }
 
-// lookAtLags reports servers that are behind. Only the leader knows them for sure.
-func lookAtLags(s *api.Status, servers map[string]bool, lags map[string]uint64) {
+// checkLags reports servers that are behind. Only the leader knows their lags.
+func checkLags(s *api.Status, servers map[string]bool, lags map[string]uint64) {
 	maps.DeleteFunc(servers, func(name string, _ bool) bool {
 		_, votes := lags[name]
 		return lags != nil && !votes && name != s.Member
@@ -211,7 +210,7 @@ func lookAtLags(s *api.Status, servers map[string]bool, lags map[string]uint64) 
 		n := lags[name]
 		servers[name] = n != Silent && !slices.Contains(s.Failed, name)
 		switch {
-		case slices.Contains(s.Failed, name) || n != Silent && n < farBehind:
+		case slices.Contains(s.Failed, name) || n != Silent && n < lagThreshold:
 		case n == Silent:
 			s.Behind = append(s.Behind, api.Lag{Member: name})
 			s.Problem("server %s takes no entries of the log from the leader", name)
@@ -223,19 +222,19 @@ func lookAtLags(s *api.Status, servers map[string]bool, lags map[string]uint64) 
 }
 
 const (
-	asked       = 100         // members to ask for a status, servers first
-	answersSoon = time.Second // after which a member counts as silent
+	maxProbed    = 100         // maximum number of members to probe, servers first
+	probeTimeout = time.Second // time after which a member counts as unresponsive
 )
 
-// askAll reports for each member whether it fails to respond, and what it says of itself. Gossip takes some
-// seconds to detect a failure, so this asks the members that it considers alive.
-func (a *API) askAll(c *call, members []api.Member) (silent []bool, health []api.Health) {
+// probeMembers returns for each member whether it is unresponsive, and its health. Gossip takes a few seconds to detect a
+// failure, so it probes the members that gossip considers alive.
+func (a *API) probeMembers(c *call, members []api.Member) (silent []bool, health []api.Health) {
 	silent, health = make([]bool, len(members)), make([]api.Health, len(members))
 	var ask []int
 	for i, m := range members {
 		silent[i] = m.Status == api.MemberFailed
 		if m.Name == a.self {
-			health[i] = a.alive()
+			health[i] = a.liveness()
 		} else if !silent[i] {
 			ask = append(ask, i)
 		}
@@ -249,10 +248,10 @@ func (a *API) askAll(c *call, members []api.Member) (silent []bool, health []api
 		}
 		return 1
 	})
-	ctx, cancel := context.WithTimeout(c.r.Context(), answersSoon)
+	ctx, cancel := context.WithTimeout(c.r.Context(), probeTimeout)
 	defer cancel()
 	var all sync.WaitGroup
-	for _, i := range ask[:min(len(ask), asked)] {
+	for _, i := range ask[:min(len(ask), maxProbed)] {
 		all.Go(func() {
 			h, ok := a.healthOf(ctx, members[i].Name)
 			silent[i], health[i] = !ok, h
@@ -262,7 +261,7 @@ func (a *API) askAll(c *call, members []api.Member) (silent []bool, health []api
 	return silent, health
 }
 
-// healthOf returns what another member says of itself; ok is false if it does not respond.
+// healthOf requests the health of another member; ok is false if it does not respond.
 func (a *API) healthOf(ctx context.Context, member string) (h api.Health, ok bool) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://member/health/live", nil)
 	if err != nil {
@@ -272,16 +271,16 @@ func (a *API) healthOf(ctx context.Context, member string) (h api.Health, ok boo
 	if err != nil {
 		var invalid x509.CertificateInvalidError
 		if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
-			h.Reason = member + outdated + "others refuse the one that it has, as it has expired"
+			h.Reason = member + markCertificate + "others refuse the one that it has, as it has expired"
 		}
 		return h, false
 	}
 	defer response.Body.Close()
-	_ = json.NewDecoder(response.Body).Decode(&h) // whatever it says, it responds
+	_ = json.NewDecoder(response.Body).Decode(&h) // any response proves that it is alive
 	return h, true
 }
 
-func (a *API) lookAtPauses(c *call, s *api.Status) error {
+func (a *API) addPauses(c *call, s *api.Status) error {
 	status, err := a.status(c.r.Context())
 	if err != nil {
 		return err
@@ -296,14 +295,14 @@ func (a *API) lookAtPauses(c *call, s *api.Status) error {
 	return nil
 }
 
-// someJobs reads the start of a list.
-func (c *call) someJobs(limit int, r *orrerypb.ListJobsRequest) (*orrerypb.Response, error) {
+// firstJobs reads the start of a list.
+func (c *call) firstJobs(limit int, r *orrerypb.ListJobsRequest) (*orrerypb.Response, error) {
 	r.Limit = uint64(limit)
 	return c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: r}})
 }
 
-func (a *API) lookAtNext(c *call, s *api.Status) error {
-	next, err := c.someJobs(named, &orrerypb.ListJobsRequest{Sort: "next"})
+func (a *API) addNext(c *call, s *api.Status) error {
+	next, err := c.firstJobs(maxStatusItems, &orrerypb.ListJobsRequest{Sort: "next"})
 	if err != nil {
 		return err
 	}
@@ -316,14 +315,14 @@ func (a *API) lookAtNext(c *call, s *api.Status) error {
 	return nil
 }
 
-// lookAtFailed adds the latest failed jobs; with closely, more of them and their previous runs.
-func (a *API) lookAtFailed(c *call, s *api.Status, closely bool) error {
-	most, runs := named, map[uint64]*orrerypb.JobRuns{}
-	if closely {
-		most = failedShown
+// addFailed adds the latest failed jobs; with detailed, more of them and their previous runs.
+func (a *API) addFailed(c *call, s *api.Status, detailed bool) error {
+	limit, runs := maxStatusItems, map[uint64]*orrerypb.JobRuns{}
+	if detailed {
+		limit = maxOverviewFailures
 	}
-	failed, err := c.failingJobs(most, closely)
-	if closely && err == nil {
+	failed, err := c.failingJobs(limit, detailed)
+	if detailed && err == nil {
 		runs, err = c.runsOf(uidsOf(failed.GetJobs()), recentRuns)
 	}
 	if err != nil {
@@ -332,25 +331,25 @@ func (a *API) lookAtFailed(c *call, s *api.Status, closely bool) error {
 	s.AllFailed = int(failed.GetTotal())
 	for i, v := range failed.GetJobs() {
 		j := a.failedJob(c, v)
-		if closely {
+		if detailed {
 			of := runs[v.GetState().GetUid()]
 			j.Recent, j.Failing = api.FromRuns(of.GetRuns()), api.FromStreak(of.GetStreak())
 		}
 		s.FailedJobs = append(s.FailedJobs, j)
-		if i < named {
+		if i < maxStatusItems {
 			s.Problem("job %s failed %s ago: %s", j.Job, api.Ago(j.At, time.Now()), cmp.Or(j.Why, "no details are kept"))
 		}
 	}
-	if more := s.AllFailed - min(len(s.FailedJobs), named); more > 0 {
+	if more := s.AllFailed - min(len(s.FailedJobs), maxStatusItems); more > 0 {
 		s.Problem("%d more failed: see orrery job list --status failed", more)
 	}
 	return nil
 }
 
-// lookAtUnplaced adds jobs whose latest due time found no member. Their executions may be too short-lived
+// addUnplaced adds jobs whose latest due time found no member. Their executions may be too short-lived
 // to appear as stuck.
-func (a *API) lookAtUnplaced(c *call, s *api.Status) error {
-	unplaced, err := c.someJobs(named, &orrerypb.ListJobsRequest{Status: "unplaced", Disabled: onlyEnabled})
+func (a *API) addUnplaced(c *call, s *api.Status) error {
+	unplaced, err := c.firstJobs(maxStatusItems, &orrerypb.ListJobsRequest{Status: "unplaced", Disabled: onlyEnabled})
 	if orrery.CodeOf(err) == orrery.Invalid {
 		return nil // a server of an older release does not know this filter
 	}
@@ -378,14 +377,11 @@ func (a *API) lookAtUnplaced(c *call, s *api.Status) error {
 	return nil
 }
 
-// onlyEnabled is a value of [orrerypb.ListJobsRequest].Disabled.
-const onlyEnabled = 2
-
 func (a *API) failedJob(c *call, v *orrerypb.JobView) api.FailedJob {
 	job := api.FromViewRedacted(v)
 	f := api.FailedJob{Job: job.Name, At: job.LastError.Time, Owner: job.Owner}
 	ended := &orrerypb.ListExecutionsRequest{
-		Job: job.Name, Looks: looksAtOnce, Limit: 1, Outcomes: []uint32{uint32(orrery.OutcomeFailed), uint32(orrery.OutcomeLost)},
+		Job: job.Name, Looks: scanPerRequest, Limit: 1, Outcomes: []uint32{uint32(orrery.OutcomeFailed), uint32(orrery.OutcomeLost)},
 	}
 	response, _ := c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: ended}}) // the history may be cleared
 	for _, record := range response.GetExecutions() {
@@ -399,8 +395,8 @@ func (a *API) failedJob(c *call, v *orrerypb.JobView) api.FailedJob {
 	return f
 }
 
-func (a *API) lookAtExecutions(c *call, s *api.Status) error {
-	open := &orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: looked}
+func (a *API) addStuck(c *call, s *api.Status) error {
+	open := &orrerypb.ListExecutionsRequest{Open: true, Ascending: true, Limit: maxOpenChecked}
 	response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: open}})
 	if err != nil {
 		return err
@@ -410,8 +406,8 @@ func (a *API) lookAtExecutions(c *call, s *api.Status) error {
 	var all []api.Execution
 	for _, r := range response.GetExecutions() {
 		x := api.FromExecution(r)[0]
-		told := slices.ContainsFunc(s.Unplaced, func(j api.UnplacedJob) bool { return j.Job == x.JobName })
-		if !told && x.State == "queued" && x.Attempt == 0 && time.Since(x.CreatedAt) > stuckAfter && len(all) < named {
+		reported := slices.ContainsFunc(s.Unplaced, func(j api.UnplacedJob) bool { return j.Job == x.JobName })
+		if !reported && x.State == "queued" && x.Attempt == 0 && time.Since(x.CreatedAt) > stuckAfter && len(all) < maxStatusItems {
 			records, all = append(records, r), append(all, x)
 		}
 	}
@@ -464,7 +460,7 @@ func (a *API) explainWaits(ctx context.Context, records []*orrerypb.ExecutionRec
 		}
 		reason, known := reasons[x.JobName]
 		if !known && len(reasons) < maxExplained {
-			reason = a.waitOf(ctx, x.JobName, cfg, members)
+			reason = a.waitReason(ctx, x.JobName, cfg, members)
 			reasons[x.JobName] = reason
 		}
 		if reason != "" {
@@ -474,8 +470,8 @@ func (a *API) explainWaits(ctx context.Context, records []*orrerypb.ExecutionRec
 	}
 }
 
-// waitOf returns why no member runs an execution that is ready to start, or "" if the job is gone.
-func (a *API) waitOf(ctx context.Context, name string, cfg orrery.ClusterConfig, members []orrery.Candidate) string {
+// waitReason returns why no member runs an execution that is ready to start, or "" if the job is gone.
+func (a *API) waitReason(ctx context.Context, name string, cfg orrery.ClusterConfig, members []orrery.Candidate) string {
 	view, _, err := a.readJob(ctx, name)
 	if err != nil {
 		return ""

@@ -14,30 +14,26 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
-
-var testRunOperations = []operation{
-	{method: "POST", path: "/v1/jobs:test", id: "testJob", scope: ScopeWrite, body: bodyJob, media: sse, serve: (*API).testJob, noted: store.ActionTestJob,
-		about: "run a job once on one member without saving it: no retries, processors, notifications, dependent jobs or history. " +
-			"The events are start (TestRunStart), output (OutputEvent), and end (TestRunEnd) or error. Closing the connection cancels the run",
-		params: []param{{"member", "where to run it; default any member that matches the job", isText, nil}}},
-}
 
 // TestRun runs an attempt on this member, outside the cluster's state. It is [executor.Client.TestRun].
 type TestRun func(ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error)
 
 const (
-	// maxTestRuns is how many may run on a member at once. It is small because they take no slots.
+	// maxTestRuns limits concurrent test runs on a member. It is small because they use no slots.
 	maxTestRuns = 4
 
-	// longestTestRun limits a test run whose page was forgotten, or whose agent died.
-	longestTestRun = time.Hour
+	// maxTestRunTime limits a test run whose browser tab was left open, or whose agent died.
+	maxTestRunTime = time.Hour
 )
 
-// testJob runs the job in the body. The member that is asked checks it and chooses where it runs; that
-// member streams the output.
-func (a *API) testJob(c *call) error {
+type testJobParams struct {
+	Member string `query:"member" doc:"member to run it on; default any member that matches the job"`
+}
+
+// testJob runs the job in the body. The member that receives the request validates the job and chooses a member,
+// which runs it and streams the output.
+func (a *API) testJob(c *call, q testJobParams) error {
 	status, err := a.status(c.r.Context())
 	if err != nil {
 		return err
@@ -57,12 +53,12 @@ func (a *API) testJob(c *call) error {
 		return err
 	}
 	job = job.WithDefaults(cfg)
-	secrets, err := c.sealedFor(job)
+	secrets, err := c.sealedSecrets(job)
 	if err != nil {
 		return err
 	}
-	if !c.who.passedOn {
-		member, err := c.admitTest(job, cfg)
+	if !c.who.forwarded {
+		member, err := c.admitTest(job, cfg, q.Member)
 		if err != nil {
 			return err
 		}
@@ -74,18 +70,18 @@ func (a *API) testJob(c *call) error {
 	}
 	return a.runTest(c, &orrerypb.RunAttempt{
 		Job: job.Name, Cause: uint32(orrery.CauseManual), Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets,
-		TimeoutNs: int64(min(cmp.Or(job.Timeout, longestTestRun), longestTestRun)), KillGraceNs: int64(job.KillGrace),
+		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestRunTime), maxTestRunTime)), KillGraceNs: int64(job.KillGrace),
 	})
 }
 
-// admitTest chooses the member for a test run and records it in the audit log.
-func (c *call) admitTest(job orrery.Job, cfg orrery.ClusterConfig) (member string, err error) {
+// admitTest chooses the member for a test run, unless one is requested, and records the run in the audit log.
+func (c *call) admitTest(job orrery.Job, cfg orrery.ClusterConfig, member string) (string, error) {
 	if err := c.checkOverlap(job); err != nil {
 		return "", err
 	}
 	placement, members := job.Placement(cfg), c.api.candidates()
 	suited := slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return !placement.Suits(m) })
-	switch member = c.text("member"); {
+	switch {
 	case len(suited) == 0:
 		return "", orrery.Errorf(orrery.Conflict, "job %q cannot run now: %s", job.Name, placement.Shortfall(members))
 	case member == "":
@@ -93,16 +89,16 @@ func (c *call) admitTest(job orrery.Job, cfg orrery.ClusterConfig) (member strin
 	case !slices.ContainsFunc(suited, func(m orrery.Candidate) bool { return m.Member == member }):
 		return "", orrery.Invalidf("member %q: expected one that is up and can run the job, such as %s", member, suited[0].Member)
 	}
-	c.r.Header.Del(headerKey) // a repeated request runs again, so it needs a row of its own
-	return member, c.record(c.op.noted, job.Name)
+	c.params.Key = "" // a retry runs again, so it needs its own row
+	return member, c.record(c.op.auditAction, job.Name)
 }
 
-// checkOverlap refuses to test a job that must not run twice while it has an open execution.
+// checkOverlap refuses to test a job that forbids overlap while it has an open execution.
 func (c *call) checkOverlap(job orrery.Job) error {
 	if job.Overlap == orrery.OverlapAllow {
 		return nil
 	}
-	open, _, err := c.executions(&orrerypb.ListExecutionsRequest{Job: job.Name, Open: true}, pageOf{end: 1})
+	open, _, err := c.executions(&orrerypb.ListExecutionsRequest{Job: job.Name, Open: true}, pageRange{end: 1})
 	switch {
 	case orrery.CodeOf(err) == orrery.NotFound: // a new job
 		return nil
@@ -112,9 +108,9 @@ func (c *call) checkOverlap(job orrery.Job) error {
 	return err
 }
 
-// sealedFor returns the sealed secrets of a job that the caller may use in it. As in any run, one that is
-// not set fails the attempt.
-func (c *call) sealedFor(job orrery.Job) (map[string][]byte, error) {
+// sealedSecrets returns the sealed secrets of a job, if the caller may use them. As in any run, a secret that is not
+// set fails the attempt.
+func (c *call) sealedSecrets(job orrery.Job) (map[string][]byte, error) {
 	names := job.SecretNames()
 	if len(names) == 0 {
 		return nil, nil
@@ -141,12 +137,12 @@ func (a *API) runTest(c *call, run *orrerypb.RunAttempt) error {
 	if a.opts.TestRun == nil {
 		return orrery.Errorf(orrery.Unavailable, "%s cannot start test runs", a.self)
 	}
-	if !a.testRuns.enter() {
-		return c.full("%s already has %d test runs, the maximum: retry when one has ended", a.self, maxTestRuns)
+	if !a.testRuns.tryAcquire() {
+		return c.overloaded("%s already has %d test runs, the maximum: retry when one has ended", a.self, maxTestRuns)
 	}
-	defer a.testRuns.leave()
+	defer a.testRuns.release()
 	events := c.events()
-	defer events.beats()()
+	defer events.startHeartbeats()()
 	if events.send("start", "", api.TestRunStart{Job: run.GetJob(), Member: a.self, Timeout: time.Duration(run.GetTimeoutNs()).Seconds()}) != nil {
 		return nil // the client is gone
 	}

@@ -20,41 +20,38 @@ import (
 
 // Limits of a request.
 const (
-	longestAhead = 35 * 24 * time.Hour // a month plus the rest of its first and last weeks
-	maxBuckets   = 7 * 24 * 60         // the minutes of a week
-	maxNamed     = 60_000              // in all buckets, if more than namesOfBucket are asked for
+	maxUpcomingSpan = 35 * 24 * time.Hour // a month plus the rest of its first and last weeks
+	maxBuckets      = 7 * 24 * 60         // the minutes of a week
+	maxNamed        = 60_000              // names in all buckets together, if more than defaultBucketNames per bucket are requested
 )
 
-// period is the content of a request.
+// period is a validated request for upcoming due times, and the key of its cached response.
 type period struct {
 	from, to time.Time
 	step     time.Duration
 	job      string // a pattern of names
 	search   string
 	masked   bool // search does not cover possible secrets
-	fold     bool // without frequent jobs
-	names    int  // of each bucket; 0 is namesOfBucket
+	fold     bool // omit frequent jobs
+	names    int  // names per bucket; 0 is defaultBucketNames
 }
 
-func (c *call) calendarPeriod(now time.Time) (p period, err error) {
-	from, to, err := c.period()
-	if err != nil {
-		return p, err
+type upcomingParams struct {
+	From   api.Time      `query:"from" doc:"start, rounded down to a minute; default now"`
+	To     api.Time      `query:"to" doc:"end; default one day later, at most 35 days"`
+	Step   time.Duration `query:"step" max:"840h" doc:"length of a bucket in whole minutes, such as 1h; default 5m"`
+	Job    string        `query:"job" doc:"only jobs with this name; * and ? are wildcards"`
+	Search string        `query:"search" doc:"part of the name, display name, owner or command"`
+	Fold   bool          `query:"fold" doc:"omit frequent jobs: those that are due at least hourly for six hours in a row"`
+	Names  int           `query:"names" max:"10000" doc:"number of jobs to name in each bucket; default 6. At most 60,000 in all buckets"`
+}
+
+func (c *call) calendarPeriod(q upcomingParams, now time.Time) (period, error) {
+	p := period{
+		from: cmp.Or(q.From.Time, now).UTC().Truncate(time.Minute), to: q.To.UTC(), step: cmp.Or(q.Step, 5*time.Minute),
+		job: q.Job, search: strings.TrimSpace(q.Search), masked: !c.seesSecrets(), fold: q.Fold, names: q.Names,
 	}
-	if p.step, err = c.duration("step", longestAhead); err != nil {
-		return p, err
-	}
-	p.job, p.search, p.masked = c.text("job"), strings.TrimSpace(c.text("search")), !c.seesSecrets()
-	p.step, p.fold = cmp.Or(p.step, 5*time.Minute), c.has("fold")
-	if p.names, err = c.number("names", 0, maxBulk); err != nil {
-		return p, err
-	}
-	p.from, p.to = now, wire.Time(to)
-	if from != 0 {
-		p.from = wire.Time(from)
-	}
-	p.from = p.from.UTC().Truncate(time.Minute)
-	if to == 0 {
+	if q.To.IsZero() {
 		p.to = p.from.Add(24 * time.Hour)
 	}
 	if late := p.to.Sub(p.to.Truncate(time.Minute)); late > 0 {
@@ -62,13 +59,13 @@ func (c *call) calendarPeriod(now time.Time) (p period, err error) {
 	}
 	_, wrong := path.Match(p.job, "")
 	switch length := p.to.Sub(p.from); {
-	case length <= 0 || length > longestAhead:
-		return p, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", p.to.Format(time.RFC3339), p.from.Format(time.RFC3339), longestAhead/(24*time.Hour))
+	case length <= 0 || length > maxUpcomingSpan:
+		return p, orrery.Invalidf("to %s: expected a time after from (%s) and at most %d days later", p.to.Format(time.RFC3339), p.from.Format(time.RFC3339), maxUpcomingSpan/(24*time.Hour))
 	case p.step%time.Minute != 0:
 		return p, orrery.Invalidf("step %s: expected whole minutes, such as 5m or 1h", p.step)
 	case length > maxBuckets*p.step:
 		return p, orrery.Invalidf("step %s: makes more than %d buckets: expected at least %s", p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
-	case p.names > namesOfBucket && p.names*int((length+p.step-1)/p.step) > maxNamed:
+	case p.names > defaultBucketNames && p.names*int((length+p.step-1)/p.step) > maxNamed:
 		return p, orrery.Invalidf("names %d: makes more than %d in all buckets: expected fewer, or a shorter period", p.names, maxNamed)
 	case wrong != nil:
 		return p, orrery.Invalidf("job %q: expected a name; * and ? are wildcards", p.job)
@@ -79,11 +76,11 @@ func (c *call) calendarPeriod(now time.Time) (p period, err error) {
 // calendar caches the schedules of all jobs and recent answers. It handles one request at a time, since
 // counting the due times of many jobs keeps a processor busy.
 type calendar struct {
-	turn      room
+	lock      semaphore
 	cfg       orrery.ClusterConfig
 	jobs      map[uint64]dueJob // by uid
 	schedules map[orrery.ScheduleSpec]*orrery.Schedule
-	answers   []answeredPeriod // latest last
+	answers   []cachedUpcoming // latest last
 	seed      maphash.Seed
 }
 
@@ -94,31 +91,31 @@ type dueJob struct {
 	schedule *orrery.Schedule // nil: never
 }
 
-// answeredPeriod is a cached answer, valid as long as the same versions of the same jobs are enabled.
-type answeredPeriod struct {
+// cachedUpcoming is a cached answer, valid as long as the same versions of the same jobs are enabled.
+type cachedUpcoming struct {
 	period
-	jobs   uint64 // their hash
+	jobs   uint64 // hash of the jobs' uids and versions
 	answer api.Upcoming
 }
 
-// maxAnswers is the number of cached answers: a few open calendars, each with its days and hours.
-const maxAnswers = 16
+// maxCachedUpcoming is the number of cached answers: a few open calendars, each with its days and hours.
+const maxCachedUpcoming = 16
 
 func newCalendar() *calendar {
-	k := &calendar{turn: make(room, 1), seed: maphash.MakeSeed()}
-	k.forget(orrery.ClusterConfig{})
+	k := &calendar{lock: make(semaphore, 1), seed: maphash.MakeSeed()}
+	k.reset(orrery.ClusterConfig{})
 	return k
 }
 
-// forget clears the cache after a change of the settings, which contain the default time zone.
-func (k *calendar) forget(cfg orrery.ClusterConfig) {
+// reset clears the cache after a change of the settings, which contain the default time zone.
+func (k *calendar) reset(cfg orrery.ClusterConfig) {
 	k.cfg, k.answers = cfg, nil
 	k.jobs, k.schedules = map[uint64]dueJob{}, map[orrery.ScheduleSpec]*orrery.Schedule{}
 }
 
 // upcoming returns the number of due times over a period.
-func (a *API) upcoming(c *call) error {
-	p, err := c.calendarPeriod(time.Now())
+func (a *API) upcoming(c *call, q upcomingParams) error {
+	p, err := c.calendarPeriod(q, time.Now())
 	if err != nil {
 		return err
 	}
@@ -127,11 +124,11 @@ func (a *API) upcoming(c *call) error {
 		return err
 	}
 	k := a.calendar
-	enabled, err := k.enter(c, wire.ToConfig(status.GetConfig()), p)
+	enabled, err := k.lockAndList(c, wire.ToConfig(status.GetConfig()), p)
 	if err != nil {
 		return err
 	}
-	defer k.turn.leave()
+	defer k.lock.release()
 	answer, err := k.answer(c, p, enabled)
 	if err != nil {
 		return err
@@ -140,18 +137,17 @@ func (a *API) upcoming(c *call) error {
 	return c.json(http.StatusOK, answer)
 }
 
-// enter waits for the calendar's turn and returns the jobs that p selects. Unless it fails, the caller must
-// leave the turn.
-func (k *calendar) enter(c *call, cfg orrery.ClusterConfig, p period) ([]*orrerypb.JobState, error) {
-	if err := k.turn.wait(c.r.Context()); err != nil {
+// lockAndList locks the calendar and returns the jobs that p selects. Unless it fails, the caller must release k.lock.
+func (k *calendar) lockAndList(c *call, cfg orrery.ClusterConfig, p period) ([]*orrerypb.JobState, error) {
+	if err := k.lock.acquire(c.r.Context()); err != nil {
 		return nil, err
 	}
 	if cfg != k.cfg {
-		k.forget(cfg)
+		k.reset(cfg)
 	}
 	enabled, err := c.enabledJobs(p)
 	if err != nil {
-		k.turn.leave()
+		k.lock.release()
 		return nil, err
 	}
 	if p.job == "" && p.search == "" {
@@ -164,7 +160,7 @@ func (k *calendar) enter(c *call, cfg orrery.ClusterConfig, p period) ([]*orrery
 func (c *call) enabledJobs(p period) ([]*orrerypb.JobState, error) {
 	// Filtering by enabled here would make the Store scan all jobs for each page.
 	req := &orrerypb.ListJobsRequest{Brief: true, Search: p.search, Masked: p.masked}
-	views, _, err := c.findJobs(req, pageOf{end: math.MaxInt}, nil)
+	views, _, err := c.findJobs(req, pageRange{end: math.MaxInt}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -191,33 +187,33 @@ func (k *calendar) answer(c *call, p period, enabled []*orrerypb.JobState) (api.
 			return known.answer, nil
 		}
 	}
-	if err := k.learn(c, enabled); err != nil {
+	if err := k.loadSchedules(c, enabled); err != nil {
 		return api.Upcoming{}, err
 	}
-	var folded []alike
-	all := k.alike(p.from, enabled)
+	var folded []jobGroup
+	all := k.groupJobs(p.from, enabled)
 	if p.fold {
 		folded, all = splitFrequent(all, p.from)
 	}
-	answer, err := count(c.r.Context(), p, all)
+	answer, err := countDue(c.r.Context(), p, all)
 	if err != nil {
 		return answer, err
 	}
 	for _, a := range folded {
 		answer.Folded += len(a.names)
 	}
-	k.answers = append(k.answers, answeredPeriod{p, jobs, answer})
-	k.answers = k.answers[max(0, len(k.answers)-maxAnswers):]
+	k.answers = append(k.answers, cachedUpcoming{p, jobs, answer})
+	k.answers = k.answers[max(0, len(k.answers)-maxCachedUpcoming):]
 	return answer, nil
 }
 
 // fewJobs is the maximum number of definitions read one by one instead of all at once.
 const fewJobs = 20
 
-// learn reads the schedules that are not cached yet.
-func (k *calendar) learn(c *call, enabled []*orrerypb.JobState) error {
+// loadSchedules reads the schedules that are not cached yet.
+func (k *calendar) loadSchedules(c *call, enabled []*orrerypb.JobState) error {
 	if len(k.jobs) > 2*maxJobs {
-		k.forget(k.cfg)
+		k.reset(k.cfg)
 	}
 	var unknown []string
 	for _, s := range enabled {
@@ -228,7 +224,7 @@ func (k *calendar) learn(c *call, enabled []*orrerypb.JobState) error {
 	if len(unknown) > fewJobs {
 		views, _, err := c.allJobs()
 		for _, v := range views {
-			k.note(v)
+			k.cacheSchedule(v)
 		}
 		return err
 	}
@@ -237,12 +233,12 @@ func (k *calendar) learn(c *call, enabled []*orrerypb.JobState) error {
 		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
 			return err
 		}
-		k.note(view)
+		k.cacheSchedule(view)
 	}
 	return nil
 }
 
-func (k *calendar) note(v *orrerypb.JobView) {
+func (k *calendar) cacheSchedule(v *orrerypb.JobView) {
 	if v == nil || k.jobs[v.GetState().GetUid()].version == v.GetState().GetVersion() {
 		return
 	}
@@ -276,15 +272,15 @@ func (k *calendar) prune(enabled []*orrerypb.JobState) {
 	}
 }
 
-// alike are jobs with the same due times.
-type alike struct {
+// jobGroup is a group of jobs with the same due times.
+type jobGroup struct {
 	schedule *orrery.Schedule
 	names    []string
 }
 
-// alike groups jobs with the same due times after from: there are far fewer schedules than jobs.
-func (k *calendar) alike(from time.Time, enabled []*orrerypb.JobState) []alike {
-	var all []alike
+// groupJobs groups jobs with the same due times after from: there are far fewer schedules than jobs.
+func (k *calendar) groupJobs(from time.Time, enabled []*orrerypb.JobState) []jobGroup {
+	var all []jobGroup
 	at := map[orrery.ScheduleSpec]int{}
 	for _, s := range enabled {
 		job := k.jobs[s.GetUid()]
@@ -301,7 +297,7 @@ func (k *calendar) alike(from time.Time, enabled []*orrerypb.JobState) []alike {
 		if !known {
 			i = len(all)
 			at[spec] = i
-			all = append(all, alike{schedule: job.schedule})
+			all = append(all, jobGroup{schedule: job.schedule})
 		}
 		all[i].names = append(all[i].names, s.GetName())
 	}
@@ -313,53 +309,53 @@ const (
 	// schedules and run every minute of a week need half of it.
 	maxCounted = 200_000_000
 
-	namesOfBucket = 6  // more are not read at a glance
-	maxBusiest    = 10 // likewise
-	maxFree       = 10
-	leastFree     = 5 // minutes
+	defaultBucketNames = 6  // as many as can be read at a glance
+	maxBusiest         = 10 // likewise
+	maxFree            = 10
+	minFreeMinutes     = 5 // minutes
 )
 
-// bucket is the content of an interval.
+// bucket counts the due times in an interval.
 type bucket struct {
 	count int
-	most  []often // the jobs with the most due times first
+	top   []groupCount // the jobs with the most due times first
 }
 
-// often is the number of due times that each of some jobs has in a bucket.
-type often struct{ jobs, times int32 }
+// groupCount is the index of a group of jobs, and how many due times each of its jobs has in a bucket.
+type groupCount struct{ jobs, times int32 }
 
-// add counts a group of size jobs, and keeps enough groups for so many names.
+// add counts a group of size jobs. It keeps enough of the most frequent groups to fill in names job names.
 func (b *bucket) add(jobs, size, times, names int) {
 	b.count += size * times
-	i := len(b.most)
-	for i > 0 && int(b.most[i-1].times) < times {
+	i := len(b.top)
+	for i > 0 && int(b.top[i-1].times) < times {
 		i--
 	}
 	if i < names {
-		b.most = slices.Insert(b.most[:min(len(b.most), names-1)], i, often{int32(jobs), int32(times)})
+		b.top = slices.Insert(b.top[:min(len(b.top), names-1)], i, groupCount{int32(jobs), int32(times)})
 	}
 }
 
-func (b *bucket) due(at time.Time, all []alike, names int) api.Due {
+func (b *bucket) due(at time.Time, all []jobGroup, names int) api.Due {
 	d := api.Due{At: at, Count: b.count, Jobs: []string{}}
-	for _, o := range b.most {
+	for _, o := range b.top {
 		group := all[o.jobs].names
 		d.Jobs = append(d.Jobs, group[:min(len(group), names-len(d.Jobs))]...)
 	}
 	return d
 }
 
-// count goes through the minutes of each schedule.
-func count(ctx context.Context, p period, all []alike) (api.Upcoming, error) {
+// countDue sums up the due times of all schedules, by bucket and by minute.
+func countDue(ctx context.Context, p period, all []jobGroup) (api.Upcoming, error) {
 	answer := api.Upcoming{From: p.from, To: p.to, Step: int(p.step.Seconds()), Buckets: []api.Due{}}
 	first, step := p.from.Unix()/60, int(p.step/time.Minute)
 	minutes := make([]int, int(p.to.Sub(p.from)/time.Minute))
 	buckets := make([]bucket, (len(minutes)+step-1)/step)
 	var due []orrery.DueMinute
-	counted, names := 0, cmp.Or(p.names, namesOfBucket)
+	counted, names := 0, cmp.Or(p.names, defaultBucketNames)
 	for jobs, a := range all {
 		if ctx.Err() != nil {
-			return answer, errGone
+			return answer, errClientGone
 		}
 		if answer.Cut = counted > maxCounted; answer.Cut {
 			break
@@ -389,12 +385,12 @@ func count(ctx context.Context, p period, all []alike) (api.Upcoming, error) {
 			answer.Buckets = append(answer.Buckets, b.due(p.from.Add(time.Duration(i)*p.step), all, names))
 		}
 	}
-	answer.Busiest, answer.Free = busiest(p, minutes, answer.Total, all), free(p, minutes)
+	answer.Busiest, answer.Free = busiest(p, minutes, answer.Total, all), freeSpans(p, minutes)
 	return answer, nil
 }
 
 // busiest returns the minutes that have unusually many due times, busiest first.
-func busiest(p period, minutes []int, total int, all []alike) []api.Due {
+func busiest(p period, minutes []int, total int, all []jobGroup) []api.Due {
 	var top []int
 	for at, count := range minutes {
 		if count < 2 || count*len(minutes) <= total || len(top) == maxBusiest && minutes[top[maxBusiest-1]] >= count {
@@ -416,23 +412,23 @@ func busiest(p period, minutes []int, total int, all []alike) []api.Due {
 		from := p.from.Add(time.Duration(at) * time.Minute)
 		for jobs, a := range all {
 			if due = a.schedule.AppendMinutes(due[:0], from, from.Add(time.Minute)); len(due) > 0 {
-				b.add(jobs, len(a.names), due[0].Times(), namesOfBucket)
+				b.add(jobs, len(a.names), due[0].Times(), defaultBucketNames)
 			}
 		}
-		found[i] = b.due(from, all, namesOfBucket)
+		found[i] = b.due(from, all, defaultBucketNames)
 	}
 	return found
 }
 
-// free returns the longest gaps without due times.
-func free(p period, minutes []int) []api.Span {
+// freeSpans returns the longest gaps without due times.
+func freeSpans(p period, minutes []int) []api.Span {
 	all := []api.Span{}
 	begin := 0
 	for at := 0; at <= len(minutes); at++ {
 		if at < len(minutes) && minutes[at] == 0 {
 			continue
 		}
-		if at-begin >= leastFree {
+		if at-begin >= minFreeMinutes {
 			all = append(all, api.Span{From: p.from.Add(time.Duration(begin) * time.Minute), To: p.from.Add(time.Duration(at) * time.Minute)})
 		}
 		begin = at + 1
@@ -441,10 +437,8 @@ func free(p period, minutes []int) []api.Span {
 	return all[:min(len(all), maxFree)]
 }
 
-// This file tells frequent jobs from others, and finds quiet minutes.
-
-// frequentFor is how long a schedule must be due hourly or more often to count as frequent. Office hours
-// are longer; a few tries in the night are shorter.
+// frequentFor is how long a schedule must be due at least hourly to count as frequent. Office hours are longer; a
+// few retries at night are shorter.
 const frequentFor = 6 * time.Hour
 
 // frequent reports whether a schedule is due at least once an hour for frequentFor, soon after from.
@@ -470,7 +464,7 @@ func frequent(s *orrery.Schedule, from time.Time) bool {
 }
 
 // splitFrequent splits groups of jobs into the frequent ones and the others.
-func splitFrequent(all []alike, from time.Time) (hourly, others []alike) {
+func splitFrequent(all []jobGroup, from time.Time) (hourly, others []jobGroup) {
 	for _, a := range all {
 		if frequent(a.schedule, from) {
 			hourly = append(hourly, a)
@@ -481,44 +475,44 @@ func splitFrequent(all []alike, from time.Time) (hourly, others []alike) {
 	return hourly, others
 }
 
-// around is how many minutes after its due time a job may be moved, and how far from each of these
-// minutes other jobs count.
-const around = 60
+// crowdRadius is both the maximum number of minutes by which a job may be moved, and the radius in minutes within which
+// other jobs count as load.
+const crowdRadius = 60
 
 // crowd counts the other jobs that are due at a schedule's next due time, and looks for a quieter minute.
-func (a *API) crowd(c *call) error {
-	asked, err := c.askedSchedule()
+func (a *API) crowd(c *call, q scheduleParams) error {
+	draft, err := c.parseDraft(q)
 	if err != nil {
 		return err
 	}
-	due := asked.schedule.Next(time.Now())
+	due := draft.schedule.Next(time.Now())
 	if due.IsZero() {
 		return c.json(http.StatusOK, api.Crowd{})
 	}
 	k := a.calendar
-	enabled, err := k.enter(c, asked.cfg, period{})
+	enabled, err := k.lockAndList(c, draft.cfg, period{})
 	if err != nil {
 		return err
 	}
-	defer k.turn.leave()
-	if err := k.learn(c, enabled); err != nil {
+	defer k.lock.release()
+	if err := k.loadSchedules(c, enabled); err != nil {
 		return err
 	}
-	from := due.UTC().Truncate(time.Minute).Add(-around * time.Minute)
-	hourly, others := splitFrequent(k.alike(from, enabled), from)
-	return c.json(http.StatusOK, crowdOf(asked.job.Schedule, from, jobsByMinute(others, asked.job.Name, from), jobsByMinute(hourly, asked.job.Name, from)))
+	from := due.UTC().Truncate(time.Minute).Add(-crowdRadius * time.Minute)
+	hourly, others := splitFrequent(k.groupJobs(from, enabled), from)
+	return c.json(http.StatusOK, crowdOf(draft.job.Schedule, from, jobsByMinute(others, draft.job.Name, from), jobsByMinute(hourly, draft.job.Name, from)))
 }
 
-// jobsByMinute counts the jobs other than name that are due in each minute of three times around.
-func jobsByMinute(all []alike, name string, from time.Time) []int {
-	counts := make([]int, 3*around)
+// jobsByMinute counts the jobs other than name that are due in each of the 3*crowdRadius minutes after from.
+func jobsByMinute(all []jobGroup, name string, from time.Time) []int {
+	counts := make([]int, 3*crowdRadius)
 	var due []orrery.DueMinute
 	for _, a := range all {
 		jobs := len(a.names)
 		if slices.Contains(a.names, name) {
 			jobs--
 		}
-		due = a.schedule.AppendMinutes(due[:0], from, from.Add(3*around*time.Minute))
+		due = a.schedule.AppendMinutes(due[:0], from, from.Add(3*crowdRadius*time.Minute))
 		for _, m := range due {
 			counts[m.Minute-from.Unix()/60] += jobs
 		}
@@ -526,27 +520,27 @@ func jobsByMinute(all []alike, name string, from time.Time) []int {
 	return counts
 }
 
-// crowdOf describes the minute with the index around. The quietest minute is the one farthest from other
-// starts, since jobs take time; it is offered if it has less than half the load.
+// crowdOf describes the minute with the index crowdRadius. The quietest minute is the one farthest from other starts,
+// since jobs take time; it is suggested if it has less than half the load.
 func crowdOf(schedule string, from time.Time, jobs, hourly []int) *api.Crowd {
 	minute := func(i int) api.CrowdedMinute {
 		return api.CrowdedMinute{At: from.Add(time.Duration(i) * time.Minute), Jobs: jobs[i], Frequent: hourly[i]}
 	}
 	load := func(i int) (sum float64) {
-		for d := -around; d <= around; d++ {
+		for d := -crowdRadius; d <= crowdRadius; d++ {
 			sum += float64(jobs[i+d]+hourly[i+d]) / math.Pow(1+math.Abs(float64(d)), 2)
 		}
 		return sum
 	}
-	crowd := &api.Crowd{CrowdedMinute: minute(around)}
+	crowd := &api.Crowd{CrowdedMinute: minute(crowdRadius)}
 	if crowd.Jobs+crowd.Frequent == 0 {
 		return crowd
 	}
-	least := load(around) / 2
-	for later := 1; later < around; later++ {
+	least := load(crowdRadius) / 2
+	for later := 1; later < crowdRadius; later++ {
 		shifted, ok := rehearse.Shift(schedule, later)
-		if l := load(around + later); ok && l < least {
-			least, crowd.Quiet = l, &api.QuietMinute{CrowdedMinute: minute(around + later), Schedule: shifted}
+		if l := load(crowdRadius + later); ok && l < least {
+			least, crowd.Quiet = l, &api.QuietMinute{CrowdedMinute: minute(crowdRadius + later), Schedule: shifted}
 		}
 	}
 	return crowd

@@ -22,19 +22,19 @@ func TestUpcomingIsCountedAsOneWouldByHand(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		begin := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 		p := period{from: begin, to: begin.Add(time.Duration(rapid.IntRange(1, 180).Draw(t, "minutes")) * time.Minute), step: time.Duration(rapid.IntRange(1, 70).Draw(t, "step")) * time.Minute}
-		var all []alike
+		var all []jobGroup
 		for i, text := range rapid.SliceOfN(rapid.SampledFrom(schedules), 0, 12).Draw(t, "schedules") {
 			schedule, err := orrery.ParseSchedule(orrery.ScheduleSpec{Text: text, Zone: "UTC", Anchor: begin.UnixNano()})
 			if err != nil {
 				t.Fatal(err)
 			}
-			a := alike{schedule: schedule}
+			a := jobGroup{schedule: schedule}
 			for n := range rapid.IntRange(1, 4).Draw(t, "jobs") {
 				a.names = append(a.names, fmt.Sprint(text, i, n))
 			}
 			all = append(all, a)
 		}
-		got, err := count(context.Background(), p, all)
+		got, err := countDue(context.Background(), p, all)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +44,7 @@ func TestUpcomingIsCountedAsOneWouldByHand(t *testing.T) {
 	})
 }
 
-func byHand(p period, all []alike) api.Upcoming {
+func byHand(p period, all []jobGroup) api.Upcoming {
 	in := func(from, to time.Time) (d api.Due) {
 		d.At, d.Jobs = from, []string{}
 		times := make([]int, len(all))
@@ -64,7 +64,7 @@ func byHand(p period, all []alike) api.Upcoming {
 				d.Jobs = append(d.Jobs, all[i].names...)
 			}
 		}
-		d.Jobs = d.Jobs[:min(len(d.Jobs), namesOfBucket)]
+		d.Jobs = d.Jobs[:min(len(d.Jobs), defaultBucketNames)]
 		return d
 	}
 	u := api.Upcoming{From: p.from, To: p.to, Step: int(p.step.Seconds()), Buckets: []api.Due{}, Busiest: []api.Due{}, Free: []api.Span{}}
@@ -85,7 +85,7 @@ func byHand(p period, all []alike) api.Upcoming {
 			u.Busiest = append(u.Busiest, d)
 		}
 		if d.Count > 0 || at.Equal(p.to) {
-			if at.Sub(free) >= leastFree*time.Minute {
+			if at.Sub(free) >= minFreeMinutes*time.Minute {
 				u.Free = append(u.Free, api.Span{From: free, To: at})
 			}
 			free = at.Add(time.Minute)
@@ -102,9 +102,9 @@ func TestDeletedJobsAreForgotten(t *testing.T) {
 	for deleted, left := range map[int]int{1000: 1001, 1001: 1} {
 		k := newCalendar()
 		for uid := range uint64(deleted + 1) {
-			k.note(&orrerypb.JobView{State: &orrerypb.JobState{Uid: uid, Version: 1}, Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Schedule: "@daily"}}})
+			k.cacheSchedule(&orrerypb.JobView{State: &orrerypb.JobState{Uid: uid, Version: 1}, Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Schedule: "@daily"}}})
 		}
-		if gone := k.alike(time.Now(), []*orrerypb.JobState{{Uid: 5000}}); gone != nil {
+		if gone := k.groupJobs(time.Now(), []*orrerypb.JobState{{Uid: 5000}}); gone != nil {
 			t.Errorf("a job that was deleted meanwhile is due: %v", gone)
 		}
 		k.prune([]*orrerypb.JobState{{Uid: 7}})
@@ -122,10 +122,10 @@ func TestSchedulesThatAreAlikeAreCountedOnce(t *testing.T) {
 		var enabled []*orrerypb.JobState
 		for uid, age := range []time.Duration{time.Hour, 2 * time.Hour, 63 * time.Minute} {
 			state := &orrerypb.JobState{Uid: uint64(uid), Version: 1}
-			k.note(&orrerypb.JobView{State: state, Record: &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Name: fmt.Sprint(uid), Schedule: schedule}}})
+			k.cacheSchedule(&orrerypb.JobView{State: state, Record: &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Name: fmt.Sprint(uid), Schedule: schedule}}})
 			enabled = append(enabled, state)
 		}
-		if all := k.alike(at, enabled); len(all) != want {
+		if all := k.groupJobs(at, enabled); len(all) != want {
 			t.Errorf("%s: %d schedules, want %d", schedule, len(all), want)
 		}
 	}

@@ -23,10 +23,14 @@ func (a *API) why(c *call) error {
 	return c.explain(func(cluster explain.Cluster) (api.Why, error) { return cluster.Execution(record) })
 }
 
+type whyParams struct {
+	Due string `query:"due" doc:"such as 2027-01-31T02:30:00Z or, in the job's time zone, 2027-01-31 02:30 or 02:30 (its latest occurrence). Default: the latest due time"`
+}
+
 // whyDue explains a due time, even if it has no execution.
-func (a *API) whyDue(c *call) error {
+func (a *API) whyDue(c *call, q whyParams) error {
 	return c.explain(func(cluster explain.Cluster) (api.Why, error) {
-		return cluster.Due(c.r.PathValue("job"), c.text("due"))
+		return cluster.Due(c.r.PathValue("job"), q.Due)
 	})
 }
 
@@ -54,7 +58,7 @@ func (s stateReader) Job(name string) (*orrerypb.JobView, error) {
 }
 
 func (s stateReader) Executions(req *orrerypb.ListExecutionsRequest, limit int) ([]*orrerypb.ExecutionRecord, error) {
-	records, _, err := s.c.executions(req, pageOf{end: limit})
+	records, _, err := s.c.executions(req, pageRange{end: limit})
 	return records, err
 }
 
