@@ -35,7 +35,7 @@ func enum[W ~uint8](t *rapid.T, most W, what string) W {
 	return W(rapid.Uint8Range(0, uint8(most)).Draw(t, what))
 }
 
-// anyJob draws a job that Validate accepts, or nearly so.
+// anyJob draws a job that is valid or nearly so.
 func anyJob(t *rapid.T) orrery.Job {
 	j := orrery.Job{
 		Name: names.Draw(t, "name"), DisplayName: texts.Draw(t, "display name"), Description: texts.Draw(t, "description"),
@@ -98,8 +98,8 @@ var command = map[string]string{"command": "true"}
 
 var sameJob = cmp.Options{cmpopts.EquateEmpty()}
 
-// TestJobsSurviveTheirWriting: words, JSON or YAML, words.
-func TestJobsSurviveTheirWriting(t *testing.T) {
+// Round trip: domain type, JSON or YAML, domain type.
+func TestJobRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := anyJob(t)
 		invalid := want.Validate(orrery.ClusterConfig{})
@@ -175,9 +175,8 @@ func TestPairsMustAgree(t *testing.T) {
 	}
 }
 
-// TestDkronsWordsCanBeEdited: who reads a job, changes a word of Dkron's and writes it
-// back does not contradict himself.
-func TestDkronsWordsCanBeEdited(t *testing.T) {
+// A client can read a job, change one of Dkron's fields and write it back without a contradiction.
+func TestDkronFieldsCanBeEdited(t *testing.T) {
 	job := orrery.Job{Name: "x", Executor: "shell", ExecutorConfig: command, Overlap: orrery.OverlapSkip, Retry: orrery.Retry{Max: 2, Node: orrery.RetrySame}, Needs: []orrery.Need{{Job: "a"}}}
 	j := api.FromDomain(job)
 	j.Concurrency, j.Retries, j.ParentJob = "allow", 5, "b"
@@ -188,8 +187,8 @@ func TestDkronsWordsCanBeEdited(t *testing.T) {
 	}
 }
 
-// TestAnEmptyWordStaysEmpty: clients that compare what they sent with what they read see no difference.
-func TestAnEmptyWordStaysEmpty(t *testing.T) {
+// Clients that compare what they sent with what they read see no difference.
+func TestEmptyConcurrencyStaysEmpty(t *testing.T) {
 	for _, overlap := range []orrery.Overlap{orrery.OverlapAllow, orrery.OverlapQueue} {
 		sent := orrery.Job{Name: "x", Overlap: overlap, Labels: map[string]string{"team": "a"}}
 		kept := sent
@@ -203,8 +202,8 @@ func TestAnEmptyWordStaysEmpty(t *testing.T) {
 	}
 }
 
-// TestTheScheduleOfAChildIsShownAndNotFollowed, as in Dkron.
-func TestTheScheduleOfAChildIsShownAndNotFollowed(t *testing.T) {
+// The schedule of a child job is returned but ignored, as in Dkron.
+func TestScheduleOfAChildIsIgnored(t *testing.T) {
 	j := api.Job{Name: "x", Schedule: "@every 1s", ParentJob: "a", Executor: "shell", ExecutorConfig: command, Labels: map[string]string{"team": "a"}}
 	got, err := j.ToDomain(orrery.ClusterConfig{})
 	if err != nil || got.Schedule != "" || len(got.Needs) != 1 {
@@ -216,7 +215,7 @@ func TestTheScheduleOfAChildIsShownAndNotFollowed(t *testing.T) {
 	}
 }
 
-func TestDecodeSaysWhere(t *testing.T) {
+func TestDecodeErrorsHavePositions(t *testing.T) {
 	for name, test := range map[string]struct{ body, err string }{
 		"nothing":              {``, "line 1, column 1: unexpected end of JSON input"},
 		"half":                 {"{\n\"name\": \"x", "line 2, column 11: unexpected end of JSON input"},
@@ -255,7 +254,7 @@ func TestUnknownFieldsAreNamed(t *testing.T) {
 	}
 }
 
-func TestSettingsSurviveTheirWriting(t *testing.T) {
+func TestSettingsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := orrery.ClusterConfig{
 			Zone: texts.Draw(t, "zone"), LostAfter: spans.Draw(t, "lost"), HeartbeatEvery: spans.Draw(t, "heartbeat"), MisfireAfter: spans.Draw(t, "misfire"),
@@ -278,7 +277,7 @@ func TestSettingsSurviveTheirWriting(t *testing.T) {
 	})
 }
 
-func TestSettingsThatAreNone(t *testing.T) {
+func TestInvalidSettings(t *testing.T) {
 	for field, c := range map[string]api.ClusterConfig{"notify_when": {NotifyWhen: api.News{"x"}}, "notify.after": {NotifyAfter: "x"}} {
 		if _, err := c.ToDomain(); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s: %v", field, err)
@@ -286,8 +285,8 @@ func TestSettingsThatAreNone(t *testing.T) {
 	}
 }
 
-// TestACommandOfItsOwn is how jobs were written before there were executors.
-func TestACommandOfItsOwn(t *testing.T) {
+// The field command predates executors.
+func TestCommandShorthand(t *testing.T) {
 	for name, j := range map[string]api.Job{
 		"alone":             {Command: "echo 'a b'"},
 		"with an executor":  {Command: "echo 'a b'", Executor: "shell"},
@@ -302,7 +301,7 @@ func TestACommandOfItsOwn(t *testing.T) {
 	}
 }
 
-// TestAppendJSONIsMarshal: the quick way says the same.
+// The fast encoder produces the same JSON as json.Marshal.
 func TestAppendJSONIsMarshal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		j := api.FromDomain(anyJob(t))
@@ -326,7 +325,7 @@ func TestAppendJSONIsMarshal(t *testing.T) {
 	})
 }
 
-// TestARedactedJobIsNotWrittenBack: its secrets would be lost.
+// Writing a redacted job back would lose its secrets.
 func TestARedactedJobIsNotWrittenBack(t *testing.T) {
 	whole := orrery.Job{Name: "x", Schedule: "@daily", Executor: "shell", ExecutorConfig: map[string]string{"command": "run --password=hunter2"}}
 	for job, refused := range map[*orrery.Job]bool{&whole: false, new(whole.Redacted()): true} {
@@ -338,8 +337,8 @@ func TestARedactedJobIsNotWrittenBack(t *testing.T) {
 	}
 }
 
-// TestAnUnreadableWordIsTheOnlyMistake where others go with it.
-func TestAnUnreadableWordIsTheOnlyMistake(t *testing.T) {
+// An invalid policy causes no follow-up errors in the fields that depend on it.
+func TestInvalidPolicyIsTheOnlyError(t *testing.T) {
 	j := api.Job{Name: "x", Schedule: "@daily", Executor: "shell", ExecutorConfig: api.Options{"command": "date"}, Overlap: "queu", QueueLimit: 3, QueueKeep: "latest"}
 	if problems := j.Problems(orrery.ClusterConfig{}); len(problems) != 1 || !strings.HasPrefix(problems[0].Error(), `overlap "queu": `) {
 		t.Errorf("%v", problems)

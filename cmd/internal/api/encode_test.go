@@ -13,8 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestFieldsAreThoseOfTheWhole: a chosen field has the value that the complete job has.
-func TestFieldsAreThoseOfTheWhole(t *testing.T) {
+// A selected field has the same value as in the complete job.
+func TestSelectedFieldsMatchTheJob(t *testing.T) {
 	view := full(&orrerypb.JobView{})
 	job, now := api.FromView(view), api.NowOf(view, full(&orrerypb.JobRuns{}))
 	want := map[string]any{}
@@ -42,7 +42,7 @@ func TestFieldsAreThoseOfTheWhole(t *testing.T) {
 	}
 }
 
-func TestFieldsThatAreNone(t *testing.T) {
+func TestInvalidFields(t *testing.T) {
 	for text, want := range map[string]string{
 		"name,schdule": `fields: "schdule": unknown field; did you mean schedule?`, "zzzzzz": `fields: "zzzzzz": unknown field: expected a field of a job, or recent`,
 		" , ": "fields: expected comma-separated names",

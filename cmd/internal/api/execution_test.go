@@ -47,7 +47,7 @@ func TestEachSlotIsAnExecution(t *testing.T) {
 	}
 }
 
-// TestASlotWithoutAnAttempt has a member and no more.
+// A slot without an attempt has only a member.
 func TestASlotWithoutAnAttempt(t *testing.T) {
 	all := FromExecution(&orrerypb.ExecutionRecord{Id: 3, State: uint32(orrery.StateRunning), Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateRunning), Member: "m"}}})
 	if len(all) != 1 || all[0].NodeName != "m" || !all[0].StartedAt.IsZero() || all[0].Attempts != nil {
@@ -55,7 +55,7 @@ func TestASlotWithoutAnAttempt(t *testing.T) {
 	}
 }
 
-func TestWhatWasSkippedIsOne(t *testing.T) {
+func TestSkippedExecutionHasOneElement(t *testing.T) {
 	all := FromExecution(&orrerypb.ExecutionRecord{
 		Id: 3, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSkipped), Reason: "overlap", Blocker: 2, ClosedNs: 5, Root: 3,
 	})
@@ -73,9 +73,9 @@ func TestParseExecutionID(t *testing.T) {
 	}
 }
 
-// Whose member fell silent has written nothing, and tells why all the same.
-func TestWhatWasLostSaysWhy(t *testing.T) {
-	results := map[orrery.Reason]*orrerypb.Result{orrery.ReasonRestarted: {Reason: string(orrery.ReasonRestarted)}} // some say so themselves
+// A lost attempt has no output, so the reason takes its place.
+func TestLostAttemptShowsItsReason(t *testing.T) {
+	results := map[orrery.Reason]*orrerypb.Result{orrery.ReasonRestarted: {Reason: string(orrery.ReasonRestarted)}} // some have their own output
 	for reason, want := range map[orrery.Reason]string{
 		orrery.ReasonSilent: "lost: m1 was silent for too long\n", orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and no longer knows it\n",
 		orrery.ReasonRefused: "lost: m1 refused to start it\n", orrery.ReasonShutdown: "lost: m1 was stopped\n",
@@ -92,7 +92,7 @@ func TestWhatWasLostSaysWhy(t *testing.T) {
 	}
 }
 
-// TestEnding: people are told sentences, not the words of the API.
+// Ending returns a phrase, not the reason's code.
 func TestEnding(t *testing.T) {
 	for _, tt := range []struct {
 		x    Execution
@@ -111,8 +111,8 @@ func TestEnding(t *testing.T) {
 	}
 }
 
-// TestAListNamesWhatDecided, as why does: the attempt before a deadline had another reason.
-func TestAListNamesWhatDecided(t *testing.T) {
+// A list shows the reason that ended the execution, as why does, not that of the attempt before a deadline.
+func TestListShowsTheDecidingReason(t *testing.T) {
 	x := &orrerypb.ExecutionRecord{Id: 1, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed), Reason: "deadline", Slots: []*orrerypb.SlotRecord{{
 		State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed), N: 1, Attempts: []*orrerypb.AttemptRecord{{N: 1, Outcome: uint32(orrery.OutcomeFailed), Reason: "exit"}},
 	}}}

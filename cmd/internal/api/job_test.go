@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestSchedulesAreForgotten: there are more of them than jobs over the years.
-func TestSchedulesAreForgotten(t *testing.T) {
+// Over the years there are more schedules than jobs, so the cache must be bounded.
+func TestDescriptionCacheIsBounded(t *testing.T) {
 	s := descriptionCache{known: map[orrery.ScheduleSpec]string{}}
 	for n := range maxCachedDescriptions {
 		s.known[orrery.ScheduleSpec{Anchor: int64(n)}] = ""
@@ -20,7 +20,7 @@ func TestSchedulesAreForgotten(t *testing.T) {
 	}
 }
 
-func TestAJobSaysWhenItRuns(t *testing.T) {
+func TestDescribeSchedule(t *testing.T) {
 	created := time.Date(2027, 1, 29, 17, 0, 0, 0, time.UTC)
 	needs := func(all ...orrery.Need) orrery.Job { return orrery.Job{Needs: all} }
 	for want, job := range map[string]orrery.Job{
@@ -36,7 +36,7 @@ func TestAJobSaysWhenItRuns(t *testing.T) {
 		"every hour; after a or b was lost":                  {Schedule: "@hourly", Join: orrery.JoinAny, Needs: []orrery.Need{{Job: "a"}, {Job: "b", On: orrery.NeedLost}}},
 	} {
 		view := &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job), CreatedNs: wire.Nanos(created)}}
-		for range 2 { // read, and remembered
+		for range 2 { // parsed, then cached
 			if got := FromView(view).ScheduleText; got != want {
 				t.Errorf("%q after %v is %q; want %q", job.Schedule, job.Needs, got, want)
 			}

@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestRecordsReachClients: of every field of a record, testdata/records.json shows what clients see.
+// testdata/records.json shows what clients see of every field of each record.
 func TestRecordsReachClients(t *testing.T) {
 	const path = "testdata/records.json"
 	shown := map[string]any{
@@ -74,7 +74,7 @@ func TestCountsAreAdded(t *testing.T) {
 	}
 }
 
-// full fills every field with its name or its number, which is seconds if it is a time.
+// full sets every field to its name or number; times are in seconds.
 func full[M proto.Message](m M) M {
 	fill(m.ProtoReflect())
 	return m
@@ -108,7 +108,7 @@ func sample(field protoreflect.FieldDescriptor, empty protoreflect.Value) protor
 		return protoreflect.ValueOfBytes([]byte(field.Name()))
 	case protoreflect.BoolKind:
 		return protoreflect.ValueOfBool(true)
-	case protoreflect.Uint32Kind: // the first value of an enumeration that is no default
+	case protoreflect.Uint32Kind: // the first non-default value of an enumeration
 		return protoreflect.ValueOfUint32(1)
 	case protoreflect.Uint64Kind:
 		return protoreflect.ValueOfUint64(uint64(n))

@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 )
 
-func TestTimesAsPeopleWriteThem(t *testing.T) {
+func TestTimeFormats(t *testing.T) {
 	want := time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)
 	for _, text := range []string{
 		"2027-01-31T08:00:00Z", "2027-01-31T09:00:00+01:00", "2027-01-31T09:00:00+0100", "2027-01-31T08:00", "2027-01-31T08:00Z",
@@ -44,9 +44,8 @@ func TestTimesAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-// TestOptionsAreWrittenAsPeopleDo: JSON and YAML have numbers, lists and objects; the state
-// and Dkron's clients have texts.
-func TestOptionsAreWrittenAsPeopleDo(t *testing.T) {
+// JSON and YAML have numbers, lists and objects; the state and Dkron's clients have strings.
+func TestOptionTypes(t *testing.T) {
 	for name, test := range map[string]struct{ json, yaml, option, want string }{
 		"a text":                 {`{"timeout": "30"}`, `{timeout: "30"}`, "timeout", "30"},
 		"a number":               {`{"timeout": 30}`, `{timeout: 30}`, "timeout", "30"},
@@ -78,7 +77,7 @@ func TestOptionsAreWrittenAsPeopleDo(t *testing.T) {
 	}
 }
 
-func TestOneWordIsNews(t *testing.T) {
+func TestNotifyWhenAcceptsAString(t *testing.T) {
 	for text, want := range map[string]int{`"failure"`: 1, `["failure","slow"]`: 2, `[]`: 0, `null`: 0} {
 		var n api.News
 		if err := json.Unmarshal([]byte(text), &n); err != nil || len(n) != want || want > 0 && n[0] != "failure" {
@@ -90,7 +89,7 @@ func TestOneWordIsNews(t *testing.T) {
 	}
 }
 
-func TestProcessorsOptionsToo(t *testing.T) {
+func TestProcessorOptionTypes(t *testing.T) {
 	var j api.Job
 	if _, err := definition.Decode([]byte(`{"processors":{"files":{"forward":true},"log":null,"mine":{"to":["a"]}}}`), &j); err != nil {
 		t.Fatal(err)
@@ -100,7 +99,7 @@ func TestProcessorsOptionsToo(t *testing.T) {
 	}
 }
 
-func TestOptionsOfNoUse(t *testing.T) {
+func TestInvalidOptionTypes(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"executor_config": "date"}`:                            `line 1, column 21: executor_config: found a JSON string: expected an object of texts`,
 		`{"executor_config": {"env": [1]}}`:                      `executor_config: env: an entry must be a string or an object`,
@@ -113,7 +112,7 @@ func TestOptionsOfNoUse(t *testing.T) {
 	}
 }
 
-func TestAgesAreShort(t *testing.T) {
+func TestAgo(t *testing.T) {
 	now := time.Date(2027, 1, 31, 8, 0, 0, 0, time.UTC)
 	for age, want := range map[time.Duration]string{
 		-time.Second: "0s", 59*time.Second + 1: "59s", time.Minute: "1m", time.Hour - 1: "59m", time.Hour: "1h0m", 24*time.Hour - 1: "23h59m", 24 * time.Hour: "1d0h", 50 * time.Hour: "2d2h",

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-func TestDefinitionsAreReadAsPeopleWriteThem(t *testing.T) {
+func TestParseFile(t *testing.T) {
 	for name, c := range map[string]struct {
 		data string
 		want []api.Job
@@ -45,7 +45,7 @@ func TestDefinitionsAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestDefinitionsThatAreNone(t *testing.T) {
+func TestInvalidDefinitions(t *testing.T) {
 	for data, want := range map[string]string{
 		"name: a\nschdule: daily\n":              `a.yml:2:1: unknown field "schdule": did you mean schedule?`,
 		"- name: a\n  retry: {tries: 3}\n":       `a.yml:2:11: unknown field "tries"`,
@@ -67,7 +67,7 @@ func TestDefinitionsThatAreNone(t *testing.T) {
 	}
 }
 
-func TestADefinitionSaysWhatTheUserSaid(t *testing.T) {
+func TestExportOmitsDefaults(t *testing.T) {
 	j := api.Job{ID: "a", Name: "a", Schedule: "@daily", Concurrency: "allow", Status: "success", Version: 3, Tags: map[string]string{}, Executor: "shell", ExecutorConfig: api.Options{"command": "date"}}
 	text, err := j.Definition().MarshalJSON()
 	if want := `{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"command":"date"}}`; err != nil || string(text) != want {
@@ -75,7 +75,7 @@ func TestADefinitionSaysWhatTheUserSaid(t *testing.T) {
 	}
 }
 
-// TestOptionsInADefinition: they are written as in the documentation, not as the texts that they are stored as.
+// Options are written as in the documentation, not as the strings that are stored.
 func TestOptionsInADefinition(t *testing.T) {
 	for written, want := range map[string]string{
 		`{command: date, shell: true, env: {B: "1", A: x y}}`: `{"command":"date","env":{"A":"x y","B":"1"},"shell":true}`,
@@ -94,7 +94,7 @@ func TestOptionsInADefinition(t *testing.T) {
 	}
 }
 
-// TestProblemsOfADefinition: a value that could not be read is told once, not as missing too.
+// A value that cannot be decoded is reported once, not also as missing.
 func TestProblemsOfADefinition(t *testing.T) {
 	all, err := ParseFile("a.yml", []byte("name: a\nretries: many\nschedule: 0 99 * * *\nexecutor: [x]\n"))
 	if err == nil || len(all) != 1 {
@@ -114,7 +114,7 @@ func TestProblemsOfADefinition(t *testing.T) {
 	}
 }
 
-// TestHeadersInADefinition are a map, unless the map would be another text.
+// Headers are a map, unless that would not survive the round trip.
 func TestHeadersInADefinition(t *testing.T) {
 	for headers, want := range map[string]string{`["A: x","B: 7"]`: `{"A":"x","B":"7"}`, `["A: x","A: y"]`: `"[\"A: x\",\"A: y\"]"`} {
 		text, err := api.Job{Executor: "http", ExecutorConfig: api.Options{"headers": headers}}.Definition().MarshalJSON()
@@ -124,7 +124,7 @@ func TestHeadersInADefinition(t *testing.T) {
 	}
 }
 
-func TestAFileOfJSONIsNoYAML(t *testing.T) {
+func TestJSONFileMustBeJSON(t *testing.T) {
 	if all, err := ParseFile("a.JSON", []byte(`{"name":"a"}`)); err != nil || len(all) != 1 {
 		t.Errorf("%v, %v", all, err)
 	}
@@ -169,8 +169,8 @@ func TestAListOfSchedules(t *testing.T) {
 	}
 }
 
-// TestFieldsByOtherNames: what other schedulers call a field is answered with its name here.
-func TestFieldsByOtherNames(t *testing.T) {
+// A field name of another scheduler gets our name as its suggestion.
+func TestFieldSynonyms(t *testing.T) {
 	for written, want := range map[string]string{
 		"env: {A: b}":                  `unknown field "env": did you mean executor_config.env?`,
 		"User: root":                   `unknown field "User": did you mean executor_config.su?`,

@@ -11,8 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// read is what a text of jobs was read as: their names with what is wrong about each, what it declares, what was
-// passed over, and the error.
+// read summarizes a decoded text: each job's name and errors, the declaration, the ignored fields and the error.
 type read struct{ parts []string }
 
 func (r *read) job(d *Definition) {
@@ -36,7 +35,7 @@ func (r *read) rest(d api.Declaration, unknown []string, err error) string {
 	return strings.Join(r.parts, " ")
 }
 
-func TestListsOfJobsThatClientsSend(t *testing.T) {
+func TestDecodeJobs(t *testing.T) {
 	for data, want := range map[string]string{
 		`[]`: "", `{"jobs":null}`: "no list", `[{"name":"a"},{"name":"b"}]`: "a b", ` {"name":"a"}`: "a",
 		`{"jobs":[{"name":"a"}],"prune":true,"scope":"x"}`: "a prune scope x",
@@ -83,7 +82,7 @@ func TestJobsAreReadUntilOneIsRefused(t *testing.T) {
 	}
 }
 
-func TestAJobThatClientsSend(t *testing.T) {
+func TestDecodeJob(t *testing.T) {
 	for data, want := range map[string]string{
 		`{"name":"a"}`: "a", "name: a\n": "a", "- name: a\n": "a",
 		`{"name":"a","schdule":1}`:  "a ignores schdule (did you mean schedule?)",
@@ -126,7 +125,7 @@ func TestElementsOfAList(t *testing.T) {
 	}
 }
 
-// A text can have more mistakes than anybody reads.
+// The number of reported fields is bounded.
 func TestUnknownNamesAreLimited(t *testing.T) {
 	names := func(form string) string {
 		var all []string

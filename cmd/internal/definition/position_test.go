@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// mistakesIn reads a text as a server does, and lists "line:column field" of all that is wrong with its jobs.
+// mistakesIn decodes a text as a server does, and lists "line:column field" for each error.
 func mistakesIn(t *testing.T, data string) (all []string) {
 	t.Helper()
 	decode := DecodeJobs
@@ -36,7 +36,7 @@ func mistakesIn(t *testing.T, data string) (all []string) {
 	return all
 }
 
-// TestMistakesHaveTheirPlaces: a ^ stands before what is wrong, in the order in which it is told.
+// A ^ marks each error, in the order in which they are reported.
 func TestMistakesHaveTheirPositions(t *testing.T) {
 	const rest = "\nexecutor: shell\nexecutor_config: {command: date}\n"
 	for field, marked := range map[string]string{
@@ -89,7 +89,7 @@ func TestMistakesHaveTheirPositions(t *testing.T) {
 	}
 }
 
-// TestMistakesInJSONHaveThePlacesOfYAML, for what is a job in both.
+// These texts are valid in both formats.
 func TestMistakesInJSONHaveThePositionsOfYAML(t *testing.T) {
 	for _, jobs := range []string{
 		`[{"name":"b"},` + "\n" + ` {"name":"ä", "schedule":"0 99 * * *", "tags":{"rack":"r:0"}, "executor":"shell", "executor_config":{"command":"x", "timeout":"soon"}}]`,
@@ -119,7 +119,7 @@ func TestMistakesInJSONHaveThePositionsOfYAML(t *testing.T) {
 	}
 }
 
-func TestWhatIsYAML(t *testing.T) {
+func TestIsYAML(t *testing.T) {
 	for data, want := range map[string]bool{
 		"name: a\n": true, "- name: a": true, "---\n": true, "{name: a}": true, "[{name: a}]": true, "# a": true, "no job": true,
 		`{"name":"a"}`: false, "[]": false, "{": false, "[{]": false, "": false, "5": false, "null": false, "[true]": false, ` {"name":"a",}`: false,
@@ -130,7 +130,7 @@ func TestWhatIsYAML(t *testing.T) {
 	}
 }
 
-// TestAliasesDoNotGrow: a few lines that stand for much are refused soon.
+// A few lines that expand to many values are rejected early.
 func TestAliasesDoNotGrow(t *testing.T) {
 	text := "x-a: &a {owner: x"
 	for i := range 300 {

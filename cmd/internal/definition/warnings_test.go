@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// readOne reads one definition, and the job that it means in Berlin.
+// readOne parses one definition and converts it for a cluster in Berlin.
 func readOne(t *testing.T, text string) (*Definition, orrery.Job, error) {
 	t.Helper()
 	all, err := ParseFile("a.yml", []byte(text))
@@ -23,7 +23,7 @@ func readOne(t *testing.T, text string) (*Definition, orrery.Job, error) {
 
 const plainJob = "name: a\nexecutor: shell\nexecutor_config: {command: date}\n"
 
-// TestTimesWithoutAnOffsetAreOfTheJobsZone: of its own, of the one that its schedule names, or of the cluster's.
+// The zone is the job's, the one in its schedule, or the cluster's.
 func TestTimesWithoutAnOffsetAreOfTheJobsZone(t *testing.T) {
 	for text, want := range map[string]string{
 		"timezone: America/New_York\nschedule: '@daily'\nstarts_at: 2027-07-05 10:00":  "2027-07-05T14:00:00Z",
@@ -49,8 +49,8 @@ func TestTimesWithoutAnOffsetAreOfTheJobsZone(t *testing.T) {
 	}
 }
 
-// TestAZeroMeansWhatIsWritten, in YAML and JSON, and is shown as it was written.
-func TestAZeroMeansWhatIsWritten(t *testing.T) {
+// An explicit 0 is not the default, in YAML and JSON, and is returned as written.
+func TestExplicitZero(t *testing.T) {
 	for name, c := range map[string]struct {
 		yaml, json string
 		holds      func(orrery.Job) bool
@@ -96,7 +96,7 @@ func TestAZeroMeansWhatIsWritten(t *testing.T) {
 	}
 }
 
-// TestTwoCommandsAreRefused, unless they are the same.
+// Two commands are an error, unless they are equal.
 func TestTwoCommandsAreRefused(t *testing.T) {
 	if _, _, err := readOne(t, plainJob+"schedule: '@daily'\ncommand: uptime"); err == nil || !strings.Contains(err.Error(), "command and executor_config.command disagree") {
 		t.Errorf("two commands: %v", err)
@@ -106,8 +106,8 @@ func TestTwoCommandsAreRefused(t *testing.T) {
 	}
 }
 
-// TestWhatIsIgnoredIsTold, and what a schedule beside other jobs means.
-func TestWhatIsIgnoredIsTold(t *testing.T) {
+// Ignored fields get a warning, as does a schedule combined with needs.
+func TestIgnoredFieldsGetAWarning(t *testing.T) {
 	for text, want := range map[string]string{
 		"schedule: '@daily'\nparent_job: b":                                     "schedule: ignored, as parent_job says when the job runs; with needs: [{job: b}]",
 		"schedule: '@daily'\nneeds: [{job: b}]":                                 "schedule: combined with needs",
@@ -133,8 +133,8 @@ func TestWhatIsIgnoredIsTold(t *testing.T) {
 	}
 }
 
-// TestJoinedLinesAreDoubted where they look like lines of their own, and only there.
-func TestJoinedLinesAreDoubted(t *testing.T) {
+// Folded lines get a warning only if they look like separate entries.
+func TestFoldedLinesGetAWarning(t *testing.T) {
 	for text, want := range map[string]string{
 		"command: >\n  cd /srv/app\n  git pull --ff-only\n  make":                             `"git pull --ff-only" continues`,
 		"command: >-\n  set -e\n\n  date\n  export A=1":                                       `"export A=1" continues`,
@@ -166,7 +166,7 @@ func TestJoinedLinesAreDoubted(t *testing.T) {
 	}
 }
 
-func TestZerosWithoutEffectAreDoubted(t *testing.T) {
+func TestIneffectiveZerosGetAWarning(t *testing.T) {
 	for text, want := range map[string]string{
 		"retries: 2\nretry: {max: 0}":           "retry.max: 0 is ignored, as retries is 2; set only one of them",
 		"retry: {backoff: {factor: 0}}":         "retry.backoff.factor: 0 is the default, 2; write 1 for equal waits",

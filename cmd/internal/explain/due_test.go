@@ -20,7 +20,7 @@ func instantOf(t *testing.T, text string) time.Time {
 	return at
 }
 
-// TestExplainDue: there is no execution of any of these times, and an answer all the same.
+// None of these times has an execution, but each has an explanation.
 func TestExplainDue(t *testing.T) {
 	now, created := instantOf(t, "2026-12-10 12:00"), instantOf(t, "2026-03-01 00:00")
 	nightly := orrery.Job{Name: "a", Executor: "shell", Schedule: "0 30 2 * * *", Timezone: "Europe/Berlin"}
@@ -36,10 +36,10 @@ func TestExplainDue(t *testing.T) {
 	}
 	always := []version{{"2026-03-01 00:00", nightly}}
 	for name, c := range map[string]struct {
-		versions []version // the first first
-		first    uint64    // that is kept; 0: all are
+		versions []version // oldest first
+		first    uint64    // versions kept; 0: all
 		due      string    // "": the latest
-		next     string    // due time that is not decided; "": the next after now
+		next     string    // first undecided due time; "": the next after now
 		paused   bool
 		over     string // "": it has not succeeded
 		text     string
@@ -152,7 +152,7 @@ func TestExplainDue(t *testing.T) {
 	}
 }
 
-// TestEnded: who asks why a job does not run any more sees that its latest run went well, and has not asked that.
+// If a job no longer runs, a successful latest run alone does not answer why.
 func TestEnded(t *testing.T) {
 	now := instantOf(t, "2026-12-10 12:00")
 	for want, c := range map[string]struct {
@@ -172,8 +172,8 @@ func TestEnded(t *testing.T) {
 	}
 }
 
-// TestAnExecutionOfATimeThatNoClockShowed is explained with what became of that time.
-func TestAnExecutionOfATimeThatNoClockShowed(t *testing.T) {
+// The explanation of an execution in a DST gap starts with the gap.
+func TestExecutionInADSTGap(t *testing.T) {
 	at := instantOf(t, "2026-03-29 01:00")
 	for left, want := range map[string]string{"": "It ran.", "It was left out.": "It was left out. It ran."} {
 		if w := (dueTime{at: at, dstNote: left}).annotate(api.Why{Text: "It ran."}); w.Text != want || !w.Due.Equal(at) {
@@ -182,8 +182,8 @@ func TestAnExecutionOfATimeThatNoClockShowed(t *testing.T) {
 	}
 }
 
-// TestFindDue: a due time is that of its own execution, or of the record of skips that it joined, and never
-// that of a backfill that came later or of a job that had the name before.
+// A due time belongs to its own execution or to the skip record that covers it, never to a later backfill or to an
+// earlier job of the same name.
 func TestFindDue(t *testing.T) {
 	due := instantOf(t, "2026-12-10 01:30")
 	h := history{Now: due.Add(time.Hour), State: &orrerypb.JobState{Uid: 2}, Versions: []*orrerypb.JobRecord{{Job: wire.FromJob(orrery.Job{Name: "a", Schedule: "0 30 * * * *"})}}}

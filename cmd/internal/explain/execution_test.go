@@ -73,8 +73,8 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// TestWhatDecided names the field of the job, and whether the job says so itself.
-func TestWhatDecided(t *testing.T) {
+// The rule names the field of the job, and whether it has the default.
+func TestDecidingRule(t *testing.T) {
 	said := orrery.Job{Overlap: orrery.OverlapQueue, QueueLimit: 5, Misfire: orrery.MisfireAll, StartDeadline: time.Minute}
 	for reason, want := range map[orrery.Reason][2]string{
 		orrery.ReasonOverlap: {"overlap: queue", "overlap: allow, by default"}, orrery.ReasonReplaced: {"overlap: queue", "overlap: allow, by default"},
@@ -99,8 +99,8 @@ func TestWhatDecided(t *testing.T) {
 	}
 }
 
-// TestWhatDecidedAnAttempt, of several fields that could have.
-func TestWhatDecidedAnAttempt(t *testing.T) {
+// Of several fields, the rule names the one that decided the attempt.
+func TestDecidingRuleOfAnAttempt(t *testing.T) {
 	shell := func(timeout string) map[string]string {
 		return map[string]string{"command": "date", "timeout": timeout}
 	}
@@ -127,8 +127,8 @@ func TestWhatDecidedAnAttempt(t *testing.T) {
 	}
 }
 
-// TestExplainWhatNeverStarted: a member that was given an attempt may not have started it.
-func TestExplainWhatNeverStarted(t *testing.T) {
+// A member may never start an attempt that was assigned to it.
+func TestExplainUnstartedSlot(t *testing.T) {
 	for want, x := range map[string]*orrerypb.ExecutionRecord{
 		"It never started: a user cancelled it.": {State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled), Cancelling: "user",
 			Slots: []*orrerypb.SlotRecord{{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeCancelled), Member: "h1"}}},
@@ -140,7 +140,7 @@ func TestExplainWhatNeverStarted(t *testing.T) {
 	}
 }
 
-// TestExplainOnManyMembers: nobody reads a sentence for each of a hundred.
+// Only a few of many slots get a sentence.
 func TestExplainOnManyMembers(t *testing.T) {
 	x := &orrerypb.ExecutionRecord{State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeFailed)}
 	for i := range 100 {
@@ -156,7 +156,7 @@ func TestExplainOnManyMembers(t *testing.T) {
 	}
 }
 
-// TestJobThen: the version that the execution ran, of the job that it was of, or what is left.
+// JobThen returns the version that ran, of the same job, or else the current one.
 func TestJobThen(t *testing.T) {
 	version := func(uid, n uint64, owner string) *orrerypb.JobRecord {
 		return &orrerypb.JobRecord{Uid: uid, Version: n, Job: &orrerypb.Job{Owner: owner}}
@@ -169,7 +169,7 @@ func TestJobThen(t *testing.T) {
 	}
 }
 
-// TestEveryReasonIsExplained: the words of the state are not those of people.
+// Every reason has a sentence instead of its code.
 func TestEveryReasonIsExplained(t *testing.T) {
 	for _, reason := range orrery.Reasons {
 		if api.DescribeReason(reason, "m") == strings.ReplaceAll(string(reason), "_", " ") {
@@ -188,7 +188,7 @@ func TestEveryReasonIsExplained(t *testing.T) {
 	}
 }
 
-// TestLastLinesOfAFailure are those of the first part that failed and wrote more than its exit status.
+// The lines come from the first slot that failed and wrote more than its exit status.
 func TestLastLinesOfAFailure(t *testing.T) {
 	part := func(outcome orrery.Outcome, reason orrery.Reason, output string) *orrerypb.SlotRecord {
 		return &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{}, {Outcome: uint32(outcome), Reason: string(reason), Result: &orrerypb.Result{ExitCode: 3, Output: []byte(output)}}}}

@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// after is the definition of a job that runs after others.
+// after returns the definition of a job that needs others.
 func after(name string, parents ...string) string {
 	var needs []string
 	for _, parent := range parents {
@@ -26,8 +26,8 @@ func (m *member) versions() string {
 	return strings.Join(all, " ")
 }
 
-// A list that the plan accepts is applied as a whole, and one that is refused changes nothing.
-func TestAListIsAppliedAsAWhole(t *testing.T) {
+// A list is applied atomically: a rejected one changes nothing.
+func TestApplyIsAtomic(t *testing.T) {
 	for name, test := range map[string]struct {
 		there  []string
 		list   string
@@ -66,8 +66,8 @@ func TestAListIsAppliedAsAWhole(t *testing.T) {
 	}
 }
 
-// A job that somebody changes while a list is applied is not overwritten, and neither is the rest changed.
-func TestAListIsAppliedToWhatWasCompared(t *testing.T) {
+// A concurrent edit of a job is not overwritten, and the rest of the list is not applied either.
+func TestApplyDetectsConcurrentEdits(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	for name, there := range map[string]string{"changed": "a", "created": "b"} {
@@ -81,9 +81,9 @@ func TestAListIsAppliedToWhatWasCompared(t *testing.T) {
 	}
 }
 
-// A list is applied once for each key: what others change later stays, also where the first time changed
-// nothing, and where the list could no longer be applied.
-func TestARepeatedListUndoesNothing(t *testing.T) {
+// A list is applied once per key. A retry keeps later changes by others, even if the first try changed nothing or
+// the list is no longer valid.
+func TestApplyRetryUndoesNothing(t *testing.T) {
 	long := make([]string, 700)
 	for i := range long {
 		long[i] = job(fmt.Sprintf("a%03d", i), "true", fmt.Sprintf(`"description":%q`, strings.Repeat("x", 500)))
@@ -122,7 +122,7 @@ func TestARepeatedListUndoesNothing(t *testing.T) {
 	}
 }
 
-// changesOf has what a plan creates, updates and deletes.
+// changesOf returns the creations, updates and deletions of a plan.
 func changesOf(r reply) (changes []string) {
 	for _, c := range as[api.Plan](r).Changes {
 		if c.Action != api.ActionNone {

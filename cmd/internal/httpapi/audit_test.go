@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// raisedWorld is one whose state knows audit log and secrets: all its servers offer them.
+// raisedWorld returns a world whose state version supports the audit log and secrets.
 func raisedWorld(t *testing.T, options ...func(*httpapi.Options)) *world {
 	w := newWorld(t, options...)
 	eventually(t, "the state is raised", func() bool {
@@ -28,7 +28,7 @@ func raisedWorld(t *testing.T, options ...func(*httpapi.Options)) *world {
 	return w
 }
 
-// did lists what a token did, the first first, as "action on".
+// did lists the actions of a token, oldest first, as "action target".
 func (w *world) did(who string) []string {
 	w.t.Helper()
 	var did []string
@@ -38,7 +38,7 @@ func (w *world) did(who string) []string {
 	return did
 }
 
-// with is the header of a token that withTokens knows.
+// with returns the header for a token of withTokens.
 func with(scope string) string { return "Authorization: Bearer " + secret + scope }
 
 func wantList(t *testing.T, what string, got []string, want ...string) {
@@ -48,9 +48,9 @@ func wantList(t *testing.T, what string, got []string, want ...string) {
 	}
 }
 
-// TestWhoDidWhatIsKept: each job of a list by its name, also those that are pruned, and what is
-// no change of the state before it is done; nothing of what was refused.
-func TestWhoDidWhatIsKept(t *testing.T) {
+// The audit log has each job of a list by name, including pruned ones, and actions outside the state before they
+// run. Rejected requests have no row.
+func TestAuditLog(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	write := with("write")
 	w.a.ask("POST", "/v1/jobs?runoncreate", job("one", "true"), write).want(201, "")
@@ -76,7 +76,7 @@ func TestWhoDidWhatIsKept(t *testing.T) {
 		"remove_member gone", "remove_server a", "transfer_leadership", "take_snapshot", "restore_snapshot", "leave")
 }
 
-func TestWhoDidWhatIsFilteredAndPaged(t *testing.T) {
+func TestAuditLogFiltersAndPaging(t *testing.T) {
 	w := raisedWorld(t)
 	for _, name := range []string{"a", "b", "c"} {
 		w.a.ask("POST", "/v1/jobs", job(name, "true")).want(201, "")
@@ -98,12 +98,12 @@ func TestWhoDidWhatIsFilteredAndPaged(t *testing.T) {
 	w.a.ask("GET", "/v1/audit?from=yesterday", "").want(400, "from")
 }
 
-func TestOnlyAdminsReadWhoDidWhat(t *testing.T) {
+func TestAuditLogNeedsAdmin(t *testing.T) {
 	w := newWorld(t, withTokens)
 	w.a.ask("GET", "/v1/audit", "", with("write")).want(403, "needs scope admin")
 }
 
-// of are the lines of a log that have all the parts, with what matters here of each.
+// of returns the relevant fields of the log lines that contain all parts.
 func of(log *witness.Log, parts ...string) (found []string) {
 next:
 	for line := range strings.Lines(log.String()) {
@@ -124,14 +124,14 @@ next:
 	return found
 }
 
-// withErrorsOnly logs errors alone, to l.
+// withErrorsOnly logs only errors, to l.
 func withErrorsOnly(l *witness.Log) func(*httpapi.Options) {
 	return func(o *httpapi.Options) {
 		o.Log = slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelError}))
 	}
 }
 
-// TestWritesAreLoggedBeforeAndAfter, whatever the level of the log.
+// Audit lines ignore the log level.
 func TestWritesAreLoggedBeforeAndAfter(t *testing.T) {
 	log := &witness.Log{}
 	w := newWorld(t, withErrorsOnly(log))
@@ -149,8 +149,8 @@ func TestWritesAreLoggedBeforeAndAfter(t *testing.T) {
 	}
 }
 
-// TestAWriteIsLoggedWhoseClientLeaves: before it is done, and what is known of it after.
-func TestAWriteIsLoggedWhoseClientLeaves(t *testing.T) {
+// A write is logged before and after, even if its client disconnects.
+func TestWriteIsLoggedAfterDisconnect(t *testing.T) {
 	log := &witness.Log{}
 	w := newWorld(t, withErrorsOnly(log))
 	ctx, leave := context.WithCancel(context.Background())
@@ -175,9 +175,8 @@ func TestAWriteIsLoggedWhoseClientLeaves(t *testing.T) {
 	eventually(t, "the end is logged", func() bool { return len(of(log, "when=after")) == 1 })
 }
 
-// TestWhatMendsAClusterNeedsNoLeader: it is done without its row, and who asked is told so. All
-// else that is noted is refused.
-func TestWhatMendsAClusterNeedsNoLeader(t *testing.T) {
+// Repair actions run without an audit row, with a warning. All other audited actions are rejected.
+func TestRepairActionsNeedNoLeader(t *testing.T) {
 	t.Parallel() // it waits for a leader
 	w := newWorld(t)
 	w.host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
@@ -209,21 +208,20 @@ func (w *world) restore(name, token string) {
 	w.a.ask("POST", "/v1/restore", body.String(), token, "Content-Type: "+form.FormDataContentType()).want(200, "success create "+name)
 }
 
-// TestWhatChangesIsWrittenDown: each operation that is no change of the state by itself is noted.
-// A new one must say which it is.
-func TestWhatChangesIsWrittenDown(t *testing.T) {
-	byChange := map[string]bool{ // their requests change the state, and have their row with it
+// Each operation outside the replicated state has an audit action. A new operation must be classified here.
+func TestEveryChangeIsAudited(t *testing.T) {
+	byChange := map[string]bool{ // these change the state, which records the row
 		"putConfig": true, "restoreJobs": true, "applyJobs": true, "createJob": true, "patchJob": true, "replaceJob": true, "deleteJob": true,
 		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "cancelExecution": true,
 		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
 	}
-	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "recording": true, "planRestore": true} // for few, but they are no more than that
-	for id, noted := range httpapi.Noted() {
+	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "recording": true, "planRestore": true} // privileged, but read-only
+	for id, noted := range httpapi.AuditActions() {
 		if known := byChange[id] || reads[id]; known == (noted != "") {
 			t.Errorf("%s is noted as %q", id, noted)
 		}
 	}
-	if httpapi.Noted()["leave"] != store.ActionLeave {
+	if httpapi.AuditActions()["leave"] != store.ActionLeave {
 		t.Error("to leave is not noted")
 	}
 }

@@ -28,8 +28,8 @@ func tokens(t *testing.T, lines ...string) []httpapi.Token {
 	return list
 }
 
-// TestHowATokenIsPresented: the word before it is of any case, and no token is none.
-func TestHowATokenIsPresented(t *testing.T) {
+// The scheme is case-insensitive, and an empty token is no token.
+func TestAuthorizationHeader(t *testing.T) {
 	w := newWorld(t, withTokens)
 	for _, header := range []string{"Bearer ", "bearer ", "BEARER  ", ""} {
 		w.a.ask("GET", "/v1/jobs", "", "Authorization: "+header+secret+"read").want(200, "[]")
@@ -41,9 +41,8 @@ func TestHowATokenIsPresented(t *testing.T) {
 	}
 }
 
-// TestTheNameThatARequestIsMadeTo: who owns a name can have it lead here, and a browser takes
-// what comes from here for his.
-func TestTheNameThatARequestIsMadeTo(t *testing.T) {
+// DNS rebinding: an attacker can point their own name at this API, and the browser treats it as their origin.
+func TestHostHeaderIsChecked(t *testing.T) {
 	log := &witness.Log{}
 	w := newWorld(t, func(o *httpapi.Options) {
 		o.Hosts, o.Log = []string{"Orrery.example.com", "*.svc.cluster.local"}, slog.New(slog.NewTextHandler(log, nil))
@@ -74,7 +73,7 @@ func TestTheNameThatARequestIsMadeTo(t *testing.T) {
 		if r := ask(host, "/v1/jobs"); r.status != want {
 			t.Errorf("%s: %d, want %d: %s", host, r.status, want, r.body)
 		}
-		ask(host, "/health").want(200, "healthy") // everybody may know that
+		ask(host, "/health").want(200, "healthy") // public
 	}
 	eventually(t, "the operator reads which key to set", func() bool { return strings.Contains(log.String(), "http-hosts") })
 
@@ -82,7 +81,7 @@ func TestTheNameThatARequestIsMadeTo(t *testing.T) {
 	ask("rebound.example", "/v1/jobs").want(200, "")
 
 	w.a.api.SetTokens(tokens(t, httpapi.TokenLine("x", "read", secret)))
-	ask("other.example", "/v1/jobs", "Authorization: Bearer "+secret).want(200, "") // which no browser adds by itself
+	ask("other.example", "/v1/jobs", "Authorization: Bearer "+secret).want(200, "") // browsers never add it automatically
 	password := asPassword("x", secret)
 	ask("other.example", "/v1/jobs", password).want(200, "")
 	ask("other.example", "/v1/jobs", password, "User-Agent: Mozilla/5.0").want(403, "http-hosts")
@@ -90,7 +89,7 @@ func TestTheNameThatARequestIsMadeTo(t *testing.T) {
 	ask("a", "/v1/jobs", password, "User-Agent: Mozilla/5.0").want(200, "")
 }
 
-func TestHostsThatAreNone(t *testing.T) {
+func TestInvalidHosts(t *testing.T) {
 	for host, ok := range map[string]bool{
 		"a": true, "a.b-c.d_e": true, "*.a": true, "a.": true, "": false, "*": false, "a:80": false, "http://a": false, "a/b": false, "*a": false, "a..b": false,
 	} {
@@ -100,8 +99,8 @@ func TestHostsThatAreNone(t *testing.T) {
 	}
 }
 
-// TestPagesOfAllOriginsNeedAToken, whoever forgot it.
-func TestPagesOfAllOriginsNeedAToken(t *testing.T) {
+// The origin * has no effect without tokens.
+func TestWildcardOriginNeedsTokens(t *testing.T) {
 	w := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"*"} })
 	page := "Origin: https://any.example"
 	if r := w.a.ask("GET", "/v1/jobs", "", page, "Authorization: Bearer "+secret+"read").want(200, ""); r.header.Get("Access-Control-Allow-Origin") == "" {
@@ -114,8 +113,8 @@ func TestPagesOfAllOriginsNeedAToken(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), page).want(403, "another origin")
 }
 
-// TestWhatIsOpenEndsWithItsToken, on the member that has the state and on one that asks it.
-func TestWhatIsOpenEndsWithItsToken(t *testing.T) {
+// Revoking a token ends its streams, on the server and on a member that forwards them.
+func TestRevokingATokenEndsItsStreams(t *testing.T) {
 	line := func(scope string) string { return httpapi.TokenLine("x", scope, secret) }
 	for name, after := range map[string][]string{"revoked": {httpapi.TokenLine("y", "admin", "another")}, "may do less": {line("read")}, "all revoked": nil} {
 		t.Run(name, func(t *testing.T) {
@@ -130,7 +129,7 @@ func TestWhatIsOpenEndsWithItsToken(t *testing.T) {
 				go func() { waited <- m.ask("POST", "/v1/jobs/long?wait=1h", "", authorization) }()
 				eventually(t, "three are open", func() bool { return m.api.UnderWay() >= 3 })
 
-				m.api.SetTokens(tokens(t, line("admin"))) // which may do all that it could
+				m.api.SetTokens(tokens(t, line("admin"))) // it keeps all its rights
 				if n := m.api.UnderWay(); n < 3 {
 					t.Errorf("%d are open", n)
 				}
@@ -149,15 +148,15 @@ func TestWhatIsOpenEndsWithItsToken(t *testing.T) {
 	}
 }
 
-// TestWhoWasNobodyEndsWithTheFirstToken: nor may he go on who never had any.
-func TestWhoWasNobodyEndsWithTheFirstToken(t *testing.T) {
+// Adding the first token ends anonymous streams.
+func TestFirstTokenEndsAnonymousStreams(t *testing.T) {
 	w := newWorld(t)
 	events := w.a.listen("/v1/events")
 	w.a.api.SetTokens(tokens(t, httpapi.TokenLine("x", "read", secret)))
 	w.a.ends(events)
 }
 
-// TestGuessing is slow, and in nobody else's way.
+// Guessing is throttled without delaying other clients.
 func TestGuessing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withTokens)
@@ -197,8 +196,8 @@ func TestGuessing(t *testing.T) {
 	eventually(t, "a new client of the address has its turn", func() bool { return ask("192.0.2.1:1", late) == 200 })
 }
 
-// TestGuessesAreForgotten: a flood of addresses costs no more memory than is set aside.
-func TestGuessesAreForgotten(t *testing.T) {
+// A flood of addresses uses bounded memory.
+func TestGuessTableIsBounded(t *testing.T) {
 	w := newWorld(t, withTokens)
 	for n := range 25_000 {
 		r := httptest.NewRequest("GET", "/v1/jobs", nil)
@@ -226,7 +225,7 @@ func (m *member) ends(events <-chan sse) {
 	}
 }
 
-// A list deletes nothing that another scope cares for, whether it has a scope itself or not.
+// Pruning never deletes jobs of another scope, whether or not the list has a scope.
 func TestPruningHasAScope(t *testing.T) {
 	w := newWorld(t)
 	apply := func(more string, jobs ...string) reply {
@@ -270,9 +269,8 @@ func TestPruningHasAScope(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:plan?scope=b&prune_scope", "["+job("plain", "true", `"metadata":{"orrery/scope":"a"}`)+"]").want(400, `has scope "a", but the list has scope "b"`)
 }
 
-// TestWhoMayDoWhat asks for each operation there is, with each credential, on a server and on a
-// member that has to ask one.
-func TestWhoMayDoWhat(t *testing.T) {
+// Tries each operation with each credential, on a server and on a member that has to forward.
+func TestScopeMatrix(t *testing.T) {
 	w := newWorld(t, withTokens)
 	from := 0
 	for _, op := range httpapi.Operations() {
@@ -285,7 +283,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 		} {
 			for _, m := range []*member{w.a, w.b} {
 				from++
-				code := m.begins(op, credential.token, fmt.Sprintf("192.0.%d.%d:1", from/250, from%250)) // each has its own guesses
+				code := m.begins(op, credential.token, fmt.Sprintf("192.0.%d.%d:1", from/250, from%250)) // each has its own allowance of guesses
 				let := code != http.StatusUnauthorized && code != http.StatusForbidden
 				want := credential.scope >= op.Scope
 				if let != want || !let && (code == http.StatusUnauthorized) != (credential.scope == httpapi.ScopeNone) {
@@ -298,14 +296,14 @@ func TestWhoMayDoWhat(t *testing.T) {
 
 var variable = regexp.MustCompile(`\{[a-z]+\}`)
 
-// begins asks for an operation and returns the status, without waiting for the end.
+// begins calls an operation and returns the status, without waiting for the body.
 func (m *member) begins(op httpapi.Operation, token, from string) int {
 	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
 	defer cancel()
-	ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{}) // so that a proxy cuts an answer as it does there
+	ctx = context.WithValue(ctx, http.ServerContextKey, &http.Server{}) // so that the proxy aborts a response as in a real server
 	r := httptest.NewRequestWithContext(ctx, op.Method, variable.ReplaceAllString(op.Path, "nothing"), http.NoBody)
 	r.RemoteAddr, r.Host = from, "localhost"
-	r.Header.Set("Orrery-Scope", "admin") // which only members may say
+	r.Header.Set("Orrery-Scope", "admin") // only members may send these
 	r.Header.Set("Orrery-Who", "boss")
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -322,7 +320,7 @@ func (m *member) begins(op httpapi.Operation, token, from string) int {
 	return answer.status
 }
 
-// first is an answer of which the status is all that matters.
+// first is a response writer that records only the status.
 type first struct {
 	header http.Header
 	status int
@@ -341,8 +339,7 @@ func (f *first) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestEachOperationHasAScope: a line of the table that says none is open to everybody, and one
-// that changes something is for more than reading.
+// An operation without a scope is public, and one that changes something needs more than scope read.
 func TestEachOperationHasAScope(t *testing.T) {
 	open := []string{"POST /v1/session", "DELETE /v1/session", "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /openapi.json", "GET /ui/"}
 	reads := []string{"POST /v1/jobs:plan", "POST /v1/rehearsal", "POST /v1/session", "DELETE /v1/session"}

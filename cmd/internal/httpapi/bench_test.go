@@ -55,8 +55,7 @@ func BenchmarkPutJob(b *testing.B) {
 	})
 }
 
-// BenchmarkPages is what the pages of the web interface ask for, of a member that has 10 000 jobs
-// and 1 000 000 executions.
+// BenchmarkPages measures the requests of the web interface, on a member with 10,000 jobs and 1,000,000 executions.
 func BenchmarkPages(b *testing.B) {
 	state, err := storetest.Busy(10_000, 100, time.Now().Add(time.Hour)) // so that nothing is due meanwhile
 	if err != nil {
@@ -81,7 +80,7 @@ func BenchmarkPages(b *testing.B) {
 			for b.Loop() {
 				api := w.a.api
 				if bench.path == "/v1/overview" {
-					api = httpapi.New(w.a, httpapi.Options{}) // which remembers none
+					api = httpapi.New(w.a, httpapi.Options{}) // with an empty cache
 				}
 				w.get(b, api, bench.path)
 			}
@@ -89,7 +88,7 @@ func BenchmarkPages(b *testing.B) {
 	}
 }
 
-// get asks without a connection.
+// get sends a request without a connection.
 func (w *world) get(b *testing.B, api *httpapi.API, path string) {
 	answer := httptest.NewRecorder()
 	api.ServeHTTP(answer, httptest.NewRequest("GET", "http://127.0.0.1"+path, nil))
@@ -98,7 +97,7 @@ func (w *world) get(b *testing.B, api *httpapi.API, path string) {
 	}
 }
 
-// BenchmarkBulk disables a thousand jobs and enables them again, each as a change of its own.
+// BenchmarkBulk disables and re-enables a thousand jobs, each as a separate change.
 func BenchmarkBulk(b *testing.B) {
 	w := withJobs(b, 1000)
 	for i := 0; b.Loop(); i++ {

@@ -17,8 +17,7 @@ import (
 
 func withKey(o *httpapi.Options) { o.Key = []byte("the secret of the cluster") }
 
-// page asks as a script of a page does that the browser has from http://localhost, whichever
-// member answers there. cookie is "": it has none.
+// page sends a request like a script on a page from http://localhost. cookie may be "".
 func (m *member) page(method, path, body, cookie string, headers ...string) reply {
 	m.t.Helper()
 	r, err := http.NewRequest(method, m.outer.URL+path, strings.NewReader(body))
@@ -41,7 +40,7 @@ func (m *member) page(method, path, body, cookie string, headers ...string) repl
 	return m.send(r)
 }
 
-// cookie is what a browser sends back of what an answer set.
+// cookie returns the cookie that a browser would send back.
 func (r reply) cookie() string {
 	value, _, _ := strings.Cut(r.header.Get("Set-Cookie"), ";")
 	return value
@@ -49,7 +48,7 @@ func (r reply) cookie() string {
 
 func login(token string) string { return fmt.Sprintf(`{"token":%q}`, token) }
 
-func TestASessionStandsForItsToken(t *testing.T) {
+func TestSessionHasTheRightsOfItsToken(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	answer := w.a.page("POST", "/v1/session", login(secret+"run"), "").want(200, "")
 	if s := as[api.Session](answer); s.Name != "runner" || s.Scope != "run" || !s.Tokens || !s.Cookie || s.Member != "a" || time.Until(s.ExpiresAt) < 11*time.Hour {
@@ -66,7 +65,7 @@ func TestASessionStandsForItsToken(t *testing.T) {
 		m.page("GET", "/v1/jobs", "", cookie).want(200, "[]")
 		m.page("POST", "/v1/jobs", job("a", "true"), cookie).want(403, `token \"runner\" has scope run`)
 		m.page("POST", "/v1/jobs/a", "", cookie, "Origin: http://localhost:81").want(403, "another origin")
-		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Basic cHJveHk6cGFzc3dvcmQ=").want(200, "[]") // that of a proxy
+		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Basic cHJveHk6cGFzc3dvcmQ=").want(200, "[]") // a proxy's password
 		m.page("GET", "/v1/jobs", "", cookie, "Authorization: Bearer wrong").want(401, "does not know the token")
 	}
 	w.b.page("DELETE", "/v1/session", "", cookie, "Origin: http://evil.example").want(403, "another origin")
@@ -77,7 +76,7 @@ func TestASessionStandsForItsToken(t *testing.T) {
 	w.a.page("GET", "/v1/jobs", "", cookie).want(401, "log in again")
 }
 
-func TestWhatIsNoSession(t *testing.T) {
+func TestInvalidSessions(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	other := newWorld(t, withTokens)
 	runner := tokens(t, httpapi.TokenLine("runner", "run", secret+"run"))[0]
@@ -97,9 +96,8 @@ func TestWhatIsNoSession(t *testing.T) {
 	}
 }
 
-// TestASessionInUseGoesOn, by answers whose address lies where the first cookie was set: a browser
-// would keep another one for another path.
-func TestASessionInUseGoesOn(t *testing.T) {
+// Only responses under the path of the first cookie renew it: under another path, a browser would store a second one.
+func TestActiveSessionIsRenewed(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	runner := tokens(t, httpapi.TokenLine("runner", "run", secret+"run"))[0]
 	for left, again := range map[time.Duration]bool{5 * time.Hour: true, 7 * time.Hour: false} {
@@ -117,8 +115,8 @@ func TestASessionInUseGoesOn(t *testing.T) {
 	}
 }
 
-// TestWhatIsOpenEndsWithItsSession: a page asks again, with the cookie that it has by then.
-func TestWhatIsOpenEndsWithItsSession(t *testing.T) {
+// A stream ends when its session expires; the page reconnects with its renewed cookie.
+func TestSessionExpiryEndsItsStreams(t *testing.T) {
 	w := newWorld(t, withTokens, withKey)
 	runner := tokens(t, httpapi.TokenLine("runner", "run", secret+"run"))[0]
 	w.a.ask("POST", "/v1/jobs", job("long", "hang on"), "Authorization: Bearer "+secret+"write").want(201, "")
@@ -156,7 +154,7 @@ func TestLogin(t *testing.T) {
 	w.a.page("GET", "/v1/session", "", "").want(200, `"name":"anonymous","scope":"admin","tokens":false,"cookie":false`)
 }
 
-// TestGuessingAtTheLogin is as slow as everywhere else.
+// The login is throttled like all other requests.
 func TestGuessingAtTheLogin(t *testing.T) {
 	w := newWorld(t, withTokens)
 	ctx, enough := context.WithTimeout(t.Context(), patience)
@@ -184,7 +182,7 @@ func TestGuessingAtTheLogin(t *testing.T) {
 	}
 }
 
-// TestNoPromptForScripts: only who opens an address of the API in a browser is asked for a password.
+// Only a page load makes the browser prompt for a password.
 func TestNoPromptForScripts(t *testing.T) {
 	w := newWorld(t, withTokens)
 	for mode, prompts := range map[string]bool{"": true, "navigate": true, "cors": false} {
@@ -195,9 +193,8 @@ func TestNoPromptForScripts(t *testing.T) {
 	}
 }
 
-// TestHeadersOfAllAnswers, also of what another member answered: browsers heed no such header
-// that is there twice.
-func TestHeadersOfAllAnswers(t *testing.T) {
+// Forwarded responses have each header once: browsers ignore duplicates of these.
+func TestCommonResponseHeaders(t *testing.T) {
 	w := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"https://friend.example"} })
 	token := "Authorization: Bearer " + secret + "read"
 	for _, path := range []string{"/v1/jobs", "/v1/raft/peers", "/nothing", "/health"} {

@@ -17,8 +17,8 @@ func (m *member) bulk(body string, headers ...string) api.BulkDone {
 	return as[api.BulkDone](m.ask("POST", "/v1/jobs:bulk", body, headers...).want(200, ""))
 }
 
-// Exactly what was chosen is done, and each job has its own outcome, in the order that was asked for.
-func TestBulkDoesWhatWasChosen(t *testing.T) {
+// Exactly the selected jobs are affected, and each has its own result, in request order.
+func TestBulkActsOnSelectedJobs(t *testing.T) {
 	w := newWorld(t)
 	for n := range 5 {
 		w.a.ask("POST", "/v1/jobs", job(fmt.Sprintf("j%d", n), "true", `"owner":"Anna"`)).want(201, "")
@@ -62,7 +62,7 @@ func TestBulkDeletesChains(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs", "").want(200, "[]")
 }
 
-// Whoever repeats a call with its key is told the same, and nothing is done twice.
+// A retry with the same key gets the same response, and nothing is done twice.
 func TestBulkIsDoneOnceForEachKey(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
@@ -75,7 +75,7 @@ func TestBulkIsDoneOnceForEachKey(t *testing.T) {
 	}
 }
 
-// Any member repeats what another did, with the jobs that the filter matched then, whatever the key looks like.
+// Any member can serve a retry, with the jobs that the filter matched on the first try, for any form of key.
 func TestAnyMemberRepeatsAFilteredBulk(t *testing.T) {
 	w := newWorld(t)
 	var want []string
@@ -107,7 +107,7 @@ func outcomes(d api.BulkDone) string {
 	return strings.Join(all, " ")
 }
 
-func TestBulkRefusesWhatIsNotClear(t *testing.T) {
+func TestBulkRejectsAmbiguousRequests(t *testing.T) {
 	w := newWorld(t, withTokens)
 	names := strings.Repeat(`"x",`, 10_000) + `"x"`
 	for _, test := range []struct {
@@ -132,7 +132,7 @@ func TestBulkRefusesWhatIsNotClear(t *testing.T) {
 	}
 }
 
-// pauseWrites waits until the state knows that there are two pauses: until then it has one.
+// pauseWrites waits until the state version supports two separate pauses.
 func (m *member) pauseWrites() {
 	m.t.Helper()
 	eventually(m.t, "writes are paused, and the schedule is not", func() bool {
@@ -145,7 +145,7 @@ func (m *member) pauseWrites() {
 	})
 }
 
-// TestPauseOfWrites is Dkron's: jobs are not written, and all else goes on.
+// Dkron's pause blocks writes to jobs; everything else continues.
 func TestPauseOfWrites(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -167,7 +167,7 @@ func TestPauseOfWrites(t *testing.T) {
 	if r := w.a.ask("POST", "/v1/jobs:apply", "["+is+","+job("b", "true")+"]", problems).want(503, "orrery resume --writes"); r.header.Get("Retry-After") != "60" || strings.Contains(r.body, " of ") {
 		t.Errorf("again after %s s: %s", r.header.Get("Retry-After"), r.body)
 	}
-	w.a.ask("POST", "/v1/jobs:apply", "["+is+"]").want(200, `"applied":true`) // it is so
+	w.a.ask("POST", "/v1/jobs:apply", "["+is+"]").want(200, `"applied":true`) // already paused
 	w.a.ask("POST", "/v1/jobs", job("b", "true"), problems).want(503, "orrery resume --writes")
 	w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	before := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount
@@ -188,15 +188,14 @@ func TestPauseOfTheSchedule(t *testing.T) {
 	w.b.ask("GET", "/v1/schedule", "").want(200, `{"paused":true}`)
 	w.a.ask("GET", "/v1/pause", "").want(200, `{"paused":false}`)
 	next := func() time.Time { return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).Next }
-	w.a.ask("POST", "/v1/jobs", job("b", "true")).want(201, "") // only the schedule stands still
+	w.a.ask("POST", "/v1/jobs", job("b", "true")).want(201, "") // only the schedule is paused
 	eventually(t, "a due time passes", func() bool { return next().Before(time.Now().Add(-time.Second)) })
 	w.a.ask("POST", "/v1/schedule/resume", "").want(200, `{"paused":false}`)
 	eventually(t, "the schedule goes on", func() bool { return next().After(time.Now()) })
 }
 
-// TestBeforeTheStateIsRaised, while a server is down or of a former release, there is one pause,
-// and jobs come without what they have counted elsewhere.
-func TestBeforeTheStateIsRaised(t *testing.T) {
+// While a server is down or runs an older release, there is only one pause, and imported jobs lose their counters.
+func TestOlderStateVersion(t *testing.T) {
 	t.Parallel()
 	w := newWorldOf(t, 2)
 	w.a.ask("POST", "/v1/pause", "").want(200, `{"paused":true}`)

@@ -8,10 +8,10 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// TestPreconditions of RFC 9110: what a write asks for is so, or nothing is written.
+// Preconditions follow RFC 9110: if one fails, nothing is written.
 func TestPreconditions(t *testing.T) {
 	for _, c := range []struct {
-		headers string // with | between
+		headers string // separated by |
 		there   bool   // a job, at version 2
 		want    int
 	}{
@@ -50,8 +50,8 @@ func TestPreconditions(t *testing.T) {
 	}
 }
 
-// TestOneOfTwoCreations wins, and whoever repeats his own is told that he did.
-func TestOneOfTwoCreations(t *testing.T) {
+// Of two creations, one wins, and the winner's retry also succeeds.
+func TestConcurrentCreation(t *testing.T) {
 	w := newWorld(t)
 	const writers = 20
 	codes := make(chan int, writers)
@@ -78,8 +78,8 @@ func TestOneOfTwoCreations(t *testing.T) {
 	}
 }
 
-// A write that is sent again under its key has the answer of the first time, whatever others did since.
-func TestARepeatedWriteHasTheFirstAnswer(t *testing.T) {
+// A retry with the same key gets the first response, whatever others did since.
+func TestRetryGetsTheFirstResponse(t *testing.T) {
 	for name, test := range map[string]struct {
 		before, after func(m *member)
 		method, path  string // EXECUTION is the latest of the job

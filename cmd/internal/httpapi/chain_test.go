@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// A chain is shown as it will run: which end leads on, and whether one suffices.
-func TestChainShowsHowJobsFollow(t *testing.T) {
+// A chain shows which outcome triggers each job, and whether one dependency suffices.
+func TestChainGraph(t *testing.T) {
 	w := newWorld(t)
 	put := func(name, more string) {
 		t.Helper()
@@ -45,8 +45,8 @@ func TestChainShowsHowJobsFollow(t *testing.T) {
 	}
 }
 
-// A crowd of jobs is shown up to a bound, the nearest first, with no edge that leads nowhere.
-func TestChainOfACrowd(t *testing.T) {
+// A large chain is truncated, nearest jobs first, without dangling edges.
+func TestLargeChainIsTruncated(t *testing.T) {
 	w := newWorld(t)
 	list := job("root", "true")
 	for n := range 600 {
@@ -103,7 +103,7 @@ func TestTheRunsOfAChainFormAGrid(t *testing.T) {
 	child("late", "fetch", "")
 	run("fetch", "true", "fetch0 sf-s, late1 ???s, load1 s-ss, clean2 ??ss")
 
-	if got, want := gridOf(w, "/v1/jobs/late/chain/runs?limit=2"), "fetch0 fs, late1 ?s, load1 -s, clean2 ?s"; got != want { // without the run that began at load
+	if got, want := gridOf(w, "/v1/jobs/late/chain/runs?limit=2"), "fetch0 fs, late1 ?s, load1 -s, clean2 ?s"; got != want { // without the run that started at load
 		t.Errorf("got %s, want %s", got, want)
 	}
 	w.a.ask("GET", "/v1/jobs/nobody/chain/runs", "").want(404, "")

@@ -45,12 +45,12 @@ func TestTheCluster(t *testing.T) {
 	w.a.wantCalled("b: leave true")
 	w.b.ask("POST", "/v1/join", "").want(200, "b joins")
 	w.a.wantCalled("b: join")
-	w.b.ask("DELETE", "/v1/members/gone", "").want(200, `"Name":"gone"`) // a server: only the leader can do all of it
+	w.b.ask("DELETE", "/v1/members/gone", "").want(200, `"Name":"gone"`) // a server: only the leader can remove it
 	w.a.wantCalled("a: remove peer gone")
 	w.a.wantCalled("a: remove gone")
-	w.b.ask("DELETE", "/v1/members/logged", "").want(200, `"Name":"logged"`) // only the log knows it
+	w.b.ask("DELETE", "/v1/members/logged", "").want(200, `"Name":"logged"`) // known only to raft
 	w.a.wantCalled("a: remove peer logged")
-	w.a.ask("POST", "/v1/members/b/drain", "").want(200, "no new work") // the member notes it itself
+	w.a.ask("POST", "/v1/members/b/drain", "").want(200, "no new work") // the member stores the setting itself
 	w.a.wantCalled("b: drain true")
 	w.b.ask("DELETE", "/v1/members/b/drain", "").want(200, "work again")
 	w.a.wantCalled("b: drain false")
@@ -105,7 +105,7 @@ func TestHealth(t *testing.T) {
 	w.a.ask("GET", "/health/live", "").want(200, "")
 }
 
-// unrecorded is a member without a recording.
+// unrecorded is a backend without a recording.
 type unrecorded struct{ *member }
 
 func (u unrecorded) Recording() (api.Recording, error) { return api.Recording{Member: u.name}, nil }
@@ -116,7 +116,7 @@ func TestNoRecording(t *testing.T) {
 	reply{t: t, status: r.Code, body: r.Body.String()}.want(404, "a has no recording: recording is 0")
 }
 
-// broken is a member whose disk fails in the middle.
+// broken is a backend whose disk fails midway.
 type broken struct{ *member }
 
 func (broken) Backup(_ context.Context, to io.Writer) error {
@@ -127,8 +127,8 @@ func (b broken) SaveRecording(ctx context.Context, to io.Writer, _ bool) error {
 	return b.Backup(ctx, to)
 }
 
-// TestHalfAFileIsNotTakenForTheWhole: nothing says how long it is.
-func TestHalfAFileIsNotTakenForTheWhole(t *testing.T) {
+// These responses have no Content-Length, so the connection must be aborted.
+func TestFailedDownloadIsAborted(t *testing.T) {
 	server := httptest.NewServer(httpapi.New(broken{newWorld(t).a}, httpapi.Options{}))
 	defer server.Close()
 	for _, path := range []string{"/v1/snapshot", "/v1/members/a/recording/file"} {
@@ -144,7 +144,7 @@ func TestHalfAFileIsNotTakenForTheWhole(t *testing.T) {
 	}
 }
 
-// TestMetrics are for who may read, or for all if the options say so.
+// Metrics need scope read, unless the options make them public.
 func TestMetrics(t *testing.T) {
 	for open, want := range map[bool]int{false: 401, true: 200} {
 		w := newWorld(t, withTokens, func(o *httpapi.Options) {
@@ -156,15 +156,15 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestNobodyPassesOnForEver: what was passed on to a member that cannot do it is refused there.
-func TestNobodyPassesOnForEver(t *testing.T) {
+// A forwarded request is never forwarded again.
+func TestRequestsAreForwardedOnce(t *testing.T) {
 	w := newWorld(t)
 	response, err := http.Get(w.b.inner.URL + "/v1/jobs")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusForbidden { // nobody said who asks
+	if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusForbidden { // no caller headers
 		t.Errorf("%s: %s", response.Status, text)
 	}
 	asked, _ := http.NewRequest("POST", w.b.inner.URL+"/v1/raft/transfer-leader", nil)
@@ -176,7 +176,7 @@ func TestNobodyPassesOnForEver(t *testing.T) {
 	if text, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(text), "forwarded to b, but b is not the leader") {
 		t.Errorf("%s: %s", response.Status, text)
 	}
-	// Without a leader any server that is alive answers, and without one nobody.
+	// Without a leader, any alive server responds; without one, the request fails.
 	alive := func(name string, server bool) api.Member {
 		return api.Member{Name: name, Status: api.MemberAlive, Server: server}
 	}
@@ -264,7 +264,7 @@ func TestTokens(t *testing.T) {
 		w.a.ask("GET", open, "").want(200, "")
 	}
 	w.a.ask("GET", "/metrics", "").want(401, "")
-	// What members say of who asks is believed between members alone.
+	// Caller headers are trusted only between members.
 	w.a.ask("GET", "/v1/jobs", "", "Orrery-Scope: admin", "Orrery-Who: boss").want(401, "")
 	w.b.ask("POST", "/v1/raft/transfer-leader", "", with("write")).want(403, "")
 	w.b.ask("POST", "/v1/raft/transfer-leader", "", with("admin")).want(200, "")
@@ -286,7 +286,7 @@ func asPassword(name, password string) string {
 	return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(name+":"+password))
 }
 
-// TestTokensAsPasswords: Dkron's clients know names and passwords, and browsers ask for them.
+// Dkron's clients and browsers use basic authentication.
 func TestTokensAsPasswords(t *testing.T) {
 	w := newWorld(t, withTokens)
 	as := asPassword
@@ -321,7 +321,7 @@ func TestVariables(t *testing.T) {
 	w.b.ask("GET", "/debug/vars", "").want(200, `"scheduler_started":0`)
 }
 
-func TestTokensThatAreRefused(t *testing.T) {
+func TestInvalidTokenLines(t *testing.T) {
 	hash := strings.Repeat("ab", 32)
 	for _, line := range []string{"", "a", "a:read", ":read:" + hash, "a:god:" + hash, "a:read:", "a:read:" + hash[2:], "a:read:" + hash + ":x", "a::" + hash, httpapi.TokenLine("a", "read", "")} {
 		if _, err := httpapi.ParseToken(line); orrery.CodeOf(err) != orrery.Invalid {
@@ -346,8 +346,8 @@ func TestExposure(t *testing.T) {
 	}
 }
 
-// TestPagesOfOthersMayNotAsk: a browser on this machine must not be used against it.
-func TestPagesOfOthersMayNotAsk(t *testing.T) {
+// A web page must not be able to use a local browser against the API.
+func TestCrossSiteRequestsAreRejected(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Origin: https://evil.example").want(403, "another origin")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Sec-Fetch-Site: cross-site").want(403, "another origin")
@@ -365,7 +365,7 @@ func TestCORS(t *testing.T) {
 	if r.header.Get("Access-Control-Allow-Origin") != "https://ui.example" || !strings.Contains(r.header.Get("Access-Control-Allow-Methods"), "POST") {
 		t.Errorf("%v", r.header)
 	}
-	w.a.ask("OPTIONS", "/v1/jobs", "", "Origin: https://ui.example").want(405, "") // which asks for nothing beforehand
+	w.a.ask("OPTIONS", "/v1/jobs", "", "Origin: https://ui.example").want(405, "") // a simple request has no preflight
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Origin: https://ui.example").want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), "Origin: https://evil.example").want(403, "")
 	all := newWorld(t, withTokens, func(o *httpapi.Options) { o.CORSOrigins = []string{"*"} })
@@ -377,7 +377,7 @@ func TestCORS(t *testing.T) {
 	}
 }
 
-// TestAGigabyteIsNotRead, whether its length is told or not.
+// A huge body is rejected, with or without a Content-Length.
 func TestAGigabyteIsNotRead(t *testing.T) {
 	w := newWorld(t)
 	for _, length := range []int64{1 << 30, -1} {
@@ -423,7 +423,7 @@ func TestRates(t *testing.T) {
 	w.a.ask("GET", "/health", "").want(200, "")
 }
 
-// TestHeadersAreBounded, and nothing dies of it.
+// Oversized headers are rejected, and the server keeps running.
 func TestHeadersAreBounded(t *testing.T) {
 	w := newWorld(t)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(w.a.outer.URL, "http://"))
@@ -453,7 +453,7 @@ func TestTheDocument(t *testing.T) {
 	}
 }
 
-// The recording of a member lies there, and whoever is asked gets it. Only admins do, and masked unless they say.
+// Any member serves the recording of any other, only to admins, and masked by default.
 func TestRecordingsAreSavedFromAnyMember(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("GET", "/v1/members/b/recording", "").want(200, `"member":"b"`)

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
 )
 
-// TestAPlanCountsFromTheCreation of a job that exists, as its schedule does.
+// For an existing job, @every counts from its creation in a plan too.
 func TestAPlanCountsFromTheCreation(t *testing.T) {
 	now := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 	d := planner{now: now, next: 1, existing: map[string]*existingJob{"old": {createdNs: now.Add(-10 * time.Minute).UnixNano()}}}
@@ -22,7 +22,7 @@ func TestAPlanCountsFromTheCreation(t *testing.T) {
 	}
 }
 
-func TestAListIsNotReadOnWithoutItsClient(t *testing.T) {
+func TestDisconnectStopsReadingAList(t *testing.T) {
 	ctx, disconnect := context.WithCancel(t.Context())
 	defer disconnect()
 	d := planner{api: New(alone{}, Options{}), ctx: ctx, wanted: map[string]*listedJob{}}

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// BenchmarkDigests is a second of a busy cluster for all who look at it: the processor time of the member
-// and of those who read, which are one process here.
+// BenchmarkDigests measures the CPU time that one second of a busy cluster costs the member and all its readers,
+// which share a process here.
 func BenchmarkDigests(b *testing.B) {
 	for _, load := range []struct{ events, readers int }{{1_000, 0}, {1_000, 100}, {1_000, 1_000}, {10_000, 100}, {10_000, 1_000}} {
 		b.Run(fmt.Sprintf("%d events, %d readers", load.events, load.readers), func(b *testing.B) {
@@ -26,7 +26,7 @@ func BenchmarkDigests(b *testing.B) {
 			server := Server(a)
 			go func() { _ = server.Serve(listener) }()
 			defer server.Close()
-			_, leave := a.digests.join() // events are taken also where nobody reads
+			_, leave := a.digests.join() // events are consumed even without readers
 			defer leave()
 			var told sync.WaitGroup
 			for range load.readers {
@@ -67,7 +67,7 @@ func BenchmarkDigests(b *testing.B) {
 	}
 }
 
-// processorTime is what this process has used.
+// processorTime returns the CPU time of this process.
 func processorTime(b *testing.B) time.Duration {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// busy is a member whose events a test sends.
+// busy is a backend whose events come from the test.
 type busy struct {
 	alone
 	events    chan *orrerypb.Event
@@ -66,7 +66,7 @@ func digestOfText(t *testing.T, text string) (d api.Digest) {
 	return d
 }
 
-// Whoever reads late is told once how all stands, as who read in time; and nobody waits for him.
+// A slow reader gets one digest with the same final state as a fast one, and blocks no other reader.
 func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := newBusy()
@@ -118,7 +118,7 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 	})
 }
 
-// A digest is short, however much happens, and comes once a second at most, but soon after a silence.
+// A digest has a bounded size and is sent at most once a second, but promptly after a quiet period.
 func TestDigestsAreFewAndShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		member := newBusy()
@@ -166,7 +166,7 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 	})
 }
 
-// eventsAndDigests are the events of a job, each with what a digest says of it.
+// eventsAndDigests pairs the events of a job with their digests.
 var eventsAndDigests = []struct {
 	kinds   string // separated by blanks
 	outcome orrery.Outcome
@@ -181,7 +181,7 @@ var eventsAndDigests = []struct {
 	{store.EventExecutionClosed, orrery.OutcomeLost, "lost failed"}, {store.EventExecutionClosed, orrery.OutcomeCancelled, "cancelled"}, {store.EventSkipped, orrery.OutcomeSkipped, "skipped skipped"},
 }
 
-func TestWhatADigestSaysOfAnEvent(t *testing.T) {
+func TestDigestOfEachEvent(t *testing.T) {
 	for _, test := range eventsAndDigests {
 		for kind := range strings.FieldsSeq(test.kinds) {
 			c := newChanges()
@@ -209,7 +209,7 @@ func TestWhatADigestSaysOfAnEvent(t *testing.T) {
 	}
 }
 
-// TestDigestsAddUp: whoever reads twice as much at once is told the same.
+// Merged digests equal one digest of all their events.
 func TestDigestsAddUp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all, first, later := newChanges(), newChanges(), newChanges()

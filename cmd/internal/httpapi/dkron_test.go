@@ -9,9 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// TestDkronsExamples: what Dkron's documentation shows is taken, and may be written back
-// as it is read. testdata/dkron.json has the definitions: their kinds of fields and values,
-// under names of our own.
+// The definitions in Dkron's documentation are accepted, and can be written back as they are read.
+// testdata/dkron.json has their kinds of fields and values, under our own names.
 func TestDkronsExamples(t *testing.T) {
 	text, err := os.ReadFile("testdata/dkron.json")
 	if err != nil {
@@ -39,8 +38,8 @@ func TestDkronsExamples(t *testing.T) {
 	}
 }
 
-// TestRefusalsBeginAsDkrons do, where its clients look for that.
-func TestRefusalsBeginAsDkrons(t *testing.T) {
+// Errors start like Dkron's where its clients match on that.
+func TestErrorPrefixesMatchDkron(t *testing.T) {
 	w := newWorld(t)
 	for body, want := range map[string]string{
 		job("a", "true", `"schedule":"@at badtime"`):                  `Job validation failed: can't parse job schedule: schedule "@at badtime"`,
@@ -59,7 +58,7 @@ func TestRefusalsBeginAsDkrons(t *testing.T) {
 	}
 }
 
-// TestAJobIsCopied by writing it to its path under another name, as in Dkron.
+// Writing a job to its path under another name copies it, as in Dkron.
 func TestAJobIsCopied(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
@@ -72,7 +71,7 @@ func TestAJobIsCopied(t *testing.T) {
 	w.a.ask("PUT", "/v1/jobs/named-by-the-path", strings.Replace(copied, `"backup-2"`, `""`, 2)).want(201, `"name":"named-by-the-path"`)
 }
 
-// TestANewJobKeepsItsCounters, as in Dkron. A copy of one that is here begins anew.
+// A new job keeps its counters, as in Dkron. A copy of an existing job starts at zero.
 func TestANewJobKeepsItsCounters(t *testing.T) {
 	w := newWorld(t)
 	const counters = `"success_count":41,"error_count":2,"last_success":"2026-01-01T00:00:00Z"`
@@ -82,7 +81,7 @@ func TestANewJobKeepsItsCounters(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", strings.ReplaceAll(w.a.ask("GET", "/v1/jobs/moved", "").body, `"moved"`, `"copy"`)).want(201, `"success_count":0`)
 }
 
-// TestADisabledJobIsWrittenThoughItDoesNotRun, by Dkron's rules.
+// With runoncreate, a disabled job is written but not run, as in Dkron.
 func TestADisabledJobIsWrittenThoughItDoesNotRun(t *testing.T) {
 	w := newWorld(t)
 	for range 2 {

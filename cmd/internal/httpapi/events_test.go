@@ -22,7 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// quiet is a member on which nothing happens for long. An agent has its events from another.
+// quiet is a backend without events. As an agent, it gets them from another member.
 type quiet struct {
 	alone
 	agent  bool
@@ -36,7 +36,7 @@ func (q quiet) Events(uint64, uint32) (<-chan *orrerypb.Event, bool, func()) {
 	return q.events, true, func() {}
 }
 
-// RoundTripper has another member answer with a line every few seconds, for ten minutes.
+// RoundTripper responds with a line every few seconds, for ten minutes.
 func (q quiet) RoundTripper(string) http.RoundTripper {
 	return roundTrip(func(r *http.Request) (*http.Response, error) {
 		reader, writer := io.Pipe()
@@ -58,8 +58,8 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// A stream lives through ten silent minutes, whatever is spoken, and whoever passes it on.
-func TestStreamsLiveThroughSilence(t *testing.T) {
+// A stream survives ten silent minutes, over each HTTP version, whether or not it is forwarded.
+func TestStreamsSurviveSilence(t *testing.T) {
 	for name, test := range map[string]struct{ agent, http2 bool }{
 		"HTTP/1": {}, "HTTP/2": {http2: true}, "HTTP/1, passed on": {agent: true}, "HTTP/2, passed on": {agent: true, http2: true},
 	} {
@@ -98,7 +98,7 @@ func TestStreamsLiveThroughSilence(t *testing.T) {
 	}
 }
 
-// stored is a member whose state has one execution, which ran elsewhere.
+// stored is a backend whose state has one execution, which ran on another member.
 type stored struct {
 	alone
 	attempt *orrerypb.AttemptRecord
@@ -126,7 +126,7 @@ func (s stored) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, err
 	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: 7, JobName: "job", State: state, Slots: []*orrerypb.SlotRecord{slot}}}}, nil
 }
 
-// hesitant is a member whose neighbour has the output, and sends an event in two halves.
+// hesitant is a backend whose peer has the output, and sends an event in two halves.
 type hesitant struct{ stored }
 
 func (hesitant) RoundTripper(string) http.RoundTripper {
@@ -142,7 +142,7 @@ func (hesitant) RoundTripper(string) http.RoundTripper {
 	})
 }
 
-// What another member sends arrives as it was, whatever is sent beside it.
+// Heartbeats never split a relayed event.
 func TestRelayedEventsStayWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := New(hesitant{stored{attempt: &orrerypb.AttemptRecord{N: 1, Member: "away"}}}, Options{})
@@ -156,8 +156,8 @@ func TestRelayedEventsStayWhole(t *testing.T) {
 	})
 }
 
-// Output that is gone is said to be gone, and not shown as none.
-func TestOutputThatIsGone(t *testing.T) {
+// Deleted output is reported as deleted, not shown as empty.
+func TestDeletedOutput(t *testing.T) {
 	ended := func(member string, result *orrerypb.Result) *orrerypb.AttemptRecord {
 		return &orrerypb.AttemptRecord{N: 1, Member: member, EndedNs: 1, Outcome: uint32(orrery.OutcomeFailed), Result: result}
 	}
@@ -196,7 +196,7 @@ func TestOutputThatIsGone(t *testing.T) {
 	}
 }
 
-// waiting is a member that nobody leads, whose state has an execution that does not begin.
+// waiting is a backend without a leader, whose state has an execution that does not start.
 type waiting struct{ alone }
 
 func (waiting) Leader() string          { return "" }
@@ -239,7 +239,7 @@ func TestStatusWithoutALeader(t *testing.T) {
 	}
 }
 
-// crowd is a cluster of many members, of which it notes who is asked.
+// crowd is a backend with many members, which records those that are probed.
 type crowd struct {
 	waiting
 	members []api.Member
@@ -252,8 +252,8 @@ func (c crowd) RoundTripper(name string) http.RoundTripper {
 	return http.NewFileTransport(http.Dir("."))
 }
 
-// TestServersAreAskedFirst, of more members than can be asked for their status.
-func TestServersAreAskedFirst(t *testing.T) {
+// If there are too many members to probe, servers come first.
+func TestServersAreProbedFirst(t *testing.T) {
 	c := crowd{asked: &sync.Map{}}
 	for i := range 2 * maxProbed {
 		c.members = append(c.members, api.Member{Name: fmt.Sprint(i), Status: api.MemberAlive, Server: i%40 == 0})
@@ -273,13 +273,13 @@ func TestServersAreAskedFirst(t *testing.T) {
 	}
 }
 
-// starting is a server that has not caught up, and nobody leads.
+// starting is a server without a leader that has not caught up.
 type starting struct{ waiting }
 
 func (starting) Self() Self         { return Self{Name: "a", Server: true} }
 func (starting) Standing() Standing { return Standing{Waits: "missing: s2, s3"} }
 
-// knowing is a server that had caught up, and that nobody leads.
+// knowing is a server without a leader that had caught up.
 type knowing struct{ waiting }
 
 func (knowing) Self() Self { return Self{Name: "a", Server: true} }
@@ -288,8 +288,8 @@ func (knowing) Backup(_ context.Context, to io.Writer) error {
 	return err
 }
 
-// A snapshot of a server that knows nothing yet would be an empty one, which restores to nothing.
-func TestNoSnapshotOfNothing(t *testing.T) {
+// A server that has not caught up refuses snapshots: restoring an empty one would wipe the cluster.
+func TestNoSnapshotBeforeCatchUp(t *testing.T) {
 	r := httptest.NewRequest("GET", "/v1/snapshot", nil)
 	r.Host = "localhost"
 	w := httptest.NewRecorder()
@@ -304,7 +304,7 @@ func TestNoSnapshotOfNothing(t *testing.T) {
 	}
 }
 
-// listened is a member that counts who listens to its events.
+// listened is a backend that counts its event subscribers.
 type listened struct {
 	alone
 	listeners *atomic.Int64
@@ -315,9 +315,8 @@ func (l listened) Events(uint64, uint32) (<-chan *orrerypb.Event, bool, func()) 
 	return make(chan *orrerypb.Event), true, func() { l.listeners.Add(-1) }
 }
 
-// Who leaves a stream of events, or gets none, leaves nothing behind: no listener, no call under
-// way, and no goroutine, which the bubble would wait for.
-func TestWhoLeavesAStreamIsGone(t *testing.T) {
+// A closed or rejected stream leaks no subscriber, no active call and no goroutine, which the bubble would wait for.
+func TestClosedStreamsLeakNothing(t *testing.T) {
 	for name, path := range map[string]string{"all events": "/v1/events", "of a job": "/v1/events?job=x", "digests": "/v1/events?digest"} {
 		for _, last := range []string{"", "no id"} {
 			t.Run(name+last, func(t *testing.T) {

@@ -71,8 +71,8 @@ func TestExecutionsOfAJob(t *testing.T) {
 	w.a.ask("GET", "/v1/busy", "").want(200, "[]")
 }
 
-// TestDkronsClientsSeeWhatRan, and all else when they ask for it.
-func TestDkronsClientsSeeWhatRan(t *testing.T) {
+// By default, Dkron's clients see only executions that ran.
+func TestDkronClientsSeeOnlyStartedExecutions(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "hang", `"overlap":"queue","queue_limit":2`)).want(201, "")
 	for range 4 { // one runs, two wait, one is skipped
@@ -89,7 +89,7 @@ func TestDkronsClientsSeeWhatRan(t *testing.T) {
 	const ours = "application/json, application/problem+json"
 	for _, test := range []struct {
 		path, accept string
-		want         string // how many of which state
+		want         string // counts by state
 	}{
 		{"/v1/jobs/a/executions", "", "running"},
 		{"/v1/jobs/a/executions?_sort=started_at&_order=ASC&_start=0&_end=10", "", "running"},
@@ -134,7 +134,7 @@ func TestHistoryIsCleared(t *testing.T) {
 	w.a.ask("DELETE", "/v1/jobs/b/executions", "").want(404, "")
 }
 
-func TestOutputComesFromWhereItIs(t *testing.T) {
+func TestOutputComesFromItsMember(t *testing.T) {
 	w := newWorld(t)
 	long := strings.Repeat("0123456789", 500) + "end"
 	w.a.ask("POST", "/v1/jobs", job("long", "say "+long)).want(201, "")
@@ -151,13 +151,13 @@ func TestOutputComesFromWhereItIs(t *testing.T) {
 		if r := m.ask("GET", "/v1/jobs/long/executions/"+id+"/output?stream=stderr", ""); r.want(200, "").body != "" {
 			t.Errorf("%s: %q", m.name, r.body)
 		}
-		for query, want := range map[string]string{"": "brief", "?tail=2": "ef", "?tail=9": "brief"} { // of which only the state knows
+		for query, want := range map[string]string{"": "brief", "?tail=2": "ef", "?tail=9": "brief"} { // only in the state
 			if r := m.ask("GET", "/v1/jobs/short/executions/"+short+"/output"+query, ""); r.want(200, "").body != want {
 				t.Errorf("%s: %q, want %q", m.name, r.body, want)
 			}
 		}
 		m.ask("GET", "/v1/jobs/short/executions/"+short+"/output?tail=x", "").want(400, "tail")
-		eventually(t, m.name+" shows all of it", func() bool { // one answer waits for the other member, but not for long
+		eventually(t, m.name+" shows all of it", func() bool { // the response waits briefly for the other member
 			x := as[api.Execution](m.ask("GET", "/v1/jobs/long/executions/"+id, ""))
 			return x.Output == long && !x.OutputTruncated
 		})
@@ -172,7 +172,7 @@ func TestOutputComesFromWhereItIs(t *testing.T) {
 	}
 }
 
-// An attempt has its number for good, although the state keeps the latest ten.
+// An attempt keeps its number, although the state stores only the latest ten.
 func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "fail on purpose", `"retries":12`, `"retry":{"backoff":{"initial":"0s"}}`)).want(201, "")
@@ -191,8 +191,8 @@ func TestAttemptsAreFoundByTheirNumber(t *testing.T) {
 	}
 }
 
-// Who follows an execution of a job that keeps no history is told of its end.
-func TestWhatNoHistoryKeepsIsFollowed(t *testing.T) {
+// Following an execution reports its end even if the job keeps no history.
+func TestFollowWithoutHistory(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "hang hello", `"history":0`)).want(201, `"history":0`)
 	id := w.a.run("a")
@@ -306,26 +306,26 @@ func TestOutputIsFollowed(t *testing.T) {
 	w.a.next(events, "end", `"state":"cancelled"`)
 }
 
-// A page shows the end of an output first, and then what comes, each byte once.
+// A page loads the end of an output and then follows it, getting each byte once.
 func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "hang 0123456789")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
 	short := "/v1/jobs/short/executions/" + w.a.ask("POST", "/v1/jobs/short?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution") + "/output"
 	path := "/v1/jobs/a/executions/" + w.a.run("a") + "/output"
-	w.a.next(w.a.listen(path+"?follow"), "output", "0123456789") // it has begun
+	w.a.next(w.a.listen(path+"?follow"), "output", "0123456789") // it has started
 	for _, m := range []*member{w.a, w.b} {
 		for _, test := range []struct {
 			path, ask string
 			status    int
 			body, is  string
-			follows   string // "": nothing does
+			follows   string // "": none
 		}{
 			{path, "", 200, "0123456789", "", ""},
 			{path, "bytes=0-3", 206, "0123", "bytes 0-3/10", "456789"},
 			{path, "bytes=-4", 206, "6789", "bytes 6-9/10", ""},
 			{path, "bytes=10-", 416, "", "bytes */10", ""},
-			{short, "bytes=-2", 206, "ef", "bytes 3-4/5", ""}, // of which only the state knows
+			{short, "bytes=-2", 206, "ef", "bytes 3-4/5", ""}, // only in the state
 			{short, "bytes=0-1", 206, "br", "bytes 0-1/5", "ief"},
 		} {
 			r := m.ask("GET", test.path, "", "Range: "+test.ask).want(test.status, test.body)
@@ -346,7 +346,7 @@ func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 	w.a.ask("GET", path+"?follow&after=1-x", "").want(400, "X-Orrery-Follow")
 }
 
-// A page shows of a part of an output which lines these are, when they were written and where to.
+// A range of an output comes with line numbers, times and streams.
 func TestRecordsOfAnOutput(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "say one\ntwo\nthree")).want(201, "")
@@ -371,7 +371,7 @@ func TestRecordsOfAnOutput(t *testing.T) {
 
 func TestEventsAreStreamed(t *testing.T) {
 	w := newWorld(t)
-	for _, m := range []*member{w.a, w.b} { // the agent passes it on
+	for _, m := range []*member{w.a, w.b} { // the agent forwards it
 		events, some := m.listen("/v1/events"), m.listen("/v1/events?job=x-"+m.name+"&kind=job_put,job_deleted", "Last-Event-ID: 1")
 		var begin httpapi.BeginEvent
 		if err := json.Unmarshal([]byte(m.next(events, "begin", "").data), &begin); err != nil || begin.Member != "a" || begin.Missed {
@@ -397,8 +397,7 @@ func TestEventsAreStreamed(t *testing.T) {
 	w.a.ask("GET", "/v1/events", "", "Last-Event-ID: soon").want(400, "Last-Event-ID")
 }
 
-// Wherever a stream breaks, the next one continues after the event that came last: on any member, and also
-// within a log entry.
+// A stream resumes after the last event received: on any member, and even within a log entry.
 func TestAStreamOfEventsContinues(t *testing.T) {
 	w := newWorld(t)
 	all := w.a.listen("/v1/events")
@@ -444,7 +443,7 @@ func TestEventsSayTheCause(t *testing.T) {
 	}
 }
 
-// What changes is told in short, by each member.
+// Each member streams digests.
 func TestDigestsAreStreamed(t *testing.T) {
 	w := newWorld(t)
 	for _, m := range []*member{w.a, w.b} {
@@ -462,16 +461,16 @@ func TestDigestsAreStreamed(t *testing.T) {
 	w.a.ask("GET", "/v1/events?digest&kind=job_put", "").want(400, "kind")
 }
 
-// TestWhoFallsBehindIsTold: a reader that is too slow holds up nobody.
-func TestWhoFallsBehindIsTold(t *testing.T) {
+// A reader that is too slow gets a lost event and blocks no other.
+func TestSlowReaderGetsLostEvent(t *testing.T) {
 	w := newWorld(t)
 	events := w.a.listen("/v1/events?kind=none")
 	w.a.next(events, "begin", "")
-	w.seen.Emit(actors.StoreName, actors.StateHash{Restored: true}) // ends streams as slowness does
+	w.seen.Emit(actors.StoreName, actors.StateHash{Restored: true}) // ends streams in the same way as a slow reader
 	w.a.next(events, "lost", "too slow")
 }
 
-// Who looks at what waits is told why, in lists and alone.
+// A waiting execution has its reason, in lists and on its own.
 func TestWaitingIsExplained(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"rack":"7"}`)).want(201, "")
@@ -481,8 +480,8 @@ func TestWaitingIsExplained(t *testing.T) {
 	w.a.ask("GET", "/v1/executions?state=queued", "").want(200, why)
 }
 
-// An execution is found by its id alone, with all that is known of what comes next.
-func TestAnExecutionSaysWhatComesNext(t *testing.T) {
+// An execution can be read by its id alone, and includes what happens next.
+func TestExecutionShowsNextSteps(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("parent", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("child", "true", `"needs":[{"job":"parent"}]`)).want(201, "")
@@ -514,7 +513,7 @@ func TestAnExecutionSaysWhatComesNext(t *testing.T) {
 	w.a.ask("GET", "/v1/executions/x", "").want(400, "expected a number")
 }
 
-// A browser's EventSource comes back whenever a stream ends, until it is told that there is no more.
+// An EventSource reconnects whenever a stream ends, until it gets status 204.
 func TestABrowserStopsAtTheEnd(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("short", "true")).want(201, "")
@@ -527,7 +526,7 @@ func TestABrowserStopsAtTheEnd(t *testing.T) {
 	}
 }
 
-// Who asks for headers alone has them at once, also of what never ends.
+// HEAD returns immediately, even for endless streams.
 func TestHeadEndsEverywhere(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "hang")).want(201, "")

@@ -12,23 +12,22 @@ import (
 // Document is the OpenAPI document as a value.
 var Document = sync.OnceValue(func() *huma.OpenAPI { return document("test") })
 
-// UnderWay is how many calls are being answered.
+// UnderWay returns the number of calls in progress.
 func (a *API) UnderWay() int {
 	a.active.mu.Lock()
 	defer a.active.mu.Unlock()
 	return len(a.active.calls)
 }
 
-// Guessers is how many addresses are known for wrong tokens.
+// Guessers returns the number of addresses that are tracked for wrong tokens.
 func (a *API) Guessers() int {
 	a.guesses.wrong.mu.Lock()
 	defer a.guesses.wrong.mu.Unlock()
 	return len(a.guesses.wrong.clients)
 }
 
-// Noted has the operations that few may ask for, by id, and as what each is written down before
-// it is done; "": it is not.
-func Noted() map[string]string {
+// AuditActions maps the id of each privileged operation to its audit action, or to "" if it has none.
+func AuditActions() map[string]string {
 	noted := map[string]string{}
 	for _, op := range operations {
 		if op.scope > ScopeRead {
@@ -38,7 +37,7 @@ func Noted() map[string]string {
 	return noted
 }
 
-// Operation is a line of the table.
+// Operation is a row of the table.
 type Operation struct {
 	Method, Path string
 	Scope        Scope
@@ -52,8 +51,8 @@ func Operations() (all []Operation) {
 	return all
 }
 
-// AnswerTypes are those of all answers in JSON.
-func AnswerTypes() (all []reflect.Type) {
+// ResponseTypes returns the types of all JSON responses.
+func ResponseTypes() (all []reflect.Type) {
 	for _, op := range operations {
 		if op.response != nil {
 			all = append(all, op.response)
@@ -62,13 +61,13 @@ func AnswerTypes() (all []reflect.Type) {
 	return all
 }
 
-// CookieUntil is the cookie of a token that ends then, as a browser sends it that asks at host.
+// CookieUntil returns the session cookie for a token, expiry and host.
 func (a *API) CookieUntil(t Token, host string, until time.Time) string {
 	cookie := a.sessions.cookie(&http.Request{Host: host}, caller{name: t.Name, token: t.hash, until: until}, overPlaintext)
 	return cookie.Name + "=" + cookie.Value
 }
 
-// Answering has a handler answer as operations do.
+// Answering wraps a handler like an operation.
 func Answering(h http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a := newResponseWriter(w, r)

@@ -22,50 +22,50 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// cutOff is a member whose cluster answers some questions, and no more.
-type cutOff struct {
+// failingBackend is a backend that fails after a number of requests.
+type failingBackend struct {
 	*member
 	answers int
-	code    orrery.Code // of what it says then
+	code    orrery.Code // of its error
 	asked   int
 }
 
-func (m *cutOff) next() error {
+func (m *failingBackend) next() error {
 	if m.asked++; m.asked > m.answers {
 		return orrery.Errorf(m.code, "cut off")
 	}
 	return nil
 }
 
-func (m *cutOff) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+func (m *failingBackend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if err := m.next(); err != nil {
 		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}}, nil
 	}
 	return m.member.Ask(ctx, r)
 }
-func (m *cutOff) Leave(context.Context, bool) error        { return m.next() }
-func (m *cutOff) Join(context.Context) error               { return m.next() }
-func (m *cutOff) Drain(context.Context, bool) error        { return m.next() }
-func (m *cutOff) Remove(context.Context, string) error     { return m.next() }
-func (m *cutOff) RemovePeer(context.Context, string) error { return m.next() }
-func (m *cutOff) TransferLeadership(context.Context) error { return m.next() }
-func (m *cutOff) Peers() ([]api.Peer, error)               { return []api.Peer{}, m.next() }
-func (m *cutOff) Recording() (api.Recording, error)        { return api.Recording{Limit: 1}, m.next() }
+func (m *failingBackend) Leave(context.Context, bool) error        { return m.next() }
+func (m *failingBackend) Join(context.Context) error               { return m.next() }
+func (m *failingBackend) Drain(context.Context, bool) error        { return m.next() }
+func (m *failingBackend) Remove(context.Context, string) error     { return m.next() }
+func (m *failingBackend) RemovePeer(context.Context, string) error { return m.next() }
+func (m *failingBackend) TransferLeadership(context.Context) error { return m.next() }
+func (m *failingBackend) Peers() ([]api.Peer, error)               { return []api.Peer{}, m.next() }
+func (m *failingBackend) Recording() (api.Recording, error)        { return api.Recording{Limit: 1}, m.next() }
 
-func (m *cutOff) Restore(context.Context, io.Reader, bool) error { return m.next() }
+func (m *failingBackend) Restore(context.Context, io.Reader, bool) error { return m.next() }
 
-func (m *cutOff) PlanRestore(context.Context, io.Reader) (store.Restoration, error) {
+func (m *failingBackend) PlanRestore(context.Context, io.Reader) (store.Restoration, error) {
 	return store.Restoration{}, m.next()
 }
 
-func (m *cutOff) Backup(ctx context.Context, to io.Writer) error {
+func (m *failingBackend) Backup(ctx context.Context, to io.Writer) error {
 	if err := m.next(); err != nil {
 		return err
 	}
 	return m.member.Backup(ctx, to)
 }
 
-// atWork is a world with jobs that have run.
+// atWork returns a world with jobs that have run.
 func atWork(t *testing.T) *world {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "say hello", `"schedule":"@daily"`)).want(201, "")
@@ -77,7 +77,7 @@ func atWork(t *testing.T) *world {
 	return w
 }
 
-// asks are the requests that need more than names.
+// asks has the requests that need a body or parameters.
 var asks = map[string]struct{ path, body string }{
 	"POST /v1/jobs": {"", job("a", "true")}, "PATCH /v1/jobs": {"", job("a", "true")}, "PUT /v1/jobs/{job}": {"", job("a", "true")}, "DELETE /v1/jobs/{job}": {"/v1/jobs/b", ""},
 	"POST /v1/jobs:apply": {"", "[" + job("a", "true") + "]"}, "POST /v1/jobs:plan": {"", "[" + job("a", "true") + "]"}, "POST /v1/jobs:bulk": {"", `{"action":"disable","jobs":["a"]}`},
@@ -86,13 +86,13 @@ var asks = map[string]struct{ path, body string }{
 	"GET /v1/schedules:crowd": {"/v1/schedules:crowd?schedule=@daily", ""}, "POST /v1/jobs:move": {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
 }
 
-// call asks for an operation when the cluster answers so many questions.
+// call calls an operation while the cluster serves only a number of requests.
 func (w *world) call(op httpapi.Operation, answers int) (answer reply, asked int) {
 	return w.callAs(op, answers, orrery.Internal)
 }
 
 func (w *world) callAs(op httpapi.Operation, answers int, code orrery.Code) (answer reply, asked int) {
-	m, r := &cutOff{member: w.a, answers: answers, code: code}, httptest.NewRecorder()
+	m, r := &failingBackend{member: w.a, answers: answers, code: code}, httptest.NewRecorder()
 	client := &patient{ResponseRecorder: r, began: time.Now()}
 	special := asks[op.Method+" "+op.Path]
 	path := cmp.Or(special.path, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(op.Path))
@@ -106,11 +106,11 @@ func (w *world) callAs(op httpapi.Operation, answers int, code orrery.Code) (ans
 	return reply{t: w.t, status: r.Code, header: r.Header(), body: r.Body.String()}, m.asked
 }
 
-// patient is a client that notes how long it is to wait for an answer.
+// patient is a response writer that records its deadline.
 type patient struct {
 	*httptest.ResponseRecorder
 	began time.Time
-	waits time.Duration // 0: as long as for others
+	waits time.Duration // 0: the default
 }
 
 func (p *patient) SetReadDeadline(time.Time) error { return nil }
@@ -119,7 +119,7 @@ func (p *patient) SetWriteDeadline(end time.Time) error {
 	return nil
 }
 
-// TestAStreamSaysWhyItEnds: its status was told long before.
+// The status was sent long before, so the error must be an event.
 func TestAStreamSaysWhyItEnds(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"tags":{"role":"db"}`)).want(201, "")
@@ -133,10 +133,10 @@ func TestAStreamSaysWhyItEnds(t *testing.T) {
 	}
 }
 
-// optional is what an answer may lack, the executions that followed, and the time that it is of.
+// optional matches what may differ between responses: child executions and the time.
 var optional = regexp.MustCompile(`,"children":\[[^]]*\]|,"at":"[^"]*","disabled"`)
 
-// ofAnswer has the headers that are not those of all answers, with the values that are always the same.
+// ofAnswer returns the headers that are specific to a response, with their values if these are constant.
 func ofAnswer(h http.Header) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(h)) {
@@ -151,14 +151,14 @@ func ofAnswer(h http.Header) string {
 	return strings.Join(all, " | ")
 }
 
-// TestAnAnswerIsWholeOrSaysWhyNot, whichever question the cluster does not answer. testdata/headers.txt has
-// the status and the headers of each whole one.
-func TestAnAnswerIsWholeOrSaysWhyNot(t *testing.T) {
+// A response is either complete or an error, whichever request to the cluster fails. testdata/headers.txt has
+// the status and headers of each complete response.
+func TestResponseIsCompleteOrAnError(t *testing.T) {
 	w := atWork(t)
 	var headers strings.Builder
 	for _, op := range httpapi.Operations() {
 		if strings.Contains(op.Path, "pprof") || op.Path == "/v1/events" {
-			continue // they do not end
+			continue // endless streams
 		}
 		var all []reply
 		for complete := false; !complete; {

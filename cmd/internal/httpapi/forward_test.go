@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// follower is a member whose state has entry 5 of the log and the job old, while the leader's has
-// the entry leads and the job new.
+// follower is a backend whose state is at log index 5 with the job old, while the leader's is at index leads with
+// the job new.
 type follower struct {
 	alone
 	leads  uint64
@@ -42,7 +42,7 @@ func (f *follower) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	return &orrerypb.Response{Index: index, Jobs: []*orrerypb.JobView{{Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Name: job}}, State: state}}}, nil
 }
 
-// ask asks for the job and says which state answered.
+// ask requests the job and reports which state responded.
 func (f *follower) ask(a *API, path string, headers http.Header) string {
 	r := httptest.NewRequest("GET", "/v1/jobs/any"+path, nil)
 	r.Host = "localhost"
@@ -69,8 +69,8 @@ func write(a *API) {
 	a.ServeHTTP(httptest.NewRecorder(), r)
 }
 
-// A client sees what was done before it asks, as far as it or its member was told.
-func TestReadsAreNoOlderThanWhatWasTold(t *testing.T) {
+// A read reflects all writes that were confirmed to its client or by its member.
+func TestReadsReflectConfirmedWrites(t *testing.T) {
 	seen := func(index string) http.Header { return http.Header{headerIndex: {index}} }
 	f := &follower{leads: 9, leader: "other"}
 	a := New(f, Options{})
@@ -94,7 +94,7 @@ func TestReadsAreNoOlderThanWhatWasTold(t *testing.T) {
 	if got := f.ask(a, "", nil); got != "new 9" {
 		t.Errorf("after a write by this member: %s", got)
 	}
-	f.leads, f.asked = 3, 0 // the cluster was set up anew while an agent lived on
+	f.leads, f.asked = 3, 0 // the cluster was re-created while an agent kept running
 	f.ask(a, "", nil)
 	f.ask(a, "", nil)
 	if f.asked != 1 {
@@ -102,8 +102,8 @@ func TestReadsAreNoOlderThanWhatWasTold(t *testing.T) {
 	}
 }
 
-// What a server has not yet read of its log it does not take for nothing.
-func TestAServerThatIsBehindDoesNotAnswerForItself(t *testing.T) {
+// A server that is still replaying its log does not serve reads from its state.
+func TestLaggingServerDoesNotServeReads(t *testing.T) {
 	f := &follower{leads: 9, leader: "other", starts: true}
 	a := New(f, Options{})
 	if got := f.ask(a, "", nil); got != "new 9" {

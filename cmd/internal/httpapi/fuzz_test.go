@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// FuzzBodies: whatever is sent is answered, and never as our mistake.
+// Every body gets a response, and never an internal error.
 func FuzzBodies(f *testing.F) {
 	for _, body := range []string{
 		"", "{", "null", "[]", "[null]", `{"jobs":[{}],"prune":true}`, job("a", "true"), "[" + job("a", "true") + "]", `{"name":"a","needs":[{"job":"b"}],"executor":"shell","executor_config":{"command":"true"}}`,

@@ -19,13 +19,13 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestPagesOfAListThatMoves: what is in the list all the time is found once, as long as the
-// list rests now and then; nothing is found twice, ever.
-func TestPagesOfAListThatMoves(t *testing.T) {
+// A record that stays in the list is returned exactly once, provided the list is sometimes stable. No record is ever
+// returned twice.
+func TestPagingAChangingList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		list := []uint64{}
 		for n := range uint64(rapid.IntRange(0, 4*pageSize).Draw(t, "length")) {
-			list = append(list, 10*n+50) // with room for what comes before it
+			list = append(list, 10*n+50) // leaves gaps for insertions
 		}
 		stays := slices.Clone(list)
 		moves := rapid.IntRange(0, 3).Draw(t, "moves")
@@ -73,8 +73,8 @@ func TestPagesOfAListThatMoves(t *testing.T) {
 	})
 }
 
-// TestAListThatRestsIsReadOnce, in as few pages as it has.
-func TestAListThatRestsIsReadOnce(t *testing.T) {
+// A stable list is read once, in the minimum number of pages.
+func TestStableListIsReadOnce(t *testing.T) {
 	for length, want := range map[int]int{0: 1, pageSize: 1, pageSize + 1: 2, 2*pageSize + 1: 3} {
 		request := 0
 		all, total, err := collect(pageRange{end: math.MaxInt}, true, func(n uint64) uint64 { return n }, func(start, limit uint64) ([]uint64, uint64, error) {
@@ -91,8 +91,8 @@ func TestAListThatRestsIsReadOnce(t *testing.T) {
 	}
 }
 
-// TestAListThatShrinksToItsPage is read again, though nothing comes behind the page.
-func TestAListThatShrinksToItsPage(t *testing.T) {
+// A list that shrinks is read again, even if nothing follows the page.
+func TestPagingAShrinkingList(t *testing.T) {
 	length := uint64(pageSize + 1)
 	all, _, err := collect(pageRange{end: math.MaxInt}, true, func(n uint64) uint64 { return n }, func(start, limit uint64) (page []uint64, total uint64, err error) {
 		for n := start; n < min(start+limit, length); n++ {
@@ -106,7 +106,7 @@ func TestAListThatShrinksToItsPage(t *testing.T) {
 	}
 }
 
-// TestManyMistakesAreCounted, of which only some are told.
+// Errors beyond the limit are counted, not listed.
 func TestManyMistakesAreCounted(t *testing.T) {
 	for n, want := range map[int]string{1: "x", maxListedErrors + 1: "x", maxListedErrors + 2: "and 2 more"} {
 		text := strings.Split(joinErrors(slices.Repeat([]error{errors.New("x")}, n)), "\n")
@@ -116,8 +116,8 @@ func TestManyMistakesAreCounted(t *testing.T) {
 	}
 }
 
-// TestADigestHasItsBounds: of more executions is told that there are more.
-func TestADigestHasItsBounds(t *testing.T) {
+// A digest with too many executions sets more.
+func TestDigestIsBounded(t *testing.T) {
 	c := newChanges()
 	for n := range maxTrackedExecutions + 1 {
 		if c.more {
@@ -130,7 +130,7 @@ func TestADigestHasItsBounds(t *testing.T) {
 	}
 }
 
-// TestDigestsAreJoined: what is true of one of them is true of both.
+// A flag that is set in either digest is set in their merger.
 func TestDigestsAreJoined(t *testing.T) {
 	for _, c := range [][2]changes{{{more: true}, {}}, {{}, {more: true}}, {{cluster: true}, {}}, {{}, {cluster: true}}, {{}, {}}} {
 		all := newChanges()
@@ -151,8 +151,8 @@ func TestDigestsAreJoined(t *testing.T) {
 	}
 }
 
-// TestWhatIsSharedGrowsOld: it is found out again, and only then.
-func TestWhatIsSharedGrowsOld(t *testing.T) {
+// A cached value is recomputed only when it has expired.
+func TestCachedValueExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newCached[int]()
 		n := 0
@@ -167,7 +167,7 @@ func TestWhatIsSharedGrowsOld(t *testing.T) {
 	})
 }
 
-// narrow is a member that only so many executions fit into a message of.
+// narrow is a backend whose messages hold a limited number of executions.
 type narrow struct {
 	alone
 	fits uint64
@@ -180,7 +180,7 @@ func (n narrow) Ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response,
 	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: r.GetListExecutions().GetLimit()}}}, nil
 }
 
-// TestPagesThatAreTooLong are asked for again, and shorter, unless there is nothing shorter.
+// A page that is too long is requested again with a smaller limit, down to one.
 func TestPagesThatAreTooLong(t *testing.T) {
 	for fits, want := range map[uint64]uint64{100: 100, 30: 25, 1: 1, 0: 0} {
 		c := &call{api: New(narrow{fits: fits}, Options{}), r: httptest.NewRequest("GET", "/", nil)}

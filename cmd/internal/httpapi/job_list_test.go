@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// Whoever shows a list of jobs is given what the list has, and how they ran of late.
+// A list returns the requested fields, including recent runs.
 func TestJobsWithSomeFields(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("good", "say --token=hunter2 hi\n  there", `"owner":"Anna"`, `"schedule":"0 30 4 * * *"`)).want(201, "")
@@ -51,7 +51,7 @@ func TestJobsWithSomeFields(t *testing.T) {
 	}
 }
 
-// Who does not see secrets does not find jobs by them.
+// A caller that cannot see secrets cannot search by them.
 func TestSearchDoesNotFindSecrets(t *testing.T) {
 	w := newWorld(t, withTokens)
 	w.a.ask("POST", "/v1/jobs", job("good", "say --token=hunter2"), "Authorization: Bearer "+secret+"write").want(201, "")
@@ -61,9 +61,8 @@ func TestSearchDoesNotFindSecrets(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs?fields=name&search=hunter", "", "Authorization: Bearer "+secret+"write").want(200, `good`)
 }
 
-// former is a member in whose cluster the servers that answer are of a release that does not know all
-// requests, for a while or for good.
-func TestServersOfAFormerRelease(t *testing.T) {
+// former is a backend whose servers run a release that does not know all requests, temporarily or permanently.
+func TestServersOfAnOlderRelease(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	w.a.former = 2

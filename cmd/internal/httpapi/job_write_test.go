@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// TestYAMLIsTakenAsJSONIs, by the type that its sender gives or by what it looks like.
-func TestYAMLIsTakenAsJSONIs(t *testing.T) {
+// YAML is detected by its media type or its content.
+func TestYAMLBodies(t *testing.T) {
 	w := newWorld(t)
 	const one = "# mine\nname: backup\nschedule: \"30 2 * * *\"\nexecutor: shell\nexecutor_config:\n  command: date\n"
 	w.a.ask("POST", "/v1/jobs", one).want(201, `"schedule":"30 2 * * *"`)
@@ -49,8 +49,8 @@ func TestAPlanSaysWhatAnUpdateChanges(t *testing.T) {
 	}
 }
 
-// TestAPlanKnowsWhatWasSwitched: a job that somebody disabled is enabled by its definition.
-func TestAPlanKnowsWhatWasSwitched(t *testing.T) {
+// Applying its definition enables a job that a user had disabled.
+func TestPlanDetectsToggledJobs(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("backup", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/backup/disable", "").want(200, "")
@@ -58,8 +58,8 @@ func TestAPlanKnowsWhatWasSwitched(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:plan", job("backup", "true", `"disabled":true`)).want(200, `"action":"none"`)
 }
 
-// TestAllMistakesAreToldAtOnce, with their places, to who reads problems; a text is as it was.
-func TestAllMistakesAreToldAtOnce(t *testing.T) {
+// Problem responses list all errors with their positions; plain text stays as in Dkron.
+func TestAllErrorsAreReportedTogether(t *testing.T) {
 	w := newWorld(t)
 	list := "- name: a\n  schedule: 0 99 * * *\n  executor: shel\n  retries: 5000\n- name: b\n  executor: shell\n  executor_config: {command: x}\n  needs: [{job: none}]\n- name: b\n  schedule: \"@daily\"\n  executor: shell\n  executor_config: {command: x}\n"
 	mistakes := func(r reply) []api.Mistake {

@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func TestAJobsLife(t *testing.T) {
+func TestJobLifecycle(t *testing.T) {
 	w := newWorld(t)
 	r := w.a.ask("POST", "/v1/jobs", job("backup", "true", `"tags":{"role":"web:1"}`, `"retries":2`, `"comand":"x"`))
 	r.want(201, `"name":"backup"`)
@@ -57,10 +57,9 @@ func TestAJobsLife(t *testing.T) {
 	}
 }
 
-// A write that took effect is told as done, with the version that it made, whatever others
-// do to the job before it is shown. A leader of a former release does not say what the job is
-// since, so that it is read.
-func TestAWriteIsDoneWhateverComesAfterIt(t *testing.T) {
+// A write that took effect is reported as successful, with its version, whatever others do to the job before the
+// response. A leader of an older release does not return the job, so it is read again.
+func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 	changed := func(w *world) error {
 		w.b.ask("POST", "/v1/jobs/backup/toggle", "").want(200, `"version":3`)
 		return nil
@@ -75,7 +74,7 @@ func TestAWriteIsDoneWhateverComesAfterIt(t *testing.T) {
 		body         string
 		between      func(*world) error
 		status       int
-		former       int // the status with a leader of a former release, and what is shown
+		former       int // the status with a leader of an older release, and the job shown
 		shown        string
 	}{
 		"a put that was followed by another":  {"PUT", "/v1/jobs/backup", job("backup", "false"), changed, 201, 201, `"version":3`},
@@ -113,7 +112,7 @@ func TestAMemberThatIsBehindAsksTheLeaderForAJob(t *testing.T) {
 	w.b.ask("POST", "/v1/jobs/backup/run", "").want(404, "")
 }
 
-func TestJobsThatAreRefused(t *testing.T) {
+func TestInvalidJobs(t *testing.T) {
 	w := newWorld(t)
 	for name, test := range map[string]struct {
 		body   string
@@ -160,7 +159,7 @@ func TestJobsThatAreRefused(t *testing.T) {
 	}
 }
 
-// TestWarningsReachEveryWrite: what works and was probably not meant is said by each answer.
+// Every kind of write returns warnings about valid but probably unintended settings.
 func TestWarningsReachEveryWrite(t *testing.T) {
 	w := newWorld(t)
 	slack := job("a", "true", `"processors":{"slack":{"channel":"#ops"},"splunk":{}}`)
@@ -192,8 +191,8 @@ func TestWarningsReachEveryWrite(t *testing.T) {
 	}
 }
 
-// The job that was created first is the first to get a member at a crowded minute. So a list decides who that
-// is, and not chance, and a rehearsal of the same list foretells it.
+// In a crowded minute, the job that was created first is placed first. So the order of a list must decide, not
+// chance, or a rehearsal could not predict it.
 func TestJobsAreCreatedInTheOrderOfTheirList(t *testing.T) {
 	for name, create := range map[string]func(w *world, list string){
 		"apply":   func(w *world, list string) { w.a.ask("POST", "/v1/jobs:apply", list).want(200, "") },
@@ -240,7 +239,7 @@ func TestAJobWithSeveralSchedules(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:plan", "["+body+"]").want(200, `"action":"none"`)
 }
 
-// TestNamesOfAnyScriptInPaths: what is accepted can be asked for, run and deleted.
+// A job with any valid name can be read, run and deleted.
 func TestNamesOfAnyScriptInPaths(t *testing.T) {
 	w := newWorld(t)
 	name := "резервная-копия"
@@ -257,7 +256,7 @@ func TestNamesOfAnyScriptInPaths(t *testing.T) {
 	w.a.ask("GET", path, "").want(404, "")
 }
 
-// TestEmptyConcurrencyComesBack as it was sent, as in Dkron; one that was not sent is allow.
+// An empty concurrency is returned as sent, as in Dkron; a missing one is allow.
 func TestEmptyConcurrencyComesBack(t *testing.T) {
 	w := newWorld(t)
 	for sent, want := range map[string]string{
@@ -271,7 +270,7 @@ func TestEmptyConcurrencyComesBack(t *testing.T) {
 	}
 }
 
-func TestWhatOthersNeedStays(t *testing.T) {
+func TestNeededJobIsNotDeleted(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("parent", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs", `{"name":"child","parent_job":"parent","schedule":"@every 1s","executor":"shell","executor_config":{"command":"true"}}`).want(201, `"parent_job":"parent"`)
@@ -294,7 +293,7 @@ func TestIfMatch(t *testing.T) {
 	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: "2"`).want(200, "")
 }
 
-func TestAKeyMakesOneEffect(t *testing.T) {
+func TestIdempotencyKey(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	first := w.a.ask("POST", "/v1/jobs/a/run", "", "Idempotency-Key: k1").want(200, "").header.Get("X-Orrery-Execution")
@@ -361,7 +360,7 @@ func TestListsOfJobs(t *testing.T) {
 	}
 }
 
-// TestListsLongerThanAPage: pages are joined, each job is there once.
+// Pages are joined, with each job once.
 func TestListsLongerThanAPage(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -499,7 +498,7 @@ func TestPlanAndApply(t *testing.T) {
 	}
 }
 
-// Who wants a job to stand still need not know whether it does.
+// Enabling and disabling are idempotent.
 func TestAJobIsEnabledOrDisabled(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@daily"`)).want(201, "")
@@ -517,7 +516,7 @@ func TestAJobIsEnabledOrDisabled(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs/b/disable", "").want(404, "")
 }
 
-// TestLimitsOfARequest: each is told with what is expected.
+// Each error names its limit.
 func TestLimitsOfARequest(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
@@ -541,8 +540,8 @@ func TestLimitsOfARequest(t *testing.T) {
 	}
 }
 
-// TestUnknownNamesAreWarnedOf, wherever they are.
-func TestUnknownNamesAreWarnedOf(t *testing.T) {
+// Unknown fields are reported at any depth.
+func TestUnknownFieldsGetAWarning(t *testing.T) {
 	w := newWorld(t)
 	for request, body := range map[string]string{
 		"PUT /v1/cluster/config": `{"oddly":"UTC"}`, "POST /v1/jobs:plan": `{"jobs":[],"oddly":true}`, "POST /v1/jobs": "name: a\noddly: x\nschedule: \"@daily\"\nexecutor: shell\nexecutor_config: {command: date}\n",
@@ -558,7 +557,7 @@ func TestUnknownNamesAreWarnedOf(t *testing.T) {
 	}
 }
 
-// TestEachFilterOfJobs finds the one job that differs by it, in a list and for many at once.
+// Each filter finds the one job that differs by it, in a list and in a bulk action.
 func TestEachFilterOfJobs(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("one", "false", `"owner":"Ann"`, `"metadata":{"k":"v"}`, `"labels":{"l":"m"}`, `"displayname":"first"`)).want(201, "")
@@ -599,8 +598,8 @@ func TestVersionsOfAJob(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs/none/versions", "", with("read")).want(404, "")
 }
 
-// A job that an earlier release accepted can be edited although a check refuses one of its values
-// by now. That value cannot be copied to a new job, and other mistakes are still refused.
+// A job that an earlier release accepted can be edited even if one of its values is now invalid. That value cannot
+// be copied to a new job, and other errors are still rejected.
 func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
 	for field, spoil := range map[string]func(*orrery.Job){
 		"owner_email":          func(j *orrery.Job) { j.OwnerEmail = "the ops team" },

@@ -20,7 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// alone is a member without a state.
+// alone is a backend without a state.
 type alone struct{ Backend }
 
 func (alone) Self() Self            { return Self{Name: "a"} }
@@ -32,7 +32,7 @@ func (alone) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error)
 	return &orrerypb.Response{}, nil
 }
 
-// dial is a connection to a server in the bubble of a test, whose clock jumps.
+// dial connects to a server in the synctest bubble.
 func dial(t *testing.T, h http.Handler) net.Conn { return dialWith(t, h, false) }
 
 func dialWith(t *testing.T, h http.Handler, http2 bool) net.Conn {
@@ -59,7 +59,7 @@ func (l onePipe) Accept() (net.Conn, error) {
 func (onePipe) Close() error   { return nil }
 func (onePipe) Addr() net.Addr { return &net.UnixAddr{} }
 
-// upload sends a job of so many bytes that is none, so many at a time, and returns the answer.
+// upload sends an invalid job of the given size in chunks, and returns the response.
 func upload(t *testing.T, length, piece int, every time.Duration) (answer string) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := dial(t, New(alone{}, Options{}))
@@ -86,7 +86,7 @@ func upload(t *testing.T, length, piece int, every time.Duration) (answer string
 	return answer
 }
 
-// An upload may be slow, but not stand still.
+// An upload may be slow, but must not stall.
 func TestSlowUploads(t *testing.T) {
 	if answer := upload(t, 100_000, 2000, 20*time.Second); !strings.Contains(answer, "line 1, column 1: expected a job or a list of jobs") {
 		t.Errorf("a thousand seconds: %s", answer)
@@ -98,7 +98,7 @@ func TestSlowUploads(t *testing.T) {
 	}
 }
 
-// Who sends too much is told so, however slowly it comes.
+// An oversized upload gets its error, however slowly it arrives.
 func TestRefusedUploads(t *testing.T) {
 	if answer := upload(t, 2<<20, 512<<10, 2*time.Second); !strings.HasPrefix(answer, "413 ") || !strings.Contains(answer, "exceeds the maximum of 1048576 bytes") {
 		t.Error(answer)
@@ -154,10 +154,10 @@ func TestConnectionsAreCounted(t *testing.T) {
 	}
 }
 
-// TestTablesOfClientsAreBounded, whether all of them are busy, idle or known for their token.
+// The tables are bounded, whether their clients are busy, idle or authenticated.
 func TestTablesOfClientsAreBounded(t *testing.T) {
-	for busy, left := range map[int]int{0: 1, 1: 2, maxClients: 1} { // who is busy is forgotten last
-		rates, g := newRates(0, 1), newGuesses() // who was busy stays so
+	for busy, left := range map[int]int{0: 1, 1: 2, maxClients: 1} { // busy clients are evicted last
+		rates, g := newRates(0, 1), newGuesses() // without a refill, busy clients stay busy
 		for n := range maxClients + 1 {
 			client := fmt.Sprintf("192.0.%d.%d", n>>8, n&0xff)
 			if l := rates.limiter(client); n < busy {
@@ -171,8 +171,8 @@ func TestTablesOfClientsAreBounded(t *testing.T) {
 	}
 }
 
-// What is made of a megabyte is no more than a few, whatever is in it.
-func TestRoomOfLists(t *testing.T) {
+// Decoding a megabyte allocates a bounded amount, whatever it contains.
+func TestAllocationsOfLists(t *testing.T) {
 	var names strings.Builder
 	for i := range 60_000 {
 		fmt.Fprintf(&names, `"nam%d":1,`, i)
@@ -193,7 +193,7 @@ func TestRoomOfLists(t *testing.T) {
 	}
 }
 
-// TestARevokedTokenIsAGuess: only who has a token that is right is never made to wait.
+// Only a currently valid token bypasses the throttle.
 func TestARevokedTokenIsAGuess(t *testing.T) {
 	g, r := newGuesses(), httptest.NewRequest("GET", "/", nil)
 	token := hashToken("x")
@@ -204,8 +204,8 @@ func TestARevokedTokenIsAGuess(t *testing.T) {
 	}
 }
 
-// TestTurnsDoNotWaitForAnswers: the last is sent before the first is answered.
-func TestTurnsDoNotWaitForAnswers(t *testing.T) {
+// The last request is sent before the first gets its response.
+func TestSequencedRequestsArePipelined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent string
 		all := []jobChange{{name: "a"}, {name: "b"}, {name: "c"}}
@@ -224,8 +224,8 @@ func TestTurnsDoNotWaitForAnswers(t *testing.T) {
 	})
 }
 
-// TestAnswersAreSentAsTheyAreWhileManyArePacked, each of which takes memory.
-func TestAnswersAreSentAsTheyAreWhileManyArePacked(t *testing.T) {
+// Each compressor takes memory, so beyond the limit responses are sent uncompressed.
+func TestCompressorsAreLimited(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Accept-Encoding", "gzip")
 	ask := func() string {

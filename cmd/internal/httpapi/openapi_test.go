@@ -25,7 +25,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// TestTheDocumentKnowsEveryOption that validation knows, and which are required.
+// The document has every option that validation knows, and marks the required ones.
 func TestTheDocumentKnowsEveryOption(t *testing.T) {
 	type schema struct {
 		Required   []string
@@ -35,7 +35,7 @@ func TestTheDocumentKnowsEveryOption(t *testing.T) {
 		Components struct{ Schemas map[string]schema }
 	}](newWorld(t).a.ask("GET", "/openapi.json", ""))
 	lists := []any{[]any{"A: b", 7.}}
-	samples := map[orrery.OptionKind][]any{ // which clients may write in place of a text
+	samples := map[orrery.OptionKind][]any{ // accepted in place of a string
 		orrery.OptionSwitch: {true}, orrery.OptionShell: {true}, orrery.OptionDuration: {1.5}, orrery.OptionSize: {7.}, orrery.OptionNumber: {7.},
 		orrery.OptionCodes: append(lists, 7.), orrery.OptionStatuses: append(lists, 7.), orrery.OptionCommand: lists, orrery.OptionServers: lists,
 		orrery.OptionHeaders: append(lists, map[string]any{"A": "b"}), orrery.OptionVariables: append(lists, map[string]any{"A": "b"}), orrery.OptionJSON: append(lists, map[string]any{"A": "b"}),
@@ -67,8 +67,8 @@ func TestTheDocumentKnowsEveryOption(t *testing.T) {
 	}
 }
 
-// TestTheDocumentInShort: testdata/operations.txt has what the document says of each operation.
-func TestTheDocumentInShort(t *testing.T) {
+// testdata/operations.txt summarizes each operation of the document.
+func TestDocumentSummary(t *testing.T) {
 	var got strings.Builder
 	doc := httpapi.Document()
 	for _, at := range slices.Sorted(maps.Keys(doc.Paths)) {
@@ -106,7 +106,7 @@ func TestTheDocumentInShort(t *testing.T) {
 	golden(t, "testdata/operations.txt", got.String())
 }
 
-// golden compares a text with that of a file, or writes it there.
+// golden compares a text with a file, or rewrites the file.
 func golden(t *testing.T, path, got string) {
 	t.Helper()
 	if *update {
@@ -123,7 +123,7 @@ func golden(t *testing.T, path, got string) {
 	}
 }
 
-// mediaOf has the types of a content, each with its schema.
+// mediaOf returns the media types of a content, each with its schema.
 func mediaOf(t *testing.T, content map[string]*huma.MediaType) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(content)) {
@@ -140,15 +140,15 @@ var update = flag.Bool("update", false, "rewrite the types of the API for the pa
 
 const typesPath = "../web/api.d.ts"
 
-// TestPagesKnowTheTypesOfTheAPI: they are checked against what the API answers, so that a page
-// that reads a field which is none is found by the type checker.
-func TestPagesKnowTheTypesOfTheAPI(t *testing.T) {
+// The web interface's types are generated from the API's, so that the type checker finds a page that reads a
+// nonexistent field.
+func TestWebTypesMatchTheAPI(t *testing.T) {
 	w := typeWriter{written: map[reflect.Type]bool{}}
 	streamed := []reflect.Type{
 		reflect.TypeFor[httpapi.BeginEvent](), reflect.TypeFor[api.Event](), reflect.TypeFor[api.Digest](), reflect.TypeFor[httpapi.OutputEvent](), reflect.TypeFor[httpapi.EndEvent](), reflect.TypeFor[api.JobNow](), reflect.TypeFor[api.RehearsalProgress](),
 		reflect.TypeFor[api.TestRunStart](), reflect.TypeFor[api.TestRunEnd](),
 	}
-	for _, answer := range append(append(httpapi.AnswerTypes(), reflect.TypeFor[api.Problem]()), streamed...) {
+	for _, answer := range append(append(httpapi.ResponseTypes(), reflect.TypeFor[api.Problem]()), streamed...) {
 		w.name(answer)
 	}
 	slices.Sort(w.declared)
@@ -163,13 +163,13 @@ func TestPagesKnowTheTypesOfTheAPI(t *testing.T) {
 	}
 }
 
-// typeWriter writes Go's types as TypeScript has them.
+// typeWriter converts Go types to TypeScript.
 type typeWriter struct {
 	written  map[reflect.Type]bool
 	declared []string
 }
 
-// name is what a type is called there. A struct is declared when it is first met.
+// name returns the TypeScript name of a type. It declares a struct on first use.
 func (w *typeWriter) name(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[api.Time]():
@@ -248,8 +248,8 @@ func TestWebInterface(t *testing.T) {
 	w.b.ask("GET", "/ui/", "").want(200, "Orrery on b<")
 }
 
-// TestWebInterfaceOfAMemberThatIsOut: whoever opens it learns there what is wrong.
-func TestWebInterfaceOfAMemberThatIsOut(t *testing.T) {
+// The web interface of a member outside a cluster shows what is wrong.
+func TestWebInterfaceOutsideACluster(t *testing.T) {
 	w := newWorld(t, withPages, func(o *httpapi.Options) { o.Out = errors.New("turned away") })
 	w.a.ask("GET", "/ui/", "").want(200, "<title>")
 	w.a.ask("GET", "/v1/jobs", "").want(500, "turned away")

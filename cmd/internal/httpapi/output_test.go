@@ -21,7 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// wrote is the output of an attempt as it was written, of which the beginning was not kept.
+// wrote is a spool with the records of an attempt, whose beginning was dropped.
 type wrote struct {
 	Spool
 	records []string
@@ -46,8 +46,8 @@ func (writer) Ask(context.Context, *orrerypb.Request) (*orrerypb.Response, error
 	return &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Id: 7, Slots: []*orrerypb.SlotRecord{{Attempts: []*orrerypb.AttemptRecord{{N: 1, EndedNs: 1}}}}}}}, nil
 }
 
-// TestFollowedCharactersAreWhole, however they were written, and whoever continues after one of them misses
-// and repeats none.
+// Events contain whole characters, however the writes split them, and a client that resumes after any event misses
+// and repeats nothing.
 func TestFollowedCharactersAreWhole(t *testing.T) {
 	a := New(writer{wrote: wrote{records: []string{"a", "\xc3", "\xbcb\xf0\x9f", "\x98\x80c", "\xc3"}}}, Options{})
 	follow := func(from position) (events []string) {
@@ -71,7 +71,7 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 		_, data, _ := strings.Cut(event, `"data":`)
 		texts = append(texts, strings.TrimSuffix(data, "}"))
 		if id == "" {
-			continue // what is left at the end has no place to continue from
+			continue // the final remainder has no position to resume from
 		}
 		from, err := parsePosition(id)
 		if rest := follow(from); err != nil || fmt.Sprint(rest) != fmt.Sprint(whole[i+1:]) {
@@ -86,7 +86,7 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 	}
 }
 
-func TestACutOutputKeepsWhyItFailed(t *testing.T) {
+func TestTruncatedOutputKeepsItsReason(t *testing.T) {
 	const failed = "exit status 1; output:\nfirst\nlast\n"
 	for name, tt := range map[string]struct {
 		x     api.Execution
@@ -107,8 +107,8 @@ func TestACutOutputKeepsWhyItFailed(t *testing.T) {
 	}
 }
 
-// TestAnOutputThatTheDiskDidNotTake stays marked as cut, and what the record has of it is shown.
-func TestAnOutputThatTheDiskDidNotTake(t *testing.T) {
+// An output that did not fit on the disk stays marked as truncated, and the stored end is shown.
+func TestOutputOnAFullDisk(t *testing.T) {
 	for name, tt := range map[string]struct {
 		x    api.Execution
 		text string
@@ -129,7 +129,7 @@ func TestAnOutputThatTheDiskDidNotTake(t *testing.T) {
 	}
 }
 
-// files are the whole outputs of a member's executions, and which of them were read.
+// files is a spool with complete outputs, which records those that are read.
 type files struct {
 	Spool
 	read []string
@@ -147,8 +147,8 @@ type onDisk struct {
 
 func (d onDisk) Spool() Spool { return d.files }
 
-// TestFilesAreReadForWhatIsCut, of this member, and for no more than a list may cost.
-func TestFilesAreReadForWhatIsCut(t *testing.T) {
+// A list reads files only for truncated local outputs, and only up to a limit.
+func TestListsReadOnlyTruncatedOutputs(t *testing.T) {
 	disk := &files{}
 	a := &API{self: "a", backend: onDisk{files: disk}}
 	all := []api.Execution{
@@ -167,7 +167,7 @@ func TestFilesAreReadForWhatIsCut(t *testing.T) {
 	}
 }
 
-// known is a cluster with these members.
+// known is a backend with these members.
 type known struct {
 	Backend
 	members []api.Member
@@ -175,8 +175,8 @@ type known struct {
 
 func (k known) Members() []api.Member { return k.members }
 
-// TestWhereAnOutputWas: one that is on a member which has left is gone, any other may come back.
-func TestWhereAnOutputWas(t *testing.T) {
+// Output on a member that has left is gone; on any other member it may come back.
+func TestOutputOfAnUnavailableMember(t *testing.T) {
 	a, away := &API{backend: known{members: []api.Member{{Name: "left", Status: api.MemberLeft}, {Name: "failed", Status: api.MemberFailed}}}}, orrery.Errorf(orrery.Unavailable, "away")
 	for member, want := range map[string]orrery.Code{"failed": orrery.Unavailable, "left": orrery.NotFound, "forgotten": orrery.NotFound} {
 		if err := a.explainUnavailable(member, away); orrery.CodeOf(err) != want {
@@ -185,13 +185,13 @@ func TestWhereAnOutputWas(t *testing.T) {
 	}
 }
 
-// away is a client that has gone.
+// away is a client that has disconnected.
 type away struct{ http.ResponseWriter }
 
 func (away) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
-// TestNobodyReadsRecords: who writes them is told so, and stops.
-func TestNobodyReadsRecords(t *testing.T) {
+// A write to a disconnected client fails, so that the writer stops.
+func TestRecordWriterReportsDisconnect(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	client := away{httptest.NewRecorder()}
 	client.Header().Set("Content-Type", recordLines)

@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// The first page of the web interface is one answer, whichever member is asked.
-func TestOverviewSaysWhatIsAndWas(t *testing.T) {
+// The first page of the web interface needs one request, to any member.
+func TestOverview(t *testing.T) {
 	w := newWorld(t)
 	for n := range 7 {
 		coloured := job(fmt.Sprintf("bad%d", n), "fail first line\n10%\r\x1b]0;title\x1b\\\x1b[1;31mthe last\x1b[0m line\r\n\x1b[K", `"owner":"Anna"`)
@@ -65,7 +65,7 @@ func TestOverviewSaysWhatIsAndWas(t *testing.T) {
 	}
 }
 
-// counting is a member whose leader counts so.
+// counting is a backend whose leader returns these counts.
 type counting struct {
 	*member
 	count *orrerypb.Count
@@ -78,8 +78,8 @@ func (m counting) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respo
 	return m.member.Ask(ctx, r)
 }
 
-// Whatever is counted is told, and nothing twice.
-func TestOverviewTellsEachCount(t *testing.T) {
+// Each count is reported exactly once.
+func TestOverviewCounts(t *testing.T) {
 	m := counting{newWorld(t).a, &orrerypb.Count{Disabled: 1, Running: 2, Retrying: 3, Held: 4, Ready: 5, Cut: true, Ends: []uint64{
 		orrery.OutcomeSucceeded: 6, orrery.OutcomeFailed: 7, orrery.OutcomeLost: 8, orrery.OutcomeCancelled: 9, orrery.OutcomeSkipped: 10,
 	}}}
@@ -96,8 +96,8 @@ func TestOverviewTellsEachCount(t *testing.T) {
 	}
 }
 
-// However many look, it is found out once a second, and by one of them.
-func TestOverviewIsFoundOutOnceForAll(t *testing.T) {
+// The overview is computed once a second, however many clients request it.
+func TestOverviewIsCached(t *testing.T) {
 	w := newWorld(t)
 	var all sync.WaitGroup
 	seen := make([]time.Time, 50)
@@ -112,8 +112,8 @@ func TestOverviewIsFoundOutOnceForAll(t *testing.T) {
 	}
 }
 
-// A leader that cannot tell is a problem; one of a former release is none.
-func TestOverviewWithoutTheLeadersWord(t *testing.T) {
+// A leader that does not respond is a problem; one of an older release is not.
+func TestOverviewWhenTheLeaderDoesNotRespond(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	r := elsewhere{w.a, "c", []api.Member{server("a"), server("c")}}.get("/v1/overview")
@@ -122,7 +122,7 @@ func TestOverviewWithoutTheLeadersWord(t *testing.T) {
 	}
 }
 
-// A job that fails again keeps its place, and says since when it fails.
+// A job that fails again keeps its position, and reports the start of its streak.
 func TestOverviewOrdersByWhenFailuresBegan(t *testing.T) {
 	w := newWorld(t)
 	for _, name := range []string{"old", "new"} {

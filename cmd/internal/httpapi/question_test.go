@@ -18,7 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// tell sends a question of package question to a member and reads the answer.
+// tell sends a request of package question to a member and reads the response.
 func (m *member) tell(r *orrerypb.Request, job string) *orrerypb.Response {
 	m.t.Helper()
 	q, err := question.Of(r, job)
@@ -46,8 +46,7 @@ func (m *member) tell(r *orrerypb.Request, job string) *orrerypb.Response {
 	return response
 }
 
-// What package question asks over the API brings about, and tells, what the same request
-// does when the Gateway is asked itself.
+// A request that package question sends over HTTP has the same effect and response as one sent to the Gateway.
 func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	m := newWorld(t).a
 	named := func(name string) *orrerypb.JobRequest { return &orrerypb.JobRequest{Name: name} }
@@ -65,7 +64,7 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	hang := put("hang", "hang")
 	asked := write("1", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang}}})
 	first := m.tell(asked, "")
-	same, err := m.Ask(t.Context(), asked) // the same request id: it is answered as before
+	same, err := m.Ask(t.Context(), asked) // the same request id gets the same response
 	if err != nil || first.GetAnswer().GetVersion() != 1 || !first.GetAnswer().GetChanged() ||
 		same.GetAnswer().GetIndex() != first.GetAnswer().GetIndex() || same.GetAnswer().GetVersion() != 1 {
 		t.Fatalf("told %v, and by the Gateway %v, %v", first, same, err)
@@ -161,8 +160,8 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	}
 }
 
-// TestReadsSayWhatTheyKnow: each that can be told how new its answer has to be says how new it is.
-func TestReadsSayWhatTheyKnow(t *testing.T) {
+// Each read that accepts a minimum index returns its own index.
+func TestReadsReturnTheirIndex(t *testing.T) {
 	w := atWork(t)
 	fill := strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a")
 	for path, item := range httpapi.Document().Paths {

@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestListsOfAFormerRelease are those that were asked for only if nothing was left out of them.
-func TestListsOfAFormerRelease(t *testing.T) {
+// A list from an older release is accepted only if the request had no filters.
+func TestListsOfAnOlderRelease(t *testing.T) {
 	two := []*orrerypb.ExecutionRecord{{Id: 9}, {Id: 8}}
 	for name, c := range map[string]struct {
 		req   *orrerypb.ListExecutionsRequest

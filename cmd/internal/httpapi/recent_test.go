@@ -64,8 +64,8 @@ func TestRecentExecutions(t *testing.T) {
 	}
 }
 
-// TestTheOneThatRunsBehindManyThatWait: all of them are open, which is what the state can look for.
-func TestTheOneThatRunsBehindManyThatWait(t *testing.T) {
+// The store can only filter by open, so the one running execution is behind many waiting ones.
+func TestRunningExecutionBehindManyWaiting(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "hang", `"overlap":"queue","queue_limit":1000`)).want(201, "")
 	for range 202 {
@@ -85,7 +85,7 @@ func TestTheOneThatRunsBehindManyThatWait(t *testing.T) {
 	}
 }
 
-// far is an agent: what a server answers has to fit between members.
+// far is an agent: a server's response must fit in a message between members.
 type far struct{ *member }
 
 func (f far) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
@@ -112,8 +112,7 @@ func TestRecentExecutionsThatAreLong(t *testing.T) {
 	}
 }
 
-// former is an agent whose servers run the release before there were lists from the newest back: what
-// they do not know of a request they do not heed.
+// former is an agent whose servers run a release without newest-first scans, which ignores unknown request fields.
 type former struct{ *member }
 
 func (f former) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
@@ -125,8 +124,8 @@ func (f former) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respons
 	return f.member.Ask(ctx, r)
 }
 
-// TestRecentExecutionsOfFormerServers: agents are upgraded in any order.
-func TestRecentExecutionsOfFormerServers(t *testing.T) {
+// Members may be upgraded in any order.
+func TestRecentExecutionsFromOlderServers(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "false")).want(201, "")
 	for range 3 {

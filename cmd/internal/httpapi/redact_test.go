@@ -14,13 +14,13 @@ import (
 
 const hidden = "s3cret"
 
-// secretive is a job that holds the hidden text wherever people put secrets.
+// secretive is a job with the hidden text in every place where users put secrets.
 const secretive = `{"name":"a","schedule":"@manually","executor":"shell",
 	"executor_config":{"command":"TOKEN=s3cret true","env":"PGHOST=s3cret,DB={{secret \"db\"}}","payload":"czNjcmV0"},
 	"processors":{"log":{"forward":"true"}},"metadata":{"api_key":"s3cret","team":"x"},"labels":{"link":"https://me:s3cret@h/"},
 	"notify":{"after":{"url":"http://127.0.0.1:1/?k=s3cret","headers":{"Authorization":"Bearer s3cret"},"payload":"s3cret"}}}`
 
-// TestReadShowsNoSecret asks all that may be asked below write, whatever will be added.
+// Calls every operation below scope write, including any that are added.
 func TestReadShowsNoSecret(t *testing.T) {
 	w := newWorld(t, withTokens)
 	with := func(token string) string { return "Authorization: Bearer " + secret + token }
@@ -70,9 +70,8 @@ func TestEventsShowNoSecret(t *testing.T) {
 	}
 }
 
-// An export made with a token that may only read would destroy every password if it could be
-// applied.
-func TestWhatWasReadWithoutSecretsIsNotWrittenBack(t *testing.T) {
+// Applying an export that was made with scope read would overwrite every password.
+func TestRedactedExportIsRejected(t *testing.T) {
 	w := newWorld(t, withTokens)
 	read, write := "Authorization: Bearer "+secret+"read", "Authorization: Bearer "+secret+"write"
 	w.a.ask("POST", "/v1/jobs", secretive, write).want(201, "")
@@ -86,7 +85,7 @@ func TestWhatWasReadWithoutSecretsIsNotWrittenBack(t *testing.T) {
 	w.a.ask("PUT", "/v1/jobs/a", w.a.ask("GET", "/v1/jobs/a", "", write).body, write).want(201, hidden)
 }
 
-// Who does not see a secret cannot find it out by asking whether it is this one.
+// A caller that cannot see a secret cannot test guesses against it.
 func TestSecretsCannotBeGuessed(t *testing.T) {
 	w := newWorld(t, withTokens)
 	read, write := "Authorization: Bearer "+secret+"read", "Authorization: Bearer "+secret+"write"
@@ -113,7 +112,7 @@ func TestSecretsCannotBeGuessed(t *testing.T) {
 	w.a.ask("GET", filter, "", write).want(200, `"name":"a"`)
 }
 
-// TestReadersSeeOnlyHarmlessArguments: this password looks like any other word.
+// This password looks like any other argument.
 func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 	w := newWorld(t, withTokens)
 	job := func(password string) string {

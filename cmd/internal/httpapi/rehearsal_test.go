@@ -19,7 +19,7 @@ import (
 
 func rehearses(o *httpapi.Options) { o.Rehearse = worker.Run }
 
-// TestARehearsalShowsWhatAChangeDoes asks as people do who may read, and only that.
+// Scope read is enough to rehearse a change.
 func TestARehearsalShowsWhatAChangeDoes(t *testing.T) {
 	w := newWorld(t, withTokens, rehearses)
 	reader, writer := "Authorization: Bearer "+secret+"read", "Authorization: Bearer "+secret+"write"
@@ -44,7 +44,7 @@ func TestARehearsalShowsWhatAChangeDoes(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs/new", "", reader).want(404, "")
 }
 
-func TestAFaultStrikesTheRehearsal(t *testing.T) {
+func TestRehearsalWithFaults(t *testing.T) {
 	w := newWorld(t, rehearses)
 	w.a.ask("POST", "/v1/jobs", `{"name":"beat","schedule":"@every 1m","executor":"shell","command":"true"}`).want(201, "")
 	const path = "/v1/rehearsal?from=2027-03-09T01:00:00Z&to=2027-03-09T03:00:00Z&timezone=Europe/Berlin&fault=02:10+power-loss+leader+for+30m"
@@ -55,7 +55,7 @@ func TestAFaultStrikesTheRehearsal(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeRehearsed(t *testing.T) {
+func TestInvalidRehearsals(t *testing.T) {
 	w := newWorld(t, rehearses)
 	for query, says := range map[string]string{
 		"from=soon": "from", "to=2000-01-01T00:00:00Z": "at most 7 days later", "from=2027-01-01T00:00Z&to=2027-02-01T00:00Z": "at most 7 days later",
@@ -68,8 +68,8 @@ func TestWhatCannotBeRehearsed(t *testing.T) {
 	newWorld(t).a.ask("POST", "/v1/rehearsal", "").want(503, "ask another member")
 }
 
-// TestWhatIsRehearsed follows from the request: the day, how long jobs take, and both lists of them.
-func TestWhatIsRehearsed(t *testing.T) {
+// The request determines the day, the durations of jobs and both lists of jobs.
+func TestRehearsalInput(t *testing.T) {
 	var order worker.Order
 	w := newWorld(t, func(o *httpapi.Options) {
 		o.Rehearse = func(_ context.Context, o worker.Order, _ func(float64)) (*api.Rehearsal, error) {
@@ -100,7 +100,7 @@ func TestWhatIsRehearsed(t *testing.T) {
 	}
 }
 
-// TestAPastDayIsScored: with no member for its jobs, the forecast is as wrong as can be.
+// With no member for its jobs, the forecast is completely wrong.
 func TestAPastDayIsScored(t *testing.T) {
 	midnight := time.Now().UTC().Truncate(24 * time.Hour)
 	state, err := storetest.Busy(1, 60, midnight)
@@ -120,7 +120,7 @@ func TestAPastDayIsScored(t *testing.T) {
 	w.a.ask("POST", "/v1/rehearsal?score&from=2100-01-01T00:00:00Z", "").want(400, "expected a time after from")
 }
 
-// TestOneRehearsalAtATime: a few others wait, and whoever leaves makes room.
+// A few other rehearsals wait, and a disconnect frees a slot.
 func TestOneRehearsalAtATime(t *testing.T) {
 	var running, begun atomic.Int32
 	w := newWorld(t, func(o *httpapi.Options) {
@@ -142,7 +142,7 @@ func TestOneRehearsalAtATime(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answer, err := http.DefaultClient.Do(r) // its headers come while it waits
+		answer, err := http.DefaultClient.Do(r) // its headers are sent while it waits
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// raw asks as a client does that decompresses nothing by itself.
+// raw sends a request without transparent decompression.
 func (m *member) raw(method, path string, headers ...string) (*http.Response, []byte) {
 	m.t.Helper()
 	r, err := http.NewRequest(method, m.outer.URL+path, nil)
@@ -41,8 +41,8 @@ func (m *member) raw(method, path string, headers ...string) (*http.Response, []
 	return response, body
 }
 
-// TestLongAnswersAreCompressed for who takes that, be they of this member or of another.
-func TestLongAnswersAreCompressed(t *testing.T) {
+// Both local and forwarded responses are compressed if the client accepts gzip.
+func TestLongResponsesAreCompressed(t *testing.T) {
 	w := newWorld(t)
 	for n := range 10 {
 		w.a.ask("POST", "/v1/jobs", job(fmt.Sprint("j", n), "say "+strings.Repeat("a line\n", 500))).want(201, "")
@@ -73,7 +73,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotCompressed(t *testing.T) {
+func TestUncompressedResponses(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "say "+strings.Repeat("a line\n", 500))).want(201, "")
 	id := w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "").header.Get("X-Orrery-Execution")
@@ -100,15 +100,15 @@ func TestWhatIsNotCompressed(t *testing.T) {
 	}
 }
 
-// TestWhatIsCutIsNotTakenForTheWhole, though nothing says how long it is when it is compressed.
-func TestWhatIsCutIsNotTakenForTheWhole(t *testing.T) {
+// A compressed response has no Content-Length, so truncation must abort the connection.
+func TestTruncatedResponseIsAborted(t *testing.T) {
 	for written, whole := range map[int]bool{3000: false, 5000: true} {
 		server := httptest.NewServer(httpapi.Answering(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/plain")
 			w.Header().Set("Content-Length", "5000")
 			io.WriteString(w, strings.Repeat("a", written))
 		}))
-		response, err := server.Client().Get(server.URL) // it takes gzip by itself
+		response, err := server.Client().Get(server.URL) // it accepts gzip by default
 		if err == nil {
 			_, err = io.Copy(io.Discard, response.Body)
 			response.Body.Close()
@@ -120,8 +120,8 @@ func TestWhatIsCutIsNotTakenForTheWhole(t *testing.T) {
 	}
 }
 
-// TestBodiesAsPeopleSaveThem: who uploads a file sends it as his editor wrote it.
-func TestBodiesAsPeopleSaveThem(t *testing.T) {
+// Uploaded files come in whatever encoding the editor used.
+func TestBodyEncodings(t *testing.T) {
 	w := newWorld(t)
 	sent := strings.ReplaceAll(job("backup", "true", `"owner":"Müller"`), ",", ",\r\n")
 	var wide strings.Builder
@@ -137,9 +137,8 @@ func TestBodiesAsPeopleSaveThem(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", latin).want(400, "Unable to parse payload: line 5, column 11: byte 0xfc is not UTF-8")
 }
 
-// TestBytesThatAreNoTextArrive as they were written, whole and as they come, from the member
-// that has them and from another, spooled and short ones.
-func TestBytesThatAreNoTextArrive(t *testing.T) {
+// Binary output arrives unchanged: whole or followed, local or forwarded, spooled or short.
+func TestBinaryOutput(t *testing.T) {
 	w := newWorld(t)
 	written := []byte("\x1b[1mM\xfcnchen\x00\r\n\xf0\x9f") // Latin-1, and half a character
 	for _, name := range []string{"spooled", "short"} {

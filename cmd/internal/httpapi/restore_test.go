@@ -32,7 +32,7 @@ func restore(m *member, field, content string, headers ...string) reply {
 	return m.ask("POST", "/v1/restore", body.String(), append(headers, "Content-Type: "+form.FormDataContentType())...)
 }
 
-// lines are the answer of a restore.
+// lines returns the lines of a restore's response.
 func lines(r reply) (told []string) {
 	r.t.Helper()
 	if err := json.Unmarshal([]byte(as[string](r.want(200, ""))), &told); err != nil {
@@ -59,7 +59,7 @@ func TestRestore(t *testing.T) {
 	w.a.ask("POST", "/v1/restore", "[]").want(404, "no file")
 }
 
-// TestARestoreOfEqualJobsChangesNothing: neither do they get a new version.
+// Unchanged jobs keep their versions.
 func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	version := func(name string) string { return w.a.ask("GET", "/v1/jobs/"+name, "").want(200, "").header.Get("ETag") }
@@ -77,8 +77,8 @@ func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 	}
 }
 
-// TestWhatIsWrongWithAJobHoldsUpNoOther, and is said with its name.
-func TestWhatIsWrongWithAJobHoldsUpNoOther(t *testing.T) {
+// An invalid job is reported by name and does not block the others.
+func TestRestoreSkipsInvalidJobs(t *testing.T) {
 	w := newWorld(t)
 	file := "[" + strings.Join([]string{
 		job("fine", "true", `"processors":{"log":{"forward":"true"}}`),
@@ -113,8 +113,8 @@ func TestWhatIsWrongWithAJobHoldsUpNoOther(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs/said-nothing", "").want(200, `"concurrency":""`)
 }
 
-// TestAFileOfAnySize: the export of a large cluster, as a spreadsheet saves it.
-func TestAFileOfAnySize(t *testing.T) {
+// The export of a large cluster, as a spreadsheet saves it.
+func TestRestoreOfALargeFile(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	var all []string
@@ -138,13 +138,13 @@ func TestAFileOfAnySize(t *testing.T) {
 	small := newWorld(t, func(o *httpapi.Options) { o.MaxRestore = 1000 })
 	restore(small.a, "file", string(file)).want(413, "exceeds the maximum of 1000 bytes")
 	form := "--b\r\nContent-Disposition: form-data; name=\"other\"\r\n\r\n" + strings.Repeat("x", 5000)
-	r, _ := http.NewRequest("POST", small.a.outer.URL+"/v1/restore", io.MultiReader(strings.NewReader(form))) // whose length is not told
+	r, _ := http.NewRequest("POST", small.a.outer.URL+"/v1/restore", io.MultiReader(strings.NewReader(form))) // without a Content-Length
 	r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
 	small.a.send(r).want(413, "exceeds the maximum of 1000 bytes")
 }
 
-// TestJobsBringTheirCountersAlong, and keep what they count here when they come again.
-func TestJobsBringTheirCountersAlong(t *testing.T) {
+// New jobs keep their imported counters; existing jobs keep their own.
+func TestRestoreKeepsCounters(t *testing.T) {
 	w := newWorld(t)
 	export := `[{"id":"backup","name":"backup","schedule":"@manually","executor":"shell","executor_config":{"command":"true"},"success_count":41,"error_count":2,` +
 		`"last_success":"2026-11-30T02:30:00.5Z","last_error":"2026-10-01T02:30:00Z","status":"success","next":"2026-12-01T02:30:00Z"},` +
@@ -167,13 +167,13 @@ func TestJobsBringTheirCountersAlong(t *testing.T) {
 	}
 }
 
-// shy is a member whose leader takes no job.
-type shy struct {
+// rejectingBackend is a backend whose leader accepts no job.
+type rejectingBackend struct {
 	*member
 	asked *atomic.Int32
 }
 
-func (s shy) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+func (s rejectingBackend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if r.GetPutJob() == nil {
 		return s.member.Ask(ctx, r)
 	}
@@ -181,10 +181,10 @@ func (s shy) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, 
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "nobody leads"}}, nil
 }
 
-// TestARestoreWithoutALeaderGivesUp, and says so of each job.
+// Without a leader, a restore gives up and reports each job as failed.
 func TestARestoreWithoutALeaderGivesUp(t *testing.T) {
 	const jobs = 1001
-	s := shy{newWorld(t).a, new(atomic.Int32)}
+	s := rejectingBackend{newWorld(t).a, new(atomic.Int32)}
 	server := httptest.NewServer(httpapi.New(s, httpapi.Options{}))
 	defer server.Close()
 	s.outer = server

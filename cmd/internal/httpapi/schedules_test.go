@@ -37,14 +37,14 @@ func TestAScheduleIsChecked(t *testing.T) {
 	check(w, "").want(400, "schedule: missing")
 	check(w, "@daily", "timezone", "Berlin").want(400, "Berlin")
 	check(w, "@daily", "count", "x").want(400, "count")
-	check(w, "0 ? * * *").want(400, "") // which jobs of former releases may have
+	check(w, "0 ? * * *").want(400, "") // jobs from older releases may have it
 	check(w, "0 9 * * MON,FUN").want(400, `"at":12`)
 	if r := check(w, "0 9 * *").want(400, "4 fields"); strings.Contains(r.body, `"at"`) {
 		t.Errorf("a field too few is at a position: %s", r.body)
 	}
 }
 
-// TestACheckedScheduleIsThatOfItsJob: ~ and @every depend on more than the text.
+// ~ and @every depend on the job, not only on the text.
 func TestACheckedScheduleIsThatOfItsJob(t *testing.T) {
 	w := newWorld(t)
 	for _, schedule := range []string{"~ ~ * * *", "@every 7h"} {
@@ -57,7 +57,7 @@ func TestACheckedScheduleIsThatOfItsJob(t *testing.T) {
 	}
 }
 
-func TestADefinitionIsWhatAPersonWrites(t *testing.T) {
+func TestDefinitionOmitsDefaults(t *testing.T) {
 	w := newWorld(t, withTokens)
 	as := func(scope string) string { return "Authorization: Bearer " + secret + scope }
 	w.a.ask("POST", "/v1/jobs", job("backup", "env PASSWORD=x1y2z3 true", `"retries":3`), as("write")).want(201, "")
@@ -83,7 +83,7 @@ func schedulesOf(w *world) string {
 	return strings.Join(all, ", ")
 }
 
-func TestJobsAreMovedAndMovedBackAtOnce(t *testing.T) {
+func TestMoveAndUndo(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs:apply", "["+strings.Join([]string{due("a", "0 2 * * *", distant), due("b", "0 0 2 * * MON", distant), due("c", "@daily", distant), due("d", "@every 3h", distant)}, ",")+"]").want(200, "")
 	before := schedulesOf(w)
@@ -125,7 +125,7 @@ func TestJobsAreMovedAndMovedBackAtOnce(t *testing.T) {
 	want(before)
 }
 
-// TestJobsThatDoNotFitInALogEntryAreMoved, and a retry does not move them again.
+// Jobs that do not fit in a log entry are moved too, and a retry does not move them again.
 func TestJobsThatDoNotFitInALogEntryAreMoved(t *testing.T) {
 	w := newWorld(t)
 	asked := api.Moving{By: 5}
@@ -142,7 +142,7 @@ func TestJobsThatDoNotFitInALogEntryAreMoved(t *testing.T) {
 	}
 }
 
-// TestAMoveAcrossNowIsPointedOut: the job would run twice that day, or not at all.
+// The job would run twice that day, or not at all.
 func TestAMoveAcrossNowIsPointedOut(t *testing.T) {
 	w := newWorld(t)
 	in := func(hours time.Duration) string {

@@ -21,8 +21,8 @@ func referring(name, to string) string {
 	return strings.Replace(job(name, "hang"), `"command"`, `"env":"PASSWORD=secret://`+to+`","command"`, 1)
 }
 
-// TestASecretComesInAndNeverGoesOut: only the member that runs a job gets it, and sealed.
-func TestASecretComesInAndNeverGoesOut(t *testing.T) {
+// Only the member that runs a job gets its secret, and only sealed.
+func TestSecretsAreNeverReturned(t *testing.T) {
 	log := &witness.Log{}
 	w := raisedWorld(t, withTokens, withVault, func(o *httpapi.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) })
 	write := with("write")
@@ -68,15 +68,15 @@ func TestASecretComesInAndNeverGoesOut(t *testing.T) {
 	}
 }
 
-// TestWhoMayUseASecret follows from the scope with which a job is written.
-func TestWhoMayUseASecret(t *testing.T) {
+// Access to a secret follows from the scope with which a job is written.
+func TestSecretScopes(t *testing.T) {
 	w := raisedWorld(t, withTokens, withVault)
 	write, admin := with("write"), with("admin")
 	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, write).want(403, "needs scope admin")
 	w.a.ask("PUT", "/v1/secrets/root", `{"value":"x","admin":true}`, admin).want(200, "")
 	w.a.ask("PUT", "/v1/secrets/root", `{"value":"y"}`, write).want(403, "needs scope admin")
 	w.a.ask("DELETE", "/v1/secrets/root?force", "", write).want(403, "needs scope admin")
-	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, write).want(200, "") // whatever others are for
+	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, write).want(200, "") // regardless of other secrets
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), write).want(400, "for jobs of admins")
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), admin).want(201, "")
 	list := "[" + job("b", "true") + "," + referring("c", "root") + "]"
@@ -91,7 +91,7 @@ func TestWhoMayUseASecret(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoSecret(t *testing.T) {
+func TestInvalidSecrets(t *testing.T) {
 	w := raisedWorld(t, withVault)
 	w.a.ask("PUT", "/v1/secrets/a%20b", `{"value":"x"}`).want(400, "letters")
 	w.a.ask("PUT", "/v1/secrets/a", `{}`).want(400, "expected")
@@ -99,7 +99,7 @@ func TestWhatIsNoSecret(t *testing.T) {
 	w.a.ask("PUT", "/v1/secrets/a", `{"value":"`+strings.Repeat("x", 64<<10)+`"}`).want(200, "")
 }
 
-func TestWithoutASecretOfTheClusterThereAreNone(t *testing.T) {
+func TestSecretsNeedAClusterKey(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("PUT", "/v1/secrets/a", `{"value":"x"}`).want(400, "orrery keygen")
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 )
 
-// TestSessionsInABrowser: two clusters have the same host and port, each below a path of its own
-// of a proxy that knows nothing of them.
+// Two clusters share a host and port, each under its own path of a generic proxy.
 func TestSessionsInABrowser(t *testing.T) {
 	browser := browsertest.Start(t)
 	mux := http.NewServeMux()
@@ -45,7 +44,7 @@ func TestSessionsInABrowser(t *testing.T) {
 	if seen := browsertest.JS[string](b, "document.cookie"); seen != "" {
 		t.Errorf("a script reads the cookie: %s", seen)
 	}
-	want(ask("GET", "two/v1/session", "undefined"), "401 no token") // it has not got the cookie of its neighbour
+	want(ask("GET", "two/v1/session", "undefined"), "401 no token") // it does not get the other cluster's cookie
 	want(ask("POST", "two/v1/session", login(secret+"read")), `200 {"name":"reader"`)
 	want(ask("GET", "one/v1/session", "undefined"), `200 {"name":"runner"`)
 

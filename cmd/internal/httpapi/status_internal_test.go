@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// roll is a backend that knows members and one job.
+// roll is a backend with members and one job.
 type roll struct {
 	Backend
 	members []api.Member
@@ -40,7 +40,7 @@ func rollOf(job orrery.Job) *API {
 	}}}
 }
 
-func TestTagsThatNobodyHas(t *testing.T) {
+func TestUnmatchedTags(t *testing.T) {
 	for name, test := range map[string]struct {
 		job  orrery.Job
 		want string
@@ -48,7 +48,7 @@ func TestTagsThatNobodyHas(t *testing.T) {
 		"no tags":                      {orrery.Job{Name: "any", Executor: "shell"}, ""},
 		"they match":                   {onRack("07"), ""},
 		"nobody alive has them":        {onRack("8"), "no member has rack=8; db1 has rack=07"},
-		"only the executor is missing": {orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, ""}, // said elsewhere
+		"only the executor is missing": {orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, ""}, // reported elsewhere
 	} {
 		if got := rollOf(test.job).shortfall(test.job, orrery.ClusterConfig{}); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)

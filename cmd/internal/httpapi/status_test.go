@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// What needs a look is said in a sentence each, whoever is asked.
-func TestStatusSaysWhatIsNotWell(t *testing.T) {
+// Each problem is one sentence, on any member.
+func TestStatusListsProblems(t *testing.T) {
 	w := newWorld(t)
 	w.a.lags = map[string]uint64{"near": 10, "far": 7000, "silent": httpapi.Silent, "gone": httpapi.Silent}
 	w.a.ask("POST", "/v1/jobs", job("bad", "false")).want(201, "")
@@ -51,15 +51,15 @@ func TestStatusSaysWhatIsNotWell(t *testing.T) {
 	}
 }
 
-// A wrong clock is named by its member, and by the status, whoever leads.
-func TestWhoseClockIsWrong(t *testing.T) {
+// A skewed clock is reported by its member and in the status, whichever member leads.
+func TestSkewedClocksAreReported(t *testing.T) {
 	w := newWorld(t)
 	problems := func() string {
 		return strings.Join(as[api.Status](w.a.ask("GET", "/v1/status", "").want(200, "")).Problems, "\n")
 	}
 	for _, c := range []struct {
 		a, b time.Duration
-		want []string // of two that answer
+		want []string // of two that respond
 	}{
 		{time.Second, -2 * time.Second, nil},
 		{0, -2 * time.Hour, []string{"the clock of b is 2h0m0s behind: synchronize it", "1 of 2 clocks are wrong, so no majority confirms the time that jobs follow"}},
@@ -84,7 +84,7 @@ func TestWhoseClockIsWrong(t *testing.T) {
 	}
 }
 
-// elsewhere is a member in a cluster of a test's own making.
+// elsewhere is a backend with made-up members.
 type elsewhere struct {
 	*member
 	leader  string
@@ -94,7 +94,7 @@ type elsewhere struct {
 func (e elsewhere) Leader() string        { return e.leader }
 func (e elsewhere) Members() []api.Member { return slices.Clone(e.members) }
 
-// RoundTripper has b answer for b2, too.
+// RoundTripper lets b respond for b2, too.
 func (e elsewhere) RoundTripper(name string) http.RoundTripper {
 	return e.member.RoundTripper(strings.TrimSuffix(name, "2"))
 }
@@ -103,8 +103,7 @@ func (e elsewhere) Standing() httpapi.Standing {
 	return httpapi.Standing{Leader: e.leader, CaughtUp: true, Waits: "its secret is another one"}
 }
 
-// Ask takes jobs that never ran for those that found no member: here no time passes in which they would
-// have to find one.
+// Ask treats jobs that never ran as unplaced, since no time passes here in which they could become so.
 func (e elsewhere) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	if r.GetListJobs().GetStatus() == "unplaced" {
 		r = proto.CloneOf(r)
@@ -121,7 +120,7 @@ func (e elsewhere) get(path string) reply {
 
 func (e elsewhere) status() api.Status { return as[api.Status](e.get("/v1/status")) }
 
-// TestStatusOfMembers: the gossip takes all of them for alive, and c answers nobody.
+// Gossip considers all members alive, but c does not respond.
 func TestStatusOfMembers(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
@@ -138,7 +137,7 @@ func TestStatusOfMembers(t *testing.T) {
 		members []api.Member
 		noSpare bool
 		want    []string
-		lags    map[string]uint64 // of those that vote, as the leader knows them; nil: a does not lead
+		lags    map[string]uint64 // of the voters, as the leader knows them; nil: a is not the leader
 	}{
 		"well":                      {"a", []api.Member{a, b, server("b2")}, false, nil, nil},
 		"one of three has left":     {"a", []api.Member{a, b, left}, true, nil, nil},
@@ -162,7 +161,7 @@ func TestStatusOfMembers(t *testing.T) {
 	}
 }
 
-// answering is a member that is told this by all others.
+// answering is a backend to which all other members respond with this health.
 type answering struct {
 	elsewhere
 	status int
@@ -178,7 +177,7 @@ func (a answering) RoundTripper(string) http.RoundTripper {
 	})
 }
 
-// TestStatusOfServersThatCannotWrite names each, and counts it among those that have failed.
+// Each server that cannot write is named, and does not count towards the quorum.
 func TestStatusOfServersThatCannotWrite(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
@@ -199,7 +198,7 @@ func TestStatusOfServersThatCannotWrite(t *testing.T) {
 	}
 }
 
-// refusing is a member that takes the certificates of all others for expired.
+// refusing is a backend that finds the certificates of all other members expired.
 type refusing struct{ elsewhere }
 
 func (refusing) RoundTripper(string) http.RoundTripper {
@@ -208,7 +207,7 @@ func (refusing) RoundTripper(string) http.RoundTripper {
 	})
 }
 
-// TestStatusOfAMemberWhoseCertificateHasExpired tells that, and not that no job starts.
+// The status reports the certificate, not a missing leader.
 func TestStatusOfAMemberWhoseCertificateHasExpired(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
@@ -220,8 +219,8 @@ func TestStatusOfAMemberWhoseCertificateHasExpired(t *testing.T) {
 	}
 }
 
-// TestStatusThatTheLeaderDoesNotTell is that of the member, and a problem unless the leader knows no status.
-func TestStatusThatTheLeaderDoesNotTell(t *testing.T) {
+// The member falls back to its own status, and reports a problem unless the leader's release has no status.
+func TestStatusWhenTheLeaderDoesNotRespond(t *testing.T) {
 	w := newWorld(t)
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	for text, c := range map[string]answering{
@@ -237,7 +236,7 @@ func TestStatusThatTheLeaderDoesNotTell(t *testing.T) {
 	}
 }
 
-// TestStatusOfJobsThatFindNoMember names what is missing, however young the execution is that waits.
+// The status names what is missing, however recent the waiting execution is.
 func TestStatusOfJobsThatFindNoMember(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("render", "true", `"tags":{"gpu":"yes"}`)).want(201, "")
@@ -249,8 +248,8 @@ func TestStatusOfJobsThatFindNoMember(t *testing.T) {
 	}
 }
 
-// TestStatusNamesAFew of what there is much of, and says how many more there are.
-func TestStatusNamesAFew(t *testing.T) {
+// Long lists are truncated, with a count of the rest.
+func TestStatusTruncatesLists(t *testing.T) {
 	w := newWorld(t)
 	for i := range 7 {
 		w.a.ask("POST", "/v1/jobs", job(fmt.Sprintf("render-%02d", i), "true")).want(201, "")
@@ -275,7 +274,7 @@ func TestStatusNamesAFew(t *testing.T) {
 	}
 }
 
-// TestStatusKnowsWhyAJobFailed though newer executions of it are open.
+// The reason is found even if newer executions are open.
 func TestStatusKnowsWhyAJobFailed(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("r", "false")).want(201, "")

@@ -15,7 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// testsInto has members report their test runs, each of which writes one character in two parts and fails.
+// testsInto makes members report their test runs, each of which writes one character in two parts and fails.
 func testsInto(runs chan<- *orrerypb.RunAttempt) func(*httpapi.Options) {
 	return func(o *httpapi.Options) {
 		o.TestRun = func(_ context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error) (orrery.Result, error) {
@@ -47,7 +47,7 @@ func TestATestRunChangesNothing(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeTested(t *testing.T) {
+func TestInvalidTestRuns(t *testing.T) {
 	runs := make(chan *orrerypb.RunAttempt, 8)
 	w := newWorld(t, testsInto(runs))
 	w.a.ask("POST", "/v1/jobs:test", due("x", "61 * * * *")).want(400, "61")

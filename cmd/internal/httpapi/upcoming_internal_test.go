@@ -16,8 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// TestUpcomingIsCountedAsOneWouldByHand: each due time by itself, without any bound on the work.
-func TestUpcomingIsCountedAsOneWouldByHand(t *testing.T) {
+// Compares with a naive count of each due time.
+func TestUpcomingMatchesNaiveCount(t *testing.T) {
 	schedules := []string{"* * * * *", "*/5 * * * *", "*/7 * * * *", "3 * * * *", "59 * * * *", "0 * * * *", "30 1 * * *", "*/20 * 1 * * *", "@every 90s", "@every 11m"}
 	rapid.Check(t, func(t *rapid.T) {
 		begin := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -97,8 +97,8 @@ func byHand(p period, all []jobGroup) api.Upcoming {
 	return u
 }
 
-// TestDeletedJobsAreForgotten once they are the most of what a calendar knows.
-func TestDeletedJobsAreForgotten(t *testing.T) {
+// Deleted jobs are evicted once they are the majority of the cache.
+func TestCalendarEvictsDeletedJobs(t *testing.T) {
 	for deleted, left := range map[int]int{1000: 1001, 1001: 1} {
 		k := newCalendar()
 		for uid := range uint64(deleted + 1) {
@@ -114,8 +114,8 @@ func TestDeletedJobsAreForgotten(t *testing.T) {
 	}
 }
 
-// TestSchedulesThatAreAlikeAreCountedOnce: those that count from different times are if they meet.
-func TestSchedulesThatAreAlikeAreCountedOnce(t *testing.T) {
+// Schedules with different anchors are grouped if their due times coincide.
+func TestEqualSchedulesAreCountedOnce(t *testing.T) {
 	at := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 	for schedule, want := range map[string]int{"@every 10m": 2, "@every 10m; 3 5 * * *": 3, "3 5 * * *": 1, "@manually": 0} {
 		k := newCalendar()

@@ -22,7 +22,7 @@ func upcoming(w *world, query string) api.Upcoming {
 	return as[api.Upcoming](w.a.ask("GET", "/v1/upcoming?"+query, "").want(200, ""))
 }
 
-// TestUpcoming counts a night in which clocks are turned: at 01:00 in UTC it is 03:00 in Berlin.
+// The night has a DST transition: 01:00 UTC is 03:00 in Berlin.
 func TestUpcoming(t *testing.T) {
 	w := newWorld(t)
 	for _, body := range []string{
@@ -58,7 +58,7 @@ func TestUpcoming(t *testing.T) {
 			{From: at("00:41"), To: at("00:50")}, {From: at("00:51"), To: at("01:00")},
 		},
 	}
-	for range 2 { // counted, and remembered
+	for range 2 { // computed, then cached
 		if diff := cmp.Diff(want, upcoming(w, night)); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
@@ -86,7 +86,7 @@ func TestUpcoming(t *testing.T) {
 	}
 }
 
-// TestUpcomingOfManyJobs, which are read together: a job that is not due then is among them.
+// Many jobs are read in one list, including one that is not due in the period.
 func TestUpcomingOfManyJobs(t *testing.T) {
 	w := newWorld(t)
 	var jobs []string
@@ -115,7 +115,7 @@ func TestUpcomingRefuses(t *testing.T) {
 	}
 }
 
-// mixed are jobs as clusters have them: most run some times a day, each at its own minute, some often.
+// mixed is a typical set of jobs: most run a few times a day, each at a different minute, and some run often.
 func mixed(b *testing.B, n int) *world {
 	w := newWorld(b)
 	chance := rand.New(rand.NewPCG(1, 2))

@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// TestWhyIsOfTheJobAsItWas: who mends a job at night asks in the morning what was wrong with it.
-func TestWhyIsOfTheJobAsItWas(t *testing.T) {
+// A job that was fixed after it failed is explained by the version that ran.
+func TestWhyUsesTheVersionThatRan(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	w.a.ask("POST", "/v1/jobs", job("a", "false"), with("write")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a/run?wait=30s", "", with("write")).want(200, "")
@@ -27,8 +27,8 @@ func TestWhyIsOfTheJobAsItWas(t *testing.T) {
 	}
 }
 
-// TestWhyShowsWhatAFailureWroteLast, and no more of it than fits on a screen.
-func TestWhyShowsWhatAFailureWroteLast(t *testing.T) {
+// The explanation ends with the last few lines of output.
+func TestWhyShowsTheEndOfTheOutput(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	for command, want := range map[string]string{
 		"fail 1\n2\n3\n4\n5\nsh: nosuchprogram: not found\n": "2\n3\n4\n5\nsh: nosuchprogram: not found",
@@ -43,8 +43,8 @@ func TestWhyShowsWhatAFailureWroteLast(t *testing.T) {
 	}
 }
 
-// TestWhyADueTimeCameToNothing: who asks has no execution at hand, for there may be none.
-func TestWhyADueTimeCameToNothing(t *testing.T) {
+// The user asks by time, since there may be no execution.
+func TestWhyADueTimeDidNotRun(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	why := func(query string, status int) api.Why {
 		t.Helper()
@@ -65,8 +65,8 @@ func TestWhyADueTimeCameToNothing(t *testing.T) {
 	}
 }
 
-// TestWhyAJobFailedThatWasNeverDue: somebody had it run.
-func TestWhyAJobFailedThatWasNeverDue(t *testing.T) {
+// The job was run manually.
+func TestWhyOfAManualRun(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	why := func() api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why", "", with("read")).want(200, ""))
@@ -83,8 +83,8 @@ func TestWhyAJobFailedThatWasNeverDue(t *testing.T) {
 	}
 }
 
-// TestWhyKnowsOfAPause: that nothing ran by the schedule is nobody's failure then.
-func TestWhyKnowsOfAPause(t *testing.T) {
+// A due time that was missed during a pause is attributed to the pause.
+func TestWhyMentionsAPause(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	w.a.ask("PUT", "/v1/cluster/config", `{"misfire_after":"1ms"}`, with("admin")).want(200, "")
 	w.a.ask("POST", "/v1/schedule/pause", "", with("admin")).want(200, "")
@@ -105,7 +105,7 @@ func TestWhyKnowsOfAPause(t *testing.T) {
 	}
 }
 
-// TestWhyKnowsWhoCancelled an execution, where people have names.
+// With tokens, the explanation names the user who cancelled.
 func TestWhyKnowsWhoCancelled(t *testing.T) {
 	for name, options := range map[string][]func(*httpapi.Options){"writer": {withTokens}, "": nil} {
 		w := raisedWorld(t, options...)
@@ -119,8 +119,8 @@ func TestWhyKnowsWhoCancelled(t *testing.T) {
 	}
 }
 
-// TestWhyAJobRunsNoMore: its latest run went well, and that is no answer.
-func TestWhyAJobRunsNoMore(t *testing.T) {
+// The latest run succeeded, which does not explain why there are no more.
+func TestWhyAJobNoLongerRuns(t *testing.T) {
 	w := raisedWorld(t)
 	why := func() api.Why { return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why", "").want(200, "")) }
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`)).want(201, "")

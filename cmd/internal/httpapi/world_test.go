@@ -31,12 +31,11 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// patience is longer than anything here takes on a machine that is busy with other things.
+// patience is longer than anything here takes, even on a loaded machine.
 const patience = 2 * time.Minute
 
-// world is a cluster of one server, "a", with all its actors, and of an agent, "b", that
-// has a state of nobody and asks a. Jobs run as their commands say: true, false, say TEXT,
-// hang.
+// world is a cluster of one server, "a", with all its actors, and an agent, "b", that has no state and asks a. Jobs
+// behave according to their commands: true, false, say TEXT, hang.
 type world struct {
 	t    testing.TB
 	host *host.Host
@@ -51,7 +50,7 @@ type world struct {
 	a, b *member
 }
 
-// member is one member as its API sees it.
+// member is the backend of one member.
 type member struct {
 	*world
 	name   string
@@ -61,23 +60,23 @@ type member struct {
 	outer  *httptest.Server
 	ready  error
 	lags   map[string]uint64
-	clock  time.Duration // how far it is ahead
+	clock  time.Duration // clock offset
 
-	// behind says that the state of the member holds no job yet.
+	// behind means that the member's state has no job yet.
 	behind bool
 
-	// between, if there is one, is called once: when the member has the answer to a write
-	// and has not passed it on. What it returns is what reads end in from then on.
+	// between, if set, is called once, after the member gets the response to a write and before it returns it. Later
+	// reads fail with its result.
 	between func() error
 
-	// before, if there is one, is called once: when the member is about to pass on a write.
+	// before, if set, is called once, just before the member sends a write.
 	before func()
 	deaf   error
 
-	// former is how many requests are yet to meet a server of a release that knows only the old ones.
+	// former is the number of further requests that reach a server of an older release.
 	former int
 
-	// terse says that the leader is of a release that answers a write without the job.
+	// terse means that the leader's release responds to a write without the job.
 	terse bool
 }
 
@@ -85,7 +84,7 @@ func newWorld(t testing.TB, options ...func(*httpapi.Options)) *world {
 	return newWorldOf(t, store.Version, options...)
 }
 
-// newWorldOf is a world whose state is raised to a version and no further.
+// newWorldOf returns a world whose state stays at the given version.
 func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options)) *world {
 	state, err := store.Open()
 	if err != nil {
@@ -94,7 +93,7 @@ func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options))
 	return newWorldOn(t, state, version, options...)
 }
 
-// newWorldOn goes on with a state, which is its own from then on.
+// newWorldOn returns a world that takes over a state.
 func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
 	w := &world{t: t, index: state.Index(), seen: observe.New(slog.New(slog.DiscardHandler)), running: map[orrery.Fence]*orrerypb.RunAttempt{}}
 	w.seen.Serve(observe.Server{StartIndex: func() (uint64, bool) { return 0, true }, Jobs: func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false }})
@@ -123,7 +122,7 @@ func newWorldOn(t testing.TB, state *store.State, version uint32, options ...fun
 	return w
 }
 
-// raise raises the state at once. The leader would have done so within a second.
+// raise raises the state's version immediately, as the leader would within a second.
 func (w *world) raise(version uint32) {
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{
 		{AtNs: 1, Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: version}}},
@@ -154,7 +153,7 @@ func (w *world) member(name string, server bool, options []func(*httpapi.Options
 	return m
 }
 
-// The log: what is proposed is committed at once.
+// The log commits each proposal immediately.
 
 func (w *world) Propose(_, term uint64, entry []byte) {
 	w.mu.Lock()
@@ -258,7 +257,7 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 	}
 	if m.former > 0 && (r.GetFindJobs() != nil || r.GetListRuns() != nil || r.GetCount() != nil || r.GetChain() != nil) {
 		m.former--
-		r = &orrerypb.Request{} // what it does not know it does not see
+		r = &orrerypb.Request{} // an older release ignores unknown fields
 	}
 	if before := m.before; before != nil && !read && !actors.IsLocalRead(r) {
 		m.before = nil
@@ -377,7 +376,7 @@ func (m *member) PlanRestore(_ context.Context, r io.Reader) (store.Restoration,
 	return store.Restoration{Missed: []store.Missed{{Job: string(text), Open: 1, Runs: 1}}}, err
 }
 
-// reply is an answer as a test looks at it.
+// reply is a recorded response.
 type reply struct {
 	t      testing.TB
 	status int
@@ -385,8 +384,7 @@ type reply struct {
 	body   string
 }
 
-// ask sends a request; headers are "Name: value". A JSON answer is held against the
-// OpenAPI document.
+// ask sends a request; headers are "Name: value". It validates a JSON response against the OpenAPI document.
 func (m *member) ask(method, path, body string, headers ...string) reply {
 	m.t.Helper()
 	r, err := http.NewRequest(method, m.outer.URL+path, strings.NewReader(body))
@@ -418,7 +416,7 @@ func (m *member) send(r *http.Request) reply {
 	return answer
 }
 
-// want fails the test unless the answer has the status, and its text the part.
+// want fails the test unless the response has the status and contains part.
 func (r reply) want(status int, part string) reply {
 	r.t.Helper()
 	if r.status != status || !strings.Contains(r.body, part) {
@@ -435,12 +433,12 @@ func as[T any](r reply) (v T) {
 	return v
 }
 
-// job is the definition of a job that runs a command when asked to.
+// job returns the definition of a manual job that runs a command.
 func job(name, command string, more ...string) string {
 	return fmt.Sprintf(`{"name":%q,"schedule":"@manually","executor":"shell","executor_config":{"command":%q}%s}`, name, command, strings.Join(append([]string{""}, more...), ","))
 }
 
-// eventually waits for what holds in the end.
+// eventually waits until a condition holds.
 func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
@@ -450,7 +448,7 @@ func eventually(t testing.TB, what string, holds func() bool) {
 	}
 }
 
-// holdAgainstDocument validates an answer by the schema that the document has for it.
+// holdAgainstDocument validates a response against its schema in the document.
 func (m *member) holdAgainstDocument(method, path string, r reply) {
 	m.t.Helper()
 	doc := httpapi.Document()
@@ -472,7 +470,7 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 			described = op.Responses["default"]
 		}
 		media := described.Content[strings.Split(kind, ";")[0]]
-		if media == nil { // a 404 or a 503 in JSON: Dkron's shape of the answer
+		if media == nil { // a 404 or 503 with a JSON body, as in Dkron
 			media = op.Responses["200"].Content["application/json"]
 		}
 		var v any
@@ -490,7 +488,7 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 	m.t.Errorf("%s %s is not in the document", method, path)
 }
 
-// matches reports whether a path is one of a template; a fixed one is more than a variable.
+// matches reports whether a path matches a template; a literal segment beats a variable.
 func matches(template, path string) bool {
 	t, p := strings.Split(template, "/"), strings.Split(strings.TrimSuffix(path, "/"), "/")
 	if len(t) != len(p) {

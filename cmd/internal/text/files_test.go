@@ -17,7 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/trust"
 )
 
-// tree makes files below a fresh folder, and links whose names are before a >.
+// tree creates files in a temporary folder; "name>target" is a link.
 func tree(t *testing.T, files []string, links map[string]string) string {
 	t.Helper()
 	root := t.TempDir()
@@ -43,7 +43,7 @@ func TestFilesOfAFolder(t *testing.T) {
 	alone := tree(t, []string{"file"}, nil)
 	root := tree(t, []string{
 		"a.yml", "B.YML", "c.Yaml", "d.json", "e.yml.txt", "sub/f.yml", "sub.yml", ".g.yml", // read
-		"readme.md", "notes.txt", "a.yml.bak", "a.yml~", "._a.yml", ".#a.yml", ".git/config.yml", "yml", // not
+		"readme.md", "notes.txt", "a.yml.bak", "a.yml~", "._a.yml", ".#a.yml", ".git/config.yml", "yml", // skipped
 	}, map[string]string{"z.yml": filepath.Join(alone, "file"), "x": other, "y.yml": filepath.Join(other, "linked.yml"), "loop": ".", "sub/up": "..", "gone": "nowhere"})
 	got, err := text.Files(root, ".yml", ".yaml", ".json")
 	if err != nil {
@@ -71,7 +71,7 @@ func TestFilesThatCannotBeListed(t *testing.T) {
 	}
 }
 
-func TestCertificatesAsPeopleSaveThem(t *testing.T) {
+func TestCertificateEncodings(t *testing.T) {
 	dir := t.TempDir()
 	cert, _, err := trust.WriteCA(dir, time.Hour)
 	if err != nil {

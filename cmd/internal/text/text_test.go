@@ -29,7 +29,7 @@ func inUTF16(s string, order binary.AppendByteOrder) string {
 	return string(data)
 }
 
-func TestTextAsPeopleSaveIt(t *testing.T) {
+func TestEncodings(t *testing.T) {
 	const want = "name: Ünï 🚀\nx: 1\n"
 	const windows = "name: Ünï 🚀\r\nx: 1\r\n"
 	for name, data := range map[string]string{
@@ -64,7 +64,7 @@ func TestTextAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoTextIsRefusedWithItsPosition(t *testing.T) {
+func TestInvalidTextHasAPosition(t *testing.T) {
 	for name, c := range map[string]struct{ data, err string }{
 		"Latin-1":                {"a: b\r\nname: Ü, M\xfcller", `line 2, column 11: byte 0xfc is not UTF-8 ('ü' in Latin-1): save the text as UTF-8`},
 		"old Macs and Latin-1":   {"a\rb\xfc", `line 2, column 2: byte 0xfc is not UTF-8 ('ü' in Latin-1): save the text as UTF-8`},
@@ -128,7 +128,7 @@ func TestFilesAreNamedInErrors(t *testing.T) {
 	}
 }
 
-// Environment files are read by shells, by containers, which keep the quotes, and are written by Windows.
+// Environment files are read by shells and by containers, which keep the quotes, and may be written on Windows.
 func TestValuesOfEnvironmentFiles(t *testing.T) {
 	for value, want := range map[string]string{
 		`a b`: "a b", " a\r": "a", `"a b"`: "a b", `'a'`: "a", `""`: "", ` "a" `: "a",
@@ -151,8 +151,8 @@ func TestPositionsInFiles(t *testing.T) {
 	}
 }
 
-// TestDecodingIsDoneOnce: what was decoded stays as it is, and the input is not touched.
-func TestDecodingIsDoneOnce(t *testing.T) {
+// Decode is idempotent and does not modify its input.
+func TestDecodeIsIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := []byte(rapid.OneOf(rapid.StringOf(rapid.SampledFrom([]rune("a\r\n\ufeff\x1aÜ"))), rapid.String()).Draw(t, "text"))
 		before := bytes.Clone(data)

@@ -29,7 +29,7 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 		system  bool
 		owner   string
 		want    api.Job
-		decides string // a part of what is left to decide; "": nothing
+		decides string // part of the note; "": none
 	}{
 		"of a user": {
 			text: "PATH=/opt/bin:/bin\n# Once a night.\n0 3 * * * backup",
@@ -75,7 +75,7 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeAJobIsNamed(t *testing.T) {
+func TestInvalidLinesAreReported(t *testing.T) {
 	jobs, told := jobsOf(t, "0 0 30 2 * never\n61 * * * * late\n* * * * * fine", false, Source{})
 	if len(jobs) != 1 || jobs[0].Name != "fine" {
 		t.Errorf("jobs: %v", jobs)
@@ -106,7 +106,7 @@ func TestNamesAreDistinctAndStay(t *testing.T) {
 	}
 }
 
-func TestLeavesBehind(t *testing.T) {
+func TestDaemonizes(t *testing.T) {
 	for command, want := range map[string]bool{
 		"server &": true, "pgrep x || x &": true, "nohup server": true, "a & b": true, `grep '\' x & b`: true,
 		"a && b": false, "a 2>&1 | b": false, "a &>/dev/null": false, `echo "a & b"`: false, "a; b": false, "": false,
@@ -133,8 +133,8 @@ func TestBeginsWithTest(t *testing.T) {
 	}
 }
 
-// What may differ from cron, or from what its author expects, is noted and costs no job.
-func TestWhatMayDifferIsNoted(t *testing.T) {
+// Differences from cron, or from what the author expects, get a note; the job is still created.
+func TestDifferencesFromCronAreNoted(t *testing.T) {
 	for text, want := range map[string]string{
 		"MAILTO=ops # team\n@daily x":     `x: gets no owner_email: MAILTO "ops # team": expected`,
 		"TZ=Asia/Tokyo\n@daily x":         "x: TZ=Asia/Tokyo is only a variable of the command",

@@ -46,7 +46,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestParseOfASystem(t *testing.T) {
+func TestParseSystemCrontab(t *testing.T) {
 	entries, problems := Parse("17 *\t* * *\troot    cd / && run-parts --report /etc/cron.hourly\n@weekly www-data\n0 3 * * root x\n", true)
 	if want := []Entry{{Line: 1, Schedule: "17 * * * *", User: "root", Command: "cd / && run-parts --report /etc/cron.hourly"}}; !cmp.Equal(entries, want) {
 		t.Errorf("%v", cmp.Diff(want, entries))
@@ -57,8 +57,8 @@ func TestParseOfASystem(t *testing.T) {
 	}
 }
 
-// What systems write into each new crontab describes none of its jobs.
-func TestWhatExplainsCrontabs(t *testing.T) {
+// The boilerplate of a new crontab is not a job's description.
+func TestBoilerplateIsIgnored(t *testing.T) {
 	for _, text := range []string{
 		"# For more information see the manual pages of crontab(5) and cron(8)\n# \n# m h  dom mon dow   command\n0 3 * * * backup\n",
 		"# Example of job definition:\n# .---------------- minute (0 - 59)\n# |  .------------- hour (0 - 23)\n" +
@@ -72,8 +72,8 @@ func TestWhatExplainsCrontabs(t *testing.T) {
 	}
 }
 
-// OpenBSD has flags before the command, and a comment may look like a line with a job at first.
-func TestWhatStandsAroundJobs(t *testing.T) {
+// OpenBSD has flags before the command, and a comment may start like a job.
+func TestFlagsAndComments(t *testing.T) {
 	entries, problems := Parse("# See a.b for c d e.\n# At 12:30 it is d e f.\n# ----\n@daily -n -q -s run -n\n0 0 * * * tail\\\n", false)
 	want := []Entry{
 		{Line: 4, Schedule: "@daily", Command: "run -n", Comment: "See a.b for c d e. At 12:30 it is d e f."},
@@ -84,7 +84,7 @@ func TestWhatStandsAroundJobs(t *testing.T) {
 	}
 }
 
-// What a line sets is no job, and a command may set something itself.
+// A variable is not a job, but a command may contain an assignment.
 func TestVariable(t *testing.T) {
 	for line, want := range map[string]Variable{
 		`A=b`:              {"A", "b"},

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// seen is a value as a reader sees it.
+// seen is a value in comparable form.
 type seen struct {
 	Kind   Kind
 	At     string
@@ -29,7 +29,7 @@ func see(v *Value) seen {
 	return s
 }
 
-// TestJSONIsYAML: who reads it as either finds the same at the same places.
+// Both parsers find the same values at the same positions.
 func TestJSONIsYAML(t *testing.T) {
 	var values func(depth int) *rapid.Generator[any]
 	values = func(depth int) *rapid.Generator[any] {

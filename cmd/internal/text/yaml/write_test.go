@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// nasty are texts that readers like to take for something else.
+// nasty are strings that parsers tend to misread.
 var nasty = rapid.OneOf(
 	rapid.SampledFrom([]string{
 		"", " ", "~", "null", "Null", "true", "No", "on", "y", "07", "1.10", "1e3", "0x1F", "1_000", "12:30:00", "2026-10-25", "+491701234567", ".inf", "=", "<<", "-", "---", "...", "?", ":",
@@ -24,8 +24,8 @@ var nasty = rapid.OneOf(
 	rapid.String(),
 )
 
-// TestTextsSurviveTheirWriting, as values, as names and in lists.
-func TestTextsSurviveTheirWriting(t *testing.T) {
+// Strings survive the round trip as values, as names and in lists.
+func TestStringRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type all struct {
 			Text  string                `json:"text"`
@@ -44,7 +44,7 @@ func TestTextsSurviveTheirWriting(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var same all // a byte that is no text is lost in JSON already
+		var same all // JSON already replaces invalid UTF-8
 		if err := json.Unmarshal(inJSON, &same); err != nil {
 			t.Fatal(err)
 		}
@@ -72,16 +72,16 @@ func TestTextsSurviveTheirWriting(t *testing.T) {
 	})
 }
 
-// TestMarksOfDirectionAreSeen, as they make a command look like another one.
-func TestMarksOfDirectionAreSeen(t *testing.T) {
+// Bidirectional controls can disguise a command.
+func TestBidiControlsAreEscaped(t *testing.T) {
 	got, err := yaml.Marshal(map[string]string{"command": "true\n#\u202e never\u2069: x", "k\u2066": "é"})
 	if want := "command: \"true\\n#\\u202E never\\u2069: x\"\n\"k\\u2066\": é\n"; err != nil || string(got) != want {
 		t.Errorf("%v\ngot  %s\nwant %s", err, got, want)
 	}
 }
 
-// TestOtherReadersTakeTextsForTexts: one of YAML 1.1, for which on is true and 07 is 7.
-func TestOtherReadersTakeTextsForTexts(t *testing.T) {
+// A YAML 1.1 parser would read on as true and 07 as 7.
+func TestOtherParsersReadStrings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := strings.ToValidUTF8(nasty.Draw(t, "text"), "\ufffd")
 		written, err := yaml.Marshal(map[string]string{"text": want})
@@ -95,7 +95,7 @@ func TestOtherReadersTakeTextsForTexts(t *testing.T) {
 	})
 }
 
-func TestYAMLForPeople(t *testing.T) {
+func TestMarshalIsReadable(t *testing.T) {
 	type job struct {
 		Name     string            `json:"name"`
 		Schedule string            `json:"schedule"`

@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// shown writes values in one line: texts that were quoted in quotes, all else as it stands.
+// shown formats values on one line, with quotes around strings that were quoted.
 func shown(v *yaml.Value) string {
 	var parts []string
 	switch v.Kind {
@@ -52,7 +52,7 @@ func parse(t *testing.T, name, data string) (string, error) {
 	return strings.Join(parts, " "), text.In(name, err)
 }
 
-func TestWhatPeopleWriteIsRead(t *testing.T) {
+func TestParse(t *testing.T) {
 	for name, c := range map[string]struct{ data, want string }{
 		"nothing between two":            {"a: 1\n---\n# none\n---\n---\nb: 2\n...\n---\n~\n", "{a: 1} {b: 2}"},
 		"nothing at all":                 {"# none\n", ""},
@@ -79,7 +79,7 @@ func TestWhatPeopleWriteIsRead(t *testing.T) {
 	}
 }
 
-func TestErrorsNameThePositionAndTheCure(t *testing.T) {
+func TestErrorsHavePositionAndAdvice(t *testing.T) {
 	for name, c := range map[string]struct{ data, err string }{
 		"an alias that is a schedule":     {"# a\r\n# b\r\nname: x\r\nschedule: */5 * * * *\r\n", `a.yml:4:11: a text that begins with * must be quoted as a whole: "*/5 * * * *"`},
 		"short, too":                      {"- */5\n", `a.yml:1:3: a text that begins with * must be quoted as a whole: "*/5"`},
@@ -135,8 +135,8 @@ func TestErrorsNameThePositionAndTheCure(t *testing.T) {
 	}
 }
 
-// TestCharactersThatNobodySees are refused, and those beside them are not.
-func TestCharactersThatNobodySees(t *testing.T) {
+// Invisible characters are rejected, and their neighbors in Unicode are not.
+func TestInvisibleCharacters(t *testing.T) {
 	for text, want := range map[string]bool{"\x00\x08\x0b\x1f\x7f\u0080\u009f\u2028\u2029\ufffe\uffff": false, "\t ~\u00a0\u2027\u202a\ufffd\U00010000": true} {
 		for _, r := range text {
 			if _, err := yaml.Parse([]byte("a: b" + string(r) + "c")); (err == nil) != want {
@@ -146,8 +146,8 @@ func TestCharactersThatNobodySees(t *testing.T) {
 	}
 }
 
-// TestAFewLinesDoNotBecomeBillions of values.
-func TestAFewLinesDoNotBecomeBillions(t *testing.T) {
+// The billion laughs attack fails.
+func TestAliasExpansionIsBounded(t *testing.T) {
 	lists, maps := "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n", "a0: &a0 {x: 1}\n"
 	for i := range 30 {
 		lists += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d, *a%[2]d, *a%[2]d]\n", i+1, i)
@@ -214,7 +214,7 @@ func decode(t *testing.T, data string) (r record, err error) {
 	return r, text.In("a.yml", all[0].Decode(&r))
 }
 
-func TestWhatIsWrittenIsWhatArrives(t *testing.T) {
+func TestDecodeKeepsSpelling(t *testing.T) {
 	for data, want := range map[string]record{
 		"name: 2026.10":                  {Name: "2026.10"},
 		"{Name: 07, owner: on, x-y: {}}": {Name: "07", Owner: "on"},
@@ -241,7 +241,7 @@ func TestWhatIsWrittenIsWhatArrives(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeMeantIsRefused(t *testing.T) {
+func TestDecodeErrors(t *testing.T) {
 	for data, want := range map[string]string{
 		"name: a\nnmae: b":                `a.yml:2:1: unknown field "nmae": did you mean name?`,
 		"below: {tagz: {}}":               `a.yml:1:9: unknown field "tagz": did you mean tags?`,
@@ -275,8 +275,8 @@ func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 	}
 }
 
-// TestAllThatIsWrongIsToldAtOnce, up to a bound, and the rest is read.
-func TestAllThatIsWrongIsToldAtOnce(t *testing.T) {
+// All errors are reported, up to a limit, and the rest is decoded.
+func TestDecodeAll(t *testing.T) {
 	const most = 100
 	for times, want := range map[int][2]int{1: {2, 1}, most: {most, most}} {
 		data := "name: a\ncount: x\nlist: [[], b" + strings.Repeat(", []", times-1) + "]\n"
@@ -303,8 +303,8 @@ func TestAllThatIsWrongIsToldAtOnce(t *testing.T) {
 	}
 }
 
-// TestATextWithinAnother: only what is on its first line moves to the right.
-func TestATextWithinAnother(t *testing.T) {
+// Only positions on the first line shift to the right.
+func TestParseJSONAt(t *testing.T) {
 	list, err := yaml.ParseJSONAt([]byte("[1,\n 2]"), text.Position{Line: 5, Column: 10})
 	if err != nil {
 		t.Fatal(err)
@@ -318,7 +318,7 @@ func TestATextWithinAnother(t *testing.T) {
 	}
 }
 
-// FuzzParse: whatever is written is read, or refused at a position.
+// Any input is either parsed, or rejected with a position.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a: &a {b: *a}", "<<: [{a: 1}]", "? [a]\n: b", "- - -\n---\n<<: {}", "{\"a\": [1, \"\\ud800\"]}", "%YAML 1\n---\n", "a: |2-\n   b\n", "\"\\x", "*a: b", "a: !b", "[", "{a: \"b\" c}", "- @", "'", "a: >\n\tb"} {
 		f.Add(seed)
