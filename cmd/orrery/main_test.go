@@ -241,7 +241,7 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	mux.HandleFunc("GET /v1/jobs/{job}/why", func(w http.ResponseWriter, r *http.Request) {
 		why := api.Why{JobName: r.PathValue("job"), Due: noon, Text: "It did not run because the job is disabled.", Rule: "disabled: true"}
 		if r.FormValue("due") != "" {
-			why = api.Why{Execution: "12", JobName: r.PathValue("job"), Due: noon, State: "skipped", Text: "It was skipped because execution 11 of the job was still open.", Rule: "overlap: skip"}
+			why = api.Why{Execution: "12", JobName: r.PathValue("job"), Due: noon, State: "skipped", Text: "It was skipped because execution 11 of the job had not ended.", Rule: "overlap: skip"}
 		}
 		_ = json.NewEncoder(w).Encode(why)
 	})
@@ -337,7 +337,7 @@ func writeStatus(w http.ResponseWriter, r *http.Request) {
 		s.Well, s.Problems, s.Failed = false, []string{"member two does not answer", "job backup failed 5m ago: exit code 3"}, []string{"two"}
 		s.FailedJobs = []api.FailedJob{{Job: "backup"}}
 	case "Bearer crashed":
-		s.Well, s.NoSpare, s.Problems, s.Failed = false, true, []string{"server one was the leader and does not answer: no job starts until there is a leader again"}, []string{"one"}
+		s.Well, s.NoSpare, s.Problems, s.Failed = false, true, []string{"server one was the leader and does not answer: no job starts until a new leader is elected"}, []string{"one"}
 	case "Bearer headless":
 		s = api.Status{Member: "one", Since: s.Since, Problems: []string{"one knows no leader: missing: two, three"}, Members: 1, Servers: 1}
 	}

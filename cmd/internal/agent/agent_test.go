@@ -326,7 +326,7 @@ func TestUndoDrainOfLeavingMember(t *testing.T) {
 	r.until("process", func() bool { return exists(started) })
 	r.must("POST", "/v1/leave", nil)
 	r.until("advice", func() bool {
-		return strings.Contains(r.must("GET", "/v1/status", nil), "server n1 leaves the cluster when its jobs have ended: to keep it, run orrery member join there")
+		return strings.Contains(r.must("GET", "/v1/status", nil), "server n1 will leave the cluster when its jobs have ended: to keep it, run orrery member join on it")
 	})
 	if code, text := r.ask("DELETE", "/v1/members/n1/drain", nil); code != http.StatusConflict || !strings.Contains(text, "orrery member join") {
 		t.Errorf("the end of a drain: %d %s", code, text)

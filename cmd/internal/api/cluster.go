@@ -121,7 +121,7 @@ func FromConfig(w orrery.ClusterConfig) ClusterConfig {
 		Zone: w.Zone, LostAfter: Duration(w.LostAfter), HeartbeatEvery: Duration(w.HeartbeatEvery), MisfireAfter: Duration(w.MisfireAfter),
 		MaxClockSkew: Duration(w.MaxClockSkew), HistoryMaxBytes: w.HistoryMaxBytes, HistoryMaxAge: Duration(w.HistoryMaxAge),
 		RequestsKept: w.RequestsKept, RequestsMaxAge: Duration(w.RequestsMaxAge), DkronPlacement: w.DkronPlacement, Compat: enumName(w.Compat),
-		NotifyBefore: w.Notify.Before, NotifyAfter: enumName(w.Notify.After), NotifyWhen: w.Notify.When.Words(),
+		NotifyBefore: w.Notify.Before, NotifyAfter: enumName(w.Notify.After), NotifyWhen: w.Notify.When.Names(),
 	}
 }
 

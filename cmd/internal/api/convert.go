@@ -359,7 +359,7 @@ func fromRetry(w orrery.Retry) *Retry {
 
 func fromNotify(w orrery.Notify) *Notify {
 	n := &Notify{
-		On: enumName(w.On), When: w.When.Words(), SlowAfter: Duration(w.SlowAfter), Before: fromWebhook(w.Before), After: fromWebhook(w.After),
+		On: enumName(w.On), When: w.When.Names(), SlowAfter: Duration(w.SlowAfter), Before: fromWebhook(w.Before), After: fromWebhook(w.After),
 	}
 	if n.On == "" && n.When == nil && n.SlowAfter == 0 && n.Before == nil && n.After == nil {
 		return nil
@@ -377,10 +377,10 @@ func fromWebhook(w orrery.Webhook) *Webhook {
 // Warnings returns the warnings of w, the result of [Job.ToDomain], and reports fields of j that have no effect.
 func (j *Job) Warnings(w orrery.Job, cfg orrery.ClusterConfig, now time.Time) (all []string) {
 	if j.ParentJob != "" && j.Schedule != "" {
-		all = append(all, fmt.Sprintf("schedule: ignored, as parent_job says when the job runs; with needs: [{job: %s}] in its place, it runs at its due times, and also after that job", j.ParentJob))
+		all = append(all, fmt.Sprintf("schedule: ignored because parent_job is set; to run both on the schedule and after that job, replace parent_job with needs: [{job: %s}]", j.ParentJob))
 	}
 	if j.Command != "" && w.ExecutorConfig["command"] != j.Command {
-		all = append(all, "command: ignored, as the executor is "+w.Executor)
+		all = append(all, "command: ignored because the executor is "+w.Executor)
 	}
 	return append(all, w.Warnings(cfg, now)...)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Execution is one slot of an execution, in Dkron's format: the part that runs on one member. All slots of
@@ -193,14 +192,14 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonDisabled:      "its job was disabled",
 	orrery.ReasonEarly:         "its job had not reached its starts_at",
 	orrery.ReasonDeleted:       "its job was deleted",
-	orrery.ReasonCutOff:        "%s lost contact with the leader and ended it",
-	orrery.ReasonSilent:        "%s was silent for too long",
-	orrery.ReasonRestarted:     "%s or its supervisor restarted and no longer knows it",
+	orrery.ReasonCutOff:        "%s lost contact with the leader and killed it",
+	orrery.ReasonSilent:        "%s was unreachable for too long",
+	orrery.ReasonRestarted:     "%s or its supervisor restarted and lost track of it",
 	orrery.ReasonRefused:       "%s refused to start it",
 	orrery.ReasonShutdown:      "%s was stopped",
 	orrery.ReasonStartFailed:   "its process could not be started",
-	store.ReasonOver:           "its job was over",
-	store.ReasonRestored:       "an earlier snapshot was restored, and it may have run since that was taken",
+	orrery.ReasonOver:          "its job had expired or completed",
+	orrery.ReasonRestored:      "an earlier snapshot was restored, and it may have run since that snapshot was taken",
 }
 
 // DescribeReason returns a reason as a clause about an execution, such as "a user cancelled it". member is ""

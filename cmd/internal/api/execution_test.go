@@ -77,7 +77,7 @@ func TestParseExecutionID(t *testing.T) {
 func TestLostAttemptShowsItsReason(t *testing.T) {
 	results := map[orrery.Reason]*orrerypb.Result{orrery.ReasonRestarted: {Reason: string(orrery.ReasonRestarted)}} // some have their own output
 	for reason, want := range map[orrery.Reason]string{
-		orrery.ReasonSilent: "lost: m1 was silent for too long\n", orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and no longer knows it\n",
+		orrery.ReasonSilent: "lost: m1 was unreachable for too long\n", orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and lost track of it\n",
 		orrery.ReasonRefused: "lost: m1 refused to start it\n", orrery.ReasonShutdown: "lost: m1 was stopped\n",
 	} {
 		got := FromExecution(&orrerypb.ExecutionRecord{Id: 1, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeLost), Slots: []*orrerypb.SlotRecord{{
@@ -100,8 +100,8 @@ func TestEnding(t *testing.T) {
 	}{
 		{Execution{State: "failed", Reason: "exit", ExitCode: 3}, "exit code 3"},
 		{Execution{State: "failed", Reason: "start_failed"}, "its process could not be started"},
-		{Execution{State: "lost", Reason: "silent", NodeName: "w1"}, "w1 was silent for too long"},
-		{Execution{State: "lost", Reason: "silent"}, "its member was silent for too long"},
+		{Execution{State: "lost", Reason: "silent", NodeName: "w1"}, "w1 was unreachable for too long"},
+		{Execution{State: "lost", Reason: "silent"}, "its member was unreachable for too long"},
 		{Execution{State: "failed", Reason: "of_tomorrow"}, "of tomorrow"},
 		{Execution{State: "succeeded"}, "succeeded"},
 	} {

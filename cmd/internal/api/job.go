@@ -259,7 +259,7 @@ func describeSpec(spec orrery.ScheduleSpec) string {
 	if err != nil {
 		return "" // the time zone data has changed since the job was written
 	}
-	description := parsed.Words()
+	description := parsed.Describe()
 	if named, unnamed := strings.CutSuffix(description, unnamedZone); unnamed {
 		return named + "the cluster's zone"
 	}

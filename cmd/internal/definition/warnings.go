@@ -34,10 +34,10 @@ func (d *Definition) Warnings() (all []string) {
 // zeroWarnings reports each 0 in retry that has no effect because it counts as unset.
 func (d *Definition) zeroWarnings(retry *yaml.Value) (all []string) {
 	if isZero(retry, "max") && d.Job.Retries != 0 {
-		all = append(all, fmt.Sprintf("retry.max: 0 is ignored, as retries is %d; set only one of them", d.Job.Retries))
+		all = append(all, fmt.Sprintf("retry.max: 0 is ignored because retries is %d; set only one of them", d.Job.Retries))
 	}
 	if isZero(retry, "backoff", "factor") {
-		all = append(all, "retry.backoff.factor: 0 is the default, 2; write 1 for equal waits")
+		all = append(all, "retry.backoff.factor: 0 is the default, 2; write 1 for a constant delay")
 	}
 	return all
 }
@@ -68,7 +68,7 @@ var (
 func foldWarning(field string, v *yaml.Value, starts func(before, line string) bool) string {
 	for _, joined := range v.Joined {
 		if starts(joined.Before, joined.After) {
-			return fmt.Sprintf("%s: %q continues the line before it, as YAML joins these lines; write %s: | to keep them apart, or \\ at the end of a line that continues",
+			return fmt.Sprintf("%s: %q continues the previous line, because YAML joins these lines; write %s: | to keep them apart, or \\ at the end of a line that continues",
 				field, text.Shorten(joined.After, 40), field)
 		}
 	}

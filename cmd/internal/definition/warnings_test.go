@@ -109,11 +109,11 @@ func TestTwoCommandsAreRefused(t *testing.T) {
 // Ignored fields get a warning, as does a schedule combined with needs.
 func TestIgnoredFieldsGetAWarning(t *testing.T) {
 	for text, want := range map[string]string{
-		"schedule: '@daily'\nparent_job: b":                                     "schedule: ignored, as parent_job says when the job runs; with needs: [{job: b}]",
+		"schedule: '@daily'\nparent_job: b":                                     "schedule: ignored because parent_job is set; to run both on the schedule and after that job, replace parent_job with needs: [{job: b}]",
 		"schedule: '@daily'\nneeds: [{job: b}]":                                 "schedule: combined with needs",
 		"parent_job: b":                                                         "",
 		"needs: [{job: b}]":                                                     "",
-		"schedule: '@daily'\nexecutor: http\ncommand: date":                     "command: ignored, as the executor is http",
+		"schedule: '@daily'\nexecutor: http\ncommand: date":                     "command: ignored because the executor is http",
 		"schedule: '@daily'\nexecutor: shell\ncommand: date":                    "",
 		"schedule: '@daily'\nexecutor_config: {command: date}\nexecutor: shell": "",
 	} {
@@ -168,8 +168,8 @@ func TestFoldedLinesGetAWarning(t *testing.T) {
 
 func TestIneffectiveZerosGetAWarning(t *testing.T) {
 	for text, want := range map[string]string{
-		"retries: 2\nretry: {max: 0}":           "retry.max: 0 is ignored, as retries is 2; set only one of them",
-		"retry: {backoff: {factor: 0}}":         "retry.backoff.factor: 0 is the default, 2; write 1 for equal waits",
+		"retries: 2\nretry: {max: 0}":           "retry.max: 0 is ignored because retries is 2; set only one of them",
+		"retry: {backoff: {factor: 0}}":         "retry.backoff.factor: 0 is the default, 2; write 1 for a constant delay",
 		"retry: {max: 0, backoff: {factor: 1}}": "",
 	} {
 		d, _, err := readOne(t, "name: a\nschedule: '@daily'\ncommand: date\n"+text)

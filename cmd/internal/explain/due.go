@@ -109,7 +109,7 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 		if created := wire.Time(oldest.GetCreatedNs()); !due.After(created) {
 			return fmt.Sprintf("The job did not exist at %s: it was created at %s.", at, formatTime(created)), rule{}
 		}
-		return fmt.Sprintf("Nobody knows any more what the job was at %s: the oldest version that is kept was written at %s.", at, formatNanos(oldest.GetUpdatedNs())), rule{}
+		return fmt.Sprintf("The job's definition at %s is no longer known: its oldest remaining version was written at %s.", at, formatNanos(oldest.GetUpdatedNs())), rule{}
 	}
 	job, s := h.job(i), h.schedule(i)
 	switch {
@@ -120,19 +120,19 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 	case due.After(h.Now):
 		text = fmt.Sprintf("It is due at %s, in %s.", at, formatUntil(due.Sub(h.Now)))
 		if h.Paused {
-			text += " The schedule is paused: nothing runs by it until somebody resumes it."
+			text += " The schedule is paused: it will not run until the schedule is resumed."
 		}
 		return text, rule{}
 	case h.State.GetOver() && due.After(wire.Time(h.State.GetLastSuccessNs())):
-		return fmt.Sprintf("It did not run at %s because the job is ephemeral, and had succeeded.", at), ruleOf("ephemeral", true, false)
+		return fmt.Sprintf("It did not run at %s because the job is ephemeral and had already succeeded.", at), ruleOf("ephemeral", true, false)
 	}
 	if next := wire.Time(h.State.GetNextNs()); !next.IsZero() && !next.After(due) {
 		if h.Paused {
-			return fmt.Sprintf("It has not run because the schedule is paused. Once somebody resumes it, the misfire policy decides what becomes of %s.", at), misfireRule(job)
+			return fmt.Sprintf("It has not run because the schedule is paused. When it is resumed, the misfire policy decides about %s.", at), misfireRule(job)
 		}
 		return fmt.Sprintf("It was due at %s, and no leader has started it yet.", at), rule{}
 	}
-	return fmt.Sprintf("It was due at %s, but what became of it is no longer kept.", at), ruleOf("history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0)
+	return fmt.Sprintf("It was due at %s, but that execution is no longer in the history.", at), ruleOf("history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0)
 }
 
 // whyDisabled reports the period in which a job was disabled.
@@ -173,7 +173,7 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	schedule := ruleOf("schedule", job.Schedule, false)
 	for other := range h.Versions {
 		if other != i && h.job(other).Schedule != job.Schedule && isDue(h.schedule(other), at) {
-			return fmt.Sprintf("It %s not due at %s because the job had another schedule then. The one that names this time, %s, was written at %s.",
+			return fmt.Sprintf("It %s not due at %s because the job had a different schedule then. The schedule that includes this time, %s, was written at %s.",
 				was, h.formatDue(at), h.job(other).Schedule, formatNanos(h.Versions[other].GetUpdatedNs())), schedule
 		}
 	}
@@ -181,11 +181,11 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	case s == nil:
 		return "This release cannot read the schedule that the job had then.", schedule
 	case s.OnBoot():
-		return "The job has no due times: it runs when a member has started.", schedule
+		return "The job has no due times: it runs when a member starts.", schedule
 	case s.Manual() && len(job.Needs) > 0:
 		return "The job has no due times: it runs after " + api.DescribeNeeds(job) + ".", rule{}
 	case s.Manual():
-		return "The job has no due times: it runs when somebody asks.", schedule
+		return "The job has no due times: it only runs manually.", schedule
 	}
 	text = h.formatDue(at) + " is not one of its due times."
 	before, after := s.Prev(at), s.Next(at)
@@ -227,9 +227,9 @@ func (h history) noteIfLast(w api.Why) api.Why {
 	var decided rule
 	switch job := h.job(0); {
 	case h.State.GetOver():
-		w.Text, decided = w.Text+" It was the last one: the job is ephemeral, and has succeeded.", ruleOf("ephemeral", true, false)
+		w.Text, decided = w.Text+" That was its last due time: the job is ephemeral and has succeeded.", ruleOf("ephemeral", true, false)
 	case !job.ExpiresAt.IsZero() && !h.Now.Before(job.ExpiresAt):
-		w.Text, decided = w.Text+" It was the last one: the job "+h.expires(job)+".", expiryRule(job)
+		w.Text, decided = w.Text+" That was its last due time: the job "+h.expires(job)+".", expiryRule(job)
 	}
 	if w.Rule == "" {
 		w.Rule = decided.text
@@ -356,7 +356,7 @@ func (h history) inMinute(at time.Time) time.Time {
 func (h history) inDSTGap(wall time.Time, zone *time.Location) dueTime {
 	_, before := wall.Add(-24 * time.Hour).In(zone).Zone()
 	transition, _ := wall.Add(-time.Duration(before) * time.Second).In(zone).ZoneBounds()
-	d := dueTime{dstNote: fmt.Sprintf("The clock never shows %s in %s: it is turned from %s to %s.", wall.Format("2006-01-02 15:04"), zone,
+	d := dueTime{dstNote: fmt.Sprintf("%s does not exist in %s: DST moves the clock from %s to %s.", wall.Format("2006-01-02 15:04"), zone,
 		transition.Add(time.Duration(before)*time.Second).UTC().Format("15:04"), transition.In(zone).Format("15:04"))}
 	i := h.versionAt(transition)
 	if i < 0 {
@@ -375,10 +375,10 @@ func (h history) inDSTGap(wall time.Time, zone *time.Location) dueTime {
 	}
 	d.decided = ruleOf("dst.gap", rule, rule == orrery.GapShift)
 	if rule == orrery.GapSkip {
-		d.dstNote += " The job leaves out what would be due in between."
+		d.dstNote += " The job skips due times in this gap."
 		return d
 	}
 	d.at = transition.UTC()
-	d.dstNote += " What would be due in between is due when it is turned."
+	d.dstNote += " Due times in this gap move to its end."
 	return d
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Lines formats an explanation for a terminal.
@@ -21,7 +20,7 @@ func Lines(w api.Why) []string {
 	case w.Unsaid:
 		lines = append(lines, "The default is "+w.Rule+".")
 	case w.Rule != "":
-		lines = append(lines, "The job says "+w.Rule+".")
+		lines = append(lines, "The job sets "+w.Rule+".")
 	}
 	if w.Place != "" {
 		lines = append(lines, w.Place)
@@ -138,7 +137,7 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (text string, decide
 	decided = concurrencyRule(job)
 	switch kind := orrery.CauseKind(r.GetCause()); {
 	case r.GetReplacing() != 0:
-		return "It is waiting for the end of execution " + api.FormatID(r.GetReplacing()) + ", which it replaces.", decided
+		return "It is waiting for execution " + api.FormatID(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
 	case kind == orrery.CauseCatchUp:
 		return text + ": missed due times run one at a time.", misfireRule(job)
@@ -159,7 +158,7 @@ func whyLate(r *orrerypb.ExecutionRecord) string {
 	case due.IsZero() || started.IsZero() || early.Abs() < minDelay:
 		return ""
 	case early > 0:
-		return fmt.Sprintf("By the clock of its member it started %s before it was due: that clock or the leader's was wrong.", formatDuration(early.Round(time.Second/10)))
+		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", formatDuration(early.Round(time.Second/10)))
 	}
 	assigned := started
 	if slots := r.GetSlots(); len(slots) > 0 && len(slots[0].GetAttempts()) > 0 {
@@ -172,9 +171,9 @@ func whyLate(r *orrerypb.ExecutionRecord) string {
 		took  time.Duration
 		until string
 	}{
-		{created.Sub(due), "until a leader could start it"},
+		{created.Sub(due), "for a leader"},
 		{assigned.Sub(created), "for its turn or a free member"},
-		{started.Sub(assigned), "until its process had started"}, // by the member's clock
+		{started.Sub(assigned), "for its process to start"}, // by the member's clock
 	} {
 		if part.took >= minDelay {
 			held = append(held, part.took.Round(time.Second/10).String()+" "+part.until)
@@ -248,7 +247,7 @@ func ruleForReason(reason orrery.Reason, job orrery.Job) rule {
 		return ruleOf("disabled", true, false)
 	case orrery.ReasonEarly:
 		return ruleOf("starts_at", job.StartsAt.Format(time.RFC3339), false)
-	case store.ReasonOver:
+	case orrery.ReasonOver:
 		if job.Ephemeral {
 			return ruleOf("ephemeral", true, false)
 		}
@@ -280,20 +279,20 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (text string, decid
 	case orrery.ReasonNone:
 		return "It was skipped.", decided
 	case orrery.ReasonOverlap:
-		return text + "execution " + api.FormatID(r.GetBlocker()) + " of the job was still open.", decided
+		return text + "execution " + api.FormatID(r.GetBlocker()) + " of the job had not ended.", decided
 	case orrery.ReasonQueueFull:
-		return text + "the queue of the job was full.", decided
+		return text + "the job's queue was full.", decided
 	case orrery.ReasonReplaced:
-		return text + "a newer execution took its place.", decided
+		return text + "a newer execution replaced it.", decided
 	case orrery.ReasonMisfire:
 		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
-			return text + "nothing could start it when it was due, and later it was too old.", ruleOf("misfire_window", job.MisfireWindow, false)
+			return text + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
 		}
-		return text + "nothing could start it when it was due. " + describeCatchUp(job), decided
+		return text + "its due time was missed. " + describeCatchUp(job), decided
 	case orrery.ReasonPaused:
 		return text + "the job was edited while the schedule was paused.", decided
 	case orrery.ReasonDisabled:
-		return text + "the job was disabled when its turn came.", decided
+		return text + "the job was disabled at the time.", decided
 	case orrery.ReasonStartDeadline:
 		return text + "it could not start in time.", decided
 	}
@@ -304,11 +303,11 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (text string, decid
 func describeCatchUp(job orrery.Job) string {
 	switch job.Misfire {
 	case orrery.MisfireSkip:
-		return "The job does not run missed due times later."
+		return "The job does not catch up on missed due times."
 	case orrery.MisfireAll:
-		return fmt.Sprintf("Of missed due times, the job runs only the latest %d.", job.MisfirePolicy(orrery.ClusterConfig{}).Max)
+		return fmt.Sprintf("The job catches up on the latest %d missed due times only.", job.MisfirePolicy(orrery.ClusterConfig{}).Max)
 	}
-	return "Of missed due times, the job runs only the latest."
+	return "The job catches up on the latest missed due time only."
 }
 
 // maxSlotsExplained limits how many slots are explained. Beyond it, only unsuccessful ones are.
@@ -349,12 +348,12 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 	switch orrery.State(s.GetState()) {
 	case orrery.StateRunning:
 		if cancelReason != "" {
-			return fmt.Sprintf("It is being ended on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
+			return fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
 		}
 		if c.silent(s) {
 			text, decided = c.whySilent(s.GetMember(), job)
 		}
-		return fmt.Sprintf("It runs on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), text), decided
+		return fmt.Sprintf("It is running on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), text), decided
 	case orrery.StateBackoff:
 		next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 		if c.Now.After(next.Add(minDelay)) {
@@ -372,13 +371,13 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 		return fmt.Sprintf("%s; then %s.", ended, api.DescribeReason(cancelReason, s.GetMember())), ruleForReason(cancelReason, job)
 	case cancelReason != "" || outcome == orrery.OutcomeCancelled:
 		reason := cmp.Or(string(cancelReason), r.GetReason())
-		return fmt.Sprintf("It was ended on %s%s.", s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
+		return fmt.Sprintf("It was stopped on %s%s.", s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
 		return ended + ".", ruleOf("on_lost", job.OnLost, false)
 	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
 		return ended + ".", ruleOf("retry.on", job.Retry.On, false)
 	case outcome == orrery.OutcomeLost && int(s.GetN()) > job.Retry.Max:
-		return ended + ". No retry was left.", retriesRule(job)
+		return ended + ". No retries were left.", retriesRule(job)
 	case orrery.Reason(last.GetReason()) == orrery.ReasonTimeout:
 		return ended + ".", timeoutRule(job)
 	}
@@ -404,9 +403,9 @@ func (c Cluster) silent(s *orrerypb.SlotRecord) bool {
 func (c Cluster) whySilent(member string, job orrery.Job) (text string, decided rule) {
 	text = fmt.Sprintf(", but %s does not respond", member)
 	if job.OnLost == orrery.OnLostWait {
-		return text + ", and the job waits for it", ruleOf("on_lost", job.OnLost, false)
+		return text + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
 	}
-	return text + fmt.Sprintf(": after %s of silence the attempt is lost", formatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+	return text + fmt.Sprintf(": the attempt will be declared lost after %s without contact", formatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
 }
 
 // whyRetried explains why a running or successful attempt is a retry.
@@ -420,7 +419,7 @@ func whyRetried(s *orrerypb.SlotRecord) []string {
 	if waited := wire.Time(last.GetAssignedNs()).Sub(wire.Time(before.GetEndedNs())); waited >= minDelay {
 		because = waited.Round(time.Second/10).String() + " after"
 	}
-	return []string{fmt.Sprintf("It ran again %s attempt %d %s.", because, before.GetN(), describeFailure(before))}
+	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before))}
 }
 
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
@@ -433,7 +432,7 @@ func describeFailure(a *orrerypb.AttemptRecord) string {
 	case orrery.Reason(a.GetReason()) == orrery.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d", a.GetMember(), a.GetResult().GetExitCode())
 	case orrery.Reason(a.GetReason()) == orrery.ReasonTimeout:
-		return fmt.Sprintf("took too long on %s and was ended", a.GetMember())
+		return fmt.Sprintf("timed out on %s", a.GetMember())
 	}
 	return "failed on " + a.GetMember() + because(a.GetReason(), a.GetMember())
 }

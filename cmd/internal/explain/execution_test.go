@@ -50,7 +50,7 @@ func TestExplain(t *testing.T) {
 		"backs off": {slot(orrery.StateBackoff, 0, &orrerypb.AttemptRecord{Outcome: uint32(orrery.OutcomeFailed), Reason: "exit", Result: &orrerypb.Result{ExitCode: 3}}),
 			"Attempt 2 of 3 failed on h1 with exit code 3; the next attempt starts at 2026-12-01 03:00:15Z.", "retries: 2"},
 		"a little late": {shortly, "It succeeded on h1 with attempt 2 of 3. It started 1.8s late.", ""},
-		"late":          {late, "It succeeded on h1 with attempt 2 of 3. It ran again 30s after attempt 1 failed on h2 with exit code 3. It started 48s late: it waited 40s until a leader could start it, 5s for its turn or a free member and 3s until its process had started.", ""},
+		"late":          {late, "It succeeded on h1 with attempt 2 of 3. It was retried 30s after attempt 1 failed on h2 with exit code 3. It started 48s late: it waited 40s for a leader, 5s for its turn or a free member and 3s for its process to start.", ""},
 	} {
 		w := (Cluster{Members: members}).describe(c.record, job)
 		if w.Unsaid {
@@ -92,7 +92,7 @@ func TestDecidingRule(t *testing.T) {
 			}
 		}
 	}
-	for misfire, want := range map[orrery.Misfire]string{orrery.MisfireSkip: "does not run", orrery.MisfireOnce: "only the latest.", orrery.MisfireAll: "the latest 10."} {
+	for misfire, want := range map[orrery.Misfire]string{orrery.MisfireSkip: "does not catch up", orrery.MisfireOnce: "the latest missed due time only.", orrery.MisfireAll: "the latest 10 missed due times only."} {
 		if got := describeCatchUp(orrery.Job{Misfire: misfire, MisfireMax: 10}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", misfire, got, want)
 		}

@@ -134,9 +134,9 @@ func (c Cluster) pausedAt(due time.Time) string {
 	if paused.GetAction() != store.ActionPauseSchedule {
 		return ""
 	}
-	text := " The schedule was paused then: since " + formatTime(wire.Time(paused.GetAtNs()))
+	text := " The schedule was paused at that time: from " + formatTime(wire.Time(paused.GetAtNs()))
 	if resumed := c.findAction(&orrerypb.ListAuditRequest{FromNs: wire.Nanos(due), Ascending: true}, pauses); resumed.GetAction() == store.ActionResumeSchedule {
-		text += ", until " + formatTime(wire.Time(resumed.GetAtNs()))
+		text += " until " + formatTime(wire.Time(resumed.GetAtNs()))
 	}
 	return text + "."
 }
@@ -150,7 +150,7 @@ func (c Cluster) cancelledBy(x *orrerypb.ExecutionRecord) string {
 	if who == "" || who == api.Anonymous {
 		return ""
 	}
-	return " That was " + who + ", at " + formatTime(wire.Time(row.GetAtNs())) + "."
+	return " It was cancelled by " + who + " at " + formatTime(wire.Time(row.GetAtNs())) + "."
 }
 
 // maxOutputLines is the number of output lines shown to explain a failure.

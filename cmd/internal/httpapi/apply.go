@@ -353,7 +353,7 @@ func (g *graph) check(name string) {
 		}
 	}
 	if len(needs) > 1 && !orrery.HaveCommonRoot(needs, g.needsOf) {
-		g.addError(name, "the jobs that it needs do not start from a common job: %s", strings.Join(needs, ", "))
+		g.addError(name, "the jobs that it needs have no common upstream job: %s", strings.Join(needs, ", "))
 	}
 }
 
@@ -424,7 +424,7 @@ const maxBufferedPlan = 1 << 20
 func (c *call) plan(changes iter.Seq[api.Change], applied bool) error {
 	empty, err := json.Marshal(api.Plan{Changes: []api.Change{}, Applied: applied})
 	if err != nil {
-		return fmt.Errorf("write the answer: %w", err)
+		return fmt.Errorf("encode the response: %w", err)
 	}
 	head, tail, _ := bytes.Cut(c.indented(empty), []byte("[]"))
 	indent, encode := "", json.Marshal
@@ -437,7 +437,7 @@ func (c *call) plan(changes iter.Seq[api.Change], applied bool) error {
 	for change := range changes {
 		text, err := encode(change)
 		if err != nil {
-			return fmt.Errorf("write the answer: %w", err)
+			return fmt.Errorf("encode the response: %w", err)
 		}
 		if out, before = append(append(out, before...), text...), ","+indent; len(out) > maxBufferedPlan {
 			if _, err := c.w.Write(out); err != nil {

@@ -208,7 +208,7 @@ func cookieName(r *http.Request) string {
 // API to run commands.
 func (a *API) sameSite(r *http.Request) error {
 	if err := a.crossOrigin.Check(r); err != nil {
-		return statusError(http.StatusForbidden, "a page of another origin, which cors-origin does not allow: %v", err)
+		return statusError(http.StatusForbidden, "request from another origin, which cors-origin does not allow: %v", err)
 	}
 	host := hostOf(r.Host)
 	if a.isOwnHost(host) {

@@ -91,7 +91,7 @@ func TestAnyMemberRepeatsAFilteredBulk(t *testing.T) {
 			t.Errorf("request %d, to %s, did %d", i, m.name, len(done))
 		}
 	}
-	w.b.ask("POST", "/v1/jobs:bulk", `{"action":"run","filter":"","expected":0}`, "Idempotency-Key: monthly/").want(409, "used before, with the filter")
+	w.b.ask("POST", "/v1/jobs:bulk", `{"action":"run","filter":"","expected":0}`, "Idempotency-Key: monthly/").want(409, "already used with the filter")
 	w.a.ask("POST", "/v1/jobs:bulk", body, "Idempotency-Key: other").want(409, "matches 0 jobs instead of 300")
 }
 
@@ -207,7 +207,7 @@ func TestOlderStateVersion(t *testing.T) {
 	w.a.ask("POST", "/v1/unpause", "").want(200, "")
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
 	told := lines(restore(w.a, "file", "["+job("a", "true", `"success_count":7`)+","+job("b", "true", `"success_count":7`)+","+job("c", "true")+"]"))
-	for i, want := range []string{"success create a (without its counters: ", "success create b (without its counters: ", "success create c"} {
+	for i, want := range []string{"success create a (counters dropped: ", "success create b (counters dropped: ", "success create c"} {
 		if len(told) != 3 || !strings.HasPrefix(told[i], want) {
 			t.Fatalf("told %q", told)
 		}

@@ -163,7 +163,7 @@ func (c *call) setIndex(index uint64) {
 func (c *call) json(status int, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("write the answer: %w", err)
+		return fmt.Errorf("encode the response: %w", err)
 	}
 	return c.jsonText(status, text)
 }

@@ -91,7 +91,7 @@ func (a *API) join(c *call) error {
 	if err := a.backend.Join(c.r.Context()); err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, a.self+" joins")
+	return c.json(http.StatusOK, a.self+" is joining")
 }
 
 // drain runs on the member itself, which stores the setting and reports it to the leader. DELETE undoes it.

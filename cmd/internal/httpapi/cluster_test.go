@@ -43,7 +43,7 @@ func TestTheCluster(t *testing.T) {
 	w.a.wantCalled("b: leave false")
 	w.b.ask("POST", "/v1/leave?now", "").want(200, `["a"]`)
 	w.a.wantCalled("b: leave true")
-	w.b.ask("POST", "/v1/join", "").want(200, "b joins")
+	w.b.ask("POST", "/v1/join", "").want(200, "b is joining")
 	w.a.wantCalled("b: join")
 	w.b.ask("DELETE", "/v1/members/gone", "").want(200, `"Name":"gone"`) // a server: only the leader can remove it
 	w.a.wantCalled("a: remove peer gone")

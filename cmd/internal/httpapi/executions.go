@@ -443,7 +443,7 @@ func checkFiltersApplied(req *orrerypb.ListExecutionsRequest, response *orrerypb
 	case response.GetTotal() == 0:
 		return nil
 	case req.Before != 0, len(req.Outcomes) > 0, len(req.Causes) > 0, req.Member != "", len(req.Reasons) > 0:
-		return orrery.Errorf(orrery.Unavailable, "this server runs an older release without such lists: ask an upgraded server")
+		return orrery.Errorf(orrery.Unavailable, "this server runs an older release that does not support these filters: ask an upgraded server")
 	case response.GetTotal() > uint64(len(found)) && len(found) > 0:
 		response.More = found[len(found)-1].GetId()
 	}

@@ -166,7 +166,7 @@ func (c *call) storedSelection(filter string) ([]string, error) {
 		}
 		memo := response.GetAnswer().GetMemo()
 		if len(memo) == 0 {
-			return nil, orrery.Errorf(orrery.Conflict, "%s: used before, for another request", headerKey)
+			return nil, orrery.Errorf(orrery.Conflict, "%s: already used for a different request", headerKey)
 		}
 		text = append(text, memo[1:]...)
 		if memo[0] == lastPart {
@@ -180,9 +180,9 @@ func (c *call) storedSelection(filter string) ([]string, error) {
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("read what the first request with this key found: %w", err)
+		return nil, fmt.Errorf("read the stored selection of this key: %w", err)
 	case first.Filter != filter:
-		return nil, orrery.Errorf(orrery.Conflict, "%s: used before, with the filter %q", headerKey, first.Filter)
+		return nil, orrery.Errorf(orrery.Conflict, "%s: already used with the filter %q", headerKey, first.Filter)
 	}
 	return append([]string{}, first.Jobs...), nil
 }

@@ -257,7 +257,7 @@ func (a *API) validateJob(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job,
 		return job, nil, err
 	}
 	if !offered {
-		warnings = append(warnings, "no member that is up offers executor "+job.Executor+": the job will wait for one")
+		warnings = append(warnings, "no alive member offers executor "+job.Executor+": the job will wait for one")
 	}
 	if why := a.shortfall(job, cfg); why != "" {
 		warnings = append(warnings, "waits: "+why)
@@ -278,7 +278,7 @@ func (a *API) validateAsEdit(j *api.Job, rejected orrery.Job, cfg orrery.Cluster
 	if job, err = j.ToDomainAsEdit(wire.ToJob(view.GetRecord().GetJob()), cfg); err != nil {
 		return job, nil, err
 	}
-	return job, []string{"kept as stored, but refused in new jobs: " + rejection.Error()}, nil
+	return job, []string{"unchanged, but no longer valid in new jobs: " + rejection.Error()}, nil
 }
 
 // shortfall returns why no alive member matches the job's tags, or "" if one does. checkExecutor covers

@@ -149,12 +149,12 @@ func TestInvalidJobs(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", `{"name":"b","schedule":"@daily","executor":"grpc","executor_config":{"url":"host:1/a.B/C"}}`).want(201, "") // only an agent offers it
 	r := w.a.ask("POST", "/v1/jobs", `{"name":"c","schedule":"@daily","executor":"kafka","executor_config":{"brokerAddress":"host:1","topic":"x"}}`)
 	r.want(201, "")
-	if warning := r.header.Get("Warning"); !strings.Contains(warning, "no member that is up offers executor kafka") {
+	if warning := r.header.Get("Warning"); !strings.Contains(warning, "no alive member offers executor kafka") {
 		t.Errorf("the warning is %q", warning)
 	}
 	w.a.ask("POST", "/v1/jobs", job("d", "true", `"command":"date"`)).want(400, "command and executor_config.command disagree")
 	r = w.a.ask("POST", "/v1/jobs", "name: d\nschedule: '@daily'\ncommand: >\n  cd /srv\n  git pull\n", "Content-Type: text/yaml").want(201, "")
-	if warning := r.header.Get("Warning"); !strings.Contains(warning, "continues the line before it") {
+	if warning := r.header.Get("Warning"); !strings.Contains(warning, "continues the previous line") {
 		t.Errorf("of lines that YAML joined the warning is %q", warning)
 	}
 }
@@ -488,7 +488,7 @@ func TestPlanAndApply(t *testing.T) {
 		`{"prune":true}`: "jobs: missing: prune would delete all jobs",
 		`{"prune":true,"jobs":[{"name":"x","parent_job":"first","executor":"shell","executor_config":{"command":"true"}}]}`:                                                                       `specified parent job not found: "first"`,
 		`[{"name":"x","needs":[{"job":"y"}],"executor":"shell","executor_config":{"command":"true"}},{"name":"y","needs":[{"job":"x"}],"executor":"shell","executor_config":{"command":"true"}}]`: "needs itself",
-		`[` + job("r1", "true") + `,` + job("r2", "true") + `,{"name":"x","needs":[{"job":"r1"},{"job":"r2"}],"executor":"shell","executor_config":{"command":"true"}}]`:                          "do not start from a common job",
+		`[` + job("r1", "true") + `,` + job("r2", "true") + `,{"name":"x","needs":[{"job":"r1"},{"job":"r2"}],"executor":"shell","executor_config":{"command":"true"}}]`:                          "have no common upstream job",
 		"[{]": "Unable to parse payload",
 	} {
 		w.a.ask("POST", "/v1/jobs:apply", body).want(400, text)
@@ -624,7 +624,7 @@ func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
 			edited := strings.Replace(stored, `"retries":0`, `"retries":3`, 1)
 
 			r := w.a.ask("PUT", "/v1/jobs/old", edited).want(201, `"retries":3`)
-			if warnings := strings.Join(r.header.Values("Warning"), "\n"); !strings.Contains(warnings, "refused in new jobs: "+field) {
+			if warnings := strings.Join(r.header.Values("Warning"), "\n"); !strings.Contains(warnings, "no longer valid in new jobs: "+field) {
 				t.Errorf("warnings: %s", warnings)
 			}
 			w.a.ask("POST", "/v1/jobs:apply", "["+strings.Replace(stored, `"retries":0`, `"retries":4`, 1)+"]").want(200, "update")

@@ -34,7 +34,7 @@ func document(version string) *huma.OpenAPI {
 			Method: op.method, Path: op.path, OperationID: op.id, Summary: op.summary, Parameters: operationParams(op), RequestBody: bodyOf(op.body, schemas),
 			Responses: map[string]*huma.Response{
 				strconv.Itoa(max(op.status, http.StatusOK)): responseOf(op, schemas),
-				"default": {Description: "what is wrong and what is accepted", Content: map[string]*huma.MediaType{
+				"default": {Description: "what is wrong and what is expected", Content: map[string]*huma.MediaType{
 					plainText: {Schema: &huma.Schema{Type: huma.TypeString}}, problemType: {Schema: problem},
 				}},
 			},

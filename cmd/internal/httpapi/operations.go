@@ -116,11 +116,11 @@ var operations = []operation{
 	{method: "PUT", path: "/v1/cluster/config", id: "putConfig", summary: "replace the settings that all members share", scope: ScopeAdmin, body: bodyConfig, response: typeOf[api.ClusterConfig](), common: plainWrite, handler: plain((*API).putConfig)},
 	{method: "GET", path: "/v1/snapshot", id: "snapshot", summary: "a snapshot of the current state", scope: ScopeAdmin, media: octets, handler: plain((*API).snapshot), auditAction: store.ActionTakeSnapshot},
 	{method: "POST", path: "/v1/snapshot", id: "restoreSnapshot", summary: "replace the state of the cluster with a snapshot", scope: ScopeAdmin, body: bodyStream, response: typeOf[string](), handler: withParams((*API).restoreSnapshot), auditAction: store.ActionRestoreSnapshot},
-	{method: "POST", path: "/v1/snapshot:plan", id: "planRestore", summary: "what restoring a snapshot would leave out, or run with run_missed", scope: ScopeAdmin, body: bodyStream, response: typeOf[api.RestorePlan](), common: prettyOnly, handler: plain((*API).planRestore)},
+	{method: "POST", path: "/v1/snapshot:plan", id: "planRestore", summary: "preview a restore: the missed work that it would skip, or run with run_missed", scope: ScopeAdmin, body: bodyStream, response: typeOf[api.RestorePlan](), common: prettyOnly, handler: plain((*API).planRestore)},
 	// The audit log is only for admins, since it shows token names and client addresses.
 	{method: "GET", path: "/v1/audit", id: "audit", summary: "the audit log, latest first", scope: ScopeAdmin, response: typeOf[[]api.AuditRow](), common: prettyRead, handler: withParams((*API).audit)},
 	{method: "GET", path: "/v1/secrets", id: "listSecrets", summary: "the secrets that jobs can refer to, without their values", scope: ScopeWrite, response: typeOf[[]api.Secret](), common: prettyRead, handler: plain((*API).listSecrets)},
-	{method: "PUT", path: "/v1/secrets/{name}", id: "setSecret", summary: "create or replace a secret; one for jobs of admins needs scope admin", scope: ScopeWrite, body: bodySecret, response: typeOf[string](), common: plainWrite, handler: plain((*API).setSecret)},
+	{method: "PUT", path: "/v1/secrets/{name}", id: "setSecret", summary: "create or replace a secret; one that is reserved for admins needs scope admin", scope: ScopeWrite, body: bodySecret, response: typeOf[string](), common: plainWrite, handler: plain((*API).setSecret)},
 	{method: "DELETE", path: "/v1/secrets/{name}", id: "removeSecret", summary: "remove a secret that no job refers to", scope: ScopeWrite, response: typeOf[string](), common: plainWrite, handler: withParams((*API).removeSecret)},
 	{method: "GET", path: "/v1/events", id: "events", summary: "events of the cluster, as server-sent events", scope: ScopeRead, media: sse, handler: withParams((*API).events)},
 
@@ -131,51 +131,51 @@ var operations = []operation{
 	{method: "POST", path: "/v1/schedule/pause", id: "pauseSchedule", summary: "stop firing due times; the jobs' misfire policies decide which of them run later", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).pauseSchedule)},
 	{method: "POST", path: "/v1/schedule/resume", id: "resumeSchedule", summary: "resume firing due times", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).resumeSchedule)},
 	{method: "GET", path: "/v1/stats", id: "stats", summary: "outcomes of executions, by day", scope: ScopeRead, response: typeOf[api.Stats](), common: prettyRead, handler: withParams((*API).stats)},
-	{method: "GET", path: "/v1/busy", id: "busy", summary: "running executions, by start", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: plain((*API).busy)},
+	{method: "GET", path: "/v1/busy", id: "busy", summary: "running executions, oldest first", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: plain((*API).busy)},
 	{method: "POST", path: "/v1/restore", id: "restoreJobs", summary: "create or replace the jobs in an uploaded file", scope: ScopeWrite, body: bodyFile, response: typeOf[string](), common: plainWrite, handler: plain((*API).restoreJobs)},
-	{method: "POST", path: "/v1/jobs:plan", id: "planJobs", summary: "what applying a list of jobs would change", scope: ScopeRead, body: bodyJobs, response: typeOf[api.Plan](), common: prettyRead, handler: withParams((*API).planJobs)},
+	{method: "POST", path: "/v1/jobs:plan", id: "planJobs", summary: "preview the changes that applying a list of jobs would make", scope: ScopeRead, body: bodyJobs, response: typeOf[api.Plan](), common: prettyRead, handler: withParams((*API).planJobs)},
 	{method: "POST", path: "/v1/jobs:apply", id: "applyJobs", summary: "create, update and optionally delete jobs to match a list", scope: ScopeWrite, body: bodyJobs, response: typeOf[api.Plan](), common: prettyWrite, handler: withParams((*API).applyJobs)},
 
-	{method: "GET", path: "/v1/jobs", id: "listJobs", summary: "jobs", scope: ScopeRead, response: typeOf[[]api.Job](), common: prettyRead, handler: withParams((*API).listJobs)},
+	{method: "GET", path: "/v1/jobs", id: "listJobs", summary: "list jobs", scope: ScopeRead, response: typeOf[[]api.Job](), common: prettyRead, handler: withParams((*API).listJobs)},
 	{method: "POST", path: "/v1/jobs", id: "createJob", summary: "create or replace a job", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
-	{method: "PATCH", path: "/v1/jobs", id: "patchJob", summary: "the same as POST", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
-	{method: "GET", path: "/v1/jobs/{job}", id: "getJob", summary: "a job", scope: ScopeRead, response: typeOf[api.Job](), common: prettyRead, handler: withParams((*API).getJob)},
+	{method: "PATCH", path: "/v1/jobs", id: "patchJob", summary: "the same as POST /v1/jobs", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
+	{method: "GET", path: "/v1/jobs/{job}", id: "getJob", summary: "get a job", scope: ScopeRead, response: typeOf[api.Job](), common: prettyRead, handler: withParams((*API).getJob)},
 	{method: "PUT", path: "/v1/jobs/{job}", id: "replaceJob", summary: "create or replace a job; another name in the body creates a copy", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
 	{method: "DELETE", path: "/v1/jobs/{job}", id: "deleteJob", summary: "delete a job that no other job needs", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).deleteJob)},
 	{method: "POST", path: "/v1/jobs/{job}", id: "runJob", summary: "run a job", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
-	{method: "POST", path: "/v1/jobs/{job}/run", id: "runJobToo", summary: "the same", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
+	{method: "POST", path: "/v1/jobs/{job}/run", id: "runJobToo", summary: "run a job; the same as POST /v1/jobs/{job}", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
 	{method: "POST", path: "/v1/jobs/{job}/toggle", id: "toggleJob", summary: "enable a disabled job, disable an enabled one", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).toggleJob)},
 	{method: "POST", path: "/v1/jobs/{job}/enable", id: "enableJob", summary: "enable a job", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).enableJob)},
-	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", summary: "disable a job; it can still be run by hand", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).disableJob)},
+	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", summary: "disable a job; it can still be run manually", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).disableJob)},
 	{method: "GET", path: "/v1/jobs/{job}/chain", id: "chainOfJob", summary: "the jobs connected to a job through needs, nearest first", scope: ScopeRead, response: typeOf[api.Chain](), common: prettyRead, handler: plain((*API).chain)},
 	{method: "GET", path: "/v1/jobs/{job}/next", id: "nextOfJob", summary: "the next due times", scope: ScopeRead, response: typeOf[[]api.Occurrence](), common: prettyRead, handler: withParams((*API).nextOfJob)},
 
-	{method: "GET", path: "/v1/jobs/{job}/why", id: "whyDue", summary: "what became of a due time of a job, also where it did not run, or when it is due", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: withParams((*API).whyDue)},
+	{method: "GET", path: "/v1/jobs/{job}/why", id: "whyDue", summary: "explain what happened to a due time of a job, even if it did not run, or when it will run", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: withParams((*API).whyDue)},
 
 	{method: "GET", path: "/v1/jobs/{job}/executions", id: "listExecutionsOfJob", summary: "the executions of a job", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: withParams((*API).listJobExecutions)},
 	{method: "GET", path: "/v1/jobs/{job}/versions", id: "versionsOfJob", summary: "the latest twenty versions of a job, current one first", scope: ScopeRead, response: typeOf[[]api.Version](), common: prettyRead, handler: plain((*API).versions)},
 	{method: "DELETE", path: "/v1/jobs/{job}/executions", id: "clearHistory", summary: "delete the history of a job", scope: ScopeWrite, response: typeOf[api.Job](), common: prettyWrite, handler: plain((*API).clearHistory)},
-	{method: "GET", path: "/v1/jobs/{job}/executions/{id}", id: "getExecution", summary: "an execution", scope: ScopeRead, response: typeOf[api.Execution](), common: prettyRead, handler: withParams((*API).getExecution)},
+	{method: "GET", path: "/v1/jobs/{job}/executions/{id}", id: "getExecution", summary: "get an execution", scope: ScopeRead, response: typeOf[api.Execution](), common: prettyRead, handler: withParams((*API).getExecution)},
 	{method: "POST", path: "/v1/jobs/{job}/executions/{id}/cancel", id: "cancelExecution", summary: "cancel an execution on all its members", scope: ScopeRun, response: typeOf[api.Execution](), common: prettyWrite, handler: plain((*API).cancelExecution)},
 	{method: "GET", path: "/v1/jobs/{job}/executions/{id}/output", id: "output", summary: "output of an attempt so far, or a range of it. With follow, server-sent events; the last has the id end. The header " + headerFollow + " has the value of after that continues this response", scope: ScopeRead, media: plainText, handler: withParams((*API).output)},
 	{method: "GET", path: "/v1/executions", id: "listExecutions", summary: "the executions of all jobs", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: withParams((*API).listAllExecutions)},
 	{method: "GET", path: "/v1/executions/{id}", id: "getParts", summary: "an execution, with one part for each member that runs it", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: withParams((*API).getParts)},
-	{method: "GET", path: "/v1/executions/{id}/why", id: "why", summary: "why an execution is waiting, was skipped, ran late or ended as it did, and why other members do not run it", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: plain((*API).why)},
+	{method: "GET", path: "/v1/executions/{id}/why", id: "why", summary: "explain why an execution is waiting, was skipped, ran late or ended as it did, and why other members do not run it", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: plain((*API).why)},
 
 	{method: "POST", path: "/v1/session", id: "logIn", summary: "log in: exchange an API token for a session cookie", body: bodyLogin, response: typeOf[api.Session](), handler: plain((*API).logIn), standalone: true},
 	{method: "GET", path: "/v1/session", id: "session", summary: "identity and scope of the caller", scope: ScopeRead, response: typeOf[api.Session](), handler: plain((*API).session), standalone: true},
 	{method: "DELETE", path: "/v1/session", id: "logOut", summary: "log out: delete the session cookie", status: http.StatusNoContent, handler: plain((*API).logOut), standalone: true},
-	{method: "GET", path: "/v1/overview", id: "overview", summary: "the status with more details for people; updated at most once a second", scope: ScopeRead, response: typeOf[api.Overview](), common: prettyOnly, handler: plain((*API).overview)},
+	{method: "GET", path: "/v1/overview", id: "overview", summary: "the status with execution counts and more failed jobs; updated at most once a second", scope: ScopeRead, response: typeOf[api.Overview](), common: prettyOnly, handler: plain((*API).overview)},
 	{method: "POST", path: "/v1/jobs:bulk", id: "bulk", summary: "run, enable, disable or delete many jobs; anything but run needs scope write", scope: ScopeRun, body: bodyBulk, response: typeOf[api.BulkDone](), common: prettyWrite, handler: plain((*API).bulk)},
-	{method: "GET", path: "/v1/schedules:check", id: "checkSchedule", summary: "check a schedule: its meaning in words, its next due times and possible mistakes", scope: ScopeRead, response: typeOf[api.ScheduleCheck](), common: prettyOnly, handler: withParams((*API).checkSchedule)},
+	{method: "GET", path: "/v1/schedules:check", id: "checkSchedule", summary: "check a schedule: its description, its next due times and possible mistakes", scope: ScopeRead, response: typeOf[api.ScheduleCheck](), common: prettyOnly, handler: withParams((*API).checkSchedule)},
 	{method: "GET", path: "/v1/schedules:crowd", id: "crowdOfSchedule", summary: "how many other jobs start at the next due time of a schedule, and a quieter minute", scope: ScopeRead, response: typeOf[api.Crowd](), common: prettyOnly, handler: withParams((*API).crowd)},
 	{method: "GET", path: "/v1/upcoming", id: "upcoming", summary: "number of due times of all jobs, over time", scope: ScopeRead, response: typeOf[api.Upcoming](), common: prettyRead, handler: withParams((*API).upcoming)},
 	{method: "GET", path: "/v1/jobs/{job}/definition", id: "definitionOfJob", summary: "a job in YAML without defaults, as written by orrery job export", scope: ScopeRead, media: "text/yaml", common: plainRead, handler: plain((*API).definition)},
-	{method: "POST", path: "/v1/rehearsal", id: "rehearse", summary: "run a day in advance: which runs will be late, missed or skipped. Nothing is started or changed. The body may hold changed or new jobs, whose effect is to be seen; a list with prune also leaves out jobs", scope: ScopeRead, body: bodyOptionalJobs, response: typeOf[api.Rehearsal](), common: prettyOnly, handler: withParams((*API).rehearse)},
+	{method: "POST", path: "/v1/rehearsal", id: "rehearse", summary: "simulate a day in advance: which runs will be late, missed or skipped. Nothing is started or changed. To see the effect of changes, send changed or new jobs in the body; with prune, jobs that are not in the list are removed", scope: ScopeRead, body: bodyOptionalJobs, response: typeOf[api.Rehearsal](), common: prettyOnly, handler: withParams((*API).rehearse)},
 	{method: "POST", path: "/v1/jobs:test", id: "testJob", scope: ScopeWrite, body: bodyJob, media: sse, handler: withParams((*API).testJob), auditAction: store.ActionTestJob,
 		summary: "run a job once on one member without saving it: no retries, processors, notifications, dependent jobs or history. " +
 			"The events are start (TestRunStart), output (OutputEvent), and end (TestRunEnd) or error. Closing the connection cancels the run"},
-	{method: "POST", path: "/v1/jobs:move", id: "moveJobs", summary: "change the schedules of several jobs: all of them or, if one is refused, none", scope: ScopeWrite, body: bodyMove, response: typeOf[api.Moved](), common: prettyWrite, handler: withParams((*API).moveJobs)},
+	{method: "POST", path: "/v1/jobs:move", id: "moveJobs", summary: "change the schedules of several jobs: all of them or, if one is rejected, none", scope: ScopeWrite, body: bodyMove, response: typeOf[api.Moved](), common: prettyWrite, handler: withParams((*API).moveJobs)},
 	{method: "GET", path: "/v1/jobs/{job}/chain/runs", id: "runsOfChain", summary: "the latest runs of a job's chain, with the execution of each job in each run", scope: ScopeRead, response: typeOf[api.ChainRuns](), common: prettyRead, handler: withParams((*API).chainRuns)},
 }
 
@@ -186,15 +186,15 @@ var startPage = template.Must(template.New("start").Parse(`<!doctype html>
 <meta name="viewport" content="width=device-width">
 <title>Orrery on {{.}}</title>
 <h1>Orrery on {{.}}</h1>
-<p>This member answers. What it knows:</p>
+<p>This member is running. It serves:</p>
 <ul>
-<li><a href="/v1/jobs?pretty">jobs</a>, and <a href="/v1/busy?pretty">what runs now</a></li>
+<li><a href="/v1/jobs?pretty">jobs</a>, and <a href="/v1/busy?pretty">running executions</a></li>
 <li><a href="/v1/executions?_end=50&amp;pretty">the latest executions</a></li>
-<li><a href="/v1/members?pretty">members</a>, and <a href="/v1/leader?pretty">who leads</a></li>
+<li><a href="/v1/members?pretty">members</a>, and <a href="/v1/leader?pretty">the leader</a></li>
 <li><a href="/health">health</a> and <a href="/metrics">metrics</a></li>
 <li><a href="/openapi.json">the API</a>, as an OpenAPI document</li>
 </ul>
-<p>Where it asks for a name and a password, the password is an API token. In a terminal: <code>orrery job list</code>.</p>
+<p>If the browser asks for a name and a password, enter an API token as the password. In a terminal: <code>orrery job list</code>.</p>
 </html>
 `))
 

@@ -164,7 +164,7 @@ func (c *call) fromRecord(q outputParams, attempt *orrerypb.AttemptRecord, why e
 		text = text[max(0, len(text)-q.Tail):]
 	}
 	if missing != nil {
-		c.warn(missing.Error() + "; this is the end of it, as kept by the cluster")
+		c.warn(missing.Error() + "; this is only its end, as stored by the cluster")
 	}
 	return c.content(q, memoryOutput{bytes.NewReader(text)})
 }

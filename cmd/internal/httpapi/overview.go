@@ -125,7 +125,7 @@ func (a *API) waits(c *call, n *orrerypb.Count) []api.Wait {
 			}
 		}
 	}
-	why["more reasons, not listed"] = rest
+	why["other reasons"] = rest
 	waits := []api.Wait{}
 	for reason, count := range why {
 		if count > 0 {

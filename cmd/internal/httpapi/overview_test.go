@@ -47,7 +47,7 @@ func TestOverview(t *testing.T) {
 	if o.LastHour != (api.Ends{Succeeded: 1, Failed: 7}) {
 		t.Errorf("in the last hour ended %+v", o.LastHour)
 	}
-	if len(o.FailedJobs) != 7 || o.AllFailed != 7 || !slices.ContainsFunc(o.Problems, func(p string) bool { return strings.HasPrefix(p, "2 more failed: see ") }) {
+	if len(o.FailedJobs) != 7 || o.AllFailed != 7 || !slices.ContainsFunc(o.Problems, func(p string) bool { return strings.HasPrefix(p, "2 more jobs failed: see ") }) {
 		t.Errorf("of failed jobs it says %+v, %q", o.FailedJobs, o.Problems)
 	}
 	if f := o.FailedJobs[0]; f.Job != "bad6" || f.Owner != "Anna" || f.LastLine != "the last line" || len(f.Recent) != 1 || f.Recent[0].State != "failed" {
@@ -89,7 +89,7 @@ func TestOverviewCounts(t *testing.T) {
 	got := api.Overview{Disabled: o.Disabled, Running: o.Running, Retrying: o.Retrying, Waiting: o.Waiting, LastHour: o.LastHour, Waits: o.Waits}
 	want := api.Overview{
 		Disabled: 1, Running: 2, Retrying: 3, Waiting: 9, LastHour: api.Ends{Succeeded: 6, Failed: 7, Lost: 8, Cancelled: 9, Skipped: 10, Cut: true},
-		Waits: []api.Wait{{Why: "more reasons, not listed", Count: 5}, {Why: "an earlier execution of the job has not ended", Count: 4}},
+		Waits: []api.Wait{{Why: "other reasons", Count: 5}, {Why: "an earlier execution of the job has not ended", Count: 4}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -119,13 +119,13 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 	edited := changes != nil || len(q.Without) > 0 || cmp.Or(q.Faults...) != ""
 	switch order.Suggest = q.Suggest; {
 	case order.Suggest && (edited || q.Score):
-		return order, orrery.Invalidf("suggest: expected no other changes with it")
+		return order, orrery.Invalidf("suggest: cannot be combined with other changes")
 	case !order.Suggest && cmp.Or(q.Moves...) != "":
-		return order, orrery.Invalidf("move: expected suggest too")
+		return order, orrery.Invalidf("move: requires suggest")
 	}
 	if q.Score {
 		if edited {
-			return order, orrery.Invalidf("score: expected no changes with it, because the day has passed")
+			return order, orrery.Invalidf("score: cannot be combined with changes, because the day has passed")
 		}
 		err = c.orderPast(&order, day, views, takes)
 		return order, err

@@ -116,7 +116,7 @@ func TestAPastDayIsScored(t *testing.T) {
 		}
 	}
 	w.a.ask("POST", "/v1/rehearsal?score&from=2020-01-01T00:00:00Z&to=2020-01-02T00:00:00Z", "").want(404, "the history has no runs of that day")
-	w.a.ask("POST", "/v1/rehearsal?score&without=b", "").want(400, "score: expected no changes with it")
+	w.a.ask("POST", "/v1/rehearsal?score&without=b", "").want(400, "score: cannot be combined with changes")
 	w.a.ask("POST", "/v1/rehearsal?score&from=2100-01-01T00:00:00Z", "").want(400, "expected a time after from")
 }
 
@@ -174,7 +174,7 @@ func TestHowFarJobsMayBeMoved(t *testing.T) {
 	})
 	w.a.ask("POST", "/v1/jobs", job("dump-1", "true")).want(201, "")
 	for query, says := range map[string]string{
-		"suggest": "no job may be moved", "suggest&move=x*%3D1h": "no job may be moved", "suggest&move=soon": `move "soon"`, "move=1h": "expected suggest", "suggest&move=1h&without=b": "no other changes",
+		"suggest": "no job may be moved", "suggest&move=x*%3D1h": "no job may be moved", "suggest&move=soon": `move "soon"`, "move=1h": "requires suggest", "suggest&move=1h&without=b": "cannot be combined with other changes",
 	} {
 		w.a.ask("POST", "/v1/rehearsal?"+query, "").want(400, says)
 	}

@@ -200,7 +200,7 @@ func (r *restorer) write() {
 				continue
 			}
 			if dropTallies && d.tally != nil {
-				d.tally, d.warnings = nil, append(d.warnings, "without its counters: they need all servers to be up and run this release")
+				d.tally, d.warnings = nil, append(d.warnings, "counters dropped: they require all servers to be up and on this release")
 			}
 			level = append(level, d)
 		}

@@ -148,7 +148,7 @@ func (a *API) moveJobs(c *call, q moveParams) error {
 	case q.DryRun:
 		return c.json(http.StatusOK, moved)
 	case len(moved.Fixed) > 0:
-		return orrery.Invalidf("nothing was changed: the schedule of job %q cannot be shifted like that: expected one with a fixed minute that stays on its day", moved.Fixed[0])
+		return orrery.Invalidf("nothing was changed: the schedule of job %q cannot be shifted: expected a schedule with a fixed minute that stays on the same day", moved.Fixed[0])
 	case writesPaused(status):
 		return errWritesPaused
 	}
@@ -212,7 +212,7 @@ func (m mover) plan(request api.Moving) (moved api.Moved, changes []jobChange, e
 	case len(names) == 0:
 		return moved, nil, orrery.Invalidf("moves: missing: expected moves, or jobs with by_minutes or spread_minutes")
 	case len(request.Moves) > 0 && (len(request.Jobs) > 0 || request.By != 0 || request.Spread != 0):
-		return moved, nil, orrery.Invalidf("moves: expected no jobs, by_minutes or spread_minutes with it")
+		return moved, nil, orrery.Invalidf("moves: cannot be combined with jobs, by_minutes or spread_minutes")
 	case len(names) > maxBulk:
 		return moved, nil, tooManySelected(len(names))
 	}

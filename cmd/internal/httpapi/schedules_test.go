@@ -117,7 +117,7 @@ func TestMoveAndUndo(t *testing.T) {
 
 	for body, says := range map[string]string{
 		`{}`: "moves: missing", `{"jobs":["a","a"]}`: "each job once", `{"jobs":["a"],"by_minutes":1440}`: "less than a day", `{"jobs":["a"],"spread_minutes":-1}`: "spread_minutes -1",
-		`{"moves":[{"job":"a"}]}`: "to: missing", `{"moves":[{"job":"b","to":"@daily"},{"job":"a","to":"61 * * * *"}]}`: "61", `{"moves":[{"job":"a","to":"@daily"}],"by_minutes":1}`: "expected no jobs",
+		`{"moves":[{"job":"a"}]}`: "to: missing", `{"moves":[{"job":"b","to":"@daily"},{"job":"a","to":"61 * * * *"}]}`: "61", `{"moves":[{"job":"a","to":"@daily"}],"by_minutes":1}`: "cannot be combined with jobs",
 	} {
 		w.a.ask("POST", "/v1/jobs:move", body).want(400, says)
 	}

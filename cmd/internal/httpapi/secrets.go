@@ -85,7 +85,7 @@ func (c *call) mayChangeSecret(name string, admin bool) error {
 		return err
 	}
 	if admin || slices.ContainsFunc(known, (*orrerypb.SecretView).GetAdmin) {
-		return statusError(http.StatusForbidden, "secret %q is for jobs of admins and needs scope admin; token %q has scope %s", name, c.who.name, c.who.scope)
+		return statusError(http.StatusForbidden, "secret %q is reserved for jobs written by admins and needs scope admin; token %q has scope %s", name, c.who.name, c.who.scope)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (c *call) checkSecrets(changes []jobChange) error {
 	for _, secret := range secrets {
 		for _, d := range jobs[secret.GetName()] {
 			if secret.GetAdmin() {
-				invalid = append(invalid, d.source.Mistake(d.name, orrery.Invalidf("secret %q is for jobs of admins: token %q has scope %s", secret.GetName(), c.who.name, c.who.scope)))
+				invalid = append(invalid, d.source.Mistake(d.name, orrery.Invalidf("secret %q is reserved for jobs written by admins: token %q has scope %s", secret.GetName(), c.who.name, c.who.scope)))
 			}
 		}
 	}

@@ -77,11 +77,11 @@ func TestSecretScopes(t *testing.T) {
 	w.a.ask("PUT", "/v1/secrets/root", `{"value":"y"}`, write).want(403, "needs scope admin")
 	w.a.ask("DELETE", "/v1/secrets/root?force", "", write).want(403, "needs scope admin")
 	w.a.ask("PUT", "/v1/secrets/mine", `{"value":"x"}`, write).want(200, "") // regardless of other secrets
-	w.a.ask("POST", "/v1/jobs", referring("a", "root"), write).want(400, "for jobs of admins")
+	w.a.ask("POST", "/v1/jobs", referring("a", "root"), write).want(400, "admins")
 	w.a.ask("POST", "/v1/jobs", referring("a", "root"), admin).want(201, "")
 	list := "[" + job("b", "true") + "," + referring("c", "root") + "]"
 	for _, path := range []string{"/v1/jobs:plan", "/v1/jobs:apply"} {
-		w.a.ask("POST", path, list, write).want(400, `job "c": secret "root" is for jobs of admins`)
+		w.a.ask("POST", path, list, write).want(400, `job "c": secret "root" is reserved for jobs written by admins`)
 		w.a.ask("POST", path, list, admin).want(200, "")
 	}
 	w.a.ask("POST", "/v1/jobs:plan", list, with("read")).want(200, "") // it may be for an admin

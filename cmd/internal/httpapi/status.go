@@ -114,7 +114,7 @@ func (a *API) addMembers(c *call, s *api.Status, tooOld []string) {
 	lags := a.backend.Lags()
 	for i, m := range members {
 		if m.Foreign {
-			s.Problem("server %s belongs to another cluster: to have it join this one, start it with an empty data-dir", m.Name)
+			s.Problem("server %s belongs to another cluster: to make it join this one, start it with an empty data-dir", m.Name)
 			continue
 		}
 		s.Members++
@@ -130,15 +130,15 @@ func (a *API) addMembers(c *call, s *api.Status, tooOld []string) {
 		case silent[i] && needsOperator(health[i].Reason):
 			s.Problem("%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:
-			s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("%s %s was the leader and does not answer: no job starts until there is a leader again", role, m.Name))
+			s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("%s %s was the leader and does not answer: no job starts until a new leader is elected", role, m.Name))
 		case silent[i]:
 			s.Problem("%s %s does not answer", role, m.Name)
 		case m.Draining && a.backend.Leaves(m.Name):
-			s.Problem("%s %s leaves the cluster when its jobs have ended: to keep it, run orrery member join there", role, m.Name)
+			s.Problem("%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it", role, m.Name)
 		case m.Draining:
 			s.Problem("%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s", role, m.Name, m.Name)
 		case m.Server && lags != nil && !votes && m.Name != s.Member && !needsOperator(health[i].Reason):
-			s.Problem("server %s has no vote: %s", m.Name, cmp.Or(health[i].Reason, "it gets one when it has caught up"))
+			s.Problem("server %s is not a voter: %s", m.Name, cmp.Or(health[i].Reason, "it becomes one when it has caught up"))
 		}
 		if silent[i] {
 			s.Failed = append(s.Failed, m.Name)
@@ -196,7 +196,7 @@ func checkClocks(s *api.Status, members []api.Member, silent []bool, health []ap
 		}
 	}
 	if off > 0 && 2*off >= all {
-		s.Problem("%d of %d clocks are wrong, so no majority confirms the time that jobs follow", off, all)
+		s.Problem("%d of %d clocks are wrong, so no majority confirms the cluster time", off, all)
 	}
 }
 
@@ -213,10 +213,10 @@ func checkLags(s *api.Status, servers map[string]bool, lags map[string]uint64) {
 		case slices.Contains(s.Failed, name) || n != Silent && n < lagThreshold:
 		case n == Silent:
 			s.Behind = append(s.Behind, api.Lag{Member: name})
-			s.Problem("server %s takes no entries of the log from the leader", name)
+			s.Problem("server %s is not accepting log entries from the leader", name)
 		default:
 			s.Behind = append(s.Behind, api.Lag{Member: name, Entries: n})
-			s.Problem("server %s is %d entries of the log behind", name, n)
+			s.Problem("server %s is %d log entries behind", name, n)
 		}
 	}
 }
@@ -271,7 +271,7 @@ func (a *API) healthOf(ctx context.Context, member string) (h api.Health, ok boo
 	if err != nil {
 		var invalid x509.CertificateInvalidError
 		if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
-			h.Reason = member + markCertificate + "others refuse the one that it has, as it has expired"
+			h.Reason = member + markCertificate + "other members reject its expired one"
 		}
 		return h, false
 	}
@@ -337,11 +337,11 @@ func (a *API) addFailed(c *call, s *api.Status, detailed bool) error {
 		}
 		s.FailedJobs = append(s.FailedJobs, j)
 		if i < maxStatusItems {
-			s.Problem("job %s failed %s ago: %s", j.Job, api.Ago(j.At, time.Now()), cmp.Or(j.Why, "no details are kept"))
+			s.Problem("job %s failed %s ago: %s", j.Job, api.Ago(j.At, time.Now()), cmp.Or(j.Why, "no details are available"))
 		}
 	}
 	if more := s.AllFailed - min(len(s.FailedJobs), maxStatusItems); more > 0 {
-		s.Problem("%d more failed: see orrery job list --status failed", more)
+		s.Problem("%d more jobs failed: see orrery job list --status failed", more)
 	}
 	return nil
 }
@@ -372,7 +372,7 @@ func (a *API) addUnplaced(c *call, s *api.Status) error {
 		s.Problem("job %s did not run at its last due time: %s", job.Name, why)
 	}
 	if more := s.AllUnplaced - len(s.Unplaced); more > 0 {
-		s.Problem("%d more found no member: see orrery job list --status unplaced", more)
+		s.Problem("%d more jobs found no member: see orrery job list --status unplaced", more)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func TestStatusListsProblems(t *testing.T) {
 		s := as[api.Status](m.ask("GET", "/v1/status", "").want(200, `"well":false`))
 		problems := strings.Join(s.Problems, "\n")
 		for _, part := range []string{
-			"server gone does not answer", "server far is 7000 entries of the log behind", "server silent takes no entries of the log from the leader",
+			"server gone does not answer", "server far is 7000 log entries behind", "server silent is not accepting log entries from the leader",
 			"the schedule is paused: run orrery resume to continue", "job bad failed", "exit code 1",
 		} {
 			if !strings.Contains(problems, part) {
@@ -62,7 +62,7 @@ func TestSkewedClocksAreReported(t *testing.T) {
 		want []string // of two that respond
 	}{
 		{time.Second, -2 * time.Second, nil},
-		{0, -2 * time.Hour, []string{"the clock of b is 2h0m0s behind: synchronize it", "1 of 2 clocks are wrong, so no majority confirms the time that jobs follow"}},
+		{0, -2 * time.Hour, []string{"the clock of b is 2h0m0s behind: synchronize it", "1 of 2 clocks are wrong, so no majority confirms the cluster time"}},
 		{61 * time.Second, 0, []string{"the clock of a is 1m1s ahead: synchronize it"}},
 	} {
 		w.a.clock, w.b.clock = c.a, c.b
@@ -142,16 +142,16 @@ func TestStatusOfMembers(t *testing.T) {
 		"well":                      {"a", []api.Member{a, b, server("b2")}, false, nil, nil},
 		"one of three has left":     {"a", []api.Member{a, b, left}, true, nil, nil},
 		"one has just crashed":      {"a", []api.Member{a, b, c}, true, []string{"server c does not answer"}, nil},
-		"the leader has":            {"c", []api.Member{a, b, c}, true, []string{"server c was the leader and does not answer: no job starts until there is a leader again"}, nil},
-		"one of another cluster":    {"a", []api.Member{a, b, server("b2"), foreign}, false, []string{"server f belongs to another cluster: to have it join this one, start it with an empty data-dir"}, nil},
+		"the leader has":            {"c", []api.Member{a, b, c}, true, []string{"server c was the leader and does not answer: no job starts until a new leader is elected"}, nil},
+		"one of another cluster":    {"a", []api.Member{a, b, server("b2"), foreign}, false, []string{"server f belongs to another cluster: to make it join this one, start it with an empty data-dir"}, nil},
 		"a drain that is forgotten": {"a", []api.Member{a, drains}, true, []string{"server b is drained and gets no new work: to undo, run orrery member drain --undo b"}, nil},
-		"one that leaves":           {"a", []api.Member{a, leaves}, true, []string{"server b2 leaves the cluster when its jobs have ended: to keep it, run orrery member join there"}, nil},
+		"one that leaves":           {"a", []api.Member{a, leaves}, true, []string{"server b2 will leave the cluster when its jobs have ended: to keep it, run orrery member join on it"}, nil},
 		"not let in":                {"", []api.Member{a}, false, []string{"a knows no leader: its secret is another one"}, nil},
 		"well, says the leader":     {"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 1}},
-		"one does not vote yet":     {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 has no vote: it gets one when it has caught up"}, map[string]uint64{"b": 0}},
-		"one is behind":             {"a", []api.Member{a, b, server("b2")}, false, []string{"server b2 is 5000 entries of the log behind"}, map[string]uint64{"b": 0, "b2": 5000}},
+		"one does not vote yet":     {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not a voter: it becomes one when it has caught up"}, map[string]uint64{"b": 0}},
+		"one is behind":             {"a", []api.Member{a, b, server("b2")}, false, []string{"server b2 is 5000 log entries behind"}, map[string]uint64{"b": 0, "b2": 5000}},
 		"one is a little behind":    {"a", []api.Member{a, b, server("b2")}, false, nil, map[string]uint64{"b": 0, "b2": 4999}},
-		"one does not hear it":      {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 takes no entries of the log from the leader"}, map[string]uint64{"b": 0, "b2": httpapi.Silent}},
+		"one does not hear it":      {"a", []api.Member{a, b, server("b2")}, true, []string{"server b2 is not accepting log entries from the leader"}, map[string]uint64{"b": 0, "b2": httpapi.Silent}},
 	} {
 		w.a.lags = test.lags
 		s := elsewhere{w.a, test.leader, test.members}.status()
@@ -213,7 +213,7 @@ func TestStatusOfAMemberWhoseCertificateHasExpired(t *testing.T) {
 	server := func(name string) api.Member { return api.Member{Name: name, Status: api.MemberAlive, Server: true} }
 	r := httptest.NewRecorder()
 	httpapi.New(refusing{elsewhere{w.a, "a", []api.Member{server("a"), server("b")}}}, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
-	want := []string{"server b needs a new certificate: others refuse the one that it has, as it has expired"}
+	want := []string{"server b needs a new certificate: other members reject its expired one"}
 	if s := as[api.Status](reply{t: t, status: r.Code, body: r.Body.String()}); !slices.Equal(s.Problems, want) {
 		t.Errorf("%q, want %q", s.Problems, want)
 	}
@@ -262,8 +262,8 @@ func TestStatusTruncatesLists(t *testing.T) {
 	s := elsewhere{w.a, "a", free}.status()
 	problems := strings.Join(s.Problems, "\n")
 	for part, times := range map[string]int{
-		"creating and changing jobs is paused: run orrery resume --writes to continue": 1, "exit code 1": 5, "2 more failed: see orrery job list --status failed": 1,
-		"did not run at its last due time: all members were unavailable or full; one is available now": 5, "2 more found no member: see orrery job list --status unplaced": 1,
+		"creating and changing jobs is paused: run orrery resume --writes to continue": 1, "exit code 1": 5, "2 more jobs failed: see orrery job list --status failed": 1,
+		"did not run at its last due time: all members were unavailable or full; one is available now": 5, "2 more jobs found no member: see orrery job list --status unplaced": 1,
 	} {
 		if n := strings.Count(problems, part); n != times {
 			t.Errorf("%d times %q, want %d:\n%s", n, part, times, problems)

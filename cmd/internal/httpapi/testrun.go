@@ -65,7 +65,7 @@ func (a *API) testJob(c *call, q testJobParams) error {
 		if member != a.self {
 			rewind()
 			c.w.Header().Del("Warning") // the other member repeats them
-			return a.forward(c, member, "the test run is to start on "+member)
+			return a.forward(c, member, "the test run belongs on "+member)
 		}
 	}
 	return a.runTest(c, &orrerypb.RunAttempt{
@@ -87,7 +87,7 @@ func (c *call) admitTest(job orrery.Job, cfg orrery.ClusterConfig, member string
 	case member == "":
 		member = suited[rand.IntN(len(suited))].Member
 	case !slices.ContainsFunc(suited, func(m orrery.Candidate) bool { return m.Member == member }):
-		return "", orrery.Invalidf("member %q: expected one that is up and can run the job, such as %s", member, suited[0].Member)
+		return "", orrery.Invalidf("member %q: expected an alive member that can run the job, such as %s", member, suited[0].Member)
 	}
 	c.params.Key = "" // a retry runs again, so it needs its own row
 	return member, c.record(c.op.auditAction, job.Name)
@@ -103,7 +103,7 @@ func (c *call) checkOverlap(job orrery.Job) error {
 	case orrery.CodeOf(err) == orrery.NotFound: // a new job
 		return nil
 	case len(open) > 0:
-		return orrery.Errorf(orrery.Conflict, "job %q must not run twice at once, and its execution %d has not ended: wait for it or cancel it", job.Name, open[0].GetId())
+		return orrery.Errorf(orrery.Conflict, "job %q does not allow overlap, and its execution %d has not ended: wait for it or cancel it", job.Name, open[0].GetId())
 	}
 	return err
 }
@@ -123,7 +123,7 @@ func (c *call) sealedSecrets(job orrery.Job) (map[string][]byte, error) {
 	for _, secret := range response.GetSecrets() {
 		switch {
 		case secret.GetAdmin() && c.who.scope < ScopeAdmin:
-			return nil, orrery.Invalidf("secret %q is for jobs of admins: token %q has scope %s", secret.GetName(), c.who.name, c.who.scope)
+			return nil, orrery.Invalidf("secret %q is reserved for jobs written by admins: token %q has scope %s", secret.GetName(), c.who.name, c.who.scope)
 		case len(secret.GetSealed()) == 0:
 			return nil, orrery.Errorf(orrery.Unavailable, "the leader runs an older release that cannot test jobs with secrets: upgrade the cluster first")
 		}

@@ -57,7 +57,7 @@ func TestInvalidTestRuns(t *testing.T) {
 	alone := job("alone", "true", `"concurrency":"forbid"`)
 	w.a.ask("POST", "/v1/jobs", job("alone", "true", `"concurrency":"forbid"`, `"tags":{"gpu":"yes"}`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/alone/run", "") // it waits for a member
-	w.a.ask("POST", "/v1/jobs:test", alone).want(409, "must not run twice")
+	w.a.ask("POST", "/v1/jobs:test", alone).want(409, "does not allow overlap")
 
 	w.a.ask("POST", "/v1/pause", "").want(200, "")
 	w.a.ask("POST", "/v1/jobs:test", job("x", "true")).want(503, "paused")
@@ -72,7 +72,7 @@ func TestATestRunGetsTheSecretsThatItsAuthorMayUse(t *testing.T) {
 	admin, writer := "Authorization: Bearer "+secret+"admin", "Authorization: Bearer "+secret+"write"
 	w.a.ask("PUT", "/v1/secrets/root", `{"value":"hidden-word","admin":true}`, admin).want(200, "")
 	const draft = `{"name":"x","schedule":"@manually","executor":"shell","executor_config":{"command":"true","env":"KEY=secret://root"}}`
-	w.b.ask("POST", "/v1/jobs:test", draft, writer).want(400, "for jobs of admins")
+	w.b.ask("POST", "/v1/jobs:test", draft, writer).want(400, "admins")
 	w.b.ask("POST", "/v1/jobs:test", draft, admin).want(200, "event: end")
 	if value, err := safe.Open("root", (<-runs).Secrets["root"]); value != "hidden-word" || len(runs) > 0 {
 		t.Errorf("the run got %q, %v; %d more ran", value, err, len(runs))

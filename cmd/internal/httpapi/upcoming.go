@@ -64,9 +64,9 @@ func (c *call) calendarPeriod(q upcomingParams, now time.Time) (period, error) {
 	case p.step%time.Minute != 0:
 		return p, orrery.Invalidf("step %s: expected whole minutes, such as 5m or 1h", p.step)
 	case length > maxBuckets*p.step:
-		return p, orrery.Invalidf("step %s: makes more than %d buckets: expected at least %s", p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
+		return p, orrery.Invalidf("step %s: results in more than %d buckets: expected at least %s", p.step, maxBuckets, (length/maxBuckets + time.Minute - 1).Truncate(time.Minute))
 	case p.names > defaultBucketNames && p.names*int((length+p.step-1)/p.step) > maxNamed:
-		return p, orrery.Invalidf("names %d: makes more than %d in all buckets: expected fewer, or a shorter period", p.names, maxNamed)
+		return p, orrery.Invalidf("names %d: results in more than %d names in all buckets: expected fewer, or a shorter period", p.names, maxNamed)
 	case wrong != nil:
 		return p, orrery.Invalidf("job %q: expected a name; * and ? are wildcards", p.job)
 	}

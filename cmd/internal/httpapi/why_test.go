@@ -71,7 +71,7 @@ func TestWhyOfAManualRun(t *testing.T) {
 	why := func() api.Why {
 		return as[api.Why](w.b.ask("GET", "/v1/jobs/a/why", "", with("read")).want(200, ""))
 	}
-	const never = "The job has no due times: it runs when somebody asks."
+	const never = "The job has no due times: it only runs manually."
 	w.a.ask("POST", "/v1/jobs", job("a", "false", `"schedule":"@manually"`), with("write")).want(201, "")
 	if got := why(); got.Text != never || got.Execution != "" {
 		t.Errorf("before it ran: %+v", got)
@@ -100,7 +100,7 @@ func TestWhyMentionsAPause(t *testing.T) {
 	due := "?due=" + missed.Format("2006-01-02T15:04:05Z")
 	w.a.ask("POST", "/v1/schedule/resume", "", with("admin")).want(200, "")
 	eventually(t, "it is skipped", func() bool { return why(due).State == "skipped" })
-	if got := why(due); got.Rule != "misfire: skip" || !strings.Contains(got.Text, " The schedule was paused then: since ") || !strings.Contains(got.Text, ", until ") {
+	if got := why(due); got.Rule != "misfire: skip" || !strings.Contains(got.Text, " The schedule was paused at that time: from ") || !strings.Contains(got.Text, " until ") {
 		t.Errorf("after the pause: %+v", got)
 	}
 }
@@ -113,7 +113,7 @@ func TestWhyKnowsWhoCancelled(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs/a/run", "", with("write")).want(200, "")
 		w.a.ask("POST", "/v1/jobs/a/executions/1/cancel", "", with("write")).want(200, "")
 		got := as[api.Why](w.b.ask("GET", "/v1/executions/1/why", "", with("read")).want(200, "a user cancelled it.")).Text
-		if strings.Contains(got, " That was "+name+", at 2") != (name != "") {
+		if strings.Contains(got, " It was cancelled by "+name+" at 2") != (name != "") {
 			t.Errorf("cancelled by %q: %s", name, got)
 		}
 	}
@@ -127,7 +127,7 @@ func TestWhyAJobNoLongerRuns(t *testing.T) {
 	eventually(t, "it has run", func() bool { return why().State == "succeeded" })
 	end := time.Now().UTC().Format(time.RFC3339)
 	w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@every 1s"`, `"expires_at":"`+end+`"`)).want(201, "")
-	if got := why(); got.Execution == "" || got.Rule != "expires_at: "+end || !strings.Contains(got.Text, " It was the last one: the job expired at ") {
+	if got := why(); got.Execution == "" || got.Rule != "expires_at: "+end || !strings.Contains(got.Text, " That was its last due time: the job expired at ") {
 		t.Errorf("after it has expired: %+v", got)
 	}
 }

@@ -243,8 +243,8 @@ func TestFiringAlertsAreRepeated(t *testing.T) {
 	}
 	want := []string{
 		"OrreryJobFailed: fails failed on m2. Attempt 1 of 1 failed on m2.",
-		"OrreryJobMissed: missed did not start. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
-		"OrreryJobMissed: missed-long-ago did not start. It was skipped because nothing could start it when it was due. Of missed due times, the job runs only the latest.",
+		"OrreryJobMissed: missed did not start. It was skipped because its due time was missed. The job catches up on the latest missed due time only.",
+		"OrreryJobMissed: missed-long-ago did not start. It was skipped because its due time was missed. The job catches up on the latest missed due time only.",
 		"OrreryJobSlow: slow is slow. It has run for more than 1h0m0s, its slow_after limit. It is still running.",
 	}
 	if !slices.Equal(stand, want) {

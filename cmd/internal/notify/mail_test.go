@@ -65,7 +65,7 @@ func TestSubjectsAndTexts(t *testing.T) {
 // as the notification knows.
 func TestWhyMissed(t *testing.T) {
 	n := &orrerypb.Notification{Kind: store.NotificationMissed, Reason: string(orrery.ReasonOverlap), Record: &orrerypb.ExecutionRecord{DueNs: ended.UnixNano(), Blocker: 5}}
-	const why = "It was skipped because execution  of the job was still open."
+	const why = "It was skipped because execution  of the job had not ended."
 	for to, want := range map[int64]string{
 		0: "It was due at 2026-01-02 03:04:05Z. " + why, ended.UnixNano(): "It was due at 2026-01-02 03:04:05Z. " + why,
 		ended.Add(time.Hour).UnixNano(): "It was due from 2026-01-02 03:04:05Z to 2026-01-02 04:04:05Z. " + why,

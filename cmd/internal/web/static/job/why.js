@@ -31,7 +31,7 @@ export function why(page, job) {
     },
     view: (/** @type {Why} */ told) => [
       h("p", null, timed(told.text)),
-      told.rule && h("p", { class: "soft" }, told.unsaid ? "The default is " : "The job says ", h("code", null, told.rule), "."),
+      told.rule && h("p", { class: "soft" }, told.unsaid ? "The default is " : "The job sets ", h("code", null, told.rule), "."),
       told.execution && h("p", null, h("a", { href: executionAddress(job, told.execution) }, `See execution ${told.execution}`)),
     ],
   });
