@@ -90,10 +90,10 @@ func TestBenchOfARunningCluster(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	for format, want := range map[string]string{"json": `"measurement": "writes"`, "table": "interrupted"} {
-		var out, talk strings.Builder
-		code := execute(stopped, []string{"bench", "writes", "--addr", host, "-o", format}, strings.NewReader(""), &out, &talk)
-		if code != exitOK || !strings.Contains(out.String(), want) || !strings.Contains(talk.String(), "writing jobs 0 to 1000 with 32 clients\n") {
-			t.Errorf("%s: exit code %d:\n%s%s", format, code, &out, &talk)
+		var out, stderr strings.Builder
+		code := execute(stopped, []string{"bench", "writes", "--addr", host, "-o", format}, strings.NewReader(""), &out, &stderr)
+		if code != exitOK || !strings.Contains(out.String(), want) || !strings.Contains(stderr.String(), "writing jobs 0 to 1000 with 32 clients\n") {
+			t.Errorf("%s: exit code %d:\n%s%s", format, code, &out, &stderr)
 		}
 	}
 }

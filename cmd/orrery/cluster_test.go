@@ -41,13 +41,13 @@ func TestLocalAgentIsFound(t *testing.T) {
 	t.Setenv("ORRERY_TLS_HTTP_CERT_FILE", "")
 	apiFileWriter(os.Getenv("ORRERY_DATA_DIR"))(secure.URL) // as if the address came from flags
 	if _, stderr, code := run(t, "", "health"); code != 0 {
-		t.Errorf("told by flags: exit code %d, %s", code, stderr)
+		t.Errorf("address from flags: exit code %d, %s", code, stderr)
 	}
 	for listens, want := range map[string]string{
 		":80": "127.0.0.1:80", "0.0.0.0:80": "127.0.0.1:80", "[::]:80": "127.0.0.1:80", "10.0.0.1:80": "10.0.0.1:80", "web:80": "web:80", "": "127.0.0.1:8080",
 	} {
 		if got := dialAddress(listens); got != want {
-			t.Errorf("who listens at %q is asked at %s, want %s", listens, got, want)
+			t.Errorf("a listener at %q is dialled at %s, want %s", listens, got, want)
 		}
 	}
 }
@@ -65,12 +65,12 @@ func TestHealthRetries(t *testing.T) {
 	}))
 	defer server.Close()
 	if out, _, code := run(t, "", "health", "--addr", server.URL, "--patience", "1m"); code != 0 || out != "healthy\n" || asked != 3 {
-		t.Errorf("exit code %d, %q after %d questions", code, out, asked)
+		t.Errorf("exit code %d, %q after %d requests", code, out, asked)
 	}
-	if _, talk, code := run(t, "", "health", "--addr", server.URL); code != exitUnavailable || talk != "orrery: no leader is known\n" || asked != 4 {
-		t.Errorf("exit code %d, %q after %d questions, want one more", code, talk, asked)
+	if _, stderr, code := run(t, "", "health", "--addr", server.URL); code != exitUnavailable || stderr != "orrery: no leader is known\n" || asked != 4 {
+		t.Errorf("exit code %d, %q after %d requests, want one more", code, stderr, asked)
 	}
 	if _, _, code := run(t, "", "health", "--live", "--addr", server.URL); code != 0 {
-		t.Errorf("whether it lives: exit code %d", code)
+		t.Errorf("--live: exit code %d", code)
 	}
 }

@@ -61,7 +61,7 @@ func withHint(err error) error {
 func (t *connection) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&t.cfg.Address, "addr", "", "URL of an agent's API (default: ORRERY_ADDR, or the local agent)")
-	f.StringVar(&t.cfg.Token, "token", "", "API token (default: ORRERY_TOKEN, which is safer: other users can see flags)")
+	f.StringVar(&t.cfg.Token, "token", "", "API token; prefer the variable, because other users can see flags (default: ORRERY_TOKEN)")
 	f.StringVar(&t.cfg.CAFile, "ca-file", "", "CA certificates to trust (default: ORRERY_CA_FILE, or the system's)")
 	f.BoolVar(&t.cfg.SkipVerify, "insecure-skip-verify", false, "skip TLS verification (insecure)")
 	f.DurationVar(&t.cfg.Patience, "patience", 10*time.Second, "how long to retry while the cluster is unavailable")

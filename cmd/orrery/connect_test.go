@@ -16,8 +16,8 @@ func TestVariablesAreUnquoted(t *testing.T) {
 	defer agent.Close()
 	t.Setenv("ORRERY_ADDR", `"`+agent.URL+`"`+"\r")
 	t.Setenv("ORRERY_TOKEN", "'secret'\r")
-	if _, talk, code := run(t, "", "job", "list"); code != exitOK || asked != "Bearer secret" {
-		t.Errorf("exit code %d, %s; it showed %q", code, talk, asked)
+	if _, stderr, code := run(t, "", "job", "list"); code != exitOK || asked != "Bearer secret" {
+		t.Errorf("exit code %d, %s; it showed %q", code, stderr, asked)
 	}
 }
 
@@ -25,11 +25,11 @@ func TestVariablesAreUnquoted(t *testing.T) {
 func TestWithoutAnAgent(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	_, talk, code := run(t, "", "job", "list", "--addr", gone.URL, "--patience", "300ms")
+	_, stderr, code := run(t, "", "job", "list", "--addr", gone.URL, "--patience", "300ms")
 	nobody := "no agent answers at " + gone.URL + ": connection refused"
 	want := "retrying for up to 300ms: " + nobody + "\norrery: " + nobody + ": start one, or set --addr\n"
-	if code != exitUnavailable || talk != want {
-		t.Errorf("exit code %d, %q, want %q", code, talk, want)
+	if code != exitUnavailable || stderr != want {
+		t.Errorf("exit code %d, %q, want %q", code, stderr, want)
 	}
 }
 
@@ -43,8 +43,8 @@ func TestWithoutAToken(t *testing.T) {
 		"":      "orrery: " + agent.URL + " requires an API token: set ORRERY_TOKEN or --token\n",
 		"wrong": "orrery: not let in: Bearer wrong\n",
 	} {
-		if _, talk, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", token); code != exitDenied || talk != want {
-			t.Errorf("token %q: exit code %d, %q, want %q", token, code, talk, want)
+		if _, stderr, code := run(t, "", "job", "list", "--addr", agent.URL, "--token", token); code != exitDenied || stderr != want {
+			t.Errorf("token %q: exit code %d, %q, want %q", token, code, stderr, want)
 		}
 	}
 }

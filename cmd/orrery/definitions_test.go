@@ -79,7 +79,7 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 	case reflect.Float64:
 		v.SetFloat(rapid.Float64().Draw(t, name))
 	default:
-		t.Fatalf("%s is a %s, which this test does not draw yet", name, v.Type())
+		t.Fatalf("%s is a %s, which this test cannot generate yet", name, v.Type())
 	}
 }
 
@@ -148,15 +148,15 @@ func TestPruneRefusesFilesWithoutJobs(t *testing.T) {
 			for _, file := range c.files {
 				args = append(args, "-f", file)
 			}
-			_, talk, code := run(t, c.stdin, args...)
-			if c.blame != "" && (code != exitUsage || !strings.Contains(talk, c.blame+", so jobs of the cluster might be deleted") || !strings.Contains(talk, "--allow-empty")) {
-				t.Errorf("%s, %s: exit code %d, %s", verb, name, code, talk)
+			_, stderr, code := run(t, c.stdin, args...)
+			if c.blame != "" && (code != exitUsage || !strings.Contains(stderr, c.blame+", so jobs of the cluster might be deleted") || !strings.Contains(stderr, "--allow-empty")) {
+				t.Errorf("%s, %s: exit code %d, %s", verb, name, code, stderr)
 			}
-			if c.blame == "" && talk != "" {
-				t.Errorf("%s, %s: %s", verb, name, talk)
+			if c.blame == "" && stderr != "" {
+				t.Errorf("%s, %s: %s", verb, name, stderr)
 			}
-			if _, talk, code := run(t, c.stdin, append(args, "--allow-empty")...); talk != "" || verb == "apply" && code != exitOK {
-				t.Errorf("%s, %s, allowed: exit code %d, %s", verb, name, code, talk)
+			if _, stderr, code := run(t, c.stdin, append(args, "--allow-empty")...); stderr != "" || verb == "apply" && code != exitOK {
+				t.Errorf("%s, %s, allowed: exit code %d, %s", verb, name, code, stderr)
 			}
 		}
 	}

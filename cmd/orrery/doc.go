@@ -91,8 +91,8 @@ func flagTable(flags, common *pflag.FlagSet) string {
 	return "| flag | default | description |\n|---|---|---|\n" + rows.String()
 }
 
-// describedDefault matches a default that a flag's description gives in words.
-var describedDefault = regexp.MustCompile(` \(default: (.*)\)$`)
+// describedDefault matches a default given in a flag's description.
+var describedDefault = regexp.MustCompile(` \(default:? ([^()]*)\)`)
 
 func flagRow(f *pflag.Flag) string {
 	kind, usage := pflag.UnquoteUsage(f)
@@ -105,7 +105,7 @@ func flagRow(f *pflag.Flag) string {
 	}
 	value := ""
 	if m := describedDefault.FindStringSubmatch(usage); m != nil {
-		value, usage = m[1], strings.TrimSuffix(usage, m[0])
+		value, usage = m[1], strings.Replace(usage, m[0], "", 1)
 	} else if !slices.Contains([]string{"", "[]", "false", "0", "0s"}, f.DefValue) {
 		value = "`" + strings.Trim(f.DefValue, "[]") + "`"
 	}

@@ -35,7 +35,7 @@ func TestWaitReasonsArePrinted(t *testing.T) {
 		"execution 7 is waiting: an earlier execution of the job has not ended\n" +
 		"execution 7 is waiting: attempt 1 failed; the next one is scheduled\n"
 	if said.String() != want {
-		t.Errorf("it says\n%s\nwant\n%s", said.String(), want)
+		t.Errorf("it prints\n%s\nwant\n%s", said.String(), want)
 	}
 }
 

@@ -49,33 +49,33 @@ func TestImportDkron(t *testing.T) {
 		"a processor":                 {`"schedule":"@manually",` + one + `"processors":{"elasticsearch":{"a":"b"}},` + shell("date"), api.Job{Schedule: "@manually"}, processorPlugin},
 	} {
 		t.Run(name, func(t *testing.T) {
-			out, talk, code := run(t, `[{"name":"it",`+c.job+`}]`, "job", "import", "dkron", "-", "--timezone", "Europe/Paris", "-o", "json")
+			out, stderr, code := run(t, `[{"name":"it",`+c.job+`}]`, "job", "import", "dkron", "-", "--timezone", "Europe/Paris", "-o", "json")
 			var got []api.Job
 			if err := json.Unmarshal([]byte(out), &got); code != exitOK || err != nil || len(got) != 1 {
-				t.Fatalf("exit code %d, %v: %s%s", code, err, out, talk)
+				t.Fatalf("exit code %d, %v: %s%s", code, err, out, stderr)
 			}
 			if g := got[0]; g.Schedule != c.want.Schedule || g.Timezone != c.want.Timezone || g.Compat != c.want.Compat {
 				t.Errorf("schedule %q, timezone %q, compat %q; want %+v", g.Schedule, g.Timezone, g.Compat, c.want)
 			}
-			if strings.Contains(talk, ": it") != (c.remark != "") || !strings.Contains(talk, c.remark) {
-				t.Errorf("told %q, want %q", talk, c.remark)
+			if strings.Contains(stderr, ": it") != (c.remark != "") || !strings.Contains(stderr, c.remark) {
+				t.Errorf("printed %q, want %q", stderr, c.remark)
 			}
-			if _, talk, code := run(t, out, "job", "validate", "-f", "-"); code != exitOK {
-				t.Errorf("validate ends with %d: %s", code, talk)
+			if _, stderr, code := run(t, out, "job", "validate", "-f", "-"); code != exitOK {
+				t.Errorf("validate ends with %d: %s", code, stderr)
 			}
 		})
 	}
 }
 
 func TestImportDkronReportsSkippedJobs(t *testing.T) {
-	_, talk, _ := run(t, `[
+	_, stderr, _ := run(t, `[
 		{"name":"odd","schedule":"0 0 30 2 *","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"zoneless","schedule":"@daily","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"a","parent_job":"b","executor":"shell","executor_config":{"command":"date"}},
 		{"name":"b","parent_job":"a","executor":"shell","executor_config":{"command":"date"}}]`, "job", "import", "dkron", "-")
 	for _, want := range []string{`job "odd" is skipped: `, zoneless + ": zoneless", inCycle + ": a, b"} {
-		if !strings.Contains(talk, want) {
-			t.Errorf("%q is not in\n%s", want, talk)
+		if !strings.Contains(stderr, want) {
+			t.Errorf("%q is not in\n%s", want, stderr)
 		}
 	}
 }
@@ -94,10 +94,10 @@ func TestImportDkronCreatesEach(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(`["success create a","fail create b: why not"]`)
 	}))
 	defer server.Close()
-	out, talk, code := run(t, `[{"name":"a","schedule":"@every 1h","success_count":7,"executor":"shell","executor_config":{"command":"date"}},
+	out, stderr, code := run(t, `[{"name":"a","schedule":"@every 1h","success_count":7,"executor":"shell","executor_config":{"command":"date"}},
 		{"name":"b","schedule":"@every 1h","executor":"shell","executor_config":{"command":"date"}}]`, "job", "import", "dkron", "-", "--apply", "--addr", server.URL)
-	if code != exitFailed || out != "success create a\nfail create b: why not\n" || !strings.Contains(talk, "1 rejected (see above), all others created") {
-		t.Errorf("exit code %d: %s%s", code, out, talk)
+	if code != exitFailed || out != "success create a\nfail create b: why not\n" || !strings.Contains(stderr, "1 rejected (see above), all others created") {
+		t.Errorf("exit code %d: %s%s", code, out, stderr)
 	}
 	if len(sent) != 2 || sent[0].SuccessCount != 7 || sent[0].Compat != "dkron" {
 		t.Errorf("sent %+v", sent)

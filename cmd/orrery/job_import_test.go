@@ -18,10 +18,10 @@ func TestImportCrontab(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, talk, code := run(t, "PATH=/opt/bin:/bin\nMAILTO=\"ops@example.org, ann@example.org\"\n# Nightly, before the backup.\n30 2 * * 1-5 dump --day=$(date +\\%F) > /dev/null 2>&1\n61 * * * * never\n",
+	out, stderr, code := run(t, "PATH=/opt/bin:/bin\nMAILTO=\"ops@example.org, ann@example.org\"\n# Nightly, before the backup.\n30 2 * * 1-5 dump --day=$(date +\\%F) > /dev/null 2>&1\n61 * * * * never\n",
 		"job", "import", "crontab", "-")
 	if code != exitOK {
-		t.Fatalf("exit code %d: %s", code, talk)
+		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	for _, want := range []string{"name: dump", "30 2 * * 1-5", "timezone: Europe/Berlin", "date +%F) > /dev/null 2>&1", "Nightly, before the backup.", "cwd: " + me.HomeDir, "su: " + me.Username, "/opt/bin:/bin"} {
 		if !strings.Contains(out, want) {
@@ -29,12 +29,12 @@ func TestImportCrontab(t *testing.T) {
 		}
 	}
 	for _, want := range []string{"assuming Europe/Berlin", "cron mailed the output to ann@example.org, ops@example.org: set mail-host", "stdin:5: is skipped: ", "each job may run on any member"} {
-		if !strings.Contains(talk, want) {
-			t.Errorf("%q is not in\n%s", want, talk)
+		if !strings.Contains(stderr, want) {
+			t.Errorf("%q is not in\n%s", want, stderr)
 		}
 	}
-	if _, talk, code := run(t, out, "job", "validate", "-f", "-"); code != exitOK {
-		t.Errorf("validate ends with %d: %s", code, talk)
+	if _, stderr, code := run(t, out, "job", "validate", "-f", "-"); code != exitOK {
+		t.Errorf("validate ends with %d: %s", code, stderr)
 	}
 }
 
@@ -46,18 +46,18 @@ func TestImportReportsSkippedJobs(t *testing.T) {
 		"* * * * * date\nnonsense\n":            exitFailed,
 		"* * * * * date\n# 5 * * * * not now\n": exitOK,
 	} {
-		_, talk, code := run(t, crontab, "job", "import", "crontab", "-", "--apply", "--addr", agent.server.URL)
-		if code != want || strings.Contains(talk, "orrery: 1 skipped") != (want == exitFailed) || strings.Contains(talk, "mailed") {
-			t.Errorf("%q: exit code %d, want %d: %s", crontab, code, want, talk)
+		_, stderr, code := run(t, crontab, "job", "import", "crontab", "-", "--apply", "--addr", agent.server.URL)
+		if code != want || strings.Contains(stderr, "orrery: 1 skipped") != (want == exitFailed) || strings.Contains(stderr, "mailed") {
+			t.Errorf("%q: exit code %d, want %d: %s", crontab, code, want, stderr)
 		}
 	}
 }
 
 // Problems are sorted by line, whichever stage found them.
 func TestImportSortsProblemsByLine(t *testing.T) {
-	_, talk, _ := run(t, "61 * * * * never\nnonsense\n62 * * * * never\n", "job", "import", "crontab", "-")
-	if first, second, third := strings.Index(talk, "stdin:1: "), strings.Index(talk, "stdin:2: "), strings.Index(talk, "stdin:3: "); first < 0 || second < first || third < second {
-		t.Errorf("it says\n%s", talk)
+	_, stderr, _ := run(t, "61 * * * * never\nnonsense\n62 * * * * never\n", "job", "import", "crontab", "-")
+	if first, second, third := strings.Index(stderr, "stdin:1: "), strings.Index(stderr, "stdin:2: "), strings.Index(stderr, "stdin:3: "); first < 0 || second < first || third < second {
+		t.Errorf("it prints\n%s", stderr)
 	}
 }
 
@@ -78,15 +78,15 @@ func TestImportSystemCrontabs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	out, talk, code := run(t, "", "job", "import", "crontab", dir, "--tag", "role=web", "--timezone", "UTC", "-o", "json")
+	out, stderr, code := run(t, "", "job", "import", "crontab", dir, "--tag", "role=web", "--timezone", "UTC", "-o", "json")
 	for _, want := range []string{`"name": "php-sessionclean"`, `"su": "root"`, `"role": "web"`} {
 		if code != exitOK || !strings.Contains(out, want) {
 			t.Errorf("exit code %d, %q is not in\n%s", code, want, out)
 		}
 	}
 	for _, want := range []string{"php.dpkg-old: skipped", "save the text as UTF-8: file skipped", "instead of `test … && …` in php-sessionclean", "jobs still run as root, www-data: "} {
-		if !strings.Contains(talk, want) || strings.Contains(out, "old") {
-			t.Errorf("want %q in\n%s", want, talk)
+		if !strings.Contains(stderr, want) || strings.Contains(out, "old") {
+			t.Errorf("want %q in\n%s", want, stderr)
 		}
 	}
 }

@@ -23,8 +23,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 )
 
-// running is a fake cluster. Each attempt writes a line with its number.
-type running struct {
+// fakeCluster is a fake cluster. Each attempt writes a line with its number.
+type fakeCluster struct {
 	t       *testing.T
 	digests chan api.Digest
 	finish  chan struct{} // attempts end once it is closed
@@ -33,8 +33,8 @@ type running struct {
 	executions map[string]api.Execution
 }
 
-func newRunning(t *testing.T) *running {
-	r := &running{t: t, digests: make(chan api.Digest), finish: make(chan struct{}), executions: map[string]api.Execution{}}
+func newFakeCluster(t *testing.T) *fakeCluster {
+	r := &fakeCluster{t: t, digests: make(chan api.Digest), finish: make(chan struct{}), executions: map[string]api.Execution{}}
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, v any) { _ = json.NewEncoder(w).Encode(v) }
 	mux.HandleFunc("GET /v1/executions", func(w http.ResponseWriter, q *http.Request) {
@@ -88,8 +88,8 @@ func newRunning(t *testing.T) *running {
 	return r
 }
 
-// stand sets the state of an execution and reports the change.
-func (r *running) stand(group, attempt int, job, state string) api.ExecutionDigest {
+// set sets the state of an execution and reports the change.
+func (r *fakeCluster) set(group, attempt int, job, state string) api.ExecutionDigest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	id := fmt.Sprint(group)
@@ -98,7 +98,7 @@ func (r *running) stand(group, attempt int, job, state string) api.ExecutionDige
 }
 
 // logs runs the command until stop is called, and returns its output lines. stop returns its stderr.
-func (r *running) logs(args ...string) (lines <-chan string, stop func() (stderr string, code int)) {
+func (r *fakeCluster) logs(args ...string) (lines <-chan string, stop func() (stderr string, code int)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r.t.Cleanup(cancel)
 	reader, writer := io.Pipe()
@@ -123,18 +123,18 @@ func (r *running) logs(args ...string) (lines <-chan string, stop func() (stderr
 	}
 }
 
-// tell makes the cluster report changes.
-func (r *running) tell(d api.Digest) {
+// report makes the cluster report changes.
+func (r *fakeCluster) report(d api.Digest) {
 	r.t.Helper()
 	select {
 	case r.digests <- d:
 	case <-time.After(30 * time.Second):
-		r.t.Fatal("nobody wants to know what changes")
+		r.t.Fatal("the command does not subscribe to changes")
 	}
 }
 
 // next returns the next n lines.
-func (r *running) next(lines <-chan string, n int) (got []string) {
+func (r *fakeCluster) next(lines <-chan string, n int) (got []string) {
 	r.t.Helper()
 	for range n {
 		select {
@@ -148,7 +148,7 @@ func (r *running) next(lines <-chan string, n int) (got []string) {
 }
 
 // want checks the next lines, in any order.
-func (r *running) want(lines <-chan string, want ...string) {
+func (r *fakeCluster) want(lines <-chan string, want ...string) {
 	r.t.Helper()
 	got := r.next(lines, len(want))
 	slices.Sort(got)
@@ -160,22 +160,22 @@ func (r *running) want(lines <-chan string, want ...string) {
 
 // Each attempt is shown once, however often the cluster reports it.
 func TestLogsFollowAllJobs(t *testing.T) {
-	r := newRunning(t)
+	r := newFakeCluster(t)
 	close(r.finish)
-	r.stand(1, 1, "before", "succeeded")
-	r.stand(2, 1, "begun", "running")
+	r.set(1, 1, "before", "succeeded")
+	r.set(2, 1, "begun", "running")
 	lines, stop := r.logs("-f")
 	r.want(lines, "before | 1.1", "begun | 2.1")
-	tell := func(x ...api.ExecutionDigest) { r.tell(api.Digest{Executions: x}) }
-	tell(r.stand(3, 0, "new", "queued"), r.stand(4, 0, "skips", "skipped"))
-	tell(r.stand(3, 1, "new", "running"))
+	report := func(x ...api.ExecutionDigest) { r.report(api.Digest{Executions: x}) }
+	report(r.set(3, 0, "new", "queued"), r.set(4, 0, "skips", "skipped"))
+	report(r.set(3, 1, "new", "running"))
 	r.want(lines, "new | 3.1")
-	tell(r.stand(3, 1, "new", "backoff"))
-	tell(r.stand(3, 2, "new", "running"), r.stand(2, 1, "begun", "succeeded"))
+	report(r.set(3, 1, "new", "backoff"))
+	report(r.set(3, 2, "new", "running"), r.set(2, 1, "begun", "succeeded"))
 	r.want(lines, "new | 3.2")
-	tell(r.stand(3, 2, "new", "succeeded"))
-	r.stand(5, 1, "unsaid", "succeeded")
-	r.tell(api.Digest{More: true})
+	report(r.set(3, 2, "new", "succeeded"))
+	r.set(5, 1, "unsaid", "succeeded")
+	r.report(api.Digest{More: true})
 	r.want(lines, "unsaid | 5.1")
 	if stderr, code := stop(); code != exitOK || stderr != "" {
 		t.Errorf("exit code %d, and %q", code, stderr)
@@ -186,10 +186,10 @@ func TestLogsFollowAllJobs(t *testing.T) {
 }
 
 func TestLogsOfSomeJobs(t *testing.T) {
-	r := newRunning(t)
+	r := newFakeCluster(t)
 	close(r.finish)
 	lines, stop := r.logs("-f", "--job", "a-*", "--failed")
-	r.tell(api.Digest{Executions: []api.ExecutionDigest{r.stand(1, 1, "a-1", "running"), r.stand(2, 1, "b", "failed"), r.stand(3, 1, "a-2", "succeeded"), r.stand(4, 1, "a-3", "failed")}})
+	r.report(api.Digest{Executions: []api.ExecutionDigest{r.set(1, 1, "a-1", "running"), r.set(2, 1, "b", "failed"), r.set(3, 1, "a-2", "succeeded"), r.set(4, 1, "a-3", "failed")}})
 	r.want(lines, "a-3 | 4.1")
 	stop()
 	for line := range lines {
@@ -202,17 +202,17 @@ func TestLogsOfSomeJobs(t *testing.T) {
 
 // Beyond the limit, outputs are shown in turn, with a notice.
 func TestLogsLimitConcurrentOutputs(t *testing.T) {
-	r := newRunning(t)
+	r := newFakeCluster(t)
 	lines, stop := r.logs("-f")
 	var digest api.Digest
 	for i := range maxFollowed + 20 {
-		digest.Executions = append(digest.Executions, r.stand(1+i, 1, "a", "running"))
+		digest.Executions = append(digest.Executions, r.set(1+i, 1, "a", "running"))
 	}
-	r.tell(digest)
+	r.report(digest)
 	got := r.next(lines, maxFollowed)
 	select {
 	case line := <-lines:
-		t.Errorf("%s comes beside %d others", line, maxFollowed)
+		t.Errorf("%s runs alongside %d others", line, maxFollowed)
 	default:
 	}
 	close(r.finish)
@@ -222,7 +222,7 @@ func TestLogsLimitConcurrentOutputs(t *testing.T) {
 		t.Errorf("%d outputs are shown", n)
 	}
 	if stderr, _ := stop(); !strings.Contains(stderr, "following 100 executions, the maximum") {
-		t.Errorf("it says %q", stderr)
+		t.Errorf("it prints %q", stderr)
 	}
 }
 
@@ -241,11 +241,11 @@ func TestLogsLimitWaitingOutputs(t *testing.T) {
 		go func() { last <- f.acquire() }()
 		synctest.Wait()
 		if f.acquire() {
-			t.Error("more wait than there is memory for")
+			t.Error("more outputs wait than the limit allows")
 		}
 		f.release()
 		if !<-last || f.waiting != maxWaiting-1 {
-			t.Errorf("%d wait after the last one had its turn", f.waiting)
+			t.Errorf("%d are still waiting after the last turn", f.waiting)
 		}
 	})
 }

@@ -35,9 +35,9 @@ func run(t *testing.T, stdin string, args ...string) (stdout, stderr string, cod
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	var out, talk bytes.Buffer
-	code = execute(ctx, args, strings.NewReader(stdin), &out, &talk)
-	return out.String(), talk.String(), code
+	var out, errs bytes.Buffer
+	code = execute(ctx, args, strings.NewReader(stdin), &out, &errs)
+	return out.String(), errs.String(), code
 }
 
 // TestCommands runs the command lines in testdata/*.txt ("$ ") against a fake agent with three jobs. Each is
@@ -428,10 +428,10 @@ func TestAnInterruptedWatchEnds(t *testing.T) {
 func TestClosedPipeStopsACommand(t *testing.T) {
 	agent := newFakeAgent(t)
 	gone := writerFunc(func([]byte) (int, error) { return 0, errors.New("broken pipe") })
-	var talk bytes.Buffer
-	code := execute(context.Background(), []string{"job", "list", "--watch", "--addr", agent.server.URL}, strings.NewReader(""), gone, &talk)
-	if code != exitFailed || !strings.Contains(talk.String(), "broken pipe") {
-		t.Errorf("exit code %d, %q", code, talk.String())
+	var stderr bytes.Buffer
+	code := execute(context.Background(), []string{"job", "list", "--watch", "--addr", agent.server.URL}, strings.NewReader(""), gone, &stderr)
+	if code != exitFailed || !strings.Contains(stderr.String(), "broken pipe") {
+		t.Errorf("exit code %d, %q", code, stderr.String())
 	}
 }
 
@@ -468,7 +468,7 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(have), stdout); diff != "" {
-		t.Errorf("docs/cli.md is not what the commands say; make golden writes it (-have +want):\n%s", diff)
+		t.Errorf("docs/cli.md is out of date; run make golden (-have +want):\n%s", diff)
 	}
 }
 
@@ -509,15 +509,15 @@ func TestGeneratedSecretsAreUnique(t *testing.T) {
 
 func TestTLSFiles(t *testing.T) {
 	dir := t.TempDir()
-	if _, talk, code := run(t, "", "tls", "ca", "--dir", dir); code != 0 {
-		t.Fatal(talk)
+	if _, stderr, code := run(t, "", "tls", "ca", "--dir", dir); code != 0 {
+		t.Fatal(stderr)
 	}
-	stdout, talk, code := run(t, "", "tls", "cert", "one", "--ca", dir, "--dir", dir)
+	stdout, stderr, code := run(t, "", "tls", "cert", "one", "--ca", dir, "--dir", dir)
 	if code != 0 || stdout != filepath.Join(dir, "one.pem")+"\n"+filepath.Join(dir, "one-key.pem")+"\n" {
-		t.Errorf("exit code %d, %q, %q", code, stdout, talk)
+		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}
-	if _, talk, code = run(t, "", "tls", "ca", "--dir", dir); code != exitFailed {
-		t.Errorf("a CA was overwritten: exit code %d, %q", code, talk)
+	if _, stderr, code = run(t, "", "tls", "ca", "--dir", dir); code != exitFailed {
+		t.Errorf("a CA was overwritten: exit code %d, %q", code, stderr)
 	}
 }
 

@@ -24,7 +24,7 @@ func TestNotifyTest(t *testing.T) {
 		t.Errorf("without the file: exit %d\n%s", code, stderr)
 	}
 	if _, stderr, code := run(t, "", "notify", "test", "--when", "never"); code != exitUsage || !strings.Contains(stderr, "--when \"never\": expected ") {
-		t.Errorf("of no news: exit %d\n%s", code, stderr)
+		t.Errorf("an unknown kind: exit %d\n%s", code, stderr)
 	}
 	for text, want := range map[string]struct {
 		out, err string

@@ -55,14 +55,14 @@ func TestPruneAsksForConfirmation(t *testing.T) {
 		{"", "\n", false, exitOK},
 	} {
 		applied = nil
-		var talk bytes.Buffer
+		var stderr bytes.Buffer
 		args := append([]string{"job", "apply", "--addr", server.URL, "-f", file}, strings.Fields(test.flags)...)
-		code := execute(context.Background(), args, typing(t, test.typed), io.Discard, &talk)
-		if code != test.code || len(applied) != map[int]int{exitOK: 1}[code] || strings.Contains(talk.String(), "[y/N]") != test.asks {
-			t.Errorf("%s, %q: exit code %d, %d applied, %s", test.flags, test.typed, code, len(applied), &talk)
+		code := execute(context.Background(), args, typing(t, test.typed), io.Discard, &stderr)
+		if code != test.code || len(applied) != map[int]int{exitOK: 1}[code] || strings.Contains(stderr.String(), "[y/N]") != test.asks {
+			t.Errorf("%s, %q: exit code %d, %d applied, %s", test.flags, test.typed, code, len(applied), &stderr)
 		}
-		if names := "jobs to delete (2): old, older\n"; strings.Contains(talk.String(), names) != strings.Contains(test.flags, "prune") {
-			t.Errorf("%s: %s", test.flags, &talk)
+		if names := "jobs to delete (2): old, older\n"; strings.Contains(stderr.String(), names) != strings.Contains(test.flags, "prune") {
+			t.Errorf("%s: %s", test.flags, &stderr)
 		}
 		if code == exitOK && strings.Contains(test.flags, "team-a") && (!applied[0].PruneScope || applied[0].Prune || applied[0].Scope != "team-a") {
 			t.Errorf("%s: asks for %+v", test.flags, applied[0])

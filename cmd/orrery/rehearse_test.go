@@ -94,10 +94,10 @@ func TestRehearseComparesChanges(t *testing.T) {
 		crowd += "---\n" + strings.Replace(fmt.Sprintf(own, "1h30m"), "name: a", fmt.Sprint("name: a", i), 1)
 	}
 	if stdout, stderr, code := run(t, crowd, files...); code != 0 || !strings.Contains(stdout, `orrery/move: "1h30m"`) {
-		t.Errorf("a suggestion by what the jobs say: exit code %d: %s%s", code, stdout, stderr)
+		t.Errorf("a suggestion from the jobs' metadata: exit code %d: %s%s", code, stdout, stderr)
 	}
 	if _, stderr, code := run(t, fmt.Sprintf(own, "soon"), files...); code != exitUsage || !strings.Contains(stderr, `job "a": metadata orrery/move "soon": expected a duration such as 2h`) {
-		t.Errorf("a bound that is none: exit code %d: %s", code, stderr)
+		t.Errorf("an invalid limit: exit code %d: %s", code, stderr)
 	}
 	if _, stderr, code := run(t, "", with("--without", "db2")...); code != exitFailed || !strings.Contains(stderr, "with the change") {
 		t.Errorf("without a member: exit code %d: %s", code, stderr)
@@ -107,9 +107,9 @@ func TestRehearseComparesChanges(t *testing.T) {
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	var out, talk bytes.Buffer
-	if code := execute(stopped, with("--without", "db2"), strings.NewReader(""), &out, &talk); code == 0 || out.Len() > 0 || !strings.Contains(talk.String(), "stopped") {
-		t.Errorf("stopped: exit code %d: %s%s", code, &out, &talk)
+	var out, stderr bytes.Buffer
+	if code := execute(stopped, with("--without", "db2"), strings.NewReader(""), &out, &stderr); code == 0 || out.Len() > 0 || !strings.Contains(stderr.String(), "stopped") {
+		t.Errorf("stopped: exit code %d: %s%s", code, &out, &stderr)
 	}
 	for _, format := range []string{"svg", "html"} {
 		if stdout, stderr, code := run(t, "", with("-o", format)...); code != 0 || strings.HasPrefix(stdout, "<svg") != (format == "svg") || xml.Unmarshal([]byte(stdout[strings.Index(stdout, "<svg"):strings.Index(stdout, "</svg>")+6]), new(any)) != nil {
@@ -172,9 +172,9 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	var out, talk bytes.Buffer
-	if code := execute(stopped, []string{"rehearse", "--score"}, strings.NewReader(""), &out, &talk); code == 0 || out.Len() > 0 {
-		t.Errorf("stopped: exit code %d: %s%s", code, &out, &talk)
+	var out, stderr bytes.Buffer
+	if code := execute(stopped, []string{"rehearse", "--score"}, strings.NewReader(""), &out, &stderr); code == 0 || out.Len() > 0 {
+		t.Errorf("stopped: exit code %d: %s%s", code, &out, &stderr)
 	}
 }
 
@@ -254,7 +254,7 @@ func TestARecordingHasEachDueTime(t *testing.T) {
 		if p.Due.Before(result.History.Start.Add(4 * time.Minute)) {
 			text := p.Job + p.Due.UTC().Format(" 04:05 ") + string(p.Reason)
 			if late := p.Started.Sub(p.Due); !p.Started.IsZero() && (late < 0 || late > 10*time.Second) {
-				t.Errorf("%s began %s late", text, late)
+				t.Errorf("%s started %s late", text, late)
 			}
 			got = append(got, text)
 		}

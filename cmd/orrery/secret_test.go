@@ -36,7 +36,7 @@ func TestSecretValue(t *testing.T) {
 		agent.secret.Value = ""
 		stdout, stderr, code := run(t, test.stdin, append([]string{"secret", "set", "db", "--addr", agent.server.URL}, test.args...)...)
 		if agent.secret.Value != test.want || code != test.code || agent.secret.Admin != (test.args != nil) {
-			t.Errorf("of %.20q was set %.20q, exit code %d", test.stdin, agent.secret.Value, code)
+			t.Errorf("input %.20q stored %.20q, exit code %d", test.stdin, agent.secret.Value, code)
 		}
 		if test.want != "" && strings.Contains(stdout+stderr, test.want) {
 			t.Errorf("it is shown: %q", stdout+stderr)
@@ -46,6 +46,6 @@ func TestSecretValue(t *testing.T) {
 		}
 	}
 	if _, stderr, code := run(t, "", "secret", "set", "db", "value"); code != exitUsage {
-		t.Errorf("a value was taken as an argument, which others see: exit code %d, %q", code, stderr)
+		t.Errorf("a value was taken as an argument, which other users can see: exit code %d, %q", code, stderr)
 	}
 }

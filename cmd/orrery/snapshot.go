@@ -149,7 +149,7 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 	return info, nil
 }
 
-// isText reports whether a file begins like text rather than like a snapshot. The last character of
+// isText reports whether a file starts like text rather than like a snapshot. The last character of
 // begin may be incomplete.
 func isText(begin []byte) bool {
 	for range utf8.UTFMax - 1 {

@@ -63,39 +63,39 @@ func TestSnapshots(t *testing.T) {
 	defer server.Close()
 	t.Setenv("ORRERY_ADDR", server.URL)
 
-	if _, talk, code := run(t, "", "snapshot", "save", path); code != 0 || !strings.Contains(talk, "2 jobs, 0 executions") {
-		t.Fatalf("save: exit code %d, %s", code, talk)
+	if _, stderr, code := run(t, "", "snapshot", "save", path); code != 0 || !strings.Contains(stderr, "2 jobs, 0 executions") {
+		t.Fatalf("save: exit code %d, %s", code, stderr)
 	}
 	if stdout, _, code := run(t, "", "snapshot", "save", "-"); code != 0 || stdout != string(snapshot) {
 		t.Errorf("save to stdout: exit code %d, %d bytes, want %d", code, len(stdout), len(snapshot))
 	}
-	stdout, talk, code := run(t, "", "snapshot", "inspect", path)
+	stdout, stderr, code := run(t, "", "snapshot", "inspect", path)
 	for _, want := range []string{"INDEX       6\n", "TERM        3\n", "JOBS        2\n", "AT          2027-01-31 12:00:00Z\n", fmt.Sprintf("BYTES       %d\n", len(snapshot))} {
 		if !strings.Contains(stdout, want) {
-			t.Errorf("inspect: exit code %d, %s; does not say %q:\n%s", code, talk, want, stdout)
+			t.Errorf("inspect: exit code %d, %s; does not say %q:\n%s", code, stderr, want, stdout)
 		}
 	}
-	if _, talk, code = run(t, "", "snapshot", "restore", path); code != exitUsage || !strings.Contains(talk, "--force") || restored != nil {
-		t.Errorf("restore without --force: exit code %d, %s, %d bytes sent", code, talk, len(restored))
+	if _, stderr, code = run(t, "", "snapshot", "restore", path); code != exitUsage || !strings.Contains(stderr, "--force") || restored != nil {
+		t.Errorf("restore without --force: exit code %d, %s, %d bytes sent", code, stderr, len(restored))
 	}
-	if _, talk, code = run(t, "", "snapshot", "restore", path, "--force"); code != 0 || len(restored) != len(snapshot) || !strings.Contains(talk, "older release") {
-		t.Errorf("restore: exit code %d, %s, %d bytes sent, want %d", code, talk, len(restored), len(snapshot))
+	if _, stderr, code = run(t, "", "snapshot", "restore", path, "--force"); code != 0 || len(restored) != len(snapshot) || !strings.Contains(stderr, "older release") {
+		t.Errorf("restore: exit code %d, %s, %d bytes sent, want %d", code, stderr, len(restored), len(snapshot))
 	}
 
 	restored = nil
-	if _, talk, code = run(t, string(snapshot), "snapshot", "restore", "-", "--force"); code != 0 || len(restored) != len(snapshot) {
-		t.Errorf("restore of stdin: exit code %d, %s, %d bytes sent, want %d", code, talk, len(restored), len(snapshot))
+	if _, stderr, code = run(t, string(snapshot), "snapshot", "restore", "-", "--force"); code != 0 || len(restored) != len(snapshot) {
+		t.Errorf("restore of stdin: exit code %d, %s, %d bytes sent, want %d", code, stderr, len(restored), len(snapshot))
 	}
-	if _, talk, code = run(t, "\ufeff[\r\n{\"name\": \"a\"}]", "snapshot", "restore", "-", "--force"); code != exitUsage || !strings.Contains(talk, "job import dkron") {
-		t.Errorf("an export of Dkron: exit code %d, %s", code, talk)
+	if _, stderr, code = run(t, "\ufeff[\r\n{\"name\": \"a\"}]", "snapshot", "restore", "-", "--force"); code != exitUsage || !strings.Contains(stderr, "job import dkron") {
+		t.Errorf("an export of Dkron: exit code %d, %s", code, stderr)
 	}
 
 	snapshot = snapshot[:len(snapshot)-5] // truncated
-	if _, talk, code = run(t, "", "snapshot", "save", path); code == 0 || !strings.Contains(talk, "received an invalid snapshot") {
-		t.Errorf("a snapshot that broke off was saved: exit code %d, %s", code, talk)
+	if _, stderr, code = run(t, "", "snapshot", "save", path); code == 0 || !strings.Contains(stderr, "received an invalid snapshot") {
+		t.Errorf("a truncated snapshot was saved: exit code %d, %s", code, stderr)
 	}
 	if _, _, code = run(t, "", "snapshot", "inspect", path); code != 0 {
-		t.Error("the snapshot of before is gone")
+		t.Error("the previous snapshot is gone")
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("%d files are left, %v", len(left), err)
@@ -103,8 +103,8 @@ func TestSnapshots(t *testing.T) {
 	if err := os.WriteFile(path, []byte("nothing of ours"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, talk, code = run(t, "", "snapshot", "restore", path, "--force"); code != exitUsage || len(restored) == 15 {
-		t.Errorf("what is no snapshot: exit code %d, %s", code, talk)
+	if _, stderr, code = run(t, "", "snapshot", "restore", path, "--force"); code != exitUsage || len(restored) == 15 {
+		t.Errorf("not a snapshot: exit code %d, %s", code, stderr)
 	}
 }
 
@@ -122,10 +122,10 @@ func TestRestoreListsMissedWork(t *testing.T) {
 		{"--force", "all of this is skipped"},
 		{"--force --run-missed", "executions that run because of --run-missed: 7"},
 	} {
-		_, talk, code := run(t, string(snapshotOf(t, 1)), append([]string{"snapshot", "restore", "-"}, strings.Fields(test.flags)...)...)
+		_, stderr, code := run(t, string(snapshotOf(t, 1)), append([]string{"snapshot", "restore", "-"}, strings.Fields(test.flags)...)...)
 		for _, want := range []string{test.says, "bill  2027-01-31 12:00:00Z", "and 2 more jobs", "the schedule stays paused"} {
-			if !strings.Contains(talk, want) || (code == 0) != (test.flags != "") {
-				t.Errorf("%q: exit code %d, want %q in:\n%s", test.flags, code, want, talk)
+			if !strings.Contains(stderr, want) || (code == 0) != (test.flags != "") {
+				t.Errorf("%q: exit code %d, want %q in:\n%s", test.flags, code, want, stderr)
 			}
 		}
 	}

@@ -192,7 +192,7 @@ func TestAnExportWithoutSecretsWarns(t *testing.T) {
 	}
 	env = "A=1"
 	if _, stderr, _ := run(t, "", "job", "export"); stderr != "" {
-		t.Errorf("says %q of a whole export", stderr)
+		t.Errorf("a complete export prints %q", stderr)
 	}
 }
 

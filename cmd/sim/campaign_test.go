@@ -48,7 +48,7 @@ func TestCampaignResumes(t *testing.T) {
 	}
 	said := append(steps(5), steps(9)...)
 	if !slices.Contains(said, "swarms of faults, sandbox: skipped: exit status 2: no compiler") {
-		t.Errorf("it says %q", said)
+		t.Errorf("it prints %q", said)
 	}
 	var seeds []string
 	small := 0
@@ -68,7 +68,7 @@ func TestCampaignResumes(t *testing.T) {
 		}
 	}
 	if len(seeds) < 2 || small != 1 {
-		t.Errorf("seeds %q, and %d failures were made smaller", seeds, small)
+		t.Errorf("seeds %q, and %d failures were shrunk", seeds, small)
 	}
 	page, err := os.ReadFile(reportPath(file))
 	if err != nil {
@@ -109,9 +109,9 @@ func TestCampaignReadsAPIModelSummary(t *testing.T) {
 }
 
 func TestCampaignErrors(t *testing.T) {
-	refuses(t, "campaign", map[string]expected{
-		"no file":        {args: nil, err: "name one file"},
-		"no time":        {args: []string{"x", "--for", "0s"}, err: "--for 0s: want a time such as 8h"},
-		"nobody to work": {args: []string{"x", "--jobs", "0"}, err: "--jobs 0: want at least 1"},
+	checkErrors(t, "campaign", map[string]expected{
+		"no file":    {args: nil, err: "name one file"},
+		"no time":    {args: []string{"x", "--for", "0s"}, err: "--for 0s: want a time such as 8h"},
+		"no workers": {args: []string{"x", "--jobs", "0"}, err: "--jobs 0: want at least 1"},
 	})
 }

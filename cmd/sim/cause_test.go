@@ -174,12 +174,12 @@ func TestCauseStopsEarly(t *testing.T) {
 }
 
 func TestCauseErrors(t *testing.T) {
-	refuses(t, "cause", map[string]expected{
+	checkErrors(t, "cause", map[string]expected{
 		"nothing is broken": {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed 1"},
 		"no future":         {args: []string{tiny, "--futures", "0"}, err: "--futures 0: want at least 1"},
 		"more than all":     {args: []string{tiny, "--share", "101"}, err: "--share 101: want a percentage from 1 to 100"},
 		"one point":         {args: []string{tiny, "--points", "1"}, err: "--points 1: want at least 2"},
-		"nobody to work":    {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
+		"no workers":        {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
 		"no such promise":   {args: []string{tiny, "--promise", "calms"}, err: "--promise calms: want one of"},
 		"no such form":      {args: []string{tiny, "--format", "xml"}, err: "--format xml: want text or json"},
 	})
@@ -215,11 +215,11 @@ func TestCauseFindsNeededLines(t *testing.T) {
 			for _, n := range a.lines {
 				got = append(got, n.line)
 				if n.without.Broken > 0 || n.without.Of != 4 {
-					t.Errorf("without %q it breaks under %+v", n.line, n.without)
+					t.Errorf("without %q it fails in %+v", n.line, n.without)
 				}
 			}
 			if !slices.Equal(got, want) || a.alone.Broken < 3 {
-				t.Errorf("it needs %q, and breaks with these alone under %+v; want %q", got, a.alone, want)
+				t.Errorf("it needs %q, and fails with only these in %+v; want %q", got, a.alone, want)
 			}
 		})
 	}

@@ -220,7 +220,7 @@ func ledAt(h *promise.History, c promise.Crash) (term uint64, led bool) {
 	return term, led
 }
 
-// earliest returns the index of the leadership that began first, or -1 if there is none.
+// earliest returns the index of the leadership that started first, or -1 if there is none.
 func earliest(all []promise.Leadership) int {
 	first := -1
 	for i, l := range all {

@@ -38,13 +38,13 @@ func TestTimeWithoutLeader(t *testing.T) {
 		gone, unfollowed int
 		leaderless       []time.Duration
 	}{
-		"nobody was killed":           {leaders: []promise.Leadership{led("m1", 1, 0, -1)}},
+		"no leader was killed":        {leaders: []promise.Leadership{led("m1", 1, 0, -1)}},
 		"a follower was":              {leaders: []promise.Leadership{led("m2", 1, 0, -1)}, crashes: []promise.Crash{crash}},
 		"one that had led before":     {leaders: []promise.Leadership{led("m1", 1, 0, 9*s), led("m2", 2, 9*s, -1)}, crashes: []promise.Crash{crash}},
 		"the leader":                  {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m3", 2, 12*s, -1)}, crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{2 * s}},
 		"the first of the next":       {leaders: []promise.Leadership{led("m1", 1, 0, -1), led("m3", 4, 14*s, -1), led("m2", 3, 13*s, 14*s)}, crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{3 * s}},
 		"itself again":                {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m1", 2, 11*s, -1)}, crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{s}},
-		"nobody came after":           {leaders: []promise.Leadership{led("m1", 1, 0, 10*s)}, crashes: []promise.Crash{crash}, gone: 1, unfollowed: 1},
+		"no successor":                {leaders: []promise.Leadership{led("m1", 1, 0, 10*s)}, crashes: []promise.Crash{crash}, gone: 1, unfollowed: 1},
 		"one that was deposed before": {leaders: []promise.Leadership{led("m1", 1, 0, 10*s), led("m2", 2, 8*s, -1)}, crashes: []promise.Crash{crash}},
 		"in its newest term": {leaders: []promise.Leadership{led("m1", 1, 0, -1), led("m2", 2, 4*s, 5*s), led("m1", 3, 6*s, 10*s), led("m2", 4, 15*s, -1)},
 			crashes: []promise.Crash{crash}, gone: 1, leaderless: []time.Duration{5 * s}},
@@ -136,11 +136,11 @@ func TestPercentiles(t *testing.T) {
 	all := []time.Duration{5, 1, 4, 2, 3}
 	for percent, want := range map[int]time.Duration{0: 1, 20: 1, 50: 3, 60: 3, 61: 4, 99: 5, 100: 5} {
 		if got, ok := percentile(all, percent); !ok || got != want {
-			t.Errorf("centile %d is %v, want %v", percent, got, want)
+			t.Errorf("percentile %d is %v, want %v", percent, got, want)
 		}
 	}
 	if _, ok := percentile(nil, 50); ok {
-		t.Error("nothing has a median")
+		t.Error("an empty list has a median")
 	}
 }
 
@@ -267,7 +267,7 @@ func TestCompare(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			p := pretend(t)
+			p := useFakeSandbox(t)
 			got := call(t, c.in, append([]string{"compare", "--jobs", "1"}, c.args...)...)
 			if got.code != c.code || !strings.Contains(got.out, c.out) || c.out == "" && got.out != "" || !strings.Contains(got.err, c.err) || p.opened.Load() != c.opened {
 				t.Errorf("exit code %d, want %d, %d runs in the sandbox\nout:\n%s\nwant: %s\nerr:\n%s\nwant: %s", got.code, c.code, p.opened.Load(), got.out, c.out, got.err, c.err)
@@ -275,7 +275,7 @@ func TestCompare(t *testing.T) {
 		})
 	}
 	t.Run("the model against itself differs in nothing but speed", func(t *testing.T) {
-		pretend(t)
+		useFakeSandbox(t)
 		got := call(t, "", "compare", "--format", "json", tiny)
 		var c jsonComparison
 		if err := json.Unmarshal([]byte(got.out), &c); err != nil {

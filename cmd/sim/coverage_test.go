@@ -80,17 +80,17 @@ func TestCoverageJSON(t *testing.T) {
 func TestCoverage(t *testing.T) {
 	const never = "members 1 server\nlasts 2s\njob a every 1s\npromise calm within 1s of heal\nexpect probe two-believe-to-lead\n"
 	cases := map[string]expected{
-		"under the first seed":     {args: []string{tiny}, out: "\n1 run: "},
-		"under several":            {args: []string{tiny, "--seeds", "1..3", "--jobs", "2"}, out: "\n3 runs: "},
-		"what is never reached":    {args: []string{tiny}, out: "\nnever "},
-		"an expectation not met":   {args: []string{"-"}, in: never, code: exitBroken, out: "✗ standard input expects probe two-believe-to-lead, but none of its runs reached it\n"},
-		"an object a line":         {args: []string{tiny, "--format", "json"}, out: `{"probe":"`},
-		"no jobs":                  {args: []string{tiny, "--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
-		"an unknown format":        {args: []string{tiny, "--format", "xml"}, code: exitUsage, err: "--format xml: want text or json"},
-		"no scenario":              {code: exitUsage, err: "name a scenario"},
-		"only what breaks a rule":  {args: []string{folder}, code: exitUsage, err: "sim mutants"},
-		"an unknown scenario":      {args: []string{"none"}, code: exitUsage, err: "none: no such scenario"},
-		"seeds that are no number": {args: []string{tiny, "--seeds", "few"}, code: exitUsage, err: "want a number of seeds"},
+		"under the first seed":        {args: []string{tiny}, out: "\n1 run: "},
+		"under several":               {args: []string{tiny, "--seeds", "1..3", "--jobs", "2"}, out: "\n3 runs: "},
+		"what is never reached":       {args: []string{tiny}, out: "\nnever "},
+		"an expectation not met":      {args: []string{"-"}, in: never, code: exitBroken, out: "✗ standard input expects probe two-believe-to-lead, but none of its runs reached it\n"},
+		"an object a line":            {args: []string{tiny, "--format", "json"}, out: `{"probe":"`},
+		"no jobs":                     {args: []string{tiny, "--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
+		"an unknown format":           {args: []string{tiny, "--format", "xml"}, code: exitUsage, err: "--format xml: want text or json"},
+		"no scenario":                 {code: exitUsage, err: "name a scenario"},
+		"only what breaks a rule":     {args: []string{folder}, code: exitUsage, err: "sim mutants"},
+		"an unknown scenario":         {args: []string{"none"}, code: exitUsage, err: "none: no such scenario"},
+		"seeds that are not a number": {args: []string{tiny, "--seeds", "few"}, code: exitUsage, err: "want a number of seeds"},
 	}
-	answers(t, cases, "coverage")
+	checkCalls(t, cases, "coverage")
 }

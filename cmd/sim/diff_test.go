@@ -81,7 +81,7 @@ func TestDiffOfPrefix(t *testing.T) {
 }
 
 func TestDiffErrors(t *testing.T) {
-	refuses(t, "diff", map[string]expected{
+	checkErrors(t, "diff", map[string]expected{
 		"three scenarios": {args: []string{tiny, tiny, tiny}, err: "name one scenario or two, not 3"},
 		"three seeds":     {args: []string{tiny, "--seed", "1", "--seed", "2", "--seed", "3"}, err: "--seed 3 times: want it once for both runs, or twice"},
 		"no such knob":    {args: []string{tiny, "--knob", "no-such-rule"}, err: "--knob no-such-rule: want one of "},

@@ -17,32 +17,32 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// pretended is the model standing in for the sandbox. It rejects what the test configures.
-type pretended struct {
+// fakeSandbox is the model standing in for the sandbox. It rejects what the test configures.
+type fakeSandbox struct {
 	sim.Engine
 	opened  atomic.Int64
 	refuses func(*scenario.Scenario) error
 }
 
-func (p *pretended) Open(site *sim.Site) (sim.Cluster, error) {
+func (p *fakeSandbox) Open(site *sim.Site) (sim.Cluster, error) {
 	p.opened.Add(1)
 	return p.Engine.Open(site)
 }
 
-func (p *pretended) Check(s *scenario.Scenario) error {
+func (p *fakeSandbox) Check(s *scenario.Scenario) error {
 	if p.refuses != nil {
 		return p.refuses(s)
 	}
 	return p.Engine.Check(s)
 }
 
-// pretend replaces the sandbox with the model until the test ends.
-func pretend(t *testing.T) *pretended {
+// useFakeSandbox replaces the sandbox with the model until the test ends.
+func useFakeSandbox(t *testing.T) *fakeSandbox {
 	t.Helper()
-	p := &pretended{Engine: sim.Model()}
+	p := &fakeSandbox{Engine: sim.Model()}
 	was := openSandbox
-	openSandbox = func(_ context.Context, _ string, tell func(string)) (sim.Engine, error) {
-		tell("compiling the guest")
+	openSandbox = func(_ context.Context, _ string, announce func(string)) (sim.Engine, error) {
+		announce("compiling the guest")
 		return p, nil
 	}
 	t.Cleanup(func() { openSandbox = was })
@@ -90,7 +90,7 @@ func TestEachCommandRunsInTheSandbox(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			p := pretend(t)
+			p := useFakeSandbox(t)
 			args := append(slices.Clone(c.args), "--engine", "sandbox")
 			got := call(t, c.in, args...)
 			if got.code != c.code || !strings.Contains(got.out, c.out) || !strings.HasPrefix(got.err, "compiling the guest\n") || p.opened.Load() < c.opened {
@@ -116,19 +116,19 @@ func TestExcludedScenarios(t *testing.T) {
 		code     int
 		out, err string
 	}{
-		"one that was named":           {args: []string{"run", a}, code: exitUsage, err: why},
-		"one of several":               {args: []string{"run", dir + "/c", a + extension}, code: exitUsage, err: why},
-		"all that were named are told": {args: []string{"run", a, dir + "/b"}, code: exitUsage, err: "b.scenario:3: not for"},
-		"named to trace":               {args: []string{"trace", a}, code: exitUsage, err: why},
-		"named to compare with":        {args: []string{"diff", dir + "/c", a}, code: exitUsage, err: why},
-		"some of a folder":             {args: []string{"run", dir}, out: "c  seed 1, 1 server, 0 agents, in the sandbox", err: "compiling the guest\n2 scenarios skipped: not supported by the sandbox; name one to see why\n"},
-		"of a set":                     {args: []string{"run", a, dir + "/c", "--set", "smoke"}, out: "c  seed 1", err: "compiling the guest\n"},
-		"to explore":                   {args: []string{"explore", dir, "--out", ""}, out: "\n1 run in ", err: "2 scenarios skipped"},
-		"to cover":                     {args: []string{"coverage", dir}, out: "1 run: ", err: "2 scenarios skipped"},
+		"one that was named":          {args: []string{"run", a}, code: exitUsage, err: why},
+		"one of several":              {args: []string{"run", dir + "/c", a + extension}, code: exitUsage, err: why},
+		"every named one is reported": {args: []string{"run", a, dir + "/b"}, code: exitUsage, err: "b.scenario:3: not for"},
+		"named to trace":              {args: []string{"trace", a}, code: exitUsage, err: why},
+		"named to compare with":       {args: []string{"diff", dir + "/c", a}, code: exitUsage, err: why},
+		"some of a folder":            {args: []string{"run", dir}, out: "c  seed 1, 1 server, 0 agents, in the sandbox", err: "compiling the guest\n2 scenarios skipped: not supported by the sandbox; name one to see why\n"},
+		"of a set":                    {args: []string{"run", a, dir + "/c", "--set", "smoke"}, out: "c  seed 1", err: "compiling the guest\n"},
+		"to explore":                  {args: []string{"explore", dir, "--out", ""}, out: "\n1 run in ", err: "2 scenarios skipped"},
+		"to cover":                    {args: []string{"coverage", dir}, out: "1 run: ", err: "2 scenarios skipped"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			pretend(t)
+			useFakeSandbox(t)
 			got := call(t, "", append(slices.Clone(c.args), "--engine", "sandbox")...)
 			if got.code != c.code || !strings.Contains("\n"+got.out, c.out) || c.out == "" && got.out != "" || !strings.Contains(got.err, c.err) {
 				t.Errorf("exit code %d, want %d\nout:\n%s\nwant: %s\nerr:\n%s\nwant: %s", got.code, c.code, got.out, c.out, got.err, c.err)
@@ -136,7 +136,7 @@ func TestExcludedScenarios(t *testing.T) {
 		})
 	}
 	t.Run("nothing of a folder is left", func(t *testing.T) {
-		pretend(t)
+		useFakeSandbox(t)
 		if err := os.Remove(filepath.Join(dir, "c.scenario")); err != nil {
 			t.Fatal(err)
 		}
@@ -151,7 +151,7 @@ func TestExcludedScenarios(t *testing.T) {
 
 // The same applies to limits that only the open engine knows.
 func TestUnsupportedScenarios(t *testing.T) {
-	p := pretend(t)
+	p := useFakeSandbox(t)
 	p.refuses = func(s *scenario.Scenario) error {
 		if len(s.Knobs) > 0 {
 			return errors.New(s.Name + ":7: no such knob in the agent")
@@ -198,21 +198,21 @@ func TestEngineFlagErrors(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			p := pretend(t)
+			p := useFakeSandbox(t)
 			if got := call(t, "", c.args...); got.code != exitUsage || got.out != "" || !strings.Contains(got.err, c.err) || p.opened.Load() > 0 {
 				t.Errorf("exit code %d\nout: %s\nerr: %s", got.code, got.out, got.err)
 			}
 		})
 	}
-	t.Run("a guest that may be one", func(t *testing.T) {
-		pretend(t)
+	t.Run("a plausible guest", func(t *testing.T) {
+		useFakeSandbox(t)
 		file := guest(t)
 		if got := call(t, "", "run", folder+"/below/missed", "--engine", "sandbox", "--guest-old", file); !strings.Contains(got.out, "--seed 1 --engine sandbox --guest-old "+file+"\n") {
 			t.Errorf("exit code %d\nout: %s\nerr: %s", got.code, got.out, got.err)
 		}
 	})
 	t.Run("a sandbox that cannot be built", func(t *testing.T) {
-		pretend(t)
+		useFakeSandbox(t)
 		openSandbox = func(context.Context, string, func(string)) (sim.Engine, error) {
 			return nil, errors.New("there is no Go")
 		}
@@ -223,7 +223,7 @@ func TestEngineFlagErrors(t *testing.T) {
 }
 
 func TestCtrlCWhileTheGuestIsCompiled(t *testing.T) {
-	pretend(t)
+	useFakeSandbox(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	openSandbox = func(ctx context.Context, _ string, _ func(string)) (sim.Engine, error) {
 		cancel()
@@ -244,7 +244,7 @@ func TestSandboxHasNoRaftModelProbes(t *testing.T) {
 }
 
 func TestFindingsNameTheEngine(t *testing.T) {
-	pretend(t)
+	useFakeSandbox(t)
 	dir := t.TempDir()
 	in := strings.NewReplacer("must-break retries-bounded\n", "").Replace(planted)
 	got := call(t, in, "explore", "-", "--seeds", "3..3", "--jobs", "1", "--out", dir, "--engine", "sandbox")

@@ -27,7 +27,7 @@ func TestExploreReportsEachFailureOnceAndWritesAFile(t *testing.T) {
 	}
 	const kind = "✗ retries-bounded of doomed: attempt N of JOB was assigned at T, "
 	if n := strings.Count(got.out, kind); n != 1 {
-		t.Errorf("told %d times, want once:\n%s", n, got.out)
+		t.Errorf("reported %d times, want once:\n%s", n, got.out)
 	}
 	if want := "✗ 3 of 6 runs: retries-bounded of doomed"; !strings.Contains(got.out, want) {
 		t.Errorf("want %q in the summary:\n%s", want, got.out)
@@ -94,7 +94,7 @@ func TestExploreEnds(t *testing.T) {
 		"a time that runs back":          {args: []string{tiny, "--for", "-1s"}, code: exitUsage, err: "--for -1s: want a duration such as 10m"},
 		"a folder that is a file":        {args: []string{breaks, "--out", "main.go"}, code: exitUsage, out: "✗ no-panic", err: "write the file that reproduces a failure"},
 	}
-	answers(t, cases, "explore", "--out", "")
+	checkCalls(t, cases, "explore", "--out", "")
 }
 
 func TestCtrlCEndsAnExplorationWithItsSummary(t *testing.T) {

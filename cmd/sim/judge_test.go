@@ -72,7 +72,7 @@ func TestVerdictOverAllSeeds(t *testing.T) {
 		"one broken":                           {plain, "kbk", errBroken, 2},
 		"one broken, one not deterministic":    {plain, "bdk", errNotDeterministic, 1},
 		"one not deterministic, and stopped":   {plain, "dh-", errNotDeterministic, 0},
-		"stopped in the midst of the second":   {plain, "kh-", stopped{1, 3}, 1},
+		"stopped during the second":            {plain, "kh-", stopped{1, 3}, 1},
 		"stopped between two":                  {plain, "k--", stopped{1, 3}, 1},
 		"caught under the only seed":           {mustFail, "c", nil, 1},
 		"missed under the only seed":           {mustFail, "m", errBroken, 0},

@@ -43,25 +43,25 @@ const (
 
 func TestExitCodesAndOutput(t *testing.T) {
 	cases := map[string]expected{
-		"which release it is":                    {args: []string{"version"}, out: "sim "},
-		"the same by a flag":                     {args: []string{"--version"}, out: "sim "},
-		"a run that keeps its promises":          {args: []string{"run", tiny}, out: "kept: "},
-		"a file by its whole name":               {args: []string{"run", tiny + extension, "--seed", "3"}, out: "testdata/tiny  seed 3, 1 server, 1 agent"},
-		"the greatest seed":                      {args: []string{"run", tiny, "--seed", "18446744073709551615"}, out: "seed 18446744073709551615"},
-		"standard input":                         {args: []string{"run", "-"}, in: "members 1 server\nlasts 1s\npromise calm within 1s of heal", out: "standard input  seed 1"},
-		"twice":                                  {args: []string{"run", tiny, "--twice"}, out: "the second run has the same trace\n"},
-		"several seeds, some at once":            {args: []string{"run", tiny, "--seeds", "4..7", "--jobs", "3"}, out: "4 runs of 1 scenario, 4 as expected"},
-		"a range of one seed tells it whole":     {args: []string{"run", tiny, "--seeds", "4"}, out: "testdata/tiny  seed 4, 1 server"},
-		"a rule that is broken and noticed":      {args: []string{"run", folder + "/caught"}, out: "caught by retries-bounded, as expected: "},
-		"one that nobody noticed":                {args: []string{"run", folder + "/below/missed"}, code: 1, out: "NOT CAUGHT by targets-respected"},
-		"the line that shows it again":           {args: []string{"run", folder + "/below/missed", "--seed", "9"}, code: 1, out: "reproduce: go run ./cmd/sim run testdata/folder/below/missed --seed 9"},
-		"one seed need not reach a probe":        {args: []string{"run", folder + "/below/missed"}, code: 1, out: "! probe two-believe-to-lead was not reached"},
-		"of several one must":                    {args: []string{"run", folder + "/below", "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: probe two-believe-to-lead was not reached with any of 2 seeds"},
-		"and one must notice":                    {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: NOT CAUGHT with any of 2 seeds: targets-respected must break"},
-		"noticed under how many":                 {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✓ testdata/folder/caught: caught by retries-bounded with 2 of 2 seeds, first with seed 1"},
-		"a folder, with all below":               {args: []string{"run", folder}, code: 1, out: "2 runs of 2 scenarios, 1 as expected"},
-		"a scenario named twice runs once":       {args: []string{"check", folder, folder + "/caught", folder + "/caught.scenario"}, out: "2 scenarios, no errors"},
-		"machines hear of all seeds by the side": {args: []string{"run", folder + "/below/missed", "--format", "json", "--seeds", "1..2"}, code: 1, out: `"kept":false`, err: "NOT CAUGHT with any of 2 seeds"},
+		"which release it is":                     {args: []string{"version"}, out: "sim "},
+		"the same by a flag":                      {args: []string{"--version"}, out: "sim "},
+		"a run that keeps its promises":           {args: []string{"run", tiny}, out: "kept: "},
+		"a file by its whole name":                {args: []string{"run", tiny + extension, "--seed", "3"}, out: "testdata/tiny  seed 3, 1 server, 1 agent"},
+		"the greatest seed":                       {args: []string{"run", tiny, "--seed", "18446744073709551615"}, out: "seed 18446744073709551615"},
+		"standard input":                          {args: []string{"run", "-"}, in: "members 1 server\nlasts 1s\npromise calm within 1s of heal", out: "standard input  seed 1"},
+		"twice":                                   {args: []string{"run", tiny, "--twice"}, out: "the second run has the same trace\n"},
+		"several seeds, some at once":             {args: []string{"run", tiny, "--seeds", "4..7", "--jobs", "3"}, out: "4 runs of 1 scenario, 4 as expected"},
+		"a range of one seed shows the whole run": {args: []string{"run", tiny, "--seeds", "4"}, out: "testdata/tiny  seed 4, 1 server"},
+		"a rule that is broken and noticed":       {args: []string{"run", folder + "/caught"}, out: "caught by retries-bounded, as expected: "},
+		"one that no promise caught":              {args: []string{"run", folder + "/below/missed"}, code: 1, out: "NOT CAUGHT by targets-respected"},
+		"the line that shows it again":            {args: []string{"run", folder + "/below/missed", "--seed", "9"}, code: 1, out: "reproduce: go run ./cmd/sim run testdata/folder/below/missed --seed 9"},
+		"one seed need not reach a probe":         {args: []string{"run", folder + "/below/missed"}, code: 1, out: "! probe two-believe-to-lead was not reached"},
+		"of several one must":                     {args: []string{"run", folder + "/below", "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: probe two-believe-to-lead was not reached with any of 2 seeds"},
+		"and one must notice":                     {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✗ testdata/folder/below/missed: NOT CAUGHT with any of 2 seeds: targets-respected must break"},
+		"noticed under how many":                  {args: []string{"run", folder, "--seeds", "1..2"}, code: 1, out: "✓ testdata/folder/caught: caught by retries-bounded with 2 of 2 seeds, first with seed 1"},
+		"a folder, with all below":                {args: []string{"run", folder}, code: 1, out: "2 runs of 2 scenarios, 1 as expected"},
+		"a scenario named twice runs once":        {args: []string{"check", folder, folder + "/caught", folder + "/caught.scenario"}, out: "2 scenarios, no errors"},
+		"machines hear of all seeds by the side":  {args: []string{"run", folder + "/below/missed", "--format", "json", "--seeds", "1..2"}, code: 1, out: `"kept":false`, err: "NOT CAUGHT with any of 2 seeds"},
 
 		"list":                  {args: []string{"list", folder}, out: "testdata/folder/caught        1 server  0 agents  10s    A failed attempt is always followed by another.\n"},
 		"list shows sets":       {args: []string{"list", tiny}, out: "20s  smoke, faults  A cluster of one.\n"},
@@ -70,7 +70,7 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"list of a set":         {args: []string{"list", folder, tiny, "--set", "faults"}, out: "testdata/tiny"},
 		"a set of some":         {args: []string{"run", folder, tiny, "--set", "smoke"}, out: "testdata/tiny  seed 1"},
 		"a set of all":          {args: []string{"run", "--set", "smok"}, code: 2, err: "known sets: faults, "},
-		"a set nobody is in":    {args: []string{"run", folder, tiny, "--set", "smok"}, code: 2, err: "--set smok: none of 3 scenarios is in this set; known sets: faults, smoke\n"},
+		"an empty set":          {args: []string{"run", folder, tiny, "--set", "smok"}, code: 2, err: "--set smok: none of 3 scenarios is in this set; known sets: faults, smoke\n"},
 		"check":                 {args: []string{"check", tiny}, out: "1 scenario, no errors\n"},
 		"help":                  {args: []string{"run", "--help"}, out: "--seeds a..b"},
 
@@ -79,35 +79,35 @@ func TestExitCodesAndOutput(t *testing.T) {
 		"a trace without such a line":  {args: []string{"trace", tiny, "--member", "m9"}, err: "members: m1, m2, setup"},
 		"a trace that ends before 3 s": {args: []string{"trace", tiny, "--to", "1ms", "--actor", "nobody"}, err: "none of "},
 
-		"no command":              {code: 2, err: "Available Commands:"},
-		"an unknown command":      {args: []string{"rn", tiny}, code: 2, err: `unknown command "rn" for "sim"`},
-		"which is meant":          {args: []string{"rn", tiny}, code: 2, err: "\trun\n"},
-		"an unknown flag":         {args: []string{"run", tiny, "--sede", "7"}, code: 2, err: "unknown flag: --sede: did you mean --seed?\n"},
-		"a seed in words":         {args: []string{"run", tiny, "--seed", "seven"}, code: 2, err: `invalid argument "seven" for "--seed" flag: want a whole number such as 7; see sim run --help` + "\n"},
-		"a negative seed":         {args: []string{"run", tiny, "--seed", "-1"}, code: 2, err: "want a whole number"},
-		"seeds that are no range": {args: []string{"run", tiny, "--seeds", "1-5"}, code: 2, err: "want a range such as 1..50"},
-		"seeds that run back":     {args: []string{"run", tiny, "--seeds", "5..1"}, code: 2, err: "want 1..5"},
-		"seeds without end":       {args: []string{"run", tiny, "--seeds", "1..18446744073709551615"}, code: 2, err: "want at most 1000000 seeds"},
-		"empty seeds":             {args: []string{"run", tiny, "--seeds", ""}, code: 2, err: "want a range"},
-		"seed and seeds":          {args: []string{"run", tiny, "--seed", "1", "--seeds", "1..2"}, code: 2, err: "--seed and --seeds cannot be combined\n"},
-		"an unknown engine":       {args: []string{"run", tiny, "--engine", "steam"}, code: 2, err: "--engine steam: want model, sandbox or live\n"},
-		"a limit for the model":   {args: []string{"run", tiny, "--limit", "10s"}, code: 2, err: "--limit, --keep and --race need --engine live\n"},
-		"a live run twice":        {args: []string{"run", tiny, "--engine", "live", "--twice"}, code: 2, err: "live runs are not deterministic"},
-		"what live cannot do":     {args: []string{"run", "../../scenarios/clock-skew", "--engine", "live"}, code: 2, err: "the live engine cannot skew"},
-		"an unknown format":       {args: []string{"run", tiny, "--format", "xml"}, code: 2, err: "--format xml: want text, json or junit\n"},
-		"no jobs":                 {args: []string{"run", tiny, "--jobs", "0"}, code: 2, err: "--jobs 0: want at least 1\n"},
-		"no scenario to run":      {args: []string{"run"}, code: 2, err: "name a scenario: a file such as scenarios/leader-failover"},
-		"no scenario to check":    {args: []string{"check"}, code: 2, err: "name a scenario"},
-		"two scenarios to trace":  {args: []string{"trace", tiny, tiny}, code: 2, err: "name one scenario, not 2\n"},
-		"a folder to trace":       {args: []string{"trace", folder}, code: 2, err: "testdata/folder contains 2 scenarios: name one; to list them, run sim list testdata/folder\n"},
-		"a trace that runs back":  {args: []string{"trace", tiny, "--from", "2s", "--to", "1s"}, code: 2, err: "--from 2s --to 1s: want from <= to\n"},
-		"a moment in words":       {args: []string{"trace", tiny, "--from", "noon"}, code: 2, err: "want a time such as 90s, 1m30s or 00:01:30.000"},
-		"a missing file":          {args: []string{"run", "testdata/tinny"}, code: 2, err: "testdata/tinny: no such scenario: there is no folder of this name, and no file with or without .scenario; see sim list testdata\n"},
-		"a missing folder":        {args: []string{"run", "nowhere/x"}, code: 2, err: "nowhere/x: no such scenario: there is no folder of this name, and no file with or without .scenario; see sim list\n"},
-		"a scenario without end":  {args: []string{"check", "-"}, in: strings.Repeat("#\n", maxScenario), code: 2, err: "standard input: exceeds the maximum of 1048576 bytes"},
-		"an empty scenario":       {args: []string{"run", "-"}, code: 2, err: "standard input:1: the cluster has no members"},
+		"no command":                 {code: 2, err: "Available Commands:"},
+		"an unknown command":         {args: []string{"rn", tiny}, code: 2, err: `unknown command "rn" for "sim"`},
+		"which is meant":             {args: []string{"rn", tiny}, code: 2, err: "\trun\n"},
+		"an unknown flag":            {args: []string{"run", tiny, "--sede", "7"}, code: 2, err: "unknown flag: --sede: did you mean --seed?\n"},
+		"a seed in words":            {args: []string{"run", tiny, "--seed", "seven"}, code: 2, err: `invalid argument "seven" for "--seed" flag: want a whole number such as 7; see sim run --help` + "\n"},
+		"a negative seed":            {args: []string{"run", tiny, "--seed", "-1"}, code: 2, err: "want a whole number"},
+		"seeds that are not a range": {args: []string{"run", tiny, "--seeds", "1-5"}, code: 2, err: "want a range such as 1..50"},
+		"seeds that run back":        {args: []string{"run", tiny, "--seeds", "5..1"}, code: 2, err: "want 1..5"},
+		"seeds without end":          {args: []string{"run", tiny, "--seeds", "1..18446744073709551615"}, code: 2, err: "want at most 1000000 seeds"},
+		"empty seeds":                {args: []string{"run", tiny, "--seeds", ""}, code: 2, err: "want a range"},
+		"seed and seeds":             {args: []string{"run", tiny, "--seed", "1", "--seeds", "1..2"}, code: 2, err: "--seed and --seeds cannot be combined\n"},
+		"an unknown engine":          {args: []string{"run", tiny, "--engine", "steam"}, code: 2, err: "--engine steam: want model, sandbox or live\n"},
+		"a limit for the model":      {args: []string{"run", tiny, "--limit", "10s"}, code: 2, err: "--limit, --keep and --race need --engine live\n"},
+		"a live run twice":           {args: []string{"run", tiny, "--engine", "live", "--twice"}, code: 2, err: "live runs are not deterministic"},
+		"what live cannot do":        {args: []string{"run", "../../scenarios/clock-skew", "--engine", "live"}, code: 2, err: "the live engine cannot skew"},
+		"an unknown format":          {args: []string{"run", tiny, "--format", "xml"}, code: 2, err: "--format xml: want text, json or junit\n"},
+		"no jobs":                    {args: []string{"run", tiny, "--jobs", "0"}, code: 2, err: "--jobs 0: want at least 1\n"},
+		"no scenario to run":         {args: []string{"run"}, code: 2, err: "name a scenario: a file such as scenarios/leader-failover"},
+		"no scenario to check":       {args: []string{"check"}, code: 2, err: "name a scenario"},
+		"two scenarios to trace":     {args: []string{"trace", tiny, tiny}, code: 2, err: "name one scenario, not 2\n"},
+		"a folder to trace":          {args: []string{"trace", folder}, code: 2, err: "testdata/folder contains 2 scenarios: name one; to list them, run sim list testdata/folder\n"},
+		"a trace that runs back":     {args: []string{"trace", tiny, "--from", "2s", "--to", "1s"}, code: 2, err: "--from 2s --to 1s: want from <= to\n"},
+		"a moment in words":          {args: []string{"trace", tiny, "--from", "noon"}, code: 2, err: "want a time such as 90s, 1m30s or 00:01:30.000"},
+		"a missing file":             {args: []string{"run", "testdata/tinny"}, code: 2, err: "testdata/tinny: no such scenario: there is no folder of this name, and no file with or without .scenario; see sim list testdata\n"},
+		"a missing folder":           {args: []string{"run", "nowhere/x"}, code: 2, err: "nowhere/x: no such scenario: there is no folder of this name, and no file with or without .scenario; see sim list\n"},
+		"a scenario without end":     {args: []string{"check", "-"}, in: strings.Repeat("#\n", maxScenario), code: 2, err: "standard input: exceeds the maximum of 1048576 bytes"},
+		"an empty scenario":          {args: []string{"run", "-"}, code: 2, err: "standard input:1: the cluster has no members"},
 	}
-	answers(t, cases)
+	checkCalls(t, cases)
 }
 
 // holds reports whether text contains part; an empty part requires an empty text.
@@ -324,8 +324,8 @@ type expected struct {
 	out, err string // substrings; "" requires no output
 }
 
-// answers runs each case, with the common arguments first.
-func answers(t *testing.T, cases map[string]expected, words ...string) {
+// checkCalls runs each case, with the common arguments first.
+func checkCalls(t *testing.T, cases map[string]expected, words ...string) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			args := slices.Concat(words, c.args)
@@ -338,13 +338,13 @@ func answers(t *testing.T, cases map[string]expected, words ...string) {
 	}
 }
 
-// refuses checks that a command prints an error about its input and nothing else.
-func refuses(t *testing.T, command string, cases map[string]expected) {
+// checkErrors checks that a command prints an error about its input and nothing else.
+func checkErrors(t *testing.T, command string, cases map[string]expected) {
 	for name, c := range cases {
 		c.code = exitUsage
 		cases[name] = c
 	}
-	answers(t, cases, command)
+	checkCalls(t, cases, command)
 }
 
 func parse(t *testing.T, name string, text []byte) *scenario.Scenario {
@@ -385,7 +385,7 @@ func TestDiffComparesTwoBuilds(t *testing.T) {
 			t.Errorf("exit code %d, want %d and %q in\n%s%s", got.code, c.code, want, got.out, got.err)
 		}
 	}
-	refuses(t, "diff", map[string]expected{"no program": {args: []string{tiny, "--build", filepath.Join(t.TempDir(), "none")}, err: "--build: "}})
+	checkErrors(t, "diff", map[string]expected{"no program": {args: []string{tiny, "--build", filepath.Join(t.TempDir(), "none")}, err: "--build: "}})
 }
 
 func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) }

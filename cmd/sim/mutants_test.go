@@ -20,23 +20,23 @@ import (
 
 const mutantFolder = "testdata/mutants"
 
-// hunted runs sim mutants on the test scenarios.
-func hunted(t *testing.T, args ...string) callResult {
+// runMutants runs sim mutants on the test scenarios.
+func runMutants(t *testing.T, args ...string) callResult {
 	t.Helper()
 	return call(t, "", append([]string{"mutants", "--scenarios", mutantFolder}, args...)...)
 }
 
 func TestMutants(t *testing.T) {
 	cases := map[string]expected{
-		"one with a scenario of its own": {args: []string{"no-backoff"}, out: "caught by retries-bounded in testdata/mutants/must-fail/no-backoff, seed 2, 1 seed tried, "},
-		"one without":                    {args: []string{"retry-for-ever"}, out: "in testdata/mutants/plain, seed 1, 1 seed tried, "},
-		"several rules at once":          {args: []string{"both"}, out: "caught by retries-bounded in testdata/mutants/must-fail/both, seed 1"},
-		"one that nobody notices":        {args: []string{"ignore-tags"}, code: exitBroken, out: "A HOLE: not caught with 2 seeds, "},
-		"what is broken then":            {args: []string{"ignore-tags"}, code: exitBroken, out: "broken rule: "},
-		"the holes again":                {args: []string{"ignore-tags", "both"}, code: exitBroken, out: "2 mutants, 1 caught, 1 hole: ignore-tags\n"},
-		"one named twice":                {args: []string{"both", "both"}, out: "1 mutant, 1 caught, 0 holes\n"},
-		"fewer seeds":                    {args: []string{"ignore-tags", "--seeds", "1"}, code: exitBroken, out: "not caught with 1 seed, "},
-		"a table":                        {args: []string{"both", "--format", "markdown"}, out: "| `both` | Dispatcher, Store | Two rules at once, as another product broke them. | retries-bounded | 1 | "},
+		"one with a dedicated scenario": {args: []string{"no-backoff"}, out: "caught by retries-bounded in testdata/mutants/must-fail/no-backoff, seed 2, 1 seed tried, "},
+		"one without":                   {args: []string{"retry-for-ever"}, out: "in testdata/mutants/plain, seed 1, 1 seed tried, "},
+		"several rules at once":         {args: []string{"both"}, out: "caught by retries-bounded in testdata/mutants/must-fail/both, seed 1"},
+		"one that no promise catches":   {args: []string{"ignore-tags"}, code: exitBroken, out: "A HOLE: not caught with 2 seeds, "},
+		"what is broken then":           {args: []string{"ignore-tags"}, code: exitBroken, out: "broken rule: "},
+		"the holes again":               {args: []string{"ignore-tags", "both"}, code: exitBroken, out: "2 mutants, 1 caught, 1 hole: ignore-tags\n"},
+		"one named twice":               {args: []string{"both", "both"}, out: "1 mutant, 1 caught, 0 holes\n"},
+		"fewer seeds":                   {args: []string{"ignore-tags", "--seeds", "1"}, code: exitBroken, out: "not caught with 1 seed, "},
+		"a table":                       {args: []string{"both", "--format", "markdown"}, out: "| `both` | Dispatcher, Store | Two rules at once, as another product broke them. | retries-bounded | 1 | "},
 
 		"no such mutant":        {args: []string{"bot"}, code: exitUsage, err: "bot: no such mutant: want one of "},
 		"no jobs":               {args: []string{"--jobs", "0"}, code: exitUsage, err: "--jobs 0: want at least 1"},
@@ -47,11 +47,11 @@ func TestMutants(t *testing.T) {
 		"a file that is not":    {args: []string{"both", "--format", "markdown", "--into", "none.md"}, code: exitUsage, err: "write the table of mutants"},
 		"a file with no marker": {args: []string{"both", "--format", "markdown", "--into", "main.go"}, code: exitUsage, err: "main.go: want the lines "},
 	}
-	answers(t, cases, "mutants", "--scenarios", mutantFolder)
+	checkCalls(t, cases, "mutants", "--scenarios", mutantFolder)
 }
 
 func TestMutantsJSON(t *testing.T) {
-	got := hunted(t, "no-backoff", "ignore-tags", "--format", "json")
+	got := runMutants(t, "no-backoff", "ignore-tags", "--format", "json")
 	lines := strings.Split(strings.TrimSuffix(got.out, "\n"), "\n")
 	if got.code != exitBroken || len(lines) != 2 {
 		t.Fatalf("exit code %d, lines:\n%s", got.code, got.out)
@@ -78,14 +78,14 @@ func TestMutantsJSON(t *testing.T) {
 }
 
 func TestTablesGoBetweenTheirMarkers(t *testing.T) {
-	pretend(t)
+	useFakeSandbox(t)
 	model, sandbox := tableBegin[scenario.EngineModel], tableBegin[scenario.EngineSandbox]
 	file := filepath.Join(t.TempDir(), "mutants.md")
 	if err := os.WriteFile(file, []byte("# Mutants\n\n"+model+"\nold\n"+tableEnd+"\n\nbetween\n\n"+sandbox+"\n"+tableEnd+"\n\nafter\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for _, engine := range []string{"model", "sandbox", "model"} { // the last call replaces a table
-		if got := hunted(t, "both", "--format", "markdown", "--into", file, "--engine", engine); got.code != exitKept || got.out != "" {
+		if got := runMutants(t, "both", "--format", "markdown", "--into", file, "--engine", engine); got.code != exitKept || got.out != "" {
 			t.Fatalf("exit code %d, out %s, err %s", got.code, got.out, got.err)
 		}
 	}
@@ -118,17 +118,17 @@ func TestMutantIsCaughtByTheNamedPromise(t *testing.T) {
 		anyway   []string
 		caught   bool
 	}{
-		"by what must break":                  {mustFail, []string{"no-overlap"}, "no-overlap", "", nil, true},
-		"and others broke":                    {mustFail, []string{"calm", "no-overlap"}, "no-overlap", "calm", nil, true},
-		"others broke only":                   {mustFail, []string{"calm"}, "", "calm", nil, false},
-		"nothing broke":                       {mustFail, nil, "", "", nil, false},
-		"one of two that must":                {two, []string{"calm"}, "", "calm", nil, false},
-		"both":                                {two, []string{"calm", "no-overlap"}, "calm no-overlap", "", nil, true},
-		"nobody says what must break":         {plain, []string{"calm"}, "calm", "", nil, true},
-		"nobody says, and nothing did either": {plain, nil, "", "", nil, false},
-		"what breaks with all rules kept":     {plain, []string{"calm"}, "", "", []string{"calm"}, false},
-		"the same, and another":               {plain, []string{"calm", "no-overlap"}, "no-overlap", "", []string{"calm"}, true},
-		"what must break and does anyway":     {mustFail, []string{"no-overlap"}, "", "", []string{"no-overlap"}, false},
+		"by what must break":              {mustFail, []string{"no-overlap"}, "no-overlap", "", nil, true},
+		"and others broke":                {mustFail, []string{"calm", "no-overlap"}, "no-overlap", "calm", nil, true},
+		"others broke only":               {mustFail, []string{"calm"}, "", "calm", nil, false},
+		"nothing broke":                   {mustFail, nil, "", "", nil, false},
+		"one of two that must":            {two, []string{"calm"}, "", "calm", nil, false},
+		"both":                            {two, []string{"calm", "no-overlap"}, "calm no-overlap", "", nil, true},
+		"no promise is named":             {plain, []string{"calm"}, "calm", "", nil, true},
+		"no promise is named or broken":   {plain, nil, "", "", nil, false},
+		"what breaks with all rules kept": {plain, []string{"calm"}, "", "", []string{"calm"}, false},
+		"the same, and another":           {plain, []string{"calm", "no-overlap"}, "no-overlap", "", []string{"calm"}, true},
+		"what must break and does anyway": {mustFail, []string{"no-overlap"}, "", "", []string{"no-overlap"}, false},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -164,7 +164,7 @@ must-break retries-bounded
 			s := parse(t, "canary", []byte(strings.Replace(blind, "%s", c.job, 1)))
 			x := f.try(t.Context(), &mutant{name: canary, own: []*scenario.Scenario{s}})
 			if x.err != nil || x.caught != c.caught || x.seeds != c.seeds {
-				t.Errorf("caught %v under %d seeds (%v)", x.caught, x.seeds, x.err)
+				t.Errorf("caught %v with %d seeds (%v)", x.caught, x.seeds, x.err)
 			}
 		})
 	}

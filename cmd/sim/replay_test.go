@@ -36,7 +36,7 @@ func TestIncidentIsCheckedReportedAndReproduced(t *testing.T) {
 		if got := call(t, "", "run", written); got.code != code {
 			t.Errorf("sim run of the scenario: exit code %d, want %d\n%s%s", got.code, code, got.out, got.err)
 		}
-		page := string(drawn(t, file))
+		page := string(reportOf(t, file))
 		if !strings.Contains(page, "incident.recording") || strings.Contains(page, "BROKEN every-due-decided-once") != (code == 1) {
 			t.Errorf("the page does not say what was broken:\n%.2000s", page)
 		}
@@ -67,7 +67,7 @@ func TestRecordingsOfOlderReleases(t *testing.T) {
 	if got.code != 0 || strings.Count(got.out, "AttemptEnded") != 9 || !strings.Contains(got.out, "ExitCode=3") || strings.Count(got.err, "recorded by release 48d6b2b") != 1 {
 		t.Errorf("sim trace: exit code %d\n%s%s", got.code, got.out, got.err)
 	}
-	if page := string(drawn(t, file)); !strings.Contains(page, "kept, as far as recorded") {
+	if page := string(reportOf(t, file)); !strings.Contains(page, "kept, as far as recorded") {
 		t.Errorf("the page:\n%.2000s", page)
 	}
 	if got := call(t, "", "replay", file); got.code != 2 || !strings.Contains(got.err, "replay it with the sim of that release") {

@@ -23,8 +23,8 @@ import (
 
 var pictures = flag.String("pictures", "", "write what the pages look like into this folder")
 
-// drawn returns the report of a scenario.
-func drawn(t *testing.T, args ...string) []byte {
+// reportOf returns the report of a scenario.
+func reportOf(t *testing.T, args ...string) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "run.html")
 	if got := call(t, "", append([]string{"report", "-o", file}, args...)...); got.code != 0 || !strings.Contains(got.out, "run.html: ") {
@@ -47,31 +47,31 @@ func TestReportCommand(t *testing.T) {
 		"a folder":                {args: []string{folder}, code: 2, err: "contains 2 scenarios: name one"},
 		"a file that cannot be":   {args: []string{tiny, "-o", "nowhere/run.html"}, code: 2, err: "write the report: open nowhere/run.html: no such file or directory\n"},
 	}
-	answers(t, cases, "report")
+	checkCalls(t, cases, "report")
 }
 
 // TestReportPage uses reports in a browser.
 func TestReportPage(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
-		t.Skip("takes a browser a while, and -short")
+		t.Skip("slow browser test; skipped with -short")
 	}
 	ctx := browsertest.Start(t)
 	t.Chdir("../..") // so that the pages show the usual paths
-	failover := drawn(t, "scenarios/leader-failover")
-	t.Run("from a file", func(t *testing.T) { looksAtARun(t, openTab(t, ctx, failover, false)) })
+	failover := reportOf(t, "scenarios/leader-failover")
+	t.Run("from a file", func(t *testing.T) { viewRun(t, openTab(t, ctx, failover, false)) })
 	t.Run("from a server", func(t *testing.T) {
 		b := openTab(t, ctx, failover, true)
 		b.Check("the run is there", `report.run.n > 100000 && report.run.jobs.length > 5`)
 	})
 	t.Run("by the keyboard", func(t *testing.T) { usesKeys(t, openTab(t, ctx, failover, false)) })
-	t.Run("in the dark", func(t *testing.T) { looksInTheDark(t, openTab(t, ctx, failover, false)) })
+	t.Run("in the dark", func(t *testing.T) { viewInDarkMode(t, openTab(t, ctx, failover, false)) })
 	t.Run("of a broken run", func(t *testing.T) {
-		followsEvidence(t, openTab(t, ctx, drawn(t, "scenarios/must-fail/ignore-lease"), false))
+		followsEvidence(t, openTab(t, ctx, reportOf(t, "scenarios/must-fail/ignore-lease"), false))
 	})
-	t.Run("of a large run", func(t *testing.T) { looksAtALargeRun(t, ctx) })
+	t.Run("of a large run", func(t *testing.T) { viewLargeRun(t, ctx) })
 	t.Run("of no run", func(t *testing.T) {
-		b := openTab(t, ctx, madeUp(t, 0, 0, 0), false)
+		b := openTab(t, ctx, fakeReport(t, 0, 0, 0), false)
 		b.Keys("]" + kb.ArrowDown + "+e" + kb.Enter)
 		b.Check("there is nothing", `report.run.n === 0`)
 	})
@@ -92,7 +92,7 @@ func TestPageErrorsAreDetected(t *testing.T) {
 const rowOf = `(() => { const r = report.run; for (let i = r.firstAt(r.end / 2); i < r.n; i++)
 	if (r.kind[i] === 3 && r.title(i) === "RunAttempt" && r.chain(i).length > 4 && r.effects(i).length) return i; })()`
 
-func looksAtARun(t *testing.T, b *browsertest.Tab) {
+func viewRun(t *testing.T, b *browsertest.Tab) {
 	b.Picture(*pictures, "leader-failover")
 	row := browsertest.JS[int](b, rowOf)
 	browsertest.JS[bool](b, fmt.Sprintf(`(report.view.show(report.run.at[%[1]d] - 12000, report.run.at[%[1]d] + 12000), true)`, row))
@@ -100,7 +100,7 @@ func looksAtARun(t *testing.T, b *browsertest.Tab) {
 	click(b, "lanes", browsertest.JS[[2]float64](b, fmt.Sprintf(`[report.view.x(report.run.at[%[1]d]), report.view.laneY(report.run.lane[%[1]d])]`, row)))
 	b.Check("a click chooses what is there", `report.view.chosen.type === "event"`)
 	browsertest.JS[bool](b, fmt.Sprintf(`(report.choose({ type: "event", i: %d }), true)`, row)) // events may overlap
-	b.Check("the panel tells of it", `/RunAttempt/.test(panel.querySelector("h2").textContent) && panel.querySelectorAll(".events").length === 2`)
+	b.Check("the panel describes the event", `/RunAttempt/.test(panel.querySelector("h2").textContent) && panel.querySelectorAll(".events").length === 2`)
 	b.Check("with its message's step", fmt.Sprintf(`panel.textContent.includes(String(report.run.step[%d]))`, row))
 	b.Picture(*pictures, "message")
 	browsertest.JS[bool](b, `(panel.querySelector(".event").click(), true)`)
@@ -130,7 +130,7 @@ func usesKeys(t *testing.T, b *browsertest.Tab) {
 	b.Check("arrows choose a lane", `report.run.lanes[report.view.lane].name === "m2"`)
 	b.Keys("]]")
 	b.Check("brackets choose its events", `report.run.lanes[report.run.lane[report.view.chosen.i]].name === "m2" && !panel.hidden`)
-	b.Check("a screen reader hears of it", `says.textContent === panel.querySelector("h2").textContent && says.textContent !== ""`)
+	b.Check("a screen reader announces the event", `says.textContent === panel.querySelector("h2").textContent && says.textContent !== ""`)
 	b.Keys("[" + kb.Enter)
 	b.Check("enter goes into the panel", `panel.contains(document.activeElement)`)
 	b.Keys(kb.Escape)
@@ -154,13 +154,13 @@ func usesKeys(t *testing.T, b *browsertest.Tab) {
 	b.Check("and escape closes it", `!help.open`)
 }
 
-func looksInTheDark(t *testing.T, b *browsertest.Tab) {
+func viewInDarkMode(t *testing.T, b *browsertest.Tab) {
 	light := browsertest.JS[string](b, `report.paint.bg`)
 	b.Look(1340, 900, true)
 	b.Check("the page follows the system", fmt.Sprintf(`report.paint.bg !== %q`, light))
 	b.Picture(*pictures, "dark")
 	b.Keys("d")
-	b.Check("and who asks for light gets it", fmt.Sprintf(`report.paint.bg === %q`, light))
+	b.Check("the light theme can be selected", fmt.Sprintf(`report.paint.bg === %q`, light))
 }
 
 func followsEvidence(t *testing.T, b *browsertest.Tab) {
@@ -174,11 +174,11 @@ func followsEvidence(t *testing.T, b *browsertest.Tab) {
 	b.Check("the key finds it, too", `report.view.to - report.view.from <= 20e6`)
 }
 
-// looksAtALargeRun checks that a report of 200 members over ten minutes, with more records than a page holds,
+// viewLargeRun checks that a report of 200 members over ten minutes, with more records than a page holds,
 // opens and scrolls quickly. It logs the times; the limits are generous, because the machine may be busy.
-func looksAtALargeRun(t *testing.T, ctx context.Context) {
+func viewLargeRun(t *testing.T, ctx context.Context) {
 	started := time.Now()
-	page := madeUp(t, 205, 10*time.Minute, 1_200_000)
+	page := fakeReport(t, 205, 10*time.Minute, 1_200_000)
 	built := time.Since(started)
 	b := openTab(t, ctx, page, false)
 	b.Check("all members have a lane", `report.view.shown.length === 205`)
@@ -211,8 +211,8 @@ func steps(step string, n int) string {
 		return best; })()`, n, step)
 }
 
-// madeUp returns the report of a fake run whose members gossip, send heartbeats and run a job.
-func madeUp(t *testing.T, members int, lasts time.Duration, records int) []byte {
+// fakeReport returns the report of a fake run whose members gossip, send heartbeats and run a job.
+func fakeReport(t *testing.T, members int, lasts time.Duration, records int) []byte {
 	t.Helper()
 	h := &promise.History{Start: time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC), End: lasts}
 	for i := range members {

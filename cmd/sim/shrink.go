@@ -208,7 +208,7 @@ func (j *shrinkChecker) try(ctx context.Context, s *scenario.Scenario) (seen can
 // errTooLong is the error of a run that was abandoned.
 var errTooLong = errors.New("the run takes too long")
 
-// run runs a scenario to its end and judges only the promise in question.
+// run runs a scenario to its end and checks only the promise in question.
 func (j *shrinkChecker) run(ctx context.Context, s *scenario.Scenario) (*sim.Result, error) {
 	asked := uint64(0) // every stopCheckSteps steps
 	r, err := j.runner.run(checkingOnly(s, j.promise), s.Seeds.First, sim.Options{Stop: func() bool {

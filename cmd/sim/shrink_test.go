@@ -31,7 +31,7 @@ must-break retries-bounded
 func TestShrinkKeepsOnlyNeededLines(t *testing.T) {
 	longtest.Only(t)
 	if testing.Short() {
-		t.Skip("takes a while, and -short")
+		t.Skip("slow; skipped with -short")
 	}
 	file := filepath.Join(t.TempDir(), "small")
 	got := call(t, planted, "shrink", "-", "-o", file, "--for", "1h") // it ends by itself
@@ -55,7 +55,7 @@ func TestShrinkKeepsOnlyNeededLines(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", again.code, again.out)
 	}
 	if got := call(t, "", "shrink", file); got.out == "" || strings.Count(got.out, "\n") != strings.Count(string(text), "\n") {
-		t.Errorf("what is small becomes\n%s", got.out)
+		t.Errorf("a minimal scenario becomes\n%s", got.out)
 	}
 }
 
@@ -90,14 +90,14 @@ func TestShrinkKeepsTheKnobAsCause(t *testing.T) {
 }
 
 func TestShrinkErrors(t *testing.T) {
-	refuses(t, "shrink", map[string]expected{
+	checkErrors(t, "shrink", map[string]expected{
 		"nothing is broken":         {args: []string{tiny}, err: "testdata/tiny keeps every promise with seed"},
 		"not with this seed":        {args: []string{tiny, "--seed", "5"}, err: "testdata/tiny keeps every promise with seed 5; to find a seed that breaks it, run sim explore testdata/tiny"},
 		"not this promise":          {args: []string{"-", "--promise", "calm", "--seed", "3"}, in: planted, err: "keeps calm with seed 3"},
 		"no such promise":           {args: []string{tiny, "--promise", "calms"}, err: "--promise calms: want one of no-panic, "},
 		"no time":                   {args: []string{tiny, "--for", "0s"}, err: "--for 0s: want a time such as 2m"},
 		"not enough time":           {args: []string{"-", "--for", "1ms"}, in: long, err: "--for 1ms: no run of standard input failed in this time"},
-		"nobody to work":            {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
+		"no workers":                {args: []string{tiny, "--jobs", "0"}, err: "--jobs 0: want at least 1"},
 		"a folder that is not":      {args: []string{tiny, "-o", "nowhere/small"}, err: "-o nowhere/small.scenario: there is no folder nowhere"},
 		"a folder, not a scenario":  {args: []string{folder}, err: "testdata/folder contains 2 scenarios: name one"},
 		"two scenarios":             {args: []string{tiny, tiny}, err: "name one scenario, not 2"},

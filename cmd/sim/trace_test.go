@@ -88,12 +88,12 @@ func TestCausesAndEffectsAgree(t *testing.T) {
 	below := map[uint64]bool{root.Step: true}
 	for _, r := range traced(t, "--effects", fmt.Sprint(root.Step), "--limit", "100000")[1:] {
 		if !below[r.Cause] {
-			t.Errorf("%+v stands before its cause", r)
+			t.Errorf("%+v precedes its cause", r)
 		}
 		below[r.Step] = true
 	}
 	if !below[order[0].Step] {
-		t.Error("the order is no effect of its cause")
+		t.Error("the message is not among the effects of its cause")
 	}
 }
 

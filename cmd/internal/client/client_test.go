@@ -183,7 +183,7 @@ func TestEvents(t *testing.T) {
 	}
 	stop := errors.New("enough")
 	if err := readEvents(strings.NewReader(text), func(event) error { return stop }); err != stop {
-		t.Errorf("%v, want what the reader said", err)
+		t.Errorf("%v, want the callback's error", err)
 	}
 }
 
@@ -221,7 +221,7 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 		"trusted":                {Config{CAFile: own}, ""},
 		"trusted by its name":    {Config{CAFile: own, ServerName: "example.com"}, ""},
 		"of another name":        {Config{CAFile: own, ServerName: "example.org"}, Denied},
-		"a file that is none":    {Config{CAFile: own + "x"}, orrery.Invalid},
+		"an invalid file":        {Config{CAFile: own + "x"}, orrery.Invalid},
 		"a file of other things": {Config{CAFile: other}, orrery.Invalid},
 	} {
 		test.cfg.Address, test.cfg.Patience = server.URL, patience
@@ -266,11 +266,11 @@ func TestFollowResumes(t *testing.T) {
 		t.Errorf("%q, %+v, %v", got, end, err)
 	}
 	if len(r.seen) != 3 || r.seen[2].Header.Get("Last-Event-ID") != "5" {
-		t.Errorf("%d requests; the last goes on from %q, want 5", len(r.seen), r.seen[len(r.seen)-1].Header.Get("Last-Event-ID"))
+		t.Errorf("%d requests; the last resumes from %q, want 5", len(r.seen), r.seen[len(r.seen)-1].Header.Get("Last-Event-ID"))
 	}
 	r = &replies{all: []func(http.ResponseWriter){status(200, "event: error\ndata: {\"code\":\"not_found\",\"detail\":\"it is gone\"}\n\n")}}
 	if _, err := connect(t, r).Follow(context.Background(), "a", "7", 1, "", nil); orrery.CodeOf(err) != orrery.NotFound {
-		t.Errorf("%v, want what the server says", err)
+		t.Errorf("%v, want the server's error", err)
 	}
 	r = &replies{all: []func(http.ResponseWriter){status(200, "")}}
 	if _, err := connect(t, r).Follow(context.Background(), "a", "7", 1, "", nil); orrery.CodeOf(err) != orrery.Unavailable {

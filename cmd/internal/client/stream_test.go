@@ -65,7 +65,7 @@ func TestRecords(t *testing.T) {
 		}
 	}
 	if err := connect(t, serving("one")).Records(t.Context(), "a", "7", 1, 0, func(httpapi.OutputEvent) error { return http.ErrBodyNotAllowed }); err != http.ErrBodyNotAllowed {
-		t.Errorf("%v, want what the reader said", err)
+		t.Errorf("%v, want the callback's error", err)
 	}
 }
 
