@@ -107,9 +107,9 @@ func TestRehearseComparesChanges(t *testing.T) {
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	var out, stderr bytes.Buffer
-	if code := execute(stopped, with("--without", "db2"), strings.NewReader(""), &out, &stderr); code == 0 || out.Len() > 0 || !strings.Contains(stderr.String(), "stopped") {
-		t.Errorf("stopped: exit code %d: %s%s", code, &out, &stderr)
+	var out, errs bytes.Buffer
+	if code := execute(stopped, with("--without", "db2"), strings.NewReader(""), &out, &errs); code == 0 || out.Len() > 0 || !strings.Contains(errs.String(), "stopped") {
+		t.Errorf("stopped: exit code %d: %s%s", code, &out, &errs)
 	}
 	for _, format := range []string{"svg", "html"} {
 		if stdout, stderr, code := run(t, "", with("-o", format)...); code != 0 || strings.HasPrefix(stdout, "<svg") != (format == "svg") || xml.Unmarshal([]byte(stdout[strings.Index(stdout, "<svg"):strings.Index(stdout, "</svg>")+6]), new(any)) != nil {
