@@ -212,7 +212,7 @@ func writeChecked(w io.Writer, s *rehearse.Score) error {
 	fmt.Fprintln(w, s.Sentence)
 	t := printer.Table{Columns: []string{"JOB", "DUE", "PREDICTED", "STARTED"}}
 	for _, d := range s.Differ {
-		t.Add(d.Job, d.Due, d.Foretold, d.Began)
+		t.Add(d.Job, d.Due, d.Predicted, d.Started)
 	}
 	if len(t.Rows) == 0 {
 		return nil
