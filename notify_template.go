@@ -62,12 +62,12 @@ type hookTemplate struct {
 	json     bool // the text around the values is JSON
 	secrets  map[string]secretText
 
-	written
+	outputState
 	repair bool // encode values outside JSON strings as JSON, and escape line breaks inside strings
 }
 
-// written is the state of the output so far.
-type written struct {
+// outputState is the state of the output so far.
+type outputState struct {
 	text    strings.Builder
 	quoted  bool // inside a JSON string
 	escaped bool // and after a backslash
@@ -110,7 +110,7 @@ func (f *hookTemplate) fill(n Notice) (string, error) {
 }
 
 func (f *hookTemplate) execute(n Notice, repair bool) (string, error) {
-	f.written, f.repair = written{}, repair
+	f.outputState, f.repair = outputState{}, repair
 	data := struct {
 		Notice
 		Success textBool
@@ -353,7 +353,7 @@ func (w *templateWalk) list(list *parse.ListNode, whole bool) {
 		case *parse.ActionNode:
 			w.pipe(n.Pipe, whole)
 			if len(n.Pipe.Decl) == 0 {
-				through(n.Pipe, valueFunction)
+				appendCall(n.Pipe, valueFunction)
 			}
 		case *parse.IfNode:
 			w.branches(&n.BranchNode, whole, whole)
@@ -369,13 +369,13 @@ func (w *templateWalk) list(list *parse.ListNode, whole bool) {
 
 func (w *templateWalk) branches(n *parse.BranchNode, whole, within bool) {
 	w.pipe(n.Pipe, whole)
-	through(n.Pipe, conditionFunction)
+	appendCall(n.Pipe, conditionFunction)
 	w.list(n.List, within)
 	w.list(n.ElseList, whole)
 }
 
-// through appends a function to a pipeline.
-func through(p *parse.PipeNode, function string) {
+// appendCall appends a function to a pipeline.
+func appendCall(p *parse.PipeNode, function string) {
 	name := parse.NewIdentifier(function).SetPos(p.Pos)
 	p.Cmds = append(p.Cmds, commandOf(name))
 }

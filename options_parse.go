@@ -513,7 +513,7 @@ func pairsOf(value any, is string) (all []Pair, err error) {
 			if _, isList := inner.([]any); isList {
 				return nil, Invalidf("lists cannot be nested")
 			}
-			inner = named(inner)
+			inner = fromNameValue(inner)
 			more, err := pairsOf(inner, is)
 			if err != nil {
 				return nil, err
@@ -525,8 +525,8 @@ func pairsOf(value any, is string) (all []Pair, err error) {
 	return nil, Invalidf("an entry must be a string or an object")
 }
 
-// named converts {"name": "A", "value": "1"}, as in a Kubernetes list, to {"A": "1"}.
-func named(value any) any {
+// fromNameValue converts {"name": "A", "value": "1"}, as in a Kubernetes list, to {"A": "1"}.
+func fromNameValue(value any) any {
 	pair, ok := value.(map[string]any)
 	text, hasValue := pair["value"]
 	if name, isText := pair["name"].(string); ok && isText && hasValue && len(pair) == 2 {

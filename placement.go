@@ -293,7 +293,7 @@ const (
 )
 
 // Shortfall explains in one sentence why Choose returns no members: none has the tags (with
-// what the nearest ones have instead), none of those offers the executor, or they are draining
+// what the closest ones have instead), none of those offers the executor, or they are draining
 // or full. It returns "" if Choose finds members.
 func (p Placement) Shortfall(candidates []Candidate) string {
 	if len(candidates) == 0 {
@@ -303,11 +303,11 @@ func (p Placement) Shortfall(candidates []Candidate) string {
 	slices.SortFunc(required, func(a, b requiredTag) int { return strings.Compare(a.key, b.key) })
 	match := slices.DeleteFunc(slices.Clone(candidates), func(c Candidate) bool { has, _ := matchAll(required, c.Tags); return !has })
 	if len(match) == 0 {
-		return lacking(required, candidates)
+		return describeMissingTags(required, candidates)
 	}
 	offer := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.offers(p.Executor) })
 	if len(offer) == 0 {
-		return "no matching member offers the executor " + brief(p.Executor) + ": " + namesOf(match)
+		return "no matching member offers the executor " + shortText(p.Executor) + ": " + namesOf(match)
 	}
 	if !slices.ContainsFunc(offer, func(c Candidate) bool { return !c.Drains }) {
 		return "every matching member is draining: " + namesOf(offer)
@@ -326,14 +326,14 @@ func (p Placement) Against(c Candidate) string {
 	var unmet []string
 	for _, w := range required {
 		if has, _ := w.matchedBy(c.Tags); !has {
-			unmet = append(unmet, brief(w.key)+"="+brief(w.value))
+			unmet = append(unmet, shortText(w.key)+"="+shortText(w.value))
 		}
 	}
 	switch {
 	case len(unmet) > 0:
-		return "lacks the tag " + join(unmet[:min(len(unmet), shownTags)]) + "; it has " + instead(required, c.Tags)
+		return "lacks the tag " + join(unmet[:min(len(unmet), shownTags)]) + "; it has " + actualTags(required, c.Tags)
 	case !c.offers(p.Executor):
-		return "lacks the executor " + brief(p.Executor)
+		return "lacks the executor " + shortText(p.Executor)
 	case c.Drains:
 		return "is draining"
 	case c.Slots > 0 && c.Running >= c.Slots:
@@ -355,9 +355,9 @@ func namesOf(candidates []Candidate) string {
 	return join(names)
 }
 
-// lacking describes the tags that no member has (all tags, if each exists on some member), and
+// describeMissingTags describes the tags that no member has (all tags, if each exists on some member), and
 // what the closest members have instead.
-func lacking(required []requiredTag, candidates []Candidate) string {
+func describeMissingTags(required []requiredTag, candidates []Candidate) string {
 	unmet := slices.DeleteFunc(slices.Clone(required), func(w requiredTag) bool {
 		return slices.ContainsFunc(candidates, func(c Candidate) bool { has, _ := w.matchedBy(c.Tags); return has })
 	})
@@ -366,18 +366,18 @@ func lacking(required []requiredTag, candidates []Candidate) string {
 	}
 	var wanted []string
 	for _, w := range unmet[:min(len(unmet), shownTags)] {
-		wanted = append(wanted, brief(w.key)+"="+brief(w.value))
+		wanted = append(wanted, shortText(w.key)+"="+shortText(w.value))
 	}
 	var have []string
-	for _, c := range nearest(required, unmet, candidates) {
-		have = append(have, c.Member+" has "+instead(required, c.Tags))
+	for _, c := range closestMembers(required, unmet, candidates) {
+		have = append(have, c.Member+" has "+actualTags(required, c.Tags))
 	}
 	return "no member has " + join(wanted) + "; " + strings.Join(have, "; ")
 }
 
-// nearest returns the candidates that match most tags, then those whose values are similar to
+// closestMembers returns the candidates that match most tags, then those whose values are similar to
 // the requested ones, then those that have such a tag at all.
-func nearest(required, unmet []requiredTag, candidates []Candidate) []Candidate {
+func closestMembers(required, unmet []requiredTag, candidates []Candidate) []Candidate {
 	meant := make([]string, min(len(unmet), shownTags)) // the most similar existing value for each unmet tag
 	for i := range meant {
 		values := map[string]bool{}
@@ -421,8 +421,8 @@ func nearest(required, unmet []requiredTag, candidates []Candidate) []Candidate 
 	return best
 }
 
-// instead lists a member's values for the requested tags, mismatches first.
-func instead(required []requiredTag, tags map[string]string) string {
+// actualTags lists a member's values for the requested tags, mismatches first.
+func actualTags(required []requiredTag, tags map[string]string) string {
 	var wrong, right []string
 	for _, w := range required {
 		name, value := w.key, ""
@@ -434,19 +434,19 @@ func instead(required []requiredTag, tags map[string]string) string {
 		}
 		switch met, _ := w.matchedBy(tags); {
 		case !known:
-			wrong = append(wrong, "no "+brief(w.key))
+			wrong = append(wrong, "no "+shortText(w.key))
 		case met:
-			right = append(right, brief(name)+"="+brief(value))
+			right = append(right, shortText(name)+"="+shortText(value))
 		default:
-			wrong = append(wrong, brief(name)+"="+brief(value))
+			wrong = append(wrong, shortText(name)+"="+shortText(value))
 		}
 	}
 	all := append(wrong, right...)
 	return strings.Join(all[:min(len(all), shownTags)], ", ")
 }
 
-// brief shortens a name or value, and quotes it if it would not read as one word.
-func brief(text string) string {
+// shortText shortens a name or value, and quotes it if it would not read as one word.
+func shortText(text string) string {
 	if len(text) > shownText {
 		text = strings.ToValidUTF8(text[:shownText], "") + "…"
 	}

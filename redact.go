@@ -56,8 +56,8 @@ func RedactOptions(options map[string]string) map[string]string {
 	return mapValues(options, redactOption)
 }
 
-// sample replaces the Redacted marker while a definition is checked. No definition contains it.
-const sample = "0redacted0redacted0"
+// probeMarker replaces the Redacted marker while a definition is checked. No definition contains it.
+const probeMarker = "0redacted0redacted0"
 
 // CheckShown rejects a definition that was read without permission to see its secrets: writing
 // it would destroy them. The error has code Invalid and names the first such text.
@@ -66,7 +66,7 @@ func (j Job) CheckShown() error {
 	marked := false
 	unmark := func(_, value string) string {
 		marked = marked || strings.Contains(value, Redacted)
-		return strings.ReplaceAll(value, Redacted, sample)
+		return strings.ReplaceAll(value, Redacted, probeMarker)
 	}
 	j.ExecutorConfig, j.Metadata, j.Labels = mapValues(j.ExecutorConfig, unmark), mapValues(j.Metadata, unmark), mapValues(j.Labels, unmark)
 	j.Processors = maps.Clone(j.Processors)
@@ -81,7 +81,7 @@ func (j Job) CheckShown() error {
 	}
 	shown := j.ForReaders().texts()
 	for i, t := range j.texts() {
-		if strings.Count(t.text, sample) > strings.Count(shown[i].text, sample) {
+		if strings.Count(t.text, probeMarker) > strings.Count(shown[i].text, probeMarker) {
 			return Invalidf("%s: contains %s instead of a secret, because the job was read without the write scope; read it with that scope, or fill in the value", t.name(), Redacted)
 		}
 	}
@@ -178,7 +178,7 @@ func hide(text string) string {
 	if text == "" || secretWhole.MatchString(text) {
 		return text
 	}
-	if marked := strings.ReplaceAll(text, sample, Redacted); marked != text && hide(marked) != marked {
+	if marked := strings.ReplaceAll(text, probeMarker, Redacted); marked != text && hide(marked) != marked {
 		return text // the user's own text contains the mark
 	}
 	var shown strings.Builder
@@ -588,7 +588,7 @@ var (
 
 // safeWord returns the harmless part of a word, and the marker for the rest.
 func safeWord(word string, program bool) string {
-	if word == "" || separators[word] || commonWords[word] || program && (wrappers[word] || programName.MatchString(word) && word[0] != '-' && word != sample) {
+	if word == "" || separators[word] || commonWords[word] || program && (wrappers[word] || programName.MatchString(word) && word[0] != '-' && word != probeMarker) {
 		return word
 	}
 	head := redirection.FindString(word) + longOption.FindString(word)
@@ -622,7 +622,7 @@ func safeValue(value string) string {
 
 // hideWord returns the marker. During CheckShown it keeps words that merely contain the marker.
 func hideWord(word string) string {
-	if word != sample && strings.Contains(word, sample) {
+	if word != probeMarker && strings.Contains(word, probeMarker) {
 		return word
 	}
 	return Redacted

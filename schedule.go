@@ -496,10 +496,10 @@ func (p *scheduleParser) from(text string) (time.Time, error) {
 	return time.Time{}, p.errorf("from %q: expected a time such as 2027-01-31T08:00 (local time in %s) or 2027-01-31T08:00:00Z", text, p.zone.location)
 }
 
-// several is a list of schedules, due whenever one of them is.
-type several []timetable
+// scheduleList is a list of schedules, due whenever one of them is.
+type scheduleList []timetable
 
-func (all several) next(after int64) (first moment, found bool) {
+func (all scheduleList) next(after int64) (first moment, found bool) {
 	for _, one := range all {
 		due, ok := one.next(after)
 		if ok && (!found || due.unix < first.unix) {
@@ -509,7 +509,7 @@ func (all several) next(after int64) (first moment, found bool) {
 	return first, found
 }
 
-func (all several) prev(at int64) (last moment, found bool) {
+func (all scheduleList) prev(at int64) (last moment, found bool) {
 	for _, one := range all {
 		due, ok := one.prev(at)
 		if ok && (!found || due.unix > last.unix) {

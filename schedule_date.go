@@ -350,7 +350,7 @@ func (e every) minutes(first, end int64, to *minutes) {
 	}
 }
 
-func (all several) minutes(first, end int64, to *minutes) {
+func (all scheduleList) minutes(first, end int64, to *minutes) {
 	var sum, one, former []DueMinute
 	for _, times := range all {
 		of := minutes{all: one[:0]}

@@ -43,7 +43,7 @@ const bootText = "when the member's machine starts"
 
 func (o once) describe() (string, bool) { return "once, on " + formatInstant(int64(o)), false }
 
-func (all several) describe() (text string, local bool) {
+func (all scheduleList) describe() (text string, local bool) {
 	var each []string
 	for _, one := range all {
 		text, ofZone := one.describe()

@@ -65,7 +65,7 @@ func drawSimilar(t *rapid.T) string {
 func meaning(times timetable) string {
 	var c *calendar
 	switch times := times.(type) {
-	case several:
+	case scheduleList:
 		text := ""
 		for _, one := range times {
 			text += meaning(one) + "; "

@@ -103,7 +103,7 @@ func checkSuggestions(t *testing.T, spec ScheduleSpec, message string) {
 	}
 }
 
-func runScheduleCommand(t *testing.T, command, text string, several bool) string {
+func runScheduleCommand(t *testing.T, command, text string, scheduleList bool) string {
 	t.Helper()
 	verb, arguments, _ := strings.Cut(command, " ")
 	spec, options := scheduleOptions(t, arguments)
@@ -132,7 +132,7 @@ func runScheduleCommand(t *testing.T, command, text string, several bool) string
 		return strings.Join(warnings, "\n") + "\n"
 	}
 	var out strings.Builder
-	if several {
+	if scheduleList {
 		fmt.Fprintf(&out, "%s\n", text)
 	}
 	count, err := strconv.Atoi(options["count"])

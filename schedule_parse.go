@@ -115,7 +115,7 @@ func (p *scheduleParser) schedule() (*Schedule, error) {
 		s.times, err = p.timetable(texts[0], s)
 		return s, err
 	}
-	var all several
+	var all scheduleList
 	for _, text := range texts {
 		p.text = text
 		if text, err = p.inZone(text); err != nil {

@@ -189,9 +189,9 @@ func fromClock(_ *scheduleParser, text string) string {
 		switch named := strings.TrimSuffix(part, "s"); {
 		case slices.Contains([]string{"every", "each", "at", "on", "and", "day", "daily", "@daily"}, part):
 			continue
-		case strings.Contains(halfDay(part), ":"):
+		case strings.Contains(to24Hour(part), ":"):
 			for item := range strings.SplitSeq(part, ",") {
-				clocks = append(clocks, clockFields(halfDay(item)))
+				clocks = append(clocks, clockFields(to24Hour(item)))
 			}
 		case len(date) == 3:
 			year, month, day = date[0], date[1], date[2]
@@ -255,9 +255,9 @@ func withoutZeros(text string) string {
 	return text
 }
 
-// halfDay converts 9am, 5:30pm and noon to 9:00, 17:30 and 12:00, and returns other text
+// to24Hour converts 9am, 5:30pm and noon to 9:00, 17:30 and 12:00, and returns other text
 // unchanged.
-func halfDay(text string) string {
+func to24Hour(text string) string {
 	switch text {
 	case "noon":
 		return "12:00"

@@ -234,15 +234,15 @@ func (w *warner) everyUnit(c *calendar) {
 	case t.second == allMinutes && (t.minute != allMinutes || t.hour != allHours):
 		w.warn("due every second of the matching minutes; for once a minute, set the second to 0")
 	case t.minute != allMinutes || t.second == allMinutes:
-	case apart(t.hour):
+	case isSparse(t.hour):
 		w.warn("due every minute of the matching hours; for once an hour, write %q", w.with(map[int]string{1: "0"}))
-	case t.hour == allHours && c.dates.describe() != "" && (apart(c.dates.day) || apart(c.dates.weekday) || apart(c.dates.month)):
+	case t.hour == allHours && c.dates.describe() != "" && (isSparse(c.dates.day) || isSparse(c.dates.weekday) || isSparse(c.dates.month)):
 		w.warn("due every minute of the matching days; for once a day, write %q", w.with(map[int]string{1: "0", 2: "0"}))
 	}
 }
 
-// apart reports whether a set has no two adjacent values.
-func apart(set uint64) bool { return set&(set<<1) == 0 }
+// isSparse reports whether a set has no two adjacent values.
+func isSparse(set uint64) bool { return set&(set<<1) == 0 }
 
 // step warns of steps that do not divide their range.
 func (w *warner) step(f scheduleField, item string) {
@@ -251,18 +251,18 @@ func (w *warner) step(f scheduleField, item string) {
 	if base != "*" && base != "0" || n < 2 || f.name != dayField.name && (f.open-f.min+1)%n == 0 {
 		return
 	}
-	switch around, unit := f.around(); {
+	switch cycle, unit := f.cycle(); {
 	case f.name == hourField.name && n > hourField.max && n <= minuteField.max:
 		w.warn("hour %s matches only hour 0; for every %d minutes, write \"@every %dm\"; for every %d hours, write \"@every %dh\"", item, n, n, n, n)
 	case unit == "":
-		w.warn("%s %s restarts each %s, so the intervals are uneven", f.name, item, around)
+		w.warn("%s %s restarts each %s, so the intervals are uneven", f.name, item, cycle)
 	default:
-		w.warn("%s %s restarts each %s; for equal intervals, write \"@every %d%s\"", f.name, item, around, n, unit)
+		w.warn("%s %s restarts each %s; for equal intervals, write \"@every %d%s\"", f.name, item, cycle, n, unit)
 	}
 }
 
-// around returns the cycle of a field, and the unit of @every for one value, or "".
-func (f scheduleField) around() (around, unit string) {
+// cycle returns the cycle of a field, and the unit of @every for one value, or "".
+func (f scheduleField) cycle() (cycle, unit string) {
 	switch f.name {
 	case secondField.name:
 		return "minute", "s"

@@ -20,7 +20,7 @@ func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) boo
 	lane := laneOf(x.ExecutionRecord)
 	c.endStranded(j, lane)
 	switch policy := overlapOf(j.def, c.raisedTo(versionEnds)); {
-	case c.permits(j, lane), bypassesOverlap(j, x): // if permitted, nothing in the lane waits: see release
+	case c.mayStartAnother(j, lane), bypassesOverlap(j, x): // if permitted, nothing in the lane waits: see release
 		return c.start(x, members)
 	case lane == laneSerial:
 		c.save(x)
@@ -34,8 +34,8 @@ func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) boo
 	return false
 }
 
-// permits reports whether another execution in a lane may start now.
-func (c *transaction) permits(j *job, lane string) bool {
+// mayStartAnother reports whether another execution in a lane may start now.
+func (c *transaction) mayStartAnother(j *job, lane string) bool {
 	return mayStart(j.JobState, j.def, overlapOf(j.def, c.raisedTo(versionEnds)), lane) || c.s.knobs["no-overlap-check"]
 }
 
@@ -100,7 +100,7 @@ func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) b
 			c.stopAttempts(other, orrery.ReasonReplaced)
 		}
 	}
-	if c.permits(j, laneCurrent) {
+	if c.mayStartAnother(j, laneCurrent) {
 		return c.start(x, members)
 	}
 	x.Replacing = c.oldestOpen(j)
@@ -125,7 +125,7 @@ func (c *transaction) nextWaiting(j *job) *execution {
 	var next uint64
 	for _, lane := range []string{laneCurrent, laneSerial} {
 		id, ok := firstID(c.t, lanePrefix(j.Uid, lane))
-		if ok && (next == 0 || id < next) && c.permits(j, lane) {
+		if ok && (next == 0 || id < next) && c.mayStartAnother(j, lane) {
 			next = id
 		}
 	}
@@ -191,7 +191,7 @@ func (c *transaction) tooOld(x *execution, p orrery.MisfirePolicy) bool {
 func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 	c.reportMissed(j, x, orrery.ReasonUnplaced)
 	p := j.def.Job.UnplacedPolicy(c.s.Config())
-	leave, stay := c.latest(c.missed(j, x), p)
+	leave, stay := c.splitMissed(c.missed(j, x), p)
 	j.blocked = true // until it is known which ones stay
 	for _, other := range slices.Backward(leave) {
 		switch {
@@ -212,8 +212,8 @@ func (c *transaction) miss(j *job, x *execution, blocker uint64) {
 	j.noMember = false
 }
 
-// latest splits missed due times, oldest first, into those to skip and those to keep.
-func (c *transaction) latest(missed []*execution, p orrery.MisfirePolicy) (leave, stay []*execution) {
+// splitMissed splits missed due times, oldest first, into those to skip and those to keep.
+func (c *transaction) splitMissed(missed []*execution, p orrery.MisfirePolicy) (leave, stay []*execution) {
 	first := max(0, len(missed)-p.Waiting())
 	for first < len(missed) && c.tooOld(missed[first], p) {
 		first++
@@ -255,7 +255,7 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 // not even run.
 func (c *transaction) admitDue(j *job, x *execution, members []*orrerypb.Place) bool {
 	c.endStranded(j, laneOf(x.ExecutionRecord))
-	blocker := c.stuck(j, laneOf(x.ExecutionRecord))
+	blocker := c.unplacedBlocker(j, laneOf(x.ExecutionRecord))
 	if blocker == nil {
 		return c.admit(j, x, members)
 	}
@@ -264,11 +264,11 @@ func (c *transaction) admitDue(j *job, x *execution, members []*orrerypb.Place) 
 	return false
 }
 
-// stuck returns the oldest execution that blocks a new one, if none of the blocking ones has
+// unplacedBlocker returns the oldest execution that blocks a new one, if none of the blocking ones has
 // found a member in time; otherwise nil. Replacing needs no member. Its cost does not depend on
 // how many wait behind them.
-func (c *transaction) stuck(j *job, lane string) (oldest *execution) {
-	if !c.raisedTo(versionPlacement) || j.def.Job.Overlap == orrery.OverlapReplace || c.permits(j, lane) {
+func (c *transaction) unplacedBlocker(j *job, lane string) (oldest *execution) {
+	if !c.raisedTo(versionPlacement) || j.def.Job.Overlap == orrery.OverlapReplace || c.mayStartAnother(j, lane) {
 		return nil
 	}
 	left := j.Open - j.Waiting

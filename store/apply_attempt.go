@@ -242,7 +242,7 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 		how = stoppedOutcome(x.Cancelling)
 	}
 	slot.State, slot.Outcome = uint32(orrery.StateClosed), uint32(how)
-	c.conclude(x)
+	c.closeIfDone(x)
 }
 
 // shouldRetry reports whether a slot gets another attempt.
@@ -327,7 +327,7 @@ func (c *transaction) stopAttempts(x *execution, reason orrery.Reason) bool {
 	if runs(x.ExecutionRecord) {
 		c.emitExecution(x, &orrerypb.Event{Kind: EventCancelling, Reason: string(reason)})
 	}
-	c.conclude(x)
+	c.closeIfDone(x)
 	return true
 }
 
@@ -378,7 +378,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 	switch {
 	case x.Cancelling != "":
 		closeBackoffs(x, stoppedOutcome(x.Cancelling))
-		c.conclude(x)
+		c.closeIfDone(x)
 	case c.job(x.Uid).Deleted:
 		c.save(x)
 		c.abandon(x)
@@ -514,12 +514,12 @@ func (c *transaction) giveUp(x *execution) {
 			slot.Outcome = last.Outcome
 		}
 	}
-	c.conclude(x)
+	c.closeIfDone(x)
 }
 
 // endStranded ends stranded executions if they would block a new one.
 func (c *transaction) endStranded(j *job, lane string) {
-	if !c.raisedTo(versionStranded) || c.permits(j, lane) {
+	if !c.raisedTo(versionStranded) || c.mayStartAnother(j, lane) {
 		return
 	}
 	for _, id := range openIDs(c.t, j.Uid) {

@@ -174,7 +174,7 @@ func (c *transaction) trigger(command *orrerypb.Trigger, request string) *orrery
 
 // runManually applies the overlap policy as for a due time. Disabled jobs can be run manually.
 func (c *transaction) runManually(command *orrerypb.Manual, request string) *orrerypb.Answer {
-	j := c.named(command.Job)
+	j := c.jobNamed(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
@@ -191,7 +191,7 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 const backfillMax = orrery.MaxFires
 
 func (c *transaction) backfill(command *orrerypb.Backfill, request string) *orrerypb.Answer {
-	j := c.named(command.Job)
+	j := c.jobNamed(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}
@@ -262,7 +262,7 @@ func (c *transaction) runOnBoot(j *job, place *orrerypb.Place) {
 	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, Root: x.Root})
 	c.endEarlierBoot(j, place.Member)
 	c.endStranded(j, laneCurrent)
-	if c.permits(j, laneCurrent) {
+	if c.mayStartAnother(j, laneCurrent) {
 		c.start(x, []*orrerypb.Place{place})
 		return
 	}

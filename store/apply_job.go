@@ -17,7 +17,7 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 		return refusedByPause()
 	}
 	name := command.Job.GetName()
-	j := c.named(name)
+	j := c.jobNamed(name)
 	if refused := c.check(name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
@@ -37,7 +37,7 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 
 // write writes a version of a job after all checks.
 func (c *transaction) write(command *orrerypb.PutJob) *job {
-	j := c.named(command.Job.GetName())
+	j := c.jobNamed(command.Job.GetName())
 	if j == nil {
 		j = c.newJob(command.Job.GetName())
 		c.importTally(j, command.Tally)
@@ -135,7 +135,7 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 
 // deleteJob hides a job immediately. Running executions may finish; waiting ones are cancelled.
 func (c *transaction) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
-	j := c.named(command.Name)
+	j := c.jobNamed(command.Name)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Name)
 	}
@@ -179,13 +179,13 @@ func (c *transaction) abandon(x *execution) {
 		return
 	}
 	closeBackoffs(x, orrery.OutcomeCancelled)
-	c.conclude(x)
+	c.closeIfDone(x)
 }
 
 // setEnabled enables or disables a job, as a new version of it. Before it is disabled, its past
 // due times are decided; after it is enabled, none are caught up.
 func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer {
-	j := c.named(command.Name)
+	j := c.jobNamed(command.Name)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Name)
 	}
@@ -291,7 +291,7 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_PutJob{PutJob: put}}, changedJob(c.write(put)))
 	}
 	for _, d := range command.Deletes {
-		j := c.named(d.Name)
+		j := c.jobNamed(d.Name)
 		if j == nil {
 			continue // it was deleted before, or was over and needed only by a job of the list
 		}
@@ -315,7 +315,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		return refuse(orrery.Invalid, "job %q is listed twice", name)
 	}
 	for _, put := range command.Puts {
-		j := c.named(put.Job.GetName())
+		j := c.jobNamed(put.Job.GetName())
 		if j != nil && put.CheckVersion == wire.NoJob {
 			return refuse(orrery.Conflict, "job %q was created concurrently", j.Name)
 		}
@@ -333,7 +333,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		}
 	}
 	for _, d := range command.Deletes {
-		j := c.named(d.Name)
+		j := c.jobNamed(d.Name)
 		if j == nil {
 			continue
 		}
@@ -384,7 +384,7 @@ func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer 
 		if put := puts[name]; put != nil {
 			return needed(put.Needs)
 		}
-		if j := c.named(name); j != nil && !deleted[name] {
+		if j := c.jobNamed(name); j != nil && !deleted[name] {
 			return needed(j.def.Record.Job.Needs)
 		}
 		return nil
@@ -488,7 +488,7 @@ func (c *transaction) deleteUnneeded(needs []orrery.Need) {
 		return
 	}
 	for _, need := range needs {
-		j := c.named(need.Job)
+		j := c.jobNamed(need.Job)
 		if j == nil || !j.Over {
 			continue
 		}

@@ -223,7 +223,7 @@ func (c *transaction) needsWith(definition *orrerypb.Job) func(name string) []st
 		if name == definition.Name {
 			return needed(definition.Needs)
 		}
-		if j := c.named(name); j != nil {
+		if j := c.jobNamed(name); j != nil {
 			return needed(j.def.Record.Job.Needs)
 		}
 		return nil

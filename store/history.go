@@ -8,9 +8,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// conclude closes an execution if all its slots have ended, and saves it otherwise. The outcome
+// closeIfDone closes an execution if all its slots have ended, and saves it otherwise. The outcome
 // is the first that applies: cancelled, failed, lost, succeeded.
-func (c *transaction) conclude(x *execution) {
+func (c *transaction) closeIfDone(x *execution) {
 	worst := x.Slots[0]
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateClosed) {
@@ -22,7 +22,7 @@ func (c *transaction) conclude(x *execution) {
 		}
 	}
 	outcome := orrery.Outcome(worst.Outcome)
-	c.close(x, outcome, c.reasonOf(x, worst))
+	c.close(x, outcome, c.closeReason(x, worst))
 }
 
 // severity orders the outcomes of slots: the highest is that of the execution. So it only counts
@@ -41,9 +41,9 @@ func severity(slot *orrerypb.SlotRecord) int {
 	return 0
 }
 
-// reasonOf returns the reason for the outcome of the decisive slot: why it was barred, or the
+// closeReason returns the reason for the outcome of the decisive slot: why it was stopped, or the
 // reason of its last attempt.
-func (c *transaction) reasonOf(x *execution, slot *orrerypb.SlotRecord) orrery.Reason {
+func (c *transaction) closeReason(x *execution, slot *orrerypb.SlotRecord) orrery.Reason {
 	last := lastAttempt(slot)
 	switch {
 	case slot.Outcome == uint32(orrery.OutcomeSucceeded):
@@ -263,7 +263,7 @@ func (c *transaction) surplus(j *job) (id uint64, ok bool) {
 //
 // It drops as many as a job may keep, as an edit that shortens the history does.
 func (c *transaction) clearHistory(command *orrerypb.ClearHistory) *orrerypb.Answer {
-	j := c.named(command.Job)
+	j := c.jobNamed(command.Job)
 	if j == nil {
 		return refuse(orrery.NotFound, "no job %q", command.Job)
 	}

@@ -79,16 +79,16 @@ const maxNoticeSlots = 100
 // the output of the first slot with the execution's outcome. It is never larger than the record.
 // Before version 6 it has only that slot.
 func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
-	gist := &orrerypb.ExecutionRecord{
+	summary := &orrerypb.ExecutionRecord{
 		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
 		SkippedToNs: x.SkippedToNs, Watch: x.Watch,
 	}
 	if len(x.Slots) == 0 {
-		return gist
+		return summary
 	}
 	decisive := max(0, slices.IndexFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Outcome == x.Outcome }))
 	for i, slot := range x.Slots {
-		if i != decisive && (!c.raisedTo(versionNoticeSlots) || len(gist.Slots) >= maxNoticeSlots) {
+		if i != decisive && (!c.raisedTo(versionNoticeSlots) || len(summary.Slots) >= maxNoticeSlots) {
 			continue
 		}
 		copied := &orrerypb.SlotRecord{N: slot.N, Member: slot.Member, Outcome: slot.Outcome}
@@ -98,9 +98,9 @@ func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 				copied.Attempts[0] = withoutOutput(last)
 			}
 		}
-		gist.Slots = append(gist.Slots, copied)
+		summary.Slots = append(summary.Slots, copied)
 	}
-	return gist
+	return summary
 }
 
 // withoutOutput copies the end of an attempt.
@@ -169,7 +169,7 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 		if len(x.Slots) == 0 && !x.Missed {
 			o.News |= orrery.NewsMissed
 		}
-		c.trouble(j, o.News)
+		c.addTrouble(j, o.News)
 	case o.Ended == orrery.OutcomeSucceeded && !c.otherIsSlow(j, x) && !c.s.knobs["forget-trouble"]:
 		o.Recovers, j.Trouble, j.MissedNs = TroubleOf(j.JobState), 0, 0
 	}
@@ -185,7 +185,7 @@ func TroubleOf(j *orrerypb.JobState) orrery.News {
 	return orrery.News(j.Trouble)
 }
 
-func (c *transaction) trouble(j *job, news orrery.News) {
+func (c *transaction) addTrouble(j *job, news orrery.News) {
 	j.Trouble = uint32(TroubleOf(j.JobState) | news)
 	c.saveJob(j)
 }
@@ -215,7 +215,7 @@ func (c *transaction) reportMissed(j *job, x *execution, reason orrery.Reason) {
 		return
 	}
 	x.Missed = true
-	c.trouble(j, orrery.NewsMissed)
+	c.addTrouble(j, orrery.NewsMissed)
 	c.emitExecution(x, &orrerypb.Event{Kind: EventMissed, Reason: string(reason), DueNs: x.DueNs, SkippedToNs: x.SkippedToNs})
 	if j.MissedNs != 0 && c.at-j.MissedNs < int64(MissedAgain) {
 		return
@@ -269,7 +269,7 @@ func (c *transaction) slow(command *orrerypb.Slow) *orrerypb.Answer {
 	}
 	x.Watch.Slow = true
 	c.save(x)
-	c.trouble(c.job(x.Uid), orrery.NewsSlow)
+	c.addTrouble(c.job(x.Uid), orrery.NewsSlow)
 	c.emitExecution(x, &orrerypb.Event{Kind: EventSlow, ForNs: x.Watch.ForNs})
 	c.notifyOccasion(x, NotificationSlow, "", orrery.Occasion{News: orrery.NewsSlow})
 	return &orrerypb.Answer{Changed: true}

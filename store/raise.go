@@ -157,9 +157,6 @@ func (s *State) keepAudit(rows []*orrerypb.AuditRecord) {
 // that work on a restore: past due times, open executions, and pending chain decisions. No
 // notifications are sent: the operator gets the list.
 
-// ReasonRestored is [orrery.ReasonRestored].
-const ReasonRestored = orrery.ReasonRestored
-
 // Missed is the work of one job that is pending in a backup and overdue by now.
 type Missed struct {
 	Job      string

@@ -76,8 +76,8 @@ func (c *transaction) job(uid uint64) *job {
 	return j
 }
 
-// named returns the job that currently has the name, or nil.
-func (c *transaction) named(name string) *job {
+// jobNamed returns the job that currently has the name, or nil.
+func (c *transaction) jobNamed(name string) *job {
 	uid, ok := lookupName(c.t, name)
 	if !ok {
 		return nil
@@ -139,7 +139,7 @@ func (c *transaction) move(key func(int64, uint64) string, id uint64, from, to i
 func (c *transaction) save(x *execution) {
 	x.State = uint32(stateOf(x.ExecutionRecord))
 	c.reindex(x, indexKeysOf(x.ExecutionRecord, x.def))
-	c.charge(x, shareOf(x.ExecutionRecord))
+	c.setShare(x, shareOf(x.ExecutionRecord))
 	if !x.dirty {
 		x.dirty = true
 		c.unwritten = append(c.unwritten, x)
@@ -161,8 +161,8 @@ func (c *transaction) reindex(x *execution, indexKeys []indexKey) {
 	x.indexKeys = indexKeys
 }
 
-// charge replaces an execution's contribution to the counters of its job.
-func (c *transaction) charge(x *execution, to share) {
+// setShare replaces an execution's contribution to the counters of its job.
+func (c *transaction) setShare(x *execution, to share) {
 	if x.share == to {
 		return
 	}
@@ -185,7 +185,7 @@ func (c *transaction) drop(x *execution) {
 		j.LastSkip = 0
 	}
 	c.reindex(x, nil)
-	c.charge(x, share{})
+	c.setShare(x, share{})
 	c.meta.HistoryBytes -= x.counted
 	c.t.del(execKey(x.Id))
 	c.s.unsuccessful.Delete(x.Id)
