@@ -37,7 +37,7 @@ var mayImport = map[string][]string{
 	"netsim":                {},
 	"netsim/socket":         {},
 	"netsim/worldtest":      {"netsim"},
-	"sim/scenario":          {},
+	"sim/scenario":          {"."},
 	"sim/search":            {"netsim", "sim/scenario"},
 	"sim/shrink":            {"sim/scenario"},
 	"sim/promise":           {".", "proto", "proto/orrerypb", "store"},

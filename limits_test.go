@@ -39,7 +39,7 @@ var limits = []struct {
 	{"list to plan with", "cmd/internal/httpapi", "maxPlan", inBytes},
 	{"jobs sent with", "cmd/internal/httpapi", "maxDeclared", inBytes},
 	{"lists longer than", "cmd/internal/httpapi", "maxLists", inNumbers},
-	{"invalid jobs", "cmd/internal/httpapi", "maxLines", inNumbers},
+	{"invalid jobs", "cmd/internal/httpapi", "maxListedErrors", inNumbers},
 	{"request line", "cmd/internal/httpapi", "maxHeaders", inBytes},
 	{"`Idempotency-Key`", "cmd/internal/httpapi", "maxKey", inBytes},
 	{"a browser's session", "cmd/internal/httpapi", "sessionLasts", inTime},

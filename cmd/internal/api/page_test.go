@@ -164,7 +164,7 @@ func (p *page) schedules(args []string) string {
 		for _, o := range s.Preview(after, 1) {
 			next = append(next, o.Due.In(s.Zone()).Format("Mon 2006-01-02 15:04:05"))
 		}
-		table += fmt.Sprintf("| `%s` | %s | %s |\n", line, strings.TrimSuffix(s.Words(), ", "+zone), strings.Join(next, ", "))
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", line, strings.TrimSuffix(s.Describe(), ", "+zone), strings.Join(next, ", "))
 	}
 	return table
 }
