@@ -30,7 +30,7 @@ type whyCase struct {
 }
 
 // randomDigits matches the numbers that depend on latencies and randomness.
-var randomDigits = regexp.MustCompile(`(:\d\d:|again |code )[\d.]+`)
+var randomDigits = regexp.MustCompile(`(:\d\d:|retried |code )[\d.]+`)
 
 var whyCases = []whyCase{
 	{"succeeded", "job a at 2s", 1, "It succeeded on m2 with attempt 1 of 1."},
@@ -110,10 +110,9 @@ func (s *simulated) Members() (all []api.Member) {
 	return all
 }
 
-// Every reason has an explanation. The simulator runs the production code in virtual time.
-func TestWhyKnowsEveryReason(t *testing.T) {
+// The simulator runs the production code in virtual time.
+func TestWhyInSimulation(t *testing.T) {
 	t.Parallel()
-	covered := map[string]bool{}
 	for _, h := range whyCases {
 		s, err := scenario.Parse("why", []byte("members 1 server, 1 agent\nlasts 1h\ntag m2 x=y\n"+h.scenario))
 		if err != nil {
@@ -132,60 +131,9 @@ func TestWhyKnowsEveryReason(t *testing.T) {
 		if err := json.Unmarshal(answer.Body.Bytes(), &why); err != nil {
 			t.Fatalf("%s: %v: %s", h.about, err, answer.Body)
 		}
-		covered[h.about], covered[why.State] = true, true
 		if got := randomDigits.ReplaceAllString(strings.Join(explain.Lines(why), "\n"), "$1…"); got != h.want {
 			t.Errorf("%s:\n%s\nwant\n%s", h.about, got, h.want)
 		}
-	}
-	for reason, answer := range whyForReal(t) {
-		covered[reason] = true
-		if answer[0] != answer[1] {
-			t.Errorf("%s:\n%s\nwant\n%s", reason, answer[0], answer[1])
-		}
-	}
-	for _, reason := range allReasons(t) {
-		if !covered[reason] {
-			t.Errorf("nothing here has an execution end, wait or be skipped for the reason %s", reason)
-		}
-	}
-}
-
-// whyForReal causes the reasons that the simulator cannot, and returns the actual and expected
-// explanation of each.
-func whyForReal(t *testing.T) map[string][2]string {
-	t.Helper()
-	cfg := persistentConfig(t)
-	r := start(t, cfg)
-	r.must("POST", "/v1/jobs", map[string]any{"name": "lost", "schedule": "@manually", "executor": "shell", "executor_config": map[string]string{"command": "pwd", "cwd": "/nowhere"}})
-	r.must("POST", "/v1/jobs", shell("long", "@manually", "sleep 1000"))
-	r.must("POST", "/v1/jobs/lost/run", nil)
-	is := func(job, state string) func() bool {
-		return func() bool { all := r.executions(job); return len(all) == 1 && all[0].State == state }
-	}
-	r.until("failure", is("lost", "failed"))
-	r.must("POST", "/v1/jobs/long/run", nil)
-	r.until("process", is("long", "running"))
-	r.stopCleanly()
-	r = start(t, cfg)
-	r.until("end of the process", is("long", "lost"))
-	r.must("POST", "/v1/jobs", shell("undone", "@manually", "sleep 1000"))
-	r.must("POST", "/v1/jobs/undone/run", nil)
-	r.until("process", is("undone", "running"))
-	snapshot := r.must("GET", "/v1/snapshot", nil)
-	r.must("POST", "/v1/jobs/undone/executions/3/cancel", nil)
-	r.until("end of the process", is("undone", "cancelled"))
-	r.restore([]byte(snapshot), false)
-	why := func(id int) string {
-		var why api.Why
-		if err := json.Unmarshal([]byte(r.must("GET", fmt.Sprintf("/v1/executions/%d/why", id), nil)), &why); err != nil {
-			t.Fatal(err)
-		}
-		return strings.Join(explain.Lines(why), "\n")
-	}
-	return map[string][2]string{
-		"start_failed": {why(1), "Attempt 1 of 1 failed on n1: its process could not be started.\nThe default is retries: 0.\nIts output ends with:\n  cwd \"/nowhere\": no such file or directory"},
-		"restored":     {why(3), "It was stopped on n1: an earlier snapshot was restored, and it may have run since that snapshot was taken."},
-		"shutdown":     {why(2), "Attempt 1 of 1 was lost: n1 was stopped. No retries were left.\nThe default is retries: 0.\nIts output ends with:\n  killed: this member was stopped"},
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -50,20 +51,9 @@ type rule struct {
 
 func ruleOf(field string, value any, isDefault bool) rule {
 	if d, is := value.(time.Duration); is {
-		value = formatDuration(d)
+		value = text.FormatDuration(d)
 	}
 	return rule{fmt.Sprintf("%s: %v", field, value), isDefault}
-}
-
-// formatDuration formats a duration without trailing zero units: 1m, 2h30m.
-func formatDuration(d time.Duration) string {
-	text := d.String()
-	for _, none := range []string{"m0s", "h0m"} {
-		if strings.HasSuffix(text, none) {
-			text = text[:len(text)-2]
-		}
-	}
-	return text
 }
 
 // FromRecord explains an execution from its record alone, without current members or the audit log. job is the
@@ -132,19 +122,19 @@ func (c Cluster) hasNoAlternative(r *orrerypb.ExecutionRecord, placement orrery.
 }
 
 // whyQueued explains an execution that waits for other executions of its job.
-func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (text string, decided rule) {
-	text = "It is waiting for an earlier execution of the job to end"
+func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
+	sentence = "It is waiting for an earlier execution of the job to end"
 	decided = concurrencyRule(job)
 	switch kind := orrery.CauseKind(r.GetCause()); {
 	case r.GetReplacing() != 0:
 		return "It is waiting for execution " + api.FormatID(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
 	case kind == orrery.CauseCatchUp:
-		return text + ": missed due times run one at a time.", misfireRule(job)
+		return sentence + ": missed due times run one at a time.", misfireRule(job)
 	case kind == orrery.CauseBackfill:
-		return text + ": the due times of a backfill run one at a time.", rule{}
+		return sentence + ": the due times of a backfill run one at a time.", rule{}
 	}
-	return text + ".", decided
+	return sentence + ".", decided
 }
 
 // minDelay is the shortest delay that an explanation mentions.
@@ -158,7 +148,7 @@ func whyLate(r *orrerypb.ExecutionRecord) string {
 	case due.IsZero() || started.IsZero() || early.Abs() < minDelay:
 		return ""
 	case early > 0:
-		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", formatDuration(early.Round(time.Second/10)))
+		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", text.FormatDuration(early.Round(time.Second/10)))
 	}
 	assigned := started
 	if slots := r.GetSlots(); len(slots) > 0 && len(slots[0].GetAttempts()) > 0 {
@@ -179,14 +169,14 @@ func whyLate(r *orrerypb.ExecutionRecord) string {
 			held = append(held, part.took.Round(time.Second/10).String()+" "+part.until)
 		}
 	}
-	text := "It started " + started.Sub(due).Round(time.Second/10).String() + " late"
+	sentence := "It started " + started.Sub(due).Round(time.Second/10).String() + " late"
 	if len(held) == 0 {
-		return text + "."
+		return sentence + "."
 	}
 	if last := len(held) - 1; last > 0 {
 		held = []string{strings.Join(held[:last], ", ") + " and " + held[last]}
 	}
-	return text + ": it waited " + held[0] + "."
+	return sentence + ": it waited " + held[0] + "."
 }
 
 func formatNanos(ns int64) string { return formatTime(wire.Time(ns)) }
@@ -271,32 +261,32 @@ func timeoutRule(job orrery.Job) rule {
 }
 
 // whySkipped explains why a due time or a request did not run.
-func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (text string, decided rule) {
+func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
 	reason := orrery.Reason(r.GetReason())
 	decided = ruleForReason(reason, job)
-	text = "It was skipped because "
+	sentence = "It was skipped because "
 	switch reason {
 	case orrery.ReasonNone:
 		return "It was skipped.", decided
 	case orrery.ReasonOverlap:
-		return text + "execution " + api.FormatID(r.GetBlocker()) + " of the job had not ended.", decided
+		return sentence + "execution " + api.FormatID(r.GetBlocker()) + " of the job had not ended.", decided
 	case orrery.ReasonQueueFull:
-		return text + "the job's queue was full.", decided
+		return sentence + "the job's queue was full.", decided
 	case orrery.ReasonReplaced:
-		return text + "a newer execution replaced it.", decided
+		return sentence + "a newer execution replaced it.", decided
 	case orrery.ReasonMisfire:
 		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
-			return text + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
+			return sentence + "its due time was missed, and was too old to catch up on.", ruleOf("misfire_window", job.MisfireWindow, false)
 		}
-		return text + "its due time was missed. " + describeCatchUp(job), decided
+		return sentence + "its due time was missed. " + describeCatchUp(job), decided
 	case orrery.ReasonPaused:
-		return text + "the job was edited while the schedule was paused.", decided
+		return sentence + "the job was edited while the schedule was paused.", decided
 	case orrery.ReasonDisabled:
-		return text + "the job was disabled at the time.", decided
+		return sentence + "the job was disabled at the time.", decided
 	case orrery.ReasonStartDeadline:
-		return text + "it could not start in time.", decided
+		return sentence + "it could not start in time.", decided
 	}
-	return text + api.DescribeReason(reason, "") + ".", decided
+	return sentence + api.DescribeReason(reason, "") + ".", decided
 }
 
 // describeCatchUp describes which missed due times the job catches up on.
@@ -314,7 +304,7 @@ func describeCatchUp(job orrery.Job) string {
 const maxSlotsExplained = 4
 
 // whySlots explains an execution that has been assigned to members.
-func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (text string, decided rule) {
+func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, decided rule) {
 	slots := r.GetSlots()
 	var parts []string
 	if len(slots) > maxSlotsExplained {
@@ -325,8 +315,8 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (text str
 		slots = bad[:min(len(bad), maxSlotsExplained)]
 	}
 	for _, s := range slots {
-		text, of := c.whySlot(r, s, job)
-		parts = append(parts, text)
+		sentence, of := c.whySlot(r, s, job)
+		parts = append(parts, sentence)
 		if decided.text == "" {
 			decided = of
 		}
@@ -338,7 +328,7 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (text str
 }
 
 // whySlot explains the state of an execution on one member.
-func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (text string, decided rule) {
+func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
 	if len(s.GetAttempts()) == 0 {
 		return whyUnstarted(r, s, job)
 	}
@@ -351,9 +341,9 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 			return fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
 		}
 		if c.silent(s) {
-			text, decided = c.whySilent(s.GetMember(), job)
+			sentence, decided = c.whySilent(s.GetMember(), job)
 		}
-		return fmt.Sprintf("It is running on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), text), decided
+		return fmt.Sprintf("It is running on %s, %s, since %s%s.", s.GetMember(), attempt, formatNanos(last.GetAssignedNs()), sentence), decided
 	case orrery.StateBackoff:
 		next := wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 		if c.Now.After(next.Add(minDelay)) {
@@ -385,7 +375,7 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 }
 
 // whyUnstarted explains a slot that was assigned to a member but never started.
-func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (text string, decided rule) {
+func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
 	if orrery.State(s.GetState()) != orrery.StateClosed {
 		return "It is waiting for a member: " + s.GetMember() + " did not start it.", rule{}
 	}
@@ -400,12 +390,12 @@ func (c Cluster) silent(s *orrerypb.SlotRecord) bool {
 }
 
 // whySilent describes what will happen to an attempt on a member that is not alive.
-func (c Cluster) whySilent(member string, job orrery.Job) (text string, decided rule) {
-	text = fmt.Sprintf(", but %s does not respond", member)
+func (c Cluster) whySilent(member string, job orrery.Job) (sentence string, decided rule) {
+	sentence = fmt.Sprintf(", but %s does not respond", member)
 	if job.OnLost == orrery.OnLostWait {
-		return text + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
+		return sentence + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
 	}
-	return text + fmt.Sprintf(": the attempt will be declared lost after %s without contact", formatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact", text.FormatDuration(c.Config.WithDefaults().LostAfter)), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
 }
 
 // whyRetried explains why a running or successful attempt is a retry.
@@ -422,7 +412,7 @@ func whyRetried(s *orrerypb.SlotRecord) []string {
 	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before))}
 }
 
-func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }
 
 // describeFailure describes how and where an unsuccessful attempt ended.
 func describeFailure(a *orrerypb.AttemptRecord) string {

@@ -27,7 +27,7 @@ func TestARehearsalShowsWhatAChangeDoes(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", fmt.Sprintf(definition, "ship", ""), writer).want(201, "ship")
 	const path = "/v1/rehearsal?from=2100-03-09T01:00:00Z&to=2100-03-09T04:00:00Z"
 	for _, m := range []*member{w.a, w.b} {
-		alone := as[api.Rehearsal](m.ask("POST", path, "", reader).want(200, "All 36 runs begin"))
+		alone := as[api.Rehearsal](m.ask("POST", path, "", reader).want(200, "All 36 runs start"))
 		if alone.Before != nil || len(alone.Jobs) != 0 || alone.Assumed != 1 {
 			t.Errorf("nothing changes and nothing is late, but it says %+v", alone)
 		}

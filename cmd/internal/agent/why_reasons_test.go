@@ -1,0 +1,331 @@
+package agent_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
+)
+
+// clusterOnly lists the reasons that need a second member: one that stops responding, or that gets an attempt only
+// after it was cancelled. TestWhyInSimulation covers them, in the case of the same name.
+var clusterOnly = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonRefused}
+
+const (
+	noRetries = "\nThe default is retries: 0."
+	output    = "\nIts output ends with:\n  "
+	noMember  = " Now no member has x=y; n1 has no x."
+)
+
+var unmatched = map[string]string{"x": "y"}
+
+// reasonCases has, for each reason, steps that make an execution of the job a end for it, and the explanation.
+var reasonCases = map[orrery.Reason]struct {
+	provoke func(*reasonAgent)
+	want    string
+}{
+	orrery.ReasonExit: {
+		func(a *reasonAgent) { a.putAndRun("exit 3", nil) },
+		"Attempt 1 of 1 failed on n1 with exit code 3." + noRetries,
+	},
+	orrery.ReasonStartFailed: {
+		func(a *reasonAgent) {
+			a.putAndRun("", fields{"executor_config": fields{"command": "pwd", "cwd": "/nowhere"}})
+		},
+		"Attempt 1 of 1 failed on n1: its process could not be started." + noRetries + output + `cwd "/nowhere": no such file or directory`,
+	},
+	orrery.ReasonTimeout: {
+		func(a *reasonAgent) { a.putAndRun("sleep 1000", fields{"timeout": "1s"}) },
+		"Attempt 1 of 1 timed out on n1.\nThe job sets timeout: 1s." + output + "killed after its timeout of 1s",
+	},
+	orrery.ReasonDeadline: {
+		(*reasonAgent).endRetriesByDeadline,
+		"Attempt 1 of 11 failed on n1 with exit code 3; then it exceeded its deadline.\nThe job sets deadline: DURATION.",
+	},
+	orrery.ReasonStartDeadline: {
+		func(a *reasonAgent) { a.putAndRun("true", fields{"tags": unmatched, "start_deadline": "1s"}) },
+		"It was skipped because it could not start in time." + noMember + "\nThe job sets start_deadline: 1s.",
+	},
+	orrery.ReasonUser: {
+		func(a *reasonAgent) {
+			a.startProcess(nil)
+			a.must("POST", "/v1/jobs/a/executions/1/cancel", nil)
+		},
+		"It was stopped on n1: a user cancelled it." + output + "killed: it was cancelled",
+	},
+	orrery.ReasonReplaced: {
+		func(a *reasonAgent) {
+			a.startProcess(fields{"overlap": "replace"})
+			a.run("a")
+		},
+		"It was stopped on n1: a newer execution replaced it.\nThe job sets overlap: replace." + output + "killed: a newer execution replaced it",
+	},
+	orrery.ReasonOverlap: {
+		func(a *reasonAgent) { a.put("a", "sleep 1000", fields{"schedule": "@every 1s", "overlap": "skip"}) },
+		"It was skipped because execution N of the job had not ended.\nThe job sets overlap: skip.",
+	},
+	orrery.ReasonQueueFull: {
+		func(a *reasonAgent) { a.put("a", "sleep 1000", fields{"schedule": "@every 1s", "overlap": "queue"}) },
+		"It was skipped because the job's queue was full.\nThe default is queue_limit: 1.",
+	},
+	orrery.ReasonMisfire: {
+		func(a *reasonAgent) {
+			a.missDueTime(fields{"misfire": "skip"})
+			a.must("POST", "/v1/schedule/resume", nil)
+		},
+		"It was skipped because its due time was missed. The job does not catch up on missed due times. " +
+			"The schedule was paused at that time: from TIME until TIME.\nThe job sets misfire: skip.",
+	},
+	orrery.ReasonPaused: {
+		func(a *reasonAgent) {
+			a.missDueTime(fields{})
+			a.put("a", "true", fields{"schedule": "@daily"})
+		},
+		"It was skipped because the job was edited while the schedule was paused.",
+	},
+	orrery.ReasonUnplaced: {
+		func(a *reasonAgent) {
+			a.configure(fields{"misfire_after": misfireAfter.String()})
+			a.put("a", "true", fields{"schedule": "@every 1s", "tags": unmatched, "misfire": "skip"})
+		},
+		"It was skipped because no matching member was available in time." + noMember + "\nThe job sets misfire: skip.",
+	},
+	orrery.ReasonDisabled: {
+		func(a *reasonAgent) { a.runParent(fields{"disabled": true}) },
+		"It was skipped because the job was disabled at the time.\nThe job sets disabled: true.",
+	},
+	orrery.ReasonEarly: {
+		func(a *reasonAgent) { a.runParent(fields{"starts_at": "2100-01-01T00:00:00Z"}) },
+		"It was skipped because its job had not reached its starts_at.\nThe job sets starts_at: 2100-01-01T00:00:00Z.",
+	},
+	orrery.ReasonOver: {
+		func(a *reasonAgent) { a.runParent(fields{"expires_at": "2001-01-01T00:00:00Z"}) },
+		"It was skipped because its job had expired or completed.\nThe job sets expires_at: 2001-01-01T00:00:00Z.",
+	},
+	orrery.ReasonDeleted: {
+		func(a *reasonAgent) {
+			a.putAndRun("true", fields{"tags": unmatched})
+			a.must("DELETE", "/v1/jobs/a", nil)
+			a.execution = "1"
+		},
+		"It never started: its job was deleted.",
+	},
+	orrery.ReasonShutdown: {
+		func(a *reasonAgent) {
+			a.startProcess(nil)
+			a.stopCleanly()
+			a.restart()
+		},
+		"Attempt 1 of 1 was lost: n1 was stopped. No retries were left." + noRetries + output + "killed: this member was stopped",
+	},
+	orrery.ReasonCutOff: {
+		func(a *reasonAgent) {
+			a.stopCleanly()
+			a.cfg.Stop = "leave" // the job outlives the agent
+			a.restart()
+			a.configure(fields{"lost_after": "12s"})
+			job, _ := a.startProcess(fields{"kill_grace": "1s", "retries": 1}) // without a retry, the lease would not apply
+			a.stopCleanly()
+			a.until("the supervisor to kill the job", func() bool { return job.Signal(syscall.Signal(0)) != nil })
+			a.restart()
+			a.until("the retry", func() bool {
+				var x api.Execution
+				a.get("/v1/jobs/a/executions/1", &x)
+				return x.Attempt == 2 && x.State == "running"
+			})
+			a.execution = "1"
+		},
+		"It is running on n1, attempt 2 of 2, since TIME. It was retried because attempt 1 was lost: n1 lost contact with the leader and killed it.",
+	},
+	orrery.ReasonRestarted: {
+		func(a *reasonAgent) {
+			_, supervisor := a.startProcess(nil)
+			if err := supervisor.Kill(); err != nil {
+				a.t.Fatal(err)
+			}
+		},
+		"Attempt 1 of 1 was lost: n1 or its supervisor restarted and lost track of it. No retries were left." + noRetries +
+			output + "killed: the supervisor of its member ended",
+	},
+	orrery.ReasonRestored: {
+		func(a *reasonAgent) {
+			a.startProcess(nil)
+			snapshot := a.must("GET", "/v1/snapshot", nil)
+			a.must("POST", "/v1/jobs/a/executions/1/cancel", nil)
+			a.awaitReason(orrery.ReasonUser)
+			a.restore([]byte(snapshot), false)
+		},
+		"It was stopped on n1: an earlier snapshot was restored, and it may have run since that snapshot was taken.",
+	},
+}
+
+// varying replaces the parts of an explanation that depend on timing.
+var varying = []struct {
+	pattern *regexp.Regexp
+	with    string
+}{
+	{regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`), "TIME"},
+	{regexp.MustCompile(`execution \d+`), "execution N"},
+	{regexp.MustCompile(`retried \S+ after`), "retried because"},
+	{regexp.MustCompile(`sets deadline: \w+`), "sets deadline: DURATION"},
+}
+
+// Each reason happens on a real agent, and orrery why explains it.
+func TestWhyKnowsEveryReason(t *testing.T) {
+	t.Parallel()
+	for _, name := range allReasons(t) {
+		reason := orrery.Reason(name)
+		if slices.Contains(clusterOnly, reason) {
+			if !slices.ContainsFunc(whyCases, func(c whyCase) bool { return c.about == name }) {
+				t.Errorf("whyCases has no case for the reason %s", name)
+			}
+			continue
+		}
+		c, ok := reasonCases[reason]
+		if !ok {
+			t.Errorf("reasonCases has no case for the reason %s", name)
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := &reasonAgent{cfg: persistentConfig(t)}
+			a.running = start(t, a.cfg)
+			a.until("the newest version of the state", func() bool { return strings.Contains(a.log.String(), "state upgraded") })
+			if c.provoke(a); a.execution == "" {
+				a.execution = a.awaitReason(reason).ID
+			}
+			var why api.Why
+			a.get("/v1/executions/"+a.execution+"/why", &why)
+			got := strings.Join(explain.Lines(why), "\n")
+			for _, v := range varying {
+				got = v.pattern.ReplaceAllString(got, v.with)
+			}
+			if got != c.want {
+				t.Errorf("got\n%s\nwant\n%s", got, c.want)
+			}
+		})
+	}
+}
+
+type fields = map[string]any
+
+// reasonAgent is the agent of one case.
+type reasonAgent struct {
+	*running
+	cfg       config.Config
+	execution string // the one to explain; "": one of the job a that ends for the reason
+}
+
+func (a *reasonAgent) restart() { a.running = start(a.t, a.cfg) }
+
+func (a *reasonAgent) get(path string, into any) {
+	a.t.Helper()
+	if err := json.Unmarshal([]byte(a.must("GET", path, nil)), into); err != nil {
+		a.t.Fatal(err)
+	}
+}
+
+func (a *reasonAgent) configure(settings fields) { a.must("PUT", "/v1/cluster/config", settings) }
+
+// put writes a shell job, which runs manually unless more has a schedule.
+func (a *reasonAgent) put(name, command string, more fields) {
+	a.t.Helper()
+	job := shell(name, "@manually", command)
+	maps.Copy(job, more)
+	a.must("POST", "/v1/jobs", job)
+}
+
+func (a *reasonAgent) run(job string) { a.must("POST", "/v1/jobs/"+job+"/run", nil) }
+
+func (a *reasonAgent) putAndRun(command string, more fields) {
+	a.put("a", command, more)
+	a.run("a")
+}
+
+// runParent makes a the child of another job, and runs that.
+func (a *reasonAgent) runParent(child fields) {
+	a.put("parent", "true", nil)
+	child["schedule"], child["parent_job"] = "", "parent"
+	a.put("a", "true", child)
+	a.run("parent")
+}
+
+// startProcess runs a and waits for its process, which runs until it is killed.
+func (a *reasonAgent) startProcess(more fields) (job, supervisor *os.Process) {
+	file := filepath.Join(a.t.TempDir(), "pids")
+	a.putAndRun("echo $$ $PPID >> "+file+"; exec sleep 1000", more)
+	var pids []string
+	a.until("the process", func() bool {
+		written, _ := os.ReadFile(file)
+		pids = strings.Fields(string(written))
+		return len(pids) >= 2
+	})
+	find := func(pid string) *os.Process {
+		n, err := strconv.Atoi(pid)
+		if err != nil || n <= 1 || n == os.Getpid() {
+			a.t.Fatalf("the job reports the process id %q", pid)
+		}
+		p, _ := os.FindProcess(n) // never fails on Unix
+		return p
+	}
+	return find(pids[0]), find(pids[1])
+}
+
+const misfireAfter = 2 * time.Second
+
+// missDueTime pauses the schedule and waits until a is overdue by more than misfire_after.
+func (a *reasonAgent) missDueTime(more fields) {
+	a.configure(fields{"misfire_after": misfireAfter.String()})
+	a.must("POST", "/v1/schedule/pause", nil)
+	more["schedule"] = "@every 1s"
+	a.put("a", "true", more)
+	a.until("a missed due time", func() bool {
+		var job api.Job
+		a.get("/v1/jobs/a", &job)
+		return time.Since(job.Next) > misfireAfter+time.Second
+	})
+}
+
+// endRetriesByDeadline lets a deadline pass during the backoff after a failed attempt. On a loaded machine it may
+// pass earlier, so the deadline is doubled until it does not.
+func (a *reasonAgent) endRetriesByDeadline() {
+	for deadline := 2 * time.Second; ; deadline *= 2 {
+		a.putAndRun("exit 3", fields{"deadline": deadline.String(), "retries": 10, "retry": fields{"backoff": fields{"initial": "1h", "max": "1h"}}})
+		x := a.awaitReason(orrery.ReasonDeadline) // the list blames the deadline, not the exit code
+		if len(x.Attempts) == 1 && x.Attempts[0].Reason == string(orrery.ReasonExit) {
+			if x.ExitCode != 3 {
+				a.t.Errorf("the list shows the exit code %d, want 3", x.ExitCode)
+			}
+			return
+		}
+		a.must("DELETE", "/v1/jobs/a/executions", nil)
+	}
+}
+
+// awaitReason waits until the list of executions has one of a that has ended for a reason.
+func (a *reasonAgent) awaitReason(reason orrery.Reason) (found api.Execution) {
+	a.t.Helper()
+	a.until(fmt.Sprintf("an execution with the reason %s", reason), func() bool {
+		var all []api.Execution
+		a.get("/v1/executions?job=a&_order=ASC", &all)
+		i := slices.IndexFunc(all, func(x api.Execution) bool { return x.Closed() && x.Reason == string(reason) })
+		if i >= 0 {
+			found = all[i]
+		}
+		return i >= 0
+	})
+	return found
+}
