@@ -42,11 +42,11 @@ var limits = []struct {
 	{"invalid jobs", "cmd/internal/httpapi", "maxListedErrors", inNumbers},
 	{"request line", "cmd/internal/httpapi", "maxHeaders", inBytes},
 	{"`Idempotency-Key`", "cmd/internal/httpapi", "maxKey", inBytes},
-	{"a browser's session", "cmd/internal/httpapi", "sessionLasts", inTime},
-	{"responses compressed", "cmd/internal/httpapi", "maxPackers", inNumbers},
-	{"time to send the headers", "cmd/internal/httpapi", "headersWithin", inTime},
-	{"time to send a body", "cmd/internal/httpapi", "pace", inBytes},
-	{"time to send a body", "cmd/internal/httpapi", "stillFor", inTime},
+	{"a browser's session", "cmd/internal/httpapi", "sessionLifetime", inTime},
+	{"responses compressed", "cmd/internal/httpapi", "maxCompressors", inNumbers},
+	{"time to send the headers", "cmd/internal/httpapi", "headerTimeout", inTime},
+	{"time to send a body", "cmd/internal/httpapi", "minProgress", inBytes},
+	{"time to send a body", "cmd/internal/httpapi", "stallTimeout", inTime},
 	{"concurrent requests", "cmd/internal/httpapi", "maxRequests", inNumbers},
 	{"wrong tokens", "cmd/internal/httpapi", "freeGuesses", inNumbers},
 	{"unauthenticated connections", "cmd/internal/cluster/transport", "maxHandshakes", inNumbers},
@@ -84,18 +84,18 @@ var limits = []struct {
 	{"secrets that a job", "actors", "maxSecrets", inNumbers},
 	{"changes shown", "store", "auditKept", inNumbers},
 	{"age of these", "store", "AuditMaxAge", inTime},
-	{"executions whose traces wait", "cmd/internal/telemetry", "tracesWaiting", inNumbers},
+	{"executions whose traces wait", "cmd/internal/telemetry", "maxQueuedTraces", inNumbers},
 	{"length", "cmd/orrery", "maxAhead", inTime},
 	{"repetitions", "cmd/orrery", "maxSeeds", inNumbers},
 	{"file of members", "cmd/orrery", "maxMembersFile", inBytes},
 	{"file of definitions", "cmd/orrery", "maxDefinitions", inBytes},
-	{"time before the day", "cmd/internal/rehearse", "mostLead", inTime},
-	{"time after it", "cmd/internal/rehearse", "follow", inTime},
+	{"time before the day", "cmd/internal/rehearse", "maxLead", inTime},
+	{"time after it", "cmd/internal/rehearse", "overtime", inTime},
 	{"rehearsals that one member", "cmd/internal/httpapi", "maxRehearsals", inNumbers},
-	{"length of one of them", "cmd/internal/httpapi", "longestRehearsal", inTime},
+	{"length of one of them", "cmd/internal/httpapi", "maxRehearsalSpan", inTime},
 	{"time for it", "cmd/internal/rehearse/worker", "Timeout", inTime},
 	{"memory for it", "cmd/internal/rehearse/worker", "maxMemory", inBytes},
-	{"slowdown", "cmd/internal/rehearse", "mostTimes", inNumbers},
+	{"slowdown", "cmd/internal/rehearse", "maxSlowdown", inNumbers},
 	{"masked", "cmd/internal/executor/task", "MinMasked", inBytes},
 }
 
@@ -171,6 +171,6 @@ func constantOf(t *testing.T, dir, name string) int64 {
 			return value
 		}
 	}
-	t.Fatalf("%s has no constant %s", dir, name)
+	t.Errorf("%s has no constant %s", dir, name)
 	return 0
 }
