@@ -80,14 +80,14 @@ var keyScenarios = map[string]string{
 // other effects.
 var storedKeys = map[string]string{
 	"job-description":     "none: it has no other effect",
-	"job-display-name":    "store: searching and sorting lists of jobs",
-	"job-owner":           "store: filtering lists of jobs",
-	"job-metadata":        "store: filtering lists of jobs",
-	"job-labels":          "store: filtering lists of jobs",
-	"job-owner-email":     "cmd/internal/notify: mail to the owner",
-	"job-executor":        "actors: placement on members that have the executor; cmd/internal/executor: running it",
-	"job-executor-config": "cmd/internal/executor: the options of each executor",
-	"job-processors":      "cmd/internal/executor: processing of output",
+	"job-display-name":    "store: TestFindJobs",
+	"job-owner":           "store: TestFindJobs",
+	"job-metadata":        "httpapi: TestEachFilterOfJobs",
+	"job-labels":          "httpapi: TestEachFilterOfJobs",
+	"job-owner-email":     "notify: TestTheOwnerIsMailed",
+	"job-executor":        "actors: TestAMemberOffersOtherExecutors, TestRunAttemptSetsEveryField",
+	"job-executor-config": "actors: TestRunAttemptSetsEveryField; executor: the tests of each executor",
+	"job-processors":      "actors: TestRunAttemptSetsEveryField; executor: TestLogProcessor, TestFilesProcessor",
 }
 
 // TestAnIgnoredKeyIsNoticed ignores each key of a job and each setting of the cluster in turn, and expects a broken

@@ -25,7 +25,7 @@ type Result struct {
 	Verdicts []promise.Verdict
 	Kept     bool // all promises held or, with must-break, the expected ones broke
 	MustFail bool
-	Stopped  bool // ended early; judged up to there
+	Stopped  bool // ended early; checked up to that point
 	Virtual  time.Duration
 	Steps    uint64
 	Messages uint64            // frames sent and messages processed

@@ -67,7 +67,7 @@ type timekeeping struct {
 func (h *History) mostlyWrong() spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
-	// While a new secret spreads, a majority of the servers may be all that hears each other.
+	// While a new secret spreads, a majority of the servers may be the only members that can communicate.
 	divided := slices.ContainsFunc(h.Faults, func(f Fault) bool { return f.Verb == "rekey" })
 	for _, m := range h.Members {
 		if divided && !m.Server {

@@ -17,8 +17,8 @@ func raised(change func(m *model)) func(*model) {
 	}
 }
 
-// looks makes a client list all jobs.
-func (m *model) looks() {
+// listJobs makes a client list all jobs.
+func (m *model) listJobs() {
 	r := &orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}}
 	m.Requests = append(m.Requests, Request{Client: "c2", Member: "m1", Request: r, Sent: m.now, Answered: m.now, Tries: 1, Response: m.state.Answer(r)})
 }
@@ -98,7 +98,7 @@ func TestReportedHistoriesMatchTheLog(t *testing.T) {
 			m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: 3 * time.Second} }
 			for range 10 {
 				m.until(m.now + 5*time.Second)
-				m.looks()
+				m.listJobs()
 			}
 		})
 	}
@@ -116,7 +116,7 @@ func TestReportedHistoriesMatchTheLog(t *testing.T) {
 		"after the history is cleared": {setup: func(m *model) {
 			history(func(*model) {})(m)
 			m.propose(&orrerypb.Command{Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "long"}}})
-			m.looks()
+			m.listJobs()
 		}, checks: 11},
 	})
 }

@@ -217,7 +217,7 @@ type swarm struct {
 	verbs     []scenario.Verb
 	strength  int           // an index into the tables below
 	lasts     time.Duration // the longest duration; 0: each fault lasts to the end
-	maxFaults int           // how many faults strike at most; 0: no limit
+	maxFaults int           // the maximum number of faults; 0: no limit
 }
 
 // drawSwarm includes each fault with a probability of one half, and at least one fault. One swarm in five has only
@@ -270,7 +270,7 @@ func (s swarm) pick(chance *rand.Rand) scenario.Fault {
 		f.For = scenario.Range{Lo: s.lasts / 10, Hi: s.lasts}
 	}
 	if s.maxFaults > 0 && (target == scenario.Majority || target == scenario.All) {
-		target = scenario.Follower // without a majority to the end, there is no progress to judge
+		target = scenario.Follower // without a majority to the end, there is no progress to check
 	}
 	switch f.Verb {
 	case scenario.Partition, scenario.Clog, scenario.Narrow:

@@ -13,13 +13,13 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// struck is a scenario in which some members crash, one a second.
-func struck(n int) *scenario.Scenario {
+// crashing is a scenario in which some members crash, one a second.
+func crashing(n int) *scenario.Scenario {
 	text := "members 1 server, 40 agents\nlasts 10m\n"
 	for i := range n {
 		text += fmt.Sprintf("at %ds crash m%d for 10s\n", i+1, i+2)
 	}
-	s, err := scenario.Parse("struck", []byte(text))
+	s, err := scenario.Parse("crashing", []byte(text))
 	if err != nil {
 		panic(err)
 	}
@@ -41,7 +41,7 @@ func TestOnlyNeededFaultsRemain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 30).Draw(t, "crashes")
 		needed := rapid.SliceOfNDistinct(rapid.IntRange(1, n), 0, 5, rapid.ID).Draw(t, "needed")
-		small, err := Shrink(struck(n), judgeOf(func(s *scenario.Scenario) bool {
+		small, err := Shrink(crashing(n), judgeOf(func(s *scenario.Scenario) bool {
 			return !slices.ContainsFunc(needed, func(at int) bool { return !slices.Contains(crashes(s), at) })
 		}), func(Step) {})
 		if err != nil {
