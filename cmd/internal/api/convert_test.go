@@ -143,7 +143,7 @@ func TestPairsMustAgree(t *testing.T) {
 		"overlap alone":               {`"concurrency":"","overlap":"queue"`, ""},
 		"concurrency against overlap": {`"concurrency":"forbid","overlap":"queue"`, `concurrency "forbid" and overlap "queue" disagree: set only one of them`},
 		"allow against skip":          {`"concurrency":"allow","overlap":"skip"`, `concurrency "allow" and overlap "skip" disagree: set only one of them`},
-		"a word that is none":         {`"concurrency":"maybe"`, `concurrency "maybe": expected allow or forbid`},
+		"an invalid value":            {`"concurrency":"maybe"`, `concurrency "maybe": expected allow or forbid`},
 		"retries alone":               {`"retries":3`, ""},
 		"retries twice":               {`"retries":3,"retry":{"max":3}`, ""},
 		"retries against retry":       {`"retries":3,"retry":{"max":4}`, "retries 3 and retry.max 4 disagree: set only one of them"},
@@ -156,7 +156,7 @@ func TestPairsMustAgree(t *testing.T) {
 		"no gap rule":                 {`"dst":{"gap":"jump"}`, `dst gap "jump": expected shift or skip`},
 		"no repeat rule":              {`"dst":{"repeat":"never"}`, `dst repeat "never": expected first, last or both`},
 		"no news":                     {`"notify":{"when":["sometimes"]}`, `notify.when "sometimes": expected failure, recovery, missed or slow`},
-		"an option that is none":      {`"executor_config":{"command":"true","comand":"x"}`, `executor_config: "comand": shell has no such option; did you mean command?`},
+		"an unknown option":           {`"executor_config":{"command":"true","comand":"x"}`, `executor_config: "comand": shell has no such option; did you mean command?`},
 		"too fine a factor":           {`"retry":{"backoff":{"factor":1.2345}}`, "retry.backoff.factor 1.2345: expected a number from 0 with at most three decimals"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -217,21 +217,21 @@ func TestScheduleOfAChildIsIgnored(t *testing.T) {
 
 func TestDecodeErrorsHavePositions(t *testing.T) {
 	for name, test := range map[string]struct{ body, err string }{
-		"nothing":              {``, "line 1, column 1: unexpected end of JSON input"},
-		"half":                 {"{\n\"name\": \"x", "line 2, column 11: unexpected end of JSON input"},
-		"no JSON":              {"{\n  name: 1}", "line 2, column 4: invalid character 'n' looking for beginning of object key string"},
-		"a list":               {`[1]`, "line 1, column 1: found a JSON array: expected an object"},
-		"a number for a text":  {"{\"name\": \"x\",\n \"schedule\": 5}", "line 2, column 14: schedule: found a JSON number: expected a text in quotes"},
-		"a text for a number":  {`{"retries": "5"}`, "line 1, column 13: retries: found a JSON string: expected a whole number"},
-		"a text for a count":   {`{"version": "5"}`, "line 1, column 13: version: found a JSON string: expected a whole number from 0"},
-		"a text for a factor":  {`{"retry": {"backoff": {"factor": "2"}}}`, "line 1, column 34: retry.backoff.factor: found a JSON string: expected a number"},
-		"a text for a bool":    {`{"disabled": "no"}`, "line 1, column 14: disabled: found a JSON string: expected true or false"},
-		"a number in a map":    {`{"tags": {"a": 1}}`, "line 1, column 10: tags: found a JSON number: expected a text in quotes"},
-		"a duration":           {`{"timeout": 30}`, `line 1, column 13: timeout: 30: expected a duration in quotes, such as "90s", "10m" or "1h30m"`},
-		"a duration's unit":    {`{"timeout": "30"}`, `line 1, column 13: timeout: "30": expected a duration such as 90s, 10m, 1h30m or 2d`},
-		"a duration deep down": {"{\"retry\":\n{\"backoff\": {\"initial\": \"soon\"}}}", `line 2, column 25: retry.backoff.initial: "soon": expected a duration such as 90s, 10m, 1h30m or 2d`},
-		"a time":               {`{"starts_at": "tomorrow"}`, `line 1, column 15: starts_at: "tomorrow": expected a time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00`},
-		"a need":               {`{"needs": [{"job": "a"}, {"job": 1}]}`, "line 1, column 34: needs[1].job: found a JSON number: expected a text in quotes"},
+		"nothing":               {``, "line 1, column 1: unexpected end of JSON input"},
+		"half":                  {"{\n\"name\": \"x", "line 2, column 11: unexpected end of JSON input"},
+		"no JSON":               {"{\n  name: 1}", "line 2, column 4: invalid character 'n' looking for beginning of object key string"},
+		"a list":                {`[1]`, "line 1, column 1: found a JSON array: expected an object"},
+		"a number for a string": {"{\"name\": \"x\",\n \"schedule\": 5}", "line 2, column 14: schedule: found a JSON number: expected a string in quotes"},
+		"a string for a number": {`{"retries": "5"}`, "line 1, column 13: retries: found a JSON string: expected a whole number"},
+		"a string for a count":  {`{"version": "5"}`, "line 1, column 13: version: found a JSON string: expected a whole number from 0"},
+		"a string for a factor": {`{"retry": {"backoff": {"factor": "2"}}}`, "line 1, column 34: retry.backoff.factor: found a JSON string: expected a number"},
+		"a string for a bool":   {`{"disabled": "no"}`, "line 1, column 14: disabled: found a JSON string: expected true or false"},
+		"a number in a map":     {`{"tags": {"a": 1}}`, "line 1, column 10: tags: found a JSON number: expected a string in quotes"},
+		"a duration":            {`{"timeout": 30}`, `line 1, column 13: timeout: 30: expected a duration in quotes, such as "90s", "10m" or "1h30m"`},
+		"a duration's unit":     {`{"timeout": "30"}`, `line 1, column 13: timeout: "30": expected a duration such as 90s, 10m, 1h30m or 2d`},
+		"a duration deep down":  {"{\"retry\":\n{\"backoff\": {\"initial\": \"soon\"}}}", `line 2, column 25: retry.backoff.initial: "soon": expected a duration such as 90s, 10m, 1h30m or 2d`},
+		"a time":                {`{"starts_at": "tomorrow"}`, `line 1, column 15: starts_at: "tomorrow": expected a time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00`},
+		"a need":                {`{"needs": [{"job": "a"}, {"job": 1}]}`, "line 1, column 34: needs[1].job: found a JSON number: expected a string in quotes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var j api.Job

@@ -264,7 +264,7 @@ func ParseExecutionID(text string) (id orrery.ExecutionID, slot int, err error) 
 		slot, err = strconv.Atoi(nth)
 	}
 	if err != nil || n == 0 || slot < 0 {
-		return 0, 0, orrery.Invalidf("execution %q: expected a number such as 17, or 17.1 for a part of it", text)
+		return 0, 0, orrery.Invalidf("execution %q: expected a number such as 17, or 17.1 for one of its parts", text)
 	}
 	return orrery.ExecutionID(n), slot, nil
 }

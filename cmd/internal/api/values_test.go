@@ -85,7 +85,7 @@ func TestNotifyWhenAcceptsAString(t *testing.T) {
 		}
 	}
 	if err := json.Unmarshal([]byte(`""`), new(api.News)); err == nil {
-		t.Error("an empty word is taken")
+		t.Error("an empty value is accepted")
 	}
 }
 
@@ -101,10 +101,10 @@ func TestProcessorOptionTypes(t *testing.T) {
 
 func TestInvalidOptionTypes(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"executor_config": "date"}`:                            `line 1, column 21: executor_config: found a JSON string: expected an object of texts`,
+		`{"executor_config": "date"}`:                            `line 1, column 21: executor_config: found a JSON string: expected an object of strings`,
 		`{"executor_config": {"env": [1]}}`:                      `executor_config: env: an entry must be a string or an object`,
 		`{"executor_config": {"headers": {"A": {"B": "C"}}}}`:    `executor_config: headers: "A": expected a string, a number, true or false`,
-		`{"processors": {"log": {"forward": true}, "x": "yes"}}`: `processors: found a JSON string: expected an object of texts`,
+		`{"processors": {"log": {"forward": true}, "x": "yes"}}`: `processors: found a JSON string: expected an object of strings`,
 	} {
 		if _, err := definition.Decode([]byte(body), new(api.Job)); orrery.CodeOf(err) != orrery.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\ngot  %v\nwant %s", body, err, want)

@@ -245,7 +245,7 @@ func TestProblems(t *testing.T) {
 		"a token, not its line": {file: ok + "api-token-file: " + pasted + "\n", want: []string{"api-token-file: " + pasted + ": token 1: expected name:scopes:hash"}},
 		"a file without tokens": {file: ok + "api-token-file: /dev/null\n", want: []string{"api-token-file: /dev/null contains no token"}},
 		"tokens for nothing":    {args: []string{"--insecure", "--api-token=" + httpapi.TokenLine("a", "read", "x")}, want: []string{"insecure: API tokens do not protect", "set encrypt instead"}},
-		"a token of no text":    {file: ok + "api-token: '" + httpapi.TokenLine("a", "admin", "") + "'\n", want: []string{"that of an empty text"}},
+		"a token of no text":    {file: ok + "api-token: '" + httpapi.TokenLine("a", "admin", "") + "'\n", want: []string{"that of an empty string"}},
 		"pages of everybody":    {file: ok + "cors-origin: '*'\n", want: []string{"cors-origin *: without an API token, any web page", "(orrery.yml:2:14)"}},
 		"a host with a port":    {file: ok + "http-hosts: [a.example:80]\n", want: []string{`http-hosts: "a.example:80": expected a host name without a port`}},
 		"dev of several":        {args: []string{"--dev", "--join=127.0.0.1:1"}, want: []string{"encrypt: missing: with dev, each agent creates its own key"}},

@@ -19,7 +19,7 @@ func TestParseFile(t *testing.T) {
 		want []api.Job
 	}{
 		"one behind the other": {"name: a\n---\n# b is gone\n---\n- name: c\n-\n- name: d\n", []api.Job{{Name: "a"}, {Name: "c"}, {Name: "d"}}},
-		"texts as they stand": {"name: 2026.10\nowner: 07\ntags: {rack: 07, on: yes}\nmetadata: {phone: +491701234567, version: 1.10, none: ~}\nlabels: {at: 12:30:00}\nexecutor_config: {timeout: 1_0, expectCode: 0200}\n", []api.Job{{
+		"strings keep their spelling": {"name: 2026.10\nowner: 07\ntags: {rack: 07, on: yes}\nmetadata: {phone: +491701234567, version: 1.10, none: ~}\nlabels: {at: 12:30:00}\nexecutor_config: {timeout: 1_0, expectCode: 0200}\n", []api.Job{{
 			Name: "2026.10", Owner: "07", Tags: map[string]string{"rack": "07", "on": "yes"}, Metadata: map[string]string{"phone": "+491701234567", "version": "1.10", "none": "~"},
 			Labels: map[string]string{"at": "12:30:00"}, ExecutorConfig: api.Options{"timeout": "1_0", "expectCode": "0200"}}}},
 		"numbers and words": {"name: a\nretries: 0x3\ndisabled: on\nretry: {backoff: {initial: 10s, factor: 1.5}}\nstarts_at: 2027-01-31T08:00\n", []api.Job{{
@@ -106,7 +106,7 @@ func TestProblemsOfADefinition(t *testing.T) {
 	}
 	want := []string{
 		`a.yml:2:10 line 2, column 10: retries: "many": expected a whole number`,
-		"a.yml:4:11 line 4, column 11: executor: a list: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space",
+		"a.yml:4:11 line 4, column 11: executor: a list: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space",
 		`a.yml:3:13 schedule "0 99 * * *": hour 99 is out of range 0-23`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -160,8 +160,8 @@ func TestAListOfSchedules(t *testing.T) {
 		}
 	}
 	for body, want := range map[string]string{
-		`{"schedule":["@daily",5]}`:                  "line 1, column 13: schedule: found a JSON array: expected a text in quotes",
-		`{"schedule":["@daily","@hourly"],"name":5}`: "line 1, column 41: name: found a JSON number: expected a text in quotes",
+		`{"schedule":["@daily",5]}`:                  "line 1, column 13: schedule: found a JSON array: expected a string in quotes",
+		`{"schedule":["@daily","@hourly"],"name":5}`: "line 1, column 41: name: found a JSON number: expected a string in quotes",
 	} {
 		if _, err := Decode([]byte(body), new(api.Job)); err == nil || err.Error() != want {
 			t.Errorf("%s: %v\nwant %s", body, err, want)

@@ -58,14 +58,14 @@ func TestExplicitZero(t *testing.T) {
 		"no wait": {"retries: 40\nretry: {backoff: {initial: 0s, factor: 3}}", `"retries":40,"retry":{"backoff":{"initial":"0s","factor":3}}`, func(j orrery.Job) bool {
 			return j.Retry.Delay(1, 7) <= 1 && j.Retry.Delay(40, 7) <= 1
 		}},
-		"a longest wait of none": {"retry: {backoff: {initial: 5s, max: 0}}", `"retry":{"backoff":{"initial":"5s","max":"0"}}`, func(j orrery.Job) bool { return j.Retry.Delay(3, 7) <= 1 }},
-		"no grace":               {"kill_grace: 0s", `"kill_grace":"0s"`, func(j orrery.Job) bool { return j.KillGrace <= 1 }},
-		"no history":             {"history: 0", `"history":0`, func(j orrery.Job) bool { return j.History == orrery.NoHistory }},
-		"no queue":               {"overlap: queue\nqueue_limit: 0", `"overlap":"queue","queue_limit":0`, func(j orrery.Job) bool { return j.Overlap == orrery.OverlapSkip }},
-		"nothing made up for":    {"misfire_window: 0s", `"misfire_window":"0s"`, func(j orrery.Job) bool { return j.MisfireWindow <= 1 }},
-		"none of many":           {"misfire: all\nmisfire_max: 0", `"misfire":"all","misfire_max":0`, func(j orrery.Job) bool { return j.Misfire == orrery.MisfireSkip }},
-		"nothing said":           {"retry: {on: any}", `"history":null`, func(j orrery.Job) bool { return j.History == 20 && j.KillGrace == 10*time.Second }},
-		"an empty text":          {"kill_grace: ''", `"kill_grace":""`, func(j orrery.Job) bool { return j.KillGrace == 10*time.Second }},
+		"a maximum delay of 0": {"retry: {backoff: {initial: 5s, max: 0}}", `"retry":{"backoff":{"initial":"5s","max":"0"}}`, func(j orrery.Job) bool { return j.Retry.Delay(3, 7) <= 1 }},
+		"no grace":             {"kill_grace: 0s", `"kill_grace":"0s"`, func(j orrery.Job) bool { return j.KillGrace <= 1 }},
+		"no history":           {"history: 0", `"history":0`, func(j orrery.Job) bool { return j.History == orrery.NoHistory }},
+		"no queue":             {"overlap: queue\nqueue_limit: 0", `"overlap":"queue","queue_limit":0`, func(j orrery.Job) bool { return j.Overlap == orrery.OverlapSkip }},
+		"nothing made up for":  {"misfire_window: 0s", `"misfire_window":"0s"`, func(j orrery.Job) bool { return j.MisfireWindow <= 1 }},
+		"misfire_max 0":        {"misfire: all\nmisfire_max: 0", `"misfire":"all","misfire_max":0`, func(j orrery.Job) bool { return j.Misfire == orrery.MisfireSkip }},
+		"nothing said":         {"retry: {on: any}", `"history":null`, func(j orrery.Job) bool { return j.History == 20 && j.KillGrace == 10*time.Second }},
+		"an empty text":        {"kill_grace: ''", `"kill_grace":""`, func(j orrery.Job) bool { return j.KillGrace == 10*time.Second }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, fromYAML, err := readOne(t, plainJob+"schedule: '@daily'\n"+c.yaml)

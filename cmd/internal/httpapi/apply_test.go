@@ -34,7 +34,7 @@ func TestApplyIsAtomic(t *testing.T) {
 		status int
 		want   string // the jobs afterwards, with their versions
 	}{
-		"a child loses a parent, and the other one its own": {
+		"a child and its other parent each lose a parent": {
 			[]string{job("e", "true"), after("c", "e"), after("d", "c", "e")},
 			`[` + job("c", "true") + `,` + after("d", "c") + `]`, 200, "c2 d2 e1",
 		},

@@ -15,10 +15,10 @@ import (
 
 // Changes are recorded twice. The replicated state stores a row with each change. In addition, the member
 // that receives the request logs a line before and after each change, at any log level. These lines also
-// cover refused requests and those in progress when the member crashed.
+// cover rejected requests and those in progress when the member crashed.
 
 // withoutLeader lists the actions that are possible without a leader. They help to repair a cluster, so
-// they proceed even if they cannot be recorded within noteWait.
+// they proceed even if they cannot be recorded within auditTimeout.
 var withoutLeader = map[string]bool{
 	store.ActionLeave: true, store.ActionJoin: true, store.ActionDrainMember: true, store.ActionUndrainMember: true,
 	store.ActionRemoveMember: true, store.ActionTakeSnapshot: true, store.ActionSaveRecording: true,
@@ -82,7 +82,7 @@ func (c *call) logChange(action, on string, err error) {
 	c.api.logAudit(c, "after", slog.String("action", action), slog.String("on", on), slog.String("error", failed))
 }
 
-// logAfter logs the result of a request that changed something or was refused.
+// logAfter logs the result of a request that changed something or was rejected.
 func (c *call) logAfter(took time.Duration) {
 	read := c.op.method == http.MethodGet && c.op.auditAction == "" && c.errorText == ""
 	if read || c.who.forwarded { // the forwarding member logs it

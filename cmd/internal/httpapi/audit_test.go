@@ -83,11 +83,11 @@ func TestAuditLogFiltersAndPaging(t *testing.T) {
 	}
 	rows := as[[]api.AuditRow](w.b.ask("GET", "/v1/audit?job=b", "").want(200, ""))
 	if len(rows) != 1 {
-		t.Fatalf("of b is told %v", rows)
+		t.Fatalf("the rows of b are %v", rows)
 	}
 	b := rows[0]
 	if b.Who != "anonymous" || b.From != "127.0.0.1" || b.Member != "a" || b.Version != 1 || b.Index == 0 || b.ID == 0 {
-		t.Errorf("it is told %+v", b)
+		t.Errorf("got %+v", b)
 	}
 	at := b.At.Format("2006-01-02T15:04:05.999999999Z07:00")
 	r := w.a.ask("GET", "/v1/audit?from="+at+"&_end=1", "").want(200, `"job":"c"`)
@@ -112,14 +112,14 @@ next:
 				continue next
 			}
 		}
-		var told []string
+		var result []string
 		for _, word := range strings.Fields(line) {
 			key, value, _ := strings.Cut(strings.TrimPrefix(word, "audit."), "=")
 			if key == "when" || key == "action" || key == "on" && value != `""` || key == "status" {
-				told = append(told, value)
+				result = append(result, value)
 			}
 		}
-		found = append(found, strings.Join(told, " "))
+		found = append(found, strings.Join(result, " "))
 	}
 	return found
 }
@@ -222,6 +222,6 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		}
 	}
 	if httpapi.AuditActions()["leave"] != store.ActionLeave {
-		t.Error("to leave is not noted")
+		t.Error("leave is not in the audit log")
 	}
 }

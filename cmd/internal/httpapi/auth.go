@@ -121,7 +121,7 @@ func presentedToken(r *http.Request) (token string, ambient bool) {
 	return header, false
 }
 
-// challenge refuses a request and explains how to authenticate. Browsers are only asked to show a password
+// challenge rejects a request and explains how to authenticate. Browsers are only asked to show a password
 // dialog when they load a page, not for requests of scripts.
 func (c *call) challenge(why string) error {
 	c.w.Header().Set("WWW-Authenticate", "Bearer")
@@ -195,7 +195,7 @@ func ParseToken(text string) (Token, error) {
 	}
 	t.hash = tokenHash(hash)
 	if t.hash == hashToken("") {
-		return Token{}, orrery.Invalidf("api token %q: its hash is that of an empty text: expected a line printed by orrery token create", t.Name)
+		return Token{}, orrery.Invalidf("api token %q: its hash is that of an empty string: expected a line printed by orrery token create", t.Name)
 	}
 	return t, nil
 }
@@ -245,7 +245,7 @@ func assignScope(job *orrery.Job, current *orrerypb.JobView, scope string) error
 	return nil
 }
 
-// checkScope refuses contradictory parameters. Pruning a scope has its own parameter because older servers,
+// checkScope rejects contradictory parameters. Pruning a scope has its own parameter because older servers,
 // which ignore scopes, would apply prune to all jobs.
 func checkScope(d api.Declaration) error {
 	switch {

@@ -220,7 +220,7 @@ func (m *member) ends(events <-chan sse) {
 				return
 			}
 		case <-afterPatience():
-			m.t.Fatal("the stream goes on")
+			m.t.Fatal("the stream does not end")
 		}
 	}
 }
@@ -252,7 +252,7 @@ func TestPruningHasAScope(t *testing.T) {
 
 	apply(a, job("a1", "true")).want(200, `"name":"a2","action":"delete"`)
 	apply(`,"prune":true`, job("plain", "true")).want(200, `"name":"other","action":"delete"`)
-	want("each list deletes of its own", "", "a1", "b1", "plain")
+	want("each list prunes only its scope", "", "a1", "b1", "plain")
 
 	apply("", job("a1", "false")).want(200, `"fields":["executor_config"]`)
 	want("who says nothing of scopes changes none", "?metadata[orrery/scope]=a", "a1")
@@ -349,7 +349,7 @@ func TestEachOperationHasAScope(t *testing.T) {
 			t.Errorf("%s needs %s: is that meant?", name, op.Scope)
 		}
 		if changes := op.Method != http.MethodGet && !slices.Contains(reads, name); changes && op.Scope <= httpapi.ScopeRead {
-			t.Errorf("%s needs %s: expected more for what changes something", name, op.Scope)
+			t.Errorf("%s needs %s: a write needs more", name, op.Scope)
 		}
 	}
 }

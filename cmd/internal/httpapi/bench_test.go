@@ -73,7 +73,7 @@ func BenchmarkPages(b *testing.B) {
 		{"the latest 100 executions", "/v1/executions?limit=100&output_size_limit=1"},
 		{"those that failed", "/v1/executions?limit=100&output_size_limit=1&state=failed,lost"},
 		{"what is due in a week", "/v1/upcoming?step=1h&from=" + time.Now().UTC().Format(time.RFC3339) + "&to=" + time.Now().Add(7*24*time.Hour).UTC().Format(time.RFC3339)},
-		{"an overview that is found out anew", "/v1/overview"},
+		{"an uncached overview", "/v1/overview"},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -103,7 +103,7 @@ func TestActiveSessionIsRenewed(t *testing.T) {
 	for left, again := range map[time.Duration]bool{5 * time.Hour: true, 7 * time.Hour: false} {
 		cookie := w.a.api.CookieUntil(runner, "localhost", time.Now().Add(left))
 		if r := w.a.page("GET", "/v1/jobs/none/next", "", cookie); r.cookie() != "" {
-			t.Errorf("a path of its own: %v", r.header)
+			t.Errorf("renewed under another path: %v", r.header)
 		}
 		r := w.a.page("GET", "/v1/jobs", "", cookie).want(200, "")
 		if (r.cookie() != "") != again {
@@ -145,11 +145,11 @@ func TestLogin(t *testing.T) {
 		t.Errorf("%s %v", safe.body, safe.header)
 	}
 	if !strings.Contains(log.String(), "audit.who=runner") || !strings.Contains(log.String(), "audit.action=log_in") {
-		t.Errorf("nobody can tell who logged in: %s", log.String())
+		t.Errorf("the log does not name who logged in: %s", log.String())
 	}
 	w.a.api.SetTokens(nil)
 	if r := w.a.page("POST", "/v1/session", login(""), "").want(200, `"tokens":false`); r.cookie() != "" {
-		t.Errorf("a cookie for nobody: %v", r.header)
+		t.Errorf("a cookie without a login: %v", r.header)
 	}
 	w.a.page("GET", "/v1/session", "", "").want(200, `"name":"anonymous","scope":"admin","tokens":false,"cookie":false`)
 }
@@ -178,7 +178,7 @@ func TestGuessingAtTheLogin(t *testing.T) {
 		}
 	}
 	if !slowed {
-		t.Error("so many tokens were looked at at once")
+		t.Error("too many tokens were checked without delay")
 	}
 }
 

@@ -54,7 +54,7 @@ func TestBulkDeletesChains(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs", job(pair[1:], "true", `"schedule":""`, fmt.Sprintf(`"parent_job":%q`, pair[:1]))).want(201, "")
 	}
 	if gone := w.a.bulk(`{"action":"delete","jobs":["a","b"]}`); outcomes(gone) != "a-conflict b-conflict" {
-		t.Errorf("deleted what others need: %+v", gone)
+		t.Errorf("deleted a job that others need: %+v", gone)
 	}
 	if gone := w.a.bulk(`{"action":"delete","jobs":["a","c","b","d"]}`); outcomes(gone) != "a+ c+ b+ d+" {
 		t.Errorf("deleted %+v", gone)
@@ -70,7 +70,7 @@ func TestBulkIsDoneOnceForEachKey(t *testing.T) {
 	for _, body := range []string{`{"action":"run","jobs":["a","b"]}`, `{"action":"delete","filter":"","expected":2}`} {
 		first, again := w.a.bulk(body, "Idempotency-Key: "+body[11:14]), w.a.bulk(body, "Idempotency-Key: "+body[11:14])
 		if first.Done != 2 || fmt.Sprint(first) != fmt.Sprint(again) {
-			t.Errorf("%s: told %+v, and again %+v", body, first, again)
+			t.Errorf("%s: got %+v, then %+v", body, first, again)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func TestPauseOfWrites(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("b", "true"), problems).want(503, "orrery resume --writes")
 	w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	before := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount
-	eventually(t, "the schedule goes on", func() bool {
+	eventually(t, "the schedule continues", func() bool {
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/a", "")).SuccessCount > before+1
 	})
 	w.a.ask("POST", "/v1/unpause", "").want(200, `{"paused":false}`)
@@ -191,7 +191,7 @@ func TestPauseOfTheSchedule(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("b", "true")).want(201, "") // only the schedule is paused
 	eventually(t, "a due time passes", func() bool { return next().Before(time.Now().Add(-time.Second)) })
 	w.a.ask("POST", "/v1/schedule/resume", "").want(200, `{"paused":false}`)
-	eventually(t, "the schedule goes on", func() bool { return next().After(time.Now()) })
+	eventually(t, "the schedule continues", func() bool { return next().After(time.Now()) })
 }
 
 // While a server is down or runs an older release, there is only one pause, and imported jobs lose their counters.
@@ -206,10 +206,10 @@ func TestOlderStateVersion(t *testing.T) {
 	restore(w.a, "file", "["+job("a", "true")+"]").want(503, "New job submissions are currently paused")
 	w.a.ask("POST", "/v1/unpause", "").want(200, "")
 	w.a.ask("GET", "/v1/schedule", "").want(200, `{"paused":false}`)
-	told := lines(restore(w.a, "file", "["+job("a", "true", `"success_count":7`)+","+job("b", "true", `"success_count":7`)+","+job("c", "true")+"]"))
+	result := lines(restore(w.a, "file", "["+job("a", "true", `"success_count":7`)+","+job("b", "true", `"success_count":7`)+","+job("c", "true")+"]"))
 	for i, want := range []string{"success create a (counters dropped: ", "success create b (counters dropped: ", "success create c"} {
-		if len(told) != 3 || !strings.HasPrefix(told[i], want) {
-			t.Fatalf("told %q", told)
+		if len(result) != 3 || !strings.HasPrefix(result[i], want) {
+			t.Fatalf("got %q", result)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func TestConcurrentCreation(t *testing.T) {
 		}
 	}
 	if again != 1 {
-		t.Errorf("%d are told that they created it", again)
+		t.Errorf("%d clients got 201 for the same creation", again)
 	}
 }
 
@@ -107,7 +107,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 			after:  func(m *member) { m.ask("DELETE", "/v1/jobs/y", "").want(200, "") },
 			method: "DELETE", path: "/v1/jobs/x", status: 404, part: "has dependents",
 		},
-		"a run of a job that was none": {
+		"a run of a job that did not exist": {
 			before: func(m *member) { m.ask("DELETE", "/v1/jobs/x", "").want(200, "") },
 			after:  func(m *member) { m.ask("POST", "/v1/jobs", job("x", "true")).want(201, "") },
 			method: "POST", path: "/v1/jobs/x/run", status: 404, part: `no job "x"`,
@@ -124,7 +124,7 @@ func TestRetryGetsTheFirstResponse(t *testing.T) {
 			test.after(m)
 			again := m.ask(test.method, path, "", key).want(test.status, test.part)
 			if is, was := again.header.Get("X-Orrery-Execution"), first.header.Get("X-Orrery-Execution"); is != was {
-				t.Errorf("the second answer tells of execution %q, the first of %q", is, was)
+				t.Errorf("the second response names execution %q, the first %q", is, was)
 			}
 		})
 	}

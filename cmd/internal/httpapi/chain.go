@@ -58,7 +58,7 @@ type chainRunsParams struct {
 	Limit int `query:"limit" default:"20" max:"50" doc:"number of runs; default 20, at most 50"`
 }
 
-// chainRuns returns the runs that include an execution of a job or of a job upstream of it.
+// chainRuns returns the runs that include an execution of the job or of an upstream job.
 func (a *API) chainRuns(c *call, q chainRunsParams) error {
 	name, limit := c.r.PathValue("job"), q.Limit
 	chain, err := c.askUpgraded(&orrerypb.Request{Body: &orrerypb.Request_Chain{Chain: &orrerypb.ChainRequest{Name: name, Limit: maxGridJobs}}})

@@ -272,7 +272,7 @@ func TestTokens(t *testing.T) {
 
 	w.a.api.SetTokens(nil)
 	w.a.ask("GET", "/v1/jobs", "").want(200, "")
-	eventually(t, "who did what is in the log", func() bool {
+	eventually(t, "the audit line is logged", func() bool {
 		text := log.String()
 		return strings.Contains(text, "audit.who=writer") && strings.Contains(text, "audit.status=201") && strings.Contains(text, "audit.request_id=k") &&
 			strings.Contains(text, "audit.who=reader audit.from=127.0.0.1")
@@ -413,7 +413,7 @@ func (e *endless) Read(p []byte) (int, error) {
 func TestRates(t *testing.T) {
 	w := newWorld(t, func(o *httpapi.Options) { o.Rate = 1 })
 	var refused reply
-	eventually(t, "somebody asks too often", func() bool {
+	eventually(t, "a client exceeds its rate", func() bool {
 		refused = w.a.ask("GET", "/v1/jobs", "")
 		return refused.status == 429
 	})

@@ -121,7 +121,7 @@ func (a *API) decodeChanges(c *call, q pruneParams) (changes []jobChange, versio
 }
 
 // readList reads the list in the body, checks it against the existing jobs and orders its changes. It validates each
-// job as it is read, and stops after maxLines errors. The caller must have called beginList.
+// job as it is read, and stops after maxListedErrors errors. The caller must have called acquireList.
 func (a *API) readList(c *call, q planParams) (*planner, error) {
 	body, err := c.body()
 	if err != nil {
@@ -269,7 +269,7 @@ func (d *planner) listError(err error) error {
 	return nil
 }
 
-// checkOwners refuses a list with jobs that belong to another scope.
+// checkOwners rejects a list with jobs that belong to another scope.
 func (d *planner) checkOwners() error {
 	if d.scope == "" {
 		return nil
@@ -469,6 +469,6 @@ func (e *existingJob) view() *orrerypb.JobView {
 		return nil
 	}
 	job := new(orrerypb.Job)
-	_ = proto.Unmarshal(e.job, job) // encoded by existingOf
+	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
 	return &orrerypb.JobView{State: &orrerypb.JobState{Name: e.name, Version: e.version}, Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs}}
 }

@@ -214,7 +214,7 @@ type changes struct {
 	written    []string // jobs, in the order of their first change; same for executions
 	executions []api.ExecutionDigest
 	positions  map[string]int // indexes in executions, by id
-	more       bool           // something was left out
+	more       bool           // some changes are omitted
 	cluster    bool
 }
 

@@ -28,7 +28,7 @@ func BenchmarkDigests(b *testing.B) {
 			defer server.Close()
 			_, leave := a.digests.join() // events are consumed even without readers
 			defer leave()
-			var told sync.WaitGroup
+			var delivered sync.WaitGroup
 			for range load.readers {
 				conn, err := net.Dial("tcp", listener.Addr().String())
 				if err != nil {
@@ -46,7 +46,7 @@ func BenchmarkDigests(b *testing.B) {
 						case strings.HasPrefix(line, "event: begin"):
 							close(begun)
 						case strings.HasPrefix(line, "event: digest"):
-							told.Done()
+							delivered.Done()
 						}
 					}
 				}()
@@ -55,11 +55,11 @@ func BenchmarkDigests(b *testing.B) {
 			before := processorTime(b)
 			id := 1
 			for b.Loop() {
-				told.Add(load.readers)
+				delivered.Add(load.readers)
 				second := time.After(digestEvery)
 				member.steps(id, id+load.events/5)
 				id += load.events / 5
-				told.Wait()
+				delivered.Wait()
 				<-second
 			}
 			b.ReportMetric(float64((processorTime(b)-before).Microseconds())/1000/float64(b.N), "cpu-ms/s")

@@ -101,7 +101,7 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 			t.Errorf("of one job: %+v", d)
 		}
 		if text, _ = slow.read("other"); text != "" {
-			t.Errorf("of a job of which nothing happened: %q", text)
+			t.Errorf("for a job without changes: %q", text)
 		}
 		member.leader.Store("b")
 		<-quick.done
@@ -113,7 +113,7 @@ func TestASlowReaderOfDigestsHasTheNewestState(t *testing.T) {
 		leaveToo()
 		synctest.Wait()
 		if n := member.listeners.Load(); n != 0 {
-			t.Errorf("%d subscriptions for nobody", n)
+			t.Errorf("%d subscriptions without a reader", n)
 		}
 	})
 }
@@ -131,7 +131,7 @@ func TestDigestsAreFewAndShort(t *testing.T) {
 			select {
 			case <-at.done:
 			case <-time.After(time.Minute):
-				t.Fatal("nothing is told")
+				t.Fatal("no digest")
 			}
 			took = append(took, time.Since(began))
 			text, next := at.read("")

@@ -54,7 +54,7 @@ func TestErrorPrefixesMatchDkron(t *testing.T) {
 	}
 	r := w.a.ask("POST", "/v1/jobs", job("a", "true", `"schedule":"@at badtime"`), "Accept: application/problem+json")
 	if p := as[api.Problem](r); !strings.HasPrefix(p.Detail, "Job validation failed: schedule") {
-		t.Errorf("our own clients are told %s", p.Detail)
+		t.Errorf("our own clients get %s", p.Detail)
 	}
 }
 

@@ -170,13 +170,13 @@ func TestDeletedOutput(t *testing.T) {
 		followed      int
 		event         string
 	}{
-		"the state has all of it":   {ended("gone", &orrerypb.Result{Output: []byte("all")}), 200, "all", "", 200, `"data":"all"`},
-		"and its tail":              {ended("gone", tail), 200, "the tail", noMember, 200, `"missing":"` + noMember},
-		"and nothing":               {ended("gone", nil), 404, noMember, "", 200, `"missing":"` + noMember},
-		"who has it is away":        {ended("away", nil), 503, "forwarding to away failed", "", 200, "cannot be reached"},
-		"who has it is away, now":   {&orrerypb.AttemptRecord{N: 1, Member: "away"}, 503, "forwarding to away failed", "", 503, "cannot be reached"},
-		"who had it cleaned up":     {ended("a", tail), 200, "the tail", "no longer kept", 200, "no longer kept"},
-		"and the state has nothing": {ended("a", nil), 404, "no longer kept", "", 200, "no longer kept"},
+		"the state has the whole output":          {ended("gone", &orrerypb.Result{Output: []byte("all")}), 200, "all", "", 200, `"data":"all"`},
+		"and its tail":                            {ended("gone", tail), 200, "the tail", noMember, 200, `"missing":"` + noMember},
+		"and nothing":                             {ended("gone", nil), 404, noMember, "", 200, `"missing":"` + noMember},
+		"its member is unreachable":               {ended("away", nil), 503, "forwarding to away failed", "", 200, "cannot be reached"},
+		"its member is unreachable while it runs": {&orrerypb.AttemptRecord{N: 1, Member: "away"}, 503, "forwarding to away failed", "", 503, "cannot be reached"},
+		"who had it cleaned up":                   {ended("a", tail), 200, "the tail", "no longer kept", 200, "no longer kept"},
+		"and the state has nothing":               {ended("a", nil), 404, "no longer kept", "", 200, "no longer kept"},
 	} {
 		a := New(stored{attempt: test.attempt, spool: t.TempDir()}, Options{})
 		ask := func(query string) *httptest.ResponseRecorder {
@@ -235,7 +235,7 @@ func TestStatusWithoutALeader(t *testing.T) {
 		}
 	}
 	if strings.Contains(w.Body.String(), "of new") {
-		t.Errorf("what was just created is no problem: %s", w.Body)
+		t.Errorf("a new execution is reported as a problem: %s", w.Body)
 	}
 }
 
@@ -300,7 +300,7 @@ func TestNoSnapshotBeforeCatchUp(t *testing.T) {
 	w = httptest.NewRecorder()
 	New(knowing{}, Options{}).ServeHTTP(w, r)
 	if w.Code != 200 || w.Body.String() != "the state" || !strings.Contains(w.Header().Get("Warning"), "a knows no leader: this answer may be outdated") {
-		t.Errorf("of a server that knew all once: %d %s, warned of %q", w.Code, w.Body, w.Header().Get("Warning"))
+		t.Errorf("from a server that had caught up: %d %s, warning %q", w.Code, w.Body, w.Header().Get("Warning"))
 	}
 }
 
@@ -332,15 +332,15 @@ func TestClosedStreamsLeakNothing(t *testing.T) {
 						go a.ServeHTTP(w, r)
 						time.Sleep(time.Hour)
 						if current := member.listeners.Load(); (last == "") != (current == 1) {
-							t.Fatalf("%d listen after an hour; the answer is %d %s", current, w.Code, w.Body)
+							t.Fatalf("%d subscribers after an hour; the response is %d %s", current, w.Code, w.Body)
 						}
 						leave()
 						synctest.Wait()
 						if current := member.listeners.Load(); current != 0 {
-							t.Fatalf("%d listen, and nobody is there", current)
+							t.Fatalf("%d subscribers without a client", current)
 						}
 						if calls := len(a.active.calls); calls != 0 {
-							t.Fatalf("%d calls are under way, and nobody is there", calls)
+							t.Fatalf("%d calls are active without a client", calls)
 						}
 					}
 				})

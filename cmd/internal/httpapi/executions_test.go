@@ -299,7 +299,7 @@ func TestOutputIsFollowed(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("nowhere", "true", `"tags":{"role":"db"}`)).want(201, "")
 	id = w.a.run("nowhere")
 	if r := w.a.ask("GET", "/v1/jobs/nowhere/executions/"+id+"/output", "").want(200, ""); r.body != "" {
-		t.Errorf("what has not begun wrote %q", r.body)
+		t.Errorf("an attempt that has not started wrote %q", r.body)
 	}
 	events = w.a.listen("/v1/jobs/nowhere/executions/" + id + "/output?follow")
 	w.a.ask("POST", "/v1/jobs/nowhere/executions/"+id+"/cancel", "").want(200, "")
@@ -338,7 +338,7 @@ func TestARangeOfAnOutputIsFollowed(t *testing.T) {
 				m.next(events, "output", `"data":"`+test.follows+`"`)
 			} else if test.path == short {
 				if e := <-events; e.kind != "end" {
-					t.Errorf("%s %s: behind the end, %s, comes %+v", m.name, test.ask, after, e)
+					t.Errorf("%s %s: after the end, %s, comes %+v", m.name, test.ask, after, e)
 				}
 			}
 		}
@@ -405,26 +405,26 @@ func TestAStreamOfEventsContinues(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a?wait=30s", "").want(200, "")
 	w.a.ask("DELETE", "/v1/jobs/a", "").want(200, "")
-	var told []sse
-	for len(told) == 0 || !strings.Contains(told[len(told)-1].data, "job_deleted") {
-		told = append(told, w.a.next(all, "event", ""))
+	var seen []sse
+	for len(seen) == 0 || !strings.Contains(seen[len(seen)-1].data, "job_deleted") {
+		seen = append(seen, w.a.next(all, "event", ""))
 	}
 	for _, m := range []*member{w.a, w.b} {
-		for i := range told[:len(told)-1] {
-			events := m.listen("/v1/events", "Last-Event-ID: "+told[i].id)
+		for i := range seen[:len(seen)-1] {
+			events := m.listen("/v1/events", "Last-Event-ID: "+seen[i].id)
 			if begin := m.next(events, "begin", ""); strings.Contains(begin.data, "missed") {
-				t.Errorf("after %s: %s", told[i].id, begin.data)
+				t.Errorf("after %s: %s", seen[i].id, begin.data)
 			}
-			for _, want := range told[i+1:] {
+			for _, want := range seen[i+1:] {
 				if got := m.next(events, "event", ""); got != want {
-					t.Fatalf("after %s comes %+v, want %+v", told[i].id, got, want)
+					t.Fatalf("after %s comes %+v, want %+v", seen[i].id, got, want)
 				}
 			}
 		}
 	}
 	w.a.next(w.a.listen("/v1/events", "Last-Event-ID: 999999"), "begin", `"missed":true`) // of another cluster
 	w.seen.Emit(actors.StoreName, actors.StateHash{Restored: true})
-	w.a.next(w.a.listen("/v1/events", "Last-Event-ID: "+told[0].id), "begin", `"missed":true`)
+	w.a.next(w.a.listen("/v1/events", "Last-Event-ID: "+seen[0].id), "begin", `"missed":true`)
 }
 
 // Each event of an execution says what caused it.
@@ -438,7 +438,7 @@ func TestEventsSayTheCause(t *testing.T) {
 	for kind := ""; kind != "execution_closed"; {
 		e := as[api.Event](reply{t: t, body: w.a.next(events, "event", "").data})
 		if kind = e.Kind; e.Execution != "" && e.Cause != "manual" {
-			t.Errorf("%s of a run by hand: cause %q", e.Kind, e.Cause)
+			t.Errorf("%s of a manual run: cause %q", e.Kind, e.Cause)
 		}
 	}
 }
@@ -521,7 +521,7 @@ func TestABrowserStopsAtTheEnd(t *testing.T) {
 	for _, m := range []*member{w.a, w.b} {
 		end := m.next(m.listen(path), "end", "")
 		if r := m.ask("GET", path, "", "Last-Event-ID: "+end.id); r.status != 204 {
-			t.Errorf("%s answers %d to who has seen the end, want 204", m.name, r.status)
+			t.Errorf("%s responds with %d to a client that has seen the end, want 204", m.name, r.status)
 		}
 	}
 }

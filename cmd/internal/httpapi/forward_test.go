@@ -98,7 +98,7 @@ func TestReadsReflectConfirmedWrites(t *testing.T) {
 	f.ask(a, "", nil)
 	f.ask(a, "", nil)
 	if f.asked != 1 {
-		t.Errorf("a new cluster's leader was asked %d times, want once: its word counts from then on", f.asked)
+		t.Errorf("a new cluster's leader was asked %d times, want once: its index is authoritative", f.asked)
 	}
 }
 

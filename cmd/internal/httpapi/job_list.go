@@ -63,7 +63,7 @@ func (c *call) runsOf(uids []uint64, latest uint32) (map[uint64]*orrerypb.JobRun
 	return all, nil
 }
 
-// maxAskDelay is the longest delay between the tries of askNew, which add up to three seconds.
+// maxAskDelay is the longest delay between the tries of askUpgraded, which add up to three seconds.
 const maxAskDelay = 1600 * time.Millisecond
 
 // askUpgraded sends a request that servers of an older release do not know. It retries until another server
@@ -153,18 +153,13 @@ func selectionKey(i int) string { return fmt.Sprintf("/#%d", i) }
 func (c *call) storedSelection(filter string) ([]string, error) {
 	var text []byte
 	for i := 0; ; i++ {
-		request := &orrerypb.Request{}
-		if err := c.addIdentity(selectionKey(i), request); err != nil {
-			return nil, err
-		}
-		response, err := c.api.askLeader(c.r.Context(), &orrerypb.Request{Body: &orrerypb.Request_Recall{Recall: &orrerypb.RecallRequest{RequestId: request.RequestId}}})
+		memo, err := c.recall(selectionKey(i))
 		if orrery.CodeOf(err) == orrery.NotFound && i == 0 {
 			return nil, nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		memo := response.GetAnswer().GetMemo()
 		if len(memo) == 0 {
 			return nil, orrery.Errorf(orrery.Conflict, "%s: already used for a different request", headerKey)
 		}
@@ -306,7 +301,7 @@ func wireLimit(n int) uint64 {
 	return uint64(n)
 }
 
-// exceedsMessageSize reports whether the Gateway refused an answer that is too long for a message.
+// exceedsMessageSize reports whether the Gateway rejected a response that is too long for a message.
 func exceedsMessageSize(err error) bool {
 	return orrery.CodeOf(err) == orrery.Invalid && strings.Contains(err.Error(), "longer than a message between members")
 }

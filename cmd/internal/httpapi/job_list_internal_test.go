@@ -146,7 +146,7 @@ func TestDigestsAreJoined(t *testing.T) {
 			all.write(fmt.Sprint(i))
 		}
 		if d := all.digest(""); d.More != more || len(d.Jobs) != maxDigestItems {
-			t.Errorf("of %d jobs %d are told, and more: %t", n, len(d.Jobs), d.More)
+			t.Errorf("of %d jobs %d are listed; more: %t", n, len(d.Jobs), d.More)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestAllErrorsAreReportedTogether(t *testing.T) {
 		all := as[api.Problem](r).Errors
 		for i := range all {
 			if all[i].Message == "" {
-				t.Errorf("a mistake without a word: %s", r.body)
+				t.Errorf("an error without a message: %s", r.body)
 			}
 			all[i].Message = ""
 		}
@@ -88,7 +88,7 @@ func TestAllErrorsAreReportedTogether(t *testing.T) {
 			t.Errorf("%s\n%+v\nwant %+v", c.body, got, c.want)
 		}
 		if got := w.a.ask("POST", c.path, c.body).want(400, ""); strings.Contains(got.body, `"message"`) {
-			t.Errorf("who reads no problems is told %s", got.body)
+			t.Errorf("a plain-text client gets %s", got.body)
 		}
 	}
 	w.a.ask("POST", "/v1/jobs:plan", "["+job("a", "true")+`,{"name":"b","retries":"x","timeout":5}]`).want(400, "Unable to parse payload: line 1, column 116: [1].retries: found a JSON string: expected a whole number")

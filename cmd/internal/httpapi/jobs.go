@@ -342,7 +342,7 @@ func (a *API) deleteJob(c *call) error {
 		return c.showJob(http.StatusOK, view)
 	case orrery.CodeOf(err) == orrery.Conflict && (len(view.GetDependents()) > 0 || cond.version == 0): // on a retry, the dependents may be gone
 		status := http.StatusNotFound
-		if strings.Contains(c.r.Header.Get("Accept"), problemType) {
+		if c.acceptsProblems() {
 			status = http.StatusConflict
 		}
 		return &httpError{cause: orrery.Errorf(orrery.Conflict, "%s", err), status: status, dependents: view.GetDependents()}

@@ -79,10 +79,10 @@ func TestWriteSucceedsDespiteLaterChanges(t *testing.T) {
 	}{
 		"a put that was followed by another":  {"PUT", "/v1/jobs/backup", job("backup", "false"), changed, 201, 201, `"version":3`},
 		"a put that was followed by a delete": {"PUT", "/v1/jobs/backup", job("backup", "false"), deleted, 201, 201, `"command":"false"`},
-		"a put, and nobody leads":             {"PUT", "/v1/jobs/backup", job("backup", "false"), leaderless, 201, 504, `the write succeeded`},
+		"a put without a leader":              {"PUT", "/v1/jobs/backup", job("backup", "false"), leaderless, 201, 504, `the write succeeded`},
 		"a toggle, and another":               {"POST", "/v1/jobs/backup/toggle", "", changed, 200, 200, `"version":3`},
 		"a toggle, and a delete":              {"POST", "/v1/jobs/backup/toggle", "", deleted, 200, 200, `"name":"backup"`},
-		"a toggle, and nobody leads":          {"POST", "/v1/jobs/backup/toggle", "", leaderless, 200, 504, `the write succeeded`},
+		"a toggle without a leader":           {"POST", "/v1/jobs/backup/toggle", "", leaderless, 200, 504, `the write succeeded`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, terse := range []bool{false, true} {
@@ -119,21 +119,21 @@ func TestInvalidJobs(t *testing.T) {
 		status int
 		text   string
 	}{
-		"no JSON":               {"{", 400, "Unable to parse payload: line 1, column 2: unexpected end of JSON input"},
-		"a kind":                {`{"name":1}`, 400, "Unable to parse payload: line 1, column 9: name: found a JSON number: expected a text in quotes"},
-		"no name":               {job("", "true"), 400, "Job validation failed: job name: missing"},
-		"a name":                {job("a b", "true"), 400, "Job validation failed: job name \"a b\": ' ' at byte 1 is not allowed"},
-		"a payload":             {job("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`), 400, "Job validation failed: notify.after.payload"},
-		"a schedule":            {job("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
-		"a concurrency":         {job("a", "true", `"concurrency":"deny"`), 400, `Job validation failed: concurrency "deny": expected allow or forbid`},
-		"an executor":           {`{"name":"a","schedule":"@daily","executor":"magic"}`, 400, `Job validation failed: executor "magic": no member offers it: expected gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`},
-		"an executor, nearly":   {`{"name":"a","schedule":"@daily","executor":"shel"}`, 400, `Job validation failed: executor "shel": no member offers it; did you mean shell?`},
-		"no command":            {`{"name":"a","schedule":"@daily","executor":"shell"}`, 400, "Job validation failed: executor_config: command: missing"},
-		"an option":             {`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"comand":"date"}}`, 400, `executor_config: "comand": shell has no such option; did you mean command?`},
-		"an option's value":     {`{"name":"a","schedule":"@daily","executor":"http","executor_config":{"url":"http://localhost","expectCode":"fine"}}`, 400, `executor_config: expectCode "fine": expected codes such as`},
-		"a processor's option":  {job("a", "true", `"processors":{"files":{"logdir":"/tmp"}}`), 400, `processors: files: "logdir": files has no such option; did you mean log_dir?`},
-		"a parent that is none": {`{"name":"a","parent_job":"nobody","executor":"shell","executor_config":{"command":"true"}}`, 404, "specified parent job not found"},
-		"a parent that is it":   {`{"name":"a","parent_job":"a","executor":"shell","executor_config":{"command":"true"}}`, 400, "a job cannot run after itself"},
+		"no JSON":              {"{", 400, "Unable to parse payload: line 1, column 2: unexpected end of JSON input"},
+		"a kind":               {`{"name":1}`, 400, "Unable to parse payload: line 1, column 9: name: found a JSON number: expected a string in quotes"},
+		"no name":              {job("", "true"), 400, "Job validation failed: job name: missing"},
+		"a name":               {job("a b", "true"), 400, "Job validation failed: job name \"a b\": ' ' at byte 1 is not allowed"},
+		"a payload":            {job("a", "true", `"notify":{"after":{"url":"http://x","payload":"{{.Nothing}}"}}`), 400, "Job validation failed: notify.after.payload"},
+		"a schedule":           {job("a", "true", `"schedule":"sometimes"`), 400, `schedule "sometimes"`},
+		"a concurrency":        {job("a", "true", `"concurrency":"deny"`), 400, `Job validation failed: concurrency "deny": expected allow or forbid`},
+		"an executor":          {`{"name":"a","schedule":"@daily","executor":"magic"}`, 400, `Job validation failed: executor "magic": no member offers it: expected gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`},
+		"an executor, nearly":  {`{"name":"a","schedule":"@daily","executor":"shel"}`, 400, `Job validation failed: executor "shel": no member offers it; did you mean shell?`},
+		"no command":           {`{"name":"a","schedule":"@daily","executor":"shell"}`, 400, "Job validation failed: executor_config: command: missing"},
+		"an option":            {`{"name":"a","schedule":"@daily","executor":"shell","executor_config":{"comand":"date"}}`, 400, `executor_config: "comand": shell has no such option; did you mean command?`},
+		"an option's value":    {`{"name":"a","schedule":"@daily","executor":"http","executor_config":{"url":"http://localhost","expectCode":"fine"}}`, 400, `executor_config: expectCode "fine": expected codes such as`},
+		"a processor's option": {job("a", "true", `"processors":{"files":{"logdir":"/tmp"}}`), 400, `processors: files: "logdir": files has no such option; did you mean log_dir?`},
+		"an unknown parent":    {`{"name":"a","parent_job":"nobody","executor":"shell","executor_config":{"command":"true"}}`, 404, "specified parent job not found"},
+		"itself as parent":     {`{"name":"a","parent_job":"a","executor":"shell","executor_config":{"command":"true"}}`, 400, "a job cannot run after itself"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := w.a.ask("POST", "/v1/jobs", test.body).want(test.status, test.text)
@@ -155,7 +155,7 @@ func TestInvalidJobs(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("d", "true", `"command":"date"`)).want(400, "command and executor_config.command disagree")
 	r = w.a.ask("POST", "/v1/jobs", "name: d\nschedule: '@daily'\ncommand: >\n  cd /srv\n  git pull\n", "Content-Type: text/yaml").want(201, "")
 	if warning := r.header.Get("Warning"); !strings.Contains(warning, "continues the previous line") {
-		t.Errorf("of lines that YAML joined the warning is %q", warning)
+		t.Errorf("the warning about folded lines is %q", warning)
 	}
 }
 
@@ -456,14 +456,14 @@ func TestPlanAndApply(t *testing.T) {
 		{"name":"middle","parent_job":"first","executor":"shell","executor_config":{"command":"true"}},
 		` + job("stays", "true") + `,` + job("first", "true") + `]}`
 	plan := as[api.Plan](w.a.ask("POST", "/v1/jobs:plan", list))
-	told, _ := json.Marshal(plan)
+	result, _ := json.Marshal(plan)
 	var actions []string
 	for _, c := range plan.Changes {
 		actions = append(actions, c.Action+" "+c.Name)
 	}
 	want := []string{"none stays", "create first", "create middle", "create last", "delete child-of-old", "delete old"}
 	if !slices.Equal(actions, want) || plan.Applied {
-		t.Fatalf("%s\nwant %s", told, want)
+		t.Fatalf("%s\nwant %s", result, want)
 	}
 	w.a.ask("GET", "/v1/jobs/first", "").want(404, "")
 	w.a.ask("POST", "/v1/jobs:apply?dry_run", list).want(200, `"applied":false`)
@@ -552,8 +552,8 @@ func TestUnknownFieldsGetAWarning(t *testing.T) {
 			t.Errorf("%s: %d %s, warned of %q", request, r.status, r.body, r.header["Warning"])
 		}
 	}
-	if told := lines(restore(w.a, "file", "["+strings.Replace(job("c", "true"), "{", `{"oddly":1,`, 1)+"]")); !strings.Contains(told[0], "ignored unknown fields: oddly") {
-		t.Errorf("a restore tells %q", told)
+	if result := lines(restore(w.a, "file", "["+strings.Replace(job("c", "true"), "{", `{"oddly":1,`, 1)+"]")); !strings.Contains(result[0], "ignored unknown fields: oddly") {
+		t.Errorf("a restore returns %q", result)
 	}
 }
 
@@ -584,16 +584,16 @@ func TestVersionsOfAJob(t *testing.T) {
 	put(`{"name":"a","schedule":"@hourly","retries":3,"executor":"shell","executor_config":{"command":"true"}}`, "admin")
 	w.b.ask("POST", "/v1/jobs/a/toggle", "", with("write")).want(200, "")
 
-	var told []string
+	var result []string
 	for _, v := range as[[]api.Version](w.b.ask("GET", "/v1/jobs/a/versions", "", with("read")).want(200, "")) {
 		if v.Written.IsZero() {
-			t.Errorf("version %d was written at no time", v.Version)
+			t.Errorf("version %d has no time", v.Version)
 		}
-		told = append(told, fmt.Sprintf("%d by %s: %v, %s", v.Version, v.By, v.Changed, v.Job.Schedule))
+		result = append(result, fmt.Sprintf("%d by %s: %v, %s", v.Version, v.By, v.Changed, v.Job.Schedule))
 	}
 	want := []string{"3 by writer: [disabled], @hourly", "2 by boss: [schedule retries], @hourly", "1 by writer: [], @daily"}
-	if !slices.Equal(told, want) {
-		t.Errorf("told %q, want %q", told, want)
+	if !slices.Equal(result, want) {
+		t.Errorf("got %q, want %q", result, want)
 	}
 	w.a.ask("GET", "/v1/jobs/none/versions", "", with("read")).want(404, "")
 }

@@ -30,7 +30,7 @@ const (
 	maxPlan     = 25 << 20  // a list of jobs from a caller without scope write
 )
 
-// headerTimeout limits the time to receive headers, answerWithin the time to send a response. Streams and long
+// headerTimeout limits the time to receive headers, writeTimeout the time to send a response. Streams and long
 // responses extend it.
 const (
 	headerTimeout = 10 * time.Second
@@ -40,11 +40,11 @@ const (
 // Limits on concurrent work per member, far above normal use and far below a member's capacity.
 const (
 	maxConnections = 10_000 // client connections; further ones are closed
-	maxRequests    = 4_000  // concurrent requests, streams included; further ones are refused
-	maxLists       = 2      // long lists of jobs, which take up to six times their size; further ones are refused
+	maxRequests    = 4_000  // concurrent requests, streams included; further ones are rejected
+	maxLists       = 2      // long lists of jobs, which take up to six times their size; further ones are rejected
 )
 
-// A body must make progress: at least pace bytes within stillFor. Its total time is not limited.
+// A body must make progress: at least minProgress bytes within stallTimeout. Its total time is not limited.
 const (
 	stallTimeout = 30 * time.Second
 	minProgress  = 1 << 10
@@ -205,7 +205,7 @@ func newRates(perSecond, burst int) *rates {
 	return &rates{perSecond: perSecond, burst: burst, clients: map[string]*rate.Limiter{}}
 }
 
-// admit refuses a client that exceeds its rate. Clients are identified by token or address.
+// admit rejects a client that exceeds its rate. Clients are identified by token or address.
 func (t *rates) admit(c *call) error {
 	if t.perSecond <= 0 || c.who.forwarded || c.op.scope == ScopeNone {
 		return nil

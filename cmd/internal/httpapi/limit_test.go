@@ -121,7 +121,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		t.Error(got)
 	}
 	if got := ask("POST", "/v1/jobs:apply", -1); !strings.HasPrefix(got, "429 5 ") {
-		t.Errorf("of a length that is not told: %s", got)
+		t.Errorf("without a Content-Length: %s", got)
 	}
 	for range maxRequests {
 		a.requests.tryAcquire()
@@ -130,7 +130,7 @@ func TestFullMembersRefuse(t *testing.T) {
 		t.Error(got)
 	}
 	if got := ask("GET", "/health/live", 0); !strings.HasPrefix(got, "200") {
-		t.Errorf("whether it lives: %s", got)
+		t.Errorf("liveness: %s", got)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestConnectionsAreCounted(t *testing.T) {
 	count(third, http.StateClosed)
 	count(second, http.StateClosed)
 	if closed(open()) {
-		t.Error("there is room again")
+		t.Error("a connection was closed although a slot was free")
 	}
 }
 

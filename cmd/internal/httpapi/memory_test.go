@@ -99,7 +99,7 @@ func TestMemoryOfLists(t *testing.T) {
 			t.Errorf("%s: status %d, and %d bytes for each job", test.path, out.Code, held/jobs)
 		}
 		if out.length > buffers || test.path == "/v1/restore" && out.length > 2*jobs {
-			t.Errorf("%s: it went on to write %d bytes after the client had left", test.path, out.length)
+			t.Errorf("%s: it wrote %d bytes after the client had left", test.path, out.length)
 		}
 	}
 }

@@ -258,6 +258,6 @@ func TestWebInterfaceOutsideACluster(t *testing.T) {
 	w.host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
 	w.host.Post(actors.StoreName, store.LeaderChanged{Term: 2})
 	if r := w.a.ask("POST", "/v1/join", "").want(200, "a is joining"); r.header.Get("Warning") != "" {
-		t.Errorf("it asked a cluster that it is no part of: %v", r.header)
+		t.Errorf("it asked a cluster that it is not part of: %v", r.header)
 	}
 }

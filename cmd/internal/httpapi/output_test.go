@@ -82,7 +82,7 @@ func TestFollowedCharactersAreWhole(t *testing.T) {
 		t.Errorf("followed as %s, want %s and half a character", got, want)
 	}
 	if end := whole[len(whole)-1]; !strings.Contains(end, `"truncated":true`) {
-		t.Errorf("nobody is told that the beginning is missing: %s", end)
+		t.Errorf("the missing beginning is not reported: %s", end)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestTruncatedOutputKeepsItsReason(t *testing.T) {
 		"whole":             {api.Execution{Output: failed}, 100, failed, false},
 		"as long as may be": {api.Execution{Output: failed}, len(failed), failed, false},
 		"a failure":         {api.Execution{Output: failed}, 28, "exit status 1; output:\nlast\n", true},
-		"no room for that":  {api.Execution{Output: failed}, 5, "last\n", true},
+		"too large":         {api.Execution{Output: failed}, 5, "last\n", true},
 		"a success":         {api.Execution{Output: failed, Success: true}, 28, failed[len(failed)-28:], true},
 	} {
 		truncateOutput(&tt.x, tt.limit)

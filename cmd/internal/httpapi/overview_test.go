@@ -61,7 +61,7 @@ func TestOverview(t *testing.T) {
 		t.Errorf("they failed as %v", ended)
 	}
 	if b := as[api.Overview](w.b.ask("GET", "/v1/overview", "").want(200, "")); b.Member != "a" || b.Waiting != 3 {
-		t.Errorf("b tells %+v", b)
+		t.Errorf("b reports %+v", b)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestOverviewIsCached(t *testing.T) {
 	all.Wait()
 	slices.SortFunc(seen, time.Time.Compare)
 	if different := len(slices.Compact(seen)); different > 1+int(time.Since(began)/time.Second) {
-		t.Errorf("it was found out %d times in %s", different, time.Since(began))
+		t.Errorf("it was computed %d times in %s", different, time.Since(began))
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// tell sends a request of package question to a member and reads the response.
-func (m *member) tell(r *orrerypb.Request, job string) *orrerypb.Response {
+// sendQuestion sends a request of package question to a member and reads the response.
+func (m *member) sendQuestion(r *orrerypb.Request, job string) *orrerypb.Response {
 	m.t.Helper()
 	q, err := question.Of(r, job)
 	if err != nil {
@@ -63,18 +63,18 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	}
 	hang := put("hang", "hang")
 	asked := write("1", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang}}})
-	first := m.tell(asked, "")
+	first := m.sendQuestion(asked, "")
 	same, err := m.Ask(t.Context(), asked) // the same request id gets the same response
 	if err != nil || first.GetAnswer().GetVersion() != 1 || !first.GetAnswer().GetChanged() ||
 		same.GetAnswer().GetIndex() != first.GetAnswer().GetIndex() || same.GetAnswer().GetVersion() != 1 {
-		t.Fatalf("told %v, and by the Gateway %v, %v", first, same, err)
+		t.Fatalf("got %v, and by the Gateway %v, %v", first, same, err)
 	}
-	m.tell(write("2", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: put("brief", "say "+strings.Repeat("x", 2*orrery.MaxOutputTail))}}}), "")
+	m.sendQuestion(write("2", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: put("brief", "say "+strings.Repeat("x", 2*orrery.MaxOutputTail))}}}), "")
 
 	refused := func(what string, want orrery.Code, r *orrerypb.Request) {
 		t.Helper()
-		if got := m.tell(write(what, r), "hang").GetAnswer(); got.GetCode() != string(want) || got.GetText() == "" {
-			t.Errorf("%s: told %v, want %s", what, got, want)
+		if got := m.sendQuestion(write(what, r), "hang").GetAnswer(); got.GetCode() != string(want) || got.GetText() == "" {
+			t.Errorf("%s: got %v, want %s", what, got, want)
 		}
 	}
 	bad := put("bad", "x")
@@ -85,18 +85,18 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	refused("no such execution", orrery.NotFound, &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 99}}})
 	child := put("child", "true")
 	child.Schedule, child.Needs = "", []*orrerypb.Need{{Job: "hang"}}
-	m.tell(write("3", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: child}}}), "")
+	m.sendQuestion(write("3", &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: child}}}), "")
 	refused("one that another needs", orrery.Conflict, &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: named("hang")}})
 
-	run := m.tell(write("4", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}}}), "").GetAnswer()
-	queued := m.tell(write("5", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}}}), "").GetAnswer()
+	run := m.sendQuestion(write("4", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}}}), "").GetAnswer()
+	queued := m.sendQuestion(write("5", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "hang"}}}), "").GetAnswer()
 	if run.GetExecution() == 0 || queued.GetExecution() <= run.GetExecution() || !run.GetChanged() || run.GetIndex() == 0 {
-		t.Fatalf("runs are told as %v and %v", run, queued)
+		t.Fatalf("the runs return %v and %v", run, queued)
 	}
-	m.tell(write("6", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "brief"}}}), "")
+	m.sendQuestion(write("6", &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "brief"}}}), "")
 	list := func(list *orrerypb.ListExecutionsRequest) []*orrerypb.ExecutionRecord {
 		t.Helper()
-		return m.tell(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, "").GetExecutions()
+		return m.sendQuestion(&orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: list}}, "").GetExecutions()
 	}
 	open := func(job string, limit uint64) (ids []uint64) {
 		t.Helper()
@@ -110,53 +110,53 @@ func TestQuestionsAreAnsweredAsTheGatewayDoes(t *testing.T) {
 	}
 	eventually(t, "brief has ended", func() bool { return len(list(&orrerypb.ListExecutionsRequest{Job: "brief", Open: true})) == 0 })
 	if ended := list(&orrerypb.ListExecutionsRequest{Job: "brief"}); len(ended) != 1 || orrery.State(ended[0].GetState()) != orrery.StateClosed {
-		t.Errorf("of brief is told %v", ended)
+		t.Errorf("the executions of brief are %v", ended)
 	}
 	eventually(t, "only hang is open", func() bool { return len(open("", 0)) == 2 })
 	if all, newest := open("hang", 0), open("hang", 1); len(all) != 2 || all[0] != queued.GetExecution() || all[1] != run.GetExecution() || len(newest) != 1 || newest[0] != all[0] {
 		t.Errorf("open are %d, the newest %d; want %d and %d", all, newest, queued.GetExecution(), run.GetExecution())
 	}
-	if cancelled := m.tell(write("7", &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: run.GetExecution()}}}), "hang"); !cancelled.GetAnswer().GetChanged() {
-		t.Errorf("a cancel is told as %v", cancelled)
+	if cancelled := m.sendQuestion(write("7", &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: run.GetExecution()}}}), "hang"); !cancelled.GetAnswer().GetChanged() {
+		t.Errorf("a cancel returns %v", cancelled)
 	}
 	eventually(t, "the first is cancelled", func() bool { return len(open("hang", 0)) == 1 })
 
-	m.tell(write("8", &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "hang", Flip: true}}}), "")
+	m.sendQuestion(write("8", &orrerypb.Request{Body: &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: "hang", Flip: true}}}), "")
 	for _, r := range []*orrerypb.Request{
 		{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "hang", Consistent: true}}},
 		{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 2, Consistent: true}}},
 		{Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{}}},
 		{Body: &orrerypb.Request_GetJob{GetJob: &orrerypb.GetJobRequest{Name: "none"}}},
 	} {
-		told := m.tell(proto.CloneOf(r), "")
+		result := m.sendQuestion(proto.CloneOf(r), "")
 		want, err := m.Ask(t.Context(), r)
-		if err != nil || told.GetAnswer().GetCode() != want.GetAnswer().GetCode() || len(told.GetJobs()) != len(want.GetJobs()) || told.GetTotal() != want.GetTotal() && want.GetTotal() > 1 {
-			t.Fatalf("told %v\nthe Gateway says %v, %v", told, want, err)
+		if err != nil || result.GetAnswer().GetCode() != want.GetAnswer().GetCode() || len(result.GetJobs()) != len(want.GetJobs()) || result.GetTotal() != want.GetTotal() && want.GetTotal() > 1 {
+			t.Fatalf("got %v\nthe Gateway says %v, %v", result, want, err)
 		}
-		for i, view := range told.GetJobs() {
+		for i, view := range result.GetJobs() {
 			if it := want.GetJobs()[i]; !proto.Equal(view.GetRecord().GetJob(), it.GetRecord().GetJob()) || view.GetRecord().GetVersion() != it.GetRecord().GetVersion() || view.GetState().GetDisabled() != it.GetState().GetDisabled() {
-				t.Errorf("told %v\nthe Gateway says %v", view, it)
+				t.Errorf("got %v\nthe Gateway says %v", view, it)
 			}
 		}
 	}
 
 	m.pauseWrites()
 	m.ask("POST", "/v1/unpause", "").want(200, "")
-	if told := m.tell(write("9", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}}}), ""); told.GetAnswer().GetIndex() == 0 {
-		t.Errorf("a pause is told as %v", told)
+	if result := m.sendQuestion(write("9", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: true, Writes: true}}}), ""); result.GetAnswer().GetIndex() == 0 {
+		t.Errorf("a pause returns %v", result)
 	}
 	refused("while paused", orrery.Unavailable, &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: hang}}})
-	m.tell(write("10", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Writes: true}}}), "")
+	m.sendQuestion(write("10", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Writes: true}}}), "")
 	config := &orrerypb.SetClusterConfig{Config: wire.FromConfig(orrery.ClusterConfig{LostAfter: 13 * time.Second}.WithDefaults())}
-	m.tell(write("11", &orrerypb.Request{Body: &orrerypb.Request_Config{Config: config}}), "")
+	m.sendQuestion(write("11", &orrerypb.Request{Body: &orrerypb.Request_Config{Config: config}}), "")
 	status, err := m.Ask(t.Context(), &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}}})
 	if err != nil || status.GetPaused() || wire.ToConfig(status.GetConfig()).LostAfter != 13*time.Second {
 		t.Errorf("the settings are %v, %v", status, err)
 	}
-	m.tell(write("12", &orrerypb.Request{Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: "brief"}}}), "")
-	deleted := m.tell(write("13", &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: named("child")}}), "").GetAnswer()
+	m.sendQuestion(write("12", &orrerypb.Request{Body: &orrerypb.Request_ClearHistory{ClearHistory: &orrerypb.ClearHistoryRequest{Name: "brief"}}}), "")
+	deleted := m.sendQuestion(write("13", &orrerypb.Request{Body: &orrerypb.Request_DeleteJob{DeleteJob: named("child")}}), "").GetAnswer()
 	if !deleted.GetChanged() || deleted.GetVersion() != 1 || deleted.GetIndex() == 0 {
-		t.Errorf("a delete is told as %v", deleted)
+		t.Errorf("a delete returns %v", deleted)
 	}
 }
 

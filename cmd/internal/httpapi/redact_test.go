@@ -52,7 +52,7 @@ func TestReadShowsNoSecret(t *testing.T) {
 		w.b.ask("POST", "/v1/jobs/a/run?wait=10s", "", with("run")).want(200, orrery.Redacted),
 	} {
 		if strings.Contains(r.body, hidden) {
-			t.Errorf("who may run it is shown %s", r.body)
+			t.Errorf("a caller with scope run gets %s", r.body)
 		}
 	}
 	for _, path := range []string{"/v1/jobs", "/v1/jobs?pretty", "/v1/jobs/a"} {
@@ -66,7 +66,7 @@ func TestEventsShowNoSecret(t *testing.T) {
 	w.a.next(events, "begin", "")
 	w.a.ask("POST", "/v1/jobs", secretive, "Authorization: Bearer "+secret+"write").want(201, "")
 	if e := w.a.next(events, "event", `"job_name":"a"`); strings.Contains(e.data, hidden) {
-		t.Errorf("told of as %s", e.data)
+		t.Errorf("the event is %s", e.data)
 	}
 }
 
@@ -96,16 +96,16 @@ func TestSecretsCannotBeGuessed(t *testing.T) {
 	guess := strings.ReplaceAll(secretive, hidden, "guessed")
 	right, wrong := plan(secretive, read), plan(guess, read)
 	if diff := cmp.Diff(right, wrong); diff != "" {
-		t.Errorf("a right guess is answered otherwise than a wrong one: %s", diff)
+		t.Errorf("a right guess gets a different response than a wrong one: %s", diff)
 	}
 	if len(wrong.Warnings) == 0 || !strings.Contains(strings.Join(wrong.Warnings, "\n"), "are not compared") {
 		t.Errorf("the plan does not say what it leaves out: %q", wrong.Warnings)
 	}
 	if got := plan(guess, write); got.Action != api.ActionUpdate {
-		t.Errorf("who may write is told %+v", got)
+		t.Errorf("a caller with scope write gets %+v", got)
 	}
 	if got := plan(strings.Replace(secretive, `"team":"x"`, `"team":"y"`, 1), read); got.Action != api.ActionUpdate {
-		t.Errorf("what is no secret is not compared: %+v", got)
+		t.Errorf("values that are not secret are not compared: %+v", got)
 	}
 	filter := "/v1/jobs?" + url.QueryEscape("metadata[api_key]") + "=" + hidden
 	w.a.ask("GET", filter, "", read).want(403, `"api_key" may be a secret`)

@@ -50,8 +50,8 @@ func TestRehearsalWithFaults(t *testing.T) {
 	const path = "/v1/rehearsal?from=2027-03-09T01:00:00Z&to=2027-03-09T03:00:00Z&timezone=Europe/Berlin&fault=02:10+power-loss+leader+for+30m"
 	answer := w.a.ask("POST", path+"&progress", "")
 	answer.want(200, "event: progress\ndata: {\"part\":0}\n").want(200, "event: answer\n").want(200, `"timezone":"Europe/Berlin"`)
-	if told := as[api.Rehearsal](w.a.ask("POST", path, "")); told.Before == nil || told.Before.Skipped+told.Before.Late != 0 || told.Skipped+told.Late+told.Missed == 0 {
-		t.Errorf("without its only member the job runs: %+v", told)
+	if result := as[api.Rehearsal](w.a.ask("POST", path, "")); result.Before == nil || result.Before.Skipped+result.Before.Late != 0 || result.Skipped+result.Late+result.Missed == 0 {
+		t.Errorf("without its only member the job runs: %+v", result)
 	}
 }
 
@@ -110,8 +110,8 @@ func TestAPastDayIsScored(t *testing.T) {
 	w := newWorldOn(t, state, store.Version, rehearses)
 	period := "&from=" + midnight.Add(-30*time.Minute).Format(time.RFC3339) + "&to=" + midnight.Add(-10*time.Minute).Format(time.RFC3339)
 	for _, m := range []*member{w.a, w.b} {
-		told := as[api.Rehearsal](m.ask("POST", "/v1/rehearsal?score"+period, "").want(200, "All 20 runs started within 1m, but the forecast had 20 of them late or missing."))
-		if s := told.Score; told.Runs != 20 || told.Before != nil || s.Due != 20 || s.Runs != 20 || s.Was.Missed != 0 || s.Forecast.Missed+s.Forecast.Skipped != 20 || s.Baseline.Missed != 0 || len(s.Differ) != 20 || s.Differ[0].Started == nil || s.Differ[0].Foretold != nil {
+		result := as[api.Rehearsal](m.ask("POST", "/v1/rehearsal?score"+period, "").want(200, "All 20 runs started within 1m, but the forecast had 20 of them late or missing."))
+		if s := result.Score; result.Runs != 20 || result.Before != nil || s.Due != 20 || s.Runs != 20 || s.Was.Missed != 0 || s.Forecast.Missed+s.Forecast.Skipped != 20 || s.Baseline.Missed != 0 || len(s.Differ) != 20 || s.Differ[0].Started == nil || s.Differ[0].Foretold != nil {
 			t.Errorf("it says %+v", s)
 		}
 	}
@@ -161,7 +161,7 @@ func TestOneRehearsalAtATime(t *testing.T) {
 	for _, gone := range leave {
 		gone()
 	}
-	eventually(t, "there is room again", func() bool { return ask() == 200 })
+	eventually(t, "a connection was closed although a slot was free", func() bool { return ask() == 200 })
 }
 
 func TestHowFarJobsMayBeMoved(t *testing.T) {

@@ -80,7 +80,7 @@ func TestUncompressedResponses(t *testing.T) {
 	output := "/v1/jobs/a/executions/" + id + "/output"
 	for _, takes := range []string{"gzip;q=0", "gzip; q=0.0", "br"} {
 		if response, _ := w.a.raw("GET", output, "Accept-Encoding: "+takes); response.Header.Get("Content-Encoding") != "" || response.ContentLength != 3500 {
-			t.Errorf("for who takes %q: %v", takes, response.Header)
+			t.Errorf("with Accept-Encoding %q: %v", takes, response.Header)
 		}
 	}
 	part, text := w.b.raw("GET", output, "Accept-Encoding: gzip", "Range: bytes=7-12")

@@ -33,23 +33,23 @@ func restore(m *member, field, content string, headers ...string) reply {
 }
 
 // lines returns the lines of a restore's response.
-func lines(r reply) (told []string) {
+func lines(r reply) (result []string) {
 	r.t.Helper()
-	if err := json.Unmarshal([]byte(as[string](r.want(200, ""))), &told); err != nil {
+	if err := json.Unmarshal([]byte(as[string](r.want(200, ""))), &result); err != nil {
 		r.t.Fatal(err)
 	}
-	return told
+	return result
 }
 
 func TestRestore(t *testing.T) {
 	w := newWorld(t)
-	told := lines(restore(w.a, "file", `[{"name":"child","parent_job":"parent","executor":"shell","executor_config":{"command":"true"}},`+job("parent", "true")+`,`+job("a b", "true")+`]`))
-	if len(told) != 3 || !strings.HasPrefix(told[0], "fail create a b: job name") || told[1] != "success create parent" || told[2] != "success create child" {
-		t.Errorf("%q", told)
+	result := lines(restore(w.a, "file", `[{"name":"child","parent_job":"parent","executor":"shell","executor_config":{"command":"true"}},`+job("parent", "true")+`,`+job("a b", "true")+`]`))
+	if len(result) != 3 || !strings.HasPrefix(result[0], "fail create a b: job name") || result[1] != "success create parent" || result[2] != "success create child" {
+		t.Errorf("%q", result)
 	}
 	w.a.ask("GET", "/v1/jobs/child", "").want(200, `"parent_job":"parent"`)
-	if told := lines(restore(w.a, "file", "[]")); len(told) != 0 {
-		t.Errorf("%q", told)
+	if result := lines(restore(w.a, "file", "[]")); len(result) != 0 {
+		t.Errorf("%q", result)
 	}
 	restore(w.a, "other", "[]").want(404, "no file")
 	restore(w.a, "file", "{").want(400, "Unable to parse payload: line 1, column 2: ")
@@ -65,9 +65,9 @@ func TestARestoreOfEqualJobsChangesNothing(t *testing.T) {
 	version := func(name string) string { return w.a.ask("GET", "/v1/jobs/"+name, "").want(200, "").header.Get("ETag") }
 	lines(restore(w.a, "file", "["+job("same", "true")+","+job("other", "true")+"]"))
 	same, other := version("same"), version("other")
-	told := lines(restore(w.a, "file", "["+job("same", "true")+","+job("other", "false")+","+job("fresh", "true")+"]"))
-	if !slices.Equal(told, []string{"success create same", "success create other", "success create fresh"}) {
-		t.Errorf("told %q", told)
+	result := lines(restore(w.a, "file", "["+job("same", "true")+","+job("other", "false")+","+job("fresh", "true")+"]"))
+	if !slices.Equal(result, []string{"success create same", "success create other", "success create fresh"}) {
+		t.Errorf("got %q", result)
 	}
 	if now := version("same"); now != same {
 		t.Errorf("an equal job is at version %s, and was at %s", now, same)
@@ -90,7 +90,7 @@ func TestRestoreSkipsInvalidJobs(t *testing.T) {
 		job("twice", "first"), job("twice", "second"),
 		job("said-nothing", "true", `"concurrency":""`),
 	}, ",") + "]"
-	told := lines(restore(w.a, "file", file))
+	result := lines(restore(w.a, "file", file))
 	for _, want := range []string{
 		"success create fine",
 		"fail create typed: line 1, column ",
@@ -101,12 +101,12 @@ func TestRestoreSkipsInvalidJobs(t *testing.T) {
 		"fail create twice: the file contains this job twice: the later one is used",
 		"success create twice",
 	} {
-		if !slices.ContainsFunc(told, func(line string) bool { return strings.HasPrefix(line, want) }) {
-			t.Errorf("no line begins with %s:\n%s", want, strings.Join(told, "\n"))
+		if !slices.ContainsFunc(result, func(line string) bool { return strings.HasPrefix(line, want) }) {
+			t.Errorf("no line begins with %s:\n%s", want, strings.Join(result, "\n"))
 		}
 	}
-	if len(told) != 9 {
-		t.Errorf("of 8 jobs and one that is there twice it tells\n%s", strings.Join(told, "\n"))
+	if len(result) != 9 {
+		t.Errorf("for 8 jobs and a duplicate it returns\n%s", strings.Join(result, "\n"))
 	}
 	w.a.ask("GET", "/v1/jobs/own", "").want(200, `"executor":"our-own","executor_config":{"x":"y"}`)
 	w.a.ask("GET", "/v1/jobs/twice", "").want(200, `"second"`)
@@ -128,9 +128,9 @@ func TestRestoreOfALargeFile(t *testing.T) {
 	if len(file) < 4<<20 {
 		t.Fatalf("only %d bytes", len(file))
 	}
-	told := lines(restore(w.a, "file", string(file)))
-	if len(told) != 3000 || told[0] != "success create job-0000" || told[2999] != "success create job-2999" {
-		t.Errorf("%d lines, the last %q", len(told), told[len(told)-1])
+	result := lines(restore(w.a, "file", string(file)))
+	if len(result) != 3000 || result[0] != "success create job-0000" || result[2999] != "success create job-2999" {
+		t.Errorf("%d lines, the last %q", len(result), result[len(result)-1])
 	}
 	if r := w.a.ask("GET", "/v1/jobs?_end=1", ""); r.header.Get("X-Total-Count") != "3000" {
 		t.Errorf("%s jobs", r.header.Get("X-Total-Count"))
@@ -150,8 +150,8 @@ func TestRestoreKeepsCounters(t *testing.T) {
 		`"last_success":"2026-11-30T02:30:00.5Z","last_error":"2026-10-01T02:30:00Z","status":"success","next":"2026-12-01T02:30:00Z"},` +
 		`{"name":"fresh","schedule":"@manually","executor":"shell","executor_config":{"command":"true"},"success_count":0,"error_count":0,"last_success":null,"last_error":"0001-01-01T00:00:00Z"}]`
 	restored := func() api.Job {
-		if told := lines(restore(w.a, "file", export)); len(told) != 2 || told[0] != "success create backup" || told[1] != "success create fresh" {
-			t.Errorf("%q", told)
+		if result := lines(restore(w.a, "file", export)); len(result) != 2 || result[0] != "success create backup" || result[1] != "success create fresh" {
+			t.Errorf("%q", result)
 		}
 		return as[api.Job](w.a.ask("GET", "/v1/jobs/backup", ""))
 	}
@@ -192,8 +192,8 @@ func TestARestoreWithoutALeaderGivesUp(t *testing.T) {
 	for i := range jobs {
 		all = append(all, job(fmt.Sprint("job-", i), "true"))
 	}
-	told := lines(restore(s.member, "file", "["+strings.Join(all, ",")+"]"))
-	if len(told) != jobs || !strings.Contains(told[jobs-1], "nobody leads") || s.asked.Load() >= jobs {
-		t.Errorf("after %d tries %d lines are told, the last: %s", s.asked.Load(), len(told), told[len(told)-1])
+	result := lines(restore(s.member, "file", "["+strings.Join(all, ",")+"]"))
+	if len(result) != jobs || !strings.Contains(result[jobs-1], "nobody leads") || s.asked.Load() >= jobs {
+		t.Errorf("after %d tries there are %d lines, the last: %s", s.asked.Load(), len(result), result[len(result)-1])
 	}
 }

@@ -40,7 +40,7 @@ func TestAScheduleIsChecked(t *testing.T) {
 	check(w, "0 ? * * *").want(400, "") // jobs from older releases may have it
 	check(w, "0 9 * * MON,FUN").want(400, `"at":12`)
 	if r := check(w, "0 9 * *").want(400, "4 fields"); strings.Contains(r.body, `"at"`) {
-		t.Errorf("a field too few is at a position: %s", r.body)
+		t.Errorf("a missing field has a position: %s", r.body)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestDefinitionOmitsDefaults(t *testing.T) {
 		t.Errorf("%s, version %s:\n%s\nwant\n%s", kind, got.header.Get("ETag"), got.body, want)
 	}
 	if got := w.a.ask("GET", "/v1/jobs/backup/definition", "", as("read")).want(200, "[redacted]"); strings.Contains(got.body, "x1y2z3") {
-		t.Errorf("who may not write sees a secret:\n%s", got.body)
+		t.Errorf("a caller without scope write sees a secret:\n%s", got.body)
 	}
 	w.a.ask("GET", "/v1/jobs/none/definition", "", as("read")).want(404, "")
 }

@@ -59,14 +59,14 @@ func (a *API) setSecret(c *call) error {
 	return c.json(http.StatusOK, "secret "+name+" is set")
 }
 
-// secretValue reads the body. Its errors do not contain any of it.
+// secretValue reads the body. Its errors never quote it.
 func (c *call) secretValue(name string) (v api.SecretValue, err error) {
 	body, err := c.body()
 	if err != nil {
 		return v, err
 	}
 	if json.Unmarshal(body, &v) != nil || v.Value == "" {
-		return v, orrery.Invalidf(`secret %q: expected {"value": "…"} with a non-empty text`, name)
+		return v, orrery.Invalidf(`secret %q: expected {"value": "…"} with a non-empty string`, name)
 	}
 	if len(v.Value) > actors.MaxSecret {
 		return v, orrery.Invalidf("secret %q: the value has %d bytes: expected at most %d", name, len(v.Value), actors.MaxSecret)
@@ -74,7 +74,7 @@ func (c *call) secretValue(name string) (v api.SecretValue, err error) {
 	return v, nil
 }
 
-// mayChangeSecret refuses changes of admin secrets by other callers. The state checks this again, since the
+// mayChangeSecret rejects changes of admin secrets by other callers. The state checks this again, since the
 // secret may have changed.
 func (c *call) mayChangeSecret(name string, admin bool) error {
 	if c.who.scope >= ScopeAdmin {

@@ -27,9 +27,9 @@ func TestSecretsAreNeverReturned(t *testing.T) {
 	w := raisedWorld(t, withTokens, withVault, func(o *httpapi.Options) { o.Log = slog.New(slog.NewTextHandler(log, nil)) })
 	write := with("write")
 	if r := w.a.ask("POST", "/v1/jobs", referring("a", "db"), write).want(201, ""); !strings.Contains(strings.Join(r.header["Warning"], "\n"), "orrery secret set db") {
-		t.Errorf("it is not told that the secret is missing: %v", r.header)
+		t.Errorf("no warning about the missing secret: %v", r.header)
 	}
-	told := []reply{
+	result := []reply{
 		w.b.ask("PUT", "/v1/secrets/db", `{"value":"`+sealedValue+`"}`, write).want(200, "db is set"),
 		w.a.ask("PUT", "/v1/secrets/db", `{"value":"`+sealedValue+`","admin":"x"}`, write).want(400, "expected"),
 		w.a.ask("PUT", "/v1/secrets/db", sealedValue, write).want(400, "expected"),
@@ -38,9 +38,9 @@ func TestSecretsAreNeverReturned(t *testing.T) {
 		w.a.ask("GET", "/v1/audit", "", with("admin")).want(200, `"about":"db"`),
 		w.a.ask("POST", "/v1/jobs", referring("b", "db"), write).want(201, ""),
 	}
-	for _, r := range told {
+	for _, r := range result {
 		if strings.Contains(r.body, sealedValue) || len(r.header["Warning"]) > 0 {
-			t.Errorf("it is told: %s %v", r.body, r.header)
+			t.Errorf("the secret is in the response: %s %v", r.body, r.header)
 		}
 	}
 	if strings.Contains(log.String(), sealedValue) {

@@ -47,7 +47,7 @@ func TestUnmatchedTags(t *testing.T) {
 	}{
 		"no tags":                      {orrery.Job{Name: "any", Executor: "shell"}, ""},
 		"they match":                   {onRack("07"), ""},
-		"nobody alive has them":        {onRack("8"), "no member has rack=8; db1 has rack=07"},
+		"no alive member has them":     {onRack("8"), "no member has rack=8; db1 has rack=07"},
 		"only the executor is missing": {orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, ""}, // reported elsewhere
 	} {
 		if got := rollOf(test.job).shortfall(test.job, orrery.ClusterConfig{}); got != test.want {

@@ -82,7 +82,7 @@ func TestUpcoming(t *testing.T) {
 		t.Errorf("in another zone of the cluster: %+v", got)
 	}
 	if got := upcoming(w, ""); got.To.Sub(got.From) != 24*time.Hour || got.Step != 300 {
-		t.Errorf("unless more is said: %s to %s, %d", got.From, got.To, got.Step)
+		t.Errorf("by default: %s to %s, %d", got.From, got.To, got.Step)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestWhyADueTimeDidNotRun(t *testing.T) {
 		t.Errorf("asked for its due time, %s: %+v", ran.Due, got)
 	}
 	w.a.ask("POST", "/v1/jobs/a/disable", "", with("write")).want(200, "")
-	eventually(t, "a due time came to nothing", func() bool { return why("", 200).Rule == "disabled: true" })
+	eventually(t, "a due time did not run", func() bool { return why("", 200).Rule == "disabled: true" })
 	w.a.ask("GET", "/v1/jobs/a/why?due=2020-01-01", "", with("read")).want(400, "expected a time such as 02:30")
 	if got := why("?due=2020-01-01T00:00:00Z", 200); !strings.HasPrefix(got.Text, "The job did not exist at 2020-01-01 00:00:00Z: it was created at ") {
 		t.Errorf("before it was created: %s", got.Text)

@@ -443,7 +443,7 @@ func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("after %v it is not so: %s", patience, what)
+			t.Fatalf("timed out after %v waiting until: %s", patience, what)
 		}
 	}
 }
@@ -481,7 +481,7 @@ func (m *member) holdAgainstDocument(method, path string, r reply) {
 		found := &huma.ValidateResult{}
 		huma.Validate(doc.Components.Schemas, media.Schema, huma.NewPathBuffer(nil, 0), huma.ModeReadFromServer, v, found)
 		if len(found.Errors) > 0 {
-			m.t.Errorf("%s %s: not as the document has it: %v\n%s", method, path, found.Errors, r.body)
+			m.t.Errorf("%s %s: does not match the document: %v\n%s", method, path, found.Errors, r.body)
 		}
 		return
 	}

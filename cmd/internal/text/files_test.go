@@ -64,10 +64,10 @@ func TestFilesThatCannotBeListed(t *testing.T) {
 		t.Errorf("a file that was named: %q, %v", got, err)
 	}
 	if _, err := text.Files(root, ".yml"); err == nil {
-		t.Error("a link that leads nowhere is no error, though it would be read")
+		t.Error("no error for a dangling link with a matching name")
 	}
 	if _, err := text.Files(filepath.Join(root, "none"), ".yml"); err == nil {
-		t.Error("nothing there is no error")
+		t.Error("no error for a missing file")
 	}
 }
 

@@ -94,7 +94,7 @@ func TestInvalidTextHasAPosition(t *testing.T) {
 		}
 		var invalid *orrery.Error
 		if _, what, _ := strings.Cut(c.err, ": "); !errors.As(err, &invalid) || invalid.Code != orrery.Invalid || invalid.Text != what {
-			t.Errorf("%s: clients are told %v", name, invalid)
+			t.Errorf("%s: clients get %v", name, invalid)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestPositionsInFiles(t *testing.T) {
 		}
 	}
 	if got := (&text.Error{Text: "it is empty"}).Error(); got != "it is empty" {
-		t.Errorf("a mistake without a position: %q", got)
+		t.Errorf("an error without a position: %q", got)
 	}
 }
 
@@ -164,7 +164,7 @@ func TestDecodeIsIdempotent(t *testing.T) {
 			return
 		}
 		if bytes.ContainsRune(once, '\r') {
-			t.Fatalf("%q holds an old end of a line", once)
+			t.Fatalf("%q contains an unconverted line end", once)
 		}
 		if twice, err := text.Decode(once); err != nil || !bytes.Equal(once, twice) {
 			t.Fatalf("%q, then %q, %v", once, twice, err)

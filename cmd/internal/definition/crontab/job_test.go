@@ -15,11 +15,11 @@ func jobsOf(t *testing.T, text string, system bool, from Source) ([]api.Job, str
 	t.Helper()
 	entries, problems := Parse(text, system)
 	jobs, more := Jobs(entries, from, map[string]bool{})
-	var told []string
+	var notes []string
 	for _, p := range append(problems, more...) {
-		told = append(told, fmt.Sprintf("line %d: %s", p.Line, p.Text))
+		notes = append(notes, fmt.Sprintf("line %d: %s", p.Line, p.Text))
 	}
-	return jobs, strings.Join(told, "\n")
+	return jobs, strings.Join(notes, "\n")
 }
 
 func TestJobsDoWhatCronDoes(t *testing.T) {
@@ -46,7 +46,7 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 			want: api.Job{Name: "tick", Schedule: "@hourly", Timezone: "Europe/Berlin", Executor: "shell",
 				ExecutorConfig: map[string]string{"command": "cd /srv && ./tick", "shell": "/bin/bash", "su": "www-data"}},
 		},
-		"with input, a zone and a child that goes on": {
+		"with input, a zone and a background process": {
 			text: "CRON_TZ=Asia/Tokyo\nHOME=/tmp\n5 4 * * 7 feed & cat%a%b", decides: "line 3: feed: its command ends at the first %",
 			want: api.Job{Name: "feed", Schedule: "5 4 * * 7", Timezone: "Asia/Tokyo", Executor: "shell",
 				ExecutorConfig: map[string]string{"command": "feed & cat", "shell": "true", "cwd": "/tmp", "env": "HOME=/tmp",
@@ -64,25 +64,25 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			jobs, told := jobsOf(t, tt.text, tt.system, Source{User: tt.owner, Zone: "Europe/Berlin", Home: home})
+			jobs, notes := jobsOf(t, tt.text, tt.system, Source{User: tt.owner, Zone: "Europe/Berlin", Home: home})
 			if diff := cmp.Diff([]api.Job{tt.want}, jobs); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}
-			if told == "" != (tt.decides == "") || !strings.HasPrefix(told, tt.decides) {
-				t.Errorf("to decide: %q, want %q", told, tt.decides)
+			if notes == "" != (tt.decides == "") || !strings.HasPrefix(notes, tt.decides) {
+				t.Errorf("notes: %q, want %q", notes, tt.decides)
 			}
 		})
 	}
 }
 
 func TestInvalidLinesAreReported(t *testing.T) {
-	jobs, told := jobsOf(t, "0 0 30 2 * never\n61 * * * * late\n* * * * * fine", false, Source{})
+	jobs, notes := jobsOf(t, "0 0 30 2 * never\n61 * * * * late\n* * * * * fine", false, Source{})
 	if len(jobs) != 1 || jobs[0].Name != "fine" {
 		t.Errorf("jobs: %v", jobs)
 	}
 	for _, want := range []string{"line 1: is skipped: ", "line 2: is skipped: "} {
-		if !strings.Contains(told, want) {
-			t.Errorf("told %q, want %q in it", told, want)
+		if !strings.Contains(notes, want) {
+			t.Errorf("got %q, want it to contain %q", notes, want)
 		}
 	}
 }
@@ -143,9 +143,9 @@ func TestDifferencesFromCronAreNoted(t *testing.T) {
 		"PATH=$PATHS:$HOME/bin\n@daily x": "",
 		`@daily x 'a\\b'`:                 `: its command has \\`,
 	} {
-		jobs, told := jobsOf(t, text, false, Source{Zone: "Europe/Berlin"})
-		if len(jobs) != 1 || jobs[0].OwnerEmail != "" || !strings.Contains(told, want) || want == "" && told != "" {
-			t.Errorf("%q: %d jobs and the note %q, want %q", text, len(jobs), told, want)
+		jobs, notes := jobsOf(t, text, false, Source{Zone: "Europe/Berlin"})
+		if len(jobs) != 1 || jobs[0].OwnerEmail != "" || !strings.Contains(notes, want) || want == "" && notes != "" {
+			t.Errorf("%q: %d jobs and the note %q, want %q", text, len(jobs), notes, want)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (d *decoder) decode(v *Value, into reflect.Value, path string) error {
 			return v.locate(path, own.UnmarshalText([]byte(v.Text)))
 		}
 		if !d.strict {
-			return v.errorAt(path, "%s: expected a single text", v.kind())
+			return v.errorAt(path, "%s: expected a single string", v.kind())
 		}
 		return v.unmarshalJSON(into, path)
 	case json.Unmarshaler:
@@ -120,7 +120,7 @@ func (d *decoder) decode(v *Value, into reflect.Value, path string) error {
 		return d.decodeList(v, into, path)
 	case reflect.String:
 		if v.Kind != Scalar {
-			return v.errorAt(path, "%s: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space", v.kind())
+			return v.errorAt(path, "%s: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space", v.kind())
 		}
 		into.SetString(v.Text)
 		return nil
@@ -288,9 +288,9 @@ func expected(kind reflect.Kind) string {
 func expectedJSON(kind reflect.Kind) string {
 	switch kind {
 	case reflect.String:
-		return "a text in quotes"
+		return "a string in quotes"
 	case reflect.Map:
-		return "an object of texts"
+		return "an object of strings"
 	case reflect.Struct:
 		return "an object"
 	case reflect.Slice:

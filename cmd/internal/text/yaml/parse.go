@@ -101,7 +101,7 @@ func (c *composer) pairs(n *yaml.Node, v *Value, depth int) error {
 			return err
 		}
 		if name.Kind != Scalar {
-			return name.errorf("a list or a map instead of a name: a text that begins with [ or { needs quotes")
+			return name.errorf("a list or a map instead of a name: a string that starts with [ or { needs quotes")
 		}
 		value, err := c.value(n.Content[i+1], depth+1)
 		if err != nil {
@@ -171,10 +171,10 @@ func (c *composer) scalar(n *yaml.Node, v *Value) error {
 	first, _ := utf8.DecodeRuneInString(v.Text)
 	last, _ := utf8.DecodeLastRuneInString(v.Text)
 	if strings.ContainsRune("“”„‘’‚", first) && strings.ContainsRune("“”‘’", last) {
-		return v.errorf("%s: curly quotes are part of the text: use \" or '", v.Text)
+		return v.errorf("%s: curly quotes are part of the string: use \" or '", v.Text)
 	}
 	if quote := openQuote(v.Text); quote != 0 && strings.ContainsRune(n.LineComment, quote) {
-		return v.errorf("%s: the text ends here because # after a space starts a comment: put the whole text in quotes", v.Text)
+		return v.errorf("%s: the string ends here because # after a space starts a comment: put the whole string in quotes", v.Text)
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func (c *composer) checkTag(n *yaml.Node) error {
 	if at, what := quotingAdvice(c.data, n.Line); what != "" {
 		return &text.Error{Position: at, Text: what}
 	}
-	return &text.Error{Position: positionOf(n), Text: fmt.Sprintf("unknown tag %s: a text that begins with ! needs quotes", n.Tag)}
+	return &text.Error{Position: positionOf(n), Text: fmt.Sprintf("unknown tag %s: a string that starts with ! needs quotes", n.Tag)}
 }
 
 // prepare fixes harmless input that the library rejects or misreads, without moving any character: version
@@ -310,7 +310,7 @@ func syntaxError(data []byte, err error) error {
 	case is("found character that cannot start any token"):
 		what = "this line is indented with a tab: use spaces"
 		if line := []rune(lineOf(data, at.Line)); at.Column > 0 && at.Column <= len(line) && line[at.Column-1] != '\t' {
-			what = fmt.Sprintf("a text that begins with %c needs quotes", line[at.Column-1])
+			what = fmt.Sprintf("a string that starts with %c needs quotes", line[at.Column-1])
 		}
 	case is("found a tab character that violates indentation"):
 		what = "this line is indented with a tab: use spaces"
@@ -319,7 +319,7 @@ func syntaxError(data []byte, err error) error {
 	case is("did not find expected ','"):
 		at, what = start, "the bracket is not closed or a comma is missing"
 	case is("did not find expected alphabetic or numeric character"):
-		what = "a text that begins with * or & needs quotes"
+		what = "a string that starts with * or & needs quotes"
 	case is("found unknown escape character"):
 		what = `unknown escape in double quotes: write \\ or use single quotes`
 	case is("could not find expected ':'"):
@@ -352,11 +352,11 @@ func quotingAdvice(data []byte, line int) (text.Position, string) {
 	case strings.Count(value, "}") > strings.Count(value, "{") || strings.Count(value, "]") > strings.Count(value, "["):
 		return text.Position{}, "" // the line closes a flow collection
 	case startsWithIndicator.MatchString(value):
-		why = "a text that begins with " + value[:1]
+		why = "a string that starts with " + value[:1]
 	case afterQuotes.MatchString(value):
-		why = "a text that continues after its quotes"
+		why = "a string that continues after its quotes"
 	case hasColon.MatchString(value):
-		why = "a text with a colon followed by a space"
+		why = "a string with a colon followed by a space"
 	default:
 		return text.Position{}, ""
 	}

@@ -83,7 +83,7 @@ func styleOf(s string) yaml.Style {
 	return yaml.DoubleQuotedStyle
 }
 
-// canBePlain reports whether a text needs no quotes: it begins with a letter or a slash and is not a word with a
+// canBePlain reports whether a string needs no quotes: it starts with a letter or a slash and is not a word with a
 // special meaning.
 func canBePlain(s string) bool {
 	if s == "" || s != strings.TrimSpace(s) || strings.Contains(s+" ", ": ") || strings.Contains(s, " #") || !printable(s, "") {

@@ -71,7 +71,7 @@ func TestParse(t *testing.T) {
 		"a JSON value a line":            {"{\"a\": 1}\n\n{\"b\": 2}\nnull\n", `{"a": 1} {"b": 2}`},
 		"YAML that looks like JSON":      {`{"a": b, c: [d, "e",], }`, `{"a": b, c: [d, "e"]}`},
 		"a comment behind a quoted text": {"a: 'b' # it's\nc: don't # do\n", `{a: "b", c: don't}`},
-		"a text that is said to be one":  {"a: !!str 07\nb: !!int 7\n", `{a: "07", b: 7}`},
+		"a tagged string":                {"a: !!str 07\nb: !!int 7\n", `{a: "07", b: 7}`},
 	} {
 		if got, err := parse(t, "a.yml", c.data); err != nil || got != c.want {
 			t.Errorf("%s: %s, %v\nwant %s", name, got, err, c.want)
@@ -81,45 +81,45 @@ func TestParse(t *testing.T) {
 
 func TestErrorsHavePositionAndAdvice(t *testing.T) {
 	for name, c := range map[string]struct{ data, err string }{
-		"an alias that is a schedule":     {"# a\r\n# b\r\nname: x\r\nschedule: */5 * * * *\r\n", `a.yml:4:11: a text that begins with * must be quoted as a whole: "*/5 * * * *"`},
-		"short, too":                      {"- */5\n", `a.yml:1:3: a text that begins with * must be quoted as a whole: "*/5"`},
-		"with a comment":                  {"schedule: */5 * * * * # every five\n", `a.yml:1:11: a text that begins with * must be quoted as a whole: "*/5 * * * *"`},
-		"in a list":                       {"a: [*/5 * * * *]\n", "a.yml:1:10: a text that begins with * or & needs quotes"},
-		"a descriptor":                    {"schedule: @daily\n", `a.yml:1:11: a text that begins with @ must be quoted as a whole: "@daily"`},
-		"a denial":                        {"command: ! grep x y\n", `a.yml:1:10: a text that begins with ! must be quoted as a whole: "! grep x y"`},
-		"a test":                          {"command: [ -f \"x\" ] && y\n", `a.yml:1:10: a text that begins with [ must be quoted as a whole: '[ -f "x" ] && y'`},
-		"a redirection":                   {"command: > /dev/null x\n", `a.yml:1:10: a text that begins with > must be quoted as a whole: "> /dev/null x"`},
-		"a program with a blank":          {"a: 1\ncommand: \"/opt/my prog\" -x 'y'\nb: 2\n", `a.yml:2:10: a text that continues after its quotes must be quoted as a whole: '"/opt/my prog" -x ''y'''`},
-		"a colon":                         {"command: echo a: b\n", `a.yml:1:10: a text with a colon followed by a space must be quoted as a whole: "echo a: b"`},
-		"in a map in one line":            {"a: {b: @x}\n", "a.yml:1:8: a text that begins with @ needs quotes"},
-		"a tab":                           {"a:\n\tb: 1\n", "a.yml:2:1: this line is indented with a tab: use spaces"},
-		"a tab behind blanks":             {"a:\n  b: 1\n  \tc: 1\n", "a.yml:3:3: this line is indented with a tab: use spaces"},
-		"a tab that is none of it":        {"{a: 1,\n\tb: @x}\n", "a.yml:2:5: a text that begins with @ needs quotes"},
-		"a level that is none":            {"a: 1\n b: 2\n", "a.yml:2:3: unexpected name: value: is the line indented like those around it?"},
-		"a list behind its name":          {"a: - b\n", "a.yml:1:4: unexpected list item: start a new line with the -"},
-		"less than before":                {"- a: 1\n  b: 1\n c: 1\n", "a.yml:3:2: expected name: value, indented like the lines before it"},
-		"no colon":                        {"name: a\nschedule daily\nb: 1\n", "a.yml:2:1: expected a colon and a space after the name"},
-		"a quote":                         {"a: 1\nb: 'x\nc: 1\n", "a.yml:2:4: the quote is not closed"},
-		"a brace":                         {"a: {b: 1, c: {d: 1}\ne: 1\n", "a.yml:1:4: the bracket is not closed or a comma is missing"},
-		"a path of Windows":               {`a: "C:\dir"`, `a.yml:1:7: unknown escape in double quotes: write \\ or use single quotes`},
-		"twice":                           {"a: 1\nb: 2\na: 3\n", "a.yml:3:1: a is set twice, first on line 1"},
-		"twice in JSON":                   {"{\"a\": 1,\n \"a\": 2}", "a.yml:2:2: a is set twice, first on line 1"},
-		"no blank in a map":               {"tags: {role:web}", "a.yml:1:8: role:web: expected a space after the colon"},
-		"a comment that is none":          {"a: grep -v ' #' f", "a.yml:1:4: grep -v ': the text ends here because # after a space starts a comment: put the whole text in quotes"},
-		"quotes of a letter":              {"a: “b c”", "a.yml:1:4: “b c”: curly quotes are part of the text: use \" or '"},
-		"a tag":                           {"a: !secret b", `a.yml:1:4: a text that begins with ! must be quoted as a whole: "!secret b"`},
-		"a character that nobody can see": {"a: b\x07", `a.yml:1:5: the character U+0007 is not allowed here: remove it or write "\u0007" in quotes`},
-		"a comment in the second text":    {"a: echo \"x y\" 'b # c'", "a.yml:1:4: echo \"x y\" 'b: the text ends here because # after a space starts a comment: put the whole text in quotes"},
-		"nothing to merge":                {"<<: x", "a.yml:1:5: <<: expected a map, such as *defaults"},
-		"nothing to merge in a list":      {"<<: [{a: 1}, x]", "a.yml:1:14: <<: expected maps"},
-		"a tag in a list":                 {"a: [!b c]", "a.yml:1:5: unknown tag !b: a text that begins with ! needs quotes"},
-		"a list as a name":                {"? [a]\n: b", "a.yml:1:3: a list or a map instead of a name: a text that begins with [ or { needs quotes"},
-		"itself":                          {"a: &a [*a]", "a.yml:1:8: *a refers to a value that contains it"},
-		"JSON with a comment":             {"{\"a\": 1 // b\n}", "a.yml:1:9: JSON has no comments"},
-		"a comma on its own line":         {"{\"a\": 1\n,\n\"a\": 2}", "a.yml:3:1: a is set twice, first on line 1"},
-		"half of JSON":                    {"[{\"a\": 1},\n{\"b", "a.yml:2:4: unexpected end: a bracket or a quote is not closed"},
-		"half of the second value":        {"{\"a\": 1}\n{\"b\": x}", "a.yml:2:7: invalid character 'x' looking for beginning of value"},
-		"JSON without a comma":            {`[{"a": 1} {"b": 1}]`, "a.yml:1:11: invalid character '{' after array element"},
+		"an alias that is a schedule":  {"# a\r\n# b\r\nname: x\r\nschedule: */5 * * * *\r\n", `a.yml:4:11: a string that starts with * must be quoted as a whole: "*/5 * * * *"`},
+		"short, too":                   {"- */5\n", `a.yml:1:3: a string that starts with * must be quoted as a whole: "*/5"`},
+		"with a comment":               {"schedule: */5 * * * * # every five\n", `a.yml:1:11: a string that starts with * must be quoted as a whole: "*/5 * * * *"`},
+		"in a list":                    {"a: [*/5 * * * *]\n", "a.yml:1:10: a string that starts with * or & needs quotes"},
+		"a descriptor":                 {"schedule: @daily\n", `a.yml:1:11: a string that starts with @ must be quoted as a whole: "@daily"`},
+		"a denial":                     {"command: ! grep x y\n", `a.yml:1:10: a string that starts with ! must be quoted as a whole: "! grep x y"`},
+		"a test":                       {"command: [ -f \"x\" ] && y\n", `a.yml:1:10: a string that starts with [ must be quoted as a whole: '[ -f "x" ] && y'`},
+		"a redirection":                {"command: > /dev/null x\n", `a.yml:1:10: a string that starts with > must be quoted as a whole: "> /dev/null x"`},
+		"a program with a blank":       {"a: 1\ncommand: \"/opt/my prog\" -x 'y'\nb: 2\n", `a.yml:2:10: a string that continues after its quotes must be quoted as a whole: '"/opt/my prog" -x ''y'''`},
+		"a colon":                      {"command: echo a: b\n", `a.yml:1:10: a string with a colon followed by a space must be quoted as a whole: "echo a: b"`},
+		"in a map in one line":         {"a: {b: @x}\n", "a.yml:1:8: a string that starts with @ needs quotes"},
+		"a tab":                        {"a:\n\tb: 1\n", "a.yml:2:1: this line is indented with a tab: use spaces"},
+		"a tab behind blanks":          {"a:\n  b: 1\n  \tc: 1\n", "a.yml:3:3: this line is indented with a tab: use spaces"},
+		"a harmless tab":               {"{a: 1,\n\tb: @x}\n", "a.yml:2:5: a string that starts with @ needs quotes"},
+		"an invalid level":             {"a: 1\n b: 2\n", "a.yml:2:3: unexpected name: value: is the line indented like those around it?"},
+		"a list behind its name":       {"a: - b\n", "a.yml:1:4: unexpected list item: start a new line with the -"},
+		"less than before":             {"- a: 1\n  b: 1\n c: 1\n", "a.yml:3:2: expected name: value, indented like the lines before it"},
+		"no colon":                     {"name: a\nschedule daily\nb: 1\n", "a.yml:2:1: expected a colon and a space after the name"},
+		"a quote":                      {"a: 1\nb: 'x\nc: 1\n", "a.yml:2:4: the quote is not closed"},
+		"a brace":                      {"a: {b: 1, c: {d: 1}\ne: 1\n", "a.yml:1:4: the bracket is not closed or a comma is missing"},
+		"a path of Windows":            {`a: "C:\dir"`, `a.yml:1:7: unknown escape in double quotes: write \\ or use single quotes`},
+		"twice":                        {"a: 1\nb: 2\na: 3\n", "a.yml:3:1: a is set twice, first on line 1"},
+		"twice in JSON":                {"{\"a\": 1,\n \"a\": 2}", "a.yml:2:2: a is set twice, first on line 1"},
+		"no blank in a map":            {"tags: {role:web}", "a.yml:1:8: role:web: expected a space after the colon"},
+		"a # that is not a comment":    {"a: grep -v ' #' f", "a.yml:1:4: grep -v ': the string ends here because # after a space starts a comment: put the whole string in quotes"},
+		"quotes of a letter":           {"a: “b c”", "a.yml:1:4: “b c”: curly quotes are part of the string: use \" or '"},
+		"a tag":                        {"a: !secret b", `a.yml:1:4: a string that starts with ! must be quoted as a whole: "!secret b"`},
+		"an invisible character":       {"a: b\x07", `a.yml:1:5: the character U+0007 is not allowed here: remove it or write "\u0007" in quotes`},
+		"a comment in the second text": {"a: echo \"x y\" 'b # c'", "a.yml:1:4: echo \"x y\" 'b: the string ends here because # after a space starts a comment: put the whole string in quotes"},
+		"nothing to merge":             {"<<: x", "a.yml:1:5: <<: expected a map, such as *defaults"},
+		"nothing to merge in a list":   {"<<: [{a: 1}, x]", "a.yml:1:14: <<: expected maps"},
+		"a tag in a list":              {"a: [!b c]", "a.yml:1:5: unknown tag !b: a string that starts with ! needs quotes"},
+		"a list as a name":             {"? [a]\n: b", "a.yml:1:3: a list or a map instead of a name: a string that starts with [ or { needs quotes"},
+		"itself":                       {"a: &a [*a]", "a.yml:1:8: *a refers to a value that contains it"},
+		"JSON with a comment":          {"{\"a\": 1 // b\n}", "a.yml:1:9: JSON has no comments"},
+		"a comma on its own line":      {"{\"a\": 1\n,\n\"a\": 2}", "a.yml:3:1: a is set twice, first on line 1"},
+		"half of JSON":                 {"[{\"a\": 1},\n{\"b", "a.yml:2:4: unexpected end: a bracket or a quote is not closed"},
+		"half of the second value":     {"{\"a\": 1}\n{\"b\": x}", "a.yml:2:7: invalid character 'x' looking for beginning of value"},
+		"JSON without a comma":         {`[{"a": 1} {"b": 1}]`, "a.yml:1:11: invalid character '{' after array element"},
 	} {
 		if _, err := parse(t, "a.yml", c.data); err == nil || err.Error() != c.err || orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: %v\nwant %s", name, err, c.err)
@@ -260,13 +260,13 @@ func TestDecodeErrors(t *testing.T) {
 		"share: 1,5":                      `a.yml:1:8: share: "1,5": expected a number such as 1.5`,
 		"on: maybe":                       `a.yml:1:5: on: "maybe": expected true or false`,
 		"on: [true]":                      `a.yml:1:5: on: a list: expected true or false`,
-		"name: [ -f x ]":                  "a.yml:1:7: name: a list: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space",
+		"name: [ -f x ]":                  "a.yml:1:7: name: a list: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space",
 		"tags: web":                       `a.yml:1:7: tags: "web": expected fields such as name: value`,
-		"tags: {a: [b]}":                  "a.yml:1:11: tags.a: a list: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space",
+		"tags: {a: [b]}":                  "a.yml:1:11: tags.a: a list: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space",
 		"list: a":                         `a.yml:1:7: list: "a": expected a list`,
-		"list:\n- a\n- {b: c}":            "a.yml:3:3: list[1]: a map: expected a text; quotes are needed if it begins with [ or { or contains a colon and a space",
+		"list:\n- a\n- {b: c}":            "a.yml:3:3: list[1]: a map: expected a string; quotes are needed if it starts with [ or { or contains a colon and a space",
 		"below:\n  below:\n    for: soon": `a.yml:3:10: below.below.for: time: invalid duration "soon"`,
-		"for: {a: b}":                     "a.yml:1:6: for: a map: expected a single text",
+		"for: {a: b}":                     "a.yml:1:6: for: a map: expected a single string",
 		"- name: a":                       "a.yml:1:1: a list: expected fields such as name: value",
 	} {
 		if _, err := decode(t, data); err == nil || err.Error() != want || orrery.CodeOf(err) != orrery.Invalid {
@@ -291,7 +291,7 @@ func TestDecodeAll(t *testing.T) {
 		report := all[0].DecodeAll(&r)
 		wrong, unknown := report.Errors, report.Unknown
 		if len(wrong) != want[0] || len(unknown) != want[1] || r.Name != "a" || r.Owner != "b" || r.List[1] != "b" {
-			t.Errorf("%d mistakes and %d unknown names are told, want %v; read %+v", len(wrong), len(unknown), want, r)
+			t.Errorf("%d errors and %d unknown fields are reported, want %v; read %+v", len(wrong), len(unknown), want, r)
 		}
 	}
 	all, err := yaml.Parse([]byte("[a]"))
@@ -299,7 +299,7 @@ func TestDecodeAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	if wrong := all[0].DecodeAll(new(record)).Errors; len(wrong) != 1 {
-		t.Errorf("of a list in place of a record is told %v", wrong)
+		t.Errorf("a list instead of a struct gives %v", wrong)
 	}
 }
 
