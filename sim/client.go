@@ -135,7 +135,7 @@ func (w *World) addClients() {
 	for _, group := range w.scenario.Clients {
 		for range group.N {
 			c := w.newClient(fmt.Sprintf("c%d", len(w.clients)+1), group.Timeout)
-			v := &randomClient{c, script.RandomClient{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}}
+			v := &randomClient{c, script.Visitor{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}}
 			for _, name := range v.Pool {
 				w.jobs.Defs[name] = script.PoolJob
 			}
@@ -198,7 +198,7 @@ func (c *client) cancel(job string, done func(*orrerypb.Response)) {
 // randomClient is a client with random requests, one at a time.
 type randomClient struct {
 	*client
-	script.RandomClient
+	script.Visitor
 }
 
 func (v *randomClient) sendNext() {

@@ -271,7 +271,7 @@ func (l *Live) lines() []scenario.Fault {
 	var lines []scenario.Fault
 	for i, f := range l.given.Faults {
 		if f.When.Kind == scenario.About && f.When.Span.Hi == 0 {
-			lines = append(lines, l.world.nemesis.Lines[i].Injected...)
+			lines = append(lines, l.world.nemesis.Lines[i].Struck...)
 		} else {
 			lines = append(lines, f)
 		}

@@ -108,7 +108,7 @@ func TestSomeSwarmsLast(t *testing.T) {
 		for range 100 {
 			w.nemesis.Draw(line, 0)
 		}
-		if n := len(line.Injected); n >= 1 && n <= 3 && !slices.ContainsFunc(line.Injected, func(f scenario.Fault) bool { return f.For.Hi > 0 }) {
+		if n := len(line.Struck); n >= 1 && n <= 3 && !slices.ContainsFunc(line.Struck, func(f scenario.Fault) bool { return f.For.Hi > 0 }) {
 			lasting++
 		}
 	}

@@ -15,14 +15,14 @@ import (
 func (s *Script) Draw(l *Line, now time.Duration) (scenario.Fault, bool) {
 	f := l.Fault
 	if f.Verb == scenario.Swarm {
-		if l.swarm.maxFaults > 0 && len(l.Injected) >= l.swarm.maxFaults {
+		if l.swarm.maxFaults > 0 && len(l.Struck) >= l.swarm.maxFaults {
 			return f, false
 		}
 		f = l.swarm.pick(l.Chance)
 	}
 	f, ok := s.draw(l, f, now)
 	if ok {
-		l.Injected = append(l.Injected, f)
+		l.Struck = append(l.Struck, f)
 	}
 	return f, ok
 }

@@ -253,3 +253,6 @@ func wordOf[W, V comparable](words map[W]V, value V) (word W) {
 	}
 	return word
 }
+
+// Deprecated: use [Definition].
+func Word(name string, j scenario.Job, start time.Time) orrery.Job { return Definition(name, j, start) }

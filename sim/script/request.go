@@ -55,8 +55,8 @@ func Request(s scenario.Step) *orrerypb.Request {
 	return r
 }
 
-// RandomClient is a client with random requests, one at a time.
-type RandomClient struct {
+// Visitor is a client with random requests, one at a time.
+type Visitor struct {
 	Chance *rand.Rand
 	Group  scenario.Clients
 	Jobs   *Jobs    // of the scenario
@@ -67,14 +67,14 @@ type RandomClient struct {
 var PoolJob = scenario.Job{Takes: scenario.Range{Lo: 100 * time.Millisecond, Hi: 3 * time.Second}, Fails: 50_000, Output: 40}
 
 // Pause returns the random time until its next request, which follows from the rate.
-func (v *RandomClient) Pause() time.Duration {
+func (v *Visitor) Pause() time.Duration {
 	mean := v.Group.Rate.Per / time.Duration(v.Group.Rate.Count)
 	return netsim.Between(v.Chance, mean/2, mean*3/2)
 }
 
 // Next returns the next request. To cancel the newest execution of a job, it returns a nil request and
 // the job's name.
-func (v *RandomClient) Next() (r *orrerypb.Request, cancel string) {
+func (v *Visitor) Next() (r *orrerypb.Request, cancel string) {
 	op := v.Group.Ops[v.below(len(v.Group.Ops))]
 	if op == scenario.OpCancel {
 		return nil, v.anyJob()
@@ -84,7 +84,7 @@ func (v *RandomClient) Next() (r *orrerypb.Request, cancel string) {
 
 // request returns a random request. Requests that could harm the scenario's jobs go to the client's
 // own jobs.
-func (v *RandomClient) request(op scenario.Op) *orrerypb.Request {
+func (v *Visitor) request(op scenario.Op) *orrerypb.Request {
 	own := v.Pool[v.below(len(v.Pool))]
 	switch op {
 	case scenario.OpPut, scenario.OpEdit:
@@ -107,7 +107,7 @@ func (v *RandomClient) request(op scenario.Op) *orrerypb.Request {
 	panic("script: no such request: " + string(op))
 }
 
-func (v *RandomClient) newJob(name string) orrery.Job {
+func (v *Visitor) newJob(name string) orrery.Job {
 	every := []string{"@every 3s", "@every 7s", "*/5 * * * * *", "0 * * * * *", "@manually"}
 	return orrery.Job{
 		Name: name, Schedule: every[v.below(len(every))], Executor: "shell",
@@ -118,9 +118,9 @@ func (v *RandomClient) newJob(name string) orrery.Job {
 	}
 }
 
-func (v *RandomClient) anyJob() string {
+func (v *Visitor) anyJob() string {
 	names := slices.Concat(v.Jobs.Names, v.Pool)
 	return names[v.below(len(names))]
 }
 
-func (v *RandomClient) below(n int) int { return int(netsim.Below(v.Chance, uint64(n))) }
+func (v *Visitor) below(n int) int { return int(netsim.Below(v.Chance, uint64(n))) }

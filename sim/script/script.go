@@ -39,9 +39,9 @@ type Script struct {
 // Line is a fault of the scenario with its own random stream, so that other lines can be added or
 // removed without affecting it.
 type Line struct {
-	Fault    scenario.Fault
-	Chance   *rand.Rand
-	Injected []scenario.Fault // the concrete faults that it caused
+	Fault  scenario.Fault
+	Chance *rand.Rand
+	Struck []scenario.Fault // the concrete faults that it caused
 
 	swarm swarm
 	hit   []string // the members it hit last

@@ -118,14 +118,14 @@ func (c *client) cancel(job string) {
 // randomClient is a client with random requests, one at a time.
 type randomClient struct {
 	*client
-	script.RandomClient
+	script.Visitor
 }
 
 func (w *world) randomClients() (all []*randomClient) {
 	for _, group := range w.scenario.Clients {
 		for range group.N {
 			c := w.newClient(fmt.Sprintf("c%d", len(all)+1), group.Timeout)
-			all = append(all, &randomClient{c, script.RandomClient{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}})
+			all = append(all, &randomClient{c, script.Visitor{Chance: c.chance, Group: group, Jobs: w.jobs, Pool: []string{c.name + "-a", c.name + "-b"}}})
 		}
 	}
 	return all
