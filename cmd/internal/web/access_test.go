@@ -16,7 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// pages are all that there are, on the agent that demo starts.
+// pages lists every page, with the data of demo.
 var pages = map[string]string{
 	"now": "", "jobs": "jobs", "job": "jobs/extract", "edit": "jobs/invoices/edit", "new": "new", "executions": "executions", "execution": "executions/1",
 	"calendar": "calendar", "rehearse": "rehearse", "cluster": "cluster",
@@ -24,8 +24,7 @@ var pages = map[string]string{
 
 const drawn = `document.documentElement.dataset.ready === "yes" && !document.querySelector("main [aria-busy]")`
 
-// faint finds texts that stand out too little from what is behind them, as WCAG 2 counts: 4.5 to
-// 1, or 3 to 1 for large ones.
+// faint finds text whose contrast is below WCAG 2's minimum: 4.5 to 1, or 3 to 1 for large text.
 const faint = `(() => {
 	const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
 	const known = new Map();
@@ -59,9 +58,9 @@ const faint = `(() => {
 	return [...found];
 })()`
 
-// TestEverybodyCanUseThePages: texts can be read in both themes, each control has a name, the
-// keyboard reaches all of them in the order in which they stand, and nothing is wider than a phone.
-func TestEverybodyCanUseThePages(t *testing.T) {
+// TestAccessibility: text is readable in both themes, each control has a name, the keyboard reaches all
+// controls in order, and nothing is wider than a phone.
+func TestAccessibility(t *testing.T) {
 	longtest.Only(t)
 	m := demo(t)
 	browser := browsertest.Start(t)
@@ -91,7 +90,7 @@ func TestEverybodyCanUseThePages(t *testing.T) {
 	}
 }
 
-// namelessControls are those of which a screen reader has nothing to say but what they are.
+// namelessControls lists the controls without an accessible name.
 func namelessControls(b *browsertest.Tab) (found []string) {
 	tree, err := chromedp.Call(b.Ctx, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{})
 	if err != nil {

@@ -27,7 +27,7 @@ import (
 // programs are built once for all tests.
 var programs = sync.OnceValues(func() (live.Programs, error) { return live.Build{}.Make(context.Background()) })
 
-// member is an agent that runs.
+// member is a running agent.
 type member struct {
 	t       *testing.T
 	name    string
@@ -36,7 +36,7 @@ type member struct {
 	process *os.Process
 }
 
-// start starts an agent that is a cluster of its own.
+// start starts a cluster of one agent.
 func start(t *testing.T, flags ...string) *member {
 	t.Helper()
 	m := launch(t, "", append([]string{"--dev", "--bind-addr", free(t), "--rpc-port", portOf(free(t))}, flags...)...)
@@ -116,7 +116,7 @@ func (m *member) ready() {
 	})
 }
 
-// leaderOf is who leads a cluster.
+// leaderOf returns the leader of a cluster.
 func leaderOf(servers []*member) *member {
 	servers[0].t.Helper()
 	var leader struct{ Name string }
@@ -128,13 +128,13 @@ func leaderOf(servers []*member) *member {
 			return m
 		}
 	}
-	servers[0].t.Fatalf("%q leads, who is none of them", leader.Name)
+	servers[0].t.Fatalf("the leader %q is not among the servers", leader.Name)
 	return nil
 }
 
 func portOf(addr string) string { return strings.TrimPrefix(addr, "127.0.0.1:") }
 
-// free is an address on loopback that nobody uses.
+// free returns an unused loopback address.
 func free(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -153,7 +153,7 @@ func (m *member) until(what string, so func() bool) {
 	}
 }
 
-// ask asks the API, and wants it to do what it is asked for.
+// ask sends a request, and fails the test unless it succeeds.
 func (m *member) ask(method, path, body string) []byte {
 	m.t.Helper()
 	r, err := http.NewRequest(method, m.url+path, strings.NewReader(body))
@@ -215,7 +215,7 @@ func demo(t *testing.T) *member {
 		all.Go(func() { m.run(job, times) })
 	}
 	all.Wait()
-	for _, job := range []string{"thumbnails", "vacuum", "train-forecast"} { // these go on, or wait
+	for _, job := range []string{"thumbnails", "vacuum", "train-forecast"} { // these keep running or waiting
 		m.ask("POST", "v1/jobs/"+job+"/run", "")
 	}
 	return m

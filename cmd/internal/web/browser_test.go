@@ -23,15 +23,15 @@ func open(t *testing.T, m *member, path string) *browsertest.Tab {
 	return b
 }
 
-// TestFromAMistakeToAJobThatWorks is the way that most people go: a job is written with a
-// mistake, run, seen to fail, understood, mended, and due when it should be.
+// TestFromAMistakeToAJobThatWorks follows the usual path: a job is written with a mistake, run, seen to
+// fail, fixed, and due at the right time.
 func TestFromAMistakeToAJobThatWorks(t *testing.T) {
 	longtest.Only(t)
 	b := open(t, start(t), "new")
 	const job = "name: report\nschedule: %s\ntimezone: Europe/Berlin\nexecutor: shell\ncommand: |\n  echo begun; sleep 1; echo counted; %s\n"
 	b.Fill("Definition", fmt.Sprintf(job, "61 2 28 3 *", "exit 3"))
 	b.Says("61")
-	b.Expect("400") // which the browser tells on its console
+	b.Expect("400") // which the browser logs
 	b.Says("line 2")
 	b.Fill("Definition", fmt.Sprintf(job, "30 2 28 3 *", "exit 3"))
 	b.Says("at 02:30 on the 28th of March, Europe/Berlin")
@@ -39,11 +39,11 @@ func TestFromAMistakeToAJobThatWorks(t *testing.T) {
 	b.Press("Run it now")
 	b.Press("Run")
 	b.Wait(`location.hash.startsWith("#/jobs/report")`)
-	b.Says("2027") // the night in which the clocks are turned
+	b.Says("2027") // the night of the DST change
 	b.Wait(`document.querySelector("main").innerText.match(/03:00|does not exist|clock/)`)
 	b.Press("report 1")
 	b.Says("begun")
-	b.Says("counted") // it comes while one looks
+	b.Says("counted") // it arrives live
 	b.Says("exit code 3")
 	b.Press("report")
 	b.Press("Edit")
@@ -58,14 +58,14 @@ func TestFromAMistakeToAJobThatWorks(t *testing.T) {
 	b.Says("succeeded")
 }
 
-// TestTwoPeopleEditOneJob: nobody's words are lost, and nobody writes over what he has not seen.
+// TestTwoPeopleEditOneJob: no edit is lost or overwritten unseen.
 func TestTwoPeopleEditOneJob(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	m.ask("POST", "v1/jobs", `{"name":"shared","schedule":"@daily","executor":"shell","command":"true","owner":"anna"}`)
 	browser := browsertest.Start(t)
 	one := browsertest.Open(t, browser, m.page("jobs/shared/edit"), m.url)
-	one.Expect("412") // which the browser tells on its console
+	one.Expect("412") // which the browser logs
 	one.Wait(drawn + ` && document.querySelector("textarea")`)
 	one.Fill("Definition", "name: shared\nschedule: \"@hourly\"\nexecutor: shell\ncommand: \"true\"\nowner: anna\n")
 	m.ask("POST", "v1/jobs", `{"name":"shared","schedule":"@daily","executor":"shell","command":"true","owner":"ben"}`)
@@ -79,8 +79,8 @@ func TestTwoPeopleEditOneJob(t *testing.T) {
 	}
 }
 
-// TestWhoMayReadChangesNothing: he sees all, and why he cannot.
-func TestWhoMayReadChangesNothing(t *testing.T) {
+// TestReadersCannotChangeAnything: they see everything, and why the buttons are disabled.
+func TestReadersCannotChangeAnything(t *testing.T) {
 	longtest.Only(t)
 	p, err := programs()
 	if err != nil {
@@ -131,7 +131,7 @@ func TestWhoMayReadChangesNothing(t *testing.T) {
 	b.Says("All is well.")
 }
 
-// TestMarkupStaysText: whatever a job is called, writes or fails with, it is no part of the page.
+// TestMarkupStaysText: a job's name, output and errors cannot inject markup.
 func TestMarkupStaysText(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
@@ -153,19 +153,19 @@ func TestMarkupStaysText(t *testing.T) {
 	}
 }
 
-// TestTheLeaderDiesWhileOneLooks: the page says that nothing is fired, then who leads now, and goes on.
-func TestTheLeaderDiesWhileOneLooks(t *testing.T) {
+// TestThePageSurvivesAFailover: it says that no job starts, then names the new leader, and keeps working.
+func TestThePageSurvivesAFailover(t *testing.T) {
 	longtest.Only(t)
 	servers := startServers(t, 3)
 	leader := leaderOf(servers)
-	var looked *member
+	var shown *member
 	for _, m := range servers {
 		if m.name != leader.name {
-			looked = m
+			shown = m
 		}
 	}
-	looked.ask("POST", "v1/jobs", `{"name":"beat","schedule":"@every 1s","executor":"shell","command":"true"}`)
-	b := open(t, looked, "")
+	shown.ask("POST", "v1/jobs", `{"name":"beat","schedule":"@every 1s","executor":"shell","command":"true"}`)
+	b := open(t, shown, "")
 	b.Says(leader.name + " has led since")
 	if err := leader.process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestTheLeaderDiesWhileOneLooks(t *testing.T) {
 	browsertest.JS[bool](b, `(location.hash = "#/jobs/beat", true)`)
 	b.Wait(`document.querySelector(".dues") && /due (in|now)/i.test(document.querySelector(".state").innerText)`)
 	for _, m := range servers {
-		if m != looked && m != leader {
+		if m != shown && m != leader {
 			if err := m.process.Signal(syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
@@ -190,7 +190,7 @@ func TestTheLeaderDiesWhileOneLooks(t *testing.T) {
 	b.Wait(`[...document.querySelectorAll(".dues time")].every((due) => due.textContent === "on hold") && !/due (in|now)/i.test(document.querySelector(".state").innerText)`)
 }
 
-// TestAThousandEventsASecondLeaveThePageCalm: it is told of them once a second.
+// TestAThousandEventsASecondLeaveThePageCalm: it gets one digest a second.
 func TestAThousandEventsASecondLeaveThePageCalm(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
@@ -218,7 +218,7 @@ func TestAThousandEventsASecondLeaveThePageCalm(t *testing.T) {
 	}
 }
 
-// TestWhyNothingRan: no execution of a job that did not run leads anywhere, and its page tells all the same.
+// TestWhyNothingRan: a job's page explains a due time that has no execution.
 func TestWhyNothingRan(t *testing.T) {
 	longtest.Only(t)
 	b := open(t, start(t), "new")

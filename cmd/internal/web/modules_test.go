@@ -12,30 +12,30 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 )
 
-// modules are parts of the pages that need no agent: what a script says, and what it must say.
+// modules tests the parts that need no agent: a script, and its expected result.
 var modules = map[string]struct{ script, want string }{
-	"rows stay where they are while they are renewed": {`
-		const { listing } = await import("/ui/jobs/listing.js");
+	"a refresh keeps rows in place": {`
+		const { listing } = await import("/ui/jobs/list.js");
 		let all = ["a", "b", "d"].map((name) => ({ name, n: 1 }));
 		const one = async (name) => all.find((row) => row.name === name) ?? null;
 		const list = listing(async (start, end) => ({ rows: all.slice(start, end), total: all.length }), one);
 		const says = () => list.rows.map((row) => row.name + row.n + (row.gone ? "gone" : "")).join(" ") + ", changes " + list.changes;
 		const signal = new AbortController().signal;
-		await list.begin(signal);
+		await list.load(signal);
 		all = ["a", "c", "d"].map((name) => ({ name, n: 2 }));
-		await list.renew(0, 3, signal);
+		await list.refresh(0, 3, signal);
 		const renewed = says();
-		await list.begin(signal, true);
+		await list.load(signal, true);
 		return renewed + "; " + says();`,
 		"a2 b1gone d2, changes 2; a2 c2 d2, changes 0"},
-	"boxes write what people are told of a job, and nothing else": {`
-		const { newsIn, withNews } = await import("/ui/edit/news.js");
-		const said = (text) => newsIn(text)?.join("+") ?? "unreadable";
-		const made = withNews("name: a\nschedule: '@daily'\n", ["slow"]);
+	"the checkboxes edit notify.when and nothing else": {`
+		const { triggersIn, withTriggers } = await import("/ui/notifications.js");
+		const said = (text) => triggersIn(text)?.join("+") ?? "unreadable";
+		const made = withTriggers("name: a\nschedule: '@daily'\n", ["slow"]);
 		const owned = "notify:\n    # the night shift\n    on: failure\n    after:\n        url: http://h/when\nname: a";
-		return [made, said(made), withNews(made, []), withNews(owned, ["failure", "missed"]), withNews(owned, []) === owned,
-			said("notify:\n  when:\n  - failure # or\n  - missed\n  slow_after: 1h"), withNews("notify:\n  when:\n  - failure\n  slow_after: 1h", ["slow"]),
-			said("notify: {when: [slow]}"), withNews("notify: {when: [slow]}", []), said("name: a")].join("|");`,
+		return [made, said(made), withTriggers(made, []), withTriggers(owned, ["failure", "missed"]), withTriggers(owned, []) === owned,
+			said("notify:\n  when:\n  - failure # or\n  - missed\n  slow_after: 1h"), withTriggers("notify:\n  when:\n  - failure\n  slow_after: 1h", ["slow"]),
+			said("notify: {when: [slow]}"), withTriggers("notify: {when: [slow]}", []), said("name: a")].join("|");`,
 		"name: a\nschedule: '@daily'\nnotify:\n  when: [slow]\n|slow|name: a\nschedule: '@daily'\n|" +
 			"notify:\n    when: [failure, missed]\n    # the night shift\n    after:\n        url: http://h/when\nname: a|true|" +
 			"failure+missed|notify:\n  when: [slow]\n  slow_after: 1h|unreadable|notify: {when: [slow]}|"},
@@ -46,53 +46,53 @@ var modules = map[string]struct{ script, want string }{
 		return ["See http://w/a_(b), (or https://w/c).", "[the runbook](https://w/r?a=1#b)!", "[x](javascript:alert(1)) data:text/html,x"].map(says).join("|");`,
 		"See <http://w/a_(b) http://w/a_(b)>, (or <https://w/c https://w/c>).|<the runbook https://w/r?a=1#b>!|[x](javascript:alert(1)) data:text/html,x"},
 	"whether failures are getting worse": {`
-		const { direction } = await import("/ui/now/trend.js");
+		const { direction } = await import("/ui/now/failures.js");
 		return [[0, 9], [1, 0], [14, 3], [3, 2], [90, 100], [110, 100], [3, 14]].map(([now, before]) => direction(now, before)[0]).join("|");`,
 		"No recent failures|Getting worse|Getting worse|About the same|About the same|About the same|Getting better"},
-	"another order is no other rows": {`
-		const { listing } = await import("/ui/jobs/listing.js");
+	"a new order does not count as new rows": {`
+		const { listing } = await import("/ui/jobs/list.js");
 		let all = ["a", "b", "c"].map((name) => ({ name }));
 		const list = listing(async (start, end) => ({ rows: all.slice(start, end), total: all.length }), async () => null);
 		const signal = new AbortController().signal;
-		await list.begin(signal);
+		await list.load(signal);
 		all = [all[1], all[2], all[0]];
-		await list.renew(0, 3, signal);
+		await list.refresh(0, 3, signal);
 		return list.rows.map((row) => row.name).join("") + " " + list.changes;`,
 		"abc -1"},
 	"the next page has no row twice, and none that came before it": {`
-		const { listing } = await import("/ui/jobs/listing.js");
+		const { listing } = await import("/ui/jobs/list.js");
 		let all = Array.from({ length: 250 }, (_, i) => ({ name: String(1000 + 2 * i) }));
 		const list = listing(async (start, end) => ({ rows: all.slice(start, end), total: all.length }), async () => null);
 		const signal = new AbortController().signal;
-		await list.begin(signal);
+		await list.load(signal);
 		all = [{ name: "1001" }, ...all].sort((a, b) => a.name - b.name);
 		await list.more(signal);
 		await list.more(signal);
 		return list.rows.length + " " + new Set(list.rows.map((row) => row.name)).size + " " + list.rows.at(-1).name;`,
 		"250 250 1498"},
 	"a range is chosen, and all but one": {`
-		const { choice } = await import("/ui/jobs/choice.js");
-		const chosen = choice(() => ["a", "b", "c", "d"], () => {});
-		chosen.turn("b", true, false);
-		chosen.turn("d", true, true);
+		const { selection } = await import("/ui/jobs/selection.js");
+		const chosen = selection(() => ["a", "b", "c", "d"], () => {});
+		chosen.set("b", true, false);
+		chosen.set("d", true, true);
 		const range = chosen.names.join("");
 		chosen.everything();
 		const all = chosen.all && chosen.has("not yet read");
-		chosen.turn("c", false, false);
+		chosen.set("c", false, false);
 		return [range, all, chosen.all, chosen.names.join("")].join(" ");`,
 		"bcd true false abd"},
 	"an execution names the members that attempted it": {`
-		const { where } = await import("/ui/executions/course.js");
+		const { where } = await import("/ui/executions/attempts.js");
 		const says = (...names) => where({ attempts: names.map((node_name) => ({ node_name })) });
 		return [says(), says("m1", "m1"), says("m1", "m3", "m1"), says("m1", "m2", "m3")].join("; ");`,
 		"; m1; m1, m3; 3 members"},
 	"an attempt is found by its number": {`
-		const { attemptOf } = await import("/ui/executions/course.js");
+		const { attemptOf } = await import("/ui/executions/attempts.js");
 		const x = { attempts: Array.from({ length: 10 }, (_, i) => ({ n: i + 4 })) };
 		return [attemptOf(x, 0), attemptOf(x, 4), attemptOf(x, 11), attemptOf(x, 3), attemptOf({}, 1)].map((found) => found?.n).join(" ");`,
 		"13 4 11 13 "},
 	"whether a server may fail": {`
-		const { quorum, verdict } = await import("/ui/cluster/quorum.js");
+		const { quorum, verdict } = await import("/ui/cluster/members.js");
 		const says = (servers, alive) => {
 			const names = Array.from({ length: servers }, (_, i) => "s" + i);
 			return verdict(quorum(names.map((node) => ({ node, voter: true })), names.map((Name, i) => ({ Name, statusText: i < alive ? "alive" : "failed" })))).text;
@@ -108,7 +108,7 @@ var modules = map[string]struct{ script, want string }{
 4 of 5 servers answer: one more may fail.
 3 servers: there is no leader.`},
 	"what is crowded, beside what is always so": {`
-		const { sentence } = await import("/ui/calendar/map.js");
+		const { sentence } = await import("/ui/calendar/heatmap.js");
 		const says = (...counts) => sentence({
 			buckets: counts.map((count, i) => ({ at: new Date(Date.UTC(2026, 11, 22, i)).toISOString(), count, jobs: [] })).filter(({ count }) => count),
 			total: counts.reduce((a, b) => a + b), cut: false,
@@ -119,15 +119,15 @@ var modules = map[string]struct{ script, want string }{
 1 543 job starts, spread evenly over the hours.
 1 200 job starts. The busiest hour is Tue 22 Dec, 02:00, with 900 starts.
 40 job starts. The busiest hour is Tue 22 Dec, 02:00, with 40 starts.`},
-	"days when the clock is turned": {`
-		const { hourOf, midnight } = await import("/ui/days.js");
+	"days with a DST change": {`
+		const { hourOf, midnight } = await import("/ui/time.js");
 		const zone = "Europe/Berlin";
 		const hours = (from, to) => (midnight(to, zone) - midnight(from, zone)) / 3600e3;
 		const [from, to] = hourOf("2026-10-25", 2, zone);
 		return [hours("2026-10-25", "2026-10-26"), hours("2026-03-29", "2026-03-30"), midnight("2026-10-26", zone).toISOString(), (to - from) / 3600e3, hourOf("2026-03-29", 2, zone)].join(" ");`,
 		"25 23 2026-10-25T23:00:00.000Z 2 "},
 	"a chain is drawn in layers, without crossings, whatever the order of its jobs": {`
-		const { layout } = await import("/ui/layers.js");
+		const { layout } = await import("/ui/chain/layout.js");
 		const sizes = { along: 100, across: 40, between: 60, beside: 10 };
 		const edges = ["a c", "b d", "c e", "d e", "a e", "x y"].map((text) => ({ from: text[0], to: text[2] }));
 		const draw = (names, lines) => {
@@ -140,7 +140,7 @@ var modules = map[string]struct{ script, want string }{
 		return says + " " + same + " " + layout(["a", "b"], [{ from: "a", to: "b" }, { from: "b", to: "a" }], sizes).jobs.size;`,
 		"a0 b0 c1 d1 e2 x0 y1 true true 2"},
 	"jobs of a layer do not lie on each other": {`
-		const { layout } = await import("/ui/layers.js");
+		const { layout } = await import("/ui/chain/layout.js");
 		const names = Array.from({ length: 100 }, (_, i) => "j" + String(i).padStart(2, "0"));
 		const edges = names.flatMap((to, i) => [i >> 1, i >> 2, (i * 7) % (i || 1)].filter((from) => from < i).map((from) => ({ from: names[from], to })));
 		const at = [...layout(names, edges, { along: 100, across: 40, between: 60, beside: 10 }).jobs.values()];
@@ -171,7 +171,7 @@ var modules = map[string]struct{ script, want string }{
 	"an output looks as a terminal shows it": {`
 		const { after, classes, plain, read } = await import("/ui/output/ansi.js");
 		const esc = String.fromCharCode(27), bell = String.fromCharCode(7);
-		const says = (line) => read(line, 0).map(({ text, look }) => "<" + (classes(look) || "plain") + ">" + text).join("");
+		const says = (line) => read(line, 0).map(({ text, style }) => "<" + (classes(style) || "plain") + ">" + text).join("");
 		return [
 			says(esc + "[1;31merror:" + esc + "[0m no space"),
 			says(esc + "[38;5;208morange " + esc + "[38;2;90;200;250msky " + esc + "[41;37m FAIL "),
@@ -187,7 +187,7 @@ ac
 link never ends
 c6 `},
 	"lines are put together, however they were written": {`
-		const { joiner } = await import("/ui/output/lines.js");
+		const { joiner } = await import("/ui/output/read.js");
 		const lines = [], join = joiner();
 		for (const text of ["one\ntw", "o\n", "\nfour"]) join(lines, { text, stream: "stdout" });
 		join(lines, { text: " and an error\n", stream: "stderr" });

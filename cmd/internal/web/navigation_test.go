@@ -11,8 +11,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-// TestBackLeadsToWhereOneWas in a long list, though its rows come after the page.
-func TestBackLeadsToWhereOneWas(t *testing.T) {
+// TestBackRestoresTheScrollPosition in a long list, though its rows load after the page.
+func TestBackRestoresTheScrollPosition(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)
 	var jobs []string
@@ -31,7 +31,7 @@ func TestBackLeadsToWhereOneWas(t *testing.T) {
 	browsertest.JS[bool](b, `(history.back(), true)`)
 	b.Wait(inSight)
 
-	// Whoever types fast and presses Enter gets what he typed, not what was found before.
+	// Enter opens the match for the text as typed, not an earlier result.
 	browsertest.JS[bool](b, `(document.querySelector(".finder").click(), true)`)
 	b.Wait(`document.querySelector(".find li")`)
 	browsertest.JS[bool](b, `(() => {

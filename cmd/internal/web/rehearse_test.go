@@ -28,7 +28,7 @@ func TestTryAChangeBeforeItIsSaved(t *testing.T) {
 	b.Press("ship")
 	b.Press("Edit")
 	b.Wait(`document.querySelector("textarea")`)
-	b.Expect("400") // which the browser tells on its console
+	b.Expect("400") // which the browser logs
 	b.Fill("Definition", "name: ship\nschedule: \"61 * * * *\"\nexecutor: shell\ncommand: \"true\"\n")
 	b.Press("Rehearse it")
 	b.Says("line 2")
@@ -41,14 +41,14 @@ func TestTryAChangeBeforeItIsSaved(t *testing.T) {
 	b.Look(390, 800, false)
 	b.Check("the comparison fits a phone", `(({ scrollWidth, clientWidth }) => scrollWidth <= clientWidth)(document.querySelector(".beside .body")) && document.documentElement.scrollWidth <= 390`)
 	b.Look(1200, 800, false)
-	browsertest.JS[bool](b, `(document.querySelector(".told a").click(), true)`)
+	browsertest.JS[bool](b, `(document.querySelector(".stacked a").click(), true)`)
 	b.Says("Due next")
 	browsertest.JS[bool](b, `(history.back(), true)`)
 	b.Says("288 missed of 288") // without another rehearsal
 	b.Check("nothing is asked again", `document.querySelector(".under-way").hidden`)
 }
 
-// TestWhatThePageOffersCanBeRehearsed has each of the things happen that may be chosen.
+// TestWhatThePageOffersCanBeRehearsed rehearses each kind of failure that the form offers.
 func TestWhatThePageOffersCanBeRehearsed(t *testing.T) {
 	longtest.Only(t)
 	m := start(t)

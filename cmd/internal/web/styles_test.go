@@ -17,8 +17,8 @@ var (
 	firstOfCSS    = regexp.MustCompile(`^[a-z]*\.([a-zA-Z][\w-]*)`)
 )
 
-// TestNoPageStylesTheClassesOfAnother holds, for all files apply to all pages: a selector of a page begins
-// with a class that is in no other file.
+// TestNoPageStylesTheClassesOfAnother: all style sheets apply to all pages, so a page's selectors must start
+// with a class that no other file uses.
 func TestNoPageStylesTheClassesOfAnother(t *testing.T) {
 	names, err := fs.Glob(os.DirFS("static"), "pages/*.css")
 	if err != nil || len(names) == 0 {

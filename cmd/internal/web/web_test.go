@@ -43,7 +43,7 @@ func TestEachFileHasATypeAndComesWhole(t *testing.T) {
 	}
 }
 
-func TestWhoHasAFileIsToldSo(t *testing.T) {
+func TestCachedFilesAreNotModified(t *testing.T) {
 	f := newFile("a.js", bytes.Repeat([]byte("let a = 1\n"), 100))
 	plain, packed := get(t, f, false), get(t, f, true)
 	if packed.Header.Get("Content-Encoding") != "gzip" || plain.Header.Get("Content-Encoding") != "" {
@@ -56,15 +56,15 @@ func TestWhoHasAFileIsToldSo(t *testing.T) {
 	}
 	for takes, tag := range map[bool]string{false: plain.Header.Get("ETag"), true: packed.Header.Get("ETag")} {
 		if again := get(t, f, takes, "If-None-Match", tag); again.StatusCode != http.StatusNotModified {
-			t.Errorf("with gzip %t, who has %s: %s", takes, tag, again.Status)
+			t.Errorf("with gzip %t and ETag %s: %s", takes, tag, again.Status)
 		}
 		if changed := get(t, newFile("a.js", []byte("let b")), takes, "If-None-Match", tag); changed.StatusCode != http.StatusOK {
-			t.Errorf("for who has a former file: %s", changed.Status)
+			t.Errorf("with an outdated ETag: %s", changed.Status)
 		}
 	}
 	part := get(t, f, false, "Range", "bytes=4-8")
 	if text, _ := io.ReadAll(part.Body); part.StatusCode != http.StatusPartialContent || string(text) != "a = 1" {
-		t.Errorf("a part of it: %s, %q", part.Status, text)
+		t.Errorf("a range: %s, %q", part.Status, text)
 	}
 }
 

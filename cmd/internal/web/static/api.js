@@ -1,15 +1,14 @@
-// The API, as the pages call it. Addresses are relative to this file, so that it is found
-// behind any prefix that a proxy puts before it.
+// The API client. URLs are relative to this file, so the pages work behind any prefix that a proxy adds.
 
 const root = new URL("..", import.meta.url);
 
-/** Problem is an answer that is an error, or that there was none. */
+/** Problem is an error response, or a request that got none. */
 export class Problem extends Error {
   /**
    * @param {string} text
-   * @param {string} code that of the API, or "unreachable"
-   * @param {number} status 0: there was no answer
-   * @param {any} [more] the rest of the problem
+   * @param {string} code the API's error code, or "unreachable"
+   * @param {number} status 0: no response
+   * @param {any} [more] the other fields of the problem
    */
   constructor(text, code, status, more) {
     super(text);
@@ -19,38 +18,38 @@ export class Problem extends Error {
   }
 }
 
-/** latest is the index of the log of the newest answer: no later one is to fall behind it. */
+/** latest is the log index of the newest response. Later responses must not be older. */
 let latest = 0;
 
-/** denied.call is called when a request lacks a token that is valid. */
+/** denied.call is called when a request has no valid token. */
 export const denied = { call: () => {} };
 
 /**
  * @typedef {object} Answer
- * @property {any} data of JSON the value, else the text; null: there is none
+ * @property {any} data the parsed JSON, or else the text; null for an empty body
  * @property {Headers} headers
  * @property {number} status
  */
 
 /**
- * ask sends a request.
+ * request sends a request.
  * @param {string} method
- * @param {string} path below the API's root, without a slash at its start
+ * @param {string} path relative to the API's root, without a leading slash
  * @param {{query?: Record<string, unknown> | URLSearchParams, body?: unknown, headers?: Record<string, string>, signal?: AbortSignal}} [o]
- *   of query what is null, false or "" is left out; a body that is no text is sent as JSON
+ *   query values that are null, false or "" are omitted; a body that is not a string is sent as JSON
  * @returns {Promise<Answer>}
  */
-export async function ask(method, path, o = {}) {
+export async function request(method, path, o = {}) {
   return read(await send(method, path, o), path);
 }
 
 /**
- * events sends a request whose answer comes piece by piece.
+ * events sends a request that is answered with server-sent events.
  * @param {string} path
- * @param {Parameters<typeof ask>[2]} o
- * @param {(kind: string, data: any) => void} heard
+ * @param {Parameters<typeof request>[2]} o
+ * @param {(kind: string, data: any) => void} onEvent
  */
-export async function events(path, o, heard) {
+export async function events(path, o, onEvent) {
   const response = await send("POST", path, o);
   if (!response.ok || !response.body) return void (await read(response, path));
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -62,7 +61,7 @@ export async function events(path, o, heard) {
     for (const one of all) {
       const [, kind, data] = /^event: (.*)\n(?:id: .*\n)?data: (.*)$/m.exec(one) ?? [];
       if (kind === "error") throw problem(JSON.parse(data), 500);
-      if (kind) heard(kind, JSON.parse(data));
+      if (kind) onEvent(kind, JSON.parse(data));
     }
   }
 }
@@ -70,7 +69,7 @@ export async function events(path, o, heard) {
 /**
  * @param {string} method
  * @param {string} path
- * @param {NonNullable<Parameters<typeof ask>[2]>} o
+ * @param {NonNullable<Parameters<typeof request>[2]>} o
  */
 async function send(method, path, o = {}) {
   const headers = new Headers({ Accept: "application/json, application/problem+json, text/plain, text/yaml", ...o.headers });
@@ -106,7 +105,7 @@ async function read(response, path) {
 }
 
 /**
- * @param {any} data what the API said
+ * @param {any} data the response body
  * @param {number} status
  */
 function problem(data, status) {
@@ -115,25 +114,25 @@ function problem(data, status) {
 }
 
 /**
- * get reads.
+ * get sends a GET request and returns the body.
  * @param {string} path
  * @param {Record<string, unknown> | URLSearchParams | null} [query]
  * @param {AbortSignal} [signal]
  * @returns {Promise<any>}
  */
-export const get = async (path, query, signal) => (await ask("GET", path, { query: query ?? {}, signal })).data;
+export const get = async (path, query, signal) => (await request("GET", path, { query: query ?? {}, signal })).data;
 
 /**
- * post writes.
+ * post sends a POST request and returns the body.
  * @param {string} path
  * @param {unknown} [body]
  * @param {Record<string, unknown>} [query]
  * @returns {Promise<any>}
  */
-export const post = async (path, body, query) => (await ask("POST", path, { body, query })).data;
+export const post = async (path, body, query) => (await request("POST", path, { body, query })).data;
 
 /**
- * address is that of a path of the API, for links and streams.
+ * address returns the URL of an API path, for links and streams.
  * @param {string} path
  * @param {Record<string, unknown> | URLSearchParams} [query]
  * @returns {string}
@@ -148,7 +147,7 @@ export function address(path, query) {
 }
 
 /**
- * jobPath is the path of a job, and of what lies below it.
+ * jobPath returns the API path of a job, or of a resource below it.
  * @param {string} job
  * @param {string} [below]
  */

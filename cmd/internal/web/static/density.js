@@ -1,4 +1,4 @@
-// How much is due when: a bar for each span of time, as high as there are starts in it.
+// A histogram of due times.
 
 import { s } from "./dom.js";
 import { clock, plural, when, zone } from "./time.js";
@@ -6,14 +6,14 @@ import { clock, plural, when, zone } from "./time.js";
 /** @typedef {{at: string, count: number, jobs?: string[]}} Bucket */
 
 /**
- * density draws the buckets between two instants. Those without a start may be missing.
+ * density draws the buckets between two instants. Empty buckets may be missing.
  * @param {object} o
  * @param {readonly Bucket[]} o.buckets
  * @param {Date} o.from
  * @param {Date} o.to
  * @param {number} o.step of a bucket, in seconds
  * @param {number} [o.height]
- * @param {number} [o.most] the count that is as high as the picture; absent: the highest that there is
+ * @param {number} [o.most] the count at full height; absent: the highest count
  */
 export function density({ buckets, from, to, step, height = 64, most }) {
   const width = 600;
@@ -52,9 +52,9 @@ export function ticks(from, to) {
 }
 
 /**
- * scale is the line of times below a density.
+ * scale returns the labels of the time axis.
  * @param {Date} from
  * @param {Date} to
  */
 export const scale = (from, to) => ticks(from, to).map((at) => ({ at, left: (100 * (at.getTime() - from.getTime())) / (to.getTime() - from.getTime()), text: clock(at, zone.of(), false) }))
-  .filter(({ left }) => left > 2 && left < 98); // others would stand beyond its ends
+  .filter(({ left }) => left > 2 && left < 98); // others would overflow

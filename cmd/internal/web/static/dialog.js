@@ -1,13 +1,14 @@
-// Questions, and short messages.
+// Dialogs, toasts and undo. An action that cannot be undone, such as starting a command, asks first instead.
 
 import { h, show } from "./dom.js";
+import { action } from "./parts.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
 const messages = h("div", { class: "messages", role: "status", "aria-live": "polite" });
 
-/** longEnough is how long a message stays, in milliseconds; a bad one twice as long. */
-const longEnough = 6000;
+/** toastTime is how long a toast stays, in milliseconds; an error stays twice as long. */
+const toastTime = 6000;
 
 /** mostMessages is how many are shown at once; more would cover a phone. */
 const mostMessages = 3;
@@ -16,14 +17,14 @@ const mostMessages = 3;
 const shown = new Map();
 
 /**
- * tell shows a message for some seconds, and for as long as the pointer or the focus is on it.
+ * toast shows a message for a few seconds, and for as long as it has the pointer or the focus.
  * @param {Child} text
  * @param {"good" | "bad"} [kind]
- * @param {{key?: string, stays?: boolean, button?: Child}} [o] key: it replaces the message with this key; absent:
- *   one with the same text. stays: until it is closed or replaced
+ * @param {{key?: string, stays?: boolean, button?: Child}} [o] key: replaces the toast with this key, by default
+ *   one with the same text. stays: keeps it until it is closed or replaced
  * @returns {{close: () => void, say: (text: Child) => void, closed: AbortSignal}} say changes its text
  */
-export function tell(text, kind = "good", o = {}) {
+export function toast(text, kind = "good", o = {}) {
   if (!messages.isConnected) document.body.append(messages);
   const said = h("span", null, text);
   const key = o.key ?? said.textContent ?? "";
@@ -44,7 +45,7 @@ export function tell(text, kind = "good", o = {}) {
   }
   shown.set(key, { stays: o.stays ?? false, close });
   messages.prepend(node); // those below keep their place under the thumb
-  const expire = () => setTimeout(() => (node.matches(":focus-within") || (node.matches(":hover") && matchMedia("(hover: hover)").matches) ? expire() : close()), kind === "bad" ? 2 * longEnough : longEnough);
+  const expire = () => setTimeout(() => (node.matches(":focus-within") || (node.matches(":hover") && matchMedia("(hover: hover)").matches) ? expire() : close()), kind === "bad" ? 2 * toastTime : toastTime);
   if (!o.stays) expire();
   return { close, say: (now) => show(said, now), closed: closed.signal };
 }
@@ -56,13 +57,13 @@ export function dismiss() {
 }
 
 /**
- * question opens a dialog over the page.
+ * openDialog opens a dialog over the page.
  * @param {string} title
  * @param {(close: (answer?: unknown) => void) => Child} content
  * @param {string} [kind] a class
- * @returns {Promise<unknown>} what close was given; undefined when it was left
+ * @returns {Promise<unknown>} the argument of close; undefined if the dialog was dismissed
  */
-export function question(title, content, kind = "") {
+export function openDialog(title, content, kind = "") {
   return new Promise((answer) => {
     const dialog = h("dialog", { class: kind, "aria-label": title });
     /** @type {unknown} */
@@ -78,22 +79,39 @@ export function question(title, content, kind = "") {
       dialog.remove();
       answer(given);
     });
-    dialog.addEventListener("click", (event) => event.target === dialog && dialog.close()); // beside it
+    dialog.addEventListener("click", (event) => event.target === dialog && dialog.close()); // on the backdrop
     document.body.append(dialog);
     dialog.showModal();
   });
 }
 
 /**
- * confirm asks before something that cannot be undone, or is large.
+ * confirm asks before an action that is large or cannot be undone.
  * @param {string} title
  * @param {Child} text
- * @param {string} does what the button says
- * @param {{danger?: boolean, stay?: string}} [o] stay is what the other button says
+ * @param {string} does the label of the confirming button
+ * @param {{danger?: boolean, stay?: string}} [o] stay is the label of the other button
  * @returns {Promise<boolean>}
  */
-export const confirm = async (title, text, does, o = {}) => Boolean(await question(title, (close) => [
+export const confirm = async (title, text, does, o = {}) => Boolean(await openDialog(title, (close) => [
   h("h2", null, title), h("div", { class: "text" }, text),
   h("footer", null, h("button", { type: "button", onclick: () => close(false) }, o.stay ?? "Cancel"),
     h("button", { type: "button", class: o.danger ? "danger" : "primary", autofocus: true, onclick: () => close(true) }, does)),
 ]));
+
+/**
+ * undoable reports a change and offers to undo it. The offer stays, also on other pages, until it is
+ * closed or the next change replaces it.
+ * @param {Child} text what was done, as a sentence
+ * @param {() => Promise<Child>} undo takes it back and returns a sentence that says so; if it throws, the
+ *   error is shown and the offer stays
+ * @param {import("./state.js").Scope} [scope] the scope that undo needs
+ */
+export function undoable(text, undo, scope = "write") {
+  const act = async () => {
+    const said = await undo();
+    offer.close();
+    toast(said);
+  };
+  const offer = toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", scope, class: "small", act }) });
+}

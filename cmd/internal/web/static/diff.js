@@ -1,9 +1,11 @@
-// What differs between two texts, line by line, and between two jobs, field by field.
+// Compares texts line by line and jobs field by field, and renders the differences.
+
+import { h } from "./dom.js";
 
 /** @typedef {{kind: "same" | "old" | "new", text: string}} Line */
 /** @typedef {{field: string, before: unknown, after: unknown}} Change */
 
-/** compared is how many pairs of lines are looked at: above it a difference is all old, then all new. */
+/** compared is the most pairs of lines to compare. Above it, a diff shows all old lines, then all new ones. */
 const compared = 4_000_000;
 
 /**
@@ -31,7 +33,7 @@ function split(text) {
 }
 
 /**
- * middle keeps as many lines as the two have in common, in their order.
+ * middle diffs by the longest common subsequence.
  * @param {string[]} a
  * @param {string[]} b
  * @returns {Line[]}
@@ -63,18 +65,18 @@ function middle(a, b) {
   return all;
 }
 
-/** told are fields that the API adds to a definition. */
-const told = new Set(["id", "success_count", "error_count", "skip_count", "last_success", "last_error", "last_skip", "dependent_jobs", "status", "next", "schedule_text", "version", "created_at", "updated_at", "recent", "running", "waiting"]);
+/** computed are the fields that the API adds to a definition. */
+const computed = new Set(["id", "success_count", "error_count", "skip_count", "last_success", "last_error", "last_skip", "dependent_jobs", "status", "next", "schedule_text", "version", "created_at", "updated_at", "recent", "running", "waiting"]);
 
 /**
- * fields compares two jobs, or parts of them. What lies in a field is named with dots.
+ * fields compares two jobs, or parts of them. Nested fields have dotted names.
  * @param {Record<string, unknown>} before
  * @param {Record<string, unknown>} after
  * @param {string} [above]
  * @returns {Change[]}
  */
 export function fields(before, after, above = "") {
-  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].filter((name) => above || !told.has(name));
+  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].filter((name) => above || !computed.has(name));
   return names.flatMap((name) => {
     const [a, b] = [before[name], after[name]];
     const field = above + name;
@@ -85,7 +87,7 @@ export function fields(before, after, above = "") {
 }
 
 /**
- * blank says whether a field says nothing.
+ * blank reports whether a value is unset or empty.
  * @param {unknown} value
  */
 export const blank = (value) => value === undefined || value === null || value === "" || (typeof value === "object" && Object.keys(value).length === 0);
@@ -95,3 +97,43 @@ export const blank = (value) => value === undefined || value === null || value =
  * @returns {value is Record<string, unknown>}
  */
 const isMap = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
+
+/** around is the number of context lines before and after a difference. */
+const around = 3;
+
+/**
+ * changes shows what differs between jobs, field by field.
+ * @param {readonly Change[]} all
+ */
+export const changes = (all) => h("dl", { class: "changes" }, all
+  .flatMap(({ field, before, after }) => fields({ [field]: before }, { [field]: after }, " ").map((change) => ({ ...change, field: change.field.trim() })))
+  .map(({ field, before, after }) => h("div", { "data-key": field }, h("dt", null, h("code", null, field)), h("dd", null, change(before, after)))));
+
+/**
+ * @param {unknown} before
+ * @param {unknown} after
+ */
+function change(before, after) {
+  const [a, b] = [text(before), text(after)];
+  if (a.includes("\n") || b.includes("\n")) return difference(a, b);
+  return [blank(before) ? h("span", { class: "soft" }, "not set") : h("del", null, a), h("span", { class: "soft", "aria-label": "is now" }, " → "),
+    blank(after) ? h("span", { class: "soft" }, "not set") : h("ins", null, b)];
+}
+
+/** @param {unknown} value */
+const text = (value) => (blank(value) ? "" : typeof value === "string" ? value : JSON.stringify(value));
+
+/**
+ * difference renders a unified diff of two texts.
+ * @param {string} before
+ * @param {string} after
+ */
+export function difference(before, after) {
+  const all = lines(before, after);
+  const near = all.map((_, i) => all.slice(Math.max(0, i - around), i + around + 1).some((line) => line.kind !== "same"));
+  return h("pre", { class: "difference", tabindex: 0, "aria-label": "Difference" }, all.map((line, i) => {
+    if (!near[i]) return (i === 0 || near[i - 1]) && h("div", { class: "soft" }, "…");
+    if (line.kind === "same") return h("div", null, "  ", line.text);
+    return line.kind === "old" ? h("del", null, "− ", line.text) : h("ins", null, "+ ", line.text);
+  }));
+}

@@ -1,21 +1,21 @@
-// Nodes made from data. Text is always text: there is no way here to write markup, so that what
-// jobs are called, say and fail with cannot become a part of the page.
+// Builds DOM nodes from data. There is no way to write markup here, so the names, output and errors of jobs
+// cannot inject any.
 
-/** @typedef {Node | string | number | null | undefined | false | readonly any[]} Child a list holds more of them */
+/** @typedef {Node | string | number | null | undefined | false | readonly any[]} Child lists are flattened */
 /** @typedef {Record<string, any>} Props attributes; on… are listeners, null and false leave one out */
 
-/** listeners are the names of properties that [become] hands over from node to node. */
+/** listeners are the properties that [morph] copies from node to node. */
 const listeners = ["onclick", "oninput", "onchange", "onsubmit", "onkeydown", "onpaste", "onfocus", "onblur", "ontoggle", "onpointerenter", "onpointerleave", "onscroll", "ondblclick"];
 
-/** told are the attributes that people read. */
-const told = ["title", "aria-label", "placeholder"];
+/** readable are the attributes that people read. */
+const readable = ["title", "aria-label", "placeholder"];
 
 /**
- * seen shows control characters and marks that change the direction of text, as \u202e: with
- * them, a text looks like another one. The command line does the same.
+ * escaped shows control characters and bidirectional marks as escapes such as \u202e, since they can
+ * disguise a text. The command line does the same.
  * @param {unknown} text
  */
-export const seen = (text) => String(text).replace(/[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+export const escaped = (text) => String(text).replace(/[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
  * h makes an element.
@@ -30,7 +30,7 @@ export function h(tag, props, ...children) {
 }
 
 /**
- * s makes an element of a picture.
+ * s makes an SVG element.
  * @template {keyof SVGElementTagNameMap} K
  * @param {K} tag
  * @param {Props | null} [props]
@@ -59,7 +59,7 @@ function fill(node, props, children) {
     } else if (name === "style") {
       for (const [key, to] of Object.entries(value)) /** @type {any} */ (node).style.setProperty(key, String(to)); // the attribute is forbidden by the policy
     } else {
-      node.setAttribute(name, value === true ? "" : told.includes(name) ? seen(value) : String(value));
+      node.setAttribute(name, value === true ? "" : readable.includes(name) ? escaped(value) : String(value));
     }
   }
   append(node, children);
@@ -74,21 +74,20 @@ function append(node, children) {
   for (const child of children) {
     if (Array.isArray(child)) append(node, child);
     else if (child instanceof Node) node.appendChild(child);
-    else if (child !== null && child !== undefined && child !== false && child !== "") node.appendChild(document.createTextNode(seen(child)));
+    else if (child !== null && child !== undefined && child !== false && child !== "") node.appendChild(document.createTextNode(escaped(child)));
   }
 }
 
 /**
- * show makes children the content of a node. What is the same stays as it is, with its focus, its
- * selection and where it was scrolled to. Children that have data-key are known by it; what lies
- * in an element with data-own is its own affair.
+ * show updates the content of a node. Unchanged nodes keep their focus, selection and scroll position.
+ * Children with data-key are matched by it; the content of an element with data-own is left alone.
  * @param {Element} node
  * @param {...Child} children
  */
 export function show(node, ...children) {
   const now = document.createDocumentFragment();
   append(now, children);
-  keepingFocus(node, () => becomeAll(node, now));
+  keepingFocus(node, () => morphChildren(node, now));
 }
 
 /**
@@ -127,7 +126,7 @@ const keyOf = (node) => (node instanceof Element ? node.getAttribute("data-key")
  * @param {Element} old
  * @param {Element | DocumentFragment} now
  */
-function becomeAll(old, now) {
+function morphChildren(old, now) {
   const stay = new Set([...now.children].map(keyOf));
   /** @type {Map<string, Element>} */
   const known = new Map();
@@ -147,7 +146,7 @@ function becomeAll(old, now) {
     }
     if (same === at) at = at.nextSibling;
     else old.insertBefore(same, at);
-    become(same, child);
+    morph(same, child);
   }
   while (at) {
     const next = at.nextSibling;
@@ -160,7 +159,7 @@ function becomeAll(old, now) {
  * @param {Node} old
  * @param {Node} now
  */
-function become(old, now) {
+function morph(old, now) {
   if (old === now) return;
   if (!(old instanceof Element) || !(now instanceof Element)) {
     if (old.nodeValue !== now.nodeValue) old.nodeValue = now.nodeValue;
@@ -177,6 +176,6 @@ function become(old, now) {
     if (old.checked !== now.checked) old.checked = now.checked;
     if (old.value !== now.value && document.activeElement !== old) old.value = now.value;
   }
-  if (!old.hasAttribute("data-own")) becomeAll(old, now);
+  if (!old.hasAttribute("data-own")) morphChildren(old, now);
   if (old instanceof HTMLSelectElement && now instanceof HTMLSelectElement && old.value !== now.value && document.activeElement !== old) old.value = now.value;
 }

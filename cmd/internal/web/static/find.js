@@ -1,14 +1,14 @@
-// One field that finds jobs, executions and pages, opened by / or Ctrl-K.
+// The search dialog for jobs, executions and pages, opened by / or Ctrl-K.
 
 import { get } from "./api.js";
-import { question } from "./dialog.js";
+import { openDialog } from "./dialog.js";
 import { h, show } from "./dom.js";
+import { go } from "./navigation.js";
 import { badge, jobAddress } from "./parts.js";
-import { go } from "./route.js";
 
 const pages = [["Now", "#/"], ["Jobs", "#/jobs"], ["New job", "#/new"], ["Executions", "#/executions"], ["Failed executions", "#/executions?state=failed,lost"], ["Calendar", "#/calendar"], ["Rehearse a day", "#/rehearse"], ["Cluster", "#/cluster"]];
 
-/** typed is how long after the last key the jobs are asked for, in milliseconds. */
+/** typed is the debounce time for typing, in milliseconds. */
 const typed = 120;
 
 /** @typedef {{text: string, address: string, hint?: import("./dom.js").Child}} Hit */
@@ -27,9 +27,9 @@ export async function find() {
   /** @type {number | undefined} */
   let later;
   let answered = ""; // the text that the hits are for
-  let hurried = false; // Enter came before them
+  let hurried = false; // Enter was pressed before they arrived
 
-  await question("Find", (close) => {
+  await openDialog("Find", (close) => {
     const input = h("input", {
       type: "search", placeholder: "A job, an execution’s number, a page", "aria-label": "Find", role: "combobox", "aria-expanded": "true", "aria-controls": "hits",
       autocomplete: "off", spellcheck: "false", autofocus: true,
@@ -95,7 +95,7 @@ export async function find() {
         })), ...hits];
         draw();
       } catch {
-        // the pages are found all the same
+        // pages can still be found
       }
     };
     search();

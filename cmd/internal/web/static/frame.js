@@ -1,13 +1,13 @@
-// What surrounds all pages: where one can go, what is wrong everywhere, who one is.
+// The frame around all pages: navigation, banners, account, keyboard shortcuts, and reloading after an upgrade.
 
-import { question } from "./dialog.js";
+import { resumeChanges, resumeSchedule } from "./actions.js";
+import { openDialog } from "./dialog.js";
 import { h, s, show } from "./dom.js";
 import { find } from "./find.js";
+import { go } from "./navigation.js";
 import { action } from "./parts.js";
-import { resumeChanges, resumeSchedule } from "./resume.js";
-import { cluster, logout, look, me, others, watch } from "./state.js";
+import { cluster, loadOverview, logout, me, others, watch } from "./state.js";
 import { clock, plural, zone } from "./time.js";
-import { version } from "./version.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -24,11 +24,11 @@ const banners = h("div", { class: "banners" });
 const nav = h("nav", { "aria-label": "Pages" });
 const tools = h("div", { class: "tools" });
 
-/** main is where the pages are. */
+/** main holds the open page. */
 export const main = h("main", { id: "main", tabindex: -1 });
 
 /**
- * mark shows which part is open.
+ * mark highlights the open section in the navigation.
  * @param {string} open
  */
 export function mark(open) {
@@ -41,10 +41,10 @@ export function mark(open) {
 }
 
 /**
- * begin puts the frame on the page.
- * @param {() => void} redraw has the open page show itself anew, in another zone
+ * initFrame puts the frame on the page.
+ * @param {() => void} redraw redraws the open page after a change of the display zone
  */
-export function begin(redraw) {
+export function initFrame(redraw) {
   document.body.replaceChildren(
     h("header", { class: "top" },
       h("button", { class: "skip", onclick: () => main.focus() }, "Skip to the content"),
@@ -63,7 +63,7 @@ function drawBanners() {
   /** @type {Child[]} */
   const all = [];
   if (error && me.scope) {
-    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message, at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: look }, "Retry")));
+    all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "Not up to date. "), error.message, at && ` Last update: ${clock(at)}.`, " ", h("button", { class: "small", onclick: loadOverview }, "Retry")));
   } else if (overview && !overview.leader) {
     all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "There is no leader, so no job starts. "), `Nothing can be changed until the servers elect one. This is the last state known to ${overview.member}.`));
   }
@@ -88,10 +88,10 @@ function drawTools(redraw) {
         redraw();
       },
     }, [["local", "Local time"], ["UTC", "UTC"], ["job", "The job’s zone"]].map(([value, text]) => h("option", { value, selected: value === zone.choice }, text))),
-    h("button", { class: "plain", onclick: turnTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
+    h("button", { class: "plain", onclick: toggleTheme, "aria-label": "Light or dark theme", title: "Light or dark theme" },
       s("svg", { viewBox: "0 0 24 24", width: 18, height: 18, "aria-hidden": "true" }, s("path", { d: "M12 3a9 9 0 1 0 9 9 7 7 0 0 1-9-9z" }))),
     me.tokens && me.name && h("details", { class: "me" }, h("summary", { title: "Your account" }, me.name),
-      h("div", { class: "menu" }, h("p", null, "You may ", h("b", null, me.scope), ". This is ", h("b", null, me.member), "."), h("button", { onclick: async () => { await logout(); location.reload(); } }, "Log out"))));
+      h("div", { class: "menu" }, h("p", null, "Your scope is ", h("b", null, me.scope), ". Connected to ", h("b", null, me.member), "."), h("button", { onclick: async () => { await logout(); location.reload(); } }, "Log out"))));
 }
 
 const theme = "orrery.theme";
@@ -101,14 +101,14 @@ function applyTheme() {
   if (chosen) document.documentElement.dataset.theme = chosen;
 }
 
-function turnTheme() {
+function toggleTheme() {
   const dark = document.documentElement.dataset.theme ? document.documentElement.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
   localStorage.setItem(theme, dark ? "light" : "dark");
   applyTheme();
 }
 
 /** help lists the keys. */
-export const help = () => question("Keys", (close) => [
+export const help = () => openDialog("Keys", (close) => [
   h("h2", null, "Keys"),
   h("dl", { class: "keys" }, [
     ["/", "find a job, an execution or a page"], ["g n", "now"], ["g j", "jobs"], ["g e", "executions"], ["g a", "calendar"], ["g r", "rehearse a day"], ["g c", "cluster"],
@@ -116,3 +116,64 @@ export const help = () => question("Keys", (close) => [
   ].map(([keys, does]) => h("div", null, h("dt", null, keys.split(/ +/).map((key, i) => [i > 0 && " ", h("kbd", null, key)])), h("dd", null, does)))),
   h("footer", null, h("button", { onclick: () => close(), autofocus: true }, "Close")),
 ]);
+
+const places = /** @type {Record<string, string>} */ ({ n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster" });
+
+/** soon is how long g waits for its second letter, in milliseconds. */
+const soon = 1200;
+
+let went = 0;
+
+/** @param {EventTarget | null} target */
+const writes = (target) => target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName));
+
+/**
+ * step moves the focus to the link of the next or previous row (data-row).
+ * @param {number} by
+ */
+function step(by) {
+  const rows = /** @type {HTMLElement[]} */ ([...main.querySelectorAll("[data-row]")]);
+  const at = rows.findIndex((row) => row.contains(document.activeElement));
+  const next = rows[at < 0 ? (by > 0 ? 0 : rows.length - 1) : Math.max(0, Math.min(rows.length - 1, at + by))];
+  const link = next?.querySelector("a, button");
+  if (link instanceof HTMLElement) link.focus();
+  next?.scrollIntoView({ block: "nearest" });
+}
+
+export function initKeys() {
+  document.addEventListener("keydown", (event) => {
+    if ((event.ctrlKey || event.metaKey) && event.key === "k") {
+      event.preventDefault();
+      find();
+      return;
+    }
+    if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented || writes(event.target) || document.querySelector("dialog[open]")) return;
+    const second = Date.now() - went < soon && places[event.key];
+    went = 0;
+    if (second) go(second);
+    else if (event.key === "g") went = Date.now();
+    else if (event.key === "/") find();
+    else if (event.key === "?") help();
+    else if (event.key === "j") step(1);
+    else if (event.key === "k") step(-1);
+    else if (event.key === "x") document.activeElement?.closest("[data-row]")?.querySelector("input")?.click();
+    else return;
+    event.preventDefault();
+  });
+}
+
+/** version is "" if the modules are loaded one by one. */
+export const version = new URL(import.meta.url).searchParams.get("v") ?? "";
+
+/** reloaded names the version that this tab has last replaced: behind a load balancer, members may differ for a while. */
+const reloaded = "orrery.reloaded";
+
+/** reloadIfOutdated revalidates the cached main page, and reloads the tab if the member serves another one. */
+export async function reloadIfOutdated() {
+  const response = await fetch(location.href, { cache: "no-cache", redirect: "manual" }).catch(() => null); // a proxy may redirect to its login
+  if (!version || !response || response.status >= 400) return;
+  const text = await response.text().catch(() => version);
+  if (text.includes(version) || sessionStorage.getItem(reloaded) === version) return;
+  sessionStorage.setItem(reloaded, version);
+  location.reload();
+}

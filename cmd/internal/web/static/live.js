@@ -1,55 +1,55 @@
-// One stream of events a tab: browsers open six connections to a host, and tabs share them. It
-// says once a second what has changed, and is closed while nobody looks.
+// One event stream for each tab, since all tabs share the browser's six connections to a host. It delivers a
+// digest of changes every second, and is closed while the tab is hidden.
 
 import { address } from "./api.js";
 
 /**
- * @typedef {object} Digest what has changed since the one before
+ * @typedef {object} Digest the changes since the previous digest
  * @property {number} [index]
  * @property {string[]} jobs that were written, deleted, enabled or disabled
  * @property {{execution: string, job_name: string, state: string, node_name?: string}[]} executions by their latest state
  * @property {Record<string, number>} [counts]
- * @property {boolean} more there was more than is told: whatever is shown may have changed
+ * @property {boolean} more the lists are incomplete: anything may have changed
  * @property {boolean} cluster members, the leader, pauses or settings may have changed
  */
 
 /** @type {Set<(digest: Digest) => void>} */
-const hearers = new Set();
+const subscribers = new Set();
 /** @type {EventSource | null} */
 let source = null;
 let refused = 0;
 let allowed = false; // the user may read
 
 /** @param {Digest} digest */
-function tell(digest) {
-  for (const hear of [...hearers]) hear(digest);
+function publish(digest) {
+  for (const fn of [...subscribers]) fn(digest);
 }
 
 /** anything may have changed. */
 const anything = { jobs: [], executions: [], more: true, cluster: true };
 
-/** formerly is how often all is read anew while the leader is of the release before, in milliseconds: it tells each event, and no digests. */
-const formerly = 3000;
+/** pollEvery is how often everything is reloaded, in milliseconds, while the leader runs an older release without digests. */
+const pollEvery = 3000;
 
 /** @type {number | undefined} */
 let later;
 
-function heardEvent() {
+function pollSoon() {
   later ??= setTimeout(() => {
     later = undefined;
-    if (source) tell(anything);
-  }, formerly);
+    if (source) publish(anything);
+  }, pollEvery);
 }
 
 function open() {
-  if (source || !allowed || document.hidden || !hearers.size) return;
+  if (source || !allowed || document.hidden || !subscribers.size) return;
   source = new EventSource(address("v1/events", { digest: true }));
   source.addEventListener("begin", () => {
     refused = 0;
-    tell(anything); // the stream replays nothing
+    publish(anything); // the stream replays nothing
   });
-  source.addEventListener("digest", (event) => tell(JSON.parse(event.data)));
-  source.addEventListener("event", heardEvent);
+  source.addEventListener("digest", (event) => publish(JSON.parse(event.data)));
+  source.addEventListener("event", pollSoon);
   source.addEventListener("error", () => {
     if (source?.readyState !== EventSource.CLOSED) return; // else the browser tries again by itself
     close();
@@ -68,18 +68,18 @@ document.addEventListener("visibilitychange", () => {
 });
 
 /**
- * hear has fn told of what changes, until signal is aborted. After a pause it is told that
+ * subscribe calls fn with each digest until signal is aborted. After an interruption, the digest says that
  * anything may have changed.
  * @param {(digest: Digest) => void} fn
  * @param {AbortSignal} signal
  */
-export function hear(fn, signal) {
+export function subscribe(fn, signal) {
   if (signal.aborted) return;
-  hearers.add(fn);
+  subscribers.add(fn);
   open();
   signal.addEventListener("abort", () => {
-    hearers.delete(fn);
-    if (!hearers.size) close();
+    subscribers.delete(fn);
+    if (!subscribers.size) close();
   });
 }
 
@@ -95,7 +95,7 @@ export function restart(may) {
 }
 
 /**
- * touches says whether a digest may be about a job.
+ * touches reports whether a digest may concern a job.
  * @param {Digest} digest
  * @param {string} job
  */

@@ -1,14 +1,14 @@
-// The way in, where the API asks for a token.
+// The login form, shown if the API asks for a token.
 
 import { post } from "./api.js";
 import { h, show } from "./dom.js";
 import { main } from "./frame.js";
 
-/** Names that lead to this machine: nothing is on the way that could listen. */
+/** here matches loopback hosts, whose traffic cannot be intercepted. */
 const here = /^(localhost|127\.|\[::1\])/;
 
 /**
- * login shows the field for the token, until one is right.
+ * login asks for a token until one is accepted.
  * @returns {Promise<void>}
  */
 export const login = () => new Promise((done) => {
@@ -36,7 +36,7 @@ export const login = () => new Promise((done) => {
   },
   h("h1", null, "Log in"),
   h("p", { class: "soft" }, "Use an API token. An administrator can create one with ", h("code", null, "orrery token create"), "."),
-  h("input", { type: "text", name: "username", autocomplete: "username", value: "orrery", hidden: true }), // by which browsers keep the token
+  h("input", { type: "text", name: "username", autocomplete: "username", value: "orrery", hidden: true }), // password managers need it
   h("label", { for: "token" }, "Token"), field, trouble,
   location.protocol === "http:" && !here.test(location.host) && h("p", { class: "banner amber" }, "This connection is not encrypted: others on the network can read the token."),
   button);

@@ -1,26 +1,62 @@
-// This file starts the interface, and opens the page that the address names.
+// Starts the interface, and routes each URL to its page.
 
 import { denied } from "./api.js";
 import { dismiss } from "./dialog.js";
-import { h, seen } from "./dom.js";
-import { begin as beginFrame, main, mark } from "./frame.js";
-import { begin as beginKeys } from "./keys.js";
+import { escaped, h } from "./dom.js";
+import { initFrame, initKeys, main, mark, reloadIfOutdated } from "./frame.js";
 import { login } from "./login.js";
+import { go, restoreScroll, swapScroll } from "./navigation.js";
 import { empty } from "./parts.js";
-import { go, read } from "./route.js";
-import { arrive, descend } from "./scroll.js";
-import { begin as beginState, forget, identified, identify, look, watch } from "./state.js";
+import { forget, identified, identify, initState, loadOverview, watch } from "./state.js";
 import { when, zone } from "./time.js";
-import { renew } from "./version.js";
 
-/** @typedef {import("./route.js").Opened} Opened */
+/** @typedef {import("./navigation.js").Opened} Opened */
+/** @typedef {{open: (page: import("./navigation.js").Page) => Opened | Promise<Opened>}} Module */
+
+/** routes are the paths of the pages. A word after a colon is a parameter. */
+const routes = /** @type {[string, string, () => Promise<Module>][]} */ ([
+  ["", "now", () => import("./pages/now.js")],
+  ["jobs", "jobs", () => import("./pages/jobs.js")],
+  ["new", "jobs", () => import("./pages/edit.js")],
+  ["jobs/:job", "jobs", () => import("./pages/job.js")],
+  ["jobs/:job/show", "jobs", () => import("./pages/job.js")], // where Dkron's interface has it
+  ["jobs/:job/edit", "jobs", () => import("./pages/edit.js")],
+  ["jobs/:job/executions/:id", "executions", () => import("./pages/execution.js")],
+  ["executions", "executions", () => import("./pages/executions.js")],
+  ["executions/:id", "executions", () => import("./pages/execution.js")],
+  ["calendar", "calendar", () => import("./pages/calendar.js")],
+  ["rehearse", "rehearse", () => import("./pages/rehearse.js")],
+  ["cluster", "cluster", () => import("./pages/cluster.js")],
+]);
+
+/**
+ * route returns the page that a URL fragment names; null if there is none.
+ * @param {string} hash
+ */
+function route(hash) {
+  const [path, query = ""] = hash.replace(/^#?\/?/, "").split("?", 2);
+  const parts = path.split("/").filter(Boolean).map((part) => {
+    try {
+      return decodeURIComponent(part);
+    } catch {
+      return part;
+    }
+  });
+  for (const [pattern, part, load] of routes) {
+    const names = pattern.split("/").filter(Boolean);
+    if (names.length !== parts.length || !names.every((name, i) => name.startsWith(":") || name === parts[i])) continue;
+    const params = Object.fromEntries(names.flatMap((name, i) => (name.startsWith(":") ? [[name.slice(1), parts[i]]] : [])));
+    return { path, part, load, params, query: new URLSearchParams(query) };
+  }
+  return null;
+}
 
 /** @type {{path: string, part: string, opened: Opened} | null} */
 let current = null;
 /** @type {AbortController | null} of the page that is open or being opened */
 let leaving = null;
 
-/** blocked says that the login or an error stands in place of all pages. */
+/** blocked is true while the login or an error replaces all pages. */
 let blocked = false;
 
 /** leave stops the page that is open or being opened. */
@@ -31,13 +67,13 @@ function leave() {
   main.removeAttribute("aria-busy");
 }
 
-/** @param {boolean} [anew] even if it is the page that is open */
-async function visit(anew) {
+/** @param {boolean} [force] reopen the page even if it is open */
+async function visit(force) {
   if (blocked) return;
-  const top = anew ? scrollY : arrive();
-  const place = read(location.hash);
-  if (place && current && current.path === place.path && !anew && current.opened.turned) {
-    current.opened.turned(place.query);
+  const top = force ? scrollY : swapScroll();
+  const place = route(location.hash);
+  if (place && current && current.path === place.path && !force && current.opened.queryChanged) {
+    current.opened.queryChanged(place.query);
     return;
   }
   leave();
@@ -56,13 +92,13 @@ async function visit(anew) {
     if (!module) return trouble("This page could not be loaded. The network may be down, or Orrery has been updated.", "Reload", () => location.reload());
     const opened = await module.open({
       params: place.params, query: place.query, signal: left.signal,
-      title: (text) => { if (!left.signal.aborted) document.title = `${seen(text)} · Orrery`; },
-      turn: (changes, o = {}) => turn(changes, o.push ?? false),
+      title: (text) => { if (!left.signal.aborted) document.title = `${escaped(text)} · Orrery`; },
+      setQuery: (changes, o = {}) => setQuery(changes, o.push ?? false),
     });
     if (left.signal.aborted) return;
     current = { path: place.path, part: place.part, opened };
     main.replaceChildren(opened.node);
-    descend(top, left.signal);
+    restoreScroll(top, left.signal);
     document.documentElement.dataset.page = place.part;
   } catch (error) {
     if (!left.signal.aborted) trouble(/** @type {Error} */ (error).message, "Retry", () => visit(true));
@@ -85,7 +121,7 @@ function trouble(text, label, onclick) {
  * @param {Record<string, string | null>} changes
  * @param {boolean} push
  */
-function turn(changes, push) {
+function setQuery(changes, push) {
   const [path, query = ""] = location.hash.split("?", 2);
   const params = new URLSearchParams(query);
   for (const [name, value] of Object.entries(changes)) {
@@ -96,7 +132,7 @@ function turn(changes, push) {
   if (address === location.hash) return;
   if (push) return go(address);
   history.replaceState(history.state, "", address);
-  current?.opened.turned?.(params);
+  current?.opened.queryChanged?.(params);
 }
 
 /** block removes the page and all that is known of the cluster. */
@@ -111,7 +147,7 @@ function block() {
 
 let entering = false;
 
-/** enter finds out who the user is. It asks for a token until there is one that may read. */
+/** enter identifies the user. It asks for a token until one may read. */
 async function enter() {
   if (entering) return;
   entering = true;
@@ -129,25 +165,25 @@ async function enter() {
   entering = false;
   if (!blocked) return;
   blocked = false;
-  look();
+  loadOverview();
   await visit(true);
 }
 
-/** begin asks for the session, the overview and the page's data at once: each in turn would cost a round trip. */
-async function begin() {
+/** start requests the session, the overview and the page's data in parallel, to save round trips. */
+async function start() {
   denied.call = enter;
   const entered = enter();
-  identified.then(renew);
-  beginState();
-  beginFrame(() => visit(true));
-  beginKeys();
-  watch(() => mark(current?.part ?? read(location.hash)?.part ?? ""));
+  identified.then(reloadIfOutdated);
+  initState();
+  initFrame(() => visit(true));
+  initKeys();
+  watch(() => mark(current?.part ?? route(location.hash)?.part ?? ""));
   addEventListener("hashchange", () => visit());
   await visit();
   when(new Date()); // loads the browser's data for dates while the requests are under way
   await entered;
   document.documentElement.dataset.ready = "yes";
-  read("#/jobs")?.load().catch(() => {}); // the other pages, before they are needed
+  route("#/jobs")?.load().catch(() => {}); // the other pages, before they are needed
 }
 
-begin();
+start();

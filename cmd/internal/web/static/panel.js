@@ -1,29 +1,29 @@
-// A part of a page that shows an answer of the API. Each asks, fails and recovers by itself.
+// A panel shows one API response. Each loads, fails and recovers independently.
 
 import { h, show } from "./dom.js";
-import { hear } from "./live.js";
+import { subscribe } from "./live.js";
 import { clock } from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
-/** greyAfter is how long old content looks as if it were new, in milliseconds. */
+/** greyAfter is how long a load may take before the old content is greyed out, in milliseconds. */
 const greyAfter = 300;
 
 /** quietGreyAfter is the same for live updates, which would otherwise flicker on a slow line. */
 const quietGreyAfter = 3000;
 
 /**
- * panel makes one.
+ * panel creates a panel.
  * @template T
  * @param {object} o
  * @param {AbortSignal} o.signal of the page
- * @param {(signal: AbortSignal) => Promise<T>} o.load asks; what was asked before is given up when it is asked anew
- * @param {(answer: T) => Child} o.view is drawn anew with each answer
+ * @param {(signal: AbortSignal) => Promise<T>} o.load loads the data; a new load aborts the previous one
+ * @param {(answer: T) => Child} o.view renders each response
  * @param {string} [o.title] without one it has no frame
  * @param {(answer: T) => Child} [o.tools] beside the title
  * @param {(digest: import("./live.js").Digest) => boolean} [o.when] says of a change whether it concerns the panel; absent: none does
  * @param {string} [o.class]
- * @returns {{node: HTMLElement, refresh: () => Promise<void>, redraw: () => void}} refresh asks anew, redraw shows the same answer again
+ * @returns {{node: HTMLElement, refresh: () => Promise<void>, redraw: () => void}} refresh reloads, redraw renders the last response again
  */
 export function panel(o) {
   const trouble = h("div", { class: "trouble", role: "alert", hidden: true });
@@ -36,7 +36,7 @@ export function panel(o) {
   /** @type {{answer: T, at: Date} | null} */
   let shown = null;
   let failures = 0;
-  let behind = false; // something changed while the answer was on its way: it is asked for anew
+  let behind = false; // something changed during the request, so it is repeated
   /** @type {number | undefined} */
   let retry;
 
@@ -92,7 +92,7 @@ export function panel(o) {
   });
   const concerns = o.when;
   if (concerns) {
-    hear((digest) => {
+    subscribe((digest) => {
       if (!concerns(digest)) return;
       if (asked) behind = true;
       else load(quietGreyAfter);

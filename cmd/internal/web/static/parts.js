@@ -1,15 +1,51 @@
-// What recurs on the pages: states, strips of runs, links, times, buttons.
+// Building blocks of the pages: states and reasons of executions, badges, links, times and buttons.
 
-import { h, s, seen } from "./dom.js";
-import { isBad } from "./runs.js";
+import { toast } from "./dialog.js";
+import { escaped, h, s } from "./dom.js";
 import { hindrance, identified, me } from "./state.js";
 import { ago, digits, full, instant, lasted, span, until, when, zone } from "./time.js";
-import { tell } from "./dialog.js";
+
+/** @param {{state: string}} execution */
+export const isOpen = ({ state }) => ["queued", "running", "backoff", "cancelling"].includes(state);
+
+/** @param {{state: string}} execution */
+export const isBad = ({ state }) => state === "failed" || state === "lost";
+
+/** causes has a label for each cause of an execution. */
+export const causes = /** @type {Record<string, string>} */ ({
+  scheduled: "scheduled", catch_up: "caught up", manual: "by hand", chain: "after another job", backfill: "backfill", boot: "start of its member",
+});
+
+/**
+ * took is how long the latest attempt ran, in seconds; until now, if it runs.
+ * @param {import("../api").Execution} x
+ */
+export function took(x) {
+  const from = instant(x.started_at);
+  return from ? Math.max(0, ((instant(x.finished_at) ?? new Date()).getTime() - from.getTime()) / 1000) : 0;
+}
+
+/**
+ * grouped groups items by key, in order of first appearance.
+ * @template T, K
+ * @param {readonly T[]} all
+ * @param {(one: T) => K} key
+ */
+export function grouped(all, key) {
+  /** @type {Map<K, T[]>} */
+  const groups = new Map();
+  for (const one of all) {
+    const known = groups.get(key(one));
+    if (known) known.push(one);
+    else groups.set(key(one), [one]);
+  }
+  return groups;
+}
 
 /** @typedef {import("./dom.js").Child} Child */
 /** @typedef {{id: string, state: string, reason?: string, at: string | Date | null, took?: number}} Recent */
 
-/** words are what states are called on the pages, and the signs that tell them apart without colour. */
+/** words has each state's label, and a sign that identifies it without colour. */
 const words = /** @type {Record<string, [string, string]>} */ ({
   succeeded: ["✓", "succeeded"], success: ["✓", "succeeded"], failed: ["✕", "failed"], lost: ["?", "lost"], cancelled: ["⊘", "cancelled"], skipped: ["↷", "skipped"],
   running: ["▶", "running"], queued: ["…", "waiting"], backoff: ["↻", "retries soon"], cancelling: ["⊘", "being cancelled"],
@@ -17,31 +53,32 @@ const words = /** @type {Record<string, [string, string]>} */ ({
 });
 
 /**
- * stateWords are the sign of a state, and its word.
+ * stateLabel returns the sign and the label of a state.
  * @param {string} state
  */
-export const stateWords = (state) => words[state] ?? ["·", state];
+export const stateLabel = (state) => words[state] ?? ["·", state];
 
 const reasons = /** @type {Record<string, string>} */ ({
   timeout: "timed out", deadline: "past its deadline", start_deadline: "too late to start", user: "cancelled by hand", replaced: "replaced by a newer run",
   overlap: "an earlier run had not ended", queue_full: "the queue was full", misfire: "missed its due time", paused: "the schedule was paused",
   disabled: "the job was disabled", deleted: "the job was deleted", cut_off: "its member lost the leader", silent: "its member stopped responding",
   restarted: "its member was restarted", refused: "its member refused it", shutdown: "its member was stopped", start_failed: "it could not be started", unplaced: "no matching member",
+  early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored",
 });
 
 /**
- * because says why an execution ended as it did; "" where there is nothing to say.
+ * reasonText says why an execution ended as it did, or returns "".
  * @param {{reason?: string, exit_code?: number}} execution
  */
-export function because({ reason = "", exit_code }) {
-  const [code, ...told] = reason.split(": ");
-  if (told.length) return told.join(": ");
+export function reasonText({ reason = "", exit_code }) {
+  const [code, ...detail] = reason.split(": ");
+  if (detail.length) return detail.join(": ");
   if (code === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
   return reasons[code] ?? code;
 }
 
 /**
- * timed shows the instants of a text in the zone that was chosen, and leads to the executions that it names.
+ * timed shows the instants in a text in the display zone, and links the executions that it names.
  * @param {string} text
  * @returns {Child}
  */
@@ -53,16 +90,16 @@ export const timed = (text) => text.split(/(\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ|exec
 /**
  * badge is a state in a word and a sign.
  * @param {string} state
- * @param {Child} [text] instead of its own word
+ * @param {Child} [text] replaces the label
  */
 export const badge = (state, text) => {
-  const [sign, word] = stateWords(state);
+  const [sign, word] = stateLabel(state);
   return h("span", { class: `badge is-${state}` }, h("span", { class: "sign", "aria-hidden": "true" }, sign), text ?? word);
 };
 
 /**
- * strip is a row of bars, the latest at the right: the colour is how a run ended, the height how long
- * it took beside the others. What failed is always high.
+ * strip draws a bar for each run, the latest on the right. Colour shows the outcome, and height the relative
+ * duration; failures always have full height.
  * @param {readonly Recent[] | undefined} recent the latest first
  * @param {string} [job] the bars lead to its executions
  * @param {number} [most]
@@ -78,14 +115,14 @@ export function strip(recent, job, most = 20) {
       const high = isBad(run) ? 22 : 5 + 15 * Math.sqrt((run.took ?? 0) / longest);
       const bar = s("rect", {
         class: `is-${run.state}`, x: (most - runs.length + i) * step, y: 24 - high, width: step - 1.5, height: high, rx: 1,
-        onpointerenter: () => bar.firstChild || bar.append(s("title", null, says(run))), // a list has thousands, and few are pointed at
+        onpointerenter: () => bar.firstChild || bar.append(s("title", null, caption(run))), // a list has thousands, and few are pointed at
       });
       return job ? s("a", { href: executionAddress(job, run.id), tabindex: -1, "aria-label": `Execution ${run.id} ${words[run.state]?.[1] ?? run.state}` }, bar) : bar;
     }));
 }
 
 /** @param {Recent} run */
-function says(run) {
+function caption(run) {
   const at = instant(run.at);
   return `${words[run.state]?.[1] ?? run.state}${run.took ? ` in ${span(run.took)}` : ""}${at ? `, ${when(at)}` : ""}`;
 }
@@ -100,9 +137,9 @@ export const jobAddress = (job, below = "") => `#/jobs/${encodeURIComponent(job)
 export const executionAddress = (job, id) => jobAddress(job, `/executions/${encodeURIComponent(id)}`);
 
 /**
- * time is an instant; the rest of what there is to say of it shows when one points at it.
+ * time renders an instant, with the details in a tooltip.
  * @param {string | Date | null | undefined} at
- * @param {{zone?: string, ago?: boolean, none?: string, seconds?: boolean}} [o] zone: the job's own, if it is one of a job; ago: how long ago, which goes on
+ * @param {{zone?: string, ago?: boolean, none?: string, seconds?: boolean}} [o] zone: the job's; ago: show a relative time that stays current
  */
 export function time(at, o = {}) {
   const read = instant(at);
@@ -150,7 +187,7 @@ export const streak = ({ since, failures, cut }) => [
 ];
 
 /**
- * lasting is how long something goes on that began then.
+ * lasting renders the time since an instant, and keeps it current.
  * @param {string | Date | null | undefined} at
  */
 export function lasting(at) {
@@ -163,9 +200,9 @@ export function lasting(at) {
  * @param {object} o
  * @param {Child} o.label
  * @param {import("./state.js").Scope} o.scope
- * @param {() => unknown} o.act may return a promise, during which the button waits; what it fails with is told
+ * @param {() => unknown} o.act may return a promise, during which the button waits; its error is shown in a toast
  * @param {string} [o.class] such as "primary" or "danger"
- * @param {string} [o.name] for who does not see it, if label does not say it
+ * @param {string} [o.name] the accessible name, if the label is not enough
  * @param {string} [o.not] why it makes no sense now
  */
 export function action(o) {
@@ -174,19 +211,19 @@ export function action(o) {
     why = hindrance(o.scope) || o.not || "";
     if (!why) return;
     node.setAttribute("aria-disabled", "true");
-    node.title = seen(why);
+    node.title = escaped(why);
   };
   const node = h("button", {
     type: "button", class: o.class, "aria-label": o.name,
     onclick: async (/** @type {Event} */ event) => {
       const button = /** @type {HTMLButtonElement} */ (event.currentTarget);
-      if (why) return tell(why, "bad");
+      if (why) return toast(why, "bad");
       if (button.getAttribute("aria-busy")) return;
       button.setAttribute("aria-busy", "true");
       try {
         await o.act();
       } catch (error) {
-        tell(/** @type {Error} */ (error).message, "bad");
+        toast(/** @type {Error} */ (error).message, "bad");
       } finally {
         button.removeAttribute("aria-busy");
       }
@@ -198,8 +235,26 @@ export function action(o) {
 }
 
 /**
- * empty says that there is nothing, and what to do next.
+ * empty renders an empty state, with the next step.
  * @param {Child} text
  * @param {...Child} next
  */
 export const empty = (text, ...next) => h("p", { class: "empty" }, text, " ", next);
+
+/**
+ * copy puts a text on the clipboard, and confirms that.
+ * @param {string} text
+ */
+export async function copy(text) {
+  if (navigator.clipboard) {
+    await navigator.clipboard.writeText(text);
+  } else { // browsers offer it only over TLS and on the machine itself
+    const field = h("textarea", { value: text });
+    document.body.append(field);
+    field.select();
+    const done = document.execCommand("copy");
+    field.remove();
+    if (!done) throw new Error("This browser only allows copying over HTTPS.");
+  }
+  toast("Copied.");
+}

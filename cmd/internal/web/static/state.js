@@ -1,7 +1,7 @@
-// What all pages share: who the user is, what they may do, and the state of the cluster.
+// State that all pages share: the user, their rights, and the cluster's overview.
 
-import { ask, get, Problem } from "./api.js";
-import { hear, restart } from "./live.js";
+import { get, Problem, request } from "./api.js";
+import { restart, subscribe } from "./live.js";
 import { schedule, zone } from "./time.js";
 
 /** @typedef {"read" | "run" | "write" | "admin"} Scope */
@@ -21,7 +21,7 @@ export const identified = /** @type {Promise<void>} */ (new Promise((done) => { 
 const watchers = new Set();
 
 /**
- * watch has fn called when what is shared has changed, and once at first.
+ * watch calls fn now, and whenever the shared state changes.
  * @param {() => void} fn
  * @param {AbortSignal} [signal]
  */
@@ -36,7 +36,7 @@ export function changed() {
 }
 
 /**
- * identify asks who the browser is to the API.
+ * identify loads the session.
  * @returns {Promise<boolean>} whether the user may read
  */
 export async function identify() {
@@ -57,7 +57,7 @@ export async function identify() {
 }
 
 export async function logout() {
-  await ask("DELETE", "v1/session");
+  await request("DELETE", "v1/session");
   Object.assign(me, { name: "", scope: "" });
   forget();
 }
@@ -79,8 +79,8 @@ export function forget() {
 }
 
 /**
- * hindrance says why something cannot be done here now; "": it can.
- * @param {Scope} scope that it needs
+ * hindrance says why an action is not possible now; "" if it is.
+ * @param {Scope} scope the scope that it needs
  * @returns {string}
  */
 export function hindrance(scope) {
@@ -99,8 +99,8 @@ export const others = (o) => o.problems.filter((problem) => !/^(job |execution |
 let asking = false;
 let again = false;
 
-/** look reads how the cluster is. */
-export async function look() {
+/** loadOverview reloads the state of the cluster. */
+export async function loadOverview() {
   if (me.known && !me.scope) return;
   if (asking) {
     again = true;
@@ -114,38 +114,38 @@ export async function look() {
     schedule.held = !overview.leader ? "there is no leader" : overview.schedule_paused ? "the schedule is paused" : "";
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 401) cluster.error = /** @type {Error} */ (error);
-    setTimeout(() => document.hidden || look(), 3000);
+    setTimeout(() => document.hidden || loadOverview(), 3000);
   }
   asking = false;
   changed();
   if (again) {
     again = false;
-    setTimeout(look, 1000);
+    setTimeout(loadOverview, 1000);
   }
 }
 
-/** kept is how long the API tells the same overview, in milliseconds, and a little more. */
+/** kept is slightly more than the time for which the API caches the overview, in milliseconds. */
 const kept = 1200;
 
 /** every is how often the overview is read even if nothing happens, in milliseconds. */
 const every = 10_000;
 
-/** begin keeps it up to date, for as long as the tab lives. */
-export function begin() {
+/** initState keeps the overview current for the life of the tab. */
+export function initState() {
   /** @type {number | undefined} */
   let later;
-  hear(() => {
-    look();
+  subscribe(() => {
+    loadOverview();
     clearTimeout(later);
-    later = setTimeout(look, kept); // what was told now may be from before the change
+    later = setTimeout(loadOverview, kept); // this response may have been cached before the change
   }, new AbortController().signal);
-  setInterval(() => document.hidden || look(), every);
+  setInterval(() => document.hidden || loadOverview(), every);
   const back = () => { // from another tab, another site or a locked phone
     if (document.hidden) return;
     if (cluster.at && Date.now() - cluster.at.getTime() > 2 * every) forget();
-    look();
+    loadOverview();
   };
   document.addEventListener("visibilitychange", back);
   addEventListener("pageshow", (event) => event.persisted && back());
-  look();
+  loadOverview();
 }

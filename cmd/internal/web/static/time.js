@@ -1,4 +1,4 @@
-// Instants and spans, as people read them.
+// Formats instants and durations, and computes days and hours in a time zone, where a day may have 23 or 25 hours.
 
 /** The zone in which times are shown: "local", "UTC", or "job" for that of the job they belong to. */
 const setting = "orrery.zone";
@@ -15,7 +15,7 @@ export const zone = {
   set choice(to) {
     localStorage.setItem(setting, to);
   },
-  /** cluster is where jobs are due that name no zone. */
+  /** cluster is the zone of jobs that name none. */
   cluster: "UTC",
   /** @type {string | undefined} job is the zone of the job that the open page is about, if any. */
   job: undefined,
@@ -53,7 +53,7 @@ function format(timeZone, options) {
 }
 
 /**
- * instant reads one; null where there is none.
+ * instant parses a time; null if it is unset.
  * @param {string | number | Date | null | undefined} at
  * @returns {Date | null}
  */
@@ -93,7 +93,7 @@ export function when(at, inZone = zone.of(), seconds = true) {
 }
 
 /**
- * full is all that there is to say of an instant.
+ * full formats an instant with all details.
  * @param {Date} at
  * @param {string} [inZone]
  */
@@ -135,13 +135,13 @@ export function ago(at) {
 export const schedule = { held: "" };
 
 /**
- * until says in what time a job starts that is due at an instant.
+ * until formats the time until a due time.
  * @param {Date} at
  */
 export const until = (at) => (schedule.held ? "on hold" : ago(at));
 
 /**
- * lasted is how long it is since an instant.
+ * lasted formats the time since an instant.
  * @param {Date} at
  */
 export const lasted = (at) => span(Math.max(0, Math.floor((Date.now() - at.getTime()) / 1000)));
@@ -168,7 +168,7 @@ export const digits = (n) => n.toLocaleString("en").replaceAll(",", " ");
  */
 export const plural = (n, one, many = `${one}s`) => `${digits(n)} ${n === 1 ? one : many}`;
 
-// What is written as "3 min ago", or as "for 3 min", goes on.
+// Keeps "3 min ago" and "for 3 min" current.
 setInterval(() => {
   if (document.hidden) return;
   for (const node of document.querySelectorAll("time[data-ago]")) {
@@ -181,3 +181,58 @@ setInterval(() => {
     if (at) node.textContent = lasted(at);
   }
 }, 1000);
+
+/** @type {Map<string, Intl.DateTimeFormat>} */
+const fieldFormats = new Map();
+
+/** hour is an hour in milliseconds. */
+export const hour = 3600_000;
+
+/**
+ * fields returns the date and time of an instant in a zone.
+ * @param {Date | number} at
+ * @param {string} zone
+ * @returns {{date: string, hour: number, asUTC: number}} date: 2026-12-21; asUTC: the instant at which UTC shows the same
+ */
+export function fields(at, zone) {
+  let format = fieldFormats.get(zone);
+  if (!format) fieldFormats.set(zone, (format = new Intl.DateTimeFormat("en-GB", { timeZone: zone, year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" })));
+  const part = Object.fromEntries(format.formatToParts(at).map(({ type, value }) => [type, value]));
+  const date = `${part.year}-${part.month}-${part.day}`;
+  return { date, hour: Number(part.hour), asUTC: Date.parse(`${date}T${part.hour}:${part.minute}:${part.second}Z`) };
+}
+
+/**
+ * midnight is when a day begins.
+ * @param {string} date 2026-12-21
+ * @param {string} zone
+ */
+export function midnight(date, zone) {
+  const shown = Date.parse(`${date}T00:00:00Z`);
+  let at = shown;
+  for (let i = 0; i < 2; i++) at = shown - (fields(at, zone).asUTC - at); // the second time with the offset that holds there
+  return new Date(at);
+}
+
+/**
+ * addDays adds days to a date.
+ * @param {string} date
+ * @param {number} days
+ */
+export const addDays = (date, days) => new Date(Date.parse(`${date}T12:00:00Z`) + days * 24 * hour).toISOString().slice(0, 10);
+
+/**
+ * hourOf returns the start and end of an hour of a day; null if DST skips it.
+ * @param {string} date
+ * @param {number} shown
+ * @param {string} zone
+ * @returns {[Date, Date] | null}
+ */
+export function hourOf(date, shown, zone) {
+  const begins = midnight(date, zone).getTime();
+  const all = Array.from({ length: 26 }, (_, i) => begins + i * hour).filter((at) => {
+    const is = fields(at, zone);
+    return is.date === date && is.hour === shown;
+  });
+  return all.length ? [new Date(all[0]), new Date((all.at(-1) ?? 0) + hour)] : null;
+}

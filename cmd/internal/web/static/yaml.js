@@ -1,4 +1,4 @@
-// Colours for YAML. They are a help for the eye and judge nothing: whatever the text, all of it is shown.
+// YAML highlighting. It validates nothing, and shows all of any text.
 
 import { h } from "./dom.js";
 
@@ -12,12 +12,12 @@ const word = /^(true|false|null|~|[-+]?\d[\d._]*(e[-+]?\d+)?)$/i;
 const longest = 2000;
 
 /**
- * colour takes a text apart, line by line.
+ * colour splits a text into tokens, line by line.
  * @param {string} text
  * @returns {Token[][]} of each line; joined they are the line
  */
 export function colour(text) {
-  let block = -1; // the indentation of the field whose text goes on, line by line
+  let block = -1; // the indentation of the key whose block scalar is being read
   return text.split("\n").map((line) => {
     const indent = line.search(/\S/);
     if (block >= 0 && (indent < 0 || indent > block)) return [["block", line]];
@@ -82,7 +82,7 @@ function flowing(text) {
 export const drawn = (tokens) => tokens.map(([kind, text]) => (kind ? h("span", { class: `y-${kind}` }, text) : text));
 
 /**
- * yaml shows a text that nobody edits.
+ * yaml renders a read-only text.
  * @param {string} text
  */
 export const yaml = (text) => h("pre", { class: "yaml", tabindex: 0, "aria-label": "Definition" }, colour(text.trimEnd()).map((tokens) => [drawn(tokens), "\n"]));

@@ -23,7 +23,7 @@
   owner: platform
   needs: [{job: backup-orders, "on": failure}]
   executor: shell
-  command: echo "told the one on call"
+  command: echo "paged the on-call engineer"
 - name: extract
   displayname: Extract from the shop
   owner: data

@@ -1,11 +1,10 @@
-// Moving several jobs to other times at once, and back.
+// Moving several jobs to other times together, with undo.
 
-import { ask, get, post } from "../api.js";
-import { question } from "../dialog.js";
+import { get, post, request } from "../api.js";
+import { openDialog, undoable } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { action } from "../parts.js";
 import { clock, plural, zone } from "../time.js";
-import { undoable } from "../undo.js";
 
 /** @typedef {import("../../api").Move} Move */
 /** @typedef {import("../../api").Moved} Moved */
@@ -16,7 +15,7 @@ const most = 1000;
 /**
  * move changes schedules, and offers to undo that.
  * @param {readonly Move[]} moves
- * @param {() => void} changed is called after the move, and after its undoing
+ * @param {() => void} changed is called after the move and after an undo
  */
 export async function move(moves, changed) {
   const jobs = plural(moves.length, "job");
@@ -48,7 +47,7 @@ export function cautions(moves) {
 }
 
 /**
- * moveMinute asks where the jobs of a minute should go, shows what that does, and moves them.
+ * moveMinute asks where the jobs of a minute should go, previews the result, and moves them.
  * @param {Date} at
  * @param {Record<string, unknown>} filter of the calendar
  * @param {() => void} changed
@@ -85,7 +84,7 @@ export async function moveMinute(at, filter, changed) {
     if (trouble || chosen.size === 0) return;
     try {
       const body = { jobs: names.filter((name) => chosen.has(name)), by_minutes: shift(), spread_minutes: later(first.value, last.value) };
-      const { data } = await ask("POST", "v1/jobs:move", { query: { dry_run: true }, body, signal: mine.signal });
+      const { data } = await request("POST", "v1/jobs:move", { query: { dry_run: true }, body, signal: mine.signal });
       if (mine === asked) plan = data;
     } catch (error) {
       if (mine === asked) trouble = /** @type {Error} */ (error).message;
@@ -126,7 +125,7 @@ export async function moveMinute(at, filter, changed) {
 
   const title = `Move the jobs that start at ${shown(at)}`;
   preview();
-  question(title, (done) => {
+  openDialog(title, (done) => {
     close = done;
     return [h("h2", null, title),
       h("p", { class: "soft" }, "They are spread evenly between these times. Their days stay the same.", names.length === most && ` These are the first ${plural(most, "job")}.`),

@@ -1,31 +1,62 @@
-// The members of the cluster: who is there, what each does, and what can be done about it.
+// The cluster's members: the quorum, each member's state and role, and the admin actions.
 
-import { ask, post } from "../api.js";
-import { confirm, tell } from "../dialog.js";
+import { post, request } from "../api.js";
+import { confirm, toast, undoable } from "../dialog.js";
 import { h } from "../dom.js";
 import { action, badge, time } from "../parts.js";
-import { quorum, verdict } from "./quorum.js";
 import { cluster } from "../state.js";
 import { plural } from "../time.js";
-import { undoable } from "../undo.js";
 
 /** @typedef {import("../../api").Member} Member */
 /** @typedef {import("../../api").Peer} Peer */
-/** @typedef {{members: Member[], peers: Peer[] | null, running: Map<string, number> | null, more: boolean}} Known peers, running: null where that is not known */
 
-/** states are what the gossip says of a member, and the badge that is like it. */
+const numbers = ["none", "one", "two", "three", "four", "five"];
+
+/** @param {number} n */
+const word = (n) => numbers[n] ?? String(n);
+
+/**
+ * quorum counts the servers that vote.
+ * @param {readonly Peer[]} peers
+ * @param {readonly Member[]} members
+ */
+export function quorum(peers, members) {
+  const voters = peers.filter((peer) => peer.voter);
+  const alive = voters.filter((peer) => members.some((m) => m.Name === peer.node && m.statusText === "alive"));
+  const needed = Math.floor(voters.length / 2) + 1;
+  return { all: voters.length, alive: alive.length, needed, spare: alive.length - needed };
+}
+
+/**
+ * verdict says whether a server may fail, and what would help.
+ * @param {ReturnType<typeof quorum>} q
+ * @param {boolean} [led] a leader is known
+ * @returns {{text: string, kind: "good" | "amber" | "bad", more: string}}
+ */
+export function verdict({ all, alive, needed, spare }, led = true) {
+  const there = alive === all ? `${all} servers` : `${alive} of ${all} servers answer`;
+  if (spare < 0) return { text: `${there}: too few to elect a leader.`, kind: "bad", more: `${needed} are needed. Start the others: until then no job starts and nothing can be changed.` };
+  if (!led) return { text: `${there}: there is no leader.`, kind: "bad", more: "They are enough to elect a leader. If that takes more than a few seconds, check their logs." };
+  if (all === 1) return { text: "One server: it must not fail.", kind: "amber", more: "While it is down, no job starts. With three servers, one may fail." };
+  if (spare === 0) return { text: `${there}: none may fail.`, kind: "amber", more: alive < all ? "Restart the missing server or replace it." : "With three servers, one may fail." };
+  return { text: `${there}: ${word(spare)} ${alive < all ? "more may" : "may"} fail.`, kind: "good", more: "" };
+}
+
+/** @typedef {{members: Member[], peers: Peer[] | null, running: Map<string, number> | null, more: boolean}} Known peers, running: null if unknown */
+
+/** states maps a gossip status to a badge and its label. */
 const states = /** @type {Record<string, [string, string]>} */ ({ alive: ["succeeded", "alive"], leaving: ["queued", "leaving"], left: ["cancelled", "left"], failed: ["failed", "does not answer"] });
 
-/** own are the tags that a member sets by itself, for the other members. */
+/** own are the tags that a member sets for internal use. */
 const own = ["bootstrap", "expect", "port", "rpc_addr", "server", "version"];
 
 /** leads says whether a server leads. */
 const leads = (/** @type {Known} */ known, /** @type {string} */ name) => known.peers?.find((peer) => peer.leader)?.node === name || cluster.overview?.leader === name;
 
 /**
- * table lists the members, those first that need a look.
+ * table lists the members, failed ones first.
  * @param {Known} known
- * @param {() => unknown} done is called when one may have changed
+ * @param {() => unknown} done is called when a member may have changed
  */
 export function table(known, done) {
   const rank = (/** @type {Member} */ m) => (m.statusText === "failed" ? 0 : m.statusText === "left" ? 3 : m.server ? 1 : 2);
@@ -37,7 +68,7 @@ export function table(known, done) {
     h("tbody", null, members.map((m) => h("tr", { "data-key": m.Name, "data-row": true },
       h("td", { class: "name" }, h("b", null, m.Name), h("span", { class: "soft" }, m.Addr)),
       h("td", { class: "state" }, badge(...(states[m.statusText] ?? ["", m.statusText])), m.draining && m.statusText === "alive" && [" ", badge("disabled", "drained")]),
-      h("td", { class: "part" }, part(known, m)),
+      h("td", { class: "part" }, role(known, m)),
       h("td", { class: m.version !== newest && m.statusText === "alive" ? "version other" : "version" }, m.version ?? ""),
       h("td", { class: "load" }, runs(known, m.Name)),
       h("td", { class: "tags" }, Object.entries(m.Tags ?? {}).filter(([name]) => !own.includes(name)).sort().map(([name, value]) => h("span", { class: "tag" }, `${name}=${value}`))),
@@ -49,7 +80,7 @@ export function table(known, done) {
 }
 
 /**
- * versions are those of the members that are alive, the newest first, with who has it.
+ * versions lists the versions of the live members, newest first, each with its members.
  * @param {readonly Member[]} members
  * @returns {[string, string[]][]}
  */
@@ -61,11 +92,11 @@ export function versions(members) {
 }
 
 /**
- * part is what a member is in the cluster.
+ * role describes a member's role in the cluster.
  * @param {Known} known
  * @param {Member} m
  */
-function part(known, m) {
+function role(known, m) {
   if (!m.server) return "agent";
   if (leads(known, m.Name)) return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
   const behind = cluster.overview?.behind.find((/** @type {import("../../api").Lag} */ lag) => lag.member === m.Name);
@@ -92,7 +123,7 @@ function runs({ running, more }, name) {
 function buttons(known, m, done) {
   if (m.statusText === "failed" || m.statusText === "left") return remove(known, m.Name, m.server, done);
   return [
-    leads(known, m.Name) && action({ label: "Transfer", scope: "admin", class: "small", name: `Transfer leadership from ${m.Name}`, not: servers(known).length > 1 ? "" : "No other server can lead.", act: () => handOver(m.Name, done) }),
+    leads(known, m.Name) && action({ label: "Transfer", scope: "admin", class: "small", name: `Transfer leadership from ${m.Name}`, not: servers(known).length > 1 ? "" : "No other server can lead.", act: () => transferLeadership(m.Name, done) }),
     m.draining
       ? action({ label: "Undrain", scope: "admin", class: "small", name: `Undrain ${m.Name}`, act: () => setDrained(m.Name, false, done) })
       : action({ label: "Drain", scope: "admin", class: "small", name: `Drain ${m.Name}`, act: () => drain(known, m, done) }),
@@ -111,11 +142,11 @@ async function drain(known, m, done) {
   const others = known.members.filter((other) => other.Name !== m.Name && other.statusText === "alive" && !other.draining);
   const lost = (m.executors ?? []).filter((name) => !others.some((other) => other.executors?.includes(name)));
   const n = known.running?.get(m.Name) ?? 0;
-  const meant = await confirm(`Drain ${m.Name}?`, [
+  const confirmed = await confirm(`Drain ${m.Name}?`, [
     h("p", null, "It gets no new work until it is undrained, even after a restart. ", n ? `Running there, and allowed to finish: ${plural(n, "execution")}.` : "Nothing is running there.", m.server && " It keeps its vote."),
     !others.length ? h("p", { class: "warns" }, "No other member accepts work: all jobs will wait.") : lost.length > 0 && h("p", { class: "warns" }, `No other member has ${lost.join(", ")}: jobs that need it will wait.`),
   ], `Drain ${m.Name}`);
-  if (meant) await setDrained(m.Name, true, done);
+  if (confirmed) await setDrained(m.Name, true, done);
 }
 
 /**
@@ -125,7 +156,7 @@ async function drain(known, m, done) {
  */
 async function setDrained(name, drained, done) {
   const set = async (/** @type {boolean} */ to) => {
-    await ask(to ? "POST" : "DELETE", `v1/members/${encodeURIComponent(name)}/drain`);
+    await request(to ? "POST" : "DELETE", `v1/members/${encodeURIComponent(name)}/drain`);
     await done();
     return to ? `${name} gets no new work.` : `${name} gets new work again.`;
   };
@@ -136,16 +167,16 @@ async function setDrained(name, drained, done) {
  * @param {string} name
  * @param {() => unknown} done
  */
-async function handOver(name, done) {
-  const meant = await confirm("Transfer leadership?", h("p", null, `Another server takes over from ${name} within moments. Running jobs continue. Jobs due in between start once there is a new leader.`), "Transfer");
-  if (!meant) return;
+async function transferLeadership(name, done) {
+  const confirmed = await confirm("Transfer leadership?", h("p", null, `Another server takes over from ${name} within moments. Running jobs continue. Jobs due in between start once there is a new leader.`), "Transfer");
+  if (!confirmed) return;
   await post("v1/raft/transfer-leader");
-  tell("Leadership transferred.");
+  toast("Leadership transferred.");
   await done();
 }
 
 /**
- * remove is the button that has all forget a member.
+ * remove returns the button that removes a member from the cluster.
  * @param {Known} known
  * @param {string} name
  * @param {boolean} server
@@ -156,13 +187,13 @@ function remove(known, name, server, done) {
     label: "Remove", scope: "admin", class: "small danger", name: `Remove ${name}`,
     act: async () => {
       const after = known.peers && server ? verdict(quorum(known.peers.filter((peer) => peer.node !== name), known.members)) : null;
-      const meant = await confirm(`Remove ${name}?`, [
+      const confirmed = await confirm(`Remove ${name}?`, [
         h("p", null, `Only remove a member that will not return. If ${name} is just restarting, wait: it rejoins by itself.`),
         server && h("p", null, "It loses its vote. ", after && ["Then: ", h("b", null, after.text)]),
       ], `Remove ${name}`, { danger: true });
-      if (!meant) return;
-      await ask("DELETE", `v1/members/${encodeURIComponent(name)}`);
-      tell(`${name} removed.`);
+      if (!confirmed) return;
+      await request("DELETE", `v1/members/${encodeURIComponent(name)}`);
+      toast(`${name} removed.`);
       await done();
     },
   });

@@ -1,17 +1,17 @@
 // The settings that all members share.
 
-import { ask, get } from "../api.js";
-import { question, tell } from "../dialog.js";
+import { get, request } from "../api.js";
+import { openDialog, toast } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { action } from "../parts.js";
 import { span } from "../time.js";
 
-/** @typedef {Record<string, any>} Config as the API has it; a newer server has more fields */
-/** @typedef {"text" | "span" | "count" | "megabytes" | "yes" | "told" | "words"} Kind */
+/** @typedef {Record<string, any>} Config as the API returns it; a newer server has more fields */
+/** @typedef {"text" | "span" | "count" | "megabytes" | "yes" | "ends" | "list"} Kind */
 
 const megabyte = 1 << 20;
 
-/** known are the settings, what they are called here, and what they do. */
+/** known lists the settings with their labels, kinds and descriptions. */
 const known = /** @type {[string, string, Kind, string][]} */ ([
   ["zone", "Time zone", "text", "for jobs that set none"],
   ["misfire_after", "Missed after", "span", "older due times follow the job’s misfire rule"],
@@ -22,17 +22,17 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["history_max_bytes", "Keep history up to", "megabytes", "for all jobs together; the oldest are deleted first"],
   ["requests_max_age", "Repeated writes for", "span", "how long repeated writes are recognized"],
   ["requests_kept", "Repeated writes up to", "count", "number of responses kept for this"],
-  ["compat", "Rules of", "text", "whom jobs follow that set no compat: dkron or none but ours"],
+  ["compat", "Compatibility", "text", "dkron applies Dkron’s rules to jobs that do not set compat"],
   ["dkron_placement", "Dkron’s placement", "yes", "jobs whose tags have no count run on every matching member"],
   ["notify_before", "Webhooks at start", "yes", "the webhooks in the members’ configuration"],
-  ["notify_after", "Webhooks at end", "told", "the same webhooks"],
-  ["notify_when", "Notify people of", "words", "for jobs that do not set it: failure, recovery, missed, slow"],
+  ["notify_after", "Webhooks at end", "ends", "the same webhooks"],
+  ["notify_when", "Notify people of", "list", "for jobs that do not set it: failure, recovery, missed, slow"],
 ]);
 
-const told = { none: "never", failure: "after failures", all: "always" };
+const ends = { none: "never", failure: "after failures", all: "always" };
 
 /**
- * seconds is a duration of Go, such as 1h30m.
+ * seconds parses a Go duration such as 1h30m.
  * @param {string} text
  */
 function seconds(text) {
@@ -41,42 +41,42 @@ function seconds(text) {
 }
 
 /**
- * short is a duration without the units of which there are none: 720h for 720h0m0s.
+ * short drops the zero units of a duration: 720h for 720h0m0s.
  * @param {any} text
  */
 const short = (text) => String(text ?? "").replace(/([hm])0s$/, "$1").replace(/h0m$/, "h");
 
 /**
- * says is a value in words.
+ * format renders a value for display.
  * @param {Kind} kind
  * @param {any} value
  */
-function says(kind, value) {
+function format(kind, value) {
   switch (kind) {
     case "span": return value ? span(seconds(String(value))) : "";
     case "megabytes": return value ? `${Math.round(value / megabyte)} MB` : "";
     case "yes": return value ? "yes" : "no";
-    case "told": return told[/** @type {"all"} */ (value)] ?? "never";
-    case "words": return (value ?? ["failure", "recovery"]).join(", ");
+    case "ends": return ends[/** @type {"all"} */ (value)] ?? "never";
+    case "list": return (value ?? ["failure", "recovery"]).join(", ");
     default: return String(value ?? "");
   }
 }
 
 /** @param {Config} config */
 export const settings = (config) => h("dl", { class: "facts settings" },
-  known.filter(([name]) => name in config || ["notify_before", "notify_after", "notify_when"].includes(name)).map(([name, title, kind, does]) => [h("dt", null, title), h("dd", null, h("b", null, says(kind, config[name])), h("span", { class: "soft" }, does))]),
+  known.filter(([name]) => name in config || ["notify_before", "notify_after", "notify_when"].includes(name)).map(([name, title, kind, does]) => [h("dt", null, title), h("dd", null, h("b", null, format(kind, config[name])), h("span", { class: "soft" }, does))]),
   Object.keys(config).filter((name) => !known.some(([each]) => each === name)).map((name) => [h("dt", null, name), h("dd", null, h("b", null, JSON.stringify(config[name])))]));
 
 /**
- * change is the button by which they are changed.
+ * change returns the button that edits the settings.
  * @param {() => unknown} done
  */
 export const change = (done) => action({
   label: "Change", scope: "admin", class: "small", name: "Change the settings",
   act: async () => {
     const before = await get("v1/cluster/config");
-    if (await question("Change the settings", (close) => form(before, close), "settings-form")) {
-      tell("Settings saved.");
+    if (await openDialog("Change the settings", (close) => form(before, close), "settings-form")) {
+      toast("Settings saved.");
       await done();
     }
   },
@@ -93,8 +93,8 @@ function form(before, close) {
       event.preventDefault();
       const given = new FormData(/** @type {HTMLFormElement} */ (event.target));
       try {
-        const now = await get("v1/cluster/config"); // somebody else may have changed another one meanwhile
-        await ask("PUT", "v1/cluster/config", { body: { ...now, ...changes(before, given) } });
+        const now = await get("v1/cluster/config"); // another setting may have changed meanwhile
+        await request("PUT", "v1/cluster/config", { body: { ...now, ...changes(before, given) } });
         close(true);
       } catch (error) {
         show(trouble, /** @type {Error} */ (error).message);
@@ -115,13 +115,13 @@ function form(before, close) {
  */
 function field(name, kind, value) {
   if (kind === "yes") return h("input", { type: "checkbox", name, checked: Boolean(value) });
-  if (kind === "told") return h("select", { name }, Object.entries(told).map(([each, text]) => h("option", { value: each, selected: each === (value || "none") }, text)));
+  if (kind === "ends") return h("select", { name }, Object.entries(ends).map(([each, text]) => h("option", { value: each, selected: each === (value || "none") }, text)));
   const number = kind === "count" || kind === "megabytes";
-  return h("span", { class: "value" }, h("input", { name, value: kind === "megabytes" ? Math.round(value / megabyte) : kind === "span" ? short(value) : kind === "words" ? says(kind, value) : value ?? "", type: number ? "number" : "text", min: number ? 1 : null, required: number, spellcheck: "false", autocomplete: "off", placeholder: kind === "span" ? "such as 30s or 720h" : null }), kind === "megabytes" && " MB");
+  return h("span", { class: "value" }, h("input", { name, value: kind === "megabytes" ? Math.round(value / megabyte) : kind === "span" ? short(value) : kind === "list" ? format(kind, value) : value ?? "", type: number ? "number" : "text", min: number ? 1 : null, required: number, spellcheck: "false", autocomplete: "off", placeholder: kind === "span" ? "such as 30s or 720h" : null }), kind === "megabytes" && " MB");
 }
 
 /**
- * changes are the fields that were given another value.
+ * changes returns the fields that were edited.
  * @param {Config} before
  * @param {FormData} given
  */
@@ -131,8 +131,8 @@ function changes(before, given) {
   for (const [name, , kind] of known) {
     const text = String(given.get(name) ?? "").trim();
     const value = kind === "yes" ? given.has(name) : kind === "count" ? Number(text) : kind === "megabytes" ? Math.round(Number(text) * megabyte) : text;
-    const was = kind === "yes" ? Boolean(before[name]) : kind === "told" ? before[name] || "none" : kind === "megabytes" ? Math.round(before[name] / megabyte) * megabyte : kind === "span" ? short(before[name]) : kind === "words" ? says(kind, before[name]) : before[name] ?? "";
-    if (value !== was) all[name] = kind === "words" ? text.split(/[\s,]+/).filter(Boolean) : value;
+    const was = kind === "yes" ? Boolean(before[name]) : kind === "ends" ? before[name] || "none" : kind === "megabytes" ? Math.round(before[name] / megabyte) * megabyte : kind === "span" ? short(before[name]) : kind === "list" ? format(kind, before[name]) : before[name] ?? "";
+    if (value !== was) all[name] = kind === "list" ? text.split(/[\s,]+/).filter(Boolean) : value;
   }
   return all;
 }

@@ -1,11 +1,10 @@
-// A field for YAML: a plain textarea, so that its text is exact and the browser undoes what was typed,
-// over the same text in colours.
+// A YAML editor: a plain textarea, for exact text and native undo, over a highlighted copy.
 
 import { h } from "../dom.js";
 import { colour, drawn } from "../yaml.js";
 
 /**
- * editor makes one.
+ * editor creates the editor.
  * @param {object} o
  * @param {string} o.text
  * @param {(text: string) => void} o.typed is called whenever the text has changed
@@ -43,7 +42,7 @@ export function editor(o) {
   }
 
   /**
-   * write puts a text in place of a part, in a way that can be undone.
+   * write replaces a range in a way that the browser can undo.
    * @param {number} from
    * @param {number} to
    * @param {string} text
@@ -76,7 +75,7 @@ export function editor(o) {
       const line = field.value.slice(field.value.lastIndexOf("\n", at - 2) + 1, at - 1);
       const deeper = /(:|[|>][-+\d]*)\s*$/.test(line) && !/^\s*#/.test(line);
       const indentation = /^ */.exec(line)?.[0] + (deeper ? "  " : "");
-      if (indentation) return write(at, at, indentation); // which comes here again
+      if (indentation) return write(at, at, indentation); // this fires another input event
     }
     changed();
     reveal();

@@ -4,12 +4,12 @@ import { events, Problem } from "../api.js";
 import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { classes, read } from "../output/ansi.js";
-import { joiner } from "../output/lines.js";
-import { badge, because, lasting } from "../parts.js";
+import { joiner } from "../output/read.js";
+import { badge, lasting, reasonText } from "../parts.js";
 import { plural, span } from "../time.js";
 
 /** @typedef {import("../../api").TestRunEnd} End */
-/** @typedef {import("../output/lines.js").Line} Line */
+/** @typedef {import("../output/read.js").Line} Line */
 
 /** kept is how many of the last lines are shown. */
 const kept = 2000;
@@ -33,7 +33,7 @@ export function testRun(o) {
   let agreed = false;
   o.signal.addEventListener("abort", () => running?.abort());
 
-  /** @param {string} text as it is now */
+  /** @param {string} text the current text */
   const annotate = (text) => show(note, where && `On ${where}. `, text === tested ? "Nothing was saved." : h("b", null, "The text has changed since."));
 
   /** @param {string} text */
@@ -51,7 +51,7 @@ export function testRun(o) {
     show(tools, h("button", { class: "small", onclick: () => mine.abort() }, "Stop"));
     node.hidden = false;
     node.scrollIntoView({ block: "nearest" });
-    follow(text, lines, mine); // the button stays free, to start again
+    follow(text, lines, mine); // not awaited, so that the button can start another run
   }
 
   /**
@@ -92,7 +92,7 @@ export function testRun(o) {
 /** @param {End} end */
 function ending(end) {
   const took = end.started_at && `after ${span((Date.parse(end.finished_at) - Date.parse(end.started_at)) / 1000)}`;
-  return [badge(end.state), [because(end), took].filter(Boolean).join(", ")];
+  return [badge(end.state), [reasonText(end), took].filter(Boolean).join(", ")];
 }
 
 /** output shows the last lines, and follows them unless the reader has scrolled up. */
@@ -115,7 +115,7 @@ function output() {
     drawn = Math.max(drawn, dropped);
     rows.children[drawn - dropped]?.remove(); // it may have grown
     rows.append(...lines.slice(drawn - dropped).map((line) => h("div", { class: line.err ? "err" : null },
-      read(line.raw, line.look).map((run) => h("span", { class: classes(run.look) || null }, run.text)))));
+      read(line.raw, line.style).map((run) => h("span", { class: classes(run.style) || null }, run.text)))));
     drawn = dropped + Math.max(0, lines.length - 1);
     earlier.hidden = dropped === 0;
     show(earlier, `${plural(dropped, "earlier line")} not shown`);

@@ -1,23 +1,65 @@
-// How the list of all executions is filtered. The filter is the query of the address.
+// The filters of the list of executions. They live in the URL's query; times are in the display zone.
 
 import { h } from "../dom.js";
-import { because } from "../parts.js";
-import { causes } from "../runs.js";
-import { fromField, periodOf, periods, toField } from "./periods.js";
+import { causes, reasonText } from "../parts.js";
+import { instant, zone } from "../time.js";
 
-/** @typedef {import("../route.js").Page} Page */
+/** @typedef {{from: Date | null, to: Date | null}} Period null: it is open at that end */
+
+/** periods are the named periods. They are relative to now, also in a saved URL. */
+export const periods = /** @type {[string, string][]} */ ([["hour", "Last hour"], ["night", "Last night"], ["yesterday", "Yesterday"]]);
+
+const utc = () => zone.choice === "UTC";
+
+/**
+ * at returns an hour of today, or of an earlier day.
+ * @param {number} hour
+ * @param {number} [daysAgo]
+ */
+function at(hour, daysAgo = 0) {
+  const now = new Date();
+  return utc() ? new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate() - daysAgo, hour)) : new Date(now.getFullYear(), now.getMonth(), now.getDate() - daysAgo, hour);
+}
+
+/**
+ * periodOf returns the period that a query names.
+ * @param {URLSearchParams} query
+ * @returns {Period}
+ */
+export function periodOf(query) {
+  switch (query.get("when")) {
+    case "hour": return { from: new Date(Date.now() - 3600_000), to: null };
+    case "night": return { from: at(18, 1), to: at(8) };
+    case "yesterday": return { from: at(0, 1), to: at(0) };
+  }
+  return { from: instant(query.get("from")), to: instant(query.get("to")) };
+}
+
+/**
+ * toField formats an instant for a datetime-local input.
+ * @param {Date | null} instant
+ */
+export const toField = (instant) => (instant ? new Date(instant.getTime() - (utc() ? 0 : instant.getTimezoneOffset() * 60_000)).toISOString().slice(0, 16) : "");
+
+/**
+ * fromField parses such an input; null if it is empty.
+ * @param {string} text
+ */
+export const fromField = (text) => (text ? new Date(utc() ? `${text}Z` : text).toISOString().replace(/:\d\d\.000Z/, "Z") : null);
+
+/** @typedef {import("../navigation.js").Page} Page */
 
 export const states = /** @type {[string, string][]} */ ([["Failed", "failed,lost"], ["Skipped", "skipped"], ["Waiting", "queued,backoff"], ["Running", "running,cancelling"]]);
 const reasons = [
   "exit", "timeout", "deadline", "start_deadline", "user", "replaced", "overlap", "queue_full", "misfire", "paused", "disabled", "deleted",
-  "cut_off", "silent", "restarted", "refused", "shutdown", "start_failed", "unplaced",
-].map((reason) => /** @type {[string, string]} */ ([reason, because({ reason })]));
+  "cut_off", "silent", "restarted", "refused", "shutdown", "start_failed", "unplaced", "early", "over", "restored",
+].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
 
-/** rare are the filters that one has to look for. */
+/** rare are the filters under "More filters". */
 const rare = ["job", "member", "reason", "cause", "from", "to"];
 
 /**
- * filterOf is what the API is asked for.
+ * filterOf returns the API's parameters for a query.
  * @param {URLSearchParams} query
  * @returns {Record<string, string | null>}
  */
@@ -28,10 +70,10 @@ export function filterOf(query) {
 }
 
 /**
- * clear shows all again.
+ * clear removes all filters.
  * @param {Page} page
  */
-export const clear = (page) => page.turn(Object.fromEntries([...rare, "when", "state"].map((name) => [name, null])), { push: true });
+export const clear = (page) => page.setQuery(Object.fromEntries([...rare, "when", "state"].map((name) => [name, null])), { push: true });
 
 /**
  * pastFilter is the bar above the list.
@@ -49,7 +91,7 @@ export function pastFilter(page, query) {
       h("div", { class: "bar" },
         text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
         choice(page, query, "reason", "Reason", reasons), choice(page, query, "cause", "Cause", Object.entries(causes)),
-        moment("From", from, (at) => page.turn({ when: null, from: at, to: iso(to) })), moment("To", to, (at) => page.turn({ when: null, from: iso(from), to: at })))),
+        moment("From", from, (at) => page.setQuery({ when: null, from: at, to: iso(to) })), moment("To", to, (at) => page.setQuery({ when: null, from: iso(from), to: at })))),
   ];
 }
 
@@ -62,7 +104,7 @@ export function pastFilter(page, query) {
  */
 const presets = (page, query, label, name, all) => h("div", { class: "presets", role: "group", "aria-label": label }, all.map(([words, value]) => h("button", {
   type: "button", "aria-pressed": query.get(name) === value ? "true" : "false",
-  onclick: () => page.turn({ [name]: query.get(name) === value ? null : value, ...(name === "when" && { from: null, to: null }) }, { push: true }),
+  onclick: () => page.setQuery({ [name]: query.get(name) === value ? null : value, ...(name === "when" && { from: null, to: null }) }, { push: true }),
 }, words)));
 
 /** @param {Event} event */
@@ -75,7 +117,7 @@ const given = (event) => /** @type {HTMLInputElement} */ (event.target).value.tr
  * @param {string} label
  */
 const text = (page, query, name, label) => h("label", { class: "field" }, h("span", null, label),
-  h("input", { value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off", onchange: (/** @type {Event} */ event) => page.turn({ [name]: given(event) }) }));
+  h("input", { value: query.get(name) ?? "", spellcheck: "false", autocomplete: "off", onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: given(event) }) }));
 
 /**
  * @param {Page} page
@@ -85,13 +127,13 @@ const text = (page, query, name, label) => h("label", { class: "field" }, h("spa
  * @param {[string, string][]} all
  */
 const choice = (page, query, name, label, all) => h("label", { class: "field" }, h("span", null, label),
-  h("select", { onchange: (/** @type {Event} */ event) => page.turn({ [name]: given(event) }) },
+  h("select", { onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: given(event) }) },
     [["", "any"], ...all].map(([value, words]) => h("option", { value, selected: value === (query.get(name) ?? "") }, words))));
 
 /**
  * @param {string} label
  * @param {Date | null} at
- * @param {(at: string | null) => void} turn
+ * @param {(at: string | null) => void} setQuery
  */
-const moment = (label, at, turn) => h("label", { class: "field" }, h("span", null, label),
-  h("input", { type: "datetime-local", value: toField(at), onchange: (/** @type {Event} */ event) => turn(fromField(given(event))) }));
+const moment = (label, at, setQuery) => h("label", { class: "field" }, h("span", null, label),
+  h("input", { type: "datetime-local", value: toField(at), onchange: (/** @type {Event} */ event) => setQuery(fromField(given(event))) }));

@@ -1,24 +1,23 @@
-// The chain of a job on its page: a picture that can be enlarged, or a list, and a grid of its runs.
+// A job's chain on its page: a zoomable graph or a list, and a grid of runs with a row for each job.
 
 import { get, jobPath } from "../api.js";
-import { list, picture } from "../chain.js";
+import { list, picture } from "../chain/graph.js";
 import { h } from "../dom.js";
 import { panel } from "../panel.js";
-import { empty } from "../parts.js";
-import { plural, zone } from "../time.js";
+import { empty, executionAddress, jobAddress, reasonText, stateLabel } from "../parts.js";
+import { clock, day, plural, span, when, zone } from "../time.js";
 import { zoneOf } from "./due.js";
-import { grid, legend, summary } from "./grid.js";
 
 /**
- * chain is the picture of what runs before and after. It hides while there is nothing.
- * @param {import("../route.js").Page} page
+ * chain shows the jobs before and after a job. It is hidden if there are none.
+ * @param {import("../navigation.js").Page} page
  * @param {string} name
  */
 export function chain(page, name) {
   const narrow = matchMedia("(max-width: 720px)");
   let scale = -1;
   let asList = false;
-  let met = false;
+  let centred = false;
   /** @type {HTMLElement | undefined} is only made for a job that has a chain */
   let runs;
   /** @param {import("../live.js").Digest} digest */
@@ -30,12 +29,12 @@ export function chain(page, name) {
     load: (signal) => get(jobPath(name, "/chain"), null, signal),
     tools: () => [!asList && [zoom("−", "Smaller", () => larger(1 / 1.25)), zoom("+", "Larger", () => larger(1.25)), zoom("Fit", "Fit into the page", () => 0)],
       h("button", { class: "small", "aria-pressed": String(asList), onclick: () => { asList = !asList; part.redraw(); } }, "List")],
-    view: (/** @type {import("../chain.js").Chain} */ all) => {
+    view: (/** @type {import("../chain/graph.js").Chain} */ all) => {
       names = new Set(all.nodes.map((node) => node.name));
       part.node.hidden = all.nodes.length < 2;
       if (!part.node.hidden) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
       if (runs) runs.hidden = part.node.hidden;
-      if (!met) requestAnimationFrame(centre);
+      if (!centred) requestAnimationFrame(centre);
       return [asList ? list(all, name) : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
         all.cut && h("p", { class: "soft" }, `These are the nearest ${plural(all.nodes.length, "job")}; there are more.`)];
     },
@@ -54,7 +53,7 @@ export function chain(page, name) {
   function centre() {
     const [frame, here] = [part.node.querySelector(".scroll"), part.node.querySelector("[aria-current]")];
     if (!frame || !here) return;
-    met = true;
+    centred = true;
     const [a, b] = [frame.getBoundingClientRect(), here.getBoundingClientRect()];
     frame.scrollBy(b.left + b.width / 2 - a.left - a.width / 2, b.top + b.height / 2 - a.top - a.height / 2);
   }
@@ -64,7 +63,7 @@ export function chain(page, name) {
 
 /**
  * chainRuns is the grid of the latest runs.
- * @param {import("../route.js").Page} page
+ * @param {import("../navigation.js").Page} page
  * @param {string} name
  * @param {(digest: import("../live.js").Digest) => boolean} when
  */
@@ -81,3 +80,57 @@ function chainRuns(page, name, when) {
   });
   return part;
 }
+
+/** @typedef {import("../../api").ChainRuns} Grid */
+/** @typedef {import("../../api").ChainRun} Run */
+
+/** @param {string} state */
+const failed = (state) => state === "failed" || state === "lost";
+
+/**
+ * summary counts the failed runs, and names the job that fails most often.
+ * @param {Grid} all
+ */
+export function summary({ jobs, runs }) {
+  const bad = runs.filter((run) => Object.values(run.executions).some(({ state }) => failed(state))).length;
+  if (bad === 0) return runs.length === 1 ? "No job failed in the only run." : `No job failed in the last ${runs.length} runs.`;
+  const [worst] = jobs.map(({ name }) => ({ name, n: runs.filter((run) => failed(run.executions[name]?.state)).length })).sort((a, b) => b.n - a.n);
+  return `${bad} of ${plural(runs.length, "run")} had a failure${worst.n === bad ? `, ${bad > 1 ? "each " : ""}in ${worst.name}` : `, ${worst.n} of them in ${worst.name}`}.`;
+}
+
+/**
+ * grid draws the runs, the latest on the right. Each cell links to its execution.
+ * @param {Grid} all
+ * @param {string} job whose page this is
+ * @param {string} inZone
+ */
+export function grid(all, job, inZone) {
+  const runs = [...all.runs].reverse();
+  const days = runs.map((run) => day(new Date(run.at), inZone));
+  return h("table", { class: "run-grid" },
+    h("thead", null, h("tr", null, h("th", { scope: "col" }, "Job"), runs.map((run, i) => h("th", { scope: "col", "data-key": run.root, title: when(new Date(run.at), inZone) },
+      h("b", null, (days[i] !== days[i - 1] || i === runs.length - 1) && days[i].split(" ").slice(1, 3).join(" ")), clock(new Date(run.at), inZone, false))))),
+    h("tbody", null, all.jobs.map((row) => h("tr", { "data-key": row.name },
+      h("th", { scope: "row", style: { "--depth": Math.min(row.depth, 4) } }, h("a", { href: jobAddress(row.name), title: row.name, "aria-current": row.name === job ? "true" : null }, row.name)),
+      runs.map((run) => h("td", { "data-key": run.root }, cell(row, run, inZone)))))));
+}
+
+/**
+ * @param {import("../../api").ChainRow} row
+ * @param {Run} run
+ * @param {string} inZone
+ */
+function cell(row, run, inZone) {
+  const x = run.executions[row.name];
+  const of = `${row.name}, run of ${when(new Date(run.at), inZone)}`;
+  if (!x) {
+    const unknown = Date.parse(run.at) < Date.parse(row.since ?? "");
+    return h("span", { class: unknown ? "unknown" : "gap", role: "img", title: `${of}: ${unknown ? "not in its history" : "did not run"}` });
+  }
+  const [sign, word] = stateLabel(x.state);
+  const text = `${of}: ${[word, reasonText(x), x.took && span(x.took)].filter(Boolean).join(", ")}`;
+  return h("a", { class: `is-${x.state}`, href: executionAddress(row.name, x.id), title: text, "aria-label": text, tabindex: failed(x.state) ? null : -1 }, sign);
+}
+
+/** legend explains the cells that have no sign. */
+export const legend = () => h("span", { class: "run-legend" }, h("span", { class: "gap" }), "did not run", h("span", { class: "unknown" }), "not in the history");

@@ -1,19 +1,22 @@
-// When a job is due next: in its own zone and, where that is another time, in the reader's.
+// A job's due times: the next ones, in its zone and the reader's, and what became of a past one.
 
+import { get, jobPath } from "../api.js";
 import { h } from "../dom.js";
-import { dueIn } from "../parts.js";
+import { touches } from "../live.js";
+import { panel } from "../panel.js";
+import { dueIn, executionAddress, timed } from "../parts.js";
 import { clock, day, zone } from "../time.js";
 
 /** @typedef {import("../../api").Occurrence} Occurrence */
 
 /**
- * zoneOf is where a schedule is read.
+ * zoneOf returns the time zone of a job's schedule.
  * @param {{timezone?: string, schedule?: string}} job
  */
 export const zoneOf = (job) => job.timezone || /^(?:CRON_)?TZ=(\S+)/.exec(job.schedule ?? "")?.[1] || zone.cluster;
 
 /**
- * dueTimes lists them, with a mark where the clock is turned.
+ * dueTimes lists due times, and marks those that DST affects.
  * @param {readonly Occurrence[]} all
  * @param {string} inZone
  */
@@ -30,19 +33,60 @@ export function dueTimes(all, inZone) {
         h("td", null, h("span", { class: i && day(at, inZone) === day(dues[i - 1].at, inZone) ? "same" : null }, day(at, inZone)), " ", h("b", null, clock(at, inZone, seconds))),
         other && h("td", { class: "soft" }, day(at, mine) !== day(at, inZone) && `${day(at, mine).split(" ")[0]} `, clock(at, mine, seconds)),
         h("td", { class: "right soft" }, dueIn(at))),
-      touched && !(touched === "repeated" && dues[i + 1]?.touched === touched && day(dues[i + 1].at, inZone) === day(at, inZone)) && h("tr", { "data-key": `${at.toISOString()} turned`, class: "turned" }, h("td", { colspan: 3 }, turned(touched, clock(at, inZone, seconds), usual))),
+      touched && !(touched === "repeated" && dues[i + 1]?.touched === touched && day(dues[i + 1].at, inZone) === day(at, inZone)) && h("tr", { "data-key": `${at.toISOString()} turned`, class: "turned" }, h("td", { colspan: 3 }, dstNote(touched, clock(at, inZone, seconds), usual))),
     ])));
 }
 
 /**
- * turned says what a turned clock does to a due time. The time that is left out is known where the
- * job is due at one time of day.
+ * dstNote explains what DST does to a due time. The skipped time is known only if the job is due
+ * at one time of day.
  * @param {string} touched
  * @param {string} at
  * @param {Set<string>} usual
  */
-function turned(touched, at, usual) {
+function dstNote(touched, at, usual) {
   if (touched === "repeated") return `The clock goes back that day: ${at} occurs twice.`;
   const [missed] = usual;
   return usual.size === 1 && missed !== at ? `${missed} does not exist that day: runs at ${at}.` : `The clock goes forward that day: jobs due in the skipped hour run at ${at}.`;
+}
+
+/** @typedef {import("../../api").Why} Why */
+/** @typedef {import("../../api").Job} Job */
+
+/**
+ * why explains the due time that the address names, or the latest.
+ * @param {import("../navigation.js").Page} page
+ * @param {string} job
+ */
+export function why(page, job) {
+  let due = page.query.get("due") ?? "";
+  const zone = h("span", null, "Due time");
+  const field = h("input", {
+    type: "search", value: due, placeholder: "the latest", spellcheck: "false", title: "Such as 02:30 or 2027-01-31 02:30",
+    onchange: () => page.setQuery({ due: field.value.trim() || null }),
+  });
+  const answer = panel({
+    signal: page.signal, when: (digest) => touches(digest, job),
+    load: async (signal) => {
+      const [explanation, of] = await Promise.all([get(jobPath(job, "/why"), due ? { due } : null, signal), get(jobPath(job), { fields: "timezone,schedule" }, signal)]);
+      zone.textContent = `Due time in ${zoneOf(/** @type {Job} */ (of)).replaceAll("_", " ")}`;
+      return explanation;
+    },
+    view: (/** @type {Why} */ explanation) => [
+      h("p", null, timed(explanation.text)),
+      explanation.rule && h("p", { class: "soft" }, explanation.unsaid ? "The default is " : "The job sets ", h("code", null, explanation.rule), "."),
+      explanation.execution && h("p", null, h("a", { href: executionAddress(job, explanation.execution) }, `See execution ${explanation.execution}`)),
+    ],
+  });
+  return {
+    node: h("div", null, h("div", { class: "bar" }, h("label", null, zone, " ", field)), answer.node),
+    redraw: answer.redraw,
+    /** @param {URLSearchParams} query */
+    queryChanged(query) {
+      const now = query.get("due") ?? "";
+      if (now === due) return;
+      field.value = due = now;
+      answer.refresh();
+    },
+  };
 }

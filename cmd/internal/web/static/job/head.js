@@ -1,16 +1,14 @@
-// The head of a job's page: how it is in a sentence, and what one can do.
+// The head of a job's page: its state in a sentence, and its actions.
 
-import { ask, jobPath, post } from "../api.js";
-import { question, tell } from "../dialog.js";
+import { run } from "../actions.js";
+import { jobPath, post, request } from "../api.js";
+import { openDialog, toast, undoable } from "../dialog.js";
 import { h } from "../dom.js";
+import { go } from "../navigation.js";
+import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
-import { action, because, dueIn, executionAddress, jobAddress, lasting, linked, streak, time } from "../parts.js";
-import { go } from "../route.js";
-import { run } from "../run.js";
-import { isBad, isOpen } from "../runs.js";
+import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, lasting, linked, reasonText, streak, time } from "../parts.js";
 import { schedule } from "../time.js";
-import { undoable } from "../undo.js";
-import { toldOf } from "./news.js";
 import { runsOf } from "./runs.js";
 
 /** @typedef {import("../../api").Job} Job */
@@ -29,7 +27,7 @@ import { runsOf } from "./runs.js";
 const lastLines = 5, lineLength = 300;
 
 /**
- * head shows it.
+ * head renders the head.
  * @param {Summary} summary
  * @param {() => unknown} refresh is called when the job was changed
  */
@@ -42,12 +40,12 @@ export function head(summary, refresh) {
     h("div", { class: "title" },
       h("h1", null, job.displayname || name), job.displayname && job.displayname !== name && h("p", { class: "soft" }, h("code", null, name)),
       h("p", { class: "state" }, sentence(summary), " ", runs[0] && runs[0].id !== failure?.id && h("a", { href: executionAddress(name, runs[0].id) }, isOpen(runs[0]) ? "Follow the log" : "See the log"))),
-    failure && lastWords(failure, summary.failing),
+    failure && lastOutput(failure, summary.failing),
     h("div", { class: "details", "data-key": "details" },
       job.description && h("p", { class: "description" }, linked(job.description)),
       h("p", { class: "soft facts-line" }, h("span", { class: "schedule", title: job.schedule || job.schedule_text }, job.schedule_text || job.schedule || "no schedule"),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
-        toldOf(job) && h("span", null, toldOf(job)),
+        describeNotify(job) && h("span", null, describeNotify(job)),
         job.updated_at && h("span", null, "changed ", h("a", { href: jobAddress(name, "?tab=versions") }, time(job.updated_at, { ago: true }))))),
     h("div", { class: "actions", "data-key": "actions" },
       action({ label: "Run now", scope: "run", class: "primary", act: () => run(name) }),
@@ -59,11 +57,11 @@ export function head(summary, refresh) {
 }
 
 /**
- * lastWords shows the end of a failed run's output, and leads to all of it.
+ * lastOutput shows the end of a failed run's output, with a link to the full log.
  * @param {Execution} x
  * @param {Summary["failing"]} failing
  */
-function lastWords(x, failing) {
+function lastOutput(x, failing) {
   const own = x.output.replace(/^.*; output:\n/, ""); // the API puts the reason first
   const lines = own.split("\n").map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
   return h("section", { class: "failure", "data-key": "failure", "aria-label": "The latest failure" },
@@ -86,7 +84,7 @@ async function setDisabled(name, disabled, refresh) {
 }
 
 /**
- * sentence says how the job is.
+ * sentence describes the job's state.
  * @param {Summary} summary
  * @returns {Child}
  */
@@ -96,7 +94,7 @@ function sentence({ job, runs, last, failing }) {
   const failed = ended.filter(isBad).length;
   const latest = ended[0];
   const due = job.next && !job.next.startsWith("0001-") && (schedule.held ? `. On hold: ${schedule.held}` : [latest && isBad(latest) ? ". Due " : ", due ", dueIn(job.next)]);
-  const waits = last && ["queued", "backoff"].includes(last.state) ? last.waits_for ?? because(last) : "";
+  const waits = last && ["queued", "backoff"].includes(last.state) ? last.waits_for ?? reasonText(last) : "";
   const words = /** @type {Record<string, string>} */ ({ succeeded: "Succeeded ", failed: "Failed ", lost: "Lost ", cancelled: "Cancelled " });
   const how = latest && [h("span", { class: isBad(latest) ? "bad" : latest.state === "succeeded" ? "good" : null }, words[latest.state] ?? latest.state, time(latest.at, { ago: true })), isBad(latest) && latest.why && `: ${latest.why}`];
   return [
@@ -104,7 +102,7 @@ function sentence({ job, runs, last, failing }) {
       : [how ?? "Never ran", job.disabled ? ". It is disabled" : due, "."],
     failed > (failing?.failures ?? 0) && ended.length > 1 && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
     last?.state === "queued" && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),
-    last?.state === "skipped" && h("span", { class: "amber" }, ` Skipped `, time(last.finished_at, { ago: true }), because(last) && `: ${because(last)}`, "."),
+    last?.state === "skipped" && h("span", { class: "amber" }, ` Skipped `, time(last.finished_at, { ago: true }), reasonText(last) && `: ${reasonText(last)}`, "."),
   ];
 }
 
@@ -115,7 +113,7 @@ function sentence({ job, runs, last, failing }) {
 async function remove(job) {
   const { name } = job;
   const dependents = job.dependent_jobs ?? [];
-  const sure = await question(`Delete ${name}`, (close) => {
+  const sure = await openDialog(`Delete ${name}`, (close) => {
     if (dependents.length) {
       return [h("h2", null, `${name} cannot be deleted yet`), h("p", null, dependents.length === 1 ? "Another job runs after it. Change or delete that first:" : "Other jobs run after it. Change or delete them first:"),
         h("ul", { class: "rows" }, dependents.map((other) => h("li", null, h("a", { href: jobAddress(other), onclick: () => close() }, other)))),
@@ -132,7 +130,7 @@ async function remove(job) {
     h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));
   });
   if (!sure) return;
-  await ask("DELETE", jobPath(name));
-  tell(`${name} deleted.`);
+  await request("DELETE", jobPath(name));
+  toast(`${name} deleted.`);
   go("#/jobs");
 }

@@ -1,17 +1,16 @@
-// The history of a job: what ran, and what was skipped instead, the latest first.
+// A job's history: its runs and skips, latest first.
 
-import { ask, jobPath } from "../api.js";
+import { jobPath, request } from "../api.js";
 import { h } from "../dom.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
-import { action, badge, because, empty, executionAddress, lasting, time } from "../parts.js";
-import { causes, took } from "../runs.js";
+import { action, badge, causes, empty, executionAddress, lasting, reasonText, time, took } from "../parts.js";
 import { plural, span } from "../time.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
-/** atOnce is how many executions are asked for. */
-const atOnce = 25;
+/** pageSize is how many executions are loaded at a time. */
+const pageSize = 25;
 
 const filters = /** @type {[string, string, [string, string][]][]} */ ([
   ["state", "Any state", [["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"], ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]]],
@@ -20,7 +19,7 @@ const filters = /** @type {[string, string, [string, string][]][]} */ ([
 
 /**
  * history lists the executions of a job.
- * @param {import("../route.js").Page} page
+ * @param {import("../navigation.js").Page} page
  * @param {string} job
  */
 export function history(page, job) {
@@ -35,7 +34,7 @@ export function history(page, job) {
   /** @param {string} [from] @param {AbortSignal} [signal] */
   async function read(from, signal) {
     const filter = Object.fromEntries(["state", "cause", "member"].map((name) => [name, query.get(name)]));
-    const answer = await ask("GET", jobPath(job, "/executions"), { query: { ...filter, limit: atOnce, before: from, output_size_limit: 1 }, signal });
+    const answer = await request("GET", jobPath(job, "/executions"), { query: { ...filter, limit: pageSize, before: from, output_size_limit: 1 }, signal });
     return { all: /** @type {Execution[]} */ (answer.data), more: answer.headers.get("X-Orrery-More") ?? "", filter: JSON.stringify(filter) };
   }
 
@@ -44,13 +43,13 @@ export function history(page, job) {
     signal: page.signal, when: (digest) => touches(digest, job),
     async load(signal) {
       const { all, more, filter } = await read(undefined, signal);
-      if (filter !== asked || !all.some((x) => known.has(x.id))) { // another list, or so much is new that there would be a hole
+      if (filter !== asked || !all.some((x) => known.has(x.id))) { // another filter, or too many are new: there would be a gap
         known = new Map();
         drawn = new Set();
         before = more;
         asked = filter;
       }
-      // Of those that the newest answer reaches, what it lacks has changed its state or is forgotten.
+      // An execution within the response's range that it lacks has changed its state or was deleted.
       const reach = more && all.length ? all[all.length - 1].group : 0;
       for (const x of known.values()) if (x.group >= reach) known.delete(x.id);
       for (const x of all) known.set(x.id, x);
@@ -66,7 +65,7 @@ export function history(page, job) {
       return [
         h("div", { class: "fresh" }, fresh > 0 && h("button", { class: "small", onclick: () => { drawn = new Set(); list.redraw(); } }, `Show ${fresh} new`)),
         shown.length === 0
-          ? (filtered ? empty("No execution matches.", h("button", { class: "small", onclick: () => page.turn({ state: null, cause: null, member: null }) }, "Show all")) : empty("It has never run."))
+          ? (filtered ? empty("No execution matches.", h("button", { class: "small", onclick: () => page.setQuery({ state: null, cause: null, member: null }) }, "Show all")) : empty("It has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() }, spans(shown).map((part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
         before && action({ label: "Show more", scope: "read", class: "more", act: older }),
       ];
@@ -91,19 +90,19 @@ export function history(page, job) {
   const drawBar = () => {
     bar.replaceChildren(...filters.map(([name, any, choices]) => select(name, any, choices)), h("input", {
       type: "search", placeholder: "Any member", "aria-label": "Member", value: query.get("member") ?? "", spellcheck: "false",
-      onchange: (/** @type {Event} */ event) => page.turn({ member: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
+      onchange: (/** @type {Event} */ event) => page.setQuery({ member: /** @type {HTMLInputElement} */ (event.target).value.trim() }),
     }));
   };
   /** @param {string} name @param {string} any @param {[string, string][]} choices */
   const select = (name, any, choices) => h("select", {
-    "aria-label": any.replace("Any ", ""), onchange: (/** @type {Event} */ event) => page.turn({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
+    "aria-label": any.replace("Any ", ""), onchange: (/** @type {Event} */ event) => page.setQuery({ [name]: /** @type {HTMLSelectElement} */ (event.target).value }),
   }, [["", any], ...choices].map(([value, text]) => h("option", { value, selected: value === (query.get(name) ?? "") }, text)));
   drawBar();
   return {
     node: h("div", null, bar, list.node),
     redraw: list.redraw,
     /** @param {URLSearchParams} to */
-    turned(to) {
+    queryChanged(to) {
       const same = ["state", "cause", "member"].every((name) => (to.get(name) ?? "") === (query.get(name) ?? ""));
       query = to;
       if (same) return;
@@ -116,7 +115,7 @@ export function history(page, job) {
 }
 
 /**
- * spans puts skipped executions together that follow each other and have one reason.
+ * spans groups consecutive skips that have the same reason.
  * @param {readonly Execution[]} all
  */
 function spans(all) {
@@ -140,7 +139,7 @@ function row(x, job) {
   return h("li", { "data-key": x.id, "data-row": true },
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
     h("span", null, badge(x.state)),
-    h("span", { class: "why" }, x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : open ? x.waits_for ?? because(x) : because(x)),
+    h("span", { class: "why" }, x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : open ? x.waits_for ?? reasonText(x) : reasonText(x)),
     h("span", { class: "soft" }, causes[x.cause] ?? x.cause),
     h("span", { class: "soft" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
@@ -158,5 +157,5 @@ function skipped(part, job) {
   const to = last.skipped_to ?? last.due ?? last.created_at;
   return h("li", { "data-key": `skipped ${first.id}`, "data-row": true, class: "skipped" },
     h("a", { href: executionAddress(job, last.id) }, time(from), count > 1 && to !== from && [" to ", time(to)]),
-    h("span", null, badge("skipped", count > 1 ? `skipped ${plural(count, "time")}` : undefined)), h("span", { class: "why" }, because(last)));
+    h("span", null, badge("skipped", count > 1 ? `skipped ${plural(count, "time")}` : undefined)), h("span", { class: "why" }, reasonText(last)));
 }

@@ -1,19 +1,17 @@
-// What a job was: its versions, what differs between any two, and the way back.
+// A job's versions: compare any two, and restore one.
 
-import { ask, get, jobPath } from "../api.js";
-import { changes } from "../changes.js";
-import { confirm, tell } from "../dialog.js";
-import { fields } from "../diff.js";
+import { get, jobPath, request } from "../api.js";
+import { confirm, toast } from "../dialog.js";
+import { changes, fields } from "../diff.js";
 import { h } from "../dom.js";
-import { touches } from "../live.js";
 import { panel } from "../panel.js";
 import { action, time } from "../parts.js";
 
 /** @typedef {import("../../api").Version} Version */
 
 /**
- * versions lists them. The address says which one is open, and what it is compared with.
- * @param {import("../route.js").Page} page
+ * versions lists the versions. The URL names the open one, and the one to compare it with.
+ * @param {import("../navigation.js").Page} page
  * @param {string} job
  */
 export function versions(page, job) {
@@ -47,7 +45,7 @@ export function versions(page, job) {
     const [older, newer] = other.version < one.version ? [other, one] : [one, other];
     const differ = fields(/** @type {any} */ (older.job), /** @type {any} */ (newer.job));
     return h("div", { class: "compared" },
-      h("label", null, "Compared with ", h("select", { onchange: (/** @type {Event} */ event) => page.turn({ with: /** @type {HTMLSelectElement} */ (event.target).value }) },
+      h("label", null, "Compared with ", h("select", { onchange: (/** @type {Event} */ event) => page.setQuery({ with: /** @type {HTMLSelectElement} */ (event.target).value }) },
         all.filter((v) => v !== one).map((v) => h("option", { value: v.version, selected: v === other }, `version ${v.version}${v === all[0] ? ", current" : ""}`)))),
       differ.length ? changes(differ) : h("p", { class: "soft" }, "No differences."));
   }
@@ -58,10 +56,10 @@ export function versions(page, job) {
    */
   async function restore(old, now) {
     const differ = fields(/** @type {any} */ (now.job), /** @type {any} */ (old.job));
-    if (!differ.length) return tell(`Version ${old.version} is the same as the current one.`);
+    if (!differ.length) return toast(`Version ${old.version} is the same as the current one.`);
     if (!(await confirm(`Restore version ${old.version} of ${job}?`, [h("p", null, "This creates a new version. The current one can be restored later."), changes(differ)], "Restore"))) return;
-    await ask("PUT", jobPath(job), { body: old.job, headers: { "If-Match": `"${now.version}"` } });
-    tell(`${job} restored to version ${old.version}.`);
+    await request("PUT", jobPath(job), { body: old.job, headers: { "If-Match": `"${now.version}"` } });
+    toast(`${job} restored to version ${old.version}.`);
     await list.refresh();
   }
 
@@ -69,7 +67,7 @@ export function versions(page, job) {
     node: list.node,
     redraw: list.redraw,
     /** @param {URLSearchParams} to */
-    turned(to) {
+    queryChanged(to) {
       query = to;
       list.redraw();
     },

@@ -1,11 +1,11 @@
-// How a list of jobs is filtered. The filter is the query of the address, in the words of the API.
+// The filters of the job list. They live in the URL's query, under the API's names.
 
-import { question } from "../dialog.js";
+import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 
-/** @typedef {import("../route.js").Page} Page */
+/** @typedef {import("../navigation.js").Page} Page */
 
-/** typed is how long after the last key the list is asked for, in milliseconds. */
+/** typed is the debounce time for typing, in milliseconds. */
 const typed = 150;
 
 /** switches are the filters that are on or off. */
@@ -13,11 +13,11 @@ const switches = /** @type {[string, string, string][]} */ ([
   ["Failed", "status", "failed"], ["Running", "running", "true"], ["Found no member", "status", "unplaced"], ["Never ran", "status", "untriggered"], ["Disabled", "disabled", "true"],
 ]);
 
-/** known is whether a part of the address is one of the filter. */
+/** known reports whether a query parameter is a filter. */
 const known = (/** @type {string} */ name) => /^(search|status|disabled|running|owner|executor|(labels|metadata)\[.+\])$/.test(name);
 
 /**
- * filterOf is the part of an address that filters.
+ * filterOf returns the filters of a query.
  * @param {URLSearchParams} query
  */
 export const filterOf = (query) => new URLSearchParams([...query].filter(([name, value]) => value && known(name)));
@@ -37,11 +37,11 @@ export function filters(page, query) {
     h("div", { class: "switches", role: "group", "aria-label": "State" },
       switches.map(([text, name, value]) => h("button", {
         type: "button", "aria-pressed": query.get(name) === value ? "true" : "false",
-        onclick: () => page.turn({ [name]: query.get(name) === value ? null : value }, { push: true }),
+        onclick: () => page.setQuery({ [name]: query.get(name) === value ? null : value }, { push: true }),
       }, text)),
       h("button", { type: "button", class: "plain", onclick: () => more(page, query) }, "More…")),
     chips.length > 0 && h("div", { class: "chips" }, chips.map(([name, value]) => h("button", {
-      type: "button", class: "small", "data-key": name, "aria-label": `Remove filter ${title(name)} ${value}`, onclick: () => page.turn({ [name]: null }, { push: true }),
+      type: "button", class: "small", "data-key": name, "aria-label": `Remove filter ${title(name)} ${value}`, onclick: () => page.setQuery({ [name]: null }, { push: true }),
     }, h("span", { class: "soft" }, title(name)), value, h("span", { "aria-hidden": "true" }, "×")))),
   ];
 }
@@ -55,20 +55,20 @@ let waits;
  */
 function later(page, input) {
   clearTimeout(waits);
-  waits = setTimeout(() => page.signal.aborted || page.turn({ search: input.value.trim() }), typed);
+  waits = setTimeout(() => page.signal.aborted || page.setQuery({ search: input.value.trim() }), typed);
 }
 
 /** @param {string} name */
 const title = (name) => name.replace(/^labels\[(.*)\]$/, "$1 =").replace(/^metadata\[(.*)\]$/, "metadata $1 =");
 
 /**
- * more asks for the filters that are rarer.
+ * more opens a dialog with the less common filters.
  * @param {Page} page
  * @param {URLSearchParams} query
  */
 async function more(page, query) {
   const field = (/** @type {string} */ text, /** @type {string} */ name, /** @type {string} */ placeholder) => h("label", { class: "field" }, h("span", null, text), h("input", { name, placeholder, value: query.get(name) ?? "", spellcheck: "false" }));
-  const given = await question("Filter jobs", (close) => h("form", {
+  const given = await openDialog("Filter jobs", (close) => h("form", {
     class: "fields",
     onsubmit: (/** @type {Event} */ event) => {
       event.preventDefault();
@@ -86,5 +86,5 @@ async function more(page, query) {
     if (name === "owner" || name === "executor") changes[name] = String(value).trim();
     else if (key) changes[`${name}[${key.trim()}]`] = rest.join("=").trim();
   }
-  page.turn(changes, { push: true });
+  page.setQuery(changes, { push: true });
 }

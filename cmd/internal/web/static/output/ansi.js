@@ -1,10 +1,10 @@
-// What a terminal would show of a line of output: its colours and the last state of its progress
-// bars. Nothing else that a program sends to a terminal has an effect here.
+// Renders a line of output as a terminal would: with colours, and the last state of progress bars.
+// Other escape sequences have no effect.
 
-/** @typedef {{text: string, look: number}} Run text that looks the same */
+/** @typedef {{text: string, style: number}} Run text in one style */
 
-// A look is a number, so that a line can begin with how the one before it ended: the colour of the
-// text in its lowest five bits (0: none, else 1 to 16), that of the ground in the next five, then these.
+// A style is a number, so that a line can inherit it from the one before. Bits 0 to 4 are the foreground
+// (0: none, else 1 to 16), bits 5 to 9 the background, and then these flags.
 const bold = 1 << 10, dim = 1 << 11, italic = 1 << 12, underlined = 1 << 13, inverse = 1 << 14, struck = 1 << 15;
 
 /** widest is how far a program may move to the right. */
@@ -15,7 +15,7 @@ const control = /\x1b(?:\[([0-9;:<=>?]*)[ -/]*([@-~])|\][^\x07\x1b]*(?:\x07|\x1b
 const odd = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/;
 
 /**
- * plain is the text that one sees of a line.
+ * plain returns the visible text of a line.
  * @param {string} line
  * @returns {string}
  */
@@ -26,42 +26,42 @@ export function plain(line) {
 }
 
 /**
- * after is how text looks that follows a line which began with a look.
+ * after returns the style at the end of a line, given the one at its start.
  * @param {string} line
- * @param {number} look
+ * @param {number} style
  */
-export function after(line, look) {
+export function after(line, style) {
   const last = line.lastIndexOf("\x1b[");
-  if (last < 0) return look;
+  if (last < 0) return style;
   if (line.startsWith("0m", last + 2) || line[last + 2] === "m") return 0; // as most lines end that have colours
-  for (const [, codes] of line.matchAll(colour)) look = turned(look, codes);
-  return look;
+  for (const [, codes] of line.matchAll(colour)) style = applySGR(style, codes);
+  return style;
 }
 
 /**
- * read takes a line apart.
+ * read splits a line into runs.
  * @param {string} line
- * @param {number} look with which it begins
+ * @param {number} style at its start
  * @returns {Run[]}
  */
-export function read(line, look) {
+export function read(line, style) {
   if (line.endsWith("\r")) line = line.slice(0, -1);
   const cells = new Cells();
   let at = 0;
   for (const match of line.matchAll(control)) {
-    cells.write(line.slice(at, match.index), look);
+    cells.write(line.slice(at, match.index), style);
     at = /** @type {number} */ (match.index) + match[0].length;
-    if (match[2] === "m") look = turned(look, match[1]);
+    if (match[2] === "m") style = applySGR(style, match[1]);
     else if (match[2]) cells.move(match[2], match[1]);
     else if (match[0] === "\r" || match[0] === "\b") cells.move(match[0]);
-    else if (match[0].length === 1) cells.write(visible(match[0]), look);
+    else if (match[0].length === 1) cells.write(visible(match[0]), style);
   }
-  cells.write(line.slice(at), look);
+  cells.write(line.slice(at), style);
   return cells.runs();
 }
 
 /**
- * visible is what stands for a control character.
+ * visible returns the symbol for a control character.
  * @param {string} char
  */
 function visible(char) {
@@ -71,7 +71,7 @@ function visible(char) {
   return code === 127 ? "␡" : "�";
 }
 
-/** Cells are the places of a line. Most lines are written once from left to right, and need none. */
+/** Cells holds the columns of a line. Most lines are written once from left to right, and need no columns. */
 class Cells {
   constructor() {
     /** @type {Run[]} */
@@ -84,7 +84,7 @@ class Cells {
   /** @returns {Run[]} the places, which may be written again */
   apart() {
     if (!this.places) {
-      this.places = this.straight.flatMap(({ text, look }) => [...text].map((char) => ({ text: char, look })));
+      this.places = this.straight.flatMap(({ text, style }) => [...text].map((char) => ({ text: char, style })));
       this.column = this.places.length;
     }
     return this.places;
@@ -92,22 +92,22 @@ class Cells {
 
   /**
    * @param {string} text
-   * @param {number} look
+   * @param {number} style
    */
-  write(text, look) {
+  write(text, style) {
     if (!text) return;
     if (!this.places) {
-      this.straight.push({ text, look });
+      this.straight.push({ text, style });
       return;
     }
     for (const char of text) {
-      while (this.places.length < this.column) this.places.push({ text: " ", look: 0 });
-      this.places[this.column++] = { text: char, look };
+      while (this.places.length < this.column) this.places.push({ text: " ", style: 0 });
+      this.places[this.column++] = { text: char, style };
     }
   }
 
   /**
-   * move does what a control sequence says of the line. Those of the whole screen do nothing.
+   * move applies a cursor or erase sequence. Sequences for the whole screen are ignored.
    * @param {string} what
    * @param {string} [given]
    */
@@ -120,7 +120,7 @@ class Cells {
     else if (what === "G") this.column = n - 1;
     else if (what === "\r") this.column = 0;
     else if (n === 0) cells.length = Math.min(cells.length, this.column);
-    else for (let i = 0; i < (n === 1 ? Math.min(this.column + 1, cells.length) : cells.length); i++) cells[i] = { text: " ", look: 0 };
+    else for (let i = 0; i < (n === 1 ? Math.min(this.column + 1, cells.length) : cells.length); i++) cells[i] = { text: " ", style: 0 };
     this.column = Math.max(0, Math.min(this.column, widest));
   }
 
@@ -128,53 +128,53 @@ class Cells {
   runs() {
     /** @type {Run[]} */
     const all = [];
-    for (const { text, look } of this.places ?? this.straight) {
+    for (const { text, style } of this.places ?? this.straight) {
       const last = all[all.length - 1];
-      if (last && last.look === look) last.text += text;
-      else all.push({ text, look });
+      if (last && last.style === style) last.text += text;
+      else all.push({ text, style });
     }
     return all;
   }
 }
 
 /**
- * turned is a look after the codes of a sequence.
- * @param {number} look
+ * applySGR applies the codes of a colour sequence to a style.
+ * @param {number} style
  * @param {string} codes
  */
-function turned(look, codes) {
+function applySGR(style, codes) {
   const all = codes.split(/[;:]/).map(Number);
   for (let i = 0; i < all.length; i++) {
     const code = all[i];
     const many = (code === 38 || code === 48) && (all[i + 1] === 5 ? 2 : all[i + 1] === 2 ? 4 : 0);
     if (many) {
       const to = many === 2 ? ofPalette(all[i + 2]) : nearest(all[i + 2], all[i + 3], all[i + 4]);
-      look = code === 38 ? (look & ~31) | to : (look & ~(31 << 5)) | (to << 5);
+      style = code === 38 ? (style & ~31) | to : (style & ~(31 << 5)) | (to << 5);
       i += many;
-    } else if (code === 0) look = 0;
-    else if (code === 1) look |= bold;
-    else if (code === 2) look |= dim;
-    else if (code === 3) look |= italic;
-    else if (code === 4) look |= underlined;
-    else if (code === 7) look |= inverse;
-    else if (code === 9) look |= struck;
-    else if (code === 22) look &= ~(bold | dim);
-    else if (code === 23) look &= ~italic;
-    else if (code === 24) look &= ~underlined;
-    else if (code === 27) look &= ~inverse;
-    else if (code === 29) look &= ~struck;
-    else if (code >= 30 && code <= 37) look = (look & ~31) | (code - 29);
-    else if (code === 39) look &= ~31;
-    else if (code >= 40 && code <= 47) look = (look & ~(31 << 5)) | ((code - 39) << 5);
-    else if (code === 49) look &= ~(31 << 5);
-    else if (code >= 90 && code <= 97) look = (look & ~31) | (code - 81);
-    else if (code >= 100 && code <= 107) look = (look & ~(31 << 5)) | ((code - 91) << 5);
+    } else if (code === 0) style = 0;
+    else if (code === 1) style |= bold;
+    else if (code === 2) style |= dim;
+    else if (code === 3) style |= italic;
+    else if (code === 4) style |= underlined;
+    else if (code === 7) style |= inverse;
+    else if (code === 9) style |= struck;
+    else if (code === 22) style &= ~(bold | dim);
+    else if (code === 23) style &= ~italic;
+    else if (code === 24) style &= ~underlined;
+    else if (code === 27) style &= ~inverse;
+    else if (code === 29) style &= ~struck;
+    else if (code >= 30 && code <= 37) style = (style & ~31) | (code - 29);
+    else if (code === 39) style &= ~31;
+    else if (code >= 40 && code <= 47) style = (style & ~(31 << 5)) | ((code - 39) << 5);
+    else if (code === 49) style &= ~(31 << 5);
+    else if (code >= 90 && code <= 97) style = (style & ~31) | (code - 81);
+    else if (code >= 100 && code <= 107) style = (style & ~(31 << 5)) | ((code - 91) << 5);
   }
-  return look;
+  return style;
 }
 
 /**
- * ofPalette is the nearest of the sixteen colours to one of 256: only those can be read on either ground.
+ * ofPalette maps one of 256 colours to the nearest of the sixteen that are readable in both themes.
  * @param {number} n
  */
 function ofPalette(n) {
@@ -186,7 +186,7 @@ function ofPalette(n) {
 }
 
 /**
- * nearest finds the colour by its hue: the one whose parts are the strong ones of red, green and blue.
+ * nearest picks a colour by its hue.
  * @param {number} r @param {number} g @param {number} b
  */
 function nearest(r, g, b) {
@@ -201,20 +201,20 @@ function nearest(r, g, b) {
 const known = new Map();
 
 /**
- * classes of a look, for the style sheet: c1 to c16 are colours of the text, g1 to g16 of the ground.
- * @param {number} look
+ * classes returns the CSS classes of a style: c1 to c16 for the foreground, g1 to g16 for the background.
+ * @param {number} style
  */
-export function classes(look) {
-  let all = known.get(look);
+export function classes(style) {
+  let all = known.get(style);
   if (all === undefined) {
-    let text = look & 31;
-    let ground = (look >> 5) & 31;
-    if (look & inverse) [text, ground] = [ground, text || 17];
+    let text = style & 31;
+    let ground = (style >> 5) & 31;
+    if (style & inverse) [text, ground] = [ground, text || 17];
     all = [
-      ground ? `ground g${ground}` : text && `c${text}`, // on a coloured ground the text is what can be read there
-      look & bold && "bold", look & dim && !ground && "dim", look & italic && "italic", look & underlined && "underlined", look & struck && "struck",
+      ground ? `ground g${ground}` : text && `c${text}`, // on a background, the style sheet picks a readable colour
+      style & bold && "bold", style & dim && !ground && "dim", style & italic && "italic", style & underlined && "underlined", style & struck && "struck",
     ].filter(Boolean).join(" ");
-    known.set(look, all);
+    known.set(style, all);
   }
   return all;
 }

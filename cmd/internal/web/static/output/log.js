@@ -1,29 +1,28 @@
-// The output of an attempt: its end first, and what comes as it comes. It lies in blocks that the
-// browser lays out, and that are coloured, when they come into view: so hundreds of thousands of lines are no
-// burden, and the browser's own search finds what is in them.
+// The output of an attempt: the end first, then new lines as they arrive. Lines are kept in blocks that are
+// laid out and coloured only when they come into view, so hundreds of thousands are no burden and the browser's
+// own search still finds them.
 
-import { classes, read } from "./ansi.js";
 import { h, show } from "../dom.js";
-import { joiner } from "./lines.js";
-import { follow, readPart } from "./read.js";
 import { clock, instant, plural } from "../time.js";
+import { classes, read } from "./ansi.js";
+import { follow, joiner, readPart } from "./read.js";
 
-/** @typedef {import("./lines.js").Line} Line */
-/** @typedef {{first: number, lines: Line[], node: HTMLElement, seen: boolean}} Block first is the number of its first line */
+/** @typedef {import("./read.js").Line} Line */
+/** @typedef {{first: number, lines: Line[], node: HTMLElement, visible: boolean}} Block first is the number of its first line */
 
 const blockLines = 500;
 const lineHeight = 20; // as in the style sheet
 
-/** What is read at once, in bytes: at first, when one scrolls up, and when one looks for something. */
+/** Read sizes in bytes: initially, on scrolling up, and for a search. */
 const atFirst = 512 << 10, earlier = 1 << 20, allOfIt = 8 << 20;
 
 /**
- * log makes one.
+ * log creates the view.
  * @param {object} o
  * @param {import("./read.js").Of} o.of
  * @param {boolean} o.open the attempt may write more
  * @param {AbortSignal} o.signal
- * @param {(from: number, to: number) => void} o.pick somebody has chosen lines
+ * @param {(from: number, to: number) => void} o.pick the user selected lines
  * @param {() => void} o.changed there are more lines than before
  */
 export function log(o) {
@@ -43,12 +42,12 @@ export function log(o) {
   const sight = new IntersectionObserver((entries) => {
     for (const { target, isIntersecting } of entries) {
       const block = blockOf.get(target);
-      if (!block || block.seen === isIntersecting) continue;
-      block.seen = isIntersecting;
+      if (!block || block.visible === isIntersecting) continue;
+      block.visible = isIntersecting;
       if (isIntersecting) draw(block);
     }
   }, { root: scroller, rootMargin: "400px" });
-  // Lines come, are wrapped, and are laid out for the first time: who is at the end stays there.
+  // A reader at the end stays there when lines arrive, wrap or are laid out.
   const growth = new ResizeObserver(() => { if (state.atEnd) toEnd(); });
   growth.observe(lines);
   growth.observe(scroller);
@@ -60,9 +59,9 @@ export function log(o) {
       const line = block.lines[i];
       const place = block.node.children[i] ?? block.node.appendChild(document.createElement("div"));
       const number = block.first + i;
-      const look = `${line.err ? "err" : ""}${state.marked && number >= state.marked[0] && number <= state.marked[1] ? " picked" : ""}${number === state.current ? " current" : ""}`.trim();
-      if (place.className !== look) place.className = look;
-      if (block.seen) paint(place, line);
+      const className = `${line.err ? "err" : ""}${state.marked && number >= state.marked[0] && number <= state.marked[1] ? " picked" : ""}${number === state.current ? " current" : ""}`.trim();
+      if (place.className !== className) place.className = className;
+      if (block.visible) paint(place, line);
       else if (place.textContent !== line.text) place.textContent = line.text;
       if (number === state.current) place.querySelectorAll("mark")[state.match]?.classList.add("current");
       if (line.text.length > state.widest) widen(line.text.length);
@@ -77,15 +76,15 @@ export function log(o) {
     if (at) place.setAttribute("data-at", clock(at));
     else if (place.hasAttribute("data-at")) place.removeAttribute("data-at");
     const found = state.wanted?.test(line.text);
-    if (!found && !line.left && line.raw === line.text && line.look === 0) {
+    if (!found && !line.left && line.raw === line.text && line.style === 0) {
       if (place.childElementCount || place.textContent !== line.text) place.textContent = line.text;
       return;
     }
-    const runs = read(line.raw, line.look).map((run) => h("span", { class: classes(run.look) || null }, found && state.wanted ? marks(run.text, state.wanted) : run.text));
+    const runs = read(line.raw, line.style).map((run) => h("span", { class: classes(run.style) || null }, found && state.wanted ? marks(run.text, state.wanted) : run.text));
     place.replaceChildren(...runs, line.left ? h("i", null, ` … ${plural(line.left, "more character")}`) : "");
   }
 
-  /** @param {number} length of a line: as wide as the longest are all, where they are not wrapped */
+  /** @param {number} length of the longest line, which sets the width of all unwrapped lines */
   function widen(length) {
     state.widest = length;
     lines.style.setProperty("--widest", `${length}ch`);
@@ -94,11 +93,11 @@ export function log(o) {
   /**
    * @param {number} first
    * @param {Line[]} all
-   * @param {Element | null} ahead of which it comes
+   * @param {Element | null} ahead the element to insert it before
    */
   function block(first, all, ahead) {
     /** @type {Block} */
-    const made = { first, lines: all, node: h("div", { class: "block" }), seen: false };
+    const made = { first, lines: all, node: h("div", { class: "block" }), visible: false };
     blockOf.set(made.node, made);
     draw(made);
     lines.insertBefore(made.node, ahead);
@@ -127,12 +126,12 @@ export function log(o) {
     const more = last.lines.splice(blockLines);
     draw(last, Math.max(0, had - 1));
     blocks.push(...place(last.first + blockLines, more));
-    if (!state.atEnd) tellNew(added);
+    if (!state.atEnd) countNew(added);
     if (added) o.changed();
   }
 
   /** @param {number} added */
-  function tellNew(added) {
+  function countNew(added) {
     state.fresh += added;
     jump.hidden = state.fresh === 0;
     show(jump, `${plural(state.fresh, "new line")} ↓`);
@@ -156,7 +155,7 @@ export function log(o) {
   let reading = null;
 
   /**
-   * more reads what comes before.
+   * more loads earlier output.
    * @param {number} bytes
    */
   function more(bytes) {
@@ -172,7 +171,7 @@ export function log(o) {
       blocks.unshift(...place(part.line ?? top.first - all.length, all, top.node));
       state.from = part.from;
       notice();
-      scroller.scrollTop += top.node.getBoundingClientRect().top - at; // what one reads stays where it is
+      scroller.scrollTop += top.node.getBoundingClientRect().top - at; // keeps the visible lines in place
       o.changed();
     })().finally(() => { reading = null; }));
   }
@@ -197,11 +196,11 @@ export function log(o) {
 
   const api = {
     node,
-    /** start reads the end of it, and follows what comes. */
+    /** start loads the end of the output, and follows it. */
     async start() {
       const part = await readPart(o.of, `-${atFirst}`, o.signal);
       Object.assign(state, { from: part.from, numbered: part.line !== null, note: part.warning });
-      if (o.open && part.follow === null) Object.assign(part, { pieces: [], from: 0, line: 1 }); // then it is told from its start
+      if (o.open && part.follow === null) Object.assign(part, { pieces: [], from: 0, line: 1 }); // the stream then starts from the beginning
       state.from = part.from;
       if (part.pieces.length) {
         /** @type {Line[]} */
@@ -212,7 +211,7 @@ export function log(o) {
       notice();
       if (o.open) followOn(part.follow ?? "");
     },
-    /** @returns {number} how much of it was not read yet, in bytes */
+    /** @returns {number} the bytes not loaded yet */
     get unread() { return state.from; },
     /** count is how many lines there are. */
     get count() { return blocks.reduce((sum, block) => sum + block.lines.length, 0); },
@@ -263,7 +262,7 @@ export function log(o) {
   };
 
   function redraw() {
-    for (const block of blocks) if (block.seen) draw(block);
+    for (const block of blocks) if (block.visible) draw(block);
   }
 
   /** @param {string} after */
@@ -296,7 +295,7 @@ function marks(text, wanted) {
 }
 
 /**
- * size is a number of bytes, for people.
+ * size formats a number of bytes.
  * @param {number} bytes
  */
 export const size = (bytes) => (bytes < 1 << 20 ? `${Math.ceil(bytes / 1024)} kB` : `${(bytes / (1 << 20)).toFixed(1)} MB`);

@@ -1,27 +1,27 @@
-// The output of an execution on its page: which attempt, and how to look at it.
+// The output panel of an execution: choice of attempt and stream, search, and display options.
 
-import { attemptOf } from "../executions/course.js";
 import { h, show } from "../dom.js";
-import { log, size } from "./log.js";
-import { outputAddress } from "./read.js";
+import { attemptOf } from "../executions/attempts.js";
 import { panel } from "../panel.js";
 import { plural } from "../time.js";
+import { log, size } from "./log.js";
+import { outputAddress } from "./read.js";
 
 /** @typedef {ReturnType<typeof log>} Log */
 /** @typedef {import("../../api").Execution} Execution */
 
-/** What one prefers for every output. */
+/** The storage keys of the display options. */
 const kept = { wrap: "orrery.log.wrap", times: "orrery.log.times" };
 
 /** @param {string} name @param {boolean} fallback */
 const prefers = (name, fallback) => (localStorage.getItem(name) ?? String(fallback)) === "true";
 
-/** soon is how long one pauses in typing before the output is searched, in milliseconds. */
+/** soon is the debounce time for the search, in milliseconds. */
 const soon = 150;
 
 /**
- * outputPanel makes one. It is told of the execution, and of the address, whenever these change.
- * @param {import("../route.js").Page} page
+ * outputPanel creates the panel. Call its update whenever the execution or the URL changes.
+ * @param {import("../navigation.js").Page} page
  */
 export function outputPanel(page) {
   const node = h("div", { class: "output" });
@@ -47,7 +47,7 @@ export function outputPanel(page) {
     const stream = query.get("stream") ?? "";
     const key = `${x.id}/${attempt}/${stream}`;
     if (!attempt) return void show(node);
-    if (key !== shown?.key) begin(x, key, { job: x.job_name, id: x.id, attempt, stream });
+    if (key !== shown?.key) open(x, key, { job: x.job_name, id: x.id, attempt, stream });
     else redraw?.();
     mark();
   }
@@ -57,7 +57,7 @@ export function outputPanel(page) {
    * @param {string} key
    * @param {import("./read.js").Of} of
    */
-  function begin(x, key, of) {
+  function open(x, key, of) {
     shown?.left.abort();
     const now = (shown = { key, left: new AbortController(), of, log: /** @type {Log | null} */ (null) });
     search.at = -1;
@@ -65,20 +65,20 @@ export function outputPanel(page) {
     const made = panel({
       title: "Output", class: "log-panel", signal: now.left.signal,
       load: async () => {
-        const open = attemptOf(x, of.attempt)?.state === "running";
-        const begun = log({ of, open, signal: now.left.signal, changed: grown, pick });
-        await begun.start();
-        now.log = begun;
-        begun.times(prefers(kept.times, false));
-        begun.node.classList.toggle("wrap", prefers(kept.wrap, true));
+        const running = attemptOf(x, of.attempt)?.state === "running";
+        const viewer = log({ of, open: running, signal: now.left.signal, changed: grown, pick });
+        await viewer.start();
+        now.log = viewer;
+        viewer.times(prefers(kept.times, false));
+        viewer.node.classList.toggle("wrap", prefers(kept.wrap, true));
         mark();
-        if (search.text) look();
-        return begun;
+        if (search.text) runSearch();
+        return viewer;
       },
       tools: () => tools(of),
-      view: (begun) => { // it stays where it is: one that is moved forgets how far it was scrolled
+      view: (viewer) => { // moving the node would reset its scroll position
         const place = h("div", { class: "log-place", "data-own": true });
-        if (!begun.node.isConnected) place.append(begun.node);
+        if (!viewer.node.isConnected) place.append(viewer.node);
         return place;
       },
     });
@@ -93,7 +93,7 @@ export function outputPanel(page) {
    */
   function pick(from, to) {
     const line = to > from ? `${from}-${to}` : String(from);
-    page.turn({ line: line === marked ? null : line });
+    page.setQuery({ line: line === marked ? null : line });
   }
 
   /** mark shows the lines that the address names. */
@@ -103,11 +103,11 @@ export function outputPanel(page) {
     const first = !marked;
     marked = line;
     const [from, to] = line.split("-").map(Number);
-    const begun = shown.log;
-    begun.mark(from > 0 ? [from, to || from] : null).then(() => { if (from > 0 && first) begun.go(from); }, () => {});
+    const viewer = shown.log;
+    viewer.mark(from > 0 ? [from, to || from] : null).then(() => { if (from > 0 && first) viewer.go(from); }, () => {});
   }
 
-  /** grown looks through what has come, too. */
+  /** grown extends the search to new lines. */
   function grown() {
     if (!search.text || growing) return;
     growing = setTimeout(() => {
@@ -125,10 +125,10 @@ export function outputPanel(page) {
 
   const wanted = () => (search.text && !/^:\d*$/.test(search.text) ? new RegExp(search.text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"), "i") : null);
 
-  function look() {
+  function runSearch() {
     if (!shown?.log) return;
     search.found = shown.log.search(wanted());
-    search.at = search.found.length - 1; // the last one first: it tells most of a failure
+    search.at = search.found.length - 1; // the last one first: it usually explains a failure best
     if (search.at >= 0) shown.log.go(...current());
     redraw?.();
   }
@@ -136,7 +136,7 @@ export function outputPanel(page) {
   /** @param {number} by */
   function step(by) {
     const line = /^:(\d+)$/.exec(search.text);
-    if (line) return page.turn({ line: line[1] });
+    if (line) return page.setQuery({ line: line[1] });
     if (!shown?.log || !search.found.length) return;
     search.at = (search.at + by + search.found.length) % search.found.length;
     shown.log.go(...current());
@@ -148,13 +148,13 @@ export function outputPanel(page) {
 
   /** @param {import("./read.js").Of} of */
   function tools(of) {
-    const begun = shown?.log;
+    const viewer = shown?.log;
     const attempts = execution?.attempts ?? [];
     const several = attempts.length > 1 && h("div", { class: "attempts", role: "group", "aria-label": "Attempts" }, attempts.map(({ n, state }) => h("button", {
       class: `small plain is-${state}`, "aria-pressed": n === of.attempt ? "true" : "false", "aria-label": `Attempt ${n}: ${state}`, title: `Attempt ${n}: ${state}`,
-      onclick: () => page.turn({ attempt: n === attempts.at(-1)?.n ? null : String(n), line: null }),
+      onclick: () => page.setQuery({ attempt: n === attempts.at(-1)?.n ? null : String(n), line: null }),
     }, n)));
-    const unread = search.text && begun && begun.unread > 0;
+    const unread = search.text && viewer && viewer.unread > 0;
     return [
       several && ["Attempt ", several],
       h("input", {
@@ -162,7 +162,7 @@ export function outputPanel(page) {
         oninput: (/** @type {Event} */ event) => {
           search.text = /** @type {HTMLInputElement} */ (event.target).value;
           clearTimeout(typed);
-          typed = setTimeout(look, soon);
+          typed = setTimeout(runSearch, soon);
         },
         onkeydown: (/** @type {KeyboardEvent} */ event) => {
           if (event.key !== "Enter") return;
@@ -173,12 +173,12 @@ export function outputPanel(page) {
       wanted() && h("span", { class: "soft number", role: "status" }, search.found.length ? `${search.at + 1} of ${search.found.length}` : "none"),
       wanted() && h("button", { class: "small plain", "aria-label": "Previous match", title: "Previous match (Shift+Enter)", "aria-disabled": search.found.length ? null : "true", onclick: () => step(-1) }, "↑"),
       wanted() && h("button", { class: "small plain", "aria-label": "Next match", title: "Next match (Enter)", "aria-disabled": search.found.length ? null : "true", onclick: () => step(1) }, "↓"),
-      unread && h("button", { class: "small", onclick: async () => { while (begun.unread > 0) await begun.all(); look(); } }, `Search ${size(begun.unread)} more`),
-      h("select", { "aria-label": "Stream", value: of.stream, onchange: (/** @type {Event} */ event) => page.turn({ stream: /** @type {HTMLSelectElement} */ (event.target).value, line: null }) },
+      unread && h("button", { class: "small", onclick: async () => { while (viewer.unread > 0) await viewer.all(); runSearch(); } }, `Search ${size(viewer.unread)} more`),
+      h("select", { "aria-label": "Stream", value: of.stream, onchange: (/** @type {Event} */ event) => page.setQuery({ stream: /** @type {HTMLSelectElement} */ (event.target).value, line: null }) },
         [["", "All"], ["stdout", "stdout"], ["stderr", "stderr"]].map(([value, text]) => h("option", { value, selected: value === of.stream }, text))),
-      toggle("Wrap", kept.wrap, true, (on) => begun?.node.classList.toggle("wrap", on)),
-      toggle("Times", kept.times, false, (on) => begun?.times(on)),
-      h("a", { class: "button small", href: outputAddress(of), download: `${of.job}-${of.id}-${of.attempt}.log`, title: begun && `${plural(begun.count, "line")} are shown` }, "Download"),
+      toggle("Wrap", kept.wrap, true, (on) => viewer?.node.classList.toggle("wrap", on)),
+      toggle("Times", kept.times, false, (on) => viewer?.times(on)),
+      h("a", { class: "button small", href: outputAddress(of), download: `${of.job}-${of.id}-${of.attempt}.log`, title: viewer && `${plural(viewer.count, "line")} are shown` }, "Download"),
     ];
   }
 
@@ -186,13 +186,13 @@ export function outputPanel(page) {
    * @param {string} text
    * @param {string} name
    * @param {boolean} fallback
-   * @param {(on: boolean) => void} turn
+   * @param {(on: boolean) => void} set
    */
-  function toggle(text, name, fallback, turn) {
+  function toggle(text, name, fallback, set) {
     const on = prefers(name, fallback);
     return h("button", { class: "small", "aria-pressed": on ? "true" : "false", onclick: () => {
       localStorage.setItem(name, String(!on));
-      turn(!on);
+      set(!on);
       redraw?.();
     } }, text);
   }

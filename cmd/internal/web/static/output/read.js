@@ -1,42 +1,43 @@
-// What an attempt wrote: a part of it, or all that comes from now on.
+// Reads an attempt's output, by range or as a live stream, and joins its pieces into lines.
 
 import { address, denied, jobPath, Problem } from "../api.js";
+import { after, plain } from "./ansi.js";
 
 /**
- * @typedef {object} Of whose output it is
+ * @typedef {object} Of identifies an output
  * @property {string} job
  * @property {string} id of the execution, with the slot where there are several
  * @property {number} attempt
  * @property {string} stream "stdout", "stderr", or "" for both as they came
  */
 /**
- * @typedef {object} Piece what was written at once
+ * @typedef {object} Piece one write
  * @property {string} text
- * @property {string} [stream] absent, as is at: the member runs a release that does not tell it
+ * @property {string} [stream] absent, like at, if the member runs an older release
  * @property {string} [at]
- * @property {Uint8Array} [bytes] of a text that could not have them all
+ * @property {Uint8Array} [bytes] the raw bytes, if they are not valid text
  */
 /**
  * @typedef {object} Part
  * @property {Piece[]} pieces
- * @property {number} from where it begins, in bytes of the whole
- * @property {number} size of the whole, as it was then
- * @property {number | null} line the number of its first line; null: that is not known
- * @property {string | null} follow where to go on behind it; null: only from the start
- * @property {string} warning why it is less than what was written
+ * @property {number} from its offset in bytes
+ * @property {number} size of the whole output at that time
+ * @property {number | null} line the number of its first line; null if unknown
+ * @property {string | null} follow the position to follow from; null: only from the start
+ * @property {string} warning why output is missing
  */
 
 /**
- * outputAddress is where all of it is.
+ * outputAddress returns the URL of an output.
  * @param {Of} of
  * @param {Record<string, unknown>} [more]
  */
 export const outputAddress = (of, more) => address(jobPath(of.job, `/executions/${encodeURIComponent(of.id)}/output`), { attempt: of.attempt, stream: of.stream, ...more });
 
 /**
- * readPart reads a part. One that does not begin the output begins with a whole line.
+ * readPart reads a range. A partial first line is dropped.
  * @param {Of} of
- * @param {string} range of bytes as HTTP has it: "-1000" are the last, "0-999" the first
+ * @param {string} range in bytes, as in HTTP: "-1000" for the last, "0-999" for the first
  * @param {AbortSignal} signal
  * @returns {Promise<Part>}
  */
@@ -86,7 +87,7 @@ function ofRecords(text) {
   return text.split("\n").filter(Boolean).map((line) => decode(JSON.parse(line)));
 }
 
-/** decoder makes text of records, also of characters that were written in two. */
+/** decoder decodes records, also characters that are split across two. */
 function decoder() {
   /** @type {Record<string, TextDecoder>} */
   const begun = {};
@@ -100,7 +101,7 @@ function decoder() {
 const encoder = new TextEncoder();
 
 /**
- * dropRest takes away the rest of a line with which a part begins, unless that is all it has.
+ * dropRest removes the partial first line of a part, unless that is all it has.
  * @param {Part} part
  */
 function dropRest(part) {
@@ -115,21 +116,21 @@ function dropRest(part) {
 }
 
 /**
- * @typedef {object} Hearer
+ * @typedef {object} Listener
  * @property {(piece: Piece) => void} piece
  * @property {(end: {truncated?: boolean, missing?: string}) => void} end there will be no more
  * @property {(on: boolean) => void} connected
  */
 
 /**
- * follow tells what is written from now on, until the attempt has ended or signal is aborted. It goes
- * on by itself where it broke off, and has no connection while nobody looks at the page.
+ * follow streams output until the attempt ends or signal is aborted. It resumes after a broken connection,
+ * and disconnects while the tab is hidden.
  * @param {Of} of
- * @param {string} after behind which it begins, as a part says
- * @param {Hearer} hearer
+ * @param {string} after the position to start from; see Part.follow
+ * @param {Listener} listener
  * @param {AbortSignal} signal
  */
-export function follow(of, after, hearer, signal) {
+export function follow(of, after, listener, signal) {
   /** @type {EventSource | null} */
   let source = null;
   let failures = 0;
@@ -141,22 +142,22 @@ export function follow(of, after, hearer, signal) {
     clearTimeout(again);
     if (source || document.hidden || signal.aborted) return;
     source = new EventSource(outputAddress(of, { follow: true, after }));
-    source.addEventListener("open", () => hearer.connected(true));
+    source.addEventListener("open", () => listener.connected(true));
     source.addEventListener("output", (event) => {
       failures = 0;
       if (event.lastEventId) after = event.lastEventId;
-      hearer.piece(decode(JSON.parse(event.data)));
+      listener.piece(decode(JSON.parse(event.data)));
     });
     source.addEventListener("end", (event) => {
       leave();
-      hearer.end(JSON.parse(event.data));
+      listener.end(JSON.parse(event.data));
     });
     source.addEventListener("error", (event) => {
-      hearer.connected(false);
+      listener.connected(false);
       close();
       if (event instanceof MessageEvent && event.lastEventId === "end") {
         leave();
-        return hearer.end({ missing: JSON.parse(event.data).detail });
+        return listener.end({ missing: JSON.parse(event.data).detail });
       }
       again = setTimeout(open, Math.min(30, 2 ** failures++) * 1000);
     });
@@ -170,15 +171,71 @@ export function follow(of, after, hearer, signal) {
   function leave() {
     clearTimeout(again);
     close();
-    document.removeEventListener("visibilitychange", look);
+    document.removeEventListener("visibilitychange", onVisibility);
   }
 
-  function look() {
+  function onVisibility() {
     if (document.hidden) close();
     else open();
   }
 
-  document.addEventListener("visibilitychange", look);
+  document.addEventListener("visibilitychange", onVisibility);
   signal.addEventListener("abort", leave);
   open();
+}
+
+/**
+ * @typedef {object} Line
+ * @property {string} raw as written, without the line break
+ * @property {string} text the visible text
+ * @property {number} style at its start
+ * @property {boolean} err part of it went to stderr
+ * @property {string} [at] the time of its first write
+ * @property {number} left the characters dropped from a very long line
+ */
+
+/** longest is how much of a line is kept. Nobody reads more, and browsers are slow with it. */
+const longest = 20_000;
+
+/** latest is how much is kept of a line that is written over again and again, such as a progress bar. */
+const latest = 2_000;
+
+/**
+ * joiner returns a function that appends pieces to lines.
+ * @returns {(lines: Line[], piece: Piece) => void}
+ */
+export function joiner() {
+  let ended = true; // the last line is complete
+  return (lines, { text, stream, at }) => {
+    const parts = text.split("\n");
+    const rest = parts.pop();
+    const add = (/** @type {string} */ part, /** @type {boolean} */ whole) => {
+      let line = lines[lines.length - 1];
+      if (ended || !line) {
+        line = { raw: "", text: "", style: line ? after(line.raw, line.style) : 0, err: false, at, left: 0 };
+        lines.push(line);
+      }
+      line.err ||= stream === "stderr" && part !== "";
+      write(line, part);
+      ended = whole;
+    };
+    for (const part of parts) add(part, true);
+    if (rest) add(rest, false);
+  };
+}
+
+/**
+ * @param {Line} line
+ * @param {string} text
+ */
+function write(line, text) {
+  if (!text) return;
+  line.raw += text;
+  if (line.raw.length > 2 * latest && line.raw.lastIndexOf("\r", line.raw.length - 2) >= line.raw.length - latest) {
+    line.raw = line.raw.slice(line.raw.indexOf("\r", line.raw.length - latest));
+  } else if (line.raw.length > longest) {
+    line.left += line.raw.length - longest;
+    line.raw = line.raw.slice(0, longest);
+  }
+  line.text = plain(line.raw);
 }

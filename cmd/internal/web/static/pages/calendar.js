@@ -1,14 +1,12 @@
-// Calendar: when is it crowded?
+// The calendar page: when are many jobs due?
 
 import { get } from "../api.js";
-import { chart, free, minutes } from "../calendar/lists.js";
-import { map, sentence, shown } from "../calendar/map.js";
+import { chart, free, map, minutes, sentence, shown } from "../calendar/heatmap.js";
 import { moveMinute } from "../calendar/move.js";
-import { fields, hour, hourOf, midnight, plus } from "../days.js";
 import { h, show } from "../dom.js";
-import { hear } from "../live.js";
+import { subscribe } from "../live.js";
 import { panel } from "../panel.js";
-import { clock, day, plural, zone } from "../time.js";
+import { addDays, clock, day, fields, hour, hourOf, midnight, plural, zone } from "../time.js";
 
 /** @typedef {import("../../api").Upcoming} Upcoming */
 
@@ -18,17 +16,17 @@ const steps = { "1h": hour, "1m": hour / 60 };
 /** named is how many jobs of a minute are named in the list of a day, and in that of an hour. */
 const named = { day: 6, hour: 200 };
 
-/** often is how often the calendar is asked for anew, and calm how long after jobs have changed: all are counted each time. In milliseconds. */
+/** often is the refresh interval, and calm the delay after jobs have changed, since each refresh counts all jobs. In milliseconds. */
 const often = 5 * 60_000;
 const calm = 5000;
 
-/** typed is how long after the last key the calendar is asked for, in milliseconds. */
+/** typed is the debounce time for typing, in milliseconds. */
 const typed = 250;
 
 /** isDate is whether a part of the address is a date. */
 const isDate = (/** @type {string | null} */ text) => /^\d{4}-\d\d-\d\d$/.test(text ?? "") && !Number.isNaN(Date.parse(text ?? ""));
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export function open(page) {
   page.title("Calendar");
   const inZone = zone.of();
@@ -40,7 +38,7 @@ export function open(page) {
   const filter = () => ({ search: query.get("search"), job: query.get("job"), fold: !query.has("frequent") && !query.has("job") });
 
   /**
-   * address is that of this page with changes.
+   * address returns this page's URL with a changed query.
    * @param {Record<string, string | null>} changes
    */
   const address = (changes) => {
@@ -60,9 +58,9 @@ export function open(page) {
     const hours = at ? hourOf(date, Number(at), inZone) : null;
     if (!picked && date === today()) {
       const from = new Date(Math.floor(Date.now() / steps["1m"]) * steps["1m"]);
-      return { picked, hours, date: plus(date, 1), from, to: new Date(from.getTime() + 24 * hour), title: "The next 24 hours" };
+      return { picked, hours, date: addDays(date, 1), from, to: new Date(from.getTime() + 24 * hour), title: "The next 24 hours" };
     }
-    const [from, to] = hours ?? [midnight(date, inZone), midnight(plus(date, 1), inZone)];
+    const [from, to] = hours ?? [midnight(date, inZone), midnight(addDays(date, 1), inZone)];
     return { picked, hours, date, from, to, title: `${day(from, inZone)}${hours ? `, ${clock(from, inZone, false)} to ${clock(to, inZone, false)}` : ""}` };
   }
 
@@ -74,9 +72,9 @@ export function open(page) {
    * @param {number} [names]
    * @returns {Promise<Upcoming>}
    */
-  const ask = (from, to, step, signal, names) => {
+  const request = (from, to, step, signal, names) => {
     const length = steps[step];
-    const passed = length * Math.floor((Date.now() - from.getTime()) / length); // is not to come
+    const passed = length * Math.floor((Date.now() - from.getTime()) / length); // already over
     const begin = new Date(from.getTime() + Math.max(0, Math.min(passed, to.getTime() - from.getTime() - length)));
     return get("v1/upcoming", { from: begin.toISOString(), to: to.toISOString(), step, names, ...filter() }, signal);
   };
@@ -86,7 +84,7 @@ export function open(page) {
   const bar = h("div", { class: "bar" });
   const heat = panel({
     title: "Starts by hour", signal: page.signal, class: "heat-panel",
-    load: (signal) => ask(midnight(first(), inZone), midnight(plus(first(), shown), inZone), "1h", signal),
+    load: (signal) => request(midnight(first(), inZone), midnight(addDays(first(), shown), inZone), "1h", signal),
     view: (answer) => {
       folded = answer.folded ?? 0;
       drawHead();
@@ -98,11 +96,11 @@ export function open(page) {
     signal: page.signal, class: "detail",
     load: async (signal) => {
       const part = chosen();
-      return { part, answer: await ask(part.from, part.to, "1m", signal, part.hours ? named.hour : named.day) };
+      return { part, answer: await request(part.from, part.to, "1m", signal, part.hours ? named.hour : named.day) };
     },
     view: ({ part, answer }) => [
       h("header", { class: "part" }, h("h2", null, part.title), h("span", { class: "soft" }, plural(answer.total, "start")),
-        h("a", { href: `#/rehearse?day=${part.date}` }, part.date === plus(today(), 1) ? "Rehearse tomorrow" : "Rehearse this day"), part.picked && h("a", { href: address({ day: null, hour: null }) }, "Clear selection")),
+        h("a", { href: `#/rehearse?day=${part.date}` }, part.date === addDays(today(), 1) ? "Rehearse tomorrow" : "Rehearse this day"), part.picked && h("a", { href: address({ day: null, hour: null }) }, "Clear selection")),
       part.picked && answer.total > 0 && h("section", { class: "panel framed" }, h("div", { class: "body" }, chart(answer))),
       h("div", { class: "columns" },
         minutes(answer, { named: part.hours ? named.hour : named.day, more: part.hours ? null : hourAddress, move: (at) => moveMinute(at, filter(), refresh) }),
@@ -121,9 +119,9 @@ export function open(page) {
 
   function drawHead() {
     const from = midnight(first(), inZone);
-    const to = midnight(plus(first(), shown - 1), inZone);
+    const to = midnight(addDays(first(), shown - 1), inZone);
     /** @param {number} days */
-    const other = (days) => address({ from: plus(first(), days) === today() ? null : plus(first(), days), day: null, hour: null });
+    const other = (days) => address({ from: addDays(first(), days) === today() ? null : addDays(first(), days), day: null, hour: null });
     show(turns,
       h("a", { class: "button", href: other(-shown), "aria-label": "Earlier days", "aria-disabled": first() <= today() ? "true" : null }, "‹"),
       h("span", { class: "days" }, `${day(from, inZone)} – ${day(to, inZone)}`),
@@ -135,13 +133,13 @@ export function open(page) {
         type: "search", class: "grow", "aria-label": "Only jobs with this in their name, owner or command", placeholder: "Name, owner or command", value: query.get("search") ?? "", spellcheck: "false", autocomplete: "off",
         oninput: (/** @type {Event} */ event) => {
           clearTimeout(waits);
-          waits = setTimeout(() => page.signal.aborted || page.turn({ search: /** @type {HTMLInputElement} */ (event.target).value.trim() }), typed);
+          waits = setTimeout(() => page.signal.aborted || page.setQuery({ search: /** @type {HTMLInputElement} */ (event.target).value.trim() }), typed);
         },
       }),
       !job && (folded > 0 || query.has("frequent")) && h("label", { class: "folded" },
-        h("input", { type: "checkbox", checked: query.has("frequent"), onchange: () => page.turn({ frequent: query.has("frequent") ? null : "1" }) }),
+        h("input", { type: "checkbox", checked: query.has("frequent"), onchange: () => page.setQuery({ frequent: query.has("frequent") ? null : "1" }) }),
         `Include ${query.has("frequent") ? "jobs that run" : plural(folded, "job that runs", "jobs that run")} hourly or more often`),
-      job && h("button", { type: "button", onclick: () => page.turn({ job: null }, { push: true }), "aria-label": `Not only ${job}` }, h("span", { class: "soft" }, "only"), job, h("span", { "aria-hidden": "true" }, "×")));
+      job && h("button", { type: "button", onclick: () => page.setQuery({ job: null }, { push: true }), "aria-label": `Not only ${job}` }, h("span", { class: "soft" }, "only"), job, h("span", { "aria-hidden": "true" }, "×")));
   }
   /** @type {number | undefined} */
   let waits;
@@ -149,7 +147,7 @@ export function open(page) {
   const next = setInterval(() => document.hidden || refresh(), often);
   /** @type {number | undefined} */
   let changed;
-  hear((digest) => {
+  subscribe((digest) => {
     if (digest.jobs.length > 0) changed ??= setTimeout(() => { changed = undefined; refresh(); }, calm);
   }, page.signal);
   page.signal.addEventListener("abort", () => {
@@ -159,7 +157,7 @@ export function open(page) {
   drawHead();
   return {
     node: h("div", { class: "calendar" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Calendar"), said), turns), bar, heat.node, detail.node),
-    turned: (/** @type {URLSearchParams} */ now) => {
+    queryChanged: (/** @type {URLSearchParams} */ now) => {
       const days = (/** @type {URLSearchParams} */ of) => ["from", "search", "job", "frequent"].map((name) => of.get(name) ?? "").join("\n");
       const same = days(now) === days(query);
       query = now;

@@ -1,27 +1,25 @@
-// Cluster: who is there, and can we lose one?
+// The cluster page: members, quorum, pauses, settings and the audit log.
 
-import { address, ask, get, post } from "../api.js";
-import { audit } from "../cluster/audit.js";
+import { resumeChanges, resumeSchedule } from "../actions.js";
+import { address, get, post, request } from "../api.js";
+import { quorum, table, verdict, versions } from "../cluster/members.js";
+import { change, settings } from "../cluster/settings.js";
 import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
-import { table, versions } from "../cluster/members.js";
 import { panel } from "../panel.js";
-import { action } from "../parts.js";
-import { quorum, verdict } from "../cluster/quorum.js";
-import { change, settings } from "../cluster/settings.js";
-import { resumeChanges, resumeSchedule } from "../resume.js";
-import { cluster, identified, look, watch } from "../state.js";
+import { action, empty, executionAddress, jobAddress, time } from "../parts.js";
+import { cluster, identified, loadOverview, me, watch } from "../state.js";
 import { plural } from "../time.js";
 
 /** @typedef {import("../cluster/members.js").Known} Known */
 
-/** counted is how many executions that run are looked at. */
+/** counted is the most running executions to count. */
 const counted = 1000;
 
-/** often is how often is asked what runs where, in milliseconds. */
+/** often is the refresh interval for those counts, in milliseconds. */
 const often = 5000;
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export async function open(page) {
   await identified; // the audit log is only requested for admins
   page.title("Cluster");
@@ -34,7 +32,7 @@ export async function open(page) {
     load: known,
     view: (answer) => {
       drawHead(head, answer);
-      return table(answer, async () => { await members.refresh(); await look(); });
+      return table(answer, async () => { await members.refresh(); await loadOverview(); });
     },
   });
   /** @type {ReturnType<typeof panel>} */
@@ -63,7 +61,7 @@ export async function open(page) {
   page.signal.addEventListener("abort", () => clearInterval(again));
   return {
     node: h("div", { class: "cluster" }, head, members.node, h("div", { class: "columns" }, config.node, h("div", null, pauses, snapshot)), did.node),
-    turned: (/** @type {URLSearchParams} */ now) => {
+    queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       did.refresh();
     },
@@ -71,7 +69,7 @@ export async function open(page) {
 }
 
 /**
- * known asks who is there. What else is known of the members may be missing.
+ * known loads the members. Their raft state and load may be missing.
  * @param {AbortSignal} signal
  * @returns {Promise<Known>}
  */
@@ -79,7 +77,7 @@ async function known(signal) {
   const [members, peers, running] = await Promise.all([
     get("v1/members", {}, signal),
     get("v1/raft/peers", {}, signal).catch(() => null),
-    ask("GET", "v1/executions", { query: { state: "running,cancelling", limit: counted, output_size_limit: 1 }, signal }).catch(() => null),
+    request("GET", "v1/executions", { query: { state: "running,cancelling", limit: counted, output_size_limit: 1 }, signal }).catch(() => null),
   ]);
   /** @type {Map<string, number>} */
   const by = new Map();
@@ -115,10 +113,59 @@ function drawPauses(node) {
         if (paused) return resume();
         if (!(await confirm(`Pause: ${title.toLowerCase()}?`, means, "Pause"))) return;
         await post(pause);
-        await look();
+        await loadOverview();
       },
     })));
   show(node, o && h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Pauses")), h("div", { class: "body" }, h("ul", { class: "rows" },
     one("Schedule", o.schedule_paused, o.schedule_paused ? "paused: no job starts when it is due" : "active", "No job in the cluster starts on schedule until you resume it. Running jobs continue. Each job’s misfire rule then decides which missed runs to make up for.", "v1/schedule/pause", resumeSchedule),
     one("Job changes", o.writes_paused, o.writes_paused ? "paused" : "allowed", "Jobs cannot be created or changed until you resume this. The schedule continues; jobs can still be run, disabled and deleted.", "v1/pause", resumeChanges)))));
+}
+
+/** @typedef {import("../../api").AuditRow} Row */
+
+/** pageSize is how many rows are shown at first, and how many more each time. */
+const pageSize = 15;
+
+/** words are the verbs of the audit log. */
+const words = /** @type {Record<string, string>} */ ({
+  create_job: "created", update_job: "changed", delete_job: "deleted", enable_job: "enabled", disable_job: "disabled", run_job: "ran", test_job: "started a test run of", backfill_job: "backfilled", clear_history: "cleared the history of", cancel_execution: "cancelled",
+  pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings",
+  set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",
+  transfer_leadership: "transferred leadership", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
+});
+
+/**
+ * audit lists the audit log.
+ * @param {import("../navigation.js").Page} page
+ * @param {() => string} who the name of a token; "": all
+ */
+export function audit(page, who) {
+  let shown = pageSize;
+  const list = panel({
+    title: "Audit log", signal: page.signal, class: "audit", when: (digest) => me.scope === "admin" && (digest.more || digest.cluster || digest.jobs.length > 0),
+    load: async (signal) => {
+      if (me.scope !== "admin") return null;
+      const { data, headers } = await request("GET", "v1/audit", { query: { who: who(), _start: 0, _end: shown }, signal });
+      return { rows: /** @type {Row[]} */ (data), total: Number(headers.get("X-Total-Count") ?? data.length) };
+    },
+    tools: () => who() && h("button", { type: "button", class: "small", onclick: () => page.setQuery({ who: null }, { push: true }), "aria-label": `Not only ${who()}` }, h("span", { class: "soft" }, "only"), who(), h("span", { "aria-hidden": "true" }, "×")),
+    view: (answer) => {
+      if (!answer) return empty("Only admins can see the audit log, since it shows token names and client addresses.");
+      if (!answer.rows.length) return empty("No changes in the last 92 days.");
+      return [
+        h("ul", { class: "rows" }, answer.rows.map((row) => h("li", { "data-key": row.id, "data-row": true },
+          h("span", { class: "did" }, h("a", { href: `#/cluster?${new URLSearchParams({ who: row.who })}`, title: `Everything ${row.who} did` }, row.who), " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row)),
+          h("span", { class: "end soft" }, row.from && h("span", { class: "from" }, row.from), time(row.at))))),
+        answer.rows.length < answer.total && h("button", { type: "button", onclick: () => { shown += pageSize; list.refresh(); } }, "Show more"),
+      ];
+    },
+  });
+  return list;
+}
+
+/** @param {Row} row */
+function subject(row) {
+  if (row.execution && row.job) return [h("a", { href: row.action === "run_job" ? jobAddress(row.job) : executionAddress(row.job, row.execution) }, row.job), row.action === "run_job" && [" ", h("a", { href: executionAddress(row.job, row.execution) }, row.execution)]];
+  if (row.job) return row.action === "delete_job" ? h("b", null, row.job) : h("a", { href: jobAddress(row.job) }, row.job);
+  return row.about && h("b", null, row.about);
 }

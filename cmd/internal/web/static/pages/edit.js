@@ -1,30 +1,78 @@
-// Writing a job: what will this change do?
+// The editor page: templates for new jobs, saving, and resolving conflicts.
 
-import { ask, jobPath, Problem } from "../api.js";
-import { tell } from "../dialog.js";
+import { run } from "../actions.js";
+import { get, jobPath, Problem, request } from "../api.js";
+import { openDialog, toast } from "../dialog.js";
+import { difference } from "../diff.js";
 import { h, show } from "../dom.js";
-import { definitionOf, settle } from "../edit/conflict.js";
 import { editor } from "../edit/editor.js";
-import { effect } from "../edit/effect.js";
-import { choice } from "../edit/news.js";
-import { templates } from "../edit/templates.js";
+import { preview } from "../edit/preview.js";
 import { testRun } from "../edit/test.js";
-import { hear } from "../live.js";
-import { action, empty, jobAddress } from "../parts.js";
+import { subscribe } from "../live.js";
+import { go } from "../navigation.js";
+import { notifyBoxes } from "../notifications.js";
+import { action, empty, jobAddress, time } from "../parts.js";
 import { rehearse } from "../rehearse/form.js";
-import { go } from "../route.js";
-import { run } from "../run.js";
 
-/** @typedef {import("../edit/conflict.js").Definition} Definition */
+const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+const head = `name: my-job
+schedule: "30 2 * * *"  # minute hour day month weekday, @daily, @every 10m
+timezone: ${here && here !== "Etc/Unknown" ? here : "UTC"}
+owner: ""
+`;
+
+/** templates maps a name in the URL to a label and a text. JOB stands for the parent job. */
+export const templates = /** @type {Record<string, [name: string, text: string]>} */ ({
+  "": ["A shell command", `${head}executor: shell
+executor_config:
+  shell: true           # for pipes, variables and several lines
+  command: |
+    set -e
+    echo "hello from $(hostname)"
+retries: 1              # further attempts after one that failed
+timeout: 30m            # of one attempt
+overlap: skip           # while it still runs: allow, skip, queue, replace
+`],
+  http: ["An HTTP call", `${head}executor: http
+executor_config:
+  method: POST
+  url: https://example.com/hook
+  headers: {Content-Type: application/json}
+  body: '{"hello": "world"}'
+  timeout: 30s
+  expectCode: 200-299   # answers that are a success
+retries: 2              # further attempts after one that failed
+`],
+  after: ["After another job", `name: my-job
+needs:                  # it runs after all of these
+- job: JOB
+  on: success           # or failure, lost, always
+join: all               # any: after the first of them
+owner: ""
+executor: shell
+executor_config:
+  shell: true
+  command: echo "$ORRERY_PARENT_JOB is done"
+`],
+  each: ["On each member", `${head}targets: all            # every member that is alive and has the tags
+tags: {}                # such as {role: web}
+executor: shell
+executor_config:
+  shell: true
+  command: df -h /
+`],
+});
+
 /** @typedef {{text: string, began: Definition}} Draft */
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export async function open(page) {
   const job = page.params.job ?? "";
   page.title(job ? `Edit ${job}` : "New job");
   let began;
   try {
-    began = await beginning(job, page.query, page.signal);
+    began = await initialText(job, page.query, page.signal);
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 404) throw error;
     return { node: h("div", null, h("h1", null, job || page.query.get("copy")), empty("There is no job with this name.", h("a", { href: "#/new" }, "Create one"))) };
@@ -33,13 +81,13 @@ export async function open(page) {
 }
 
 /**
- * beginning is the text that one begins with.
+ * initialText returns the text that the editor opens with.
  * @param {string} job
  * @param {URLSearchParams} query
  * @param {AbortSignal} signal
  * @returns {Promise<Definition>}
  */
-async function beginning(job, query, signal) {
+async function initialText(job, query, signal) {
   if (job) return definitionOf(job, signal);
   const copied = query.get("copy");
   if (copied) return { text: (await definitionOf(copied, signal)).text.replace(/^name:.*$/m, `name: ${copied}-copy`), version: "" };
@@ -48,9 +96,9 @@ async function beginning(job, query, signal) {
 }
 
 /**
- * @param {import("../route.js").Page} page
+ * @param {import("../navigation.js").Page} page
  * @param {string} job
- * @param {Definition} began what was read, and with which version saving must meet it
+ * @param {Definition} began the loaded definition, whose version a save must match
  */
 function form(page, job, began) {
   const address = location.hash;
@@ -65,17 +113,17 @@ function form(page, job, began) {
     result.typed(text);
     test.typed(text);
     news.read(text, !isList(text));
-    keep();
+    saveDraft();
   } });
   /** @param {(text: string) => string} change */
   const write = (change) => field.replace(change(field.text()));
-  const news = choice(write);
+  const news = notifyBoxes(write);
   news.read(field.text(), !isList(field.text()));
-  const result = effect({ signal: page.signal, job, go: field.show, mark: field.mark, write });
+  const result = preview({ signal: page.signal, job, go: field.show, mark: field.mark, write });
   const test = testRun({ signal: page.signal, mistakes: result.refuse });
   const dirty = () => !saved && field.text() !== began.text;
 
-  function keep() {
+  function saveDraft() {
     if (dirty()) sessionStorage.setItem(drafts, JSON.stringify({ text: field.text(), began }));
     else sessionStorage.removeItem(drafts);
   }
@@ -84,7 +132,7 @@ function form(page, job, began) {
   const warn = (event) => (dirty() || test.running()) && event.preventDefault();
   addEventListener("beforeunload", warn, { signal: page.signal });
   page.signal.addEventListener("abort", () => {
-    if (dirty()) tell(["You have unsaved changes. They are kept while this tab is open. ", h("a", { href: address }, "Continue editing")]);
+    if (dirty()) toast(["You have unsaved changes. They are kept while this tab is open. ", h("a", { href: address }, "Continue editing")]);
   });
 
   /** save writes the job; over is the version that it may replace. */
@@ -92,12 +140,12 @@ function form(page, job, began) {
     const text = field.text();
     const name = /^(?:name|[\s{,]*"name"):\s*["']?([^\s"',#]+)/m.exec(text)?.[1] ?? "";
     try {
-      if (isList(text)) await ask("POST", "v1/jobs:apply", { body: text, headers: { "Content-Type": "text/yaml" } });
-      else if (name === job && began.version) await ask("PUT", jobPath(job), { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
-      else await ask("POST", "v1/jobs", { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
+      if (isList(text)) await request("POST", "v1/jobs:apply", { body: text, headers: { "Content-Type": "text/yaml" } });
+      else if (name === job && began.version) await request("PUT", jobPath(job), { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
+      else await request("POST", "v1/jobs", { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
-      if (error.status === 412 && name === job && began.version) return meet();
+      if (error.status === 412 && name === job && began.version) return resolveConflict();
       if (error.status === 412) throw new Error(`Job ${name} already exists. Choose another name.`);
       if (error.status !== 400) throw error;
       result.refuse(error, text);
@@ -106,37 +154,37 @@ function form(page, job, began) {
     saved = true;
     sessionStorage.removeItem(drafts);
     if (isList(text) || !name) {
-      tell("Jobs saved.");
+      toast("Jobs saved.");
       return go("#/jobs");
     }
-    tell([`${name} saved. `, action({ label: "Run it now", class: "small", scope: "run", act: () => run(name) })]);
+    toast([`${name} saved. `, action({ label: "Run it now", class: "small", scope: "run", act: () => run(name) })]);
     go(jobAddress(name));
   }
 
-  /** meet resolves a conflict with a change that was saved meanwhile. */
-  async function meet() {
+  /** resolveConflict handles a change that was saved meanwhile. */
+  async function resolveConflict() {
     const theirs = await definitionOf(job).catch((error) => {
       if (error.status !== 404) throw error;
       began = { text: "", version: "" };
       throw new Error(`${job} has been deleted. Save again to recreate it.`);
     });
-    const choice = await settle(job, began, theirs, field.text());
+    const choice = await askWhichVersion(job, began, theirs, field.text());
     if (page.signal.aborted) return;
     if (choice === "theirs") field.replace(theirs.text); // the browser can undo it
     began = theirs;
-    keep();
+    saveDraft();
     show(notes);
-    result.judge(field.text());
+    result.validate(field.text());
     if (choice === "mine") await save();
     else field.focus();
   }
 
-  hear(async (digest) => {
+  subscribe(async (digest) => {
     if (!job || saved || !(digest.more || digest.jobs.includes(job))) return;
     const now = await definitionOf(job).catch(() => null);
     if (!now || page.signal.aborted || saved || now.version === began.version) return;
     if (now.text === began.text) began = now; // it was disabled or enabled, or written as it was
-    else show(notes, h("p", { class: "banner amber", role: "status" }, `${job} has changed since you opened it. `, action({ label: "Show", class: "small", scope: "read", act: meet })));
+    else show(notes, h("p", { class: "banner amber", role: "status" }, `${job} has changed since you opened it. `, action({ label: "Show", class: "small", scope: "read", act: resolveConflict })));
   }, page.signal);
 
   const saving = action({ label: "Save", class: "primary", scope: "write", act: save });
@@ -160,7 +208,7 @@ function form(page, job, began) {
       show(notes);
     } }, "Discard")));
   }
-  result.judge(field.text());
+  result.validate(field.text());
   const chosen = page.query.get("template") ?? "";
   return h("div", { class: "edit" },
     h("div", { class: "head" }, h("div", null, h("h1", null, job ? ["Edit ", h("a", { href: jobAddress(job) }, job)] : "New job")),
@@ -184,7 +232,7 @@ function isList(text) {
 }
 
 /**
- * draftOf is what was written here and not saved.
+ * draftOf returns the unsaved draft.
  * @param {string} key
  * @returns {Draft | null}
  */
@@ -194,4 +242,41 @@ function draftOf(key) {
   } catch {
     return null;
   }
+}
+
+/** @typedef {{text: string, version: string}} Definition version: the ETag */
+
+/**
+ * definitionOf loads a job in its editable form.
+ * @param {string} job
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Definition>}
+ */
+export async function definitionOf(job, signal) {
+  const { data, headers } = await request("GET", jobPath(job, "/definition"), { signal });
+  return { text: data ?? "", version: headers.get("ETag") ?? "" };
+}
+
+/**
+ * askWhichVersion shows both versions, and asks which to keep.
+ * @param {string} job
+ * @param {Definition} began what was edited
+ * @param {Definition} theirs
+ * @param {string} mine
+ * @returns {Promise<"theirs" | "mine" | undefined>} undefined: the user merges them by hand
+ */
+export async function askWhichVersion(job, began, theirs, mine) {
+  const [latest] = await get(jobPath(job, "/versions")).catch(() => []);
+  const who = latest?.by && latest.by !== "anonymous" ? latest.by : "Somebody";
+  return /** @type {Promise<"theirs" | "mine" | undefined>} */ (openDialog("Conflicting changes", (close) => [
+    h("h2", null, who, " has changed ", job, latest && [" ", time(latest.written_at, { ago: true })]),
+    h("p", { class: "text" }, "Your changes are not lost. These are both versions:"),
+    h("div", { class: "both" },
+      h("section", null, h("h3", null, who === "Somebody" ? "Other changes" : who), difference(began.text, theirs.text)),
+      h("section", null, h("h3", null, "You"), began.text.trimEnd() === mine.trimEnd() ? h("p", { class: "soft" }, "Nothing.") : difference(began.text, mine))),
+    h("footer", null,
+      h("button", { type: "button", onclick: () => close("theirs") }, "Discard mine"),
+      h("button", { type: "button", onclick: () => close("mine") }, "Overwrite with mine"),
+      h("button", { type: "button", class: "primary", autofocus: true, onclick: () => close() }, "Continue editing")),
+  ], "conflict"));
 }

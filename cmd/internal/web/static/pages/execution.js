@@ -1,17 +1,16 @@
-// An execution: why did it fail, or not run? And what it wrote.
+// An execution's page: its outcome, the reason for it, and its output.
 
+import { run } from "../actions.js";
 import { get, jobPath, post } from "../api.js";
-import { confirm, tell } from "../dialog.js";
+import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { course } from "../executions/course.js";
+import { course } from "../executions/attempts.js";
 import { runsOf } from "../job/runs.js";
+import { go } from "../navigation.js";
 import { plain } from "../output/ansi.js";
 import { outputPanel } from "../output/panel.js";
 import { panel } from "../panel.js";
-import { action, badge, empty, executionAddress, jobAddress, lasting, strip, time, timed } from "../parts.js";
-import { go } from "../route.js";
-import { run } from "../run.js";
-import { isBad, isOpen, took } from "../runs.js";
+import { action, badge, empty, executionAddress, isBad, isOpen, jobAddress, lasting, strip, time, timed, took } from "../parts.js";
 import { instant, plural, span } from "../time.js";
 
 /** @typedef {import("../dom.js").Child} Child */
@@ -19,14 +18,14 @@ import { instant, plural, span } from "../time.js";
 /** @typedef {import("../../api").Execution & {job_version?: number, retry_at?: string, children?: {job_name: string, execution: string}[]}} Part */
 /** @typedef {import("../job/runs.js").Run} Run */
 /** @typedef {{before: Run[], next: Run[], zone?: string}} Around runs of the job beside this one, the nearest first, and the job's zone */
-/** @typedef {{parts: Part[], why: Why | null, part: Part}} Told */
+/** @typedef {{parts: Part[], why: Why | null, part: Part}} Loaded */
 
 const causes = /** @type {Record<string, string>} */ ({
   scheduled: "Its schedule", catch_up: "Its schedule, caught up", manual: "Run by hand", chain: "Another job has ended", backfill: "Run by hand for the past", boot: "Its member has started",
 });
 
 /**
- * gone is null for an execution that there is not.
+ * gone turns "not found" into null.
  * @param {any} error
  */
 function gone(error) {
@@ -34,19 +33,19 @@ function gone(error) {
   throw error;
 }
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export function open(page) {
   const [id, slot] = page.params.id.split(".");
   const output = outputPanel(page);
   let query = page.query;
   let all = false;
-  /** @type {Told | null} */
-  let told = null;
+  /** @type {Loaded | null} */
+  let loaded = null;
   /** @type {Around | null} */
   let around = null;
 
   /**
-   * chosen is the part that is looked at: the one that the address names, else one that failed.
+   * chosen returns the part to show: the one that the URL names, or else one that failed.
    * @param {Part[]} parts
    */
   const chosen = (parts) => parts[Number(query.get("slot") ?? slot ?? NaN)] ?? parts.find(isBad) ?? parts[0];
@@ -57,26 +56,26 @@ export function open(page) {
     load: async (signal) => {
       const path = `v1/executions/${encodeURIComponent(id)}`;
       const [parts, why] = await Promise.all([get(path, { output_size_limit: 1 }, signal).catch(gone), get(`${path}/why`, null, signal).catch(() => null)]);
-      if (!parts) return (told = null);
-      told = { parts, why, part: chosen(parts) };
-      page.title(`${told.part.job_name} ${id}`);
-      output.update(told.part, query);
-      if (!around) lookAround(told.part);
-      return told;
+      if (!parts) return (loaded = null);
+      loaded = { parts, why, part: chosen(parts) };
+      page.title(`${loaded.part.job_name} ${id}`);
+      output.update(loaded.part, query);
+      if (!around) loadNeighbours(loaded.part);
+      return loaded;
     },
-    view: () => !told ? empty(`There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest")) : [
-      head(told, id, around),
-      facts(told, around),
-      (told.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (told.why)),
-      told.part.state !== "skipped" && course(told.parts, {
-        chosen: told.part, all, address: (n) => `${executionAddress(/** @type {Told} */ (told).part.job_name, id)}?slot=${n}`,
+    view: () => !loaded ? empty(`There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest")) : [
+      head(loaded, id, around),
+      facts(loaded, around),
+      (loaded.why?.members?.length ?? 0) > 0 && members(/** @type {Why} */ (loaded.why)),
+      loaded.part.state !== "skipped" && course(loaded.parts, {
+        chosen: loaded.part, all, address: (n) => `${executionAddress(/** @type {Loaded} */ (loaded).part.job_name, id)}?slot=${n}`,
         more: () => { all = true; about.redraw(); },
       }),
     ],
   });
 
   /** @param {Part} x */
-  async function lookAround(x) {
+  async function loadNeighbours(x) {
     around = { before: [], next: [] };
     const ran = { output_size_limit: 1, skipped: "false", waiting: "false" };
     const [before, next, job] = await Promise.all([
@@ -88,23 +87,23 @@ export function open(page) {
     about.redraw();
   }
 
-  const second = setInterval(() => { if (!document.hidden && told?.parts.some(isOpen)) about.redraw(); }, 1000);
+  const second = setInterval(() => { if (!document.hidden && loaded?.parts.some(isOpen)) about.redraw(); }, 1000);
   page.signal.addEventListener("abort", () => clearInterval(second));
   return {
     node: h("div", { class: "execution" }, about.node, output.node),
-    turned: (/** @type {URLSearchParams} */ now) => {
+    queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
-      if (!told) return;
-      told.part = chosen(told.parts);
-      output.update(told.part, query);
+      if (!loaded) return;
+      loaded.part = chosen(loaded.parts);
+      output.update(loaded.part, query);
       about.redraw();
     },
   };
 }
 
 /**
- * sentence says how it stands, and what more there is to say.
- * @param {Told} told
+ * sentence describes the execution's state.
+ * @param {Loaded} loaded
  * @returns {[Child, Child]}
  */
 function sentence({ parts, why, part }) {
@@ -122,14 +121,14 @@ function sentence({ parts, why, part }) {
 }
 
 /**
- * @param {Told} told
+ * @param {Loaded} loaded
  * @param {string} id
  * @param {Around | null} around
  */
-function head(told, id, around) {
-  const { part, parts, why } = told;
+function head(loaded, id, around) {
+  const { part, parts, why } = loaded;
   const job = part.job_name;
-  const [first, more] = sentence(told);
+  const [first, more] = sentence(loaded);
   const open = parts.some(isOpen);
   /** @param {Run | undefined} to @param {string} text @param {string} name */
   const neighbour = (to, text, name) => (to ? h("a", { class: "button small", href: executionAddress(job, to.id), title: `${name}: ${to.state}`, "aria-label": `${name}: ${to.state}` }, text) : null);
@@ -146,14 +145,14 @@ function head(told, id, around) {
         act: async () => {
           if (!(await confirm(`Cancel execution ${id} of ${job}?`, part.attempts?.length ? "It is stopped on all its members and not retried." : "It will not start.", "Cancel the execution", { danger: true, stay: "Go back" }))) return;
           await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
-          tell("Cancelling.");
+          toast("Cancelling.");
         },
       }),
       action({ label: open ? "Run another" : "Run again", scope: "run", act: async () => { const next = await run(job); if (next) go(executionAddress(job, next)); } })));
 }
 
 /**
- * @param {Told} told
+ * @param {Loaded} loaded
  * @param {Around | null} around
  */
 function facts({ part, parts }, around) {
@@ -168,7 +167,7 @@ function facts({ part, parts }, around) {
   const whole = begun && instant(part.finished_at) ? (/** @type {Date} */ (instant(part.finished_at)).getTime() - begun.getTime()) / 1000 : 0;
   const links = (/** @type {{job_name: string, execution: string, outcome?: string}[]} */ all) => all.map((x) => h("a", { href: executionAddress(x.job_name, x.execution) }, `${x.job_name} ${x.execution}`, x.outcome && h("span", { class: "soft" }, ` ${x.outcome}`)));
   /** @type {[string, Child][]} */
-  const told = [
+  const loaded = [
     ["Cause", causes[part.cause] ?? part.cause],
     ["After", part.parents?.length && links(part.parents)],
     ["Chain started by", part.root && part.root !== String(part.group) && !part.parents?.some((x) => x.execution === part.root) && h("a", { href: `#/executions/${part.root}` }, `execution ${part.root}`)],
@@ -181,12 +180,12 @@ function facts({ part, parts }, around) {
     ["Definition", part.job_version && h("a", { href: jobAddress(job, `?tab=versions&version=${part.job_version}`) }, `version ${part.job_version}`)],
     ["Nearby runs", around && around.before.length + around.next.length > 0 && strip([...around.next].reverse().concat(part.state === "skipped" ? [] : runsOf([part]), around.before.slice(0, 19 - around.next.length)), job, Math.min(20, around.next.length + around.before.length + 1))],
   ];
-  return h("dl", { class: "about" }, told.filter(([, what]) => what).map(([name, what]) => h("div", { "data-key": name }, h("dt", null, name), h("dd", null, what))),
+  return h("dl", { class: "about" }, loaded.filter(([, what]) => what).map(([name, what]) => h("div", { "data-key": name }, h("dt", null, name), h("dd", null, what))),
     parts.flatMap((x) => x.warnings ?? []).slice(0, 3).map((text) => h("p", { class: "amber" }, text)));
 }
 
 /**
- * members says what those lack that do not run it: many lack the same.
+ * members lists why members cannot run it, grouped by reason.
  * @param {Why} why
  */
 function members(why) {

@@ -1,23 +1,20 @@
-// Executions: what happened last night? All jobs, the latest first, and what ran when.
+// The executions page: all jobs, latest first, as a list and a timeline.
 
 import { jobPath, post } from "../api.js";
-import { confirm, tell } from "../dialog.js";
+import { confirm, toast } from "../dialog.js";
 import { h, show } from "../dom.js";
-import { byJob } from "../executions/byjob.js";
-import { feed, goesOn } from "../executions/feed.js";
-import { clear, filterOf, pastFilter, states } from "../executions/filter.js";
-import { periodOf } from "../executions/periods.js";
+import { clear, filterOf, pastFilter, periodOf, states } from "../executions/filter.js";
+import { byJob, feed, isLive } from "../executions/list.js";
 import { panel } from "../panel.js";
-import { action, badge, because, empty, executionAddress, jobAddress, lasting, time } from "../parts.js";
-import { causes } from "../runs.js";
+import { action, badge, causes, empty, executionAddress, jobAddress, lasting, reasonText, time } from "../parts.js";
 import { plural, span, when } from "../time.js";
 
-/** @typedef {import("../executions/feed.js").Run} Run */
+/** @typedef {import("../executions/list.js").Run} Run */
 
-/** rowsAtOnce is how many rows are drawn before one asks for more. */
+/** rowsAtOnce is how many rows are drawn at a time. */
 const rowsAtOnce = 100;
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export function open(page) {
   page.title("Executions");
   const all = feed();
@@ -25,14 +22,14 @@ export function open(page) {
   let query = page.query;
   let rows = rowsAtOnce;
   let allJobs = false;
-  /** @type {Set<number>} those on the page: they stay where they are while somebody points at them */
+  /** @type {Set<number>} the rows on the page, which stay in place under the pointer */
   let drawn = new Set();
   /** @type {Set<number>} */
   const chosen = new Set();
 
   /** @type {ReturnType<typeof panel>} */
   const list = panel({
-    signal: page.signal, when: (digest) => all.heard(digest),
+    signal: page.signal, when: (digest) => all.onChange(digest),
     load: async (signal) => { await all.load(filterOf(query), signal); },
     view: () => {
       const held = drawn.size > 0 && list.node.querySelector(".all-runs")?.matches(":hover, :focus-within");
@@ -81,7 +78,7 @@ export function open(page) {
   }
 
   function cancelChosen() {
-    const runs = all.runs.filter((run) => chosen.has(run.id) && goesOn(run));
+    const runs = all.runs.filter((run) => chosen.has(run.id) && isLive(run));
     return runs.length > 0 && action({ label: `Cancel ${plural(runs.length, "execution")}`, scope: "run", class: "danger small", act: async () => {
       await cancel(runs);
       chosen.clear();
@@ -92,7 +89,7 @@ export function open(page) {
   show(bar, pastFilter(page, query));
   return {
     node: h("div", { class: "executions" }, bar, list.node),
-    turned: (/** @type {URLSearchParams} */ now) => {
+    queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
       rows = rowsAtOnce;
       drawn = new Set();
@@ -103,7 +100,7 @@ export function open(page) {
 }
 
 /**
- * verdict says in a sentence what happened.
+ * verdict summarizes the runs in a sentence.
  * @param {readonly Run[]} runs
  * @param {URLSearchParams} query
  * @param {boolean} more there are older ones
@@ -116,12 +113,12 @@ function verdict(runs, query, more) {
   const what = `${only} execution`.trim();
   if (runs.length === 0) return `No ${what}s${period}`;
   const count = (/** @type {string} */ of) => runs.filter((run) => of.split(",").includes(run.state)).length;
-  const told = query.get("state") ? [] : states.map(([name, state]) => ({ name: name.toLowerCase(), n: count(state) })).filter(({ n }) => n);
-  return `${more ? "The latest " : ""}${plural(runs.length, what)}${period}${told.length ? `: ${told.map(({ name, n }) => `${n} ${name}`).join(", ")}` : query.get("state") ? "" : ", none failed"}`;
+  const counts = query.get("state") ? [] : states.map(([name, state]) => ({ name: name.toLowerCase(), n: count(state) })).filter(({ n }) => n);
+  return `${more ? "The latest " : ""}${plural(runs.length, what)}${period}${counts.length ? `: ${counts.map(({ name, n }) => `${n} ${name}`).join(", ")}` : query.get("state") ? "" : ", none failed"}`;
 }
 
 /**
- * cancel asks, and cancels one after the other.
+ * cancel asks for confirmation, and cancels the runs one by one.
  * @param {readonly Run[]} runs
  */
 async function cancel(runs) {
@@ -131,7 +128,7 @@ async function cancel(runs) {
   /** @type {string[]} */
   const failed = [];
   for (const run of runs) await post(jobPath(run.job, `/executions/${run.id}/cancel`)).catch((error) => failed.push(`${run.job} ${run.id}: ${error.message}`));
-  tell(failed.length ? `${failed.length} of ${runs.length} could not be cancelled. ${failed[0]}` : `${plural(runs.length, "execution")} cancelled.`, failed.length ? "bad" : "good");
+  toast(failed.length ? `${failed.length} of ${runs.length} could not be cancelled. ${failed[0]}` : `${plural(runs.length, "execution")} cancelled.`, failed.length ? "bad" : "good");
 }
 
 /**
@@ -141,10 +138,10 @@ async function cancel(runs) {
  */
 function row(run, chosen, redraw) {
   const { part, job, id } = run;
-  const why = !goesOn(run) ? because(part) : part.retry_at ? ["retries ", time(part.retry_at, { ago: true })] : part.waits_for ?? "";
+  const why = !isLive(run) ? reasonText(part) : part.retry_at ? ["retries ", time(part.retry_at, { ago: true })] : part.waits_for ?? "";
   const cause = part.cause !== "scheduled" && causes[part.cause];
   return h("li", { "data-key": id, "data-row": true },
-    goesOn(run) ? h("input", {
+    isLive(run) ? h("input", {
       type: "checkbox", checked: chosen.has(id), "aria-label": `Select ${job} ${id}`,
       onchange: (/** @type {Event} */ event) => {
         if (/** @type {HTMLInputElement} */ (event.target).checked) chosen.add(id);
@@ -157,5 +154,5 @@ function row(run, chosen, redraw) {
     h("span", null, badge(run.state, (part.skips ?? 0) > 1 ? `skipped ${plural(part.skips ?? 0, "time")}` : undefined)),
     h("span", { class: "why" }, why, why && cause && " · ", cause),
     h("span", { class: "soft member" }, run.parts > 1 ? plural(run.parts, "member") : part.node_name),
-    h("span", { class: "end" }, part.attempts?.length ? (goesOn(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000)) : ""));
+    h("span", { class: "end" }, part.attempts?.length ? (isLive(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000)) : ""));
 }

@@ -1,19 +1,16 @@
 // A job: is it healthy, when does it run, what changed?
 
 import { get, jobPath, Problem } from "../api.js";
-import { copy } from "../copy.js";
 import { h, show } from "../dom.js";
 import { chain } from "../job/chain.js";
-import { dueTimes, zoneOf } from "../job/due.js";
+import { dueTimes, why, zoneOf } from "../job/due.js";
 import { head } from "../job/head.js";
 import { history } from "../job/history.js";
 import { chart, ran, runsOf } from "../job/runs.js";
 import { versions } from "../job/versions.js";
-import { why } from "../job/why.js";
 import { touches } from "../live.js";
 import { panel } from "../panel.js";
-import { empty, jobAddress } from "../parts.js";
-import { isBad, isOpen } from "../runs.js";
+import { copy, empty, isBad, isOpen, jobAddress } from "../parts.js";
 import { watch } from "../state.js";
 import { plural, zone } from "../time.js";
 import { yaml } from "../yaml.js";
@@ -21,14 +18,14 @@ import { yaml } from "../yaml.js";
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../job/head.js").Summary} Summary */
 /** @typedef {import("../../api").Execution} Execution */
-/** @typedef {import("../route.js").Opened & {redraw?: () => void}} Tab redraw is called when the job's zone becomes known */
+/** @typedef {import("../navigation.js").Opened & {redraw?: () => void}} Tab redraw is called when the job's zone becomes known */
 
 /** tail is how much of a failed run's output is read, in bytes: enough for its last lines. */
 const tail = 2000;
 
 const tabs = /** @type {[string, string][]} */ ([["", "History"], ["why", "Did it run?"], ["versions", "Versions"], ["definition", "Definition"]]);
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export function open(page) {
   const name = page.params.job;
   page.title(name);
@@ -75,17 +72,17 @@ export function open(page) {
     "": () => history(page, name), why: () => why(page, name), versions: () => versions(page, name), definition: () => definition(page, name),
   });
   /** @param {URLSearchParams} query */
-  function turned(query) {
+  function queryChanged(query) {
     page.query = query;
     const tab = makers[query.get("tab") ?? ""] ? query.get("tab") ?? "" : "";
     show(strip, tabs.map(([key, text]) => h("a", { href: jobAddress(name, key && `?tab=${key}`), "aria-current": key === tab ? "page" : null }, text)));
-    if (opened[tab]) opened[tab].turned?.(query);
+    if (opened[tab]) opened[tab].queryChanged?.(query);
     else opened[tab] = makers[tab]();
     if (holder.firstChild !== opened[tab].node) holder.replaceChildren(opened[tab].node);
   }
-  turned(page.query);
+  queryChanged(page.query);
   watch(() => page.signal.aborted || [top, due].forEach((part) => part.redraw()), page.signal); // the leader, the pause and the cluster's zone show here
-  return { node: h("div", { class: "job" }, top.node, rest), turned };
+  return { node: h("div", { class: "job" }, top.node, rest), queryChanged };
 }
 
 /**
@@ -127,7 +124,7 @@ function notDue(job) {
 
 /**
  * definition is the text that a person edits.
- * @param {import("../route.js").Page} page
+ * @param {import("../navigation.js").Page} page
  * @param {string} name
  */
 function definition(page, name) {

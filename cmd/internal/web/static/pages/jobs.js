@@ -1,53 +1,50 @@
-// Jobs: where is mine, and which are like it?
+// The jobs page: search, filter, sort and act on jobs.
 
-import { ask, get } from "../api.js";
-import { bulk } from "../jobs/bulk.js";
-import { choice } from "../jobs/choice.js";
+import { get, request } from "../api.js";
 import { h, keepingFocus, show } from "../dom.js";
 import { filterOf, filters } from "../jobs/filters.js";
-import { first } from "../jobs/first.js";
-import { jobRow } from "../jobs/row.js";
-import { listing } from "../jobs/listing.js";
-import { hear } from "../live.js";
+import { first, jobRow, listing } from "../jobs/list.js";
+import { bulk, selection } from "../jobs/selection.js";
+import { subscribe } from "../live.js";
+import { go } from "../navigation.js";
 import { panel } from "../panel.js";
 import { action, empty } from "../parts.js";
-import { go } from "../route.js";
 import { hindrance, watch } from "../state.js";
 import { plural } from "../time.js";
 
-/** @typedef {import("../jobs/row.js").Row} Row */
+/** @typedef {import("../jobs/list.js").Row} Row */
 
 /** fields are what a row shows. */
 const fields = "name,displayname,schedule,schedule_text,timezone,owner,disabled,status,next,last_success,last_error,labels,recent,running,waiting";
 
-/** pause is how long the list stays as it is before it is renewed again, in milliseconds. */
+/** pause is the shortest time between two refreshes, in milliseconds. */
 const pause = 2000;
 
-/** lookedThrough is among how many jobs one is looked for whose name others have in theirs. */
+/** lookedThrough is how many search results to check for the job with an exact name. */
 const lookedThrough = 100;
 
-/** scrolled is how many rows come by themselves as one scrolls; further ones are asked for. */
+/** scrolled is how many rows load on scrolling; more need a click. */
 const scrolled = 1000;
 
-/** sorts are the columns, and what the API calls them; the last word says that the highest come first. */
+/** sorts are the columns with their API names; the last item is true if the highest come first. */
 const sorts = /** @type {[string, string, string][]} */ ([["Name", "name", "ASC"], ["Schedule", "schedule", "ASC"], ["Runs", "error_count", "DESC"], ["Last", "last_run", "DESC"], ["Next", "next", "ASC"], ["Owner", "owner", "ASC"]]);
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export function open(page) {
   page.title("Jobs");
   let query = page.query;
-  let anew = true; // else the rows stay where they are
-  let same = false; // the list is the one before, in its order of now
+  let rebuild = true; // else the rows stay where they are
+  let same = false; // only the order may have changed
 
   const list = listing(async (start, end, signal) => {
-    const { data, headers } = await ask("GET", "v1/jobs", { query: asked({ fields, _start: String(start), _end: String(end) }), signal });
+    const { data, headers } = await request("GET", "v1/jobs", { query: asked({ fields, _start: String(start), _end: String(end) }), signal });
     return { rows: /** @type {Row[]} */ (data), total: Number(headers.get("X-Total-Count") ?? data.length) };
   }, async (name, signal) => {
-    // As a list, for one that is gone is no error there, which the browser would write on its console.
+    // Requested as a list: a missing job would be a 404, which the browser logs as an error.
     const found = await get("v1/jobs", { fields, search: name, _start: 0, _end: lookedThrough }, signal);
     return found.find((/** @type {Row} */ row) => row.name === name) ?? (found.length < lookedThrough ? null : drawn.get(name)?.row ?? null);
   });
-  const chosen = choice(() => list.rows.filter((row) => !row.gone).map((row) => row.name), () => draw());
+  const chosen = selection(() => list.rows.filter((row) => !row.gone).map((row) => row.name), () => draw());
 
   /** @param {Record<string, string>} more */
   const asked = (more) => {
@@ -84,7 +81,7 @@ export function open(page) {
     for (const row of list.rows) {
       const on = chosen.has(row.name);
       const known = drawn.get(row.name) ?? { node: h("li", { "data-row": true }), row: null, on: false };
-      if (known.row !== row) show(known.node, jobRow(row, on, chosen.turn));
+      if (known.row !== row) show(known.node, jobRow(row, on, chosen.set));
       else if (known.on !== on) /** @type {HTMLInputElement} */ (known.node.querySelector("input")).checked = on;
       if (known.row !== row || known.on !== on) known.node.className = `${on ? "picked" : ""} ${row.gone ? "gone" : ""} ${row.disabled ? "off" : ""}`;
       Object.assign(known, { row, on });
@@ -107,7 +104,7 @@ export function open(page) {
         const on = (query.get("_sort") ?? "name") === name;
         const order = query.get("_order") ?? "ASC";
         const next = on ? (order === "ASC" ? "DESC" : "ASC") : first;
-        return h("button", { type: "button", class: "plain small", "aria-pressed": on ? "true" : "false", title: `Sort by ${text.toLowerCase()}`, onclick: () => page.turn({ _sort: name, _order: next }, { push: true }) },
+        return h("button", { type: "button", class: "plain small", "aria-pressed": on ? "true" : "false", title: `Sort by ${text.toLowerCase()}`, onclick: () => page.setQuery({ _sort: name, _order: next }, { push: true }) },
           text, on && h("span", { "aria-hidden": "true" }, order === "ASC" ? "↑" : "↓"));
       }));
     const { changes } = list;
@@ -125,7 +122,7 @@ export function open(page) {
     marked.hidden = n === 0;
     const jobs = chosen.all ? { names: list.rows.map((row) => row.name), filter: String(filterOf(query)), count: n } : { names, count: n };
     const whole = !chosen.all && list.total > list.rows.length && list.rows.every((row) => row.gone || chosen.has(row.name));
-    /** @param {import("../jobs/bulk.js").Action} what @param {string} label @param {import("../state.js").Scope} scope */
+    /** @param {import("../jobs/selection.js").Action} what @param {string} label @param {import("../state.js").Scope} scope */
     const button = (what, label, scope) => action({ label, scope, class: what === "delete" ? "danger" : "", act: () => bulk(what, jobs, () => {
       chosen.clear();
       reload(true);
@@ -139,15 +136,15 @@ export function open(page) {
   }
 
   const more = action({ label: "Show the next 100", scope: "read", act: async () => { await list.more(page.signal); draw(); } });
-  const near = new IntersectionObserver((seen) => seen.some((entry) => entry.isIntersecting) && list.rows.length < scrolled && more.click(), { rootMargin: "800px" });
+  const near = new IntersectionObserver((escaped) => escaped.some((entry) => entry.isIntersecting) && list.rows.length < scrolled && more.click(), { rootMargin: "800px" });
   near.observe(more);
 
   const table = panel({
     signal: page.signal, class: "framed jobs-list",
     load: async (signal) => {
-      if (anew || !list.rows.length) await list.begin(signal, same);
-      else await list.renew(...inSight(rows), signal);
-      anew = same = false;
+      if (rebuild || !list.rows.length) await list.load(signal, same);
+      else await list.refresh(...inSight(rows), signal);
+      rebuild = same = false;
     },
     view: () => {
       draw();
@@ -157,7 +154,7 @@ export function open(page) {
 
   /** @param {boolean} [asBefore] */
   function reload(asBefore = false) {
-    anew = true;
+    rebuild = true;
     same = asBefore;
     return table.refresh();
   }
@@ -173,7 +170,7 @@ export function open(page) {
     renewing = false;
     if (behind && !page.signal.aborted) renew();
   }
-  hear((digest) => (digest.more || digest.jobs.length > 0 || digest.executions.some((x) => drawn.has(x.job_name))) && renew(), page.signal);
+  subscribe((digest) => (digest.more || digest.jobs.length > 0 || digest.executions.some((x) => drawn.has(x.job_name))) && renew(), page.signal);
   page.signal.addEventListener("abort", () => near.disconnect());
 
   let hindered = hindrance("run");
@@ -189,7 +186,7 @@ export function open(page) {
   show(bar, filters(page, query));
   return {
     node: h("div", { class: "jobs" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Jobs"), count), create), bar, table.node, marked),
-    turned: (/** @type {URLSearchParams} */ now) => {
+    queryChanged: (/** @type {URLSearchParams} */ now) => {
       const other = String(filterOf(now)) !== String(filterOf(query));
       query = now;
       show(bar, filters(page, query));
@@ -200,7 +197,7 @@ export function open(page) {
 }
 
 /**
- * inSight is which rows can be seen, from and to.
+ * inSight returns the range of visible rows.
  * @param {Element} list
  * @returns {[number, number]}
  */

@@ -1,10 +1,9 @@
-// Now: is something wrong, and what? What runs, what waits, what comes next.
+// The overview: what is wrong, and what is running, waiting and due next.
 
 import { get } from "../api.js";
 import { density, scale } from "../density.js";
 import { h, show } from "../dom.js";
-import { failing } from "../now/failing.js";
-import { trend } from "../now/trend.js";
+import { failing, trend } from "../now/failures.js";
 import { panel } from "../panel.js";
 import { dueIn, empty, executionAddress, jobAddress, lasting, time } from "../parts.js";
 import { cluster, others, watch } from "../state.js";
@@ -13,10 +12,10 @@ import { clock, digits, plural } from "../time.js";
 /** @typedef {import("../../api").Overview} Overview */
 /** @typedef {import("../../api").Execution} Execution */
 
-/** ahead is how far the density looks, in milliseconds. */
+/** ahead is the period of the histogram, in milliseconds. */
 const ahead = 3600_000;
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export function open(page) {
   page.title("Now");
   const verdict = h("section", { class: "verdict" });
@@ -44,7 +43,7 @@ export function open(page) {
   const waiting = panel({
     title: "Waiting", signal: page.signal, when: changed,
     load: (signal) => get("v1/executions", { limit: 50, state: "queued,backoff" }, signal),
-    view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is waiting.") : h("ul", { class: "rows told" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
+    view: (/** @type {Execution[]} */ all) => all.length === 0 ? empty("Nothing is waiting.") : h("ul", { class: "rows stacked" }, all.map((x) => h("li", { "data-key": x.id, "data-row": true },
       h("a", { href: executionAddress(x.job_name, x.id) }, x.job_name), h("span", { class: "why" }, x.retry_at ? ["retries ", time(x.retry_at, { ago: true })] : (x.waits_for ?? x.reason ?? "")), h("span", { class: "end" }, time(x.created_at, { ago: true }))))),
   });
   const next = panel({
@@ -87,21 +86,21 @@ function drawVerdict(node, o) {
     o.schedule_paused && "the schedule is paused",
   ].filter(Boolean).map(String);
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
-  const told = [
+  const problems = [
     ...others(o),
     ...unplaced.map(({ job, why }) => [h("a", { href: jobAddress(job) }, job), ` did not run at its last due time: ${why}`]),
     (o.all_unplaced_jobs ?? 0) > unplaced.length && h("a", { href: "#/jobs?status=unplaced" }, "All jobs that found no member"),
     ...o.stuck.map((x) => [h("a", { href: executionAddress(x.job, x.execution) }, `${x.job} ${x.execution}`), " has waited for ", lasting(x.since), `: ${x.why.replace("unplaced: ", "")}`]),
   ].filter(Boolean);
-  const minor = told.length === 1 ? "One thing needs attention." : "Some things need attention.";
-  const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`] : told.length ? ["amber", minor]
+  const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
+  const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`] : problems.length ? ["amber", minor]
     : cluster.error && cluster.at ? ["soft", `All was well at ${clock(cluster.at)}.`] : ["good", "All is well."];
   show(node,
     h("h1", { class: kind }, text),
     h("p", { class: "soft" }, o.leader ? [o.leader, " has led since ", time(o.since), ". "] : null,
       plural(o.members, "member"), ", ", plural(o.servers, "server"), o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
     o.jobs === 0 && !o.jobs_unknown && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
-    told.length > 0 && h("ul", { class: "problems" }, told.map((problem) => h("li", null, problem))));
+    problems.length > 0 && h("ul", { class: "problems" }, problems.map((problem) => h("li", null, problem))));
 }
 
 /**

@@ -2,29 +2,28 @@
 
 import { events, get, Problem } from "../api.js";
 import { h, show } from "../dom.js";
-import { mistakesOf } from "../edit/effect.js";
+import { mistakesOf } from "../edit/preview.js";
 import { form } from "../rehearse/form.js";
-import { result, trouble as troubled } from "../rehearse/result.js";
-import { search, suggestion } from "../rehearse/suggest.js";
+import { result, search, suggestion, trouble as troubled } from "../rehearse/result.js";
 
 /** @typedef {import("../../api").Rehearsal} Rehearsal */
 
 /** last is the latest answer, which is shown again after following a link from it. */
 let last = /** @type {{asked: string, answer: Rehearsal} | null} */ (null);
 
-/** @param {import("../route.js").Page} page */
+/** @param {import("../navigation.js").Page} page */
 export async function open(page) {
   page.title("Rehearse");
   const members = await get("v1/members", null, page.signal);
   const progress = h("progress", { max: 1, "aria-label": "Rehearsed" });
   const cancel = h("button", { type: "button", onclick: () => asked?.abort() }, "Cancel");
   const under = h("div", { class: "under-way", hidden: true }, progress, h("span", { class: "soft" }), cancel);
-  const says = /** @type {Element} */ (under.children[1]);
+  const status = /** @type {Element} */ (under.children[1]);
   const trouble = h("div", { role: "alert" });
   const results = h("div", { "aria-live": "polite" });
   /** @type {AbortController | null} */
   let asked = null;
-  const wish = form({ query: page.query, members, turn: page.turn, ask: () => rehearse() });
+  const wish = form({ query: page.query, members, setQuery: page.setQuery, submit: () => rehearse() });
   const better = search(rehearse);
 
   /** @param {Rehearsal} answer */
@@ -48,7 +47,7 @@ export async function open(page) {
     wish.mark(new Map());
     progress.removeAttribute("value");
     under.hidden = false;
-    show(says, "Waiting for its turn…");
+    show(status, "Waiting for its turn…");
     cancel.focus();
     try {
       const answers = /** @type {Rehearsal[]} */ ([]);
@@ -56,7 +55,7 @@ export async function open(page) {
         if (kind === "answer") answers.push(data);
         if (kind !== "progress" || !data.part) return;
         progress.value = data.part;
-        show(says, `${Math.round(100 * data.part)} %`);
+        show(status, `${Math.round(100 * data.part)} %`);
       });
       const [answer] = answers;
       if (!answer) throw new Problem("The rehearsal ended early: the member may have been stopped.", "unreachable", 0);

@@ -1,28 +1,27 @@
-// What is to be rehearsed: a day, and what is to be different on it.
+// The rehearsal form: a day, and the changes and failures to simulate.
 
 import { get, jobPath } from "../api.js";
-import { fields, hour, hourOf, midnight, plus } from "../days.js";
-import { tell } from "../dialog.js";
+import { toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { editor } from "../edit/editor.js";
-import { zone } from "../time.js";
+import { addDays, fields, hour, hourOf, midnight, zone } from "../time.js";
 
 /** @typedef {import("../../api").Member} Member */
 
 /** changes is where the text of changed jobs is kept while the tab is open. */
 const changes = "orrery.rehearsal";
 
-/** kinds are what may happen to members, in the words of the API and in those of the page. */
+/** kinds are the events that can hit members, with their API names and labels. */
 const kinds = [
   ["power-loss", "power loss"], ["partition", "cut off from the others"], ["pause", "agent hangs"], ["crash", "agent is down, jobs keep running"],
   ["rolling-restart", "agents restart one by one"], ["leave", "leaves and comes back"], ["slow-runs", "jobs take 3 times as long"],
 ];
 
-/** begins says that a rehearsal is to begin when its page opens. */
+/** begins is true if a rehearsal should start as soon as the page opens. */
 let begins = false;
 
 /**
- * rehearse opens the page with changed jobs, and begins.
+ * rehearse opens the page with changed jobs, and starts a rehearsal.
  * @param {string} text their definitions
  */
 export function rehearse(text) {
@@ -32,14 +31,14 @@ export function rehearse(text) {
 }
 
 /**
- * form asks for it.
+ * form creates the form.
  * @param {object} o
  * @param {URLSearchParams} o.query
  * @param {Member[]} o.members
- * @param {import("../route.js").Page["turn"]} o.turn
- * @param {() => void} o.ask is called when it is to begin
+ * @param {import("../navigation.js").Page["setQuery"]} o.setQuery
+ * @param {() => void} o.submit starts the rehearsal
  */
-export function form({ query, members, turn, ask }) {
+export function form({ query, members, setQuery, submit }) {
   const inZone = zone.of("").replace("Etc/Unknown", "UTC");
   const names = members.filter((m) => m.statusText !== "left").map((m) => m.Name).sort();
   const without = new Set((query.get("without") ?? "").split(",").filter((name) => names.includes(name)));
@@ -47,7 +46,7 @@ export function form({ query, members, turn, ask }) {
 
   /** @param {string} name @param {string} value @param {Record<string, unknown>} props */
   const input = (name, value, props) => h("input", { name, value: query.get(name) ?? value, required: true, ...props });
-  const day = input("day", plus(fields(Date.now(), inZone).date, 1), { type: "date" });
+  const day = input("day", addDays(fields(Date.now(), inZone).date, 1), { type: "date" });
   const from = input("from", "00:00", { type: "time" });
   const hours = input("hours", "24", { type: "number", min: 1, max: 168 });
   const takes = input("takes", "1", { type: "number", min: 1, max: 10_000 });
@@ -66,7 +65,7 @@ export function form({ query, members, turn, ask }) {
       text.replace(text.text().trim() ? `${text.text().trimEnd()}\n---\n${definition}` : definition);
       add.value = "";
     } catch (error) {
-      tell(/** @type {Error} */ (error).message, "bad");
+      toast(/** @type {Error} */ (error).message, "bad");
     }
   } });
   const files = h("input", { type: "file", multiple: true, accept: ".yml,.yaml,.json", "aria-label": "Add files with definitions", onchange: async () => {
@@ -80,8 +79,8 @@ export function form({ query, members, turn, ask }) {
   const button = h("button", { class: "primary" }, "Run the rehearsal");
   const node = h("form", { class: "panel framed wish", onsubmit: (/** @type {Event} */ event) => {
     event.preventDefault();
-    turn({ day: day.value, from: from.value, hours: hours.value, takes: takes.value, without: [...without].join(","), fails: fails.value, kind: fails.value && kind.value, at: fails.value && at.value, lasts: fails.value && lasts.value });
-    ask();
+    setQuery({ day: day.value, from: from.value, hours: hours.value, takes: takes.value, without: [...without].join(","), fails: fails.value, kind: fails.value && kind.value, at: fails.value && at.value, lasts: fails.value && lasts.value });
+    submit();
   } }, h("div", { class: "body" },
     h("div", { class: "bar" }, field("Day", day), field("From", from), field("Hours", hours), field("Jobs that never ran take (min)", takes), button),
     h("details", { open: without.size > 0 || Boolean(fails.value) }, h("summary", null, "What if members fail or are taken away?"),
@@ -101,14 +100,14 @@ export function form({ query, members, turn, ask }) {
   begins = false;
   return {
     node, begins: begin, mark: text.mark, show: text.show, focus: () => button.focus(),
-    /** order is what the API is asked. */
+    /** order returns the API request. */
     order() {
       const [shown, minutes] = from.value.split(":").map(Number);
       /** @param {string} date */
       const start = (date) => new Date((hourOf(date, shown, inZone) ?? hourOf(date, shown + 1, inZone) ?? [midnight(date, inZone)])[0].getTime() + minutes * 60_000);
       const begin = start(day.value);
       const long = Number(hours.value);
-      const end = long % 24 ? new Date(begin.getTime() + long * hour) : start(plus(day.value, long / 24)); // some days have 23 hours
+      const end = long % 24 ? new Date(begin.getTime() + long * hour) : start(addDays(day.value, long / 24)); // some days have 23 hours
       return {
         query: {
           from: begin.toISOString(), to: end.toISOString(), timezone: inZone, without: [...without].join(","), takes: `${takes.value}m`,

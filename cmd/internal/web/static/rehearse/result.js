@@ -1,8 +1,10 @@
-// What a rehearsal found: a sentence, how full the members are, and the jobs that do not run as they should.
+// The result of a rehearsal: a verdict, the members' load, late jobs, and suggested start times.
 
+import { post } from "../api.js";
+import { cautions, move } from "../calendar/move.js";
 import { scale } from "../density.js";
-import { h, s } from "../dom.js";
-import { because, jobAddress } from "../parts.js";
+import { h, s, show } from "../dom.js";
+import { action, jobAddress, reasonText } from "../parts.js";
 import { clock, day, plural, span, when } from "../time.js";
 
 /** @typedef {import("../../api").Rehearsal} Rehearsal */
@@ -22,7 +24,7 @@ export const trouble = (runs) => runs.late + runs.missed + runs.skipped + runs.l
 const count = (runs) => kinds.flatMap(([kind, word]) => (runs[kind] ? [`${runs[kind]} ${word}`] : [])).join(", ");
 
 /**
- * result shows it.
+ * result renders a rehearsal.
  * @param {Rehearsal} answer
  * @param {string} what was different: the change, the failure or the suggestion
  * @param {import("../dom.js").Child} advice follows the verdict
@@ -43,16 +45,16 @@ export function result(answer, what, advice) {
     h("div", { class: "columns" },
       h("section", { class: "panel framed" }, h("header", null, h("h2", null, answer.troubled_jobs ? `${plural(answer.troubled_jobs, "job")} not always in time` : "Jobs")), h("div", { class: "body" },
         jobs.length === 0 ? h("p", { class: "empty" }, answer.all_jobs ? "All jobs run in time." : ["Nothing is due. ", h("a", { href: "#/jobs" }, "See the jobs")])
-          : h("ul", { class: "rows told" }, jobs.map((job) => row(job, what))),
+          : h("ul", { class: "rows stacked" }, jobs.map((job) => row(job, what))),
         answer.troubled_jobs > jobs.length && h("p", { class: "soft" }, `These are the worst ${jobs.length}.`))),
-      h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Busiest members")), h("div", { class: "body" }, h("ul", { class: "rows told" }, answer.members.slice(0, 10).map((member) => h("li", { "data-key": member.name },
+      h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Busiest members")), h("div", { class: "body" }, h("ul", { class: "rows stacked" }, answer.members.slice(0, 10).map((member) => h("li", { "data-key": member.name },
         h("b", null, member.name), h("span", { class: "end" }, plural(member.runs, "run")),
         h("span", { class: "why" }, `${member.busy}${member.slots ? ` of ${member.slots}` : ""} slots at once, ${member.used} on average`))))))),
   ];
 }
 
 /**
- * compared puts the numbers of both days beside each other.
+ * compared shows the numbers of both days side by side.
  * @param {Runs} after
  * @param {Runs} before
  * @param {string} what
@@ -66,7 +68,7 @@ function compared(after, before, what) {
 }
 
 /**
- * load draws how full some members are.
+ * load draws the utilization of a group of members.
  * @param {Rehearsal} answer
  * @param {Group} group
  * @param {Group | undefined} before
@@ -76,19 +78,19 @@ function load({ from, to }, group, before, what) {
   const other = before && (before.chart.busy !== group.chart.busy || before.chart.waiting !== group.chart.waiting) ? before : null;
   return h("section", { class: "panel framed fullness" },
     h("header", null, h("h2", null, group.name[0].toUpperCase() + group.name.slice(1)), group.members > 0 && h("span", { class: "soft end" }, group.slots ? `${group.slots} slots` : "no limit")),
-    h("div", { class: "body" }, group.members === 0 ? says(group) : [
+    h("div", { class: "body" }, group.members === 0 ? caption(group) : [
       other && [h("h3", null, `Without the ${what}`), picture(other)],
       other && h("h3", null, `With the ${what}`), picture(group),
       h("div", { class: "scale" }, scale(new Date(from), new Date(to)).map(({ left, text }) => h("span", { style: { left: `${left}%` } }, text))),
-      h("p", { class: "soft" }, h("i", { class: "busy" }), " in use", group.waiting > 0 && [", ", h("i", { class: "waiting" }), " waiting"], ". ", says(group))]));
+      h("p", { class: "soft" }, h("i", { class: "busy" }), " in use", group.waiting > 0 && [", ", h("i", { class: "waiting" }), " waiting"], ". ", caption(group))]));
 }
 
 /** @param {Group} group */
-const picture = (group) => s("svg", { viewBox: "0 0 960 120", preserveAspectRatio: "none", role: "img", "aria-label": says(group) },
+const picture = (group) => s("svg", { viewBox: "0 0 960 120", preserveAspectRatio: "none", role: "img", "aria-label": caption(group) },
   group.chart.waiting && s("path", { class: "waiting", d: group.chart.waiting }), s("path", { class: "busy", d: group.chart.busy }), group.chart.limit && s("path", { class: "limit", d: group.chart.limit }));
 
 /** @param {Group} group */
-function says(group) {
+function caption(group) {
   const days = new Set(group.full.flatMap((part) => [day(new Date(part.from)), day(new Date(Date.parse(part.to) - 1))])).size > 1;
   /** @param {string} at */
   const said = (at) => (days ? when : clock)(new Date(at), undefined, false);
@@ -104,7 +106,7 @@ function says(group) {
  * @param {string} what
  */
 function row(job, what) {
-  const reasons = Object.entries(job.reasons ?? {}).map(([reason, n]) => `${n} × ${reason === "unplaced" ? "no member had room" : because({ reason })}`);
+  const reasons = Object.entries(job.reasons ?? {}).map(([reason, n]) => `${n} × ${reason === "unplaced" ? "no member had room" : reasonText({ reason })}`);
   const gap = job.gap_from && job.usual_gap && job.gap >= 2 * job.usual_gap;
   return h("li", { "data-key": job.name, "data-row": true },
     h("a", { href: jobAddress(job.name) }, job.name), h("span", { class: "end" }, count(job) || "in time", h("span", { class: "soft" }, ` of ${job.runs}`)),
@@ -115,4 +117,47 @@ function row(job, what) {
       ...reasons,
       job.assumed && "its duration is assumed",
     ].filter(Boolean).join(" · ")));
+}
+
+/** @typedef {import("../../api").Suggestion} Suggestion */
+
+/** listed is how many moves are shown. */
+const listed = 200;
+
+/**
+ * search makes the form that asks for a suggestion.
+ * @param {(move: string) => void} submit gets the API's parameter move
+ */
+export function search(submit) {
+  const names = h("input", { value: "*", required: true, spellcheck: "false", autocomplete: "off", title: "* and ? are wildcards" });
+  const later = h("input", { type: "number", value: "60", min: 1, max: 720, required: true });
+  return h("form", { class: "panel framed better", onsubmit: (/** @type {Event} */ event) => {
+    event.preventDefault();
+    submit(`${names.value.trim()}=${later.value}m`);
+  } }, h("div", { class: "body" }, h("div", { class: "bar" },
+    h("label", { class: "field" }, h("span", null, "Jobs that may move"), names), h("label", { class: "field" }, h("span", null, "Later by at most (min)"), later), h("button", null, "Suggest better times")),
+  h("p", { class: "soft" }, "A job with ", h("code", null, "orrery/move"), " in its metadata has its own limit. Nothing changes until you accept.")));
+}
+
+/**
+ * suggestion shows the moves, and offers to make them.
+ * @param {Suggestion} found
+ * @param {() => void} changed is called when jobs were moved, or moved back
+ */
+export function suggestion({ moves, days }, changed) {
+  const dstDay = days[1];
+  const checked = dstDay && `When the clocks change, on ${day(new Date(dstDay.from))}, ${plural(dstDay.after, "run is", "runs are")} not in time with the suggestion, and ${dstDay.before} without.`;
+  if (moves.length === 0) return h("p", { class: "banner amber no-better" }, "No better times were found. Allow more jobs to move, or to move further. ", checked);
+  const at = (/** @type {string | undefined} */ time) => time && clock(new Date(time), undefined, false);
+  const notes = h("div", null);
+  post("v1/jobs:move", { moves }, { dry_run: true }).then((plan) => show(notes, cautions(plan.moves)), () => {}); // readers may not ask; the move itself reports errors
+  return h("section", { class: "panel framed suggested" },
+    h("header", null, h("h2", null, `Suggestion: start ${plural(moves.length, "job")} later`),
+      h("div", { class: "tools" }, action({ label: `Move ${plural(moves.length, "job")}`, class: "primary", scope: "write", act: () => move(moves, changed) }))),
+    h("div", { class: "body" }, checked && h("p", { class: "soft" }, checked), notes,
+      h("div", { class: "moves", tabindex: 0, role: "region", "aria-label": "Suggested schedules" }, h("table", null,
+        h("thead", null, h("tr", null, h("th", null, "Job"), h("th", null, "Now"), h("th", null, "Suggested"), h("th", null, "New schedule"))),
+        h("tbody", null, moves.slice(0, listed).map(({ job, from, to, was, next }) => h("tr", null,
+          h("td", null, h("a", { href: jobAddress(job) }, job)), h("td", { class: "soft", title: from }, at(was)), h("td", null, h("b", null, at(next))), h("td", { class: "soft" }, h("code", null, to))))))),
+      moves.length > listed && h("p", { class: "soft" }, `These are the first ${listed}.`)));
 }

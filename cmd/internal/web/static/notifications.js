@@ -1,12 +1,31 @@
-// Boxes that write into a definition when people are notified of the job.
+// A job's notify.when: its description, and checkboxes that edit it in a definition.
 
-import { h } from "../dom.js";
-import { news } from "../job/news.js";
+import { h } from "./dom.js";
+
+/** @typedef {import("../api").Job} Job */
+
+/** triggers are the values of notify.when, with their descriptions. */
+export const triggers = /** @type {[string, string][]} */ ([
+  ["failure", "it fails"], ["recovery", "it works again"], ["missed", "it does not start"], ["slow", "it takes too long"],
+]);
+
+/**
+ * describeNotify says when a job notifies; empty if the cluster's settings apply.
+ * @param {Job} job
+ */
+export function describeNotify(job) {
+  const { on, when, slow_after: limit } = job.notify ?? {};
+  if (on === "never") return "never notifies";
+  const asked = on === "failure" ? ["failure"] : when ?? [];
+  const known = triggers.filter(([word]) => asked.includes(/** @type {any} */ (word)));
+  const all = known.map(([word, what]) => (word === "slow" && limit ? `it takes longer than ${limit.replace(/([hm])0s$/, "$1").replace(/h0m$/, "h")}` : what));
+  return all.length ? `notifies when ${all.join(", or ")}` : "";
+}
 
 /** @typedef {{lines: string[], at: number, end: number, indent: string}} Block notify: at a line, with its fields up to before end */
 
 /**
- * block finds notify: in a definition; null: its fields do not stand on lines of their own.
+ * block finds notify: in a definition; null if it is written in flow style.
  * @param {string} text
  * @returns {Block | null}
  */
@@ -23,7 +42,7 @@ function block(text) {
 }
 
 /**
- * field is where a field of notify stands, with the items of its list: its first line, and how many it has.
+ * field locates a field of notify, with its list items: its first line and its number of lines.
  * @param {Block} b
  * @param {string} name
  * @returns {[number, number]}
@@ -37,23 +56,23 @@ function field(b, name) {
 }
 
 /**
- * newsIn are the words that a definition has; null: they cannot be read.
+ * triggersIn returns a definition's notify.when; null if it cannot be read.
  * @param {string} text
  */
-export function newsIn(text) {
+export function triggersIn(text) {
   const b = block(text);
   if (!b) return null;
   const [start, count] = field(b, "when");
   const said = b.lines.slice(start, start + count).map((line) => line.replace(/#.*/, "")).join(" ");
-  return news.map(([word]) => word).filter((word) => new RegExp(`\\b${word}\\b`).test(said));
+  return triggers.map(([word]) => word).filter((word) => new RegExp(`\\b${word}\\b`).test(said));
 }
 
 /**
- * withNews is a definition with other words. Where there are any, notify.on goes, which would contradict them.
+ * withTriggers sets a definition's notify.when. Unless that is empty, it removes notify.on, which would contradict it.
  * @param {string} text
  * @param {string[]} words
  */
-export function withNews(text, words) {
+export function withTriggers(text, words) {
   const b = block(text);
   if (!b) return text;
   const line = `${b.indent}when: [${words.join(", ")}]`;
@@ -69,25 +88,25 @@ export function withNews(text, words) {
 }
 
 /**
- * choice makes the boxes.
+ * notifyBoxes creates the checkboxes.
  * @param {(change: (text: string) => string) => void} write changes the text
  */
-export function choice(write) {
-  const boxes = news.map(([word]) => h("input", { type: "checkbox", name: word, onchange: () => {
+export function notifyBoxes(write) {
+  const boxes = triggers.map(([word]) => h("input", { type: "checkbox", name: word, onchange: () => {
     const words = boxes.filter((box) => box.checked).map((box) => box.name);
-    write((text) => withNews(text, words));
+    write((text) => withTriggers(text, words));
   } }));
   const note = h("span", { class: "soft" });
-  const node = h("fieldset", { class: "edit-news" }, h("legend", null, "Notify when"), news.map(([, what], i) => h("label", null, boxes[i], what)), note);
+  const node = h("fieldset", { class: "edit-news" }, h("legend", null, "Notify when"), triggers.map(([, what], i) => h("label", null, boxes[i], what)), note);
   return {
     node,
     /**
-     * read shows what a text says.
+     * read updates them from a definition.
      * @param {string} text
-     * @param {boolean} one it is that of one job
+     * @param {boolean} one the text defines a single job
      */
     read(text, one) {
-      const words = one ? newsIn(text) : null;
+      const words = one ? triggersIn(text) : null;
       node.disabled = !words;
       note.textContent = words?.length ? "" : words ? "None: as the cluster is configured" : "Written in the text";
       for (const box of boxes) box.checked = Boolean(words?.includes(box.name));

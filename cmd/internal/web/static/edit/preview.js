@@ -1,29 +1,28 @@
-// What saving a text would do, asked of the API as one types.
+// The editor's live preview: what saving would change, and how many other jobs start at the same time.
 
-import { ask, Problem } from "../api.js";
-import { changes } from "../changes.js";
+import { get, Problem, request } from "../api.js";
+import { changes } from "../diff.js";
 import { h, show } from "../dom.js";
 import { dueTimes, zoneOf } from "../job/due.js";
 import { jobAddress } from "../parts.js";
-import { plural } from "../time.js";
-import { crowd, scheduleOf } from "./crowd.js";
+import { clock, plural } from "../time.js";
 
 /** @typedef {import("../../api").Change} Change */
 /** @typedef {{line?: number, column?: number, field?: string, message: string}} Mistake */
 
-/** pause is how long nothing must have been typed, in milliseconds. */
+/** pause is the debounce time for typing, in milliseconds. */
 const pause = 350;
 
 /**
- * effect makes the part that says so.
+ * preview creates the panel.
  * @param {object} o
  * @param {AbortSignal} o.signal
- * @param {string} o.job that is edited; empty: a new one
- * @param {(line: number, column?: number) => void} o.go shows a place of the text
+ * @param {string} o.job the job being edited; empty for a new one
+ * @param {(line: number, column?: number) => void} o.go moves the caret
  * @param {(marks: Map<number, string>) => void} o.mark
  * @param {(change: (text: string) => string) => void} o.write changes the text
  */
-export function effect(o) {
+export function preview(o) {
   const node = h("section", { class: "panel framed effect", "aria-live": "polite" }, h("div", { class: "body" }, h("p", { class: "loading" }, "Loading…")));
   const body = /** @type {Element} */ (node.firstElementChild);
   const others = crowd(o.write);
@@ -37,12 +36,12 @@ export function effect(o) {
   });
 
   /** @param {string} text */
-  async function judge(text) {
+  async function validate(text) {
     asked?.abort();
     const mine = (asked = new AbortController());
     const slow = setTimeout(() => node.setAttribute("aria-busy", "true"), 300);
     try {
-      const { data } = await ask("POST", "v1/jobs:plan", { query: { next: 5 }, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal });
+      const { data } = await request("POST", "v1/jobs:plan", { query: { next: 5 }, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal });
       if (mine === asked) draw(data.changes, text);
     } catch (error) {
       if (mine === asked && !o.signal.aborted) refuse(/** @type {Error} */ (error), text);
@@ -63,7 +62,7 @@ export function effect(o) {
   function refuse(error, text) {
     const status = error instanceof Problem ? error.status : 0;
     if (status !== 400) {
-      show(body, h("p", { class: "trouble", role: "alert" }, error.message, " ", h("button", { class: "small", onclick: () => judge(text) }, "Retry")));
+      show(body, h("p", { class: "trouble", role: "alert" }, error.message, " ", h("button", { class: "small", onclick: () => validate(text) }, "Retry")));
       return;
     }
     const all = mistakesOf(/** @type {Problem} */ (error));
@@ -111,27 +110,85 @@ export function effect(o) {
     /** @param {string} text */
     typed(text) {
       clearTimeout(timer);
-      timer = setTimeout(() => judge(text), pause);
+      timer = setTimeout(() => validate(text), pause);
     },
-    judge,
+    validate,
     /** @param {Error} error */
     refuse: (error, text = "") => refuse(error, text),
   };
 }
 
 /**
- * mistakesOf are those that an answer names, or the lines of its text.
+ * mistakesOf returns the errors that a problem lists, or else the lines of its message.
  * @param {Problem} problem
  * @returns {Mistake[]}
  */
 export const mistakesOf = (problem) => (problem.more.errors?.length ? problem.more.errors : problem.message.split("\n").map(placed));
 
 /**
- * placed finds the place that a message names.
+ * placed extracts the position from a message.
  * @param {string} message
  * @returns {Mistake}
  */
 function placed(message) {
   const found = /\bline (\d+)(?:, column (\d+))?:?\s*/.exec(message);
   return found ? { line: Number(found[1]), column: Number(found[2]) || undefined, message: message.replace(found[0], "") } : { message };
+}
+
+/** @typedef {import("../../api").Crowd} Crowd */
+
+/** many is how many jobs in one minute are worth mentioning. */
+const many = 5;
+
+/** line matches a top-level field whose value is on its line; the parts are the key, the value and a comment. */
+const line = (/** @type {string} */ field) => new RegExp(`^(${field}:[ \\t]*)("[^"\\n]*"|'[^'\\n]*'|[^\\s"'[|>#].*?)([ \\t]+#.*|[ \\t]*)$`, "m");
+
+/**
+ * scheduleOf reads the fields that decide when a job is due, if they are written plainly.
+ * @param {string} text
+ */
+export function scheduleOf(text) {
+  const [name, schedule, timezone] = ["name", "schedule", "timezone"].map((field) => line(field).exec(text)?.[2].replace(/^(["'])(.*)\1$/, "$2"));
+  return { name, schedule, timezone };
+}
+
+/**
+ * withSchedule returns a definition with another schedule.
+ * @param {string} text
+ * @param {string} schedule
+ */
+export const withSchedule = (text, schedule) => text.replace(line("schedule"), (_, key, __, comment) => `${key}"${schedule}"${comment}`);
+
+/**
+ * crowd creates the hint about a busy minute, which is hidden while there is none.
+ * @param {(change: (text: string) => string) => void} write changes the text
+ */
+export function crowd(write) {
+  const node = h("p", { class: "crowd", hidden: true, "data-key": "crowd" });
+  let asked = "";
+  return {
+    node,
+    /**
+     * read asks about a definition, unless its schedule is the same as before.
+     * @param {string} text
+     * @param {AbortSignal} signal
+     */
+    async read(text, signal) {
+      const job = scheduleOf(text);
+      const mine = JSON.stringify(job);
+      if (mine === asked) return;
+      asked = mine;
+      node.hidden = true;
+      /** @type {Crowd | null} */
+      const answer = job.schedule ? await get("v1/schedules:crowd", job, signal).catch(() => null) : null; // the preview reports errors
+      if (mine !== asked || !answer?.at) return;
+      const { jobs, frequent, quiet } = answer;
+      const at = (/** @type {string | undefined} */ time) => clock(new Date(time ?? 0), zoneOf(job), false);
+      node.hidden = jobs + frequent < many || (jobs < many && !quiet);
+      show(node,
+        h("span", null, h("b", null, `${plural(jobs || frequent, "other job starts", "other jobs start")} at ${at(answer.at)}`), jobs > 0 && frequent > 0 && `, plus ${plural(frequent, "frequent one")}`,
+          quiet ? `; ${at(quiet.at)} is ${quiet.jobs + quiet.frequent < many ? "quiet" : "quieter"}.` : "."),
+        quiet && h("button", { type: "button", class: "small", onclick: () => write((now) => withSchedule(now, quiet.schedule)) }, `Use ${at(quiet.at)}`));
+    },
+  };
 }

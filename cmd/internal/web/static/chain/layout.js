@@ -1,37 +1,36 @@
-// Where the jobs of a chain stand in a picture of it: in layers, each behind all that it runs after.
-// The same jobs give the same picture, whatever the order in which they are told.
+// Lays out a chain in layers, each job after all its parents. The result does not depend on the order of the input.
 
 /** @typedef {{from: string, to: string}} Edge */
-/** @typedef {{along: number, across: number}} Point along the way from parents to children, and across it */
+/** @typedef {{along: number, across: number}} Point along the axis from parents to children, and across it */
 /**
- * @typedef {object} Sizes of what is drawn
- * @property {number} along of a job
- * @property {number} across
- * @property {number} between two layers
- * @property {number} beside between two jobs of a layer
+ * @typedef {object} Sizes
+ * @property {number} along a job's extent along the axis
+ * @property {number} across a job's extent across it
+ * @property {number} between the gap between two layers
+ * @property {number} beside the gap between two jobs of a layer
  */
 /**
- * @typedef {object} Spot a job or, where an edge passes a layer, a bend of it
- * @property {string} name of the job that is there, or that the edge comes from
+ * @typedef {object} Spot a job, or a bend where an edge passes through a layer
+ * @property {string} name of the job, or of the edge's source
  * @property {boolean} bend
  * @property {number} layer
- * @property {number} at its place across, of its middle
+ * @property {number} at the position of its centre across the axis
  * @property {number} rank its place in the layer
  * @property {Spot[]} before
  * @property {Spot[]} after
  */
 
-/** sweeps is how often the layers are put in order: more gain nothing on chains of hundreds. */
+/** sweeps is the number of ordering passes: more gain nothing on chains of hundreds. */
 const sweeps = 12;
 
 /**
  * layout places jobs, and the edges between them.
  * @template {Edge} E
  * @param {readonly string[]} names
- * @param {readonly E[]} edges those of jobs that are not among names are left out
+ * @param {readonly E[]} edges edges of unknown jobs are ignored
  * @param {Sizes} sizes
  * @returns {{jobs: Map<string, Point>, lines: {edge: E, points: Point[]}[], along: number, across: number}}
- *   of jobs the corner nearest to 0, of lines what they go through, and the size of all
+ *   each job's top left corner, each line's points, and the total size
  */
 export function layout(names, edges, sizes) {
   const sorted = [...new Set(names)].sort();
@@ -74,8 +73,7 @@ export function layout(names, edges, sizes) {
 const compare = (a, b) => (a < b ? -1 : a > b ? 1 : 0);
 
 /**
- * ordered lists jobs so that each stands behind what it runs after. In a circle, which the API
- * refuses, the first by name begins.
+ * ordered sorts jobs topologically. A cycle, which the API refuses, is broken at the first name.
  * @param {readonly string[]} names
  * @param {readonly Edge[]} edges
  */
@@ -115,8 +113,8 @@ function group(edges, by) {
 }
 
 /**
- * spread gives each job the layer behind the last of its parents, and those without parents the one
- * before their first child. Edges over several layers bend in each; those of one job share their bends.
+ * spread puts each job in the layer after its last parent, and a job without parents in the one before
+ * its first child. A long edge bends in each layer that it passes; edges from one job share their bends.
  * @param {readonly string[]} order
  * @param {readonly Edge[]} edges
  */
@@ -178,8 +176,8 @@ function join(parent, child) {
 }
 
 /**
- * untangle orders each layer so that few edges cross: first as a walk from the parents meets the jobs,
- * then each by the middle of its neighbours, again and again; the best order stays.
+ * untangle orders each layer to reduce crossings: depth first to start with, then repeatedly by the
+ * barycentre of each spot's neighbours. It keeps the best order.
  * @param {Spot[][]} layers
  */
 function untangle(layers) {
@@ -227,8 +225,7 @@ function arrange(layers, order) {
 }
 
 /**
- * crossings counts how often edges cross between layers. Of edges in the order of their parents, two
- * cross when their children are the other way round; a tree of sums finds how many.
+ * crossings counts the edges that cross between layers, as inversions in a Fenwick tree.
  * @param {Spot[][]} layers
  */
 function crossings(layers) {
@@ -257,10 +254,10 @@ function crossings(layers) {
  */
 function straighten(layers, sizes) {
   /** @param {Spot} spot */
-  const room = (spot) => (spot.bend ? sizes.beside : sizes.across + sizes.beside);
+  const extent = (spot) => (spot.bend ? sizes.beside : sizes.across + sizes.beside);
   const gaps = new Map(layers.map((layer) => {
     let at = 0;
-    return [layer, layer.map((spot, i) => (i ? (at += (room(layer[i - 1]) + room(spot)) / 2) : 0))];
+    return [layer, layer.map((spot, i) => (i ? (at += (extent(layer[i - 1]) + extent(spot)) / 2) : 0))];
   }));
   for (const layer of layers) layer.forEach((spot, i) => { spot.at = /** @type {number[]} */ (gaps.get(layer))[i]; });
   for (let i = 0; i < sweeps; i++) {
@@ -279,13 +276,13 @@ function straighten(layers, sizes) {
 }
 
 /**
- * weightOf has jobs stand in line with jobs, and edges that pass by go around.
+ * weightOf aligns jobs with jobs, so that passing edges give way.
  * @param {Spot} spot
  */
 const weightOf = (spot) => (spot.bend ? 0.1 : 1);
 
 /**
- * rising gives the numbers nearest to those given that never fall: what falls is pooled at its mean.
+ * rising returns the closest non-decreasing sequence (isotonic regression).
  * @param {readonly number[]} numbers
  */
 function rising(numbers) {

@@ -1,22 +1,19 @@
-// The course of an execution: its attempts, and what it waited for between them, on each of its members.
+// Timelines, and an execution's attempts and waits drawn as one.
 
 import { h } from "../dom.js";
-import { badge } from "../parts.js";
-import { isBad } from "../runs.js";
-import { timeline } from "./timeline.js";
+import { badge, isBad } from "../parts.js";
 import { instant, plural, span } from "../time.js";
 
 /** @typedef {import("../../api").Execution & {retry_at?: string}} Part */
-/** @typedef {import("./timeline.js").Bar} Bar */
 
-/** most is how many members are shown before one asks for all. */
+/** most is how many members are shown by default. */
 const most = 12;
 
 /** @param {string | null | undefined} at */
 const ms = (at) => instant(at)?.getTime() ?? 0;
 
 /**
- * course draws it.
+ * course draws the attempts and waits of an execution.
  * @param {Part[]} parts one for each member that it runs on
  * @param {object} o
  * @param {Part} o.chosen
@@ -44,7 +41,7 @@ export function course(parts, o) {
 }
 
 /**
- * where names the members on which it was attempted; retries may go to others.
+ * where names the members that ran its attempts.
  * @param {{attempts?: {node_name: string}[] | null}} x
  */
 export function where(x) {
@@ -78,8 +75,8 @@ function endOf(x, now) {
 function bars(x, now) {
   /** @type {Bar[]} */
   const all = [];
-  /** @param {number} from @param {number} to @param {string} state @param {string} says @param {import("../dom.js").Child} [text] */
-  const add = (from, to, state, says, text) => { if (to > from) all.push({ from, to, state, says: `${says} ${span((to - from) / 1000)}`, text }); };
+  /** @param {number} from @param {number} to @param {string} state @param {string} caption @param {import("../dom.js").Child} [text] */
+  const add = (from, to, state, caption, text) => { if (to > from) all.push({ from, to, state, caption: `${caption} ${span((to - from) / 1000)}`, text }); };
   const created = ms(x.created_at);
   if (ms(x.due)) add(ms(x.due), created, "late", "Waited for a leader for");
   let at = created;
@@ -90,7 +87,7 @@ function bars(x, now) {
     add(at, begun, i ? "backoff" : "queued", i ? "Waited to retry for" : "Waited for its turn or a member for");
     const state = x.state === "cancelled" && i === attempts.length - 1 ? "cancelled" : attempt.state;
     const how = state === "running" ? "runs for" : `${state}${attempt.exit_code ? ` with exit code ${attempt.exit_code}` : attempt.reason ? ` (${attempt.reason.replaceAll("_", " ")})` : ""} after`;
-    all.push({ from: begun, to: Math.max(ended, begun + 1), state, says: `Attempt ${attempt.n} on ${attempt.node_name} ${how} ${span((ended - begun) / 1000)}`, text: attempts.length > 1 && attempt.n });
+    all.push({ from: begun, to: Math.max(ended, begun + 1), state, caption: `Attempt ${attempt.n} on ${attempt.node_name} ${how} ${span((ended - begun) / 1000)}`, text: attempts.length > 1 && attempt.n });
     at = ended;
   });
   if (x.state === "backoff") add(at, endOf(x, now), "backoff", "Has waited to retry for");
@@ -99,7 +96,7 @@ function bars(x, now) {
 }
 
 /**
- * scale is how long after the beginning, at round steps.
+ * scale returns round marks for the time since the start.
  * @param {number} whole in milliseconds
  */
 function scale(whole) {
@@ -108,4 +105,41 @@ function scale(whole) {
   const marks = [];
   for (let at = 0; at <= whole * 0.95; at += step) marks.push({ left: (100 * at) / whole, text: at ? span(at / 1000) : "0" });
   return marks;
+}
+
+/** @typedef {import("../dom.js").Child} Child */
+/**
+ * @typedef {object} Bar
+ * @property {number} from an instant, in milliseconds
+ * @property {number} to equal to from for an instant
+ * @property {string} state
+ * @property {string} caption the tooltip
+ * @property {Child} [text] shown inside the bar, if it fits
+ * @property {string} [href]
+ */
+/** @typedef {{key: string, label: Child, bars: Bar[]}} Row */
+
+/**
+ * timeline draws rows of bars over a period.
+ * @param {object} o
+ * @param {string} o.label
+ * @param {number} o.from
+ * @param {number} o.to
+ * @param {Row[]} o.rows
+ * @param {readonly {left: number, text: string}[]} o.scale left is in percent
+ */
+export function timeline({ label, from, to, rows, scale }) {
+  const whole = Math.max(1, to - from);
+  /** @param {number} at */
+  const percent = (at) => (100 * Math.min(whole, Math.max(0, at - from))) / whole;
+  return h("div", { class: "timeline", role: "group", "aria-label": label },
+    rows.map((row) => h("div", { class: "track-row", "data-key": row.key },
+      h("div", { class: "track-label" }, row.label),
+      h("div", { class: "track" }, row.bars.map((bar) => {
+        const left = percent(bar.from);
+        const props = { class: `span is-${bar.state}${bar.to === bar.from ? " moment" : ""}`, style: { left: `${left}%`, width: `${percent(bar.to) - left}%` }, title: bar.caption, "aria-label": bar.caption };
+        return bar.href ? h("a", { ...props, href: bar.href, tabindex: -1 }, bar.text) : h("span", { ...props, role: "img" }, bar.text);
+      })))),
+    h("div", { class: "track-row", "aria-hidden": "true" }, h("div", { class: "track-label" }),
+      h("div", { class: "track scale" }, scale.map((mark) => h("span", { style: { left: `${mark.left}%` } }, mark.text)))));
 }

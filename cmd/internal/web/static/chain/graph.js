@@ -1,9 +1,9 @@
-// The picture of a chain: jobs with their latest outcome, and what each runs after.
+// Draws a chain: its jobs with their latest outcomes, and their dependencies.
 
-import { h, s } from "./dom.js";
-import { layout } from "./layers.js";
-import { badge, jobAddress, stateWords, time } from "./parts.js";
-import { instant, when } from "./time.js";
+import { h, s } from "../dom.js";
+import { badge, jobAddress, stateLabel, time } from "../parts.js";
+import { instant, when } from "../time.js";
+import { layout } from "./layout.js";
 
 /** @typedef {{name: string, disabled?: boolean, state?: string, status?: string, execution?: string, at?: string | null, schedule_text?: string}} Node */
 /** @typedef {{from: string, to: string, on?: string}} Edge */
@@ -15,11 +15,11 @@ const high = 46;
 let ruler = null;
 
 /**
- * wide is how much room a text takes, in pixels.
+ * textWidth measures a text in pixels.
  * @param {string} text
  * @param {string} font
  */
-function wide(text, font) {
+function textWidth(text, font) {
   ruler ??= h("canvas", null).getContext("2d");
   if (!ruler) return text.length * 7;
   ruler.font = `${font} ${getComputedStyle(document.body).fontFamily}`;
@@ -27,17 +27,17 @@ function wide(text, font) {
 }
 
 /**
- * fitted is a text, or as much of it as there is room for.
+ * truncate shortens a text to fit a width in pixels.
  * @param {string} text
  * @param {string} font
- * @param {number} room
+ * @param {number} width
  */
-function fitted(text, font, room) {
-  if (wide(text, font) <= room) return text;
+function truncate(text, font, width) {
+  if (textWidth(text, font) <= width) return text;
   let [fits, not] = [0, text.length];
   while (not - fits > 1) {
     const middle = (fits + not) >> 1;
-    if (wide(`${text.slice(0, middle)}…`, font) <= room) fits = middle;
+    if (textWidth(`${text.slice(0, middle)}…`, font) <= width) fits = middle;
     else not = middle;
   }
   return `${text.slice(0, fits)}…`;
@@ -48,13 +48,13 @@ const stateOf = (node) => node.state ?? { success: "succeeded", failed: "failed"
 
 /** @param {Node} node */
 function latest(node) {
-  const [sign, word] = stateWords(stateOf(node));
+  const [sign, word] = stateLabel(stateOf(node));
   const at = instant(node.at);
   return `${sign} ${word}${at ? ` ${when(at, undefined, false)}` : ""}${node.disabled ? ", disabled" : ""}`;
 }
 
 /**
- * needs says in words what a job runs after.
+ * needs describes a job's dependencies.
  * @param {Chain} chain
  * @param {string} name
  */
@@ -68,16 +68,16 @@ function needs(chain, name) {
 /**
  * picture draws a chain from left to right, or down.
  * @param {Chain} chain
- * @param {string} job that is looked at
- * @param {{down: boolean, scale: number}} o scale 0: as large as there is room for, -1: that, but large enough to read
+ * @param {string} job the one to highlight
+ * @param {{down: boolean, scale: number}} o scale 0: fit the available space; -1: the same, but keep it readable
  */
 export function picture(chain, job, { down, scale }) {
-  const widest = Math.max(...chain.nodes.map((node) => Math.max(wide(node.name, "600 13px"), wide(latest(node), "12px"))), 0);
+  const widest = Math.max(...chain.nodes.map((node) => Math.max(textWidth(node.name, "600 13px"), textWidth(latest(node), "12px"))), 0);
   const width = Math.min(down ? 160 : 230, Math.max(110, Math.ceil(widest) + 26));
   const between = chain.edges.some((edge) => edge.on && edge.on !== "success") ? 96 : 64; // a condition is written on its line
   const sizes = down ? { along: high, across: width, between: 0.7 * between, beside: 14 } : { along: width, across: high, between, beside: 14 };
   const { jobs, lines, along, across } = layout(chain.nodes.map((node) => node.name), chain.edges, sizes);
-  /** @param {import("./layers.js").Point} point */
+  /** @param {import("./layout.js").Point} point */
   const xy = (point) => (down ? [point.across, point.along] : [point.along, point.across]);
   const [w, t] = down ? [across, along] : [along, across];
   const edge = 12;
@@ -101,7 +101,7 @@ export function picture(chain, job, { down, scale }) {
 }
 
 /**
- * curve goes through points, and leaves and meets them in the direction of the chain.
+ * curve returns a path through points, whose tangents follow the direction of the chain.
  * @param {number[][]} points
  * @param {boolean} down
  */
@@ -133,13 +133,13 @@ function box(chain, node, here, [x, y], width, down) {
   s("title", null, [node.name, state, after || node.schedule_text].filter(Boolean).join("\n")),
   s("rect", { class: "box", width, height: high, rx: 8 }),
   s("rect", { class: "mark", x: 6, y: 9, width: 3, height: high - 18, rx: 1.5 }),
-  s("text", { class: "name", x: 16, y: 19 }, fitted(node.name, "600 13px", width - 24)),
-  s("text", { class: "state", x: 16, y: 36 }, fitted(state, "12px", width - 24)),
+  s("text", { class: "name", x: 16, y: 19 }, truncate(node.name, "600 13px", width - 24)),
+  s("text", { class: "state", x: 16, y: 36 }, truncate(state, "12px", width - 24)),
   any && s("g", { class: "any", transform: down ? `translate(${width / 2} 0)` : `translate(0 ${high / 2})` }, s("rect", { x: -14, y: -8, width: 28, height: 16, rx: 8 }), s("text", { y: 4, "text-anchor": "middle" }, "any")));
 }
 
 /**
- * list says the same in rows, parents first.
+ * list renders a chain as rows, parents first.
  * @param {Chain} chain
  * @param {string} job
  */

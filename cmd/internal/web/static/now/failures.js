@@ -1,13 +1,12 @@
-// The jobs that are failing, by when they began to. Rows keep their places while the page is open: new
-// ones wait behind a button, and one that is resolved says so where it stands.
+// The failing jobs and the last hour's trend. Rows keep their places while the page is open: new ones wait
+// behind a button, and resolved ones are marked in place.
 
+import { run } from "../actions.js";
 import { get, jobPath } from "../api.js";
 import { h, show } from "../dom.js";
-import { hear } from "../live.js";
-import { action, badge, because, executionAddress, jobAddress, streak, strip, time } from "../parts.js";
-import { run } from "../run.js";
-import { isOpen } from "../runs.js";
-import { digits } from "../time.js";
+import { subscribe } from "../live.js";
+import { action, badge, executionAddress, isOpen, jobAddress, reasonText, streak, strip, time } from "../parts.js";
+import { clock, digits, plural, zone } from "../time.js";
 
 /** @typedef {import("../../api").Overview} Overview */
 /**
@@ -15,7 +14,7 @@ import { digits } from "../time.js";
  *   longer failing; checked: when it was last requested by name
  */
 
-/** atFirst is how many rows are shown until the user asks for more: what runs and waits should be near, too. */
+/** atFirst is how many rows are shown by default, so that the panels below stay in sight. */
 const atFirst = 8;
 
 /** recheck is after how long a job that the overview no longer lists is requested again, in milliseconds: a busy cluster does not name all changes. */
@@ -100,7 +99,7 @@ export function failing(signal) {
       all.length > most ? h("footer", null, h("button", { class: "plain", onclick: more }, `Show ${all.length - most} more`))
         : total > all.length - resolved + fresh && h("footer", null, h("a", { href: "#/jobs?status=failed&disabled=false" }, `All ${digits(total)} failing jobs`)));
   }
-  hear((digest) => {
+  subscribe((digest) => {
     for (const name of [...digest.jobs, ...digest.executions.map((x) => x.job_name)]) {
       const changed = rows.get(name);
       if (changed) changed.checked = 0; // the next overview follows at once
@@ -116,7 +115,7 @@ export function failing(signal) {
 const row = (job) => h("li", { "data-key": job.job, "data-row": true, class: job.resolved ? "resolved" : null },
   h("div", { class: "who" }, h("a", { class: "name", href: jobAddress(job.job) }, job.job), h("span", { class: "soft" }, job.owner)),
   h("div", { class: "what" },
-    h("p", null, job.resolved ? badge(job.resolved) : badge("failed", because({ reason: job.why }) || "failed"), " ",
+    h("p", null, job.resolved ? badge(job.resolved) : badge("failed", reasonText({ reason: job.why }) || "failed"), " ",
       job.resolved !== "disabled" && job.resolved !== "deleted" && time(job.at, { ago: true })),
     h("p", null, job.resolved ? "No longer failing" : job.failing && ["Failing ", streak(job.failing)])),
   h("code", { class: "last", title: job.last_line }, !job.resolved && job.last_line),
@@ -124,3 +123,39 @@ const row = (job) => h("li", { "data-key": job.job, "data-row": true, class: job
   h("div", { class: "end" },
     job.execution && h("a", { class: "button", href: executionAddress(job.job, job.execution), "aria-label": `Log of ${job.job}` }, "Log"),
     action({ label: "Run again", scope: "run", name: `Run again: ${job.job}`, not: job.resolved === "deleted" ? "The job was deleted." : "", act: () => run(job.job) })));
+
+/**
+ * direction compares the failures of the latest period with those of the one before. A change counts from
+ * two failures and a quarter: the latest period lacks a part of its last minute, and schedules are uneven.
+ * @param {number} now
+ * @param {number} before
+ * @returns {[string, string]} the words and their class
+ */
+export function direction(now, before) {
+  const clear = Math.abs(now - before) >= Math.max(2, Math.max(now, before) / 4);
+  if (now === 0) return ["No recent failures", "good"];
+  if (now > before && (clear || before === 0)) return ["Getting worse", "bad"];
+  return now < before && clear ? ["Getting better", "good"] : ["About the same", "amber"];
+}
+
+/**
+ * trend is the content of the panel; null if nothing failed in the last hour.
+ * @param {Overview} o
+ */
+export function trend({ failures = [], last_hour: hour }) {
+  const most = Math.max(0, ...failures.map((period) => period.count));
+  if (most === 0) return null;
+  const [before, now] = failures.slice(-2).map((period) => period.count);
+  const [words, kind] = direction(now, before);
+  return [
+    h("div", null, h("h2", { class: kind }, words),
+      h("p", { class: "soft" }, h("span", null, `${plural(now, "failure")} in the last 10 minutes,`), " ", h("span", null, `${before ? digits(before) : "none"} in the 10 before.`)),
+      hour.cut && h("p", { class: "soft" }, "Counts from before the leader’s restart may be too low.")),
+    h("div", { class: "periods", role: "group", "aria-label": "Failures by ten minutes" }, failures.map(({ from, to, count }) => {
+      const [begins, ends] = [from, to].map((at) => clock(new Date(at), zone.of(), false));
+      const caption = `${plural(count, "failure")} from ${begins} to ${ends}`;
+      return h("a", { href: `#/executions?${new URLSearchParams({ state: "failed,lost", from, to })}`, title: caption, "aria-label": caption, class: count ? null : "none" },
+        h("b", null, digits(count)), h("i", { style: { "--share": count / most } }), h("span", null, begins));
+    })),
+  ];
+}

@@ -1,28 +1,85 @@
-// One action on many jobs: what it means is said before, and how each went afterwards.
+// Selecting jobs, by name or all that match a filter, and bulk actions on them.
 
 import { jobPath, post } from "../api.js";
-import { question, tell } from "../dialog.js";
+import { openDialog, toast, undoable } from "../dialog.js";
 import { h } from "../dom.js";
 import { action as button, executionAddress, jobAddress } from "../parts.js";
 import { plural } from "../time.js";
-import { undoable } from "../undo.js";
+
+/**
+ * selection tracks the selected rows.
+ * @param {() => readonly string[]} shown the names of the rows, in their order
+ * @param {() => void} changed is called when the selection changes
+ */
+export function selection(shown, changed) {
+  /** @type {Set<string>} */
+  let names = new Set();
+  let all = false;
+  let latest = "";
+
+  return {
+    /** all reports whether every job that matches the filter is selected, loaded or not. */
+    get all() { return all; },
+    get names() { return [...names]; },
+    /** @param {string} name */
+    has: (name) => all || names.has(name),
+
+    /**
+     * set selects or deselects a row or, with range, all rows from the one that was set last.
+     * @param {string} name
+     * @param {boolean} on
+     * @param {boolean} range
+     */
+    set(name, on, range) {
+      const rows = shown();
+      if (all) names = new Set(rows);
+      all = false;
+      const [a, b] = [rows.indexOf(latest), rows.indexOf(name)].sort((x, y) => x - y);
+      for (const each of range && a >= 0 ? rows.slice(a, b + 1) : [name]) {
+        if (on) names.add(each);
+        else names.delete(each);
+      }
+      latest = name;
+      changed();
+    },
+
+    /** page selects all rows that are shown. */
+    page() {
+      all = false;
+      names = new Set(shown());
+      changed();
+    },
+
+    everything() {
+      all = true;
+      changed();
+    },
+
+    clear() {
+      all = false;
+      names = new Set();
+      latest = "";
+      changed();
+    },
+  };
+}
 
 /** @typedef {"run" | "enable" | "disable" | "delete"} Action */
 /** @typedef {{job: string, done: boolean, unchanged?: boolean, execution?: string, error?: string}} Result */
 /** @typedef {{names: readonly string[], filter?: string, count: number}} Jobs names: all of them, or with filter the first that it finds */
 
-/** words are what an action is called, what its jobs were then, and what it means. */
-const words = /** @type {Record<Action, [string, string, string]>} */ ({
+/** labels has each action's name, past participle and explanation. */
+const labels = /** @type {Record<Action, [string, string, string]>} */ ({
   run: ["Run", "started", "The jobs start now, even if disabled. Their schedules do not change."],
   enable: ["Enable", "enabled", "Their schedules apply again from the next due time."],
   disable: ["Disable", "disabled", "Their schedules stop until they are enabled again. Running executions continue, and you can still run the jobs by hand."],
   delete: ["Delete", "deleted", "Their history is deleted too. Running executions continue; waiting ones are cancelled."],
 });
 
-/** retyped is how many jobs can be deleted without writing their number. */
+/** retyped is the most jobs that can be deleted without typing their number. */
 const retyped = 10;
 
-/** listed is how many jobs are listed of those that went well, and of those that did not. */
+/** listed is the most successes, and the most failures, that the result lists. */
 const listed = 500;
 
 /** cancelledAtOnce leaves two of the browser's six connections for the page. */
@@ -32,14 +89,14 @@ const cancelledAtOnce = 4;
 const named = 8;
 
 /**
- * bulk asks whether it is meant, does it, and shows how it went.
+ * bulk confirms an action, carries it out, and shows the results.
  * @param {Action} action
  * @param {Jobs} jobs
  * @param {() => unknown} done is called when jobs may have changed
  * @param {readonly Result[]} [earlier] the jobs that were changed before the others were retried
  */
 export async function bulk(action, jobs, done, earlier = []) {
-  if (!(await meant(action, jobs))) return;
+  if (!(await confirmed(action, jobs))) return;
   const asked = jobs.filter === undefined ? { action, jobs: jobs.names } : { action, filter: jobs.filter, expected: jobs.count };
   let answer;
   try {
@@ -50,20 +107,20 @@ export async function bulk(action, jobs, done, earlier = []) {
   /** @type {Result[]} */
   const results = answer.results;
   const changed = [...earlier, ...results.filter((result) => result.done && !result.unchanged)];
-  const [, was] = words[action];
+  const [, was] = labels[action];
   const already = results.filter((result) => result.unchanged).length;
   const text = `${plural(changed.length, "job")} ${was}${already ? `; ${already} already ${already === 1 ? "was" : "were"}` : ""}.`;
   if (action === "enable" || action === "disable") {
     if (changed.length) undoable(text, () => toggle(action === "enable" ? "disable" : "enable", changed, done));
-    else if (already) tell(text);
+    else if (already) toast(text);
     if (results.every((result) => result.done)) return;
   } else if (action === "run" && changed.length) {
-    const message = tell(text, "good", { key: "run many", stays: true, button: button({ label: "Cancel them", scope: "run", class: "small", act: async () => {
-      tell(await cancel(changed));
+    const message = toast(text, "good", { key: "run many", stays: true, button: button({ label: "Cancel them", scope: "run", class: "small", act: async () => {
+      toast(await cancel(changed));
       message.close();
     } }) });
   }
-  const again = await told(action, results);
+  const again = await showResults(action, results);
   if (again.length) await bulk(action, { names: again, count: again.length }, done, changed);
 }
 
@@ -77,7 +134,7 @@ async function toggle(action, changed, done) {
   /** @type {import("../../api").BulkDone} */
   const { results } = await post("v1/jobs:bulk", { action, jobs: changed.map((result) => result.job) }).finally(done);
   const failed = results.filter((result) => !result.done && result.code !== "not_found"); // deleted since
-  const [, was] = words[action];
+  const [, was] = labels[action];
   if (failed.length) throw new Error(`${plural(failed.length, "job")} could not be ${was} again. ${failed[0].job}: ${failed[0].error}`);
   return `${plural(results.filter((result) => result.done).length, "job")} ${was} again.`;
 }
@@ -102,11 +159,11 @@ async function cancel(started) {
  * @param {Action} action
  * @param {Jobs} jobs
  */
-function meant(action, { names, count }) {
-  const [does, , means] = words[action];
+function confirmed(action, { names, count }) {
+  const [does, , means] = labels[action];
   const must = action === "delete" && count > retyped;
   const title = `${does} ${plural(count, "job")}?`;
-  return question(title, (close) => {
+  return openDialog(title, (close) => {
     const number = h("input", { inputmode: "numeric", autocomplete: "off", size: 8, autofocus: true, "aria-label": `Type ${count} to delete them` });
     return h("form", {
       onsubmit: (/** @type {Event} */ event) => {
@@ -125,13 +182,13 @@ function meant(action, { names, count }) {
 }
 
 /**
- * told shows how each job went.
+ * showResults shows the result for each job.
  * @param {Action} action
  * @param {readonly Result[]} results
- * @returns {Promise<string[]>} what is to be tried again
+ * @returns {Promise<string[]>} the jobs to retry
  */
-async function told(action, results) {
-  const [, was] = words[action];
+async function showResults(action, results) {
+  const [, was] = labels[action];
   const failed = results.filter((result) => !result.done);
   const done = results.filter((result) => result.done);
   const title = failed.length ? `${plural(done.length, "job")} ${was}, ${failed.length} failed` : `${plural(done.length, "job")} ${was}`;
@@ -140,7 +197,7 @@ async function told(action, results) {
     result.done && action === "delete" ? result.job : h("a", { href: jobAddress(result.job), onclick: close }, result.job),
     result.execution && h("a", { class: "end", href: executionAddress(result.job, result.execution), onclick: close }, "Log"),
     result.error && h("p", null, result.error))), all.length > listed && h("li", { class: "soft" }, `and ${plural(all.length - listed, "more", "more")}`));
-  const again = await question(title, (close) => [
+  const again = await openDialog(title, (close) => [
     h("h2", null, title),
     failed.length > 0 && list(failed, () => close()),
     done.length > 0 && failed.length > 0 && h("details", null, h("summary", null, `${done.length} ${was}`), list(done, () => close())),

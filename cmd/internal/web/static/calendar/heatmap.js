@@ -1,0 +1,141 @@
+// The calendar's views: a heat map of due times by hour, the busiest minutes, and the free periods.
+
+import { density, scale } from "../density.js";
+import { h } from "../dom.js";
+import { action, empty, jobAddress } from "../parts.js";
+import { addDays, clock, day, fields, hour, midnight, plural, span, zone } from "../time.js";
+
+/** @typedef {import("../../api").Due} Bucket */
+/** @typedef {import("../../api").Upcoming} Upcoming */
+
+/** shown is the number of days in the heat map. */
+export const shown = 7;
+
+/** few is the number of starts below which a period never counts as busy. */
+export const few = 5;
+
+/**
+ * sentence names the busiest hour.
+ * @param {Upcoming} answer
+ * @param {string} inZone
+ */
+export function sentence(answer, inZone) {
+  const top = answer.buckets.reduce((/** @type {Bucket | null} */ most, each) => (most && most.count >= each.count ? most : each), null);
+  if (!top) return answer.folded ? "Only frequent jobs are due on these days." : "Nothing is due on these days.";
+  const at = new Date(top.at);
+  const all = `${answer.paused ? "The schedule is paused. Otherwise: " : ""}${plural(answer.total, "job start")}${answer.cut ? " or more" : ""}`;
+  if (top.count < few) return `${all}, never many at once.`;
+  if (levels(answer.buckets.slice(1))(top.count) < 3) return `${all}, spread evenly over the hours.`;
+  return `${all}. The busiest hour is ${day(at, inZone)}, ${clock(at, inZone, false)}, with ${plural(top.count, "start")}.`;
+}
+
+/**
+ * levels rates an hour's load against the others, from 0 (empty) to 5. A constant base load is
+ * subtracted, and small differences stay small.
+ * @param {readonly Bucket[]} buckets
+ */
+export function levels(buckets) {
+  const counts = buckets.map((bucket) => bucket.count);
+  const most = Math.max(...counts, 1);
+  const hours = buckets.length ? (Date.parse(buckets[buckets.length - 1].at) - Date.parse(buckets[0].at)) / hour + 1 : 0;
+  const least = hours > buckets.length ? 0 : Math.min(...counts, most);
+  const range = Math.max(most - least, most / 4, few);
+  return (/** @type {number} */ count) => (count ? Math.min(5, Math.max(1, Math.ceil(5 * Math.sqrt(Math.max(0, count - least) / range)))) : 0);
+}
+
+/**
+ * map draws the hours of each day; busier hours are darker.
+ * @param {Upcoming} answer
+ * @param {{first: string, inZone: string, query: URLSearchParams, address: (changes: Record<string, string | null>) => string}} o
+ */
+export function map(answer, { first, inZone, query, address }) {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  /** @type {Map<string, string>} */
+  const names = new Map();
+  for (const { at, count, jobs } of answer.buckets) {
+    const is = fields(new Date(at), inZone);
+    const key = `${is.date} ${is.hour}`;
+    counts.set(key, (counts.get(key) ?? 0) + count);
+    names.set(key, `${jobs.join(", ")}${count > jobs.length ? " …" : ""}`);
+  }
+  const level = levels(answer.buckets.slice(1)); // the first hour may be partly over
+  const now = fields(Date.now(), inZone);
+  const days = Array.from({ length: shown }, (_, i) => addDays(first, i));
+  return h("div", { class: "heat" },
+    Array.from({ length: 24 }, (_, i) => h("span", { class: "at", style: { "--hour": i + 2, "--day": 1 } }, String(i).padStart(2, "0"))),
+    days.map((date, d) => [
+      h("a", { class: "of", href: address({ day: date, hour: null }), "data-row": true, "aria-current": query.get("day") === date ? "date" : null, style: { "--hour": 1, "--day": d + 2 } }, weekday(midnight(date, inZone), inZone)),
+      Array.from({ length: 24 }, (_, i) => {
+        const count = counts.get(`${date} ${i}`) ?? 0;
+        const past = date < now.date || (date === now.date && i < now.hour);
+        const open = query.get("day") === date && query.get("hour") === String(i);
+        const text = `${day(midnight(date, inZone), inZone)}, ${String(i).padStart(2, "0")}:00: ${past ? "past" : plural(count, "start")}`;
+        return past ? h("span", { class: "cell past", title: text, style: { "--hour": i + 2, "--day": d + 2 } }) : h("a", {
+          class: `cell level-${level(count)}`, href: address({ day: date, hour: String(i) }), tabindex: -1, title: [text, names.get(`${date} ${i}`)].filter(Boolean).join("\n"), "aria-label": text,
+          "aria-current": open ? "time" : null, style: { "--hour": i + 2, "--day": d + 2 },
+        }, count > 0 && short(count));
+      }),
+    ]));
+}
+
+/**
+ * weekday renders a date whose month narrow screens hide.
+ * @param {Date} at
+ * @param {string} inZone
+ */
+function weekday(at, inZone) {
+  const [name, number, ...month] = day(at, inZone).split(" ");
+  return [h("span", null, `${name} ${number}`), h("span", { class: "month" }, month.join(" "))];
+}
+
+/** @param {number} n */
+const short = (n) => (n < 1000 ? String(n) : n < 10_000 ? `${(n / 1000).toFixed(1)}k` : `${Math.round(n / 1000)}k`);
+
+/** mostRows is how many minutes are listed: the busiest, if more have starts. */
+const mostRows = 60;
+
+/** @param {Upcoming} answer */
+export function chart(answer) {
+  const [from, to] = [new Date(answer.from), new Date(answer.to)];
+  return [density({ buckets: answer.buckets, from, to, step: answer.step }), h("div", { class: "scale" }, scale(from, to).filter(({ left }) => left < 98).map(({ left, text }) => h("span", { style: { left: `${left}%` } }, text)))];
+}
+
+/**
+ * minutes lists the minutes with starts, and names their jobs.
+ * @param {Upcoming} answer
+ * @param {object} o
+ * @param {number} o.named the most jobs that the response names for a minute
+ * @param {((at: Date) => string) | null} o.more the URL of a view that names more of them
+ * @param {(at: Date) => unknown} o.move
+ */
+export function minutes(answer, { named, more, move }) {
+  const inZone = zone.of();
+  const top = new Set([...answer.buckets].sort((a, b) => b.count - a.count).slice(0, mostRows));
+  const all = answer.buckets.filter((bucket) => top.has(bucket));
+  const most = Math.max(...all.map((bucket) => bucket.count), 1);
+  return h("section", { class: "panel framed wide" }, h("header", null, h("h2", null, all.length < answer.buckets.length ? `The ${mostRows} busiest minutes` : "Minute by minute")), h("div", { class: "body" },
+    all.length === 0 ? empty("Nothing is due.") : h("ul", { class: "rows minutes" }, all.map((bucket) => {
+      const at = new Date(bucket.at);
+      const time = clock(at, inZone, false);
+      const others = bucket.jobs.length === named && bucket.count > named && `${plural(bucket.count - named, "more", "more")}`;
+      return h("li", { "data-key": bucket.at },
+        h("time", { datetime: bucket.at, title: day(at, inZone) }, time),
+        h("span", { class: "much", title: plural(bucket.count, "start") }, h("b", null, bucket.count), h("i", { style: { width: `${Math.max(2, Math.round((60 * bucket.count) / most))}px` } })),
+        h("span", { class: "why" }, [...bucket.jobs].sort().map((job, i) => [h("span", null, h("a", { href: jobAddress(job) }, job), i < bucket.jobs.length - 1 && ","), " "]), others && ["and ", more ? h("a", { href: more(at) }, others) : others]),
+        bucket.count > 1 && action({ label: "Move…", name: `Move the jobs of ${time}`, class: `small end ${bucket.count < few ? "plain soft" : ""}`, scope: "write", act: () => move(at) }));
+    }))));
+}
+
+/**
+ * free lists the longest gaps of a day or an hour.
+ * @param {Upcoming} answer
+ */
+export function free(answer) {
+  const inZone = zone.of();
+  const all = answer.free.map(({ from, to }) => ({ from: new Date(from), to: new Date(to), for: Date.parse(to) - Date.parse(from) })).filter((gap) => gap.to.getTime() > Date.now());
+  return h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Free periods"), answer.folded ? h("span", { class: "soft end" }, "apart from frequent jobs") : null), h("div", { class: "body" },
+    all.length === 0 ? empty("There are no gaps.") : h("ul", { class: "rows" }, all.map((gap) => h("li", { "data-key": gap.from.toISOString() },
+      h("time", { datetime: gap.from.toISOString() }, `${clock(gap.from, inZone, false)} – ${clock(gap.to, inZone, false)}`),
+      h("span", { class: "end soft" }, span(gap.for / 1000)))))));
+}
