@@ -9,15 +9,14 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-// cluster is what somebody in the machine room sees: which members work, who can talk to whom, and how many
-// processes each one runs.
+// cluster is the outside view of a cluster over time: which members work, which links are up, and which slots are free.
 type cluster struct {
-	works    spans            // a majority of the servers is connected, and has had the time to settle
-	timeless spans            // half of the servers have a wrong clock
-	lossy    spans            // the network loses frames
-	there    map[string]spans // by member: it works, and can talk to whoever may lead
-	full     map[string]spans // by member: processes take all its slots
-	room     map[string]spans // by member: it has been there for a while, and has a free slot
+	works     spans            // a majority of the servers is connected, and has had the time to settle
+	timeless  spans            // half of the servers have a wrong clock
+	lossy     spans            // the network loses frames
+	reachable map[string]spans // by member: it works, and reaches every possible leader
+	full      map[string]spans // by member: processes take all its slots
+	available map[string]spans // by member: it has been there for a while, and has a free slot
 }
 
 const (
@@ -33,11 +32,11 @@ const (
 )
 
 func watch(h *promise.History) *cluster {
-	c := &cluster{there: map[string]spans{}, full: map[string]spans{}, room: map[string]spans{}}
+	c := &cluster{reachable: map[string]spans{}, full: map[string]spans{}, available: map[string]spans{}}
 	changes := changesOf(h)
 	since, among := time.Duration(0), "" // the last change among the servers
 	for i, at := range changes[:len(changes)-1] {
-		until, now := changes[i+1], look(h, at)
+		until, now := changes[i+1], conditionsAt(h, at)
 		if now.among != among {
 			if since = at; strings.HasPrefix(among, wrongTime) {
 				since += settle // it also has to find the time
@@ -58,20 +57,20 @@ func watch(h *promise.History) *cluster {
 		staying := small.leaders()
 		for _, m := range h.Members {
 			if len(leaders) > 0 && !now.broken[m.Name] && now.reaches(m.Name, leaders) && small.reaches(m.Name, staying) {
-				c.there[m.Name] = append(c.there[m.Name], span{at, until})
+				c.reachable[m.Name] = append(c.reachable[m.Name], span{at, until})
 			}
 		}
 	}
 	c.works = join(c.works)
 	for _, m := range h.Members {
-		c.there[m.Name] = join(c.there[m.Name])
+		c.reachable[m.Name] = join(c.reachable[m.Name])
 		c.full[m.Name] = full(h, m)
-		c.room[m.Name] = c.there[m.Name].after(settle).without(c.full[m.Name])
+		c.available[m.Name] = c.reachable[m.Name].after(settle).without(c.full[m.Name])
 	}
 	return c
 }
 
-// changesOf lists the times at which something broke or was mended, from 0 to forever.
+// changesOf lists the times at which a fault began or ended, from 0 to forever.
 func changesOf(h *promise.History) []time.Duration {
 	times := []time.Duration{0, h.Healed, forever}
 	for _, f := range h.Faults {
@@ -95,14 +94,14 @@ type conditions struct {
 	timeless bool             // half of the servers have a wrong clock
 	loss     uint32           // the share of frames that the network loses, in millionths: faults add up
 	delay    time.Duration    // the longest delay that faults add to a frame
-	rough    bool             // so much is wrong that nobody can be expected to work
+	rough    bool             // too much is wrong to expect progress
 	among    string           // names all faults that matter among the servers
 	healed   []string         // members that no fault affects any more
 }
 
 const wrongTime = "time "
 
-func look(h *promise.History, at time.Duration) *conditions {
+func conditionsAt(h *promise.History, at time.Duration) *conditions {
 	now := &conditions{broken: map[string]bool{}, timeless: wrongClocks(h, at)}
 	if now.timeless {
 		now.rough, now.among = true, wrongTime
@@ -123,7 +122,7 @@ func look(h *promise.History, at time.Duration) *conditions {
 			if f.Verb == "disk-rot" {
 				f = rotten(h, f, at)
 			}
-			now.suffer(i, f, at)
+			now.apply(i, f, at)
 		}
 	}
 	return now
@@ -151,13 +150,13 @@ func rotten(h *promise.History, rot *promise.Fault, at time.Duration) *promise.F
 	return &promise.Fault{Verb: "crash", Members: down}
 }
 
-func (c *conditions) suffer(i int, f *promise.Fault, at time.Duration) {
+func (c *conditions) apply(i int, f *promise.Fault, at time.Duration) {
 	hits := func(side []string) bool {
 		return slices.ContainsFunc(side, func(m string) bool { return slices.Contains(c.servers, m) && !slices.Contains(c.healed, m) })
 	}
 	matters := hits(f.Members)
 	switch f.Verb {
-	case "namesake", "disk-rot", "skew", "jump", "drift": // who runs does not notice; for clocks see wrongClocks
+	case "namesake", "disk-rot", "skew", "jump", "drift": // a running member does not notice; for clocks see wrongClocks
 		return
 	case "drop", "duplicate", "corrupt", "delay":
 		if f.Verb == "drop" || f.Verb == "corrupt" {
@@ -247,7 +246,7 @@ func (c *conditions) connected(some, others []string, n int) bool {
 	return false
 }
 
-// wrongClocks reports whether the clocks of half of the servers are wrong, so that nobody can tell the time.
+// wrongClocks reports whether the clocks of half of the servers are wrong, so that the time is unknown.
 func wrongClocks(h *promise.History, at time.Duration) bool {
 	servers, wrong := 0, 0
 	for _, m := range h.Members {
@@ -282,25 +281,25 @@ func full(h *promise.History, m promise.Member) spans {
 			ran = append(ran, span{p.Started, p.Ended + spare})
 		}
 	}
-	return crowded(ran, m.Slots)
+	return overlapping(ran, m.Slots)
 }
 
 // free returns when at least n of some members had room, while the cluster worked.
 func (c *cluster) free(members []string, n int) spans {
 	var room []span
 	for _, m := range members {
-		room = append(room, c.room[m]...)
+		room = append(room, c.available[m]...)
 	}
-	return crowded(room, n).within(c.works)
+	return overlapping(room, n).within(c.works)
 }
 
-// fresh is how long a member that got away still counts as there.
+// fresh is how long an unreachable member may still be given work.
 const fresh = 5 * time.Second
 
-// lostSight returns for how long a member that may have been given some work was away; 0: it was there.
-func (c *cluster) lostSight(members []string, from, to time.Duration) (longest time.Duration) {
+// absence returns the longest absence of a member that may have been given some work; 0 if there was none.
+func (c *cluster) absence(members []string, from, to time.Duration) (longest time.Duration) {
 	for _, m := range members {
-		for _, away := range always.without(c.there[m]) {
+		for _, away := range always.without(c.reachable[m]) {
 			if from-fresh <= away.from && away.from <= to {
 				longest = max(longest, away.to-away.from)
 			}

@@ -9,8 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// This file judges the other side of being in time: nothing begins when it is too late or not its turn, is ended
-// before its limit, or outlives it.
+// This file judges time limits and order: nothing starts too late or out of turn, is ended before its limit, or
+// outlives it.
 
 // slack is by how much a limit may be off without a fault: the clocks of leaders differ by up to two seconds, and
 // orders, signals and starts take a moment. A broken clock also runs up to a tenth too fast or too slow.
@@ -34,7 +34,7 @@ func (j *judge) limits(job *job) {
 		if end < 0 {
 			end = j.history.End
 		}
-		told := j.works.within(j.there[p.Member]).clock(begun[id]+most(deadline), grace+settle) // by then its member knows
+		latest := j.works.within(j.reachable[p.Member]).clock(begun[id]+most(deadline), grace+settle) // by then its member knows
 		switch ran, open := end-p.Started, end-j.created(p); {
 		case p.Result.Reason == "timeout" && ran < least(timeout):
 			j.breach(end, "%s: attempt %v was ended by its timeout after %v, but that is %v", job.name, p.Attempt, ran, timeout)
@@ -48,7 +48,7 @@ func (j *judge) limits(job *job) {
 			j.breach(p.Started, "%s: attempt %v followed after a parent, but the job is disabled", job.name, p.Attempt)
 		case j.moved(job, p):
 			j.breach(p.Started, "%s: attempt %v began on %s, but its retries run on the %s member", job.name, p.Attempt, p.Member, job.RetryOn)
-		case end > told:
+		case end > latest:
 			j.breach(end, "%s: attempt %v ran until %s, but its execution had begun at %s, and the deadline is %v",
 				job.name, p.Attempt, promise.Moment(end), promise.Moment(begun[id]), deadline)
 		}
@@ -71,11 +71,10 @@ func (j *judge) created(p *promise.Process) time.Duration {
 	return p.Due
 }
 
-// tooLate judges the first process of an execution that was due at a time. It must not begin after start_deadline.
-// If it was missed, it is made up for only if few enough later ones were missed, too; once it is its turn, it waits for
-// a member as long as any other.
+// tooLate judges the first process of a scheduled execution. It must not start after start_deadline. A missed due
+// time is caught up only if few enough later ones were missed too; then it waits for a member like any other.
 func (j *judge) tooLate(job *job, p *promise.Process) {
-	if p.Due == 0 || p.Attempt.N > 1 || j.lostSight(job.on, p.Due, p.Started) > 0 || j.timeWrong(p.Due, p.Started) {
+	if p.Due == 0 || p.Attempt.N > 1 || j.absence(job.on, p.Due, p.Started) > 0 || j.timeWrong(p.Due, p.Started) {
 		return // the order may have been on its way to a member that was away, or nobody knew the time
 	}
 	if job.StartDeadline > 0 && p.Started-p.Due > job.StartDeadline+slack {
@@ -97,7 +96,8 @@ func (j *judge) tooLate(job *job, p *promise.Process) {
 			missed++
 		}
 	}
-	if job.atOnce() == 0 && missed > made && !j.former && j.works.cover(p.Due, p.Started) { // a new leader counts from its beginning
+	if job.atOnce() == 0 && missed > made && !j.former && j.works.cover(p.Due, p.Started) && // a new leader counts from its election
+		!j.catchingUp(job, p.Due).touch(p.Started-settle, p.Started) {
 		j.breach(p.Started, "%s: attempt %v began %v after it was due, when %d due times had been missed; %d of them may be made up for",
 			job.name, p.Attempt, p.Started-p.Due, missed, made)
 	}
@@ -115,7 +115,7 @@ func (j *judge) turns(high, low *job) {
 	}
 	for _, w := range high.processes {
 		waited := spans{{w.Due + slack, w.Started - spare}}
-		if w.Due == 0 || w.Attempt.N > 1 || waited[0].from >= waited[0].to || !j.works.cover(w.Due, w.Started) || j.lostSight(high.on, w.Due, w.Started) > 0 {
+		if w.Due == 0 || w.Attempt.N > 1 || waited[0].from >= waited[0].to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
 			continue
 		}
 		for _, p := range low.processes {
@@ -127,8 +127,8 @@ func (j *judge) turns(high, low *job) {
 	}
 }
 
-// elections judges that a connected majority keeps its leader. Nobody can rely on a cluster that elects ten in a minute,
-// even if work gets done in between.
+// elections checks that a connected majority keeps its leader. Ten elections in a minute are a failure, even if work
+// gets done in between.
 func (j *judge) elections() {
 	const many = 10
 	for i := many; i < len(j.history.Leaders); i++ {
@@ -148,9 +148,9 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return false
 		}
 		if job.RetryOn == scenario.RetryOnSame {
-			return o.Member != p.Member && !j.divided && j.lostSight([]string{o.Member}, o.Started, p.Started) == 0
+			return o.Member != p.Member && !j.divided && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
-		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.lostSight(job.on, o.Started, p.Started) > 0
+		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0
 		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !alone
 	})
 }

@@ -16,7 +16,7 @@ func TestOwnPromises(t *testing.T) {
 	}
 	tests := map[string]struct {
 		promises string
-		tell     func(*story)
+		setUp    func(*story)
 		breach   string // none: all are kept
 	}{
 		"starts in time":              {"a starts within 50s", late, ""},
@@ -56,7 +56,7 @@ func TestOwnPromises(t *testing.T) {
 				t.Fatal(err)
 			}
 			seen := begin(text)
-			c.tell(seen)
+			c.setUp(seen)
 			v := Own(text, seen.History, func(string) *time.Location { return time.UTC })
 			switch {
 			case c.breach == "" && !v.Kept():

@@ -71,7 +71,7 @@ func (s spans) after(d time.Duration) spans {
 	return rest
 }
 
-// clock returns when a clock that shows 0 at a time, and runs only within s, shows d.
+// clock returns when a stopwatch reaches d that starts at a given time and runs only within s.
 func (s spans) clock(from, d time.Duration) time.Duration {
 	i, _ := slices.BinarySearchFunc(s, from, func(a span, at time.Duration) int { return cmp.Compare(a.to, at+1) })
 	for _, a := range s[i:] {
@@ -84,28 +84,28 @@ func (s spans) clock(from, d time.Duration) time.Duration {
 	return forever
 }
 
-// cover reports whether s has all the time between two.
+// cover reports whether s contains a whole period.
 func (s spans) cover(from, to time.Duration) bool {
 	return len(spans{{from, to}}.without(s)) == 0 && s.touch(from, from)
 }
 
-// touch reports whether s has any time between two, both included.
+// touch reports whether s overlaps a period, including its ends.
 func (s spans) touch(from, to time.Duration) bool {
 	i, _ := slices.BinarySearchFunc(s, from, func(a span, at time.Duration) int { return cmp.Compare(a.to, at+1) })
 	return i < len(s) && s[i].from <= to
 }
 
-// crowded returns when at least n of the given periods run at once.
-func crowded(all []span, n int) spans {
-	type change struct {
+// overlapping returns when at least n of the given periods run at once.
+func overlapping(all []span, n int) spans {
+	type edge struct {
 		at time.Duration
 		by int
 	}
-	var changes []change
+	var changes []edge
 	for _, s := range all {
-		changes = append(changes, change{s.from, 1}, change{s.to, -1})
+		changes = append(changes, edge{s.from, 1}, edge{s.to, -1})
 	}
-	slices.SortFunc(changes, func(a, b change) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.by, a.by)) })
+	slices.SortFunc(changes, func(a, b edge) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.by, a.by)) })
 	var found []span
 	for i, now := 0, 0; i < len(changes); i++ {
 		if now += changes[i].by; now >= n && i+1 < len(changes) {

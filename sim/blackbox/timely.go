@@ -1,9 +1,8 @@
-// Package blackbox judges a run from outside, like somebody who has the text of the scenario, stands in the machine
-// room and writes down which processes run.
+// Package blackbox judges a run from outside: from the text of the scenario, the faults, and the processes that ran.
 //
-// It shares no code with the product, and none with the promises that read the log: it has its own idea of when a
-// job is due, of who may run it, and of when nobody can be blamed. It never asks what the system says about itself,
-// so it notices what stands still although all records agree.
+// It shares no code with the product or with the checkers that read the log. It has its own rules for when a job is
+// due, where it may run, and when a delay is excused. It ignores what the system reports about itself, so it notices
+// a stall even if all records agree.
 package blackbox
 
 import (
@@ -25,7 +24,7 @@ const usual = 5 * time.Second
 //
 // Each piece of due work has a clock, which runs only while nothing excuses a delay: a majority is connected, a
 // matching member has a free slot, and the job's own rules let it start. When the clock shows the limit, there must
-// be a process. That a fault lasts is no excuse.
+// be a process. A lasting fault does not excuse a delay.
 func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) promise.Verdict {
 	j := newJudge(s, h, limit)
 	if h.Stopped {
@@ -58,7 +57,7 @@ type judge struct {
 	history  *promise.History
 	settings scenario.Cluster
 	limit    time.Duration
-	former   bool  // members may be of the previous release, which has due times wait for a member
+	former   bool  // members may run the previous release, where due times wait for a member
 	divided  bool  // members with the new secret do not hear those with the old one
 	paused   spans // the scheduler, by its users
 	cancels  []cancel
@@ -79,7 +78,7 @@ type work struct {
 
 // expect judges whether some work started in time.
 func (j *judge) expect(job *job, w work) {
-	if job.Everywhere && w.scheduled && !j.there[w.on[0]].after(settle).touch(w.at, w.at) {
+	if job.Everywhere && w.scheduled && !j.reachable[w.on[0]].after(settle).touch(w.at, w.at) {
 		return // it runs on the members that are there
 	}
 	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
@@ -100,19 +99,23 @@ func (j *judge) expect(job *job, w work) {
 	if job.atOnce() > 0 && w.at < job.doubtful || job.skips() && job.occupied.touch(w.at-spare, w.at-1) {
 		return // an earlier execution was open
 	}
+	if w.scheduled && late-w.at >= j.misfireAfter() {
+		open = open.without(j.catchingUp(job, w.at))
+		late = open.clock(w.at, j.limit)
+	}
 	since := cmp.Or(w.since, w.at)
 	if j.switchedOff(w.on, since, late) {
-		return // nobody can say whether it began there
+		return // it may have started there
 	}
-	if j.former && slices.ContainsFunc(w.on, func(m string) bool { return !j.there[m].cover(w.at, late) }) {
+	if j.former && slices.ContainsFunc(w.on, func(m string) bool { return !j.reachable[m].cover(w.at, late) }) {
 		return // a member may have lost it before it began, and the previous release does not try again
 	}
-	if away := j.lostSight(w.on, since, late); away > 0 {
-		// A member that got away may have had it. Others know more when it is back, or counts as lost.
+	if away := j.absence(w.on, since, late); away > 0 {
+		// A member that became unreachable may have had it. That is known once it is back or counts as lost.
 		late, another = open.clock(w.at, j.limit+j.lostAfter()+settle), true
 		job.doubtful = j.works.clock(w.at, j.limit+j.lostAfter()+settle)
 		if away > j.lostAfter()-settle {
-			return // nobody can say whether it began there
+			return // it may have started there
 		}
 	}
 	if w.scheduled && late-w.at >= j.misfireAfter() { // it may count as missed
@@ -150,12 +153,12 @@ func (j *judge) misfireAfter() time.Duration { return cmp.Or(j.settings.MisfireA
 
 func (j *judge) lostAfter() time.Duration { return cmp.Or(j.settings.LostAfter, 30*time.Second) }
 
-// heard returns when the cluster must know that a process ended: its member can report it, or counts as lost.
-func (j *judge) heard(p *promise.Process) time.Duration {
+// reported returns when the cluster must know that a process ended: its member can report it, or counts as lost.
+func (j *judge) reported(p *promise.Process) time.Duration {
 	if p.Ended < 0 {
 		return forever
 	}
-	return min(j.works.within(j.there[p.Member].after(settle)).clock(p.Ended, time.Second), j.works.clock(p.Ended, j.lostAfter()+settle))
+	return min(j.works.within(j.reachable[p.Member].after(settle)).clock(p.Ended, time.Second), j.works.clock(p.Ended, j.lostAfter()+settle))
 }
 
 // occupied returns when a job had as many open executions as it may.
@@ -163,13 +166,28 @@ func (j *judge) occupied(job *job) spans {
 	if job.atOnce() == 0 {
 		return nil
 	}
+	return overlapping(j.executions(job, func(*promise.Process) bool { return true }), job.atOnce())
+}
+
+// catchingUp returns when catch-up runs for due times before a given one were open. They run one at a time.
+func (j *judge) catchingUp(job *job, due time.Duration) spans {
+	return join(j.executions(job, func(p *promise.Process) bool {
+		return 0 < p.Due && p.Due < due && job.first(p).Started-p.Due >= j.misfireAfter()
+	}))
+}
+
+// executions returns when each execution of a job was open, as far as it has processes that count.
+func (j *judge) executions(job *job, counts func(*promise.Process) bool) (all []span) {
 	type attempt struct{ execution, slot, n int }
 	open, started := map[int][]span{}, map[attempt]time.Duration{}
 	for _, p := range job.processes {
 		started[attempt{int(p.Attempt.Execution), p.Attempt.Slot, p.Attempt.N}] = p.Started
 	}
 	for _, p := range job.processes {
-		id, until := int(p.Attempt.Execution), j.heard(p)
+		if !counts(p) {
+			continue
+		}
+		id, until := int(p.Attempt.Execution), j.reported(p)
 		if job.retries(p) {
 			due := until + job.backoff(p.Attempt.N)
 			next, known := started[attempt{id, p.Attempt.Slot, p.Attempt.N + 1}]
@@ -183,11 +201,10 @@ func (j *judge) occupied(job *job) spans {
 		}
 		open[id] = append(open[id], span{p.Started, until})
 	}
-	var all []span
 	for _, spans := range open {
 		all = append(all, join(spans)...)
 	}
-	return crowded(all, job.atOnce())
+	return all
 }
 
 // awaited returns how long an execution waited for the members that had to run it, given its first process.
@@ -210,8 +227,8 @@ func (j *judge) awaited(job *job, first *promise.Process) []span {
 // turn returns when work no longer waits for a member: the member has had room, or it counts as lost. Only a cluster
 // that works can declare a member lost, after one unbroken absence. A member whose slots are all busy is not absent.
 func (j *judge) turn(member string, from time.Duration) time.Duration {
-	absent := j.works.without(j.there[member]).without(j.full[member]).within(spans{{from, forever}})
-	return min(j.room[member].clock(from, j.limit), absent.after(j.lostAfter()+settle).clock(from, 0))
+	absent := j.works.without(j.reachable[member]).without(j.full[member]).within(spans{{from, forever}})
+	return min(j.available[member].clock(from, j.limit), absent.after(j.lostAfter()+settle).clock(from, 0))
 }
 
 // pauses returns when the scheduler may have been paused by its users.

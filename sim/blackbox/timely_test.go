@@ -92,7 +92,7 @@ func TestTimely(t *testing.T) {
 	}
 	tests := map[string]struct {
 		text   string
-		tell   func(*story)
+		setUp  func(*story)
 		breach string // none: all is well
 	}{
 		"all in time":        {"job a every 1m", func(t *story) { t.minutely("a", "m1", s, 0, 0) }, ""},
@@ -221,12 +221,12 @@ func TestTimely(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			told, limit := begin(text), time.Duration(0)
-			test.tell(told)
+			seen, limit := begin(text), time.Duration(0)
+			test.setUp(seen)
 			for _, p := range text.Promises {
 				limit = p.Within
 			}
-			v := Timely(text, told.History, limit, func(string) *time.Location { return time.UTC })
+			v := Timely(text, seen.History, limit, func(string) *time.Location { return time.UTC })
 			switch first := fmt.Sprint(v.Evidence); {
 			case test.breach == "" && !v.Kept(), test.breach != "" && (v.Kept() || !strings.Contains(first, test.breach)):
 				t.Errorf("evidence: %s, want %q", first, test.breach)

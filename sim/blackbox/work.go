@@ -49,8 +49,8 @@ func (j *job) calendar(h *promise.History) (all []time.Duration) {
 	return slices.DeleteFunc(all, func(due time.Duration) bool { return !j.valid.touch(due, due) || due < j.StartsAt || due >= end })
 }
 
-// anchor returns the first due time of an interval. It counts from the creation of the job, by the clock of whoever
-// led then: the first due time that a process was told shows which moment that was.
+// anchor returns the first due time of an interval. The interval counts from the job's creation by the leader's
+// clock, which the first due time of a process reveals.
 func (j *job) anchor() time.Duration {
 	if j.StartsAt > 0 {
 		return j.StartsAt
@@ -97,10 +97,10 @@ func (j *judge) retried(job *job) (all []work) {
 		if lost(p) && job.OnLost != "" && job.OnLost != scenario.LostRetries {
 			continue
 		}
-		if job.Deadline > 0 && j.heard(p)+job.backoff(p.Attempt.N)+j.limit >= job.first(p).Started+job.Deadline {
+		if job.Deadline > 0 && j.reported(p)+job.backoff(p.Attempt.N)+j.limit >= job.first(p).Started+job.Deadline {
 			continue // the execution ends before
 		}
-		w := work{what: fmt.Sprintf("the attempt after %v", p.Attempt), at: j.heard(p) + job.backoff(p.Attempt.N), since: p.Ended, on: job.on}
+		w := work{what: fmt.Sprintf("the attempt after %v", p.Attempt), at: j.reported(p) + job.backoff(p.Attempt.N), since: p.Ended, on: job.on}
 		others := slices.DeleteFunc(slices.Clone(job.on), func(m string) bool { return m == p.Member })
 		if job.Everywhere || job.places() > 1 || job.RetryOn == scenario.RetryOnSame || job.RetryOn == scenario.RetryOnDifferent && len(others) == 0 {
 			w.on = []string{p.Member}
@@ -135,11 +135,11 @@ func (j *judge) chained(child *job, jobs []*job) (all []work) {
 			continue // for Dkron, a success after a retry is a partial failure
 		}
 		final := p.Result.Succeeded || p.Result.Reason == "exit" && !parent.retries(p)
-		if !final || p.Ended < child.StartsAt+settle || child.Expires > 0 && p.Ended >= child.Expires-settle || need.On != how && need.On != scenario.OnAlways || !j.there[p.Member].cover(p.Ended, p.Ended+settle) {
+		if !final || p.Ended < child.StartsAt+settle || child.Expires > 0 && p.Ended >= child.Expires-settle || need.On != how && need.On != scenario.OnAlways || !j.reachable[p.Member].cover(p.Ended, p.Ended+settle) {
 			continue
 		}
 		all = append(all, work{
-			what: fmt.Sprintf("what follows after %s %v", parent.name, p.Attempt), at: j.heard(p), since: p.Ended, on: child.on,
+			what: fmt.Sprintf("what follows after %s %v", parent.name, p.Attempt), at: j.reported(p), since: p.Ended, on: child.on,
 			is: func(next *promise.Process) bool {
 				unsaid := len(next.Parents) == 0 && next.Started > p.Ended // the ledger of a real cluster does not have them
 				return unsaid || slices.Contains(next.Parents, p.Attempt.Execution)

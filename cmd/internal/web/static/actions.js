@@ -1,10 +1,10 @@
 // Actions that several pages offer: running a job by hand, and resuming a paused cluster.
 
 import { get, jobPath, post, request } from "./api.js";
-import { confirm, toast, undoable } from "./dialog.js";
+import { confirm, toast } from "./dialog.js";
 import { h } from "./dom.js";
 import { subscribe } from "./live.js";
-import { action, executionAddress, isBad, isOpen, reasonText } from "./parts.js";
+import { action, executionAddress, isBad, isOpen, reasonText, undoable } from "./parts.js";
 import { loadOverview } from "./state.js";
 import { plural } from "./time.js";
 

@@ -1,7 +1,6 @@
-// Dialogs, toasts and undo. An action that cannot be undone, such as starting a command, asks first instead.
+// Dialogs and toasts.
 
 import { h, show } from "./dom.js";
-import { action } from "./parts.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -98,20 +97,3 @@ export const confirm = async (title, text, does, o = {}) => Boolean(await openDi
   h("footer", null, h("button", { type: "button", onclick: () => close(false) }, o.stay ?? "Cancel"),
     h("button", { type: "button", class: o.danger ? "danger" : "primary", autofocus: true, onclick: () => close(true) }, does)),
 ]));
-
-/**
- * undoable reports a change and offers to undo it. The offer stays, also on other pages, until it is
- * closed or the next change replaces it.
- * @param {Child} text what was done, as a sentence
- * @param {() => Promise<Child>} undo takes it back and returns a sentence that says so; if it throws, the
- *   error is shown and the offer stays
- * @param {import("./state.js").Scope} [scope] the scope that undo needs
- */
-export function undoable(text, undo, scope = "write") {
-  const act = async () => {
-    const said = await undo();
-    offer.close();
-    toast(said);
-  };
-  const offer = toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", scope, class: "small", act }) });
-}

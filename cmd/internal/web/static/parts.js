@@ -235,6 +235,23 @@ export function action(o) {
 }
 
 /**
+ * undoable reports a change and offers to undo it. The offer stays, also on other pages, until it is
+ * closed or the next change replaces it.
+ * @param {Child} text what was done, as a sentence
+ * @param {() => Promise<Child>} undo takes it back and returns a sentence that says so; if it throws, the
+ *   error is shown and the offer stays
+ * @param {import("./state.js").Scope} [scope] the scope that undo needs
+ */
+export function undoable(text, undo, scope = "write") {
+  const act = async () => {
+    const said = await undo();
+    offer.close();
+    toast(said);
+  };
+  const offer = toast(text, "good", { key: "undo", stays: true, button: action({ label: "Undo", scope, class: "small", act }) });
+}
+
+/**
  * empty renders an empty state, with the next step.
  * @param {Child} text
  * @param {...Child} next

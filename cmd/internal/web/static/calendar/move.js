@@ -1,9 +1,9 @@
 // Moving several jobs to other times together, with undo.
 
 import { get, post, request } from "../api.js";
-import { openDialog, undoable } from "../dialog.js";
+import { openDialog } from "../dialog.js";
 import { h, show } from "../dom.js";
-import { action } from "../parts.js";
+import { action, undoable } from "../parts.js";
 import { clock, plural, zone } from "../time.js";
 
 /** @typedef {import("../../api").Move} Move */

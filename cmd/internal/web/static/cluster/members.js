@@ -1,9 +1,9 @@
 // The cluster's members: the quorum, each member's state and role, and the admin actions.
 
 import { post, request } from "../api.js";
-import { confirm, toast, undoable } from "../dialog.js";
+import { confirm, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { action, badge, time } from "../parts.js";
+import { action, badge, time, undoable } from "../parts.js";
 import { cluster } from "../state.js";
 import { plural } from "../time.js";
 

@@ -2,12 +2,12 @@
 
 import { run } from "../actions.js";
 import { jobPath, post, request } from "../api.js";
-import { openDialog, toast, undoable } from "../dialog.js";
+import { openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { go } from "../navigation.js";
 import { describeNotify } from "../notifications.js";
 import { plain } from "../output/ansi.js";
-import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, lasting, linked, reasonText, streak, time } from "../parts.js";
+import { action, dueIn, executionAddress, isBad, isOpen, jobAddress, lasting, linked, reasonText, streak, time, undoable } from "../parts.js";
 import { schedule } from "../time.js";
 import { runsOf } from "./runs.js";
 

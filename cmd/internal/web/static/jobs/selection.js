@@ -1,9 +1,9 @@
 // Selecting jobs, by name or all that match a filter, and bulk actions on them.
 
 import { jobPath, post } from "../api.js";
-import { openDialog, toast, undoable } from "../dialog.js";
+import { openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
-import { action as button, executionAddress, jobAddress } from "../parts.js";
+import { action as button, executionAddress, jobAddress, undoable } from "../parts.js";
 import { plural } from "../time.js";
 
 /**
