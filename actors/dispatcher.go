@@ -52,11 +52,15 @@ type Dispatcher struct {
 	// Members and their sessions.
 	members    map[string]*member
 	haveRoster bool   // the Roster has been read
-	prevLeader string // the previous leader, which has probably failed: its session is not awaited
-	sessions   uint64 // latest one issued
-	checks     checks
-	version    uint32 // current version of Apply
-	raised     uint32 // the proposed one
+	prevLeader string // the previous leader, which has probably failed: its session is awaited only once it was heard
+
+	// early has the members whose heartbeats for earlyTerm arrived before this server knew that it leads.
+	early     map[string]bool
+	earlyTerm uint64
+	sessions  uint64 // latest one issued
+	checks    checks
+	version   uint32 // current version of Apply
+	raised    uint32 // the proposed one
 
 	// The time.
 	clock    leaderClock // not known at first, if no member knew it
@@ -247,6 +251,7 @@ func (d *Dispatcher) reset() {
 	*d = Dispatcher{
 		env: d.env, log: d.log,
 		ref: d.ref, ticks: d.ticks + 1, sessions: d.sessions, // never reused
+		early: d.early, earlyTerm: d.earlyTerm,
 		checks:     checks{begun: d.checks.begun},
 		proposals:  make(map[uint64]proposalHandler),
 		members:    make(map[string]*member),

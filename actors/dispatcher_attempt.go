@@ -250,6 +250,8 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	switch {
 	case !m.confirmed:
 		return
+	case a.job.StartDeadline != 0 && !d.clock.Known():
+		return // startBy needs the time; the member's next heartbeat tries again
 	case a.sent && d.env.Knob(KnobNeverRedeliver):
 		return
 	case a.sent:

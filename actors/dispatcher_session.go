@@ -156,6 +156,12 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 	case h.GetMember() == "":
 		return true
 	case d.term == 0:
+		if h.GetTerm() > d.earlyTerm {
+			d.early, d.earlyTerm = make(map[string]bool), h.GetTerm()
+		}
+		if h.GetTerm() == d.earlyTerm && d.early != nil {
+			d.early[h.GetMember()] = true
+		}
 		d.env.Send(memberAddress(d.env, h.GetMember(), ExecutorName), &orrerypb.NotLeader{Term: h.GetTerm()})
 		return true
 	case h.GetTerm() < d.term:
@@ -265,7 +271,8 @@ func (d *Dispatcher) allConfirmed() bool {
 
 func (d *Dispatcher) othersConfirmed() bool {
 	for _, m := range d.members {
-		if m.known && !m.confirmed && m.roster.Status <= MemberSuspect && m.name != d.prevLeader && m.name != d.env.Self() {
+		heard := m.session != 0 || d.earlyTerm == d.term && d.early[m.name]
+		if m.known && !m.confirmed && m.roster.Status <= MemberSuspect && (m.name != d.prevLeader || heard) && m.name != d.env.Self() {
 			return false
 		}
 	}

@@ -372,6 +372,21 @@ func TestThePreviousLeadersSessionIsNotAwaited(t *testing.T) {
 	}
 }
 
+// After a transfer the previous leader is alive, and jobs that run everywhere must not leave it out.
+func TestThePreviousLeadersSessionIsAwaitedOnceItWasHeard(t *testing.T) {
+	k := newDesk(t, "m1", "m2")
+	k.led = "m2"
+	k.put(orrery.Job{Targets: orrery.TargetsAll})
+	id := k.trigger()
+	k.give(k.heartbeat("m2")) // before the Dispatcher knows that it leads
+	k.lead()
+	k.open("m1")
+	k.open("m2")
+	if n := len(k.execution(id).GetSlots()); n != 2 {
+		t.Errorf("it runs on %d of 2 members", n)
+	}
+}
+
 func TestFiresBeforeTheSessionsAreCollectedGoWithoutMembers(t *testing.T) {
 	due := func(k *desk) FireDue {
 		def, _ := k.state.InForce("job")
