@@ -138,7 +138,8 @@ func done(r *promise.Request) bool {
 func (j *job) validity(writes []*promise.Request) (valid spans) {
 	enabled := j.Disabled // the first write toggles it, too
 	for i, r := range writes {
-		if r.Answered < 0 || i > 0 && (!done(r) || r.Request.GetToggle() == nil) {
+		refused := !r.Doubtful && !done(r)
+		if r.Answered < 0 || refused || i > 0 && (!done(r) || r.Request.GetToggle() == nil) {
 			break
 		}
 		until := forever

@@ -104,16 +104,19 @@ func (j *judge) expect(job *job, w work) {
 		late = open.clock(w.at, j.limit)
 	}
 	since := cmp.Or(w.since, w.at)
+	away := j.absence(w.on, since, late)
+	if away > 0 {
+		job.doubtful = j.works.clock(w.at, j.limit+j.lostAfter()+settle)
+	}
 	if j.switchedOff(w.on, since, late) {
 		return // it may have started there
 	}
 	if j.former && slices.ContainsFunc(w.on, func(m string) bool { return !j.reachable[m].cover(w.at, late) }) {
 		return // a member may have lost it before it began, and the previous release does not try again
 	}
-	if away := j.absence(w.on, since, late); away > 0 {
+	if away > 0 {
 		// A member that became unreachable may have had it. That is known once it is back or counts as lost.
 		late, another = open.clock(w.at, j.limit+j.lostAfter()+settle), true
-		job.doubtful = j.works.clock(w.at, j.limit+j.lostAfter()+settle)
 		if away > j.lostAfter()-settle {
 			return // it may have started there
 		}
@@ -196,7 +199,7 @@ func (j *judge) executions(job *job, counts func(*promise.Process) bool) (all []
 			}
 			until = max(due+settle, next)
 		}
-		if open[id] == nil && p.Due > 0 {
+		if open[id] == nil {
 			open[id] = j.awaited(job, p)
 		}
 		open[id] = append(open[id], span{p.Started, until})
@@ -209,16 +212,17 @@ func (j *judge) executions(job *job, counts func(*promise.Process) bool) (all []
 
 // awaited returns how long an execution waited for the members that had to run it, given its first process.
 func (j *judge) awaited(job *job, first *promise.Process) []span {
-	waited := []span{{first.Due, first.Started}}
+	from := cmp.Or(j.created(first), first.Started)
+	waited := []span{{from, first.Started}}
 	if !job.Everywhere {
 		return waited
 	}
 	for _, m := range job.on {
 		i := slices.IndexFunc(job.processes, func(p *promise.Process) bool { return p.Attempt.Execution == first.Attempt.Execution && p.Member == m })
 		if i >= 0 {
-			waited = append(waited, span{first.Due, job.processes[i].Started})
+			waited = append(waited, span{from, job.processes[i].Started})
 		} else {
-			waited = append(waited, span{first.Due, j.turn(m, first.Started)})
+			waited = append(waited, span{from, j.turn(m, first.Started)})
 		}
 	}
 	return waited

@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -97,7 +98,7 @@ func (j *judge) retried(job *job) (all []work) {
 		if lost(p) && job.OnLost != "" && job.OnLost != scenario.LostRetries {
 			continue
 		}
-		if job.Deadline > 0 && j.reported(p)+job.backoff(p.Attempt.N)+j.limit >= job.first(p).Started+job.Deadline {
+		if job.Deadline > 0 && j.reported(p)+job.backoff(p.Attempt.N)+j.limit >= cmp.Or(j.created(p), job.first(p).Started)+job.Deadline {
 			continue // the execution ends before
 		}
 		w := work{what: fmt.Sprintf("the attempt after %v", p.Attempt), at: j.reported(p) + job.backoff(p.Attempt.N), since: p.Ended, on: job.on}

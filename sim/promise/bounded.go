@@ -32,8 +32,10 @@ type load struct {
 // soon exceeds them; a busy healthy cluster stays below half.
 var bounds = map[string]bound{
 	"mailbox": {
-		func(l load) int { return 1000 + 50*l.members + 4*l.open + 4*l.recentRequests + l.held*(l.members+4) },
-		"the heartbeats of each member during a pause, what a clog held back, and four messages for each open execution and each request of the last minute",
+		func(l load) int {
+			return 1000 + 50*l.members + 4*l.open + 4*l.recentRequests + l.held*(l.members+l.open+4)
+		},
+		"the heartbeats and repeated results of each member during a pause, what a clog held back, and four messages for each open execution and each request of the last minute",
 	},
 	"held frames": {
 		func(l load) int { return (1 + l.held) * (500 + 50*l.members) },
