@@ -211,7 +211,7 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 	}
 	values := slices.DeleteFunc(strings.Split(f.Tag.Get("enum"), ","), func(v string) bool { return v == "" })
 	if len(values) > 0 {
-		doc += ": `" + strings.Join(values, "`, `") + "`"
+		doc += ". Values: `" + strings.Join(values, "`, `") + "`"
 	}
 	return fmt.Sprintf("| `%s` | %s | %s |\n", path, quotesAsCode(doc), defaultCell(f, values, defaults[jsonName(f)]))
 }
