@@ -83,6 +83,7 @@ type Dispatcher struct {
 
 	// To be proposed at the end of this Receive.
 	assigns  []assignment
+	inDoubt  []reservation // of proposals whose fate is unknown
 	losses   []loss
 	finishes finishes
 
@@ -310,6 +311,8 @@ func (d *Dispatcher) tick() {
 		d.findTime()
 		return
 	}
+	d.release(FateRefused, d.inDoubt)
+	d.inDoubt = nil
 	d.followClocks()
 	d.raiseVersion()
 	for _, m := range d.membersByName() {
