@@ -100,7 +100,7 @@ func maskerOf(in, name string) masker {
 
 // kept matches the parts of a text that affect decisions: references to secrets, the scheme of
 // an address, templates, and what follows certain special characters.
-var kept = regexp.MustCompile(`\{\{[^{}]*\}\}|^\s*secret://.*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.`)
+var kept = regexp.MustCompile(`\{\{[^{}]*\}\}|secret://[\w.-]*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.`)
 
 // action matches a template action. quoted matches a secret's name or a string literal in one.
 var (

@@ -20,6 +20,7 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 		`["Authorization: Bearer abc", "a\nb"]`: `["xxxxxxxxxxxxx: xxxxxx xxx", "x\nx"]`,
 		`PASS={{secret "db"}} run`:              `xxxx={{secret "db"}} xxx`,
 		`secret://db`:                           `secret://db`,
+		`{"PASS":"secret://db","HOST":"db1"}`:   `{"xxxx":"secret://db","xxxx":"xx1"}`,
 		`{"id": 7, "ok": true}`:                 `{"xx": 1, "xx": true}`,
 		`{{if eq .JobName "db1"}}a{{end}}`:      `{{if eq .JobName "xx1"}}x{{end}}`,
 		"naïve":                                 "xxxxxx",
