@@ -149,6 +149,19 @@ const (
 	NeedAlways
 )
 
+// Matches reports whether a parent's outcome meets the need. Skipped and cancelled only meet NeedAlways.
+func (w NeedOn) Matches(outcome Outcome) bool {
+	switch w {
+	case NeedSuccess:
+		return outcome == OutcomeSucceeded
+	case NeedFailure:
+		return outcome == OutcomeFailed
+	case NeedLost:
+		return outcome == OutcomeLost
+	}
+	return w == NeedAlways
+}
+
 // Retry says how often, when and where a slot is retried.
 type Retry struct {
 	Max     int // further attempts; 0: none

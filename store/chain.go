@@ -26,7 +26,7 @@ func (c *transaction) chain(x *execution) {
 	for _, uid := range dependents {
 		child := c.job(uid)
 		needs := child.def.Job.Needs
-		if len(needs) == 1 && matches(needs[0].On, orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && partly(x)) {
+		if len(needs) == 1 && needs[0].On.Matches(orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && partly(x)) {
 			c.queueChild(tree, child, x.Id, tree.Ended[len(tree.Ended)-1:])
 		}
 	}
@@ -89,7 +89,7 @@ func joined(job orrery.Job, ended []*orrerypb.Parent) (parents []*orrerypb.Paren
 	satisfied := 0
 	for _, need := range job.Needs {
 		if slices.ContainsFunc(ended, func(p *orrerypb.Parent) bool {
-			return p.Job == need.Job && matches(need.On, orrery.Outcome(p.Outcome))
+			return p.Job == need.Job && need.On.Matches(orrery.Outcome(p.Outcome))
 		}) {
 			satisfied++
 		}
@@ -103,20 +103,6 @@ func joined(job orrery.Job, ended []*orrerypb.Parent) (parents []*orrerypb.Paren
 		return parents, satisfied > 0
 	}
 	return parents, satisfied == len(job.Needs)
-}
-
-// matches reports whether an outcome satisfies a need. Skipped and cancelled only match
-// NeedAlways.
-func matches(on orrery.NeedOn, outcome orrery.Outcome) bool {
-	switch on {
-	case orrery.NeedSuccess:
-		return outcome == orrery.OutcomeSucceeded
-	case orrery.NeedFailure:
-		return outcome == orrery.OutcomeFailed
-	case orrery.NeedLost:
-		return outcome == orrery.OutcomeLost
-	}
-	return on == orrery.NeedAlways
 }
 
 // queueChild adds a decision for a child to the outbox. It contains everything that the child needs

@@ -208,3 +208,27 @@ func TestFindDue(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyANeedIsUnmet(t *testing.T) {
+	ended := func(outcome orrery.Outcome) []*orrerypb.ExecutionRecord {
+		return []*orrerypb.ExecutionRecord{{Id: 7, Outcome: uint32(outcome), ClosedNs: instantOf(t, "2027-01-31 02:30").UnixNano()}}
+	}
+	for name, c := range map[string]struct {
+		on     orrery.NeedOn
+		latest []*orrerypb.ExecutionRecord
+		want   string
+	}{
+		"never ran": {want: " Its parent fetch has not run."},
+		"running":   {latest: []*orrerypb.ExecutionRecord{{Id: 7}}, want: " Execution 7 of its parent fetch has not ended yet."},
+		"failed": {latest: ended(orrery.OutcomeFailed),
+			want: " Execution 7 of its parent fetch ended as failed at 2027-01-31 02:30:00Z, but the job runs only on its success."},
+		"not lost": {on: orrery.NeedLost, latest: ended(orrery.OutcomeSucceeded),
+			want: " Execution 7 of its parent fetch ended as succeeded at 2027-01-31 02:30:00Z, but the job runs only on its loss."},
+		"succeeded": {latest: ended(orrery.OutcomeSucceeded)},
+		"any end":   {on: orrery.NeedAlways, latest: ended(orrery.OutcomeCancelled)},
+	} {
+		if got := whyUnmet(orrery.Need{Job: "fetch", On: c.on}, c.latest); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

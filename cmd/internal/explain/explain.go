@@ -69,6 +69,38 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	if err != nil {
 		return api.Why{}, err
 	}
+	why, err := c.due(job, view, at)
+	if err != nil || at != "" {
+		return why, err
+	}
+	for _, need := range wire.ToJob(view.GetRecord().GetJob()).Needs {
+		latest, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, 1)
+		if err != nil {
+			return api.Why{}, err
+		}
+		why.Text += whyUnmet(need, latest)
+	}
+	return why, nil
+}
+
+// whyUnmet returns a sentence, with a leading space, on why a parent's latest execution, if there is one, does not
+// start its child. It returns "" if the need is met.
+func whyUnmet(need orrery.Need, latest []*orrerypb.ExecutionRecord) string {
+	if len(latest) == 0 {
+		return fmt.Sprintf(" Its parent %s has not run.", need.Job)
+	}
+	x := latest[0]
+	switch outcome := orrery.Outcome(x.GetOutcome()); {
+	case x.GetClosedNs() == 0:
+		return fmt.Sprintf(" Execution %d of its parent %s has not ended yet.", x.GetId(), need.Job)
+	case !need.On.Matches(outcome):
+		return fmt.Sprintf(" Execution %d of its parent %s ended as %v at %s, but the job runs only on its %v.",
+			x.GetId(), need.Job, outcome, formatNanos(x.GetClosedNs()), strings.Replace(need.On.String(), "lost", "loss", 1))
+	}
+	return ""
+}
+
+func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why, err error) {
 	h := history{
 		Now: c.Now, Config: c.Config, Paused: c.Paused,
 		State: view.GetState(), Versions: append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...),
@@ -85,7 +117,7 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	if err != nil {
 		return api.Why{}, err
 	}
-	why := h.explain(due)
+	why = h.explain(due)
 	if record := h.find(due.at, all); record != nil {
 		if why, err = c.Execution(record); err != nil {
 			return api.Why{}, err
