@@ -246,25 +246,25 @@ func (c *conditions) connected(some, others []string, n int) bool {
 	return false
 }
 
-// wrongClocks reports whether the clocks of half of the servers are wrong, so that the time is unknown.
+// wrongClocks reports whether most servers, or most members, have a wrong clock, so that the time is unknown.
 func wrongClocks(h *promise.History, at time.Duration) bool {
-	servers, wrong := 0, 0
+	servers, members := 0, 0 // those with a wrong clock, less those with a correct one
 	for _, m := range h.Members {
-		if !m.Server {
-			continue
-		}
-		servers++
 		off := false
 		for _, c := range h.Clocks {
 			if c.Member == m.Name && c.At <= at {
 				off = c.Offset.Abs() > time.Second || c.PPM > 1000 || c.PPM < -1000
 			}
 		}
+		vote := -1
 		if off {
-			wrong++
+			vote = 1
+		}
+		if members += vote; m.Server {
+			servers += vote
 		}
 	}
-	return 2*wrong > servers
+	return servers > 0 || members > 0
 }
 
 // full returns when all slots of a member are taken by processes that really run there, or were until just now.

@@ -63,7 +63,7 @@ type timekeeping struct {
 
 // mostlyWrong returns the times at which the clocks of more than half of the members were wrong enough to
 // mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
-// members have left, and if the clocks were wrong before the log had its first time stamp.
+// members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
 func (h *History) mostlyWrong() spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
@@ -87,7 +87,7 @@ func (h *History) mostlyWrong() spans {
 		stamped = h.Commits[i].At
 	}
 	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
-		off, left, fromStart := 0, 0, false
+		off, left, undetectable := 0, 0, false
 		for name, pieces := range clocks {
 			if slices.ContainsFunc(leaves, func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }) {
 				left++
@@ -95,10 +95,10 @@ func (h *History) mostlyWrong() spans {
 				return p.At <= from && to <= p.to && max(p.ahead(from).Abs(), p.ahead(to).Abs()) > skew/2
 			}); i >= 0 {
 				off++
-				fromStart = fromStart || pieces[i].At <= stamped
+				undetectable = undetectable || pieces[i].At <= stamped || slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
 			}
 		}
-		return 2*off > len(clocks) || (left > 0 || fromStart) && off > 0 && 2*off >= len(clocks)-left
+		return 2*off > len(clocks) || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left
 	})
 }
 
