@@ -1,7 +1,8 @@
 // Package explain answers why an execution is waiting, was skipped, ran late or failed, and what happened to a due
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
-// execution.go explains executions, due.go due times without one. The clause for each reason comes from
+// execution.go explains executions, due.go due times without one, and this file parents that did not start a job.
+// The clause for each reason comes from
 // [api.DescribeReason]. The package reads the cluster only through [State].
 package explain
 
@@ -73,13 +74,19 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	if err != nil || at != "" {
 		return why, err
 	}
-	for _, need := range wire.ToJob(view.GetRecord().GetJob()).Needs {
+	child, unmet := wire.ToJob(view.GetRecord().GetJob()), ""
+	for _, need := range child.Needs {
 		latest, err := c.State.Executions(&orrerypb.ListExecutionsRequest{Job: need.Job, Real: true}, 1)
 		if err != nil {
 			return api.Why{}, err
 		}
-		why.Text += whyUnmet(need, latest)
+		sentence := whyUnmet(need, latest)
+		if sentence == "" && child.Join == orrery.JoinAny {
+			return why, nil
+		}
+		unmet += sentence
 	}
+	why.Text += unmet
 	return why, nil
 }
 
