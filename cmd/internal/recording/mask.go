@@ -100,7 +100,11 @@ func maskerOf(in, name string) masker {
 
 // kept matches the parts of a text that affect decisions: references to secrets, the scheme of
 // an address, templates, and what follows certain special characters.
-var kept = regexp.MustCompile(`\{\{[^{}]*\}\}|secret://[\w.-]*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.`)
+var kept = regexp.MustCompile(`\{\{[^{}]*\}\}|\bsecret://[\w.-]*|\b(?:https?|wss?|amqps?|nats|tls|tcp|udp)://|\b(?:true|false|null)\b|\\u....|\\.|%..|\(\?.`)
+
+// secretKey matches a member of a JSON object whose value refers to a secret. Its key is kept: masked, it could
+// equal another key, whose value would then replace the reference.
+var secretKey = regexp.MustCompile(`("\w[\w.-]*")\s*:\s*"(?:[^"\\]|\\.)*?(?:secret://|\{\{secret )`)
 
 // action matches a template action. quoted matches a secret's name or a string literal in one.
 var (
@@ -118,6 +122,10 @@ func mask(b []byte) {
 		}
 	}
 	keep := kept.FindAllIndex(b, -1)
+	for _, at := range secretKey.FindAllSubmatchIndex(b, -1) {
+		keep = append(keep, at[2:4])
+	}
+	slices.SortFunc(keep, slices.Compare)
 	for i, c := range b {
 		for len(keep) > 0 && i >= keep[0][1] {
 			keep = keep[1:]

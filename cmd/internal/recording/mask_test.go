@@ -2,6 +2,7 @@ package recording
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -20,7 +21,7 @@ func TestMaskKeepsLengthAndForm(t *testing.T) {
 		`["Authorization: Bearer abc", "a\nb"]`: `["xxxxxxxxxxxxx: xxxxxx xxx", "x\nx"]`,
 		`PASS={{secret "db"}} run`:              `xxxx={{secret "db"}} xxx`,
 		`secret://db`:                           `secret://db`,
-		`{"PASS":"secret://db","HOST":"db1"}`:   `{"xxxx":"secret://db","xxxx":"xx1"}`,
+		`{"PASS":"secret://db","HOST":"db1"}`:   `{"PASS":"secret://db","xxxx":"xx1"}`,
 		`{"id": 7, "ok": true}`:                 `{"xx": 1, "xx": true}`,
 		`{{if eq .JobName "db1"}}a{{end}}`:      `{{if eq .JobName "xx1"}}x{{end}}`,
 		"naïve":                                 "xxxxxx",
@@ -113,6 +114,21 @@ func TestMaskedJobStaysValid(t *testing.T) {
 		}
 		if err := wire.ToJob(masked).Validate(orrery.ClusterConfig{}); err != nil {
 			t.Errorf("%s, masked: %v", executor, err)
+		}
+	}
+}
+
+// The replay derives a job's secrets from its masked options, whose keys may have become equal.
+func TestMaskKeepsTheSecretsOfAJob(t *testing.T) {
+	for _, env := range []string{
+		`{"A":"secret://db","B":"x"}`, `{"A":"x","B":"secret://db"}`, `{"A":"a {{secret \"db\"}}","B":"x"}`,
+		`A=secret://db,B=x`, `A=a {{secret "db"}},B=x`,
+	} {
+		masked := []byte(env)
+		mask(masked)
+		job := orrery.Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "x", "env": string(masked)}}
+		if got := job.SecretNames(); !slices.Equal(got, []string{"db"}) {
+			t.Errorf("%s is masked as %s, which names the secrets %q", env, masked, got)
 		}
 	}
 }
