@@ -37,7 +37,7 @@ func (j *job) calendar(h *promise.History) (all []time.Duration) {
 	case scenario.AtOnce:
 		all = []time.Duration{j.Schedule.At}
 	case scenario.Every:
-		for due := j.anchor(); due < end; due += j.Schedule.Every {
+		for due := j.anchor(h); due < end; due += j.Schedule.Every {
 			all = append(all, due)
 		}
 	case scenario.Cron:
@@ -51,8 +51,8 @@ func (j *job) calendar(h *promise.History) (all []time.Duration) {
 }
 
 // anchor returns the first due time of an interval. The interval counts from the job's creation by the leader's
-// clock, which the first due time of a process reveals.
-func (j *job) anchor() time.Duration {
+// clock, which the first due time of a process reveals. If that clock may have been wrong, earlier due times are unknown.
+func (j *job) anchor(h *promise.History) time.Duration {
 	if j.StartsAt > 0 {
 		return j.StartsAt
 	}
@@ -60,11 +60,18 @@ func (j *job) anchor() time.Duration {
 		return forever
 	}
 	created := j.valid[0].from
+	unknown := slices.ContainsFunc(h.Clocks, func(c promise.Clock) bool { return c.At <= created && wrongClocks(h, c.At) })
 	for _, p := range j.processes {
+		if p.Due > 0 && unknown {
+			return p.Due
+		}
 		if p.Due > 0 {
 			later := (p.Due - created - j.Schedule.Every + time.Second) / j.Schedule.Every // due times are whole seconds
 			return p.Due - max(0, later)*j.Schedule.Every
 		}
+	}
+	if unknown {
+		return forever
 	}
 	return created + j.Schedule.Every
 }
