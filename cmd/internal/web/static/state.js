@@ -94,7 +94,7 @@ export function hindrance(scope) {
  * others are the problems that concern neither jobs nor pauses, which have their own places on the page.
  * @param {Overview} o
  */
-export const others = (o) => o.problems.filter((problem) => !/^(job |execution |\d+ more (failed|found no member)|the schedule is paused|creating and changing jobs is paused)/.test(problem));
+export const others = (o) => o.problems.filter((problem) => !/^(job |execution |\d+ more (jobs )?(failed|found no member)|the schedule is paused|creating and changing jobs is paused)/.test(problem));
 
 let asking = false;
 let again = false;
