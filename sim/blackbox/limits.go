@@ -114,10 +114,11 @@ func (j *judge) turns(high, low *job) {
 		return
 	}
 	for _, w := range high.processes {
-		waited := spans{{w.Due + slack, w.Started - spare}}
-		if w.Due == 0 || w.Attempt.N > 1 || waited[0].from >= waited[0].to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
+		from, to := w.Due+slack, w.Started-spare
+		if w.Due == 0 || w.Attempt.N > 1 || from >= to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
 			continue
 		}
+		waited := spans{{from, to}}.without(j.paused).without(j.catchingUp(high, w.Due))
 		for _, p := range low.processes {
 			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && slices.Contains(high.on, p.Member) {
 				j.breach(p.Started, "%s: attempt %v, with priority %d, began on %s while %s, with priority %d, waited for a member from %s to %s",
