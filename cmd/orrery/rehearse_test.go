@@ -154,7 +154,7 @@ func TestAPastDayIsComparedWithItsHistory(t *testing.T) {
 		"--score -o json":               {`"baseline": {`, exitOK},
 		"--check --late 5s":             {"50 of 50 runs in the history matched the forecast: they started within 5s of the predicted time, or did not start in either.\n", exitOK},
 		"--check -o json":               {`"sentence": "50 of 50 runs in the history matched the forecast`, exitOK},
-		"--check --day today":           {"--check: ", exitUsage},
+		"--check --day tomorrow":        {"--check: ", exitUsage},
 		"--check --score":               {"--check and --score cannot be combined", exitUsage},
 		"--score --without m1":          {"--score cannot be combined with changes, because the day has passed", exitUsage},
 		"--recording x":                 {"--recording needs --check or --score", exitUsage},
