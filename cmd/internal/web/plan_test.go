@@ -157,8 +157,9 @@ func movesACrowd(_ *testing.T, m *member, b *browsertest.Tab) {
 	b.Says("dump-10, dump-11")
 
 	b.Press("Move the jobs of 02:00")
+	b.Wait(`document.querySelector("dialog[open] .moved tbody") !== null`) // the page behind it has a link of the same name
 	b.Press("dump-05")
-	b.Wait(`document.querySelector(".moved tbody").innerText.includes("02:59") && document.querySelector("dialog footer").innerText.includes("10 jobs")`) // the first stays, too
+	b.Wait(`document.querySelector(".moved tbody")?.innerText.includes("02:59") && document.querySelector("dialog footer").innerText.includes("10 jobs")`) // the first stays, too
 	wantUsable(b)
 	b.Press("Move 10 jobs")
 	b.Says("10 jobs moved.")
