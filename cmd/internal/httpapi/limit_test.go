@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -179,10 +177,6 @@ func TestAllocationsOfLists(t *testing.T) {
 	for i := range 60_000 {
 		fmt.Fprintf(&names, `"nam%d":1,`, i)
 	}
-	limit := uint64(50 << 20)
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		limit *= 2 // the race detector allocates more
-	}
 	for name, list := range map[string]string{
 		"nothing":       "[{}" + strings.Repeat(",{}", 300_000) + "]",
 		"unknown names": "[{" + names.String() + `"name":"a"}]`,
@@ -193,7 +187,7 @@ func TestAllocationsOfLists(t *testing.T) {
 		if _, _, err := definition.DecodeJobs([]byte(list), d.add); len(d.invalid) == 0 {
 			t.Errorf("%s: nothing is wrong: %v", name, err)
 		}
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > limit {
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 50<<20 {
 			t.Errorf("%s: it took %d MB", name, (after.TotalAlloc-before.TotalAlloc)>>20)
 		}
 	}

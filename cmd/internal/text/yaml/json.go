@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -110,7 +109,8 @@ func (r *jsonReader) items(v *Value, limit, depth int) error {
 			seen[item.Text] = item.Position
 		}
 		if len(v.items) == cap(v.items) {
-			v.items = slices.Grow(v.items, len(v.items)+2) // append grows long slices in small, wasteful steps
+			// append grows long slices in small steps, and slices.Grow allocates twice under the race detector.
+			v.items = append(make([]Value, 0, 2*len(v.items)+2), v.items...)
 		}
 		v.items = append(v.items, item)
 	}
