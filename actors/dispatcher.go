@@ -48,19 +48,18 @@ type Dispatcher struct {
 
 	ref       uint64                     // latest one issued
 	proposals map[uint64]proposalHandler // handlers of pending proposals
+	inDoubt   []reservation              // of proposals whose fate is unknown
 
 	// Members and their sessions.
 	members    map[string]*member
-	haveRoster bool   // the Roster has been read
-	prevLeader string // the previous leader, which has probably failed: its session is awaited only once it was heard
-
-	// early has the members whose heartbeats for earlyTerm arrived before this server knew that it leads.
-	early     map[string]bool
-	earlyTerm uint64
-	sessions  uint64 // latest one issued
-	checks    checks
-	version   uint32 // current version of Apply
-	raised    uint32 // the proposed one
+	haveRoster bool            // the Roster has been read
+	prevLeader string          // the previous leader, which has probably failed: its session is awaited only once it was heard
+	early      map[string]bool // members whose heartbeats for earlyTerm arrived before this server knew that it leads
+	earlyTerm  uint64
+	sessions   uint64 // latest one issued
+	checks     checks
+	version    uint32 // current version of Apply
+	raised     uint32 // the proposed one
 
 	// The time.
 	clock    leaderClock // not known at first, if no member knew it
@@ -83,7 +82,6 @@ type Dispatcher struct {
 
 	// To be proposed at the end of this Receive.
 	assigns  []assignment
-	inDoubt  []reservation // of proposals whose fate is unknown
 	losses   []loss
 	finishes finishes
 
@@ -311,7 +309,7 @@ func (d *Dispatcher) tick() {
 		d.findTime()
 		return
 	}
-	d.release(FateRefused, d.inDoubt)
+	d.release(d.inDoubt)
 	d.inDoubt = nil
 	d.followClocks()
 	d.raiseVersion()

@@ -119,13 +119,17 @@ func placesOf(reservations []reservation) []*orrerypb.Place {
 	return places
 }
 
-// release frees the reservations of a proposal. Once it is applied, the attempts themselves count.
+// settleReservations frees the reservations of a proposal. Once it is applied, the attempts themselves count.
 // If it may still be applied, they stay until the next tick, so that no slot is given out twice.
-func (d *Dispatcher) release(fate Fate, places []reservation) {
+func (d *Dispatcher) settleReservations(fate Fate, places []reservation) {
 	if fate == FateUnknown {
 		d.inDoubt = append(d.inDoubt, places...)
-		return
+	} else {
+		d.release(places)
 	}
+}
+
+func (d *Dispatcher) release(places []reservation) {
 	for _, p := range places {
 		if m := d.members[p.place.GetMember()]; m != nil {
 			m.reserved = max(0, m.reserved-p.cost)
@@ -162,7 +166,7 @@ type fireProposed struct {
 }
 
 func (f fireProposed) settle(d *Dispatcher, p Proposed) {
-	d.release(p.Fate, f.places)
+	d.settleReservations(p.Fate, f.places)
 	d.env.Send(Address{Actor: SchedulerName}, Proposed{Ref: f.ref, Fate: p.Fate, Answer: p.Answer})
 }
 
@@ -281,7 +285,7 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 		d.capacityFreed = true // the choice may have included members whose attempts have ended since
 	}
 	for _, a := range a.batch {
-		d.release(p.Fate, a.places)
+		d.settleReservations(p.Fate, a.places)
 		id := orrery.ExecutionID(a.item.GetExecution())
 		for _, s := range a.item.GetSlots() {
 			d.retryProposed(id, int(s.GetSlot()), int(s.GetN())-1, again || s.GetPlace() == nil)
