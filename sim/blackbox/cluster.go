@@ -12,7 +12,7 @@ import (
 // cluster is the outside view of a cluster over time: which members work, which links are up, and which slots are free.
 type cluster struct {
 	works     spans            // a majority of the servers is connected, and has had the time to settle
-	timeless  spans            // half of the servers have a wrong clock
+	timeless  spans            // most clocks are wrong; see wrongClocks
 	lossy     spans            // the network loses frames
 	reachable map[string]spans // by member: it works, and reaches every possible leader
 	full      map[string]spans // by member: processes take all its slots
@@ -91,7 +91,7 @@ type conditions struct {
 	servers  []string
 	broken   map[string]bool  // members that do not work, or badly
 	cuts     []*promise.Fault // links that are cut
-	timeless bool             // half of the servers have a wrong clock
+	timeless bool             // most clocks are wrong; see wrongClocks
 	loss     uint32           // the share of frames that the network loses, in millionths: faults add up
 	delay    time.Duration    // the longest delay that faults add to a frame
 	rough    bool             // too much is wrong to expect progress

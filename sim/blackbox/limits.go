@@ -55,8 +55,8 @@ func (j *judge) limits(job *job) {
 	}
 }
 
-// timeWrong reports whether the cluster's time may be wrong in a period: half of the servers have a wrong clock, or had
-// one during an upgrade. A step of the time needs the new release on all servers.
+// timeWrong reports whether the cluster's time may be wrong in a period: most clocks are wrong, or were
+// during an upgrade. A step of the time needs the new release on all servers.
 func (j *judge) timeWrong(from, to time.Duration) bool {
 	return j.timeless.touch(from, to) || j.former && j.timeless.touch(0, to)
 }

@@ -106,7 +106,7 @@ func save(t *testing.T, path, text string) {
 	}
 }
 
-// Gossip and RPC listen on the same host, whatever bind-addr resolves to.
+// Gossip and RPC listen on the same IP address, also if bind-addr is a template or a host name.
 func TestGossipAndRPCListenOnOneHost(t *testing.T) {
 	t.Parallel()
 	for _, host := range []string{`{{ "" }}`, `{{ "127.0.0.1" }}`, "localhost"} {

@@ -24,7 +24,7 @@ import (
 // immediately. A configuration reloaded in the meantime is stored in o.
 //
 // The agent does not exit: systemd with Restart=always or Docker with unless-stopped would
-// restart it in a loop, whatever its exit code.
+// restart it in a loop, even after exit code 0.
 func waitIfLeft(ctx context.Context, o *Options) (joins bool, err error) {
 	for {
 		file, err := openMemberFile(persistentDir(o.Config))

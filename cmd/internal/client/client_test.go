@@ -235,7 +235,7 @@ func TestAnUntrustedServerIsDenied(t *testing.T) {
 	}
 }
 
-// A missing token has its own error, whatever the server's message.
+// The error for a missing token does not depend on the server's message.
 func TestNoToken(t *testing.T) {
 	server := httptest.NewServer(&replies{all: []func(http.ResponseWriter){status(401, "no token")}})
 	defer server.Close()

@@ -467,7 +467,7 @@ func TestEveryKeyIsReloadableOrNeedsARestart(t *testing.T) {
 	}
 }
 
-// Keys that need a restart keep their values, whatever the file says.
+// A reload does not change the keys that need a restart.
 func TestInForce(t *testing.T) {
 	old := Config{HTTPAddr: ":8080", APITokens: []string{"a"}, TLSHTTPCertFile: "a", TLSHTTPKeyFile: "a", LogLevel: "info"}
 	new := Config{HTTPAddr: "127.0.0.1:8080", AllowAnonymous: true, Insecure: true, LogLevel: "debug", TLSCAFile: "b"}

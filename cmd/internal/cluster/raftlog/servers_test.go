@@ -81,7 +81,7 @@ func TestLeaderLeaseEndsBeforeElection(t *testing.T) {
 	}
 }
 
-// Replies count from the time their RPC was sent, in whatever order they arrive.
+// Replies count from the time their RPC was sent, even if they arrive out of order.
 func TestAnswersCountFromSendTime(t *testing.T) {
 	l := &Log{answers: map[raft.ServerID]answer{}}
 	now := time.Now()

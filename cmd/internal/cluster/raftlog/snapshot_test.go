@@ -21,7 +21,7 @@ type sunk struct {
 func (s *sunk) Write(b []byte) (int, error) { return s.Builder.Write(b) }
 
 // Chunks of a snapshot that the Store has dropped are ignored. A snapshot that it has sent completely
-// is written, whatever it does next.
+// is always written.
 func TestASnapshotIsWrittenWholeOrNotAtAll(t *testing.T) {
 	var asked []uint64
 	l := &Log{cfg: Config{Deliver: func(_ string, msg any) { asked = append(asked, msg.(store.NextChunk).ID) }}}

@@ -45,8 +45,8 @@ const (
 	ColumnPresent
 )
 
-// UserColumn detects a user column. A command that starts with root is conclusive, whatever the other lines
-// say: run as a command, root would fail and trigger whatever follows its ||. Other users may be unknown on this
+// UserColumn detects a user column. One command that starts with root is conclusive: run as a command, root
+// would fail and trigger the command after its ||. Other users may be unknown on this
 // machine, or be named like programs. isUser and isProgram look up a word on this machine.
 func UserColumn(text string, isUser, isProgram func(word string) bool) Column {
 	var absent, program, likely bool
