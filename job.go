@@ -320,13 +320,13 @@ func (j Job) zoneName(cfg ClusterConfig) string {
 	return cfg.WithDefaults().Zone
 }
 
-// specNanos encodes a time for a ScheduleSpec: 0 for none, and times outside the calendar as
+// specNanos encodes a time for a ScheduleSpec: 0 for none, and times outside the horizon as
 // its nearest end, where nothing is due either.
 func specNanos(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}
-	return calendarNanos(t)
+	return horizonNanos(t)
 }
 
 // SameWork reports whether two versions of a job do the same work: same executor, options and

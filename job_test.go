@@ -24,8 +24,8 @@ func TestScheduleSpec(t *testing.T) {
 			want.Anchor = want.StartsAt
 		}},
 		"the end": {func(j *Job, want *ScheduleSpec) { j.ExpiresAt, want.ExpiresAt = noon.Add(1), noon.UnixNano()+1 }},
-		"an end after the calendar's": {func(j *Job, want *ScheduleSpec) {
-			j.ExpiresAt, want.ExpiresAt = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), calendarUntil*1e9
+		"an end after the horizon's": {func(j *Job, want *ScheduleSpec) {
+			j.ExpiresAt, want.ExpiresAt = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), horizonUntil*1e9
 		}},
 		"the job's zone": {func(j *Job, want *ScheduleSpec) { j.Timezone, want.Zone = "UTC", "UTC" }},
 		"a zone in the text": {func(j *Job, want *ScheduleSpec) {

@@ -103,7 +103,7 @@ type ScheduleSpec struct {
 // Schedule computes a job's due times. It is immutable, and its results depend only on its
 // spec, not on the current time. Use ParseSchedule to create one.
 //
-// Its calendar covers 1800 to 2199. Nothing is due outside of it.
+// Its horizon covers 1800 to 2199. Nothing is due outside of it.
 type Schedule struct {
 	spec   ScheduleSpec
 	zone   *zone
@@ -113,7 +113,7 @@ type Schedule struct {
 }
 
 // timetable computes the due times of one kind of schedule, in unix nanoseconds. Arguments are
-// within the calendar; results may be beyond it.
+// within the horizon; results may be beyond it.
 type timetable interface {
 	next(after int64) (due moment, ok bool) // the earliest strictly after
 	prev(at int64) (due moment, ok bool)    // the latest not after
@@ -177,10 +177,10 @@ func (s *Schedule) Next(after time.Time) time.Time {
 
 // Prev returns the last due time not after a time, in UTC, or the zero time if there is none.
 func (s *Schedule) Prev(at time.Time) time.Time {
-	if s.times == nil || at.Unix() < calendarFrom {
+	if s.times == nil || at.Unix() < horizonFrom {
 		return time.Time{}
 	}
-	unix := min(calendarNanos(at), calendarUntil*nanosPerSecond-1)
+	unix := min(horizonNanos(at), horizonUntil*nanosPerSecond-1)
 	if s.spec.ExpiresAt != 0 && s.spec.ExpiresAt <= unix {
 		unix = s.spec.ExpiresAt - 1
 	}
@@ -212,10 +212,10 @@ func (s *Schedule) following(after time.Time) iter.Seq[moment] {
 }
 
 func (s *Schedule) next(after time.Time) (moment, bool) {
-	if s.times == nil || after.Unix() >= calendarUntil {
+	if s.times == nil || after.Unix() >= horizonUntil {
 		return moment{}, false
 	}
-	unix := calendarNanos(after)
+	unix := horizonNanos(after)
 	if s.spec.StartsAt != 0 && s.spec.StartsAt > unix {
 		unix = s.spec.StartsAt - 1
 	}
@@ -223,21 +223,21 @@ func (s *Schedule) next(after time.Time) (moment, bool) {
 	return due, ok && s.allows(due)
 }
 
-// allows reports whether a due time is within the calendar and between StartsAt and ExpiresAt.
+// allows reports whether a due time is within the horizon and between StartsAt and ExpiresAt.
 func (s *Schedule) allows(due moment) bool {
-	return calendarFrom*nanosPerSecond <= due.unix && due.unix < calendarUntil*nanosPerSecond &&
+	return horizonFrom*nanosPerSecond <= due.unix && due.unix < horizonUntil*nanosPerSecond &&
 		(s.spec.StartsAt == 0 || due.unix >= s.spec.StartsAt) &&
 		(s.spec.ExpiresAt == 0 || due.unix < s.spec.ExpiresAt)
 }
 
-// calendarNanos returns unix nanoseconds for a time before the calendar's end; times before its
+// horizonNanos returns unix nanoseconds for a time before the horizon's end; times before its
 // start are clamped to the nanosecond before it.
-func calendarNanos(t time.Time) int64 {
-	if t.Unix() < calendarFrom {
-		return calendarFrom*nanosPerSecond - 1
+func horizonNanos(t time.Time) int64 {
+	if t.Unix() < horizonFrom {
+		return horizonFrom*nanosPerSecond - 1
 	}
-	if t.Unix() >= calendarUntil {
-		return calendarUntil * nanosPerSecond
+	if t.Unix() >= horizonUntil {
+		return horizonUntil * nanosPerSecond
 	}
 	return t.UnixNano()
 }
@@ -255,10 +255,10 @@ type once int64
 func (o once) next(after int64) (moment, bool) { return moment{unix: int64(o)}, int64(o) > after }
 func (o once) prev(at int64) (moment, bool)    { return moment{unix: int64(o)}, int64(o) <= at }
 
-// calendar is a schedule of five, six or seven fields in a time zone. Within a span of the
+// cron is a schedule of five, six or seven fields in a time zone. Within a span of the
 // zone, local time is unix time plus an offset, and due times are date arithmetic. Clock
 // changes only affect window, which decides which local times belong to each span.
-type calendar struct {
+type cron struct {
 	clock clock
 	dates dates
 	zone  *zone
@@ -282,7 +282,7 @@ type window struct {
 // window computes the window of a span. It assumes that every span lasts longer than the clock
 // changes at its ends, so a gap or repeated hour involves at most two spans;
 // TestSpansOutlastTheirTransitions checks that for the database.
-func (c *calendar) window(i int) window {
+func (c *cron) window(i int) window {
 	s, until := c.zone.spans[i], c.zone.until(i)
 	opens, closes := s.from+s.offset, until+s.offset
 	w := window{span: s, start: opens, end: closes, opens: opens, before: opens, changedTo: closes}
@@ -317,7 +317,7 @@ func (w window) moment(local int64) moment {
 	return m
 }
 
-func (c *calendar) next(after int64) (moment, bool) {
+func (c *cron) next(after int64) (moment, bool) {
 	unix := floorDiv(after, nanosPerSecond) + 1
 	for i := c.zone.spanAt(unix); i < len(c.zone.spans); i++ {
 		w := c.window(i)
@@ -331,7 +331,7 @@ func (c *calendar) next(after int64) (moment, bool) {
 	return moment{}, false
 }
 
-func (c *calendar) prev(at int64) (moment, bool) {
+func (c *cron) prev(at int64) (moment, bool) {
 	unix := floorDiv(at, nanosPerSecond)
 	for i := c.zone.spanAt(unix); i >= 0; i-- {
 		w := c.window(i)
@@ -343,7 +343,7 @@ func (c *calendar) prev(at int64) (moment, bool) {
 }
 
 // first returns the first local second of the schedule in [from, until).
-func (c *calendar) first(from, until int64) (int64, bool) {
+func (c *cron) first(from, until int64) (int64, bool) {
 	if from >= until {
 		return 0, false
 	}
@@ -367,7 +367,7 @@ func (c *calendar) first(from, until int64) (int64, bool) {
 }
 
 // last returns the last local second of the schedule in [from, until).
-func (c *calendar) last(from, until int64) (int64, bool) {
+func (c *cron) last(from, until int64) (int64, bool) {
 	if from >= until {
 		return 0, false
 	}
@@ -414,7 +414,7 @@ func (e every) prev(at int64) (moment, bool) {
 }
 
 // sinceLast returns the time since the last period began. The time must not be before the
-// anchor. The result is unsigned, as two instants in the calendar can be further apart than an
+// anchor. The result is unsigned, as two instants in the horizon can be further apart than an
 // int64 holds.
 func (e every) sinceLast(at int64) int64 {
 	return int64((uint64(at) - uint64(e.anchor)) % uint64(e.period))
@@ -423,8 +423,8 @@ func (e every) sinceLast(at int64) int64 {
 // everyDays implements @every for days and weeks: it keeps the local time of day of the anchor.
 // When clocks change it behaves like a fixed time; see DST.
 type everyDays struct {
-	anchor int64    // unix nanoseconds
-	rest   calendar // everything except the anchor, which may be the second of two equal local times
+	anchor int64 // unix nanoseconds
+	rest   cron  // everything except the anchor, which may be the second of two equal local times
 }
 
 func newEveryDays(anchor, days int64, z *zone, dst DST) everyDays {
@@ -432,7 +432,7 @@ func newEveryDays(anchor, days int64, z *zone, dst DST) everyDays {
 	local := unix + z.spans[z.spanAt(unix)].offset
 	day := floorDiv(local, secondsPerDay)
 	second := local - day*secondsPerDay
-	return everyDays{anchor: anchor, rest: calendar{
+	return everyDays{anchor: anchor, rest: cron{
 		clock: clock{second: 1 << (second % 60), minute: 1 << (second / 60 % 60), hour: 1 << (second / 3600)},
 		dates: dates{step: days, first: day + days},
 		zone:  z,
@@ -490,7 +490,7 @@ func (p *scheduleParser) every(text string) (timetable, error) {
 func (p *scheduleParser) from(text string) (time.Time, error) {
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04", "2006-01-02T15:04:05", time.DateOnly} {
 		if at, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), p.zone.location); err == nil {
-			return at, p.inCalendar("from", at)
+			return at, p.inHorizon("from", at)
 		}
 	}
 	return time.Time{}, p.errorf("from %q: expected a time such as 2027-01-31T08:00 (local time in %s) or 2027-01-31T08:00:00Z", text, p.zone.location)

@@ -297,7 +297,7 @@ func (s *Schedule) AppendMinutes(to []DueMinute, from, until time.Time) []DueMin
 	if s.times == nil {
 		return to
 	}
-	first, end := max(calendarNanos(from), calendarFrom*nanosPerSecond), calendarNanos(until)
+	first, end := max(horizonNanos(from), horizonFrom*nanosPerSecond), horizonNanos(until)
 	if s.spec.StartsAt != 0 {
 		first = max(first, s.spec.StartsAt)
 	}
@@ -378,7 +378,7 @@ func joined(to, x, y []DueMinute) []DueMinute {
 	return append(append(to, x...), y...)
 }
 
-func (c *calendar) minutes(first, end int64, to *minutes) {
+func (c *cron) minutes(first, end int64, to *minutes) {
 	from, until := -floorDiv(-first, nanosPerSecond), -floorDiv(-end, nanosPerSecond) // rounded up to seconds
 	for i := c.zone.spanAt(from); i < len(c.zone.spans) && c.zone.spans[i].from < until; i++ {
 		w := c.window(i)
@@ -396,7 +396,7 @@ func (c *calendar) minutes(first, end int64, to *minutes) {
 }
 
 // local adds the due times in the local time range [start, stop), which lies within one span.
-func (c *calendar) local(start, stop, offset int64, to *minutes) {
+func (c *cron) local(start, stop, offset int64, to *minutes) {
 	if start >= stop {
 		return
 	}

@@ -109,7 +109,7 @@ func plural(n int, name string) string {
 	return strconv.Itoa(n) + " " + name + "s"
 }
 
-func (c *calendar) describe() (text string, local bool) {
+func (c *cron) describe() (text string, local bool) {
 	text, anywhere := c.clock.describe(c.interval)
 	if dates := c.dates.describe(); dates != "" {
 		return text + " " + dates, true

@@ -63,7 +63,7 @@ func drawSimilar(t *rapid.T) string {
 
 // meaning returns everything that determines a schedule's due times in a zone without DST.
 func meaning(times timetable) string {
-	var c *calendar
+	var c *cron
 	switch times := times.(type) {
 	case scheduleList:
 		text := ""
@@ -71,7 +71,7 @@ func meaning(times timetable) string {
 			text += meaning(one) + "; "
 		}
 		return text
-	case *calendar:
+	case *cron:
 		c = times
 	case everyDays:
 		return fmt.Sprint(times.anchor, times.rest.dates.step)

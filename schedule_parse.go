@@ -202,7 +202,7 @@ func (p *scheduleParser) timetable(text string, s *Schedule) (timetable, error) 
 		s.onBoot = true
 		return nil, nil
 	case described:
-		return p.calendar(strings.Fields(fields))
+		return p.cron(strings.Fields(fields))
 	case word == "@every":
 		return p.every(argument)
 	case word == "@at":
@@ -219,7 +219,7 @@ func (p *scheduleParser) timetable(text string, s *Schedule) (timetable, error) 
 		}
 		return nil, p.errorf("unknown descriptor %q: expected %s", text, knownDescriptors)
 	}
-	return p.calendar(strings.Fields(text))
+	return p.cron(strings.Fields(text))
 }
 
 func (p *scheduleParser) at(text string) (timetable, error) {
@@ -227,7 +227,7 @@ func (p *scheduleParser) at(text string) (timetable, error) {
 	if err != nil {
 		return nil, p.errorf("@at %q is not an RFC 3339 time such as 2027-01-31T08:00:00Z or 2027-01-31T08:00:00+01:00", text)
 	}
-	return once(due.UnixNano()), p.inCalendar("@at", due)
+	return once(due.UnixNano()), p.inHorizon("@at", due)
 }
 
 // after parses Dkron's @after: a time, and how much later it may still run.
@@ -239,11 +239,11 @@ func (p *scheduleParser) after(text string, s *Schedule) (timetable, error) {
 		return nil, p.errorf("@after %q: expected an RFC 3339 time and a grace period, such as 2027-01-31T08:00:00Z <PT2H", text)
 	}
 	s.grace = late.elapsed
-	return once(due.UnixNano()), p.inCalendar("@after", due)
+	return once(due.UnixNano()), p.inHorizon("@after", due)
 }
 
-func (p *scheduleParser) inCalendar(word string, at time.Time) error {
-	if at.Unix() < calendarFrom || at.Unix() >= calendarUntil {
+func (p *scheduleParser) inHorizon(word string, at time.Time) error {
+	if at.Unix() < horizonFrom || at.Unix() >= horizonUntil {
 		return p.errorf("%s year %d is out of range 1800-2199", word, at.UTC().Year())
 	}
 	return nil
@@ -251,8 +251,8 @@ func (p *scheduleParser) inCalendar(word string, at time.Time) error {
 
 const maxFields = 7
 
-// calendar parses five, six or seven fields.
-func (p *scheduleParser) calendar(texts []string) (timetable, error) {
+// cron parses five, six or seven fields.
+func (p *scheduleParser) cron(texts []string) (timetable, error) {
 	p.dates, p.interval = dates{}, false
 	crontab := len(texts) == 5
 	switch len(texts) {
@@ -277,7 +277,7 @@ func (p *scheduleParser) calendar(texts []string) (timetable, error) {
 			return nil, err
 		}
 	}
-	c := &calendar{
+	c := &cron{
 		clock:    clock{second: sets[0], minute: sets[1], hour: sets[2]},
 		dates:    p.dates,
 		zone:     p.zone,
@@ -289,14 +289,14 @@ func (p *scheduleParser) calendar(texts []string) (timetable, error) {
 	return c, p.everDue(c)
 }
 
-// everDue rejects a calendar without any due time.
-func (p *scheduleParser) everDue(c *calendar) error {
-	first, last := int64(calendarFrom/secondsPerDay), int64(calendarUntil/secondsPerDay-1)
+// everDue rejects fields without any due time.
+func (p *scheduleParser) everDue(c *cron) error {
+	first, last := int64(horizonFrom/secondsPerDay), int64(horizonUntil/secondsPerDay-1)
 	if _, ok := c.dates.from(first, last); !ok {
 		p.semantic = true
 		return p.errorf("never due: no date matches this day, month, weekday and year")
 	}
-	if _, ok := c.next(calendarFrom*nanosPerSecond - 1); !ok {
+	if _, ok := c.next(horizonFrom*nanosPerSecond - 1); !ok {
 		p.semantic = true
 		return p.errorf("never due: clock changes in %s skip all of its times", c.zone.location)
 	}
@@ -315,7 +315,7 @@ func cutBlank(text string) (before, after string, found bool) {
 	return text[:i], strings.TrimSpace(text[i:]), true
 }
 
-// Range of years in a schedule: within the calendar, and wide enough for any real use.
+// Range of years in a schedule: within the horizon, and wide enough for any real use.
 const (
 	firstYear = 1970
 	lastYear  = 2199

@@ -360,7 +360,7 @@ func TestEveryKeepsItsPhase(t *testing.T) {
 		first := time.Unix(0, anchor)
 		next, prev := s.Next(at), s.Prev(at)
 		if next.IsZero() {
-			if at.Add(period).Unix() < calendarUntil {
+			if at.Add(period).Unix() < horizonUntil {
 				t.Fatalf("never due after %s", at)
 			}
 			return

@@ -11,8 +11,8 @@ import (
 )
 
 func TestCivilIsTheGregorianCalendar(t *testing.T) {
-	at := time.Unix(calendarFrom, 0).UTC()
-	for day := int64(calendarFrom / secondsPerDay); day < calendarUntil/secondsPerDay; day++ {
+	at := time.Unix(horizonFrom, 0).UTC()
+	for day := int64(horizonFrom / secondsPerDay); day < horizonUntil/secondsPerDay; day++ {
 		year, month, date := civil(day)
 		if year != at.Year() || month != int(at.Month()) || date != at.Day() {
 			t.Fatalf("day %d is %d-%d-%d, want %s", day, year, month, date, at.Format(time.DateOnly))
@@ -25,8 +25,8 @@ func TestCivilIsTheGregorianCalendar(t *testing.T) {
 			t.Fatalf("%d-%d has %d days, want %d", year, month, monthLength(year, month), date)
 		}
 	}
-	if at.Unix() != calendarUntil {
-		t.Errorf("the calendar ends at %s", at)
+	if at.Unix() != horizonUntil {
+		t.Errorf("the horizon ends at %s", at)
 	}
 }
 
@@ -298,7 +298,7 @@ func FuzzParseSchedule(f *testing.F) {
 			}
 			return
 		}
-		if starts == 0 && expires == 0 && !s.Manual() && !s.OnBoot() && s.Next(time.Unix(calendarFrom-1, 0)).IsZero() {
+		if starts == 0 && expires == 0 && !s.Manual() && !s.OnBoot() && s.Next(time.Unix(horizonFrom-1, 0)).IsZero() {
 			t.Fatalf("%q is accepted and never due", text)
 		}
 		s.Warnings()

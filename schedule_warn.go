@@ -28,7 +28,7 @@ func (s *Schedule) WarningsAt(now time.Time) []string {
 			continue // s would not exist
 		}
 		switch times := times.(type) {
-		case *calendar:
+		case *cron:
 			if text[0] != '@' {
 				w.fields(strings.Fields(text), times)
 			}
@@ -78,7 +78,7 @@ func (w *warner) zone(name string) {
 // period warns of days counted in hours in a zone whose clock changes.
 func (w *warner) period(e every, z *zone) {
 	const day = secondsPerDay * nanosPerSecond
-	if last := z.spans[len(z.spans)-1].from; e.period%day == 0 && last > calendarUntil-366*secondsPerDay {
+	if last := z.spans[len(z.spans)-1].from; e.period%day == 0 && last > horizonUntil-366*secondsPerDay {
 		w.warn("counts elapsed hours, so its time of day shifts with DST in %s; to keep the time of day, write \"@every %dd\"", z.location, e.period/day)
 	}
 }
@@ -101,7 +101,7 @@ func (w *warner) with(values map[int]string) string {
 	return strings.Join(texts, " ")
 }
 
-func (w *warner) fields(texts []string, c *calendar) {
+func (w *warner) fields(texts []string, c *cron) {
 	if other := minuteFirst(texts); other != "" && hourlyByMistake(texts) {
 		w.otherOrder("six fields start with the second; if yours starts with the minute", other)
 	}
@@ -228,7 +228,7 @@ func (d *dates) skipsSomeMonths() bool {
 }
 
 // everyUnit warns of a * that was probably meant to be 0.
-func (w *warner) everyUnit(c *calendar) {
+func (w *warner) everyUnit(c *cron) {
 	t := c.clock
 	switch {
 	case t.second == allMinutes && (t.minute != allMinutes || t.hour != allHours):

@@ -74,17 +74,17 @@ func UseZones(archive string) error {
 // compare greater.
 func ZoneRelease() string { return zonesInUse().release }
 
-// The calendar covers 1800 to 2199 (UTC). Dates and weekdays repeat every 400 years, so what
+// The horizon covers 1800 to 2199 (UTC). Dates and weekdays repeat every 400 years, so what
 // does not occur in it never occurs; and it fits unix nanoseconds in 64 bits, which the state
 // stores.
 const (
-	calendarFrom  = -5364662400 // 1800-01-01T00:00:00Z
-	calendarUntil = 7258118400  // 2200-01-01T00:00:00Z
+	horizonFrom  = -5364662400 // 1800-01-01T00:00:00Z
+	horizonUntil = 7258118400  // 2200-01-01T00:00:00Z
 )
 
 const secondsPerDay = 24 * 60 * 60
 
-// zone is a time zone as a sequence of spans. The first begins with the calendar, the last ends
+// zone is a time zone as a sequence of spans. The first begins with the horizon, the last ends
 // with it.
 type zone struct {
 	location *time.Location
@@ -189,11 +189,11 @@ func openZones(archive string) (*zoneDatabase, error) {
 	return db, nil
 }
 
-// spansOf lists a location's spans within the calendar. A transition that only changes the
+// spansOf lists a location's spans within the horizon. A transition that only changes the
 // abbreviation does not begin a new span.
 func spansOf(location *time.Location) []span {
 	var spans []span
-	for at := int64(calendarFrom); at < calendarUntil; {
+	for at := int64(horizonFrom); at < horizonUntil; {
 		t := time.Unix(at, 0).In(location)
 		_, offset := t.Zone()
 		if n := len(spans); n == 0 || spans[n-1].offset != int64(offset) {
@@ -214,7 +214,7 @@ func spansOf(location *time.Location) []span {
 	return spans
 }
 
-// spanAt returns the index of the span that contains a unix second of the calendar.
+// spanAt returns the index of the span that contains a unix second of the horizon.
 func (z *zone) spanAt(unix int64) int {
 	low, high := 0, len(z.spans)
 	for high-low > 1 {
@@ -231,7 +231,7 @@ func (z *zone) spanAt(unix int64) int {
 // until returns the unix second at which a span ends.
 func (z *zone) until(i int) int64 {
 	if i+1 == len(z.spans) {
-		return calendarUntil
+		return horizonUntil
 	}
 	return z.spans[i+1].from
 }

@@ -41,15 +41,15 @@ func allZones(t *testing.T) map[string]*zone {
 	return all
 }
 
-// calendar.window relies on this.
+// cron.window relies on this.
 func TestSpansOutlastTheirTransitions(t *testing.T) {
 	zones := allZones(t)
 	if len(zones) < 400 {
 		t.Fatalf("the database has %d zones only", len(zones))
 	}
 	for name, z := range zones {
-		if z.spans[0].from != calendarFrom {
-			t.Errorf("%s begins at %d, not with the calendar", name, z.spans[0].from)
+		if z.spans[0].from != horizonFrom {
+			t.Errorf("%s begins at %d, not with the horizon", name, z.spans[0].from)
 		}
 		for i := 1; i < len(z.spans); i++ {
 			turned := z.spans[i].offset - z.spans[i-1].offset
@@ -77,7 +77,7 @@ func TestSpansAgreeWithPackageTime(t *testing.T) {
 			agree(name, z, s.from-1)
 			agree(name, z, s.from)
 		}
-		for unix := int64(calendarFrom); unix < calendarUntil; unix += month {
+		for unix := int64(horizonFrom); unix < horizonUntil; unix += month {
 			agree(name, z, unix)
 		}
 	}
