@@ -20,6 +20,9 @@ type ClusterConfig struct {
 	DkronPlacement  bool          // a job whose tags give no count runs on every matching member, as with CompatDkron
 	Compat          Compat        // for jobs that set none; CompatDefault is CompatNone
 	Notify          ClusterNotify // what the members' own webhooks receive
+
+	// Calendars are not a setting, but whoever reads a schedule needs them. Each change makes a new set.
+	Calendars *Calendars
 }
 
 // LeaseMargin is the time that a cut-off member keeps in reserve on top of its kill grace, so

@@ -53,6 +53,7 @@ type Span struct {
 type FireTime struct {
 	Due     time.Time
 	CatchUp bool // it was missed
+	Date    Date // that the run is for; Decide leaves it 0: see [Schedule.DateOf]
 }
 
 // Decision says what happens to a job's due times from Due on. Skipped come first, then Fires,

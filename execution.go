@@ -75,7 +75,7 @@ const (
 	ReasonOverlap       Reason = "overlap"        // an older execution was open
 	ReasonQueueFull     Reason = "queue_full"
 	ReasonMisfire       Reason = "misfire"      // due while the scheduler could not fire, and skipped by policy
-	ReasonPaused        Reason = "paused"       // settled by an edit while the scheduler was paused
+	ReasonPaused        Reason = "paused"       // due in a pause, or settled by an edit while the scheduler was paused
 	ReasonDisabled      Reason = "disabled"     // the child of a chain was disabled
 	ReasonEarly         Reason = "early"        // the child of a chain had not reached its StartsAt
 	ReasonDeleted       Reason = "deleted"      // the job was deleted
@@ -87,6 +87,7 @@ const (
 	ReasonStartFailed   Reason = "start_failed" // the process could not be started
 	ReasonOver          Reason = "over"         // the job had expired, or was ephemeral and done
 	ReasonRestored      Reason = "restored"     // dropped by a restore: it may have run since the backup
+	ReasonUnmet         Reason = "unmet"        // the jobs in WaitFor had not ended as required within WaitLimit
 
 	// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member:
 	// none matches, or the matching ones are full. It also marks a due time that was skipped
@@ -98,7 +99,7 @@ const (
 var Reasons = []Reason{
 	ReasonExit, ReasonTimeout, ReasonDeadline, ReasonStartDeadline, ReasonUser, ReasonReplaced, ReasonOverlap, ReasonQueueFull, ReasonMisfire, ReasonUnplaced,
 	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff, ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
-	ReasonOver, ReasonRestored,
+	ReasonOver, ReasonRestored, ReasonUnmet,
 }
 
 // Result is how an attempt ended, as reported by its member.

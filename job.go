@@ -26,6 +26,8 @@ type Job struct {
 	Schedule  string // see ParseSchedule; "" only with Needs: the job runs after others
 	Timezone  string // IANA name; "" is the one that Schedule names, or the cluster's
 	DST       DST
+	Days      Days // limits or moves the days of Schedule
+	ForDate   ForDate
 	StartsAt  time.Time // no scheduled or chained runs before it; the anchor of @every; zero: none
 	ExpiresAt time.Time // no due time from then on; zero: none
 	Disabled  bool
@@ -58,6 +60,9 @@ type Job struct {
 
 	Needs []Need // the jobs that this one runs after
 	Join  Join
+
+	WaitFor  []Need // hold a run back until these jobs have ended as required on its date; see WaitLimit
+	FinishBy string // time of day in the job's zone by which it should have succeeded: see ParseTimeOfDay; "": none
 
 	Executor       string
 	ExecutorConfig map[string]string

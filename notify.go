@@ -256,6 +256,7 @@ const (
 	NewsRecovery                  // the first success after one of the other events
 	NewsMissed                    // an execution did not start in time
 	NewsSlow                      // an execution takes longer than it should; reported while it runs
+	NewsLate                      // a job can no longer be expected to end by its FinishBy; wanted unless the job's When leaves it out
 
 	NewsAll = 1<<iota - 1
 
@@ -264,7 +265,7 @@ const (
 )
 
 // newsNames are the names in job definitions, in bit order.
-var newsNames = []string{"failure", "recovery", "missed", "slow"}
+var newsNames = []string{"failure", "recovery", "missed", "slow", "late"}
 
 // ParseNews parses event names such as failure. Duplicates are allowed.
 func ParseNews(names []string) (all News, err error) {
@@ -329,7 +330,7 @@ func (n Notify) StartAudience() Audience {
 // members' receivers are.
 func (n Notify) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
 	members = AudienceNone
-	wants := cmp.Or(n.When, c.When, defaultNews).wants(o)
+	wants := cmp.Or(n.When, cmp.Or(c.When, defaultNews)|NewsLate).wants(o)
 	switch {
 	case n.When != 0:
 		own = n.After.URL != "" && wants
@@ -340,7 +341,9 @@ func (n Notify) Receivers(c ClusterNotify, o Occasion) (own bool, members Audien
 			members = AudienceWatchers
 		}
 	case o.Ended == OutcomeNone:
-		if on := n.On == NotifyDefault || n.On == NotifyAlways; on && wants && c.After != NotifyEndsNone {
+		late := o.News&NewsLate != 0 && n.On != NotifyNever
+		own = late && n.After.URL != ""
+		if on := n.On == NotifyDefault || n.On == NotifyAlways || late; on && wants && c.After != NotifyEndsNone {
 			members = AudienceAll
 		}
 	default:
@@ -412,8 +415,8 @@ type Notice struct {
 	NodeName      string
 	Output        string // the tail that the record keeps; of each member, if several had this outcome
 
-	Kind      string // before, after, missed or slow
-	News      string // failure, recovery, missed or slow; "": not an alert
+	Kind      string // before, after, missed, slow or late
+	News      string // failure, recovery, missed, slow or late; "": not an alert
 	Execution uint64
 	Outcome   string // none before its end
 	Reason    string
@@ -421,7 +424,27 @@ type Notice struct {
 	Due       time.Time // zero: it was not scheduled
 	Members   string    // the outcome on each of several members; "": it ran on one
 	Attempt   int
-	ExitCode  int // 0 only for a success or a start; 255: unknown
+	ExitCode  int    // 0 only for a success or a start; 255: unknown
+	Date      string // that the run is for, such as 2027-05-06; "": none
+
+	// Only with the kind late:
+	FinishBy    time.Time // the promised end
+	ExpectedEnd time.Time // zero: none is expected, as the culprit has failed or is not due
+	Culprit     string    // the job that missed its latest start, or failed
+	Path        string    // from the culprit to the job: "import → ledger → report"
+}
+
+// LateText says in one sentence why a job is late, with times of day in a zone.
+func (n Notice) LateText(zone *time.Location) string {
+	const layout = "Mon 15:04"
+	text := n.JobName + " will not finish by " + n.FinishBy.In(zone).Format(layout+" MST")
+	if !n.ExpectedEnd.IsZero() {
+		text += ": expected " + n.ExpectedEnd.In(zone).Format(layout)
+	}
+	if n.Culprit != "" && n.Culprit != n.JobName {
+		text += ", held up by " + n.Culprit + " (" + n.Path + ")"
+	}
+	return text
 }
 
 // noticeFields are the field names that templates can use.
@@ -432,7 +455,7 @@ var noticeFields = func() (names []string) {
 	return names
 }()
 
-// summary is the default body: all fields except the report, and members only if there are several.
+// summary is the default body: all fields except the report; members, date and those of late only if set.
 func (n Notice) summary() string {
 	instant := func(t time.Time) any {
 		if t.IsZero() {
@@ -447,6 +470,12 @@ func (n Notice) summary() string {
 	}
 	if n.Members != "" {
 		all["members"] = n.Members
+	}
+	if n.Date != "" {
+		all["date"] = n.Date
+	}
+	if !n.FinishBy.IsZero() {
+		all["finish_by"], all["expected_end"], all["culprit"], all["path"] = n.FinishBy, instant(n.ExpectedEnd), n.Culprit, n.Path
 	}
 	return string(toJSON(all))
 }

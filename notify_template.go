@@ -499,6 +499,7 @@ var sampleNotices = func() []Notice {
 			Report: name, JobName: name, ReportingNode: name, StartTime: began, FinishedAt: began.Add(time.Minute), Success: how == OutcomeSucceeded,
 			NodeName: name, Output: strings.Repeat(name, MaxOutputTail/len(name)),
 			Kind: "after", Execution: uint64(exit), Outcome: how.String(), Reason: name, Cause: name, Due: began, Members: name, Attempt: exit, ExitCode: exit,
+			Date: began.Format(time.DateOnly), FinishBy: began, ExpectedEnd: began.Add(time.Hour), Culprit: name, Path: name,
 		}
 	}
 	return []Notice{{}, of("a", OutcomeSucceeded, 0), of("bc", OutcomeFailed, 1)}

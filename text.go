@@ -19,6 +19,9 @@ var (
 	overlapNames   = enum[Overlap]{kind: "overlap", texts: []string{"allow", "skip", "queue", "replace"}, aliases: map[string]Overlap{"forbid": OverlapSkip}}
 	queueKeepNames = enum[QueueKeep]{kind: "queue_keep", texts: []string{"first", "latest"}}
 	misfireNames   = enum[Misfire]{kind: "misfire", texts: []string{"once", "skip", "all"}}
+	missedNames    = enum[Missed]{kind: "missed", texts: []string{"default", "all", "once", "skip"}}
+	insteadNames   = enum[Instead]{kind: "days.instead", texts: []string{"skip", "next", "previous"}}
+	forDateNames   = enum[ForDate]{kind: "for_date", texts: []string{"same", "previous", "next"}}
 	onLostNames    = enum[OnLost]{kind: "on_lost", texts: []string{"retry", "fail", "wait"}}
 	deliveryNames  = enum[Delivery]{kind: "delivery", texts: []string{"default", "exclusive", "at_least_once"}}
 	targetsNames   = enum[Targets]{kind: "targets", texts: []string{"one", "all"}}
@@ -94,6 +97,18 @@ func (w *QueueKeep) UnmarshalText(b []byte) error { return queueKeepNames.unmars
 func (w Misfire) String() string                { return misfireNames.text(w) }
 func (w Misfire) MarshalText() ([]byte, error)  { return misfireNames.marshal(w) }
 func (w *Misfire) UnmarshalText(b []byte) error { return misfireNames.unmarshal(w, b) }
+
+func (w Missed) String() string                { return missedNames.text(w) }
+func (w Missed) MarshalText() ([]byte, error)  { return missedNames.marshal(w) }
+func (w *Missed) UnmarshalText(b []byte) error { return missedNames.unmarshal(w, b) }
+
+func (w Instead) String() string                { return insteadNames.text(w) }
+func (w Instead) MarshalText() ([]byte, error)  { return insteadNames.marshal(w) }
+func (w *Instead) UnmarshalText(b []byte) error { return insteadNames.unmarshal(w, b) }
+
+func (w ForDate) String() string                { return forDateNames.text(w) }
+func (w ForDate) MarshalText() ([]byte, error)  { return forDateNames.marshal(w) }
+func (w *ForDate) UnmarshalText(b []byte) error { return forDateNames.unmarshal(w, b) }
 
 func (w OnLost) String() string                { return onLostNames.text(w) }
 func (w OnLost) MarshalText() ([]byte, error)  { return onLostNames.marshal(w) }
