@@ -47,13 +47,14 @@ func (p MisfirePolicy) reason(due, now time.Time) Reason {
 type Span struct {
 	From, To time.Time
 	Reason   Reason
+	Pause    string // in which they were due, if any
 }
 
 // FireTime is a due time to fire.
 type FireTime struct {
 	Due     time.Time
 	CatchUp bool // it was missed
-	Date    Date // that the run is for; Decide leaves it 0: see [Schedule.DateOf]
+	Date    Date // that the run is for
 }
 
 // Decision says what happens to a job's due times from Due on. Skipped come first, then Fires,
@@ -142,7 +143,7 @@ func (d *Decision) open(until time.Time) bool {
 }
 
 func (d *Decision) fire(s *Schedule, catchUp bool) {
-	d.Fires = append(d.Fires, FireTime{Due: d.Next, CatchUp: catchUp})
+	d.Fires = append(d.Fires, FireTime{Due: d.Next, CatchUp: catchUp, Date: s.DateOf(d.Next)})
 	d.Next = s.Next(d.Next)
 }
 

@@ -191,13 +191,13 @@ func decideSlowly(s *Schedule, p MisfirePolicy, head, now time.Time) Decision {
 	for i, due := range missed {
 		switch {
 		case len(missed)-i <= keep && now.Sub(due) <= p.Window:
-			d.Fires = append(d.Fires, FireTime{due, true})
+			d.Fires = append(d.Fires, FireTime{due, true, DateOf(due, s.Zone())})
 		default:
-			d.Skipped = Span{head, due, ReasonMisfire}
+			d.Skipped = Span{From: head, To: due, Reason: ReasonMisfire}
 		}
 	}
 	for _, due := range young {
-		d.Fires = append(d.Fires, FireTime{due, false})
+		d.Fires = append(d.Fires, FireTime{due, false, DateOf(due, s.Zone())})
 	}
 	if len(d.Fires) > MaxFires {
 		d.Next = d.Fires[MaxFires].Due

@@ -121,6 +121,12 @@ func (j Job) texts() []fieldText {
 	for _, need := range j.Needs {
 		all = append(all, fieldText{"needs", "", need.Job})
 	}
+	for _, need := range j.WaitFor {
+		all = append(all, fieldText{"wait_for", "", need.Job})
+	}
+	for field, entry := range j.Days.entries() {
+		all = append(all, fieldText{field, "", entry})
+	}
 	all = appendPairs(all, "tags", j.Tags)
 	all = appendPairs(all, "metadata", j.Metadata)
 	all = appendPairs(all, "labels", j.Labels)

@@ -278,6 +278,10 @@ func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) ScheduleSpec {
 		Text:      j.Schedule,
 		Zone:      j.zoneName(cfg),
 		DST:       j.DST,
+		Only:      strings.Join(j.Days.Only, "\n"),
+		Except:    strings.Join(j.Days.Except, "\n"),
+		Instead:   j.Days.Instead,
+		ForDate:   j.ForDate,
 		Name:      j.Name,
 		Anchor:    specNanos(created.Truncate(time.Second)),
 		StartsAt:  specNanos(j.StartsAt),
@@ -287,11 +291,26 @@ func (j Job) ScheduleSpec(cfg ClusterConfig, created time.Time) ScheduleSpec {
 	if !j.StartsAt.IsZero() {
 		spec.Anchor = spec.StartsAt
 	}
+	if j.Days.Calendars() != nil {
+		spec.Calendars = cfg.Calendars
+	}
 	if j.asDkron(cfg) {
 		spec.followDkron()
 	}
 	return spec
 }
+
+// draftSchedule parses the schedule of a job that is not stored yet, and whose calendars cfg may lack.
+func (j Job) draftSchedule(cfg ClusterConfig) (*Schedule, error) {
+	cfg.Calendars = cfg.Calendars.assuming(j.Days)
+	return ParseSchedule(j.ScheduleSpec(cfg, time.Time{}))
+}
+
+// ScopeKey is the key of Metadata that holds the scope of a job. Dkron's clients preserve metadata.
+const ScopeKey = "orrery/scope"
+
+// Scope returns the scope that the job belongs to, such as a team, or "".
+func (j Job) Scope() string { return j.Metadata[ScopeKey] }
 
 // SameSchedule reports whether two versions of a job have the same due times. It compares what
 // the user wrote: equivalent schedules that are written differently count as different.
@@ -301,6 +320,8 @@ func (j Job) SameSchedule(other Job) bool {
 		j.Schedule == other.Schedule &&
 		j.Timezone == other.Timezone &&
 		j.DST == other.DST &&
+		j.Days.Equal(other.Days) &&
+		j.ForDate == other.ForDate &&
 		j.StartsAt.Equal(other.StartsAt) &&
 		j.ExpiresAt.Equal(other.ExpiresAt)
 }

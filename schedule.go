@@ -98,6 +98,11 @@ type ScheduleSpec struct {
 	StartsAt, ExpiresAt int64  // unix nanoseconds, 0 = none; each due time is ≥ StartsAt and < ExpiresAt
 	Stored              bool   // for stored jobs: ? means * in any field
 	Compat              Compat // with CompatDkron, ? means * too, and ~ has Dkron's values
+
+	Only, Except string // the entries of Days, one per line
+	Instead      Instead
+	ForDate      ForDate
+	Calendars    *Calendars // must hold those that Only and Except name
 }
 
 // Schedule computes a job's due times. It is immutable, and its results depend only on its
@@ -481,7 +486,13 @@ func (p *scheduleParser) every(text string) (timetable, error) {
 		anchor = at.UnixNano()
 	}
 	if period.days {
-		return newEveryDays(anchor, int64(period.elapsed)/day, p.zone, p.spec.DST), nil
+		e := newEveryDays(anchor, int64(period.elapsed)/day, p.zone, p.spec.DST)
+		if p.days == nil {
+			return e, nil
+		}
+		e.rest.dates.first -= e.rest.dates.step // the anchor's day is judged like any other
+		e.rest.dates.days = p.days
+		return &e.rest, p.everDue(&e.rest)
 	}
 	return every{anchor: anchor, period: int64(period.elapsed), from: from}, nil
 }

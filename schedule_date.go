@@ -64,12 +64,15 @@ type dates struct {
 	years               *yearSet // nil: every year
 
 	fromLast uint64 // L, L-3: bit n is the day n before the month's last
-	nearest  uint64 // 15W: bit n is the weekday nearest to day n
-	lastWork bool   // LW: the month's last weekday from Monday to Friday
+	nearest  uint64 // 15W: bit n is the working day nearest to day n
+	lastWork uint64 // LW, LW-1: bit n is the working day n before the month's last
+	nthWork  uint64 // W#3: bit n is the working day n after the month's first
 	lastOf   uint64 // 5L: bit w is the month's last day w of the week
 	nthOf    uint64 // MON#2: bit 7·(n-1)+w is the n-th day w of the week
 
 	first, step int64 // if step > 0, replaces all others: day first, counted from 1970-01-01, and every step-th day after it
+
+	days *dayRule // drops or moves the days that the other fields name; nil: none
 }
 
 // yearSet is a set of years from firstYear to lastYear.
@@ -87,6 +90,9 @@ func (d *dates) hasYear(year int) bool {
 
 // from returns the first matching day in [day, end]. Days are counted from 1970-01-01.
 func (d *dates) from(day, end int64) (int64, bool) {
+	if d.days != nil {
+		return d.days.search(d, max(day, d.days.first), min(end, d.days.last), 1)
+	}
 	if d.step > 0 {
 		day = max(day, d.first)
 		day += floorMod(d.first-day, d.step)
@@ -100,9 +106,9 @@ func (d *dates) from(day, end int64) (int64, bool) {
 			year, month, date = year+1, 1, 1
 			continue
 		case has(d.month, month):
-			first := dayNumber(year, month, 1)
-			if date, ok := lowest(d.in(year, month, first), date); ok {
-				day := first + int64(date) - 1
+			m := newMonth(year, month)
+			if date, ok := lowest(d.in(m, m.workdays()), date); ok {
+				day := m.first + int64(date) - 1
 				return day, day <= end
 			}
 		}
@@ -115,6 +121,9 @@ func (d *dates) from(day, end int64) (int64, bool) {
 
 // back returns the last matching day in [end, day].
 func (d *dates) back(day, end int64) (int64, bool) {
+	if d.days != nil {
+		return d.days.search(d, min(day, d.days.last), max(end, d.days.first), -1)
+	}
 	if d.step > 0 {
 		day -= floorMod(day-d.first, d.step)
 		return day, day >= max(end, d.first)
@@ -127,9 +136,9 @@ func (d *dates) back(day, end int64) (int64, bool) {
 			year, month, date = year-1, 12, 31
 			continue
 		case has(d.month, month):
-			first := dayNumber(year, month, 1)
-			if date, ok := highest(d.in(year, month, first), date); ok {
-				day := first + int64(date) - 1
+			m := newMonth(year, month)
+			if date, ok := highest(d.in(m, m.workdays()), date); ok {
+				day := m.first + int64(date) - 1
 				return day, day >= end
 			}
 		}
@@ -140,17 +149,47 @@ func (d *dates) back(day, end int64) (int64, bool) {
 	return 0, false
 }
 
-// in returns the matching days of a month as bits. first is the number of its first day.
-func (d *dates) in(year, month int, first int64) uint64 {
-	length := monthLength(year, month)
-	weekday := int(floorMod(first+4, 7)) // 1970-01-01 was a Thursday
-	byDay := d.day | d.specialDays(length, weekday)
-	byWeekday := eachWeek(d.weekday, weekday) | d.specialWeekdays(length, weekday)
-	valid := uint64(2)<<length - 2
-	if d.either {
-		return (byDay | byWeekday) & valid
+// month is a month of a year. A set of its days is a word in which bit n is day n.
+type month struct {
+	year, number int
+	first        int64 // day, counted from 1970-01-01
+	length       int
+}
+
+func newMonth(year, number int) month {
+	return month{year, number, dayNumber(year, number, 1), monthLength(year, number)}
+}
+
+// monthOf returns the month of a day counted from 1970-01-01, and the day's number in it.
+func monthOf(day int64) (m month, date int) {
+	year, number, date := civil(day)
+	return month{year, number, day - int64(date) + 1, monthLength(year, number)}, date
+}
+
+// beside returns the next month for a step of 1, and the previous one for -1.
+func (m month) beside(step int) month {
+	n := m.year*12 + m.number - 1 + step
+	other := month{n / 12, n%12 + 1, m.first + int64(m.length), monthLength(n/12, n%12+1)}
+	if step < 0 {
+		other.first = m.first - int64(other.length)
 	}
-	return byDay & byWeekday & valid
+	return other
+}
+
+func (m month) weekday() int     { return int((m.first + int64(unixDate)) % 7) } // of its first day
+func (m month) all() uint64      { return 2<<m.length - 2 }
+func (m month) workdays() uint64 { return eachWeek(workdays, m.weekday()) & m.all() }
+
+// in returns the days of a month that match the two day fields. work is its working days.
+func (d *dates) in(m month, work uint64) uint64 {
+	byDay := d.day
+	if d.fromLast|d.nearest|d.lastWork|d.nthWork != 0 {
+		byDay |= d.specialDays(m.length, work)
+	}
+	if d.either {
+		return (byDay | d.byWeekday(m)) & m.all()
+	}
+	return byDay & d.byWeekday(m) & m.all()
 }
 
 // eachWeek repeats a set of weekdays over a month that begins on the given one.
@@ -159,30 +198,22 @@ func eachWeek(set uint64, weekday int) uint64 {
 	return (week | week<<7 | week<<14 | week<<21 | week<<28) << 1
 }
 
-// specialDays returns the days for L, L-n, nW and LW in a month with that length and first
-// weekday.
-func (d *dates) specialDays(length, weekday int) uint64 {
-	var days uint64
-	for set := d.fromLast; set != 0; set &= set - 1 {
-		if day := length - bits.TrailingZeros64(set); day >= 1 {
-			days |= 1 << day
-		}
-	}
+// specialDays returns the days for L, L-n, nW, LW, LW-n and W#n in a month with that length and those
+// working days.
+func (d *dates) specialDays(length int, work uint64) uint64 {
+	days := bits.Reverse64(d.fromLast) >> (63 - length)
 	for set := d.nearest; set != 0; set &= set - 1 {
 		if day := bits.TrailingZeros64(set); day <= length {
-			days |= 1 << nearestWorkday(day, length, weekday)
+			days |= nearest(work, day)
 		}
 	}
-	if d.lastWork {
-		days |= 1 << nearestWorkday(length, length, weekday)
-	}
-	return days
+	return days | pick(work, d.nthWork) | bits.Reverse64(pick(bits.Reverse64(work), d.lastWork))
 }
 
-// specialWeekdays returns the days for 5L and MON#2 in a month with that length and first
-// weekday.
-func (d *dates) specialWeekdays(length, weekday int) uint64 {
-	days := eachWeek(d.lastOf, weekday) & (0x7f << (length - 6))
+// byWeekday returns the days of a month that match the day-of-week field. Bits beyond its end may be set.
+func (d *dates) byWeekday(m month) uint64 {
+	weekday := m.weekday()
+	days := eachWeek(d.weekday, weekday) | eachWeek(d.lastOf, weekday)&(0x7f<<(m.length-6))
 	for set := d.nthOf; set != 0; set &= set - 1 {
 		n := bits.TrailingZeros64(set)
 		days |= eachWeek(1<<(n%7), weekday) & (0x7f << (n/7*7 + 1))
@@ -190,21 +221,21 @@ func (d *dates) specialWeekdays(length, weekday int) uint64 {
 	return days
 }
 
-// nearestWorkday returns the Monday to Friday nearest to a day within the same month.
-func nearestWorkday(day, length, weekday int) int {
-	switch (weekday + day - 1) % 7 {
-	case 6: // Saturday
-		if day == 1 {
-			return 3
-		}
-		return day - 1
-	case 0: // Sunday
-		if day == length {
-			return day - 2
-		}
-		return day + 1
+// pick returns the members of a set whose ranks, from 0 for the smallest, are in ranks.
+func pick(set, ranks uint64) (picked uint64) {
+	for ; ranks != 0; set, ranks = set&(set-1), ranks>>1 {
+		picked |= set & -set * (ranks & 1)
 	}
-	return day
+	return picked
+}
+
+// nearest returns the bit of the member of a set that is nearest to n, the smaller of two; 0 for an empty set.
+func nearest(set uint64, n int) uint64 {
+	below, ok := highest(set, n)
+	if above, found := lowest(set, n); !ok || found && above-n < n-below {
+		return 1 << above
+	}
+	return 1 << below
 }
 
 func has(set uint64, n int) bool { return set>>n&1 == 1 }

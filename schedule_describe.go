@@ -30,6 +30,7 @@ func (s *Schedule) Describe() string {
 	case text == "":
 		text = "never by itself"
 	}
+	text += s.spec.describeDays()
 	if local {
 		text += ", " + s.zone.location.String()
 	}
@@ -38,6 +39,23 @@ func (s *Schedule) Describe() string {
 
 // Deprecated: Use [Schedule.Describe].
 func (s *Schedule) Words() string { return s.Describe() }
+
+// describeDays returns what Days and ForDate add to a description.
+func (s ScheduleSpec) describeDays() (text string) {
+	if s.ForDate != ForSame {
+		text += ", for the " + s.ForDate.String() + " day"
+	}
+	if s.Only != "" {
+		text += ", only on " + join(strings.Split(s.Only, "\n"))
+	}
+	if s.Except != "" {
+		text += ", except on " + join(strings.Split(s.Except, "\n"))
+	}
+	if s.Instead != InsteadSkip {
+		text += ", or else on the " + s.Instead.String() + " allowed day"
+	}
+	return text
+}
 
 const bootText = "when the member's machine starts"
 
@@ -68,14 +86,17 @@ func (e every) describe() (string, bool) {
 }
 
 func (e everyDays) describe() (string, bool) {
-	c := e.rest
+	return e.rest.describeSteps(e.rest.dates.first - e.rest.dates.step), true
+}
+
+// describeSteps describes @every in days, from its first day.
+func (c *cron) describeSteps(first int64) string {
 	period := plural(int(c.dates.step), "day")
 	if c.dates.step%7 == 0 {
 		period = plural(int(c.dates.step/7), "week")
 	}
 	second, _ := c.clock.from(0)
-	first := moment{unix: (c.dates.first - c.dates.step) * secondsPerDay * nanosPerSecond}.time()
-	return fmt.Sprintf("every %s from %s at %s", strings.TrimPrefix(period, "1 "), first.Format("Monday 2006-01-02"), formatTime(second)), true
+	return fmt.Sprintf("every %s from %s at %s", strings.TrimPrefix(period, "1 "), (unixDate + Date(first)).midnight().Format("Monday 2006-01-02"), formatTime(second))
 }
 
 func formatInstant(unix int64) string {
@@ -110,11 +131,14 @@ func plural(n int, name string) string {
 }
 
 func (c *cron) describe() (text string, local bool) {
+	if c.dates.step > 0 {
+		return c.describeSteps(c.dates.first), true
+	}
 	text, anywhere := c.clock.describe(c.interval)
 	if dates := c.dates.describe(); dates != "" {
 		return text + " " + dates, true
 	}
-	return text, !anywhere
+	return text, !anywhere || c.dates.days != nil
 }
 
 const (
@@ -292,8 +316,15 @@ func (d *dates) describeDays() string {
 	if d.day != 0 {
 		text = append(text, "the "+series(members(d.day), ordinal))
 	}
+	work := "weekday"
+	if d.days != nil {
+		work = "working day"
+	}
+	for _, n := range members(d.nthWork) {
+		text = append(text, "the "+ordinal(n+1)+" "+work)
+	}
 	for _, n := range members(d.nearest) {
-		text = append(text, "the weekday nearest to the "+ordinal(n))
+		text = append(text, "the "+work+" nearest to the "+ordinal(n))
 	}
 	for _, n := range members(d.fromLast) {
 		switch n {
@@ -305,8 +336,8 @@ func (d *dates) describeDays() string {
 			text = append(text, fmt.Sprintf("the day %d days before the last", n))
 		}
 	}
-	if d.lastWork {
-		text = append(text, "the last weekday")
+	for _, n := range members(d.lastWork) {
+		text = append(text, "the "+strings.TrimPrefix(ordinal(n+1)+" to last ", "1st to ")+work)
 	}
 	return join(text)
 }

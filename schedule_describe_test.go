@@ -82,7 +82,7 @@ func meaning(times timetable) string {
 	for year := 2020; year < 2048; year++ { // all pairs of a length and a first weekday
 		for month := 1; month <= 12; month++ {
 			if c.dates.hasYear(year) && has(c.dates.month, month) {
-				text += fmt.Sprintf(" %d-%d:%x", year, month, c.dates.in(year, month, dayNumber(year, month, 1)))
+				text += fmt.Sprintf(" %d-%d:%x", year, month, c.dates.in(newMonth(year, month), newMonth(year, month).workdays()))
 			}
 		}
 	}

@@ -55,6 +55,7 @@ const knownDescriptors = "@yearly, @annually, @monthly, @weekly, @daily, @midnig
 //	7  *  1-5  */10  5/10  1-30/5    one value, every, a range, each n-th; months and weekdays also by name, as Mon or March
 //	~  10~20  ~/15                   a value hashed from the job's name: in the field (days 1-28), in a range, as a step's offset
 //	?  L  L-3  15W  LW               day-of-month: any, the last, 3 before it, the weekday nearest to the 15th, the last weekday
+//	LW-1  W#3                        day-of-month: the working day before the last, the third; see [Days]
 //	?  5L  MON#2                     day-of-week: any, the last Friday, the second Monday
 //
 // Sunday is 0 and 7. Years run from 1970 to 2199.
@@ -77,13 +78,20 @@ func ParseSchedule(spec ScheduleSpec) (*Schedule, error) {
 		return nil, Invalidf("schedule %q: expires at %s, which is not after its start at %s", spec.Text,
 			instant(spec.ExpiresAt), instant(spec.StartsAt))
 	}
-	p := &scheduleParser{spec: spec}
+	days, err := parseDays(spec)
+	if err != nil {
+		return nil, err
+	}
+	p := &scheduleParser{spec: spec, days: days}
 	s, err := p.schedule()
 	switch {
 	case err != nil && (p.semantic || p.zone == nil):
 		return nil, err
 	case err != nil:
+		p.days = nil // a suggestion is about the text alone
 		return nil, withSuggestion(*p, err)
+	case days != nil && !s.byDays():
+		return nil, Invalidf("days: cannot be combined with the schedule %s: expected fields, a descriptor such as @daily, or @every in days or weeks, such as 1d", quoted(spec.Text))
 	}
 	return s, nil
 }
@@ -91,10 +99,11 @@ func ParseSchedule(spec ScheduleSpec) (*Schedule, error) {
 // scheduleParser parses one spec into a Schedule.
 type scheduleParser struct {
 	spec     ScheduleSpec
-	text     string // the current schedule: all of spec's text, or one in its list
-	zone     *zone  // nil until known
-	dates    dates  // what sets of numbers cannot express: L, W, #, years
-	interval bool   // second, minute or hour has a *, a range or a step
+	text     string   // the current schedule: all of spec's text, or one in its list
+	zone     *zone    // nil until known
+	days     *dayRule // nil: every day is allowed
+	dates    dates    // what sets of numbers cannot express: L, W, #, years
+	interval bool     // second, minute or hour has a *, a range or a step
 
 	semantic bool // the error is not about syntax
 }
@@ -253,7 +262,7 @@ const maxFields = 7
 
 // cron parses five, six or seven fields.
 func (p *scheduleParser) cron(texts []string) (timetable, error) {
-	p.dates, p.interval = dates{}, false
+	p.dates, p.interval = dates{days: p.days}, false
 	crontab := len(texts) == 5
 	switch len(texts) {
 	case 5:
@@ -292,8 +301,13 @@ func (p *scheduleParser) cron(texts []string) (timetable, error) {
 // everDue rejects fields without any due time.
 func (p *scheduleParser) everDue(c *cron) error {
 	first, last := int64(horizonFrom/secondsPerDay), int64(horizonUntil/secondsPerDay-1)
+	if p.days != nil && p.spec.Stored {
+		return nil // an edit of a calendar may have taken its last day
+	}
 	if _, ok := c.dates.from(first, last); !ok {
-		p.semantic = true
+		if p.semantic = true; p.days != nil {
+			return p.errorf("never due: days allows none of its dates")
+		}
 		return p.errorf("never due: no date matches this day, month, weekday and year")
 	}
 	if _, ok := c.next(horizonFrom*nanosPerSecond - 1); !ok {
@@ -547,7 +561,7 @@ func (p *scheduleParser) special(f scheduleField, item string) (ok bool, err err
 	return false, nil
 }
 
-// specialDay reads L, L-3, LW and 15W.
+// specialDay reads L, L-3, LW, LW-1, W#3 and 15W.
 func (p *scheduleParser) specialDay(item string) (ok bool, err error) {
 	before, fromLast := strings.CutPrefix(item, "L-")
 	near, nearest := strings.CutSuffix(item, "W")
@@ -556,7 +570,17 @@ func (p *scheduleParser) specialDay(item string) (ok bool, err error) {
 	case item == "L":
 		p.dates.fromLast |= 1
 	case item == "LW":
-		p.dates.lastWork = true
+		p.dates.lastWork |= 1
+	case strings.HasPrefix(item, "LW-"):
+		if n = number(item[3:]); !isNumber(item[3:]) || n > 30 {
+			return false, p.errorf("day-of-month %q: expected LW-0 to LW-30, that many working days before the last", item)
+		}
+		p.dates.lastWork |= 1 << n
+	case strings.HasPrefix(item, "W#"):
+		if n, err = p.value(dayField, item[2:], item); err != nil {
+			return false, p.errorf("day-of-month %q: expected W#1 to W#31, such as W#3 for the third working day", item)
+		}
+		p.dates.nthWork |= 1 << (n - 1)
 	case fromLast:
 		n, err = strconv.Atoi(before)
 		if !isNumber(before) || err != nil || n > 30 {

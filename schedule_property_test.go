@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/robfig/cron/v3"
+	robfig "github.com/robfig/cron/v3"
 	"pgregory.net/rapid"
 )
 
@@ -233,7 +233,7 @@ func TestSecondsAcrossDST(t *testing.T) {
 
 // In a zone without DST, robfig's iteration is right.
 func TestAgreesWithRobfig(t *testing.T) {
-	parser := cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
+	parser := robfig.NewParser(robfig.Second | robfig.Minute | robfig.Hour | robfig.Dom | robfig.Month | robfig.Dow)
 	rapid.Check(t, func(t *rapid.T) {
 		m := drawModel(t, anyField, anyField, anyField)
 		name := rapid.SampledFrom([]string{"UTC", "Asia/Tokyo", "Asia/Kolkata"}).Draw(t, "zone")
@@ -245,7 +245,7 @@ func TestAgreesWithRobfig(t *testing.T) {
 		if err != nil {
 			t.Fatalf("robfig refuses what was drawn: %v", err)
 		}
-		theirs.(*cron.SpecSchedule).Location = zone
+		theirs.(*robfig.SpecSchedule).Location = zone
 		ours, err := ParseSchedule(ScheduleSpec{Stored: true, Text: m.text, Zone: name})
 		at := time.Unix(rapid.Int64Range(0, 4e9).Draw(t, "at"), rapid.Int64Range(0, nanosPerSecond-1).Draw(t, "nanosecond")).UTC()
 		for range 5 {

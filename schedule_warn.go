@@ -221,7 +221,8 @@ func (w *warner) days(day, weekday string, d *dates, crontab bool) {
 func (d *dates) skipsSomeMonths() bool {
 	with, without := false, false
 	for _, month := range members(d.month) {
-		due := d.in(2027, month, dayNumber(2027, month, 1)) != 0
+		m := newMonth(2027, month)
+		due := d.in(m, m.workdays()) != 0
 		with, without = with || due, without || !due
 	}
 	return with && without

@@ -37,7 +37,8 @@ const killGraceReserve = 10 * time.Second
 // Validate reports whether the job can work. The error has code Invalid and one line that names
 // the first invalid field as the job's definition writes it, its value, and what would be
 // accepted. Defaults may be explicit or not. Validate does not check what depends on the
-// cluster: whether needed jobs exist or form a cycle, and whether a member offers the executor.
+// cluster: whether its calendars exist, whether needed jobs exist or form a cycle, and
+// whether a member offers the executor.
 func (j Job) Validate(cfg ClusterConfig) error {
 	for err := range j.problems(cfg) {
 		return err
@@ -73,6 +74,8 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkLimits,
 	Job.checkOnLost,
 	Job.checkNeeds,
+	Job.checkWaitFor,
+	Job.checkFinishBy,
 	Job.checkExecutor,
 	Job.checkNotify,
 	Job.checkSlowAfter,
@@ -88,8 +91,9 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	if warning := warnName(j.Name); warning != "" {
 		all = append(all, warning)
 	}
-	if schedule, err := ParseSchedule(j.ScheduleSpec(cfg, time.Time{})); err == nil {
+	if schedule, err := j.draftSchedule(cfg); err == nil {
 		all = append(all, schedule.WarningsAt(now)...)
+		all = append(all, cfg.Calendars.warnings(j.Days.Calendars(), DateOf(now, schedule.Zone()))...)
 		if j.Timezone != "" && j.ignoresTimezone(cfg) {
 			all = append(all, "timezone: has no effect on "+quoted(j.Schedule)+", as in Dkron; write CRON_TZ="+j.Timezone+" before the schedule")
 		}
@@ -100,6 +104,12 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	}
 	if j.Schedule != "" && len(j.Needs) > 0 {
 		all = append(all, "schedule: combined with needs, the job runs both at its due times and after the jobs it needs")
+	}
+	if j.Schedule == "@manually" && len(j.Needs) == 0 && len(j.WaitFor) > 0 {
+		all = append(all, "wait_for: has no effect, as manual runs do not wait; to run as soon as the jobs are done, write schedule: @daily")
+	}
+	if j.FinishBy != "" && (j.Notify.On == NotifyNever || j.Notify.When != 0 && j.Notify.When&NewsLate == 0) {
+		all = append(all, "finish_by: nobody is notified if the job is late; add late to notify.when")
 	}
 	return slices.Concat(all, j.warnOwner(), j.OptionWarnings(), j.Notify.Warnings())
 }
@@ -136,7 +146,13 @@ func (j Job) checkSchedule(cfg ClusterConfig) error {
 	case j.DST.Repeat > RepeatBoth:
 		return Invalidf("dst.repeat %d: expected first, last or both", uint8(j.DST.Repeat))
 	}
-	_, err := ParseSchedule(j.ScheduleSpec(cfg, time.Time{}))
+	if err := cmp.Or(j.Days.check(), forDateNames.check(j.ForDate)); err != nil {
+		return err
+	}
+	if j.Schedule == "" && !j.Days.IsZero() {
+		return Invalidf("days: requires a schedule; a job with only needs runs on the days of the jobs it needs")
+	}
+	_, err := j.draftSchedule(cfg)
 	return err
 }
 
@@ -241,23 +257,41 @@ func (j Job) checkOnLost(ClusterConfig) error {
 }
 
 func (j Job) checkNeeds(ClusterConfig) error {
-	if len(j.Needs) > maxNeeds {
-		return Invalidf("needs: %d entries: must be at most %d", len(j.Needs), maxNeeds)
+	return cmp.Or(j.checkOthers("needs", j.Needs), joinNames.check(j.Join))
+}
+
+func (j Job) checkWaitFor(ClusterConfig) error { return j.checkOthers("wait_for", j.WaitFor) }
+
+// checkOthers checks a list of jobs that j runs after.
+func (j Job) checkOthers(field string, needs []Need) error {
+	if len(needs) > maxNeeds {
+		return Invalidf("%s: %d entries: must be at most %d", field, len(needs), maxNeeds)
 	}
 	seen := map[string]bool{}
-	for _, need := range j.Needs {
-		if err := cmp.Or(checkName("needs", need.Job), needOnNames.check(need.On)); err != nil {
+	for _, need := range needs {
+		on := enum[NeedOn]{kind: field + ".on", texts: needOnNames.texts}
+		if err := cmp.Or(checkName(field, need.Job), on.check(need.On)); err != nil {
 			return err
 		}
 		switch {
 		case need.Job == j.Name:
-			return Invalidf("needs %q: a job cannot run after itself", need.Job)
+			return Invalidf("%s %q: a job cannot run after itself", field, need.Job)
 		case seen[need.Job]:
-			return Invalidf("needs %q: listed twice", need.Job)
+			return Invalidf("%s %q: listed twice", field, need.Job)
 		}
 		seen[need.Job] = true
 	}
-	return joinNames.check(j.Join)
+	return nil
+}
+
+func (j Job) checkFinishBy(ClusterConfig) error {
+	if j.FinishBy == "" {
+		return nil
+	}
+	if _, err := ParseTimeOfDay(j.FinishBy); err != nil {
+		return Invalidf("finish_by %v", err)
+	}
+	return nil
 }
 
 func (j Job) checkExecutor(ClusterConfig) error {
