@@ -43,12 +43,10 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		StartDeadlineNs: int64(j.StartDeadline), DeadlineNs: int64(j.Deadline),
 		OnLost: uint32(j.OnLost), Delivery: uint32(j.Delivery), Join: uint32(j.Join),
 		Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, History: int64(j.History), Compat: uint32(j.Compat),
+		Needs: fromNeeds(j.Needs), Days: FromDays(j.Days), ForDate: uint32(j.ForDate), WaitFor: fromNeeds(j.WaitFor), FinishBy: j.FinishBy,
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
-	}
-	for _, n := range j.Needs {
-		w.Needs = append(w.Needs, &orrerypb.Need{Job: n.Job, On: uint32(n.On)})
 	}
 	w.Notify = fromNotify(j.Notify)
 	if j.Processors != nil {
@@ -81,9 +79,8 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		OnLost: orrery.OnLost(narrow(w.GetOnLost())), Delivery: orrery.Delivery(narrow(w.GetDelivery())),
 		Join: orrery.Join(narrow(w.GetJoin())), Executor: w.GetExecutor(), ExecutorConfig: w.GetExecutorConfig(),
 		History: int(w.GetHistory()), Notify: toNotify(w.GetNotify()), Compat: orrery.Compat(narrow(w.GetCompat())),
-	}
-	for _, n := range w.GetNeeds() {
-		j.Needs = append(j.Needs, orrery.Need{Job: n.GetJob(), On: orrery.NeedOn(narrow(n.GetOn()))})
+		Needs: toNeeds(w.GetNeeds()), Days: ToDays(w.GetDays()), ForDate: orrery.ForDate(narrow(w.GetForDate())),
+		WaitFor: toNeeds(w.GetWaitFor()), FinishBy: w.GetFinishBy(),
 	}
 	if w.GetProcessors() != nil {
 		j.Processors = make(map[string]map[string]string, len(w.GetProcessors()))
@@ -96,6 +93,33 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 
 // narrow converts values that do not fit a byte to one that is invalid in every enumeration.
 func narrow(v uint32) uint8 { return uint8(min(v, 255)) }
+
+func fromNeeds(needs []orrery.Need) (w []*orrerypb.Need) {
+	for _, n := range needs {
+		w = append(w, &orrerypb.Need{Job: n.Job, On: uint32(n.On)})
+	}
+	return w
+}
+
+func toNeeds(w []*orrerypb.Need) (needs []orrery.Need) {
+	for _, n := range w {
+		needs = append(needs, orrery.Need{Job: n.GetJob(), On: orrery.NeedOn(narrow(n.GetOn()))})
+	}
+	return needs
+}
+
+// FromDays converts days to the wire. The zero value is nil.
+func FromDays(d orrery.Days) *orrerypb.Days {
+	if d.IsZero() {
+		return nil
+	}
+	return &orrerypb.Days{Only: d.Only, Except: d.Except, Instead: uint32(d.Instead)}
+}
+
+// ToDays is the inverse of FromDays.
+func ToDays(w *orrerypb.Days) orrery.Days {
+	return orrery.Days{Only: w.GetOnly(), Except: w.GetExcept(), Instead: orrery.Instead(narrow(w.GetInstead()))}
+}
 
 func fromRetry(r orrery.Retry) *orrerypb.Retry {
 	return &orrerypb.Retry{
@@ -205,7 +229,7 @@ func FromDecision(d orrery.Decision) *orrerypb.Decision {
 		NextNs: Nanos(d.Next),
 	}
 	for _, f := range d.Fires {
-		w.Fires = append(w.Fires, &orrerypb.FireTime{DueNs: Nanos(f.Due), CatchUp: f.CatchUp})
+		w.Fires = append(w.Fires, &orrerypb.FireTime{DueNs: Nanos(f.Due), CatchUp: f.CatchUp, Date: int32(f.Date)})
 	}
 	return w
 }
@@ -220,7 +244,7 @@ func ToDecision(w *orrerypb.Decision) orrery.Decision {
 		Next: Time(w.GetNextNs()),
 	}
 	for _, f := range w.GetFires() {
-		d.Fires = append(d.Fires, orrery.FireTime{Due: Time(f.GetDueNs()), CatchUp: f.GetCatchUp()})
+		d.Fires = append(d.Fires, orrery.FireTime{Due: Time(f.GetDueNs()), CatchUp: f.GetCatchUp(), Date: orrery.Date(f.GetDate())})
 	}
 	return d
 }
