@@ -18,6 +18,7 @@ func (s *Scenario) Check() error {
 	c.tagsAndSlots()
 	c.schedules()
 	c.cycles()
+	c.definitions()
 	c.steps()
 	c.faults()
 	c.promises()
@@ -103,7 +104,7 @@ func (c *checker) schedule(j Job) {
 		c.withinRun(j.Line, j.Schedule.At)
 	}
 	seen := map[string]bool{}
-	for _, n := range j.Schedule.Needs {
+	for _, n := range j.Upstream() {
 		c.job(j.Line, n.Job)
 		if seen[n.Job] {
 			c.failf(j.Line, "job %s needs %s twice", j.Name, n.Job)
@@ -249,7 +250,7 @@ func (w *cycleSearch) visit(i int) {
 		return
 	}
 	w.path, w.onPath[i] = append(w.path, i), true
-	for _, n := range w.c.s.Jobs[i].Schedule.Needs {
+	for _, n := range w.c.s.Jobs[i].Upstream() {
 		if parent, found := w.c.jobs.find(n.Job); found {
 			w.visit(parent)
 		}
@@ -277,10 +278,13 @@ func (c *checker) steps() {
 	for _, st := range c.s.Steps {
 		c.when(st.Line, st.When)
 		switch st.Verb {
-		case StepPauseScheduler, StepResumeScheduler:
 		case StepPut:
 			c.schedule(st.Put)
-		default:
+		case StepBackfill:
+			for _, name := range st.Backfill.Jobs {
+				c.job(st.Line, name)
+			}
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill:
 			c.job(st.Line, st.Job)
 		}
 	}

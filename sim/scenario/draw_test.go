@@ -30,6 +30,7 @@ func drawScenario(t *rapid.T) *Scenario {
 	drawEquipment(t, s)
 	s.Jobs = rapid.SliceOfNDistinct(rapid.Custom(drawJob), 1, 6, func(j Job) string { return j.Name }).Draw(t, "jobs")
 	drawChains(t, s)
+	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause)}
 	s.Clients = drawSome(t, "clients", drawClients)
 	s.Steps = drawSome(t, "steps", func(t *rapid.T) Step { return drawStep(t, s) })
 	s.Faults = slices.Concat(
@@ -118,6 +119,8 @@ func drawJob(t *rapid.T) Job {
 		Zone: rapid.SampledFrom([]string{"", "UTC", "Europe/Berlin"}).Draw(t, "zone"), Gap: drawMaybe(t, gaps), Repeat: drawMaybe(t, repeats),
 		StartsAt: drawOptional(t), Expires: drawOptional(t), Disabled: yes("disabled"), Ephemeral: yes("ephemeral"), History: count("history"), Compat: drawMaybe(t, compats),
 		NotifyOn: drawMaybe(t, notifyOns), NotifyBefore: yes("notify-before"),
+		Scope: rapid.SampledFrom([]string{"", "shop"}).Draw(t, "scope"), Days: drawDays(t), ForDate: drawMaybe(t, shifts),
+		FinishBy: rapid.SampledFrom([]string{"", "07:00"}).Draw(t, "finish by"),
 	}
 	if yes("fails by chance") {
 		j.Fails = chance("fails")
@@ -138,6 +141,34 @@ func drawJob(t *rapid.T) Job {
 	return j
 }
 
+func drawEntries(t *rapid.T, least int) []string {
+	entries := []string{"holidays", "except", "12-25..12-26", "SAT,SUN", "MON#2", "2027-05-06 Ascension", "tick-*", `a"b`}
+	return rapid.SliceOfN(rapid.SampledFrom(entries), least, 3).Draw(t, "entries")
+}
+
+func drawDays(t *rapid.T) Days {
+	d := Days{Only: drawEntries(t, 0), Except: drawEntries(t, 0)}
+	if len(d.Only)+len(d.Except) > 0 {
+		d.Instead = drawMaybe(t, shifts)
+	}
+	return d
+}
+
+func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
+	d := Definition{Kind: kind, Name: rapid.SampledFrom([]string{"holidays", "calendar", "pause", "missed", "7"}).Draw(t, "name")}
+	if kind == KindCalendar {
+		d.Dates = drawEntries(t, 1)
+		return d
+	}
+	maybe := func(text string) string { return rapid.SampledFrom([]string{"", text}).Draw(t, text) }
+	d.From, d.Until, d.Cron, d.For, d.Zone = drawOptional(t), drawOptional(t), maybe("0 1 * * SUN"), drawOptional(t), maybe("UTC")
+	d.Days, d.Jobs, d.Scope, d.Missed = drawDays(t), drawEntries(t, 0), maybe("shop"), drawMaybe(t, misfires)
+	if rapid.Bool().Draw(t, "of members") {
+		d.Members = []Place{{Key: "role", Value: "db"}, {Key: "disk", Value: "ssd"}}
+	}
+	return d
+}
+
 func drawSchedule(t *rapid.T) Schedule {
 	switch rapid.IntRange(0, 3).Draw(t, "schedule") {
 	case 0:
@@ -155,6 +186,8 @@ func drawChains(t *rapid.T, s *Scenario) {
 	for i := range s.Jobs {
 		if i > 0 && rapid.Bool().Draw(t, "has parents") {
 			s.Jobs[i].Schedule = drawParents(t, s.Jobs[:i])
+		} else if i > 0 && rapid.Bool().Draw(t, "waits") {
+			s.Jobs[i].WaitsFor = drawParents(t, s.Jobs[:i]).Needs
 		}
 	}
 	s.Jobs = rapid.Permutation(s.Jobs).Draw(t, "order")
@@ -235,15 +268,34 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 	switch st.Verb {
 	case StepPauseScheduler, StepResumeScheduler:
 	case StepPut:
-		// A put ends with its job's options, so the clauses of these two kinds cannot follow it.
-		if st.When.Kind == Within || st.When.Kind == About {
-			st.When = When{Kind: At}
-		}
 		st.Put = drawJob(t)
 		st.Put.Times = 0
 		st.Job = st.Put.Name
+	case StepPutCalendar, StepPutPause:
+		st.Definition = drawDefinition(t, st.Verb.kind())
+	case StepDeleteCalendar, StepDeletePause, StepResumePause:
+		i := slices.IndexFunc(s.Definitions, func(d Definition) bool { return d.Kind == st.Verb.kind() })
+		st.Definition = Definition{Kind: st.Verb.kind(), Name: s.Definitions[i].Name}
+	case StepBackfill:
+		st.Backfill = Backfill{
+			Jobs: []string{drawExisting(t, s.Jobs)}, From: "2026-01-01", To: rapid.SampledFrom([]string{"2026-01-01", "2026-02-28"}).Draw(t, "to"),
+			Parallel: rapid.IntRange(0, 3).Draw(t, "parallel"), LatestFirst: rapid.Bool().Draw(t, "latest first"),
+		}
 	default:
 		st.Job = drawExisting(t, s.Jobs)
+	}
+	switch st.Verb {
+	case StepPut, StepPutPause:
+		// These end with options, so the clauses of these two kinds cannot follow them.
+		if st.When.Kind == Within || st.When.Kind == About {
+			st.When = When{Kind: At}
+		}
+	case StepRun:
+		st.Date = rapid.SampledFrom([]string{"", "2026-01-04"}).Draw(t, "date")
+	case StepResumePause:
+		st.Definition.Missed = drawMaybe(t, misfires)
+	case StepCancelBackfill:
+		st.Running = rapid.Bool().Draw(t, "running")
 	}
 	return st
 }

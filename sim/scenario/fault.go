@@ -117,9 +117,14 @@ func memberNumber(name string) int {
 type Step struct {
 	When When // never Sometimes
 	Verb StepVerb
-	Job  string // empty for the scheduler's verbs
+	Job  string // empty unless the verb is about one job
 	Put  Job    // for StepPut; its name is Job
 	Line int
+
+	Date       string     // for StepRun, such as 2026-01-05; "": today
+	Definition Definition // for the verbs of calendars and pauses; to delete or resume, only Kind and Name, and Missed to resume
+	Backfill   Backfill   // for StepBackfill
+	Running    bool       // for StepCancelBackfill: it also cancels what runs
 }
 
 // StepVerb is the kind of request of a step.
@@ -135,14 +140,24 @@ const (
 	StepCancel          StepVerb = "cancel"
 	StepPauseScheduler  StepVerb = "pause scheduler"
 	StepResumeScheduler StepVerb = "resume scheduler"
+	StepPutCalendar     StepVerb = "put calendar"
+	StepDeleteCalendar  StepVerb = "delete calendar"
+	StepPutPause        StepVerb = "put pause"
+	StepDeletePause     StepVerb = "delete pause"
+	StepResumePause     StepVerb = "resume pause"
+	StepBackfill        StepVerb = "backfill"
+	StepCancelBackfill  StepVerb = "cancel backfill"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
 const scheduler = "scheduler"
 
 var stepVerbs = vocabulary[StepVerb]{
-	kind:  "verb",
-	words: []StepVerb{StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler},
+	kind: "verb",
+	words: []StepVerb{
+		StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler,
+		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause, StepResumePause, StepBackfill, StepCancelBackfill,
+	},
 }
 
 // Verb is what a fault does.

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"strconv"
 	"time"
 )
@@ -55,6 +56,11 @@ type Job struct {
 	Ephemeral     bool
 	History       int
 	Compat        Compat
+	Scope         string
+	Days          Days
+	ForDate       Shift  // "": the day on which it is due
+	WaitsFor      []Need // all of them
+	FinishBy      string // a time of day; not validated here
 
 	Line int
 }
@@ -70,6 +76,9 @@ func (j Job) Names() []string {
 	}
 	return names
 }
+
+// Upstream returns the jobs that j needs, and those that it waits for.
+func (j Job) Upstream() []Need { return slices.Concat(j.Schedule.Needs, j.WaitsFor) }
 
 // Schedule is when a job is due.
 type Schedule struct {

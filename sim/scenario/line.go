@@ -199,6 +199,14 @@ func (l *line) name(what string) string {
 	return t.text
 }
 
+// jobNames reads a list of different jobs.
+func (l *line) jobNames() []string {
+	return unique(l, list(l, func() string { return l.name("a job's name") }))
+}
+
+// cron reads a cron expression.
+func (l *line) cron() string { return l.text(`a cron expression in quotes (such as "0 * * * * *")`) }
+
 // list reads words separated by commas, each with the function given.
 func list[T any](l *line, read func() T) []T {
 	items := []T{read()}

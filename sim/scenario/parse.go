@@ -69,6 +69,8 @@ var statements = []statement{
 	{"slots", false, (*parser).slots},
 	{"cluster", true, (*parser).cluster},
 	{"network", true, (*parser).network},
+	{"calendar", false, define(KindCalendar)},
+	{"pause", false, define(KindPause)},
 	{"job", false, (*parser).job},
 	{"clients", false, (*parser).clients},
 	{"at", false, (*parser).at},
@@ -110,14 +112,18 @@ func (p *parser) dispatch(l *line) {
 
 // unknownStart returns the error for a line that begins with an unknown word. Often only the time is missing.
 func unknownStart(word string) string {
-	if isVerb(word) {
-		return fmt.Sprintf("%s needs a time before it, such as: at 60s %s …", word, word)
+	if isVerb(word) || word == string(StepBackfill) {
+		return needsTime(word)
 	}
 	words := make([]string, len(statements))
 	for i, s := range statements {
 		words[i] = s.word
 	}
 	return fmt.Sprintf("unknown word %s%s (a line begins with %s)", quote(word), didYouMean(word, words), join(words))
+}
+
+func needsTime(verb string) string {
+	return fmt.Sprintf("%s needs a time before it, such as: at 60s %s …", verb, verb)
 }
 
 // The limits of a scenario, far above what any needs. They keep the time for reading and checking proportional to the text.
@@ -309,7 +315,7 @@ func (p *parser) promise(l *line) {
 			l.expect("heal")
 		}
 	case pr.Name == NoOverlap && l.more():
-		pr.Jobs = unique(l, list(l, func() string { return l.name("a job's name") }))
+		pr.Jobs = l.jobNames()
 	}
 	p.s.Promises = append(p.s.Promises, pr)
 }

@@ -61,11 +61,16 @@ func namesJob(l *line) bool {
 		return false
 	}
 	_, almost := nearest(word, faultVerbs.words)
-	return isVerb(l.ahead(1)) || !almost
+	if word == string(StepBackfill) {
+		return isVerb(l.ahead(1))
+	}
+	return isVerb(l.ahead(1)) || l.ahead(1) == string(StepBackfill) || !almost
 }
 
-// isVerb reports whether word is a verb of a fault or a step.
-func isVerb(word string) bool { return faultVerbs.has(word) || stepVerbs.has(word) }
+// isVerb reports whether word is a verb of a fault or a step that no job can be named like. That is each except backfill.
+func isVerb(word string) bool {
+	return faultVerbs.has(word) || stepVerbs.has(word) && word != string(StepBackfill)
+}
 
 // aboutEvery reads a line that begins with about.
 func (p *parser) aboutEvery(l *line) {
@@ -79,11 +84,14 @@ func (p *parser) sometimes(l *line) { p.action(l, When{Kind: Sometimes}) }
 // action reads the fault or step of a line. w has the part of When that was read so far.
 func (p *parser) action(l *line, w When) {
 	verb := l.word("a verb")
-	switch onScheduler := l.ahead(0) == scheduler; {
+	// The second word of a verb such as "delete calendar" could also be the name of a job.
+	object := l.ahead(0)
+	isJob := stepVerbs.has(verb) && !isVerb(object) && (l.pos+1 == len(l.toks) || followsJob(l.ahead(1)))
+	switch {
 	case !l.ok():
-	case onScheduler && (verb == string(Pause) || verb == string(Resume)):
-		l.expect(scheduler)
-		p.step(l, w, StepVerb(verb+" "+scheduler))
+	case stepVerbs.has(verb+" "+object) && !isJob:
+		l.expect(object)
+		p.step(l, w, StepVerb(verb+" "+object))
 	case stepVerbs.has(verb):
 		p.step(l, w, StepVerb(verb))
 	case faultVerbs.has(verb):
@@ -99,6 +107,20 @@ func unknownVerb(word string) string {
 		quote(word), didYouMean(word, known), faultVerbs.list(), stepVerbs.list())
 }
 
+// kind returns the kind of definition that a verb such as "put calendar" is about.
+func (v StepVerb) kind() DefinitionKind {
+	_, kind, _ := strings.Cut(string(v), " ")
+	return DefinitionKind(kind)
+}
+
+// stepOptions are the options that can follow the name in a step.
+var stepOptions = map[StepVerb][]option[Step]{
+	StepRun: {scalar("date", func(s *Step) *string { return &s.Date },
+		func(l *line) string { return l.checkDate(l.word("a date")) }, func(date string) string { return date })},
+	StepResumePause:    {choice("missed", misfires, func(s *Step) *Misfire { return &s.Definition.Missed })},
+	StepCancelBackfill: {bare("running", func(s *Step) *bool { return &s.Running })},
+}
+
 func (p *parser) step(l *line, w When, verb StepVerb) {
 	s := Step{Verb: verb, Line: l.no}
 	switch verb {
@@ -109,9 +131,16 @@ func (p *parser) step(l *line, w When, verb StepVerb) {
 		if l.ok() && s.Put.Times > 0 {
 			l.failf("put writes a single job; times works only on lines that begin with job")
 		}
+	case StepPutCalendar, StepPutPause:
+		s.Definition = readDefinition(l, verb.kind())
+	case StepDeleteCalendar, StepDeletePause, StepResumePause:
+		s.Definition = Definition{Kind: verb.kind(), Name: l.definitionName(verb.kind())}
+	case StepBackfill:
+		s.Backfill = readBackfill(l)
 	default:
 		s.Job = l.name("a job's name")
 	}
+	readKnownOptions(l, stepOptions[verb], &s)
 	if l.ok() && w.Kind == Sometimes {
 		l.failf("sometimes does not work with %s, which does not affect frames; write: about every 1m %s …", verb, verb)
 	}

@@ -40,7 +40,7 @@ func readSchedule(l *line) Schedule {
 	case word == "every":
 		return Schedule{Kind: Every, Every: l.duration()}
 	case word == "cron":
-		return Schedule{Kind: Cron, Cron: l.text(`a cron expression in quotes (such as "0 * * * * *")`)}
+		return Schedule{Kind: Cron, Cron: l.cron()}
 	case word == "at":
 		return Schedule{Kind: AtOnce, At: l.moment()}
 	case word == "manually":
@@ -112,6 +112,21 @@ func readOptions[T any](l *line, of string, table []option[T], t *T) {
 	}
 }
 
+// readKnownOptions reads options of t up to the first word that is not in the table.
+func readKnownOptions[T any](l *line, table []option[T], t *T) {
+	for {
+		o, known := findOption(table, l.ahead(0))
+		if !known {
+			return
+		}
+		if _, given := o.format(t); given {
+			l.failf("%s is given twice", o.word)
+		}
+		l.accept(o.word)
+		o.read(l, t)
+	}
+}
+
 func findOption[T any](table []option[T], word string) (option[T], bool) {
 	for _, o := range table {
 		if o.word == word {
@@ -163,6 +178,15 @@ func choice[T any, W ~string](word string, v vocabulary[W], at func(*T) *W) opti
 	return scalar(word, at, v.read, func(w W) string { return string(w) })
 }
 
+// plain is an option whose value is any word.
+func plain[T any](word, what string, at func(*T) *string) option[T] {
+	return scalar(word, at, func(l *line) string { return l.word(what) }, func(s string) string { return s })
+}
+
+func zone[T any](at func(*T) *string) option[T] {
+	return plain("zone", "a time zone (such as Europe/Berlin)", at)
+}
+
 // bare is an option without a value.
 func bare[T any](word string, at func(*T) *bool) option[T] {
 	return scalar(word, at, func(*line) bool { return true }, func(bool) string { return "" })
@@ -198,10 +222,9 @@ var jobOptions = []option[Job]{
 	duration("kill-grace", func(j *Job) *time.Duration { return &j.KillGrace }),
 	choice("delivery", deliveries, func(j *Job) *Delivery { return &j.Delivery }),
 	choice("on-lost", onLosts, func(j *Job) *OnLost { return &j.OnLost }),
-	{word: "on", read: readPlaces, format: showPlaces},
+	places("on", (*line).place, func(j *Job) *[]Place { return &j.On }),
 	bare("everywhere", func(j *Job) *bool { return &j.Everywhere }),
-	scalar("zone", func(j *Job) *string { return &j.Zone },
-		func(l *line) string { return l.word("a time zone (such as Europe/Berlin)") }, func(z string) string { return z }),
+	zone(func(j *Job) *string { return &j.Zone }),
 	choice("gap", gaps, func(j *Job) *Gap { return &j.Gap }),
 	choice("repeat", repeats, func(j *Job) *Repeat { return &j.Repeat }),
 	duration("starts-at", func(j *Job) *time.Duration { return &j.StartsAt }),
@@ -210,6 +233,11 @@ var jobOptions = []option[Job]{
 	bare("ephemeral", func(j *Job) *bool { return &j.Ephemeral }),
 	number("history", "a number of executions", func(j *Job) *int { return &j.History }),
 	choice("compat", compats, func(j *Job) *Compat { return &j.Compat }),
+	plain("scope", "a scope", func(j *Job) *string { return &j.Scope }),
+	days(func(j *Job) *Days { return &j.Days }),
+	choice("for-date", shifts, func(j *Job) *Shift { return &j.ForDate }),
+	{word: "waits", read: readWaits, format: showWaits},
+	plain("finish-by", "a time of day (such as 07:00)", func(j *Job) *string { return &j.FinishBy }),
 	scalar("times", func(j *Job) *int { return &j.Times }, readTimes, strconv.Itoa),
 }
 
@@ -222,6 +250,18 @@ func readTimes(l *line) int {
 		l.failf("%d jobs are too many; one line can define %d", n, maxTimes)
 	}
 	return n
+}
+
+func readWaits(l *line, j *Job) {
+	l.expect("for")
+	s := readNeeds(l)
+	if j.WaitsFor = s.Needs; s.Join == JoinAny {
+		l.fail(`a job waits for all of these jobs; join them with "and"`)
+	}
+}
+
+func showWaits(j *Job) (string, bool) {
+	return "for " + showNeeds(j.WaitsFor, JoinAll), len(j.WaitsFor) > 0
 }
 
 func readFails(l *line, j *Job) {
@@ -266,16 +306,7 @@ var backoffOptions = []option[Backoff]{
 
 func readBackoff(l *line, j *Job) {
 	b := Backoff{Initial: l.duration()}
-	for {
-		o, known := findOption(backoffOptions, l.ahead(0))
-		if !known {
-			break
-		}
-		if l.accept(o.word); strings.Contains(" "+showOptions(backoffOptions, &b), " "+o.word+" ") {
-			l.failf("%s is given twice", o.word)
-		}
-		o.read(l, &b)
-	}
+	readKnownOptions(l, backoffOptions, &b)
 	if l.ok() && b.Max > 0 && b.Max < b.Initial {
 		l.failf("the back-off starts at %s, which is more than its max %s", formatDuration(b.Initial), formatDuration(b.Max))
 	}
@@ -314,26 +345,29 @@ func readOverlap(l *line) Overlap {
 	return o
 }
 
-func readPlaces(l *line, j *Job) {
-	j.On = []Place{value(l, "a tag (such as role=web or role=web:2)", parsePlace)}
-	for strings.Contains(l.ahead(0), "=") {
-		j.On = append(j.On, value(l, "a tag", parsePlace))
-	}
-	seen := map[string]bool{}
-	for _, p := range j.On {
-		if l.ok() && seen[p.Key] {
-			l.failf("the tag %s is given twice", p.Key)
+// places is an option whose value is tags with different keys.
+func places[T any](word string, readOne func(*line) Place, at func(*T) *[]Place) option[T] {
+	read := func(l *line, t *T) {
+		seen := map[string]bool{}
+		for more := true; more; more = strings.Contains(l.ahead(0), "=") {
+			p := readOne(l)
+			if l.ok() && seen[p.Key] {
+				l.failf("the tag %s is given twice", p.Key)
+			}
+			*at(t), seen[p.Key] = append(*at(t), p), true
 		}
-		seen[p.Key] = true
 	}
+	return option[T]{word: word, read: read, format: func(t *T) (string, bool) { return showPlaces(*at(t)), len(*at(t)) > 0 }}
 }
 
-func showPlaces(j *Job) (string, bool) {
-	places := make([]string, len(j.On))
-	for i, p := range j.On {
-		places[i] = p.String()
+func (l *line) place() Place { return value(l, "a tag (such as role=web or role=web:2)", parsePlace) }
+
+func showPlaces(places []Place) string {
+	texts := make([]string, len(places))
+	for i, p := range places {
+		texts[i] = p.String()
 	}
-	return strings.Join(places, " "), len(places) > 0
+	return strings.Join(texts, " ")
 }
 
 // String writes p as a scenario does: role=web:2.

@@ -14,7 +14,7 @@ import (
 // alike compares scenarios or their parts, ignoring line numbers and the difference between nil and empty.
 var alike = cmp.Options{
 	cmpopts.EquateEmpty(),
-	cmpopts.IgnoreFields(Tag{}, "Line"), cmpopts.IgnoreFields(Slots{}, "Line"), cmpopts.IgnoreFields(Job{}, "Line"),
+	cmpopts.IgnoreFields(Tag{}, "Line"), cmpopts.IgnoreFields(Slots{}, "Line"), cmpopts.IgnoreFields(Job{}, "Line"), cmpopts.IgnoreFields(Definition{}, "Line"),
 	cmpopts.IgnoreFields(Clients{}, "Line"), cmpopts.IgnoreFields(Step{}, "Line"), cmpopts.IgnoreFields(Fault{}, "Line"),
 	cmpopts.IgnoreFields(Promise{}, "Line"), cmpopts.IgnoreFields(Waiver{}, "Line"), cmpopts.IgnoreFields(Expect{}, "Line"),
 	cmpopts.IgnoreFields(Knob{}, "Line"), cmpopts.IgnoreFields(MustBreak{}, "Line"), cmpopts.IgnoreFields(Engines{}, "Line"),
@@ -82,6 +82,13 @@ func TestParseJobOptions(t *testing.T) {
 
 		"backoff 5s jitter 50%":        {Backoff: Backoff{Initial: 5 * time.Second, Jitter: 500_000}},
 		"backoff 5s max 1m factor 1.5": {Backoff: Backoff{Initial: 5 * time.Second, Factor: 1500, Max: time.Minute}},
+		"scope shop":                   {Scope: "shop"},
+		"for-date previous":            {ForDate: Previous},
+		"finish-by 07:00":              {FinishBy: "07:00"},
+		"waits for report on failure":  {WaitsFor: []Need{{Job: "report", On: OnFailure}}},
+		`days except "SAT,SUN", holidays only 01-01..06-30 instead next`: {
+			Days: Days{Only: []string{"01-01..06-30"}, Except: []string{"SAT,SUN", "holidays"}, Instead: Next},
+		},
 		"on role=web:2 disk=ssd everywhere": {
 			On: []Place{{Key: "role", Value: "web", Count: 2}, {Key: "disk", Value: "ssd"}}, Everywhere: true,
 		},

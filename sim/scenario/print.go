@@ -19,7 +19,7 @@ func Print(s *Scenario) []byte {
 			b.WriteString(strings.TrimRight("# "+text, " ") + "\n")
 		}
 	}
-	for _, block := range [][]row{s.head(), s.memberRows(), s.workload(), s.actions(), s.promiseRows()} {
+	for _, block := range [][]row{s.head(), s.memberRows(), s.definitionRows(), s.workload(), s.actions(), s.promiseRows()} {
 		if b.Len() > 0 && len(block) > 0 {
 			b.WriteByte('\n')
 		}
@@ -119,6 +119,13 @@ func (s *Scenario) memberRows() []row {
 	return rows
 }
 
+func (s *Scenario) definitionRows() (rows []row) {
+	for _, d := range s.Definitions {
+		rows = append(rows, d.row())
+	}
+	return rows
+}
+
 func (s *Scenario) workload() []row {
 	var rows []row
 	for _, j := range s.Jobs {
@@ -142,21 +149,24 @@ func (s Schedule) String() string {
 	case Manually:
 		return "manually"
 	}
-	needs := make([]string, len(s.Needs))
-	for i, n := range s.Needs {
-		needs[i] = n.Job + " on " + string(n.On)
+	if len(s.Needs) == 1 {
+		return "after " + showNeeds(s.Needs, s.Join)
 	}
-	word := "needs "
-	if len(needs) == 1 {
-		word = "after "
+	return "needs " + showNeeds(s.Needs, s.Join)
+}
+
+func showNeeds(needs []Need, join Join) string {
+	texts := make([]string, len(needs))
+	for i, n := range needs {
+		texts[i] = n.Job + " on " + string(n.On)
 	}
-	return word + strings.Join(needs, " "+string(s.Join)+" ")
+	return strings.Join(texts, " "+string(join)+" ")
 }
 
 func (s *Scenario) actions() []row {
 	var rows []row
 	for _, st := range s.Steps {
-		rows = append(rows, append(row{st.When.start(), st.what()}, st.When.clauses(Range{})...))
+		rows = append(rows, append(row{st.When.start(), st.String()}, st.When.clauses(Range{})...))
 	}
 	for _, f := range s.Faults {
 		rows = append(rows, f.row())
@@ -214,15 +224,22 @@ func (w When) clauses(lasts Range) []string {
 	return clauses
 }
 
-func (s Step) what() string {
+// String returns the request of s, without its time: run report.
+func (s Step) String() string {
+	rest := s.Job + s.Definition.Name + " " + showOptions(stepOptions[s.Verb], &s)
 	switch s.Verb {
-	case StepPauseScheduler, StepResumeScheduler:
-		return string(s.Verb)
+	case StepPutCalendar, StepPutPause:
+		return "put " + s.Definition.String()
 	case StepPut:
-		text := "put " + s.Job + " " + s.Put.Schedule.String() + " " + showOptions(jobOptions, &s.Put)
-		return strings.TrimRight(text, " ")
+		rest = s.Job + " " + s.Put.Schedule.String() + " " + showOptions(jobOptions, &s.Put)
+	case StepBackfill:
+		rest = s.Backfill.what()
+	case StepCancelBackfill:
+		if followsJob(s.Job) {
+			rest = quoteString(s.Job) + strings.TrimPrefix(rest, s.Job)
+		}
 	}
-	return string(s.Verb) + " " + s.Job
+	return strings.TrimRight(string(s.Verb)+" "+rest, " ")
 }
 
 // Line returns f as a line of a scenario, which Parse reads as f.

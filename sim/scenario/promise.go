@@ -67,6 +67,10 @@ const (
 	Calendar            PromiseName = "calendar"
 	ClocksDoNoHarm      PromiseName = "clocks-do-no-harm"
 	RevisionAtomic      PromiseName = "revision-atomic"
+	Paused              PromiseName = "paused"
+	Waits               PromiseName = "waits"
+	Foretold            PromiseName = "foretold"
+	Backfilled          PromiseName = "backfilled"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -76,7 +80,7 @@ var promises = vocabulary[PromiseName]{
 	words: []PromiseName{
 		EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 		JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
-		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Calm, OwnPromises,
+		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled, Calm, OwnPromises,
 	},
 }
 
@@ -132,12 +136,12 @@ var claimForms = map[ClaimVerb][]struct{ word, example string }{
 	Never:    {{"beside", "never beside backup"}, {"fails", "never fails"}},
 }
 
-// isClaim reports whether a promise line is about a job. The name of a promise always means that promise, and so does a
-// misspelled one unless a verb follows.
+// isClaim reports whether a promise line is about a job, which may be named like a promise. Only no-overlap always means the
+// promise, since any word can follow it. A misspelled promise is taken for that promise unless a verb follows.
 func isClaim(l *line) bool {
 	next := l.ahead(1)
 	if next == "," || claimVerbs.has(next) {
-		return !promises.has(l.ahead(0))
+		return l.ahead(0) != string(NoOverlap)
 	}
 	_, almost := nearest(l.ahead(0), promises.words)
 	return next != "" && !almost
@@ -145,7 +149,7 @@ func isClaim(l *line) bool {
 
 func readClaim(l *line) Promise {
 	p := Promise{Name: OwnPromises, Line: l.no}
-	p.Jobs = unique(l, list(l, func() string { return l.name("a job's name") }))
+	p.Jobs = l.jobNames()
 	p.Claim.Verb = claimVerbs.read(l)
 	forms := claimForms[p.Claim.Verb]
 	word := l.word("a condition")
@@ -171,7 +175,7 @@ func (c *Claim) readRest(l *line, word string) {
 			c.On = append(c.On, l.tagPair())
 		}
 	case "beside":
-		c.Others = unique(l, list(l, func() string { return l.name("a job's name") }))
+		c.Others = l.jobNames()
 	case "fails":
 		c.Verb, c.Kind = Fails, ClaimAtMost
 	case "at":
@@ -204,11 +208,7 @@ func (c Claim) String() string {
 	verb := string(c.Verb) + " "
 	switch c.Kind {
 	case ClaimOn:
-		places := make([]string, len(c.On))
-		for i, p := range c.On {
-			places[i] = p.String()
-		}
-		return verb + "on " + strings.Join(places, " ")
+		return verb + "on " + showPlaces(c.On)
 	case ClaimBeside:
 		return verb + "beside " + join(c.Others)
 	case ClaimAtOnce:

@@ -27,7 +27,7 @@ func examples(t *testing.T) []string {
 
 // whole adds the required lines to an excerpt.
 func whole(text string) string {
-	if strings.Contains(text, "members ") {
+	if strings.HasPrefix(text, "members ") || strings.Contains(text, "\nmembers ") {
 		return text
 	}
 	return "members 3 servers, 2 agents\nlasts 10m\n" + text
@@ -51,6 +51,12 @@ func allWords() []string {
 	all = append(all, scheduleWords.words...)
 	all = append(all, optionWords(jobOptions)...)
 	all = append(all, optionWords(backoffOptions)...)
+	all = append(all, optionWords(dayOptions)...)
+	all = append(all, optionWords(pauseOptions)...)
+	all = append(all, optionWords(backfillOptions)...)
+	for _, table := range stepOptions {
+		all = append(all, optionWords(table)...)
+	}
 	all = append(all, optionWords(clusterOptions)...)
 	all = append(all, optionWords(networkOptions)...)
 	all = append(all, optionWords(clientOptions)...)

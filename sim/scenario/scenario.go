@@ -32,6 +32,8 @@ type Scenario struct {
 	Cluster Cluster
 	Network Network
 
+	Definitions []Definition // calendars and named pauses
+
 	Jobs    []Job
 	Clients []Clients
 	Steps   []Step  // single requests at given times, in the order of the file
@@ -216,6 +218,7 @@ func (s *Scenario) Clone() *Scenario {
 	c.Sets = slices.Clone(s.Sets)
 	c.Tags = slices.Clone(s.Tags)
 	c.Slots = slices.Clone(s.Slots)
+	c.Definitions = slices.Clone(s.Definitions)
 	c.Jobs = slices.Clone(s.Jobs)
 	c.Clients = slices.Clone(s.Clients)
 	c.Steps = slices.Clone(s.Steps)
