@@ -39,7 +39,8 @@ type Dispatcher struct {
 	phase        dispatcherPhase
 	term         uint64 // of the current leadership; 0: none
 	config       orrery.ClusterConfig
-	oldLeasesEnd time.Duration // by Boot; leases from earlier leaders have expired then
+	catalog      *store.Catalog // for the pauses of members
+	oldLeasesEnd time.Duration  // by Boot; leases from earlier leaders have expired then
 
 	ticks       uint64 // number of the current tick
 	tickAt      time.Duration
@@ -127,6 +128,8 @@ func (d *Dispatcher) Receive(msg any) {
 		}
 		d.clock.Clock = m.Clock
 		d.advance()
+	case CatalogChanged:
+		d.catalog, d.capacityFreed = m.Catalog, true
 	case dispatcherTick:
 		d.tick()
 	case collected:
@@ -220,7 +223,7 @@ func (d *Dispatcher) stale(msg any) bool {
 		return d.term == 0 || m.GetTerm() != d.term
 	case *orrerypb.AttemptRefused:
 		return d.term == 0 || m.GetTerm() != d.term
-	case store.Verified, RosterRead, MemberChanged, Happened, *orrerypb.AttemptDone:
+	case store.Verified, RosterRead, MemberChanged, Happened, CatalogChanged, *orrerypb.AttemptDone:
 		return d.term == 0
 	}
 	return false
@@ -348,6 +351,7 @@ type proposalHandler interface {
 
 // propose submits a command, and calls then with the outcome.
 func (d *Dispatcher) propose(command *orrerypb.Command, then proposalHandler) {
+	command.Revision = d.catalog.Revision()
 	d.proposeAt(d.clock.now(), command, then)
 }
 

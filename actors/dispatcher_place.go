@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -53,20 +54,43 @@ const firstPage = 32
 const maxPlaces = 8192
 
 // candidates returns the members on which attempts can be placed now.
-func (d *Dispatcher) candidates() []orrery.Candidate {
+func (d *Dispatcher) candidates() []orrery.Candidate { return d.candidatesSince(time.Time{}) }
+
+// candidatesSince is like candidates, for a command with an earlier stamp. A member in a pause is
+// treated as drained.
+func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 	if d.phase != dispatcherPlacing {
 		return nil
 	}
 	var all []orrery.Candidate
+	pauses := d.memberPauses(stamp)
 	for _, m := range d.membersByName() {
 		if d.eligible(m) {
 			all = append(all, orrery.Candidate{
 				Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-				Slots: m.capacity, Executors: m.executors,
+				Slots: m.capacity, Executors: m.executors, Drains: d.paused(m, pauses),
 			})
 		}
 	}
 	return all
+}
+
+// memberPauses returns the pauses of members that were in force at some time since a stamp; zero is now.
+func (d *Dispatcher) memberPauses(stamp time.Time) orrery.Pauses {
+	if d.catalog == nil || d.env.Knob(KnobPlaceOnPausedMember) {
+		return nil
+	}
+	now := d.clock.now()
+	return d.catalog.MemberPauses(cmp.Or(stamp, now), now)
+}
+
+// paused reports whether one of the pauses covers a member.
+func (d *Dispatcher) paused(m *member, pauses orrery.Pauses) bool {
+	if len(pauses.OfMember(m.roster.Tags)) == 0 {
+		return false
+	}
+	d.env.Emit(ProbeMemberPaused)
+	return true
 }
 
 // eligible reports whether a member has a session that works in both directions, has not just
@@ -140,7 +164,7 @@ func (d *Dispatcher) release(places []reservation) {
 // fireDue chooses members for the fires that may start immediately, and proposes all fires. While
 // older executions wait for capacity, new ones queue behind them.
 func (d *Dispatcher) fireDue(m FireDue) {
-	candidates := d.candidates()
+	candidates := d.candidatesSince(m.At)
 	if d.phase != dispatcherPlacing {
 		d.env.Emit(ProbeFireHeldBack)
 	}
@@ -157,7 +181,7 @@ func (d *Dispatcher) fireDue(m FireDue) {
 		}
 		command.Items = append(command.Items, item)
 	}
-	d.proposeAt(m.At, &orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: command}}, fireProposed{m.Ref, places})
+	d.proposeAt(m.At, &orrerypb.Command{Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: command}}, fireProposed{m.Ref, places})
 }
 
 type fireProposed struct {

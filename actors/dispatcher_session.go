@@ -492,7 +492,7 @@ func (d *Dispatcher) startsRead(m StartsRead) {
 			if noted {
 				member.recordedBootID = start
 			}
-		case !m.Paused:
+		case !m.Paused && !d.paused(member, d.memberPauses(time.Time{})): // otherwise the jobs run after the pause
 			d.recordBoot(member, start, d.basesFor(due, member))
 		}
 	}

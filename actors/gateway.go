@@ -457,6 +457,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.Status.GetConsistent())
 	case *orrerypb.Request_ListSecrets:
 		return readKind(b.ListSecrets.GetConsistent())
+	case *orrerypb.Request_ListNamed:
+		return readKind(b.ListNamed.GetConsistent())
 	case *orrerypb.Request_ListAudit:
 		return readKind(b.ListAudit.GetConsistent())
 	case nil:

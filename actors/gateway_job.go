@@ -39,13 +39,17 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
 	settled := e.settle()
+	keepsDue := e.keepsDue(job, settled)
+	if keepsDue {
+		settled = orrery.Decision{Next: settled.Due}
+	}
 	next, err := e.next(job, settled)
 	if err != nil {
 		return nil, err
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: request.GetJob(), CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: decisionOrNil(settled), NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets,
+		Settle: decisionOrNil(settled), NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue,
 	}}, nil
 }
 
@@ -100,28 +104,33 @@ func (e jobEdit) backfill(request *orrerypb.BackfillRequest) (*orrerypb.Command_
 }
 
 // settle decides the due times of the current version, so that an edit does not lose them.
-// While the scheduler is paused nothing fires.
+// While the scheduler or the job is paused nothing fires.
 //
 // If this leader cannot read the current schedule, the job's next due time is skipped: it must
 // remain possible to fix the job.
 func (e jobEdit) settle() orrery.Decision {
-	head := wire.Time(e.State.GetNextNs())
+	schedule, head := e.timeline()
 	if e.State.GetDisabled() || head.IsZero() || head.After(e.at) {
 		return orrery.Decision{Next: head}
 	}
-	switch {
-	case e.Schedule == nil:
+	if schedule == nil {
 		return orrery.Decision{Due: head, Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonMisfire}}
-	case e.Paused:
-		return orrery.Settle(e.Schedule, head, e.at, orrery.ReasonPaused)
 	}
-	return orrery.Decide(e.Schedule, e.Job.MisfirePolicy(e.Config), head, e.at)
+	d, heldBy := e.decide()
+	if e.Paused || heldBy != "" {
+		d = orrery.Settle(schedule, head, e.at, orrery.ReasonPaused)
+		d.Skipped.Pause = heldBy
+	}
+	return d
 }
 
 // next returns the first due time of the new version, or zero: then the job is enabled and has
 // a schedule, but no next_ns. If the schedule is unchanged, it continues where the old version
 // stopped.
 func (e jobEdit) next(job orrery.Job, settled orrery.Decision) (time.Time, error) {
+	if e.Config.Calendars.Check(job.Days) != nil {
+		return time.Time{}, nil // the state refuses the job, unless it has an answer to this request
+	}
 	created := e.at
 	if e.Definition != nil {
 		created = wire.Time(e.Definition.Record.GetCreatedNs()) // anchors its schedule
@@ -297,7 +306,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		return
 	}
 	at := g.clock.now()
-	command, err := list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit { return jobEdit{JobRead: read, at: at} })
+	command, err := list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit { return g.edit(read, at) })
 	if err == nil {
 		err = g.checkRaised(command, m.Version)
 	}
@@ -320,5 +329,6 @@ func (l *pendingList) command(request *orrerypb.WriteJobsRequest, edit func(JobR
 	for i, d := range request.GetDeletes() {
 		list.Deletes = append(list.Deletes, edit(l.reads[len(list.Puts)+i]).delete(d).DeleteJob)
 	}
-	return &orrerypb.Command{Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}, nil
+	oldest := l.reads[0].Catalog.Revision() // they were read in order
+	return &orrerypb.Command{Revision: oldest, Body: &orrerypb.Command_WriteJobs{WriteJobs: list}}, nil
 }

@@ -84,6 +84,8 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 		return b.Backfill.GetName(), true
 	case *orrerypb.Request_ClearHistory:
 		return b.ClearHistory.GetName(), true
+	case *orrerypb.Request_WriteNamed:
+		return configName, true
 	}
 	return contended(r)
 }
@@ -112,8 +114,8 @@ func (g *Gateway) jobRead(m JobRead) {
 		g.listRead(r, m)
 		return
 	}
-	edit := jobEdit{JobRead: m, at: g.clock.now()}
-	command := &orrerypb.Command{}
+	edit := g.edit(m, g.clock.now())
+	command := &orrerypb.Command{Revision: m.Catalog.Revision()}
 	var err error
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
@@ -124,6 +126,8 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.toggle(b.Toggle)
 	case *orrerypb.Request_Backfill:
 		command.Body, err = edit.backfill(b.Backfill)
+	case *orrerypb.Request_WriteNamed:
+		command.Body, err = writeNamed(b.WriteNamed, m.Config)
 	case *orrerypb.Request_ClearHistory:
 		command.Body = edit.clear(b.ClearHistory)
 		err = g.checkRaised(command, m.Version)
@@ -326,10 +330,10 @@ func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 	return store.CheckRaised(c, max(version, firstVersion))
 }
 
-// waitsForVersion reports whether a write of a job or a secret must wait until the state can
+// waitsForVersion reports whether a write of a job, a secret or a named definition must wait until the state can
 // store all of it. In a new cluster, that takes less than a second.
 func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version uint32) bool {
-	if c.GetPutJob() == nil && c.GetPutSecret() == nil {
+	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil {
 		return false
 	}
 	err := g.checkRaised(c, version)

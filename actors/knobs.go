@@ -21,10 +21,15 @@ const (
 	KnobMissAtOnce           = "miss-at-once"
 	KnobIgnoreStarts         = "ignore-starts"
 	KnobKeepLostSlot         = "keep-lost-slot"
+	KnobPlaceOnPausedMember  = "place-on-paused-member"
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
 	KnobFireEarly                   = "fire-early"
+	KnobIgnoreCalendarEdit          = "ignore-calendar-edit"
+	KnobFireInPause                 = "fire-in-pause"
+	KnobPauseRunsAll                = "pause-runs-all"
+	KnobForgetOwedAfterPause        = "forget-owed-after-pause"
 	KnobNeverRetryProposal          = "never-retry-proposal"
 	KnobForgetOutbox                = "forget-outbox"
 	KnobNeverForget                 = "never-forget"
@@ -58,6 +63,7 @@ var Knobs = orrery.Knobs{
 	{Name: KnobWaitForEver, Component: "Dispatcher", Breaks: "the dispatcher lets a due time wait for a member forever"},
 	{Name: KnobMissAtOnce, Component: "Dispatcher", Breaks: "the dispatcher counts a due time as missed if no member is found by the next tick"},
 	{Name: KnobKeepLostSlot, Component: "Dispatcher", Breaks: "the slot of a lost attempt is never freed"},
+	{Name: KnobPlaceOnPausedMember, Component: "Dispatcher", Breaks: "the dispatcher places attempts on members in a pause"},
 	{Name: KnobIgnoreStarts, Component: "Dispatcher", Breaks: "the dispatcher ignores machines that have booted"},
 	{Name: KnobLeaseByWallClock, Component: "lease", Breaks: "the executor measures its lease by the wall clock, which may be set back"},
 	{Name: KnobRaiseFloorEarly, Component: "Dispatcher", Breaks: "the dispatcher declares fences outdated before their member has heard of them"},
@@ -66,6 +72,10 @@ var Knobs = orrery.Knobs{
 	{Name: KnobForgetDue, Component: "Scheduler", Breaks: "the scheduler advances a job to its next due time without firing"},
 	{Name: KnobForgetSlow, Component: "Scheduler", Breaks: "the scheduler never reports executions that take too long"},
 	{Name: KnobFireEarly, Component: "Scheduler", Breaks: "the scheduler fires a due time a minute before it comes"},
+	{Name: KnobIgnoreCalendarEdit, Component: "Scheduler", Breaks: "jobs keep their next due time when a calendar is edited"},
+	{Name: KnobFireInPause, Component: "Scheduler", Breaks: "the scheduler ignores pauses of jobs"},
+	{Name: KnobPauseRunsAll, Component: "Scheduler", Breaks: "all due times of a pause are caught up after it, whatever the policy"},
+	{Name: KnobForgetOwedAfterPause, Component: "Scheduler", Breaks: "all due times of a pause are skipped after it, whatever the policy"},
 	{Name: KnobNeverRetryProposal, Component: "Scheduler", Breaks: "the scheduler never repeats a decision whose proposal failed"},
 	{Name: KnobForgetOutbox, Component: "Chain", Breaks: "the chain never empties its outbox"},
 	{Name: KnobNeverForget, Component: "Janitor", Breaks: "the janitor forgets nothing"},

@@ -66,6 +66,10 @@ type Happened struct {
 	Events []*orrerypb.Event
 }
 
+// CatalogChanged gives the leader's Scheduler and Dispatcher the calendars and pauses. The Store sends it
+// after LeadershipGained unless there never were any, and before anything that follows from a change.
+type CatalogChanged struct{ Catalog *store.Catalog }
+
 // Applied reports to the Proposer that one of its entries was applied. From the Store.
 type Applied struct {
 	Index   uint64
@@ -106,6 +110,8 @@ type FireDue struct {
 	Term  uint64
 	At    time.Time // the leader's time of the decision; the command's stamp
 	Items []DueItem
+
+	Revision uint64 // of the catalog that the decisions were computed from
 }
 
 // DueItem is one job's decision, and what is needed to choose its members.
@@ -262,6 +268,8 @@ type DueRead struct {
 
 	OtherZones bool   // some next due times were computed with zone data other than this server's
 	ZoneSet    uint64 // index of the entry that set the cluster's zone
+
+	Walk *store.Walk // jobs to examine because a calendar or pause has changed; nil: none
 }
 
 // ReadNextDues requests the next due times of a page of jobs, by uid, after a given one. The
@@ -403,6 +411,7 @@ type JobRead struct {
 	State             *orrerypb.JobState
 	Paused            bool
 	Config            orrery.ClusterConfig
+	Catalog           *store.Catalog
 	Version           uint32 // current version of Apply
 }
 
@@ -452,7 +461,7 @@ func Kinds() []any {
 		ReadDue{}, DueRead{}, ReadNextDues{}, NextDuesRead{}, ReadReady{}, ReadyRead{}, ReadOpen{}, OpenRead{},
 		ReadExecutions{}, ExecutionsRead{}, ReadSecrets{}, SecretsRead{}, ReadStarts{}, StartsRead{}, ReadOutbox{}, OutboxRead{},
 		ReadNotifications{}, NotificationsRead{}, ReadRetention{}, RetentionRead{}, ReadJob{}, JobRead{}, ReadVersion{}, VersionRead{},
-		Read{}, ReadDone{},
+		Read{}, ReadDone{}, CatalogChanged{},
 
 		// Their timers.
 		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},

@@ -14,6 +14,10 @@ const (
 	ProbeCatchUp           Probe = "scheduler-catch-up"
 	ProbeWokeLate          Probe = "scheduler-woke-late"
 	ProbePausedWithDues    Probe = "scheduler-paused-with-dues"
+	ProbeWalked            Probe = "scheduler-walked"
+	ProbeDueBeforeWalk     Probe = "scheduler-due-before-walk"
+	ProbeJobHeld           Probe = "scheduler-job-held"
+	ProbeOwedAfterPause    Probe = "scheduler-owed-after-pause"
 	ProbeClockBarredDues   Probe = "scheduler-clock-barred-dues"
 	ProbeTookOverOverdue   Probe = "scheduler-took-over-overdue"
 	ProbePageOfDuesFull    Probe = "scheduler-page-full"
@@ -23,6 +27,7 @@ const (
 	ProbeAcrossClockChange Probe = "scheduler-across-clock-change"
 
 	ProbeFireHeldBack     Probe = "dispatcher-fire-held-back"
+	ProbeMemberPaused     Probe = "dispatcher-member-paused"
 	ProbeMemberSilent     Probe = "dispatcher-member-silent"
 	ProbeMemberDeaf       Probe = "dispatcher-member-deaf"
 	ProbeMemberRestarted  Probe = "dispatcher-member-restarted"
@@ -71,6 +76,7 @@ const (
 	ProbeWriteThwarted     Probe = "gateway-write-thwarted"
 	ProbeWriteUnknown      Probe = "gateway-write-unknown"
 	ProbeTermPassedReading Probe = "gateway-term-passed-reading"
+	ProbeEditBeforeWalk    Probe = "gateway-edit-before-walk"
 	ProbeEditSettled       Probe = "gateway-edit-settled"
 
 	ProbeSnapshotSpannedEntries Probe = "store-snapshot-spanned-entries"
@@ -119,6 +125,10 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeCatchUp), Component: "Scheduler", Marks: "a due time that had passed is fired late"},
 	{Name: string(ProbeWokeLate), Component: "Scheduler", Marks: "the timer came late: the leader was paused"},
 	{Name: string(ProbePausedWithDues), Component: "Scheduler", Marks: "jobs are due while the scheduler is paused"},
+	{Name: string(ProbeWalked), Component: "Scheduler", Marks: "jobs are examined because their calendar or pause has changed"},
+	{Name: string(ProbeDueBeforeWalk), Component: "Scheduler", Marks: "a job came due before an edit of its calendar had reached it"},
+	{Name: string(ProbeJobHeld), Component: "Scheduler", Marks: "a job came due in a pause"},
+	{Name: string(ProbeOwedAfterPause), Component: "Scheduler", Marks: "due times of a pause are decided after its end"},
 	{Name: string(ProbeClockBarredDues), Component: "Scheduler", Marks: "due times were decided by a clock that was ahead, and are undecided again"},
 	{Name: string(ProbeTookOverOverdue), Component: "Scheduler", Marks: "a new leader finds jobs that its predecessor should have fired"},
 	{Name: string(ProbePageOfDuesFull), Component: "Scheduler", Marks: "more jobs are due than fit into one entry"},
@@ -128,6 +138,7 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeAcrossClockChange), Component: "Scheduler", Marks: "a DST change lies between a due time and the next"},
 
 	{Name: string(ProbeFireHeldBack), Component: "Dispatcher", Marks: "a due time was fired before the sessions were collected"},
+	{Name: string(ProbeMemberPaused), Component: "Dispatcher", Marks: "a member gets no work because it is in a pause"},
 	{Name: string(ProbeMemberSilent), Component: "Dispatcher", Marks: "a member was silent for lost_after, and one of its attempts is declared lost"},
 	{Name: string(ProbeMemberDeaf), Component: "Dispatcher", Marks: "a member sends heartbeats but receives no grants"},
 	{Name: string(ProbeMemberRestarted), Component: "Dispatcher", Marks: "a member came back and knows nothing of an attempt"},
@@ -176,6 +187,7 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeWriteThwarted), Component: "Gateway", Marks: "a job changed while its write was on the way"},
 	{Name: string(ProbeWriteUnknown), Component: "Gateway", Marks: "a client learns that the outcome of its write is unknown"},
 	{Name: string(ProbeTermPassedReading), Component: "Gateway", Marks: "leadership changed while a job was read for its write"},
+	{Name: string(ProbeEditBeforeWalk), Component: "Gateway", Marks: "a job is written before an edit of its calendar has reached it"},
 	{Name: string(ProbeEditSettled), Component: "Gateway", Marks: "an edit decides due times that the scheduler had not reached"},
 
 	{Name: string(ProbeSnapshotSpannedEntries), Component: "Store", Marks: "an entry is applied while a snapshot is being read"},

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -74,7 +75,7 @@ type schedulerWake struct{ turn uint64 }
 // reads again; when nothing is due, it waits for the next due time.
 //
 // If its zone data differ from the last leader's, it first updates all next due times; see
-// maxMoved.
+// maxMoved. For calendars and pauses, see scheduler_named.go.
 //
 //	idle ──LeadershipGained──▶ reading ──something due──▶ firing
 //	  ▲                         ▲   │ ▲                     │
@@ -91,6 +92,7 @@ type Scheduler struct {
 	step    schedulerStep
 	term    uint64
 	clock   leaderClock
+	catalog *store.Catalog
 	turn    uint64        // grows with each step; other replies and timers are stale
 	stop    func()        // the timer; only while waiting
 	wakeAt  time.Duration // by Boot; only while waiting
@@ -130,6 +132,7 @@ type timerKey struct {
 type jobHead struct {
 	version uint64
 	due     time.Time
+	held    int64 // until when it was held by a pause; 0: not at all
 }
 
 // deferredJob is a job that is skipped for now.
@@ -157,12 +160,16 @@ func (s *Scheduler) Receive(msg any) {
 	case ClockSet:
 		s.clock.Clock = m.Clock
 		s.wake()
+	case CatalogChanged:
+		s.catalog = m.Catalog
+		clear(s.fired) // Apply refuses them if they are still pending
+		s.wake()
 	case DueRead:
 		s.decide(m)
 	case NextDuesRead:
 		s.follow(m)
 	case Proposed:
-		s.decided(m.Fate)
+		s.decided(m)
 	case schedulerWake:
 		if s.env.Boot()-s.wakeAt >= lateWake {
 			s.env.Emit(ProbeWokeLate)
@@ -188,7 +195,7 @@ func (s *Scheduler) stale(msg any) bool {
 		return m.turn != s.turn
 	case LeadershipLost:
 		return m.Term != s.term
-	case Happened:
+	case Happened, CatalogChanged:
 		return s.term == 0
 	}
 	return false
@@ -207,7 +214,7 @@ func (s *Scheduler) lead(m LeadershipGained) {
 
 func (s *Scheduler) reset() {
 	s.enter(schedulerIdle)
-	s.term, s.handled, s.fired, s.deferred, s.followed = 0, nil, nil, nil, 0
+	s.term, s.handled, s.fired, s.deferred, s.followed, s.catalog = 0, nil, nil, nil, 0, nil
 }
 
 // enter begins a step.
@@ -257,7 +264,8 @@ func (s *Scheduler) now() time.Time {
 
 // decide handles what was read: timers individually, due times in one FireDue.
 func (s *Scheduler) decide(m DueRead) {
-	firing := !m.Paused
+	pausedFor := s.allPausedFor(m.Config)
+	firing := !m.Paused && pausedFor == 0
 	s.emitProbes(m)
 	s.handleTimers(m.Timers)
 	if m.OtherZones {
@@ -268,15 +276,25 @@ func (s *Scheduler) decide(m DueRead) {
 		s.readNext(s.followed)
 		return
 	}
+	var items []DueItem
+	var moves []*orrerypb.MovedDue
 	if firing {
-		if items := s.due(m); len(items) > 0 {
-			s.enter(schedulerFiring)
-			s.firedAt = s.env.Boot()
-			s.env.Send(Address{Actor: DispatcherName}, FireDue{Ref: s.turn, Term: s.term, At: s.clock.now(), Items: items})
-			return
-		}
+		items, moves = s.due(m)
 	}
-	s.wait(s.untilNext(m, firing))
+	switch move := s.moveCommand(moves, m.Walk); {
+	case len(items) > 0:
+		if move != nil {
+			s.propose(move) // applied before the Fire, whose outcome stands for both
+		}
+		s.enter(schedulerFiring)
+		s.firedAt = s.env.Boot()
+		s.env.Send(Address{Actor: DispatcherName}, FireDue{Ref: s.turn, Term: s.term, At: s.clock.now(), Items: items, Revision: s.catalog.Revision()})
+	case move != nil:
+		s.enter(schedulerFiring)
+		s.proposeStep(move, s.clock.now())
+	default:
+		s.wait(min(s.untilNext(m, firing), cmp.Or(pausedFor, maxWait)))
+	}
 }
 
 // emitProbes emits probes for rare situations.
@@ -292,7 +310,8 @@ func (s *Scheduler) emitProbes(m DueRead) {
 }
 
 // decided handles the outcome of decisions or moves.
-func (s *Scheduler) decided(fate Fate) {
+func (s *Scheduler) decided(m Proposed) {
+	fate := m.Fate
 	switch fate {
 	case FateRefused:
 		s.env.Emit(ProbeDecisionRefused)
@@ -301,7 +320,9 @@ func (s *Scheduler) decided(fate Fate) {
 	}
 	switch {
 	case fate == FateApplied && s.step == schedulerFollowing:
-		s.followed = s.following
+		if s.catalog == nil || tookEffect(m) { // or the page is read again, with the new catalog
+			s.followed = s.following
+		}
 		s.read()
 	case fate == FateApplied:
 		s.readAfter(s.firedAt + fireEvery)
@@ -381,22 +402,29 @@ func (s *Scheduler) cancel(execution orrery.ExecutionID, reason orrery.Reason) {
 	s.propose(&orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(execution), Reason: string(reason)}}})
 }
 
-// propose submits the action for a timer. The outcome is ignored: while the timer exists, the
-// action is repeated.
+// propose submits a command, such as the action for a timer. The outcome is ignored: while its reason
+// is in the state, it is repeated.
 func (s *Scheduler) propose(command *orrerypb.Command) {
 	command.AtNs = wire.Nanos(s.clock.now())
 	s.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: SchedulerName, Term: s.term, Command: command})
 }
 
-// due decides the jobs whose next due time has come, up to one entry's worth.
-func (s *Scheduler) due(m DueRead) []DueItem {
-	var items []DueItem
+// proposeStep submits a command whose outcome ends the current step.
+func (s *Scheduler) proposeStep(command *orrerypb.Command, at time.Time) {
+	command.AtNs = wire.Nanos(at)
+	s.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: SchedulerName, Ref: s.turn, Term: s.term, Command: command})
+}
+
+// due decides the jobs whose next due time has come, up to one entry's worth. moves are for those
+// that a calendar moves or a pause holds instead.
+func (s *Scheduler) due(m DueRead) (items []DueItem, moves []*orrerypb.MovedDue) {
 	fires, now := 0, s.now()
+	pauses := s.jobPauses(m.Jobs, now)
 	deferred, fired := make(map[orrery.UID]deferredJob), s.fired
 	takingOver := fired == nil // nothing was decided in this leadership
 	s.fired = make(map[orrery.UID]jobHead)
 	for _, job := range m.Jobs {
-		uid, head := orrery.UID(job.Record.GetUid()), jobHead{job.Record.GetVersion(), job.Head}
+		uid, head := orrery.UID(job.Record.GetUid()), jobHead{job.Record.GetVersion(), job.Head, job.State.GetPausedUntilNs()}
 		if a, ok := s.shouldDefer(uid, head, fired[uid]); ok {
 			deferred[uid] = a
 			continue
@@ -405,25 +433,29 @@ func (s *Scheduler) due(m DueRead) []DueItem {
 			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
-		item, err := s.dueItem(job, m.Config, now, takingOver)
+		item, move, err := s.dueItem(job, pauses, m.Config, now, takingOver)
 		if err != nil {
 			s.env.Emit(ScheduleUnreadable{Job: job.Record.GetJob().GetName(), UID: uid, Version: head.version, Err: err})
 			deferred[uid] = deferredJob{head, s.env.Boot() + unreadableFor}
 			continue
 		}
-		fires += max(1, len(item.Item.Decision.Fires))
+		fires += max(1, len(item.Item.GetDecision().GetFires()))
 		if fires > maxDue {
 			s.env.Emit(ProbePageOfDuesFull)
 			maps.Copy(s.deferred, deferred)
 			s.more = true
-			return items
+			return items, moves
 		}
-		items = append(items, item)
+		if move != nil {
+			moves = append(moves, move)
+		} else {
+			items = append(items, item)
+		}
 		s.fired[uid] = head
 	}
 	s.deferred = deferred // forget those that are no longer in the state
-	s.more = len(items) == maxDue
-	return items
+	s.more = len(items)+len(moves) == maxDue
+	return items, moves
 }
 
 // shouldDefer reports whether to skip a job for now, because its schedule cannot be read, or
@@ -440,16 +472,27 @@ func (s *Scheduler) shouldDefer(uid orrery.UID, head, fired jobHead) (deferredJo
 	return deferredJob{head, s.env.Boot() + ignoredFor}, true
 }
 
-func (s *Scheduler) dueItem(due store.DueJob, config orrery.ClusterConfig, now time.Time, takingOver bool) (DueItem, error) {
-	record, job, schedule := due.Record, &due.Job, due.Schedule
+// dueItem returns the decision for a job, or else its move.
+func (s *Scheduler) dueItem(due store.DueJob, pauses orrery.Pauses, config orrery.ClusterConfig, now time.Time, takingOver bool) (DueItem, *orrerypb.MovedDue, error) {
+	record, job := due.Record, &due.Job
+	schedule, head := s.timeline(due.Definition, due.Head, due.State)
 	if schedule == nil {
-		return DueItem{}, due.Unreadable
+		return DueItem{}, nil, due.Unreadable
 	}
-	head := due.Head
+	if !head.Equal(due.Head) {
+		s.env.Emit(ProbeDueBeforeWalk)
+		return DueItem{}, movedTo(due.Definition, due.Head, head), nil
+	}
 	if takingOver && s.env.Knob(KnobDkron541) {
 		head = schedule.Prev(head.Add(-1))
 	}
-	decision := orrery.Decide(schedule, job.MisfirePolicy(config), head, now)
+	decision, window := s.decideIn(pauses.OfJob(job.Name, job.Scope()), schedule, job.MisfirePolicy(config), head, now)
+	if window.Pause != "" {
+		s.env.Emit(ProbeJobHeld)
+		hold := movedTo(due.Definition, head, head)
+		hold.PausedBy, hold.PausedUntilNs = window.Pause, endOf(window)
+		return DueItem{}, hold, nil
+	}
 	s.emitDecisionProbes(schedule, decision)
 	if s.env.Knob(KnobForgetDue) {
 		decision.Fires = nil
@@ -462,7 +505,7 @@ func (s *Scheduler) dueItem(due store.DueJob, config orrery.ClusterConfig, now t
 		Priority:  job.Priority,
 		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open),
 		Key:       record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head)), // any bits will do: Choose mixes them
-	}, nil
+	}, nil, nil
 }
 
 // emitDecisionProbes emits probes for rare decisions.
@@ -510,10 +553,8 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	var moved []*orrerypb.MovedDue
 	now := s.clock.now()
 	for _, job := range m.Jobs {
-		if next, ok := s.movedDue(job, now); ok {
-			moved = append(moved, &orrerypb.MovedDue{
-				Uid: job.Record.GetUid(), Version: job.Record.GetVersion(), DueNs: wire.Nanos(job.Head), NextNs: next,
-			})
+		if next := s.movedDue(job, now); !next.Equal(job.Head) || job.State.GetPausedBy() != "" { // its pause may end at another time
+			moved = append(moved, movedTo(job.Definition, job.Head, next))
 		}
 	}
 	s.following = m.Last
@@ -525,28 +566,23 @@ func (s *Scheduler) follow(m NextDuesRead) {
 	if m.Last == 0 {
 		move.Zones = orrery.ZoneRelease()
 	}
-	s.env.Send(Address{Actor: ProposerName}, Propose{
-		ReplyTo: SchedulerName, Ref: s.turn, Term: s.term,
-		Command: &orrerypb.Command{AtNs: wire.Nanos(now), Body: &orrerypb.Command_MoveDue{MoveDue: move}},
-	})
+	s.proposeStep(&orrerypb.Command{Revision: s.catalog.Revision(), Body: &orrerypb.Command_MoveDue{MoveDue: move}}, now)
 }
 
-// movedDue returns the next due time of a job by our zone data and clock, or false if it is
-// unchanged. Schedules that we cannot read are reported when they come due.
-func (s *Scheduler) movedDue(job store.NextDue, now time.Time) (next int64, ok bool) {
-	if job.Schedule == nil {
-		return 0, false
-	}
-	if job.Last.Sub(now) > s.ahead {
+// movedDue returns the next due time of a job by our zone data and clock. Schedules that we
+// cannot read are reported when they come due.
+func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
+	schedule, head := s.timeline(job.Definition, job.Head, job.State)
+	switch {
+	case schedule == nil:
+		return head
+	case job.Last.Sub(now) > s.ahead:
 		s.env.Emit(ProbeClockBarredDues)
-		at := job.Schedule.Next(now)
-		return wire.Nanos(at), !at.Equal(job.Head)
+		return job.Schedule.Next(now)
+	case head.IsZero():
+		return head
 	}
-	if job.Head.IsZero() {
-		return 0, false
-	}
-	at := job.Schedule.Follow(job.Head, job.Last, wire.Time(job.Record.GetUpdatedNs()), job.Moved)
-	return wire.Nanos(at), !at.Equal(job.Head)
+	return schedule.Follow(head, job.Last, s.catalog.LastEdit(job.Definition), job.Moved)
 }
 
 // decisionOrNil encodes a decision for the log, or returns nil if it decides nothing.

@@ -115,8 +115,10 @@ func (s *Store) apply(m store.Committed) {
 	}
 	entry := s.decode(m)
 	s.emitProbes(m, entry)
+	catalog := s.state.Catalog()
 	answers, events := s.state.Apply(m.Index, m.Term, entry)
 	s.log.Applied(m.Index)
+	s.publishCatalog(catalog, s.active)
 	for _, e := range events {
 		s.env.Emit(e)
 		if e.GetKind() == store.EventClockSet {
@@ -232,7 +234,17 @@ func (s *Store) activate(names []string) {
 	for _, name := range names {
 		s.env.Send(Address{Actor: name}, gained)
 	}
+	s.publishCatalog(nil, names)
 	s.active = leaderActors[:len(s.active)+len(names)]
+}
+
+// publishCatalog sends the catalog to those of the actors that use it, unless it is the one they know.
+func (s *Store) publishCatalog(known *store.Catalog, names []string) {
+	for _, name := range names {
+		if catalog := s.state.Catalog(); catalog != known && (name == SchedulerName || name == DispatcherName) {
+			s.env.Send(Address{Actor: name}, CatalogChanged{catalog})
+		}
+	}
 }
 
 // publishClock sends the clock to the leader's actors, and activates those that waited for it.
@@ -330,8 +342,9 @@ func (s *Store) closeSnapshot() {
 // that, as it sent the Restore.
 func (s *Store) restore(m store.Restore) {
 	s.dropSnapshot()
-	replaces, set := s.state.Index() > 0, s.state.Meta().GetClockSet()
+	replaces, set, catalog := s.state.Index() > 0, s.state.Meta().GetClockSet(), s.state.Catalog()
 	err := s.state.RestoreAt(m.Index, m.Term, m.From)
+	s.publishCatalog(catalog, s.active)
 	if err != nil {
 		s.env.Emit(SnapshotRefused{m.Index, err})
 	} else {
@@ -392,7 +405,7 @@ func (s *Store) readDue(m ReadDue) DueRead {
 	jobs, nextDue := s.state.Due(m.Now, m.Limit)
 	timers, nextTimer := s.state.Timers(m.Timers, m.Limit)
 	return DueRead{
-		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer,
+		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer, Walk: s.state.Walk(walkPage),
 		Paused: s.state.Paused(), Config: s.state.Config(), OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()), ZoneSet: s.state.Meta().GetZoneSet(),
 	}
 }
@@ -400,7 +413,7 @@ func (s *Store) readDue(m ReadDue) DueRead {
 func (s *Store) readJob(m ReadJob) JobRead {
 	def, state := s.state.InForce(m.Name)
 	read := JobRead{
-		Ref: m.Ref, Definition: def, State: state,
+		Ref: m.Ref, Definition: def, State: state, Catalog: s.state.Catalog(),
 		Paused: s.state.Paused(), Config: s.state.Config(), Version: s.state.Meta().GetVersion(),
 	}
 	if def != nil {

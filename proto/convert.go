@@ -226,7 +226,7 @@ func FromDecision(d orrery.Decision) *orrerypb.Decision {
 	w := &orrerypb.Decision{
 		DueNs:         Nanos(d.Due),
 		SkippedFromNs: Nanos(d.Skipped.From), SkippedToNs: Nanos(d.Skipped.To), SkippedReason: string(d.Skipped.Reason),
-		NextNs: Nanos(d.Next),
+		SkippedPause: d.Skipped.Pause, NextNs: Nanos(d.Next),
 	}
 	for _, f := range d.Fires {
 		w.Fires = append(w.Fires, &orrerypb.FireTime{DueNs: Nanos(f.Due), CatchUp: f.CatchUp, Date: int32(f.Date)})
@@ -240,6 +240,7 @@ func ToDecision(w *orrerypb.Decision) orrery.Decision {
 		Due: Time(w.GetDueNs()),
 		Skipped: orrery.Span{
 			From: Time(w.GetSkippedFromNs()), To: Time(w.GetSkippedToNs()), Reason: orrery.Reason(w.GetSkippedReason()),
+			Pause: w.GetSkippedPause(),
 		},
 		Next: Time(w.GetNextNs()),
 	}

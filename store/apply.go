@@ -36,6 +36,9 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 	if refused := c.checkRaised(command); refused != nil {
 		return refused
 	}
+	if refused := c.checkRevision(command); refused != nil {
+		return refused
+	}
 	var answer *orrerypb.Answer
 	switch body := command.Body.(type) {
 	case *orrerypb.Command_PutJob:
@@ -74,6 +77,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.putSecret(body.PutSecret)
 	case *orrerypb.Command_RemoveSecret:
 		answer = c.removeSecret(body.RemoveSecret)
+	case *orrerypb.Command_WriteNamed:
+		answer = c.writeNamed(body.WriteNamed)
 	case *orrerypb.Command_Note:
 		answer = c.note()
 	case *orrerypb.Command_MoveDue:
@@ -273,7 +278,7 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, careful b
 // split returns one command for each item of a leader's command, or nil if there is at most one.
 func split(whole part) (parts []part) {
 	add := func() *orrerypb.Command {
-		c := &orrerypb.Command{AtNs: whole.command.AtNs, IssuedNs: whole.command.IssuedNs, Author: whole.command.Author}
+		c := &orrerypb.Command{AtNs: whole.command.AtNs, IssuedNs: whole.command.IssuedNs, Author: whole.command.Author, Revision: whole.command.Revision}
 		parts = append(parts, part{whole.of, c})
 		return c
 	}

@@ -42,6 +42,9 @@ func (c *transaction) current(j *job, item *orrerypb.FireItem) bool {
 // by the writer's clock, and the next one must be later.
 func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
 	head, decided := dueOf(j.JobState), max(j.LastDecidedNs, notBefore)
+	if c.revised && (len(j.def.calendars) > 0 || decides(settle)) {
+		return revised()
+	}
 	if decides(settle) {
 		if refused := checkDecision(j, settle); refused != nil {
 			return refused
@@ -75,11 +78,11 @@ func decides(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 // are decided nowhere else.
 func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.Place) {
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
-	j.NextNs = d.NextNs
+	c.setHead(j, d.NextNs)
 	c.saveJob(j)
 	c.emitJob(j, &orrerypb.Event{
 		Kind: EventDecided, DueNs: d.DueNs, NextNs: d.NextNs,
-		SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason, Count: uint64(len(d.Fires)),
+		SkippedToNs: d.SkippedToNs, Reason: d.SkippedReason, Name: d.SkippedPause, Count: uint64(len(d.Fires)),
 	})
 	if d.SkippedToNs != 0 {
 		c.recordSkipped(j, d)
@@ -135,8 +138,8 @@ func lastOf(d *orrerypb.Decision) int64 {
 // recordSkipped records a gap of due times in a single record. No job runs after it.
 func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 	x := c.newExecution(j, orrery.CauseScheduled)
-	x.DueNs, x.SkippedToNs = d.SkippedFromNs, d.SkippedToNs
-	if !makesUp(j, d) && d.SkippedReason != string(orrery.ReasonRestored) {
+	x.DueNs, x.SkippedToNs, x.Pause = d.SkippedFromNs, d.SkippedToNs, d.SkippedPause
+	if !makesUp(j, d) && x.Pause == "" && d.SkippedReason != string(orrery.ReasonRestored) {
 		c.reportMissed(j, x, orrery.Reason(d.SkippedReason))
 	}
 	c.close(x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))

@@ -27,10 +27,8 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := c.checkSecrets(command); refused != nil {
 		return refused
 	}
-	if j != nil {
-		if refused := c.checkSettle(j, command.Settle, command.NextNs, 0); refused != nil {
-			return refused
-		}
+	if refused := c.checkDues(j, command); refused != nil {
+		return refused
 	}
 	return changedJob(c.write(command))
 }
@@ -95,7 +93,8 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 		record.CreatedNs = former.Record.CreatedNs
 	}
 	j.def, j.Version = define(record, c.s.compat()), record.Version
-	j.Disabled, j.NextNs = record.Job.Disabled, next
+	j.Disabled = record.Job.Disabled
+	c.setHead(j, next)
 	j.Over = j.Over && staysOver(former, j.def)
 	if j.Disabled || j.Over {
 		j.NextNs = 0
@@ -111,7 +110,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	}
 }
 
-// setEdges updates the indices of a job's needs and secrets from its former version to the
+// setEdges updates the indices of a job's needs, secrets and calendars from its former version to the
 // current one.
 func (c *transaction) setEdges(j *job, former *Definition) {
 	if former != nil {
@@ -120,6 +119,9 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 		}
 		for _, secret := range former.Record.Secrets {
 			c.t.del(usesKey(secret, j.Uid))
+		}
+		for _, name := range former.calendars {
+			c.setUser(refOf(wire.KindCalendar, name), j.Uid, false)
 		}
 	}
 	if j.Deleted {
@@ -130,6 +132,9 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 	}
 	for _, secret := range j.def.Record.Secrets {
 		c.t.put(usesKey(secret, j.Uid), "")
+	}
+	for _, name := range j.def.calendars {
+		c.setUser(refOf(wire.KindCalendar, name), j.Uid, true)
 	}
 }
 
@@ -325,11 +330,8 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		if refused := c.checkSecrets(put); refused != nil {
 			return inList(put.Job.GetName(), refused)
 		}
-		if j == nil {
-			continue
-		}
-		if refused := c.checkSettle(j, put.Settle, put.NextNs, 0); refused != nil {
-			return refused
+		if refused := c.checkDues(j, put); refused != nil {
+			return inList(put.Job.GetName(), refused)
 		}
 	}
 	for _, d := range command.Deletes {

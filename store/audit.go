@@ -32,6 +32,11 @@ const (
 	ActionSetConfig       = "set_config"
 	ActionSetSecret       = "set_secret"
 	ActionRemoveSecret    = "remove_secret"
+	ActionPutCalendar     = "put_calendar"
+	ActionDeleteCalendar  = "delete_calendar"
+	ActionPutPause        = "put_pause"
+	ActionDeletePause     = "delete_pause"
+	ActionResumePause     = "resume_pause"
 
 	// Those of notes, recorded before the action.
 	ActionLeave              = "leave"
@@ -106,6 +111,10 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		return &orrerypb.AuditRecord{Action: ActionSetSecret, About: body.PutSecret.Name}
 	case *orrerypb.Command_RemoveSecret:
 		return &orrerypb.AuditRecord{Action: ActionRemoveSecret, About: body.RemoveSecret.Name}
+	case *orrerypb.Command_WriteNamed:
+		w := body.WriteNamed
+		verb := either(w.Delete, "delete_", either(w.Resume, "resume_", "put_"))
+		return &orrerypb.AuditRecord{Action: verb + w.Named.Kind, About: w.Named.Name, Version: answer.Version}
 	case *orrerypb.Command_Note:
 		return &orrerypb.AuditRecord{Action: body.Note.Action, About: body.Note.About}
 	}

@@ -221,7 +221,7 @@ func (c *transaction) keepSkip(j *job, x *execution) {
 // blocker. last_skip shows that no other execution came in between.
 func continues(last, x *orrerypb.ExecutionRecord) bool {
 	return x.DueNs > last.DueNs && x.Cause == last.Cause && orrery.CauseKind(x.Cause) == orrery.CauseScheduled &&
-		x.Reason == last.Reason && x.Blocker == last.Blocker && x.JobVersion == last.JobVersion
+		x.Reason == last.Reason && x.Blocker == last.Blocker && x.Pause == last.Pause && x.JobVersion == last.JobVersion
 }
 
 // trim cuts a job's history to its limit. That of a deleted job just expires.
@@ -341,7 +341,7 @@ func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
 	if dropped > 0 {
 		c.emit(&orrerypb.Event{Kind: EventHistoryForgotten, Count: uint64(dropped)})
 	}
-	return &orrerypb.Answer{Changed: jobs+records > 0, More: more}
+	return &orrerypb.Answer{Changed: c.forgetPauses(command)+jobs+records > 0, More: more}
 }
 
 // expire deletes a job that is over, unless it changed, or has work, dependents or undecided
@@ -411,6 +411,8 @@ func (s *State) Retention(now time.Time) *orrerypb.Forget {
 		RequestsKept:     int64(config.RequestsKept),
 		AuditBeforeNs:    now.Add(-AuditMaxAge).UnixNano(),
 		Limit:            forgetBatch,
+		EndedPauses:      s.catalog.endedPauses(now),
+		Revision:         s.meta.Revision,
 	}
 	var history, requests, audit bool
 	s.kv.view(func(t *tx) {
@@ -419,7 +421,7 @@ func (s *State) Retention(now time.Time) *orrerypb.Forget {
 		_, audit = surplusAudit(t, f)
 		f.Expired = s.expired(t, now.UnixNano())
 	})
-	if !history && !requests && !audit && len(f.Expired) == 0 {
+	if !history && !requests && !audit && len(f.Expired)+len(f.EndedPauses) == 0 {
 		return nil
 	}
 	return f

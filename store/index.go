@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -167,6 +168,13 @@ func dueOf(j *orrerypb.JobState) int64 {
 	return j.NextNs
 }
 
+// wakeOf returns when the scheduler must examine a job: at its next due time, or at the end of the
+// pause that holds it; 0 is never.
+func wakeOf(j *orrerypb.JobState) int64 { return cmp.Or(j.PausedUntilNs, dueOf(j)) }
+
+// enabled reports whether a job may have due times.
+func enabled(j *orrerypb.JobState) bool { return !j.Disabled && !j.Deleted && !j.Over }
+
 // parseTimer is the inverse of timerIndexKey.
 func parseTimer(key, value string) Timer {
 	ids := key[len(timerSpace)+17:] // 16 digits and a slash each
@@ -210,19 +218,18 @@ func rankOf(priority int) uint32 { return uint32(defaultRank - priority) }
 // on its size, not on that of the state.
 
 // Due returns up to limit jobs whose head is not after now, earliest first, and the head of the
-// first one left out, or zero.
+// first one left out, or zero. For a job that is held, the end of its pause counts instead.
 func (s *State) Due(now time.Time, limit int) (due []DueJob, next time.Time) {
 	until := now.UnixNano()
 	s.kv.view(func(t *tx) {
 		t.scan(dueSpace, "", func(key, _ string) bool {
-			head := timeOf(dueSpace, key)
-			if head > until || len(due) >= limit {
-				next = wire.Time(head)
+			if wake := timeOf(dueSpace, key); wake > until || len(due) >= limit {
+				next = wire.Time(wake)
 				return false
 			}
 			j := loadJob(t, lastNumber(key))
-			def := s.scheduled(t, j.Uid, j.Version)
-			due = append(due, DueJob{Definition: def, Record: def.Record, Head: wire.Time(head), Open: int(j.Open)})
+			d := s.nextDue(t, j)
+			due = append(due, DueJob{Definition: d.Definition, Record: d.Record, Head: d.Head, Open: int(j.Open), State: d.State})
 			return true
 		})
 	})
@@ -238,12 +245,8 @@ func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orr
 		t.scan(jobSpace, jobKey(uint64(after)+1), func(key, value string) bool {
 			j := new(orrerypb.JobState)
 			decode(value, j)
-			head := dueOf(j)
-			if head != 0 || j.LastDecidedNs > s.meta.LastAtNs && !j.Disabled && !j.Deleted && !j.Over {
-				found = append(found, NextDue{
-					Definition: s.scheduled(t, j.Uid, j.Version), Head: wire.Time(head), Last: wire.Time(j.LastDecidedNs),
-					Moved: j.MovedNs == head,
-				})
+			if dueOf(j) != 0 || j.LastDecidedNs > s.meta.LastAtNs && enabled(j) {
+				found = append(found, s.nextDue(t, j))
 			}
 			examined, last = examined+1, orrery.UID(j.Uid)
 			return examined < limit
@@ -253,6 +256,14 @@ func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orr
 		last = 0
 	}
 	return found, last
+}
+
+func (s *State) nextDue(t *tx, j *orrerypb.JobState) NextDue {
+	d := NextDue{Definition: s.scheduled(t, j.Uid, j.Version), Head: wire.Time(j.NextNs), Last: wire.Time(j.LastDecidedNs), Moved: j.MovedNs == j.NextNs}
+	if s.catalog != nil {
+		d.State = j
+	}
+	return d
 }
 
 // Timers returns up to limit timers that have expired, and the earliest time at which another
@@ -401,7 +412,8 @@ type DueJob struct {
 	*Definition                     // current version
 	Record      *orrerypb.JobRecord // that of Definition
 	Head        time.Time
-	Open        int // executions not closed
+	Open        int                // executions not closed
+	State       *orrerypb.JobState // as in NextDue
 }
 
 // NextDue is the head of a job, and what it was computed from.
@@ -410,6 +422,8 @@ type NextDue struct {
 	Head        time.Time // zero: none
 	Last        time.Time // latest decided due time; zero: none
 	Moved       bool      // Head was moved since Last was decided
+
+	State *orrerypb.JobState // for [Catalog.Timeline]; nil if the state has no catalog
 }
 
 // TimerKind says what a timer is for.

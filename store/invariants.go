@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,7 +23,7 @@ func (s *State) CheckInvariants() error {
 	a := checker{
 		s: s, index: make(map[string]string), want: make(map[string]string),
 		shares: make(map[uint64]share), rows: make(map[uint64]uint64),
-		trees: make(map[uint64]uint64), fences: make(map[uint64]uint64),
+		users: make(map[string]uint64), trees: make(map[uint64]uint64), fences: make(map[uint64]uint64),
 	}
 	s.kv.view(func(t *tx) {
 		a.t = t
@@ -36,6 +37,7 @@ func (s *State) CheckInvariants() error {
 		for _, j := range a.jobs {
 			a.checkJob(j)
 		}
+		a.checkNamed()
 		a.checkRequests()
 		a.checkMeta()
 		a.checkIndices()
@@ -65,6 +67,7 @@ type checker struct {
 	rows   map[uint64]uint64 // chain decisions due, by uid of the child
 	trees  map[uint64]uint64 // open executions and rows, by root
 	fences map[uint64]uint64 // the execution that has it
+	users  map[string]uint64 // jobs in the index of a named definition, by ref
 	wrong  []error
 }
 
@@ -112,6 +115,10 @@ func (a *checker) read() {
 			s := readRecord(a, key, value, new(orrerypb.SecretRecord), func(s *orrerypb.SecretRecord) string { return secretKey(s.Name) })
 			a.must(!s.Admin || s.Author.GetAdmin(), "secret %q is restricted to admins but was not set by one", s.Name)
 			a.secrets++
+		case namedSpace:
+			readRecord(a, key, value, new(orrerypb.NamedRecord), func(r *orrerypb.NamedRecord) string { return namedKey(refOf(r.Named.Kind, r.Named.Name), r.Version) })
+		case walkSpace:
+			a.must(a.s.catalog != nil, "%s exists although there never was a named definition", key)
 		case auditSpace:
 			r := readRecord(a, key, value, new(orrerypb.AuditRecord), func(r *orrerypb.AuditRecord) string { return auditKey(r.AtNs, r.Id) })
 			a.must(r.Author != nil && r.Action != "" && r.Id <= a.s.meta.LastAudit, "audit row %d has no author or action, or its id was never issued", r.Id)
@@ -287,7 +294,8 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	for _, secret := range def.Record.Secrets {
 		a.want[usesKey(secret, j.Uid)] = ""
 	}
-	if due := dueOf(j); due != 0 {
+	a.checkUses(j, def)
+	if due := wakeOf(j); due != 0 {
 		a.want[dueKey(due, j.Uid)] = ""
 	}
 	if expiry := expiryOf(j, def, a.s.meta.Version >= versionEnds); expiry != 0 {
@@ -341,6 +349,46 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 	}
 	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d", j.Name, j.Open-j.Waiting, limit)
 	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups or backfills run at once", j.Name, j.Serial-j.SerialWaiting)
+}
+
+// checkUses checks a job against its calendars and its pause. If one has changed since the job was
+// examined, a walk must still reach the job.
+func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
+	uses := func(ref string, current bool) {
+		a.want[userKey(ref, j.Uid)] = ""
+		a.users[ref]++
+		walked, walking := a.t.get(walkKey(ref))
+		a.must(current || walking && parseNumber(walked) < j.Uid, "job %q has missed a change of %s", j.Name, ref)
+	}
+	for _, name := range def.calendars {
+		ref := refOf(wire.KindCalendar, name)
+		a.must(a.s.catalog.current(ref) != nil, "job %q names the calendar %q, which does not exist", j.Name, name)
+		uses(ref, !enabled(j) || j.Revision >= a.s.catalog.current(ref).GetRevision())
+	}
+	if ref := refOf(wire.KindPause, j.PausedBy); j.PausedBy != "" || j.PausedUntilNs != 0 {
+		a.must(dueOf(j) != 0 && j.PausedUntilNs > j.NextNs, "job %q is held without a due time before the end of the pause", j.Name)
+		uses(ref, a.s.catalog.current(ref) != nil)
+	}
+}
+
+// checkNamed compares the catalog with the records.
+func (a *checker) checkNamed() {
+	for ref, n := range a.users {
+		a.want[usersKey(ref)] = number(n)
+	}
+	c, stored := a.s.catalog, loadCatalog(a.t, a.s.meta)
+	if c == nil || stored == nil {
+		a.must(c == stored && a.t.kv.count(namedSpace) == 0, "there are named definitions without a revision, or the reverse")
+		return
+	}
+	is, want := c.Source(), stored.Source()
+	a.must(is.Config.GetZone() == want.Config.GetZone(), "the catalog was parsed with the zone %q", is.Config.GetZone())
+	is.Config, want.Config = nil, nil
+	a.must(proto.Equal(is, want), "the catalog differs from the stored definitions")
+	for _, ref := range c.refs() {
+		a.must(len(c.versions[ref]) <= versionsKept, "%s keeps %d versions", ref, len(c.versions[ref]))
+		a.must(c.current(ref).UpdatedNs <= a.s.meta.LastAtNs, "%s was written after the latest stamp", ref)
+	}
 }
 
 func (a *checker) checkRequests() {

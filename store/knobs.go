@@ -12,6 +12,7 @@ import (
 var Knobs = orrery.Knobs{
 	{Name: "fire-without-check", Component: "Store", Breaks: "a due time is fired without checking that it is still the job's next one"},
 	{Name: "ignore-pause", Component: "Store", Breaks: "due times are fired while the scheduler is paused"},
+	{Name: "hold-after-pause", Component: "Store", Breaks: "a pause that is ended early or deleted does not release its jobs"},
 	{Name: "ignore-writes-paused", Component: "Store", Breaks: "jobs are written while writes of jobs are paused"},
 	{Name: "forget-starts", Component: "Store", Breaks: "jobs that are due when a machine starts run repeatedly for one start"},
 	{Name: "no-overlap-check", Component: "Store", Breaks: "an execution may start while others of its job run, whatever the overlap policy"},
@@ -75,7 +76,7 @@ func (p *Snapshot) mutate(knobs map[string]bool) {
 func keepOldRows(former, restored *kv) {
 	former.view(func(old *tx) {
 		restored.update(func(t *tx) {
-			for _, space := range []string{jobSpace, defSpace, execSpace, outboxSpace, treeSpace, requestSpace, noteSpace, daySpace, bootSpace, secretSpace, auditSpace} {
+			for _, space := range []string{jobSpace, defSpace, execSpace, outboxSpace, treeSpace, requestSpace, noteSpace, daySpace, bootSpace, secretSpace, namedSpace, auditSpace} {
 				old.scan(space, "", func(key, value string) bool {
 					if _, ok := t.get(key); !ok {
 						t.put(key, value)

@@ -17,7 +17,7 @@ type query struct {
 }
 
 // Answer answers read requests: get_job, list_jobs, find_jobs, list_runs, chain, count,
-// list_executions, get_execution, list_secrets, list_audit, stats and status. It never fails:
+// list_executions, get_execution, list_secrets, list_named, list_audit, stats and status. It never fails:
 // Answer.code is not_found if the object does not exist, and invalid, with a text that names
 // what is accepted, for invalid requests. Records in the response are shared and must not be
 // modified.
@@ -61,11 +61,13 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 	case *orrerypb.Request_ListSecrets:
 		q.secrets(body.ListSecrets, r)
 		return nil
+	case *orrerypb.Request_ListNamed:
+		return q.named(body.ListNamed, r)
 	case *orrerypb.Request_ListAudit:
 		return q.audit(body.ListAudit, r)
 	case *orrerypb.Request_Status:
 		r.Paused, r.WritesPaused, r.Config = q.s.Paused(), q.s.WritesPaused(), wire.FromConfig(q.s.Config())
-		r.Version, r.Notifications = q.s.meta.Version, uint64(q.s.kv.count(noteSpace))
+		r.Version, r.Revision, r.Notifications = q.s.meta.Version, q.s.meta.Revision, uint64(q.s.kv.count(noteSpace))
 		return nil
 	default:
 		return orrery.Invalidf("read %s: the state only answers get_job, list_jobs, list_executions, get_execution, list_secrets, list_audit, stats and status", bodyName(req))

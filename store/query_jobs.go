@@ -285,7 +285,9 @@ var jobOrders = []named[func(j *lazyJob) sortKey]{
 		return sortKey{number: max(j.number(stateLastSuccess), j.number(stateLastError)), text: j.name()}
 	}},
 	{"failing_since", (*lazyJob).byFailingSince},
-	{"next", func(j *lazyJob) sortKey { return sortKey{number: orLast(j.number(stateNext)), text: j.name()} }},
+	{"next", func(j *lazyJob) sortKey {
+		return sortKey{number: orLast(max(j.number(stateNext), j.number(statePausedUntil))), text: j.name()}
+	}},
 }
 
 func byNumber(at protowire.Number) func(j *lazyJob) sortKey {

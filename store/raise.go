@@ -232,6 +232,11 @@ type settling struct {
 // settleMissed drops the work that has run in the replaced state, or with as.SkipMissed all that
 // may have. It returns the missed work, by job name.
 func (s *State) settleMissed(as Raised) []Missed {
+	s.kv.update(func(t *tx) {
+		c := newTransaction(s, t)
+		c.releaseAll() // the replaced state may have run what they are owed
+		c.flush()
+	})
 	heads, _ := s.Due(as.Floor, math.MaxInt)
 	config, missed := s.Config(), map[string]*Missed{}
 	s.kv.update(func(t *tx) {
@@ -325,8 +330,12 @@ func (c settling) settleOutbox(owed map[string]*orrerypb.OutboxKey) {
 
 // settleDue skips due times of a job that have passed.
 func (c settling) settleDue(due DueJob, config orrery.ClusterConfig) {
-	j, schedule, now := c.job(due.Record.Uid), due.Schedule, c.as.Floor
-	if schedule == nil || j == nil || dueOf(j.JobState) == 0 {
+	j, now := c.job(due.Record.Uid), c.as.Floor
+	if due.Schedule == nil || j == nil || dueOf(j.JobState) == 0 {
+		return
+	}
+	schedule, head := c.s.catalog.Timeline(due.Definition, j.JobState)
+	if due.Head = head; head.IsZero() || head.After(now) {
 		return
 	}
 	policy := due.Job.MisfirePolicy(config)

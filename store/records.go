@@ -132,11 +132,15 @@ func dependentIDs(t *tx, name string) []uint64 { return allIDs(t, edgePrefix(nam
 //	R day/<start>                      DayCount
 //	R boot/<member>                    Boot: the last boot of its machine that was handled
 //	R secret/<name>                    SecretRecord
+//	R named/<ref>/<version>            NamedRecord; a ref is <kind>/<name>
+//	R walk/<ref>                       the last uid that was examined since the definition changed
 //	R audit/<time>/<id>                AuditRecord
 //	  name/<name>                      uid of the job that currently has the name
 //	  edge/<parent name>/<child uid>   jobs that run after one, while they exist
 //	  uses/<secret>/<uid>              jobs that refer to a secret, set or not, while they exist
-//	  due/<next>/<uid>                 heads of the due times: the scheduler's heap
+//	  user/<ref>/<uid>                 jobs that name a calendar, or are held by a pause
+//	  users/<ref>                      their number, unless it is 0
+//	  due/<next>/<uid>                 heads of the due times, or ends of their pauses: the scheduler's heap
 //	  expiry/<time>/<uid>              jobs to delete from then on; none from version 3 on
 //	  open/<uid>/<version>/<id>        executions not closed; in the order of their ids, since versions grow
 //	  past/<uid>/<id>                  closed executions of a job, except skips
@@ -160,6 +164,10 @@ const (
 	bootSpace     = "boot/"
 	secretSpace   = "secret/"
 	auditSpace    = "audit/"
+	namedSpace    = "named/"
+	walkSpace     = "walk/"
+	userSpace     = "user/"
+	usersSpace    = "users/"
 	nameSpace     = "name/"
 	edgeSpace     = "edge/"
 	usesSpace     = "uses/"
@@ -239,6 +247,12 @@ func usesPrefix(secret string) string { return usesSpace + secret + "/" }
 
 func usesKey(secret string, uid uint64) string { return usesPrefix(secret) + number(uid) }
 
+func namedKey(ref string, version uint64) string { return namedSpace + ref + "/" + number(version) }
+func walkKey(ref string) string                  { return walkSpace + ref }
+func usersKey(ref string) string                 { return usersSpace + ref }
+func userPrefix(ref string) string               { return userSpace + ref + "/" }
+func userKey(ref string, uid uint64) string      { return userPrefix(ref) + number(uid) }
+
 func expiryKey(at int64, uid uint64) string {
 	return expirySpace + instant(at) + "/" + number(uid)
 }
@@ -283,6 +297,7 @@ var (
 	stateOver        = fieldOf((*orrerypb.JobState)(nil), "over")
 	stateDeleted     = fieldOf((*orrerypb.JobState)(nil), "deleted")
 	stateNext        = fieldOf((*orrerypb.JobState)(nil), "next_ns")
+	statePausedUntil = fieldOf((*orrerypb.JobState)(nil), "paused_until_ns")
 	stateSuccesses   = fieldOf((*orrerypb.JobState)(nil), "success_count")
 	stateErrors      = fieldOf((*orrerypb.JobState)(nil), "error_count")
 	stateLastSuccess = fieldOf((*orrerypb.JobState)(nil), "last_success_ns")
@@ -428,9 +443,12 @@ type Definition struct {
 	// server's zone data does not support it, unlike that of the server that accepted the job.
 	Schedule   *orrery.Schedule
 	Unreadable error
-	Zone       string // the cluster's zone that Schedule was parsed with; "": not parsed yet
+	Zone       string            // the cluster's zone that Schedule was parsed with; "": not parsed yet
+	Calendars  *orrery.Calendars // likewise, its calendars; nil if the job names none
 
 	Compat orrery.Compat // the cluster's setting that Job's defaults came from
+
+	calendars []string // that the job names
 }
 
 // versionsCached is how many decoded versions are cached: enough for all jobs due in the same
@@ -505,7 +523,7 @@ func define(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	zone := job.Timezone
 	job = job.WithDefaults(orrery.ClusterConfig{Compat: compat})
 	job.Timezone = zone
-	return &Definition{Record: record, Job: job, Compat: compat}
+	return &Definition{Record: record, Job: job, Compat: compat, calendars: calendarsOf(record.Job.GetDays())}
 }
 
 // Define returns the version in a record, with its schedule under the given settings.
@@ -524,11 +542,14 @@ func (d *Definition) Base() *orrerypb.JobBase {
 // under returns the version with its schedule under the given settings.
 func (d *Definition) under(c orrery.ClusterConfig) *Definition {
 	c = c.WithDefaults()
-	if d.Zone == c.Zone {
+	if len(d.calendars) == 0 {
+		c.Calendars = nil
+	}
+	if d.Zone == c.Zone && d.Calendars == c.Calendars {
 		return d
 	}
 	read := *d // d may be shared
-	read.Zone = c.Zone
+	read.Zone, read.Calendars = c.Zone, c.Calendars
 	read.Schedule, read.Unreadable = orrery.ParseSchedule(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
 	return &read
 }

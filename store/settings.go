@@ -80,23 +80,25 @@ func (s *State) FollowsZones(release string) bool {
 
 // moveDue moves the next due times of jobs that are as the leader saw them, if the cluster's
 // zone is unchanged. They always stay after the decided ones, unless those are in the future.
+// It releases each job from its pause, unless the item holds it.
 func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer := unchanged()
 	if command.ZoneSet != c.meta.ZoneSet {
 		return answer
 	}
+	answer.Changed = c.advanceWalk(command)
 	for _, moved := range command.Jobs {
 		j := c.job(moved.Uid)
-		if j == nil || j.Version != moved.Version || dueOf(j.JobState) != moved.DueNs || moved.NextNs == moved.DueNs {
+		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs || !c.mayMove(j, moved.NextNs) {
 			continue
 		}
-		decided := moved.NextNs != 0 && moved.NextNs <= j.LastDecidedNs
-		if (decided || moved.DueNs == 0) && !c.undecide(j, moved.NextNs) {
-			continue
+		if c.setHead(j, moved.NextNs); moved.NextNs != moved.DueNs {
+			j.MovedNs = moved.NextNs
+			c.emitJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
+		} else {
+			c.hold(j, moved.PausedBy, moved.PausedUntilNs)
 		}
-		j.NextNs, j.MovedNs = moved.NextNs, moved.NextNs
 		c.saveJob(j)
-		c.emitJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
 		answer.Changed = true
 	}
 	if command.Zones != "" && c.meta.Zones != command.Zones {
@@ -104,6 +106,18 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		answer.Changed = true
 	}
 	return answer
+}
+
+// mayMove reports whether next may become a job's head. Only a calendar gives a due time to a job
+// that has none, unless the clock was ahead.
+func (c *transaction) mayMove(j *job, next int64) bool {
+	switch {
+	case next == j.NextNs:
+		return c.meta.Revision != 0 // otherwise nothing can change
+	case next != 0 && next <= j.LastDecidedNs, j.NextNs == 0 && len(j.def.calendars) == 0:
+		return c.undecide(j, next)
+	}
+	return true
 }
 
 func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orrerypb.Answer {
@@ -116,13 +130,15 @@ func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orre
 	if otherRules {
 		c.s.versions.clear()
 	}
-	if otherRules || c.meta.Config.GetZone() != command.Config.GetZone() {
+	otherTimes := otherRules || c.meta.Config.GetZone() != command.Config.GetZone()
+	c.meta.Config = command.Config
+	if otherTimes {
 		c.meta.Zones = "" // affects jobs that use the cluster's setting
 		if c.raisedTo(versionMoveDue) {
 			c.meta.ZoneSet = c.s.index
 		}
+		c.reviseAll()
 	}
-	c.meta.Config = command.Config
 	c.emit(&orrerypb.Event{Kind: EventConfigSet})
 	return &orrerypb.Answer{Changed: true}
 }
@@ -164,6 +180,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		c.meta.Zones = "" // make the leader search for decided due times that are now in the future
 	}
 	c.meta.LastAtNs, c.meta.ClockSet = now, c.s.index
+	c.redateNamed(now)
 	c.emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
 	return &orrerypb.Answer{Changed: true}
 }
@@ -171,7 +188,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 // undecide makes a job's future due times undecided again, if next is the first of them.
 // Executions that already ran for them are marked as early.
 func (c *transaction) undecide(j *job, next int64) bool {
-	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs || j.Disabled || j.Deleted || j.Over {
+	if !c.raisedTo(versionSetClock) || next <= c.at || next > j.LastDecidedNs {
 		return false
 	}
 	for _, id := range append(openIDs(c.t, j.Uid), pastIDs(c.t, j.Uid)...) {

@@ -31,6 +31,7 @@ type State struct {
 	term      uint64
 	meta      *orrerypb.StateMeta
 	versions  versions
+	catalog   *Catalog
 	knobs     map[string]bool       // rules that are broken on purpose
 	applied   uint64                // commands since Open; only for the knob "diverge"
 	bug       func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
@@ -64,6 +65,7 @@ func (s *State) adopt(records *kv, index, term uint64) {
 	s.unsuccessful, s.jobIndex, s.ends = btree.Set[uint64]{}, jobIndex{}, ends{}
 	records.view(func(t *tx) {
 		s.meta = loadMeta(t)
+		s.catalog = loadCatalog(t, s.meta)
 		s.ends.cut = s.meta.LastAtNs
 		t.scan(execSpace, "", func(key, value string) bool {
 			if isUnsuccessful(uint32(peekNumber(value, executionOutcome))) {
@@ -103,9 +105,11 @@ func (s *State) Rows() (all, requests int) { return s.kv.len(), s.kv.count(reque
 // Meta returns the settings and counters. They are shared and must not be modified.
 func (s *State) Meta() *orrerypb.StateMeta { return s.meta }
 
-// Config returns the cluster's settings, with defaults.
+// Config returns the cluster's settings, with defaults and calendars.
 func (s *State) Config() orrery.ClusterConfig {
-	return wire.ToConfig(s.meta.Config).WithDefaults()
+	config := wire.ToConfig(s.meta.Config).WithDefaults()
+	config.Calendars = s.catalog.Calendars()
+	return config
 }
 
 // Silence returns how long a member must be silent until all its attempts have certainly ended:

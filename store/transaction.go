@@ -10,12 +10,13 @@ import (
 // transaction applies one entry. It decodes each record once, however many commands use it. Each
 // save updates the indices and counters; the records are written at the end of the entry.
 type transaction struct {
-	s      *State
-	t      *tx
-	meta   *orrerypb.StateMeta
-	at     int64            // stamp of the current command
-	author *orrerypb.Author // of the command; nil for internal ones
-	events []*orrerypb.Event
+	s       *State
+	t       *tx
+	meta    *orrerypb.StateMeta
+	at      int64            // stamp of the current command
+	author  *orrerypb.Author // of the command; nil for internal ones
+	revised bool             // named definitions have changed since the command was computed
+	events  []*orrerypb.Event
 
 	jobs       map[uint64]*job
 	executions map[uint64]*execution
@@ -67,7 +68,7 @@ func (c *transaction) job(uid uint64) *job {
 		return nil
 	}
 	j := &job{JobState: state, def: c.s.definition(c.t, uid, state.Version)}
-	j.due, j.expiry = dueOf(state), expiryOf(state, j.def, c.keepsExpired())
+	j.due, j.expiry = wakeOf(state), expiryOf(state, j.def, c.keepsExpired())
 	c.jobs[uid] = j
 	if c.s.knobs["old-record-drops-field"] && c.raisedTo(versionSkips) && !j.SkipsApart {
 		j.NextNs = 0
@@ -110,7 +111,10 @@ func (c *transaction) execution(id uint64) *execution {
 
 // saveJob updates the indices of a job and schedules its record for writing.
 func (c *transaction) saveJob(j *job) {
-	if due := dueOf(j.JobState); due != j.due {
+	if j.PausedBy != "" && dueOf(j.JobState) == 0 {
+		c.hold(j, "", 0)
+	}
+	if due := wakeOf(j.JobState); due != j.due {
 		c.move(dueKey, j.Uid, j.due, due)
 		j.due = due
 	}
@@ -201,6 +205,9 @@ func (c *transaction) undo() {
 	s.ends.fresh, s.jobIndex.streaks.fresh = s.ends.fresh[:0], s.jobIndex.streaks.fresh[:0]
 	s.kv.view(func(t *tx) {
 		s.meta = loadMeta(t)
+		if s.catalog.Revision() != s.meta.Revision {
+			s.catalog = loadCatalog(t, s.meta)
+		}
 		for id := range c.executions {
 			value, _ := t.get(execKey(id))
 			setMembership(&s.unsuccessful, id, isUnsuccessful(uint32(peekNumber(value, executionOutcome))))
@@ -276,14 +283,20 @@ const (
 	EventJobEnabled  = "job_enabled"  // next
 	EventJobDisabled = "job_disabled" //
 
-	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason
+	EventDecided = "decided" // the head due was decided; next, number of fires, and skips: due to skipped_to, reason, name of the pause
 
-	EventDueMoved = "due_moved" // the head moved from due to next, because of newer zone data or a new zone of the cluster
+	EventDueMoved = "due_moved" // the head moved from due to next, because of newer zone data, a new zone of the cluster, or a calendar
+	EventJobHeld  = "job_held"  // the head due waits until next, for the pause name
+
+	EventCalendarPut     = "calendar_put"     // name, version
+	EventCalendarDeleted = "calendar_deleted" // name, version
+	EventPausePut        = "pause_put"        // or resumed: name, version
+	EventPauseDeleted    = "pause_deleted"    // name, version; reason: over, if no client requested it
 
 	EventExecutionCreated = "execution_created" // execution, due, parent, root
 	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
-	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker
+	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause
 	EventCancelling       = "cancelling"        // no further attempts: reason
 	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
 	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
@@ -348,7 +361,7 @@ func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRec
 func (c *transaction) emitClosed(x *execution) {
 	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Root: x.Root}
 	if x.Outcome == uint32(orrery.OutcomeSkipped) {
-		e.Kind, e.SkippedToNs, e.Parent = EventSkipped, x.SkippedToNs, x.Blocker
+		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
 	}
 	c.emitExecution(x, e)
 }

@@ -74,6 +74,7 @@ const (
 	versionCompat        = 6 // jobs can follow Dkron's rules
 	versionEarly         = 6 // a job does not run after others before its starts_at
 	versionNoHistory     = 6 // jobs can keep no history
+	versionNamed         = 6 // calendars and pauses
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 )
 
@@ -118,6 +119,8 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		return versionNews
 	case *orrerypb.Command_WriteJobs:
 		return versionLists
+	case *orrerypb.Command_WriteNamed:
+		return versionNamed
 	case *orrerypb.Command_SetClock:
 		return versionSetClock
 	case *orrerypb.Command_SetClusterConfig:

@@ -802,7 +802,218 @@ func (x *Processor) GetConfig() map[string]string {
 	return nil
 }
 
-// ClusterConfig mirrors orrery.ClusterConfig.
+// Named is a definition that is stored beside jobs: a calendar or a pause. Each kind has its own
+// names. Version 6.
+type Named struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // one of the Kind constants of package proto
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Description   string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	Dates         []string               `protobuf:"bytes,4,rep,name=dates,proto3" json:"dates,omitempty"` // of a calendar
+	Pause         *Pause                 `protobuf:"bytes,5,opt,name=pause,proto3" json:"pause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Named) Reset() {
+	*x = Named{}
+	mi := &file_orrery_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Named) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Named) ProtoMessage() {}
+
+func (x *Named) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Named.ProtoReflect.Descriptor instead.
+func (*Named) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Named) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Named) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Named) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *Named) GetDates() []string {
+	if x != nil {
+		return x.Dates
+	}
+	return nil
+}
+
+func (x *Named) GetPause() *Pause {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
+// Pause mirrors orrery.Pause.
+type Pause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Schedule      string                 `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	ForNs         int64                  `protobuf:"varint,2,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"`
+	Timezone      string                 `protobuf:"bytes,3,opt,name=timezone,proto3" json:"timezone,omitempty"`
+	Days          *Days                  `protobuf:"bytes,4,opt,name=days,proto3" json:"days,omitempty"`
+	FromNs        int64                  `protobuf:"varint,5,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"`
+	UntilNs       int64                  `protobuf:"varint,6,opt,name=until_ns,json=untilNs,proto3" json:"until_ns,omitempty"`
+	ResumedNs     int64                  `protobuf:"varint,7,opt,name=resumed_ns,json=resumedNs,proto3" json:"resumed_ns,omitempty"`
+	ResumedMissed uint32                 `protobuf:"varint,8,opt,name=resumed_missed,json=resumedMissed,proto3" json:"resumed_missed,omitempty"`
+	Jobs          []string               `protobuf:"bytes,9,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	Scope         string                 `protobuf:"bytes,10,opt,name=scope,proto3" json:"scope,omitempty"`
+	Members       map[string]string      `protobuf:"bytes,11,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Missed        uint32                 `protobuf:"varint,12,opt,name=missed,proto3" json:"missed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pause) Reset() {
+	*x = Pause{}
+	mi := &file_orrery_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pause) ProtoMessage() {}
+
+func (x *Pause) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pause.ProtoReflect.Descriptor instead.
+func (*Pause) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Pause) GetSchedule() string {
+	if x != nil {
+		return x.Schedule
+	}
+	return ""
+}
+
+func (x *Pause) GetForNs() int64 {
+	if x != nil {
+		return x.ForNs
+	}
+	return 0
+}
+
+func (x *Pause) GetTimezone() string {
+	if x != nil {
+		return x.Timezone
+	}
+	return ""
+}
+
+func (x *Pause) GetDays() *Days {
+	if x != nil {
+		return x.Days
+	}
+	return nil
+}
+
+func (x *Pause) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *Pause) GetUntilNs() int64 {
+	if x != nil {
+		return x.UntilNs
+	}
+	return 0
+}
+
+func (x *Pause) GetResumedNs() int64 {
+	if x != nil {
+		return x.ResumedNs
+	}
+	return 0
+}
+
+func (x *Pause) GetResumedMissed() uint32 {
+	if x != nil {
+		return x.ResumedMissed
+	}
+	return 0
+}
+
+func (x *Pause) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *Pause) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Pause) GetMembers() map[string]string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Pause) GetMissed() uint32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+// ClusterConfig mirrors orrery.ClusterConfig, except for its calendars.
 type ClusterConfig struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Zone             string                 `protobuf:"bytes,1,opt,name=zone,proto3" json:"zone,omitempty"`
@@ -825,7 +1036,7 @@ type ClusterConfig struct {
 
 func (x *ClusterConfig) Reset() {
 	*x = ClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +1048,7 @@ func (x *ClusterConfig) String() string {
 func (*ClusterConfig) ProtoMessage() {}
 
 func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +1061,7 @@ func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterConfig.ProtoReflect.Descriptor instead.
 func (*ClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{7}
+	return file_orrery_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClusterConfig) GetZone() string {
@@ -959,13 +1170,14 @@ type Decision struct {
 	SkippedReason string                 `protobuf:"bytes,4,opt,name=skipped_reason,json=skippedReason,proto3" json:"skipped_reason,omitempty"`
 	Fires         []*FireTime            `protobuf:"bytes,5,rep,name=fires,proto3" json:"fires,omitempty"`
 	NextNs        int64                  `protobuf:"varint,6,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`
+	SkippedPause  string                 `protobuf:"bytes,7,opt,name=skipped_pause,json=skippedPause,proto3" json:"skipped_pause,omitempty"` // version 6: the pause that the skipped due times were in
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1189,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1202,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{8}
+	return file_orrery_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Decision) GetDueNs() int64 {
@@ -1035,6 +1247,13 @@ func (x *Decision) GetNextNs() int64 {
 	return 0
 }
 
+func (x *Decision) GetSkippedPause() string {
+	if x != nil {
+		return x.SkippedPause
+	}
+	return ""
+}
+
 type FireTime struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	DueNs         int64                  `protobuf:"varint,1,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`
@@ -1046,7 +1265,7 @@ type FireTime struct {
 
 func (x *FireTime) Reset() {
 	*x = FireTime{}
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1058,7 +1277,7 @@ func (x *FireTime) String() string {
 func (*FireTime) ProtoMessage() {}
 
 func (x *FireTime) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1071,7 +1290,7 @@ func (x *FireTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTime.ProtoReflect.Descriptor instead.
 func (*FireTime) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{9}
+	return file_orrery_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FireTime) GetDueNs() int64 {
@@ -1110,7 +1329,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1341,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1354,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{10}
+	return file_orrery_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Result) GetSucceeded() bool {
@@ -1199,7 +1418,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1430,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1443,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{11}
+	return file_orrery_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -1269,7 +1488,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1500,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1513,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{12}
+	return file_orrery_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -1337,7 +1556,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1568,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1581,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{13}
+	return file_orrery_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Ticket) GetMember() string {
@@ -1394,6 +1613,7 @@ type Command struct {
 	AtNs      int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`
 	IssuedNs  int64                  `protobuf:"varint,3,opt,name=issued_ns,json=issuedNs,proto3" json:"issued_ns,omitempty"` // when the client first sent the request; a retry carries the same
 	Author    *Author                `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`                      // version 3; absent: an internal command, without an audit row
+	Revision  uint64                 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`                 // version 6: of the named definitions that it was computed from
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_PutJob
@@ -1418,6 +1638,7 @@ type Command struct {
 	//	*Command_Slow
 	//	*Command_WriteJobs
 	//	*Command_SetClock
+	//	*Command_WriteNamed
 	//	*Command_StartBackfill
 	//	*Command_CancelBackfill
 	//	*Command_CheckFinish
@@ -1428,7 +1649,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1661,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1674,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{14}
+	return file_orrery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Command) GetRequestId() string {
@@ -1482,6 +1703,13 @@ func (x *Command) GetAuthor() *Author {
 		return x.Author
 	}
 	return nil
+}
+
+func (x *Command) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
 }
 
 func (x *Command) GetBody() isCommand_Body {
@@ -1689,6 +1917,15 @@ func (x *Command) GetSetClock() *SetClock {
 	return nil
 }
 
+func (x *Command) GetWriteNamed() *WriteNamed {
+	if x != nil {
+		if x, ok := x.Body.(*Command_WriteNamed); ok {
+			return x.WriteNamed
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetStartBackfill() *StartBackfill {
 	if x != nil {
 		if x, ok := x.Body.(*Command_StartBackfill); ok {
@@ -1808,6 +2045,10 @@ type Command_SetClock struct {
 	SetClock *SetClock `protobuf:"bytes,31,opt,name=set_clock,json=setClock,proto3,oneof"` // version 6
 }
 
+type Command_WriteNamed struct {
+	WriteNamed *WriteNamed `protobuf:"bytes,32,opt,name=write_named,json=writeNamed,proto3,oneof"` // version 6
+}
+
 type Command_StartBackfill struct {
 	StartBackfill *StartBackfill `protobuf:"bytes,37,opt,name=start_backfill,json=startBackfill,proto3,oneof"` // version 6, as are the following
 }
@@ -1864,6 +2105,8 @@ func (*Command_WriteJobs) isCommand_Body() {}
 
 func (*Command_SetClock) isCommand_Body() {}
 
+func (*Command_WriteNamed) isCommand_Body() {}
+
 func (*Command_StartBackfill) isCommand_Body() {}
 
 func (*Command_CancelBackfill) isCommand_Body() {}
@@ -1883,7 +2126,7 @@ type Author struct {
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +2138,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2151,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{15}
+	return file_orrery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Author) GetWho() string {
@@ -1953,7 +2196,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2208,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2221,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{16}
+	return file_orrery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -2000,17 +2243,18 @@ type PutJob struct {
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"` // If-Match; 0: none
 	Base          *JobBase               `protobuf:"bytes,3,opt,name=base,proto3" json:"base,omitempty"`
-	Settle        *Decision              `protobuf:"bytes,4,opt,name=settle,proto3" json:"settle,omitempty"`                // due times not after at_ns, decided under the old version first; absent: none
-	NextNs        int64                  `protobuf:"varint,5,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"` // of the new version; 0: never; after at_ns and all decided due times
-	Tally         *Tally                 `protobuf:"bytes,6,opt,name=tally,proto3" json:"tally,omitempty"`                  // version 3: counters to import if the job is created; absent: none
-	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`              // version 3: the secrets that the job refers to, sorted by name
+	Settle        *Decision              `protobuf:"bytes,4,opt,name=settle,proto3" json:"settle,omitempty"`                      // due times not after at_ns, decided under the old version first; absent: none
+	NextNs        int64                  `protobuf:"varint,5,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`       // of the new version; 0: never; after at_ns and all decided due times
+	Tally         *Tally                 `protobuf:"bytes,6,opt,name=tally,proto3" json:"tally,omitempty"`                        // version 3: counters to import if the job is created; absent: none
+	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`                    // version 3: the secrets that the job refers to, sorted by name
+	KeepsDue      bool                   `protobuf:"varint,8,opt,name=keeps_due,json=keepsDue,proto3" json:"keeps_due,omitempty"` // version 6: the job is in a pause, and next_ns is its head, which stays undecided
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2022,7 +2266,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2035,7 +2279,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{17}
+	return file_orrery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -2087,6 +2331,82 @@ func (x *PutJob) GetSecrets() []string {
 	return nil
 }
 
+func (x *PutJob) GetKeepsDue() bool {
+	if x != nil {
+		return x.KeepsDue
+	}
+	return false
+}
+
+// WriteNamed writes a version of a named definition, or deletes it.
+type WriteNamed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Named         *Named                 `protobuf:"bytes,1,opt,name=named,proto3" json:"named,omitempty"`
+	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"` // as in PutJobRequest
+	Delete        bool                   `protobuf:"varint,3,opt,name=delete,proto3" json:"delete,omitempty"`                                 // only kind and name are used
+	Resume        bool                   `protobuf:"varint,4,opt,name=resume,proto3" json:"resume,omitempty"`                                 // ends the current window of a pause; only kind, name and missed are used
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteNamed) Reset() {
+	*x = WriteNamed{}
+	mi := &file_orrery_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteNamed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteNamed) ProtoMessage() {}
+
+func (x *WriteNamed) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
+func (*WriteNamed) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *WriteNamed) GetNamed() *Named {
+	if x != nil {
+		return x.Named
+	}
+	return nil
+}
+
+func (x *WriteNamed) GetCheckVersion() uint64 {
+	if x != nil {
+		return x.CheckVersion
+	}
+	return 0
+}
+
+func (x *WriteNamed) GetDelete() bool {
+	if x != nil {
+		return x.Delete
+	}
+	return false
+}
+
+func (x *WriteNamed) GetResume() bool {
+	if x != nil {
+		return x.Resume
+	}
+	return false
+}
+
 // WriteJobs writes and deletes jobs atomically.
 type WriteJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2099,7 +2419,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2431,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2444,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{18}
+	return file_orrery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -2161,7 +2481,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2173,7 +2493,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2506,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{19}
+	return file_orrery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -2229,7 +2549,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2561,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2574,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{20}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -2299,7 +2619,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2631,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2644,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{21}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -2378,7 +2698,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2710,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2723,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -2427,7 +2747,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2439,7 +2759,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2452,7 +2772,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -2494,7 +2814,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2826,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2839,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Place) GetMember() string {
@@ -2552,7 +2872,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2884,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2897,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -2664,7 +2984,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2676,7 +2996,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2689,7 +3009,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -2730,7 +3050,7 @@ type Manual struct {
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2742,7 +3062,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2755,7 +3075,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Manual) GetJob() string {
@@ -2784,7 +3104,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +3116,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +3129,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Backfill) GetJob() string {
@@ -2844,7 +3164,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2856,7 +3176,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2869,7 +3189,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -2897,7 +3217,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2909,7 +3229,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2922,7 +3242,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -2953,7 +3273,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2965,7 +3285,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2978,7 +3298,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -3021,7 +3341,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3353,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3366,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -3074,7 +3394,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3406,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3419,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -3119,7 +3439,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3131,7 +3451,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +3464,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -3172,7 +3492,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3184,7 +3504,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3197,7 +3517,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -3230,7 +3550,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +3562,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +3575,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -3275,7 +3595,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3607,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3620,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -3326,7 +3646,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3338,7 +3658,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3351,7 +3671,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -3372,7 +3692,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3384,7 +3704,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3397,7 +3717,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -3432,7 +3752,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3444,7 +3764,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3457,7 +3777,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -3484,13 +3804,15 @@ type Forget struct {
 	Limit            uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`                                        // maximum number of records, so that one entry never takes long
 	Expired          []*ExpiredJob          `protobuf:"bytes,6,rep,name=expired,proto3" json:"expired,omitempty"`                                     // ephemeral or expired jobs to delete, if unchanged
 	AuditBeforeNs    int64                  `protobuf:"varint,7,opt,name=audit_before_ns,json=auditBeforeNs,proto3" json:"audit_before_ns,omitempty"` // version 3: audit rows older than this
+	EndedPauses      []string               `protobuf:"bytes,8,rep,name=ended_pauses,json=endedPauses,proto3" json:"ended_pauses,omitempty"`          // version 6: to delete, if the following is current
+	Revision         uint64                 `protobuf:"varint,9,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3502,7 +3824,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3515,7 +3837,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -3567,6 +3889,20 @@ func (x *Forget) GetAuditBeforeNs() int64 {
 	return 0
 }
 
+func (x *Forget) GetEndedPauses() []string {
+	if x != nil {
+		return x.EndedPauses
+	}
+	return nil
+}
+
+func (x *Forget) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type ExpiredJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
@@ -3577,7 +3913,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3589,7 +3925,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3602,7 +3938,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -3629,7 +3965,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +3977,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3654,7 +3990,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -3673,7 +4009,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3685,7 +4021,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3698,7 +4034,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -3719,7 +4055,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3731,7 +4067,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3744,7 +4080,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -3777,7 +4113,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3789,7 +4125,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3802,7 +4138,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -3823,7 +4159,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +4171,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +4184,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -3870,7 +4206,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3882,7 +4218,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3895,7 +4231,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PutSecret) GetName() string {
@@ -3929,7 +4265,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3941,7 +4277,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3954,7 +4290,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -3982,7 +4318,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4330,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4343,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Note) GetAction() string {
@@ -4024,20 +4360,22 @@ func (x *Note) GetAbout() string {
 	return ""
 }
 
-// MoveDue replaces next due times that were computed with other zone data, or another zone of the
-// cluster.
+// MoveDue replaces next due times that were computed with other zone data, another zone of the
+// cluster or other calendars. It also holds jobs for a pause, and releases them.
 type MoveDue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jobs          []*MovedDue            `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	Zones         string                 `protobuf:"bytes,2,opt,name=zones,proto3" json:"zones,omitempty"`                     // release of the zone data that all due times follow from here on; "": more moves follow
 	ZoneSet       uint64                 `protobuf:"varint,3,opt,name=zone_set,json=zoneSet,proto3" json:"zone_set,omitempty"` // of the state that they were computed from; if it has changed, nothing is moved
+	Walk          string                 `protobuf:"bytes,4,opt,name=walk,proto3" json:"walk,omitempty"`                       // version 6: kind/name of the changed definition whose jobs were examined; "": none
+	Walked        uint64                 `protobuf:"varint,5,opt,name=walked,proto3" json:"walked,omitempty"`                  // the last uid among them; 0: there are no more
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4049,7 +4387,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4062,7 +4400,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -4086,20 +4424,36 @@ func (x *MoveDue) GetZoneSet() uint64 {
 	return 0
 }
 
+func (x *MoveDue) GetWalk() string {
+	if x != nil {
+		return x.Walk
+	}
+	return ""
+}
+
+func (x *MoveDue) GetWalked() uint64 {
+	if x != nil {
+		return x.Walked
+	}
+	return 0
+}
+
 // MovedDue applies only while the job has this version and next due time.
 type MovedDue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	DueNs         int64                  `protobuf:"varint,3,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`
-	NextNs        int64                  `protobuf:"varint,4,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"` // 0: never
+	NextNs        int64                  `protobuf:"varint,4,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`                        // 0: never
+	PausedUntilNs int64                  `protobuf:"varint,5,opt,name=paused_until_ns,json=pausedUntilNs,proto3" json:"paused_until_ns,omitempty"` // version 6, as is the following: see JobState; only if next_ns is due_ns
+	PausedBy      string                 `protobuf:"bytes,6,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4111,7 +4465,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4124,7 +4478,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -4155,6 +4509,20 @@ func (x *MovedDue) GetNextNs() int64 {
 	return 0
 }
 
+func (x *MovedDue) GetPausedUntilNs() int64 {
+	if x != nil {
+		return x.PausedUntilNs
+	}
+	return 0
+}
+
+func (x *MovedDue) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
 // SetClock steps the cluster's time, because most members' clocks differ from it by more than
 // max_clock_skew. Its own command is stamped with the old time, later ones with the new. Open
 // executions keep their elapsed and waiting times.
@@ -4168,7 +4536,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4180,7 +4548,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4193,7 +4561,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -4220,7 +4588,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4232,7 +4600,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4245,7 +4613,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -4274,7 +4642,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4654,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4667,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Answer) GetCode() string {
@@ -4394,6 +4762,8 @@ type StateMeta struct {
 	Zones             string                 `protobuf:"bytes,18,opt,name=zones,proto3" json:"zones,omitempty"`                                                       // version 4: release of the zone data behind all next due times; "": mixed
 	ZoneSet           uint64                 `protobuf:"varint,19,opt,name=zone_set,json=zoneSet,proto3" json:"zone_set,omitempty"`                                   // version 4: index of the entry that set the cluster's zone; 0: set before version 4
 	ClockSet          uint64                 `protobuf:"varint,20,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`                                // version 6: index of the last entry with a SetClock; 0: none
+	Revision          uint64                 `protobuf:"varint,21,opt,name=revision,proto3" json:"revision,omitempty"`                                                // version 6: grows when named definitions or their meaning change; 0: there never was one
+	MembersRevision   uint64                 `protobuf:"varint,22,opt,name=members_revision,json=membersRevision,proto3" json:"members_revision,omitempty"`           // version 6: the last revision that affected a pause of members
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -4401,7 +4771,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4413,7 +4783,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4426,7 +4796,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -4569,6 +4939,20 @@ func (x *StateMeta) GetClockSet() uint64 {
 	return 0
 }
 
+func (x *StateMeta) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *StateMeta) GetMembersRevision() uint64 {
+	if x != nil {
+		return x.MembersRevision
+	}
+	return 0
+}
+
 func (x *StateMeta) GetFinishChecks() uint64 {
 	if x != nil {
 		return x.FinishChecks
@@ -4594,7 +4978,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4606,7 +4990,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4619,7 +5003,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -4721,6 +5105,9 @@ type JobState struct {
 	Trouble          uint32                 `protobuf:"varint,31,opt,name=trouble,proto3" json:"trouble,omitempty"`                                           // version 5: orrery.News of the problems since the last recovery
 	MissedNs         int64                  `protobuf:"varint,32,opt,name=missed_ns,json=missedNs,proto3" json:"missed_ns,omitempty"`                         // version 5: when the last notification of a missed run was queued; 0: none since the last success
 	Partly           bool                   `protobuf:"varint,33,opt,name=partly,proto3" json:"partly,omitempty"`                                             // version 6: its last execution succeeded and failed, at different attempts or members; only with orrery.CompatDkron
+	PausedUntilNs    int64                  `protobuf:"varint,34,opt,name=paused_until_ns,json=pausedUntilNs,proto3" json:"paused_until_ns,omitempty"`        // version 6: next_ns has passed in a pause, and is not examined before this; the maximum: no end
+	PausedBy         string                 `protobuf:"bytes,35,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`                          // version 6: that pause
+	Revision         uint64                 `protobuf:"varint,36,opt,name=revision,proto3" json:"revision,omitempty"`                                         // version 6: of the calendars that next_ns follows; only for jobs that name any
 	Ends             []uint32               `protobuf:"varint,39,rep,packed,name=ends,proto3" json:"ends,omitempty"`                                          // version 6, as are the following: how it last ended on recent dates; see store.EndOn
 	Awaiting         uint64                 `protobuf:"varint,40,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                         // of the waiting ones, those that wait for other jobs
 	Backfills        uint64                 `protobuf:"varint,41,opt,name=backfills,proto3" json:"backfills,omitempty"`                                       // of the other open ones, those of backfills; they do not count as serial
@@ -4733,7 +5120,7 @@ type JobState struct {
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +5132,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +5145,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -4992,6 +5379,27 @@ func (x *JobState) GetPartly() bool {
 	return false
 }
 
+func (x *JobState) GetPausedUntilNs() int64 {
+	if x != nil {
+		return x.PausedUntilNs
+	}
+	return 0
+}
+
+func (x *JobState) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
+func (x *JobState) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 func (x *JobState) GetEnds() []uint32 {
 	if x != nil {
 		return x.Ends
@@ -5049,7 +5457,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5061,7 +5469,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5074,7 +5482,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -5136,7 +5544,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5148,7 +5556,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5161,7 +5569,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Forecast) GetJob() string {
@@ -5233,7 +5641,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5245,7 +5653,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5258,7 +5666,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -5314,7 +5722,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5326,7 +5734,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5339,7 +5747,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -5422,7 +5830,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5842,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5855,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -5517,7 +5925,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5529,7 +5937,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5542,7 +5950,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -5590,6 +5998,7 @@ type ExecutionRecord struct {
 	Watch         *Watch                 `protobuf:"bytes,27,opt,name=watch,proto3" json:"watch,omitempty"`                                    // version 5; absent: slow alerts are off, or the usual duration is unknown
 	Missed        bool                   `protobuf:"varint,28,opt,name=missed,proto3" json:"missed,omitempty"`                                 // version 5: it did not start in time, which is reported once
 	Early         bool                   `protobuf:"varint,29,opt,name=early,proto3" json:"early,omitempty"`                                   // version 6: it ran before its due time because the cluster's clock was ahead, and was decided again
+	Pause         string                 `protobuf:"bytes,30,opt,name=pause,proto3" json:"pause,omitempty"`                                    // version 6: the pause for which it was skipped
 	Date          int32                  `protobuf:"varint,35,opt,name=date,proto3" json:"date,omitempty"`                                     // version 6, as are the following: that it runs for
 	WaitsFor      []string               `protobuf:"bytes,36,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`              // the jobs that have not ended as its wait_for requires
 	ReleasedNs    int64                  `protobuf:"varint,37,opt,name=released_ns,json=releasedNs,proto3" json:"released_ns,omitempty"`       // when its wait for other jobs, or for its turn in a backfill, ended; 0: there was none
@@ -5602,7 +6011,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5614,7 +6023,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5627,7 +6036,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -5833,6 +6242,13 @@ func (x *ExecutionRecord) GetEarly() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetPause() string {
+	if x != nil {
+		return x.Pause
+	}
+	return ""
+}
+
 func (x *ExecutionRecord) GetDate() int32 {
 	if x != nil {
 		return x.Date
@@ -5889,7 +6305,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5901,7 +6317,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5914,7 +6330,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -5965,7 +6381,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6393,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6406,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Parent) GetJob() string {
@@ -6039,7 +6455,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6051,7 +6467,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6064,7 +6480,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -6154,7 +6570,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6166,7 +6582,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6179,7 +6595,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -6260,7 +6676,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6272,7 +6688,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6285,7 +6701,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -6344,7 +6760,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6356,7 +6772,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6369,7 +6785,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -6413,7 +6829,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6425,7 +6841,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6438,7 +6854,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -6502,7 +6918,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6514,7 +6930,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6527,7 +6943,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -6647,7 +7063,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +7075,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +7088,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -6710,7 +7126,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6722,7 +7138,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6735,7 +7151,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -6773,6 +7189,152 @@ func (x *SecretRecord) GetAuthor() *Author {
 	return nil
 }
 
+// NamedRecord is one version of a named definition. Version 6.
+type NamedRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Named         *Named                 `protobuf:"bytes,1,opt,name=named,proto3" json:"named,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	UpdatedNs     int64                  `protobuf:"varint,3,opt,name=updated_ns,json=updatedNs,proto3" json:"updated_ns,omitempty"` // not before any earlier stamp; a calendar's version applies to later due times
+	Author        *Author                `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	Revision      uint64                 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"` // that it began
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedRecord) Reset() {
+	*x = NamedRecord{}
+	mi := &file_orrery_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedRecord) ProtoMessage() {}
+
+func (x *NamedRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
+func (*NamedRecord) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *NamedRecord) GetNamed() *Named {
+	if x != nil {
+		return x.Named
+	}
+	return nil
+}
+
+func (x *NamedRecord) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *NamedRecord) GetUpdatedNs() int64 {
+	if x != nil {
+		return x.UpdatedNs
+	}
+	return 0
+}
+
+func (x *NamedRecord) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *NamedRecord) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+// Catalog holds named definitions, with everything that is needed to interpret them.
+type Catalog struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Records       []*NamedRecord         `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"` // the versions of each definition, oldest first
+	Config        *ClusterConfig         `protobuf:"bytes,2,opt,name=config,proto3" json:"config,omitempty"`
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // as in StateMeta, as is the following
+	ZoneSet       uint64                 `protobuf:"varint,4,opt,name=zone_set,json=zoneSet,proto3" json:"zone_set,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Catalog) Reset() {
+	*x = Catalog{}
+	mi := &file_orrery_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Catalog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Catalog) ProtoMessage() {}
+
+func (x *Catalog) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
+func (*Catalog) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *Catalog) GetRecords() []*NamedRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *Catalog) GetConfig() *ClusterConfig {
+	if x != nil {
+		return x.Config
+	}
+	return nil
+}
+
+func (x *Catalog) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Catalog) GetZoneSet() uint64 {
+	if x != nil {
+		return x.ZoneSet
+	}
+	return 0
+}
+
 // AuditRecord is a row of the audit log. It is written together with the change, or before an
 // action that does not change the state. Version 3.
 type AuditRecord struct {
@@ -6784,7 +7346,7 @@ type AuditRecord struct {
 	Job           string                 `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`              // the affected job; "": none
 	Version       uint64                 `protobuf:"varint,6,opt,name=version,proto3" json:"version,omitempty"`     // of the job, after the action
 	Execution     uint64                 `protobuf:"varint,7,opt,name=execution,proto3" json:"execution,omitempty"` // that was run or cancelled
-	About         string                 `protobuf:"bytes,8,opt,name=about,proto3" json:"about,omitempty"`          // the affected secret, member or server
+	About         string                 `protobuf:"bytes,8,opt,name=about,proto3" json:"about,omitempty"`          // the affected secret, calendar, pause, member or server
 	Index         uint64                 `protobuf:"varint,9,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6792,7 +7354,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6804,7 +7366,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6817,7 +7379,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -6897,7 +7459,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6909,7 +7471,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6922,7 +7484,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -6958,7 +7520,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6970,7 +7532,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6983,7 +7545,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -7010,7 +7572,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7022,7 +7584,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7035,7 +7597,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -7080,6 +7642,7 @@ type Event struct {
 	Notification  uint64                 `protobuf:"varint,22,opt,name=notification,proto3" json:"notification,omitempty"`
 	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`         // execution_ready
 	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`           // among the events of its entry, from 0
+	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`          // version 6: of the calendar or pause
 	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`         // version 6: of the execution or promise
 	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"` // version 6
 	unknownFields protoimpl.UnknownFields
@@ -7088,7 +7651,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7100,7 +7663,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7113,7 +7676,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -7284,6 +7847,13 @@ func (x *Event) GetNth() uint32 {
 	return 0
 }
 
+func (x *Event) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 func (x *Event) GetDate() int32 {
 	if x != nil {
 		return x.Date
@@ -7314,7 +7884,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7326,7 +7896,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7339,7 +7909,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -7419,7 +7989,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7431,7 +8001,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7444,7 +8014,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -7578,7 +8148,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7590,7 +8160,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7603,7 +8173,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -7641,7 +8211,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7653,7 +8223,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7666,7 +8236,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -7750,7 +8320,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7762,7 +8332,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7775,7 +8345,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -7804,7 +8374,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7816,7 +8386,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7829,7 +8399,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -7857,7 +8427,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7869,7 +8439,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7882,7 +8452,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -7932,7 +8502,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7944,7 +8514,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7957,7 +8527,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -8120,7 +8690,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8132,7 +8702,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8145,7 +8715,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -8191,7 +8761,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8203,7 +8773,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8216,7 +8786,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -8267,7 +8837,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8279,7 +8849,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8292,7 +8862,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -8336,7 +8906,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8348,7 +8918,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8361,7 +8931,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -8398,7 +8968,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8410,7 +8980,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8423,7 +8993,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -8464,7 +9034,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8476,7 +9046,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8489,7 +9059,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -8516,7 +9086,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8528,7 +9098,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8541,7 +9111,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -8597,7 +9167,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8609,7 +9179,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8622,7 +9192,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -8680,6 +9250,8 @@ type Request struct {
 	//	*Request_Chain
 	//	*Request_WriteJobs
 	//	*Request_Recall
+	//	*Request_WriteNamed
+	//	*Request_ListNamed
 	//	*Request_RunForDate
 	//	*Request_StartBackfill
 	//	*Request_CancelBackfill
@@ -8692,7 +9264,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8704,7 +9276,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8717,7 +9289,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Request) GetRequestId() string {
@@ -8982,6 +9554,24 @@ func (x *Request) GetRecall() *RecallRequest {
 	return nil
 }
 
+func (x *Request) GetWriteNamed() *WriteNamed {
+	if x != nil {
+		if x, ok := x.Body.(*Request_WriteNamed); ok {
+			return x.WriteNamed
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetListNamed() *ListNamedRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ListNamed); ok {
+			return x.ListNamed
+		}
+	}
+	return nil
+}
+
 func (x *Request) GetRunForDate() *RunRequest {
 	if x != nil {
 		if x, ok := x.Body.(*Request_RunForDate); ok {
@@ -9137,6 +9727,14 @@ type Request_Recall struct {
 	Recall *RecallRequest `protobuf:"bytes,29,opt,name=recall,proto3,oneof"`
 }
 
+type Request_WriteNamed struct {
+	WriteNamed *WriteNamed `protobuf:"bytes,30,opt,name=write_named,json=writeNamed,proto3,oneof"`
+}
+
+type Request_ListNamed struct {
+	ListNamed *ListNamedRequest `protobuf:"bytes,31,opt,name=list_named,json=listNamed,proto3,oneof"`
+}
+
 type Request_RunForDate struct {
 	RunForDate *RunRequest `protobuf:"bytes,35,opt,name=run_for_date,json=runForDate,proto3,oneof"` // as run, with a date
 }
@@ -9209,6 +9807,10 @@ func (*Request_WriteJobs) isRequest_Body() {}
 
 func (*Request_Recall) isRequest_Body() {}
 
+func (*Request_WriteNamed) isRequest_Body() {}
+
+func (*Request_ListNamed) isRequest_Body() {}
+
 func (*Request_RunForDate) isRequest_Body() {}
 
 func (*Request_StartBackfill) isRequest_Body() {}
@@ -9231,7 +9833,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9243,7 +9845,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9256,7 +9858,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -9292,7 +9894,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9304,7 +9906,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9317,7 +9919,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -9346,7 +9948,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9358,7 +9960,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9371,7 +9973,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -9412,7 +10014,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9424,7 +10026,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9437,7 +10039,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *JobRequest) GetName() string {
@@ -9468,7 +10070,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9480,7 +10082,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9493,7 +10095,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -9534,7 +10136,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9546,7 +10148,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9559,7 +10161,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RunRequest) GetName() string {
@@ -9585,7 +10187,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9597,7 +10199,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9610,7 +10212,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -9631,7 +10233,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9643,7 +10245,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9656,7 +10258,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -9694,7 +10296,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9706,7 +10308,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9719,7 +10321,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -9769,7 +10371,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9781,7 +10383,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9794,7 +10396,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -9831,7 +10433,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9843,7 +10445,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9856,7 +10458,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -9889,7 +10491,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9901,7 +10503,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9914,7 +10516,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -9935,7 +10537,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9947,7 +10549,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9960,7 +10562,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -9988,7 +10590,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10000,7 +10602,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10013,7 +10615,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -10046,7 +10648,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10058,7 +10660,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10071,7 +10673,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -10092,7 +10694,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10104,7 +10706,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10117,7 +10719,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -10160,7 +10762,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10172,7 +10774,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10185,7 +10787,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -10320,7 +10922,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10332,7 +10934,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10345,7 +10947,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -10380,7 +10982,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10392,7 +10994,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10405,7 +11007,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -10434,7 +11036,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10446,7 +11048,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10459,7 +11061,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -10508,7 +11110,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10520,7 +11122,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10533,7 +11135,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -10666,7 +11268,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10678,7 +11280,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10691,7 +11293,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -10715,6 +11317,83 @@ func (x *ListSecretsRequest) GetSealed() bool {
 	return false
 }
 
+// ListNamedRequest asks for named definitions, by kind and name.
+type ListNamedRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`      // "": all kinds
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`      // only this one, which must exist; requires a kind
+	Former        bool                   `protobuf:"varint,4,opt,name=former,proto3" json:"former,omitempty"` // with their former versions
+	After         string                 `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`    // kind/name of the last one in an answer that was cut
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNamedRequest) Reset() {
+	*x = ListNamedRequest{}
+	mi := &file_orrery_proto_msgTypes[125]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNamedRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNamedRequest) ProtoMessage() {}
+
+func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[125]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
+func (*ListNamedRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{125}
+}
+
+func (x *ListNamedRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *ListNamedRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *ListNamedRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ListNamedRequest) GetFormer() bool {
+	if x != nil {
+		return x.Former
+	}
+	return false
+}
+
+func (x *ListNamedRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
 // ListAuditRequest asks for rows of the audit log, newest first.
 type ListAuditRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10732,7 +11411,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10744,7 +11423,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10757,7 +11436,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -10826,7 +11505,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10838,7 +11517,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10851,7 +11530,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -10887,7 +11566,9 @@ type Response struct {
 	More          uint64                 `protobuf:"varint,15,opt,name=more,proto3" json:"more,omitempty"`                   // executions with looks: the value of before for the next request; 0: there are no more
 	Runs          []*JobRuns             `protobuf:"bytes,16,rep,name=runs,proto3" json:"runs,omitempty"`                    // in the order of the request
 	Count         *Count                 `protobuf:"bytes,17,opt,name=count,proto3" json:"count,omitempty"`
-	Cut           bool                   `protobuf:"varint,18,opt,name=cut,proto3" json:"cut,omitempty"` // chain: there are more jobs than were asked for
+	Cut           bool                   `protobuf:"varint,18,opt,name=cut,proto3" json:"cut,omitempty"` // chain: there are more jobs than were asked for; list_named: more follow
+	Named         []*NamedView           `protobuf:"bytes,19,rep,name=named,proto3" json:"named,omitempty"`
+	Revision      uint64                 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"` // with status and list_named: as in StateMeta
 	Backfills     []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
 	Forecasts     []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -10896,7 +11577,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10908,7 +11589,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10921,7 +11602,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -11050,6 +11731,20 @@ func (x *Response) GetCut() bool {
 	return false
 }
 
+func (x *Response) GetNamed() []*NamedView {
+	if x != nil {
+		return x.Named
+	}
+	return nil
+}
+
+func (x *Response) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 func (x *Response) GetBackfills() []*BackfillRecord {
 	if x != nil {
 		return x.Backfills
@@ -11078,7 +11773,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11090,7 +11785,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11103,7 +11798,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -11153,7 +11848,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11165,7 +11860,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11178,7 +11873,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -11217,7 +11912,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11229,7 +11924,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11242,7 +11937,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Run) GetId() uint64 {
@@ -11305,7 +12000,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11317,7 +12012,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11330,7 +12025,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -11414,7 +12109,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11426,7 +12121,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11439,7 +12134,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -11472,7 +12167,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11484,7 +12179,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11497,7 +12192,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SecretView) GetName() string {
@@ -11549,6 +12244,83 @@ func (x *SecretView) GetSealed() []byte {
 	return nil
 }
 
+// NamedView is a named definition with its users.
+type NamedView struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Record        *NamedRecord           `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
+	Former        []*NamedRecord         `protobuf:"bytes,2,rep,name=former,proto3" json:"former,omitempty"` // the latest first
+	Jobs          []string               `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`     // that name the calendar, or are held by the pause; the first hundred
+	Uses          uint64                 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"`    // how many of them there are
+	Pauses        []string               `protobuf:"bytes,5,rep,name=pauses,proto3" json:"pauses,omitempty"` // that name the calendar
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedView) Reset() {
+	*x = NamedView{}
+	mi := &file_orrery_proto_msgTypes[135]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedView) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedView) ProtoMessage() {}
+
+func (x *NamedView) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[135]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
+func (*NamedView) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{135}
+}
+
+func (x *NamedView) GetRecord() *NamedRecord {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+func (x *NamedView) GetFormer() []*NamedRecord {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+func (x *NamedView) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *NamedView) GetUses() uint64 {
+	if x != nil {
+		return x.Uses
+	}
+	return 0
+}
+
+func (x *NamedView) GetPauses() []string {
+	if x != nil {
+		return x.Pauses
+	}
+	return nil
+}
+
 // JobView is a job with its state and dependents.
 type JobView struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11562,7 +12334,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11574,7 +12346,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11587,7 +12359,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -11630,7 +12402,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11642,7 +12414,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11655,7 +12427,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -11780,6 +12552,30 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06config\x18\x01 \x03(\v2 .orrery.v1.Processor.ConfigEntryR\x06config\x1a9\n" +
 	"\vConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x05Named\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x14\n" +
+	"\x05dates\x18\x04 \x03(\tR\x05dates\x12&\n" +
+	"\x05pause\x18\x05 \x01(\v2\x10.orrery.v1.PauseR\x05pause\"\xac\x03\n" +
+	"\x05Pause\x12\x1a\n" +
+	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x15\n" +
+	"\x06for_ns\x18\x02 \x01(\x03R\x05forNs\x12\x1a\n" +
+	"\btimezone\x18\x03 \x01(\tR\btimezone\x12#\n" +
+	"\x04days\x18\x04 \x01(\v2\x0f.orrery.v1.DaysR\x04days\x12\x17\n" +
+	"\afrom_ns\x18\x05 \x01(\x03R\x06fromNs\x12\x19\n" +
+	"\buntil_ns\x18\x06 \x01(\x03R\auntilNs\x12\x1d\n" +
+	"\n" +
+	"resumed_ns\x18\a \x01(\x03R\tresumedNs\x12%\n" +
+	"\x0eresumed_missed\x18\b \x01(\rR\rresumedMissed\x12\x12\n" +
+	"\x04jobs\x18\t \x03(\tR\x04jobs\x12\x14\n" +
+	"\x05scope\x18\n" +
+	" \x01(\tR\x05scope\x127\n" +
+	"\amembers\x18\v \x03(\v2\x1d.orrery.v1.Pause.MembersEntryR\amembers\x12\x16\n" +
+	"\x06missed\x18\f \x01(\rR\x06missed\x1a:\n" +
+	"\fMembersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa1\x04\n" +
 	"\rClusterConfig\x12\x12\n" +
 	"\x04zone\x18\x01 \x01(\tR\x04zone\x12\"\n" +
@@ -11797,14 +12593,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\fnotify_after\x18\f \x01(\rR\vnotifyAfter\x12\x1f\n" +
 	"\vnotify_when\x18\r \x01(\rR\n" +
 	"notifyWhen\x12\x16\n" +
-	"\x06compat\x18\x0e \x01(\rR\x06compat\"\xd8\x01\n" +
+	"\x06compat\x18\x0e \x01(\rR\x06compat\"\xfd\x01\n" +
 	"\bDecision\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12&\n" +
 	"\x0fskipped_from_ns\x18\x02 \x01(\x03R\rskippedFromNs\x12\"\n" +
 	"\rskipped_to_ns\x18\x03 \x01(\x03R\vskippedToNs\x12%\n" +
 	"\x0eskipped_reason\x18\x04 \x01(\tR\rskippedReason\x12)\n" +
 	"\x05fires\x18\x05 \x03(\v2\x13.orrery.v1.FireTimeR\x05fires\x12\x17\n" +
-	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\"P\n" +
+	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\x12#\n" +
+	"\rskipped_pause\x18\a \x01(\tR\fskippedPause\"P\n" +
 	"\bFireTime\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12\x19\n" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
@@ -11833,13 +12630,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xb9\v\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8f\f\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x1b\n" +
 	"\tissued_ns\x18\x03 \x01(\x03R\bissuedNs\x12)\n" +
-	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12,\n" +
+	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\x04R\brevision\x12,\n" +
 	"\aput_job\x18\n" +
 	" \x01(\v2\x11.orrery.v1.PutJobH\x00R\x06putJob\x125\n" +
 	"\n" +
@@ -11867,7 +12665,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04slow\x18\x1d \x01(\v2\x0f.orrery.v1.SlowH\x00R\x04slow\x125\n" +
 	"\n" +
 	"write_jobs\x18\x1e \x01(\v2\x14.orrery.v1.WriteJobsH\x00R\twriteJobs\x122\n" +
-	"\tset_clock\x18\x1f \x01(\v2\x13.orrery.v1.SetClockH\x00R\bsetClock\x12A\n" +
+	"\tset_clock\x18\x1f \x01(\v2\x13.orrery.v1.SetClockH\x00R\bsetClock\x128\n" +
+	"\vwrite_named\x18  \x01(\v2\x15.orrery.v1.WriteNamedH\x00R\n" +
+	"writeNamed\x12A\n" +
 	"\x0estart_backfill\x18% \x01(\v2\x18.orrery.v1.StartBackfillH\x00R\rstartBackfill\x12D\n" +
 	"\x0fcancel_backfill\x18& \x01(\v2\x19.orrery.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12;\n" +
 	"\fcheck_finish\x18' \x01(\v2\x16.orrery.v1.CheckFinishH\x00R\vcheckFinishB\x06\n" +
@@ -11879,7 +12679,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\x04 \x01(\bR\x05admin\"5\n" +
 	"\aJobBase\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\xff\x01\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\x9c\x02\n" +
 	"\x06PutJob\x12 \n" +
 	"\x03job\x18\x01 \x01(\v2\x0e.orrery.v1.JobR\x03job\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12&\n" +
@@ -11887,7 +12687,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06settle\x18\x04 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\x12\x17\n" +
 	"\anext_ns\x18\x05 \x01(\x03R\x06nextNs\x12&\n" +
 	"\x05tally\x18\x06 \x01(\v2\x10.orrery.v1.TallyR\x05tally\x12\x18\n" +
-	"\asecrets\x18\a \x03(\tR\asecrets\"v\n" +
+	"\asecrets\x18\a \x03(\tR\asecrets\x12\x1b\n" +
+	"\tkeeps_due\x18\b \x01(\bR\bkeepsDue\"\x89\x01\n" +
+	"\n" +
+	"WriteNamed\x12&\n" +
+	"\x05named\x18\x01 \x01(\v2\x10.orrery.v1.NamedR\x05named\x12#\n" +
+	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12\x16\n" +
+	"\x06delete\x18\x03 \x01(\bR\x06delete\x12\x16\n" +
+	"\x06resume\x18\x04 \x01(\bR\x06resume\"v\n" +
 	"\tWriteJobs\x12%\n" +
 	"\x04puts\x18\x01 \x03(\v2\x11.orrery.v1.PutJobR\x04puts\x12.\n" +
 	"\adeletes\x18\x02 \x03(\v2\x14.orrery.v1.DeleteJobR\adeletes\x12\x12\n" +
@@ -11976,7 +12783,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tunstarted\x18\x03 \x01(\bR\tunstarted\">\n" +
 	"\x06Cancel\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa0\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xdf\x02\n" +
 	"\x06Forget\x12(\n" +
 	"\x10closed_before_ns\x18\x01 \x01(\x03R\x0eclosedBeforeNs\x12*\n" +
 	"\x11history_max_bytes\x18\x02 \x01(\x03R\x0fhistoryMaxBytes\x12,\n" +
@@ -11984,7 +12791,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\rrequests_kept\x18\x04 \x01(\x03R\frequestsKept\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12/\n" +
 	"\aexpired\x18\x06 \x03(\v2\x15.orrery.v1.ExpiredJobR\aexpired\x12&\n" +
-	"\x0faudit_before_ns\x18\a \x01(\x03R\rauditBeforeNs\"8\n" +
+	"\x0faudit_before_ns\x18\a \x01(\x03R\rauditBeforeNs\x12!\n" +
+	"\fended_pauses\x18\b \x03(\tR\vendedPauses\x12\x1a\n" +
+	"\brevision\x18\t \x01(\x04R\brevision\"8\n" +
 	"\n" +
 	"ExpiredJob\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
@@ -12011,16 +12820,20 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05force\x18\x02 \x01(\bR\x05force\"4\n" +
 	"\x04Note\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
-	"\x05about\x18\x02 \x01(\tR\x05about\"c\n" +
+	"\x05about\x18\x02 \x01(\tR\x05about\"\x8f\x01\n" +
 	"\aMoveDue\x12'\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x13.orrery.v1.MovedDueR\x04jobs\x12\x14\n" +
 	"\x05zones\x18\x02 \x01(\tR\x05zones\x12\x19\n" +
-	"\bzone_set\x18\x03 \x01(\x04R\azoneSet\"f\n" +
+	"\bzone_set\x18\x03 \x01(\x04R\azoneSet\x12\x12\n" +
+	"\x04walk\x18\x04 \x01(\tR\x04walk\x12\x16\n" +
+	"\x06walked\x18\x05 \x01(\x04R\x06walked\"\xab\x01\n" +
 	"\bMovedDue\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x15\n" +
 	"\x06due_ns\x18\x03 \x01(\x03R\x05dueNs\x12\x17\n" +
-	"\anext_ns\x18\x04 \x01(\x03R\x06nextNs\"<\n" +
+	"\anext_ns\x18\x04 \x01(\x03R\x06nextNs\x12&\n" +
+	"\x0fpaused_until_ns\x18\x05 \x01(\x03R\rpausedUntilNs\x12\x1b\n" +
+	"\tpaused_by\x18\x06 \x01(\tR\bpausedBy\"<\n" +
 	"\bSetClock\x12\x13\n" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
@@ -12037,7 +12850,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04more\x18\b \x01(\rR\x04more\x12#\n" +
 	"\rwrites_paused\x18\t \x01(\bR\fwritesPaused\x12\x12\n" +
 	"\x04memo\x18\n" +
-	" \x01(\fR\x04memo\"\xd9\x05\n" +
+	" \x01(\fR\x04memo\"\xa0\x06\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -12062,7 +12875,9 @@ const file_orrery_proto_rawDesc = "" +
 	"last_audit\x18\x11 \x01(\x04R\tlastAudit\x12\x14\n" +
 	"\x05zones\x18\x12 \x01(\tR\x05zones\x12\x19\n" +
 	"\bzone_set\x18\x13 \x01(\x04R\azoneSet\x12\x1b\n" +
-	"\tclock_set\x18\x14 \x01(\x04R\bclockSet\x12#\n" +
+	"\tclock_set\x18\x14 \x01(\x04R\bclockSet\x12\x1a\n" +
+	"\brevision\x18\x15 \x01(\x04R\brevision\x12)\n" +
+	"\x10members_revision\x18\x16 \x01(\x04R\x0fmembersRevision\x12#\n" +
 	"\rfinish_checks\x18\x1a \x01(\x04R\ffinishChecks\"\x88\x02\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
@@ -12075,7 +12890,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x18\n" +
 	"\asecrets\x18\a \x03(\tR\asecrets\x12\x14\n" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
-	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xbc\t\n" +
+	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\x9d\n" +
+	"\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -12115,7 +12931,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06failed\x18\x1e \x01(\v2\x10.orrery.v1.SpansR\x06failed\x12\x18\n" +
 	"\atrouble\x18\x1f \x01(\rR\atrouble\x12\x1b\n" +
 	"\tmissed_ns\x18  \x01(\x03R\bmissedNs\x12\x16\n" +
-	"\x06partly\x18! \x01(\bR\x06partly\x12\x12\n" +
+	"\x06partly\x18! \x01(\bR\x06partly\x12&\n" +
+	"\x0fpaused_until_ns\x18\" \x01(\x03R\rpausedUntilNs\x12\x1b\n" +
+	"\tpaused_by\x18# \x01(\tR\bpausedBy\x12\x1a\n" +
+	"\brevision\x18$ \x01(\x04R\brevision\x12\x12\n" +
 	"\x04ends\x18' \x03(\rR\x04ends\x12\x1a\n" +
 	"\bawaiting\x18( \x01(\x04R\bawaiting\x12\x1c\n" +
 	"\tbackfills\x18) \x01(\x04R\tbackfills\x12+\n" +
@@ -12167,7 +12986,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xeb\a\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x81\b\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -12204,7 +13023,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04rank\x18\x1a \x01(\rR\x04rank\x12&\n" +
 	"\x05watch\x18\x1b \x01(\v2\x10.orrery.v1.WatchR\x05watch\x12\x16\n" +
 	"\x06missed\x18\x1c \x01(\bR\x06missed\x12\x14\n" +
-	"\x05early\x18\x1d \x01(\bR\x05early\x12\x12\n" +
+	"\x05early\x18\x1d \x01(\bR\x05early\x12\x14\n" +
+	"\x05pause\x18\x1e \x01(\tR\x05pause\x12\x12\n" +
 	"\x04date\x18# \x01(\x05R\x04date\x12\x1b\n" +
 	"\twaits_for\x18$ \x03(\tR\bwaitsFor\x12\x1f\n" +
 	"\vreleased_ns\x18% \x01(\x03R\n" +
@@ -12297,7 +13117,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x15\n" +
 	"\x06set_ns\x18\x04 \x01(\x03R\x05setNs\x12)\n" +
-	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xeb\x01\n" +
+	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xb5\x01\n" +
+	"\vNamedRecord\x12&\n" +
+	"\x05named\x18\x01 \x01(\v2\x10.orrery.v1.NamedR\x05named\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1d\n" +
+	"\n" +
+	"updated_ns\x18\x03 \x01(\x03R\tupdatedNs\x12)\n" +
+	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\x04R\brevision\"\xa4\x01\n" +
+	"\aCatalog\x120\n" +
+	"\arecords\x18\x01 \x03(\v2\x16.orrery.v1.NamedRecordR\arecords\x120\n" +
+	"\x06config\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x19\n" +
+	"\bzone_set\x18\x04 \x01(\x04R\azoneSet\"\xeb\x01\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12)\n" +
@@ -12317,7 +13149,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
 	"\x0fSnapshotTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\x90\x05\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xa4\x05\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x12\n" +
@@ -12344,6 +13176,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\fnotification\x18\x16 \x01(\x04R\fnotification\x12\x12\n" +
 	"\x04rank\x18\x17 \x01(\rR\x04rank\x12\x10\n" +
 	"\x03nth\x18\x18 \x01(\rR\x03nth\x12\x12\n" +
+	"\x04name\x18\x19 \x01(\tR\x04name\x12\x12\n" +
 	"\x04date\x18\x1e \x01(\x05R\x04date\x12\x1a\n" +
 	"\bbackfill\x18\x1f \x01(\x04R\bbackfill\"\xd5\x01\n" +
 	"\bEnvelope\x12\x1f\n" +
@@ -12474,7 +13307,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x83\x0f\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xfb\x0f\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -12510,7 +13343,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05chain\x18\x1b \x01(\v2\x17.orrery.v1.ChainRequestH\x00R\x05chain\x12<\n" +
 	"\n" +
 	"write_jobs\x18\x1c \x01(\v2\x1b.orrery.v1.WriteJobsRequestH\x00R\twriteJobs\x122\n" +
-	"\x06recall\x18\x1d \x01(\v2\x18.orrery.v1.RecallRequestH\x00R\x06recall\x129\n" +
+	"\x06recall\x18\x1d \x01(\v2\x18.orrery.v1.RecallRequestH\x00R\x06recall\x128\n" +
+	"\vwrite_named\x18\x1e \x01(\v2\x15.orrery.v1.WriteNamedH\x00R\n" +
+	"writeNamed\x12<\n" +
+	"\n" +
+	"list_named\x18\x1f \x01(\v2\x1b.orrery.v1.ListNamedRequestH\x00R\tlistNamed\x129\n" +
 	"\frun_for_date\x18# \x01(\v2\x15.orrery.v1.RunRequestH\x00R\n" +
 	"runForDate\x12H\n" +
 	"\x0estart_backfill\x18$ \x01(\v2\x1f.orrery.v1.StartBackfillRequestH\x00R\rstartBackfill\x12D\n" +
@@ -12662,7 +13499,15 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12\x16\n" +
-	"\x06sealed\x18\x03 \x01(\bR\x06sealed\"\xce\x01\n" +
+	"\x06sealed\x18\x03 \x01(\bR\x06sealed\"\x88\x01\n" +
+	"\x10ListNamedRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
+	"\x06former\x18\x04 \x01(\bR\x06former\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\xce\x01\n" +
 	"\x10ListAuditRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -12678,7 +13523,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xf6\x05\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xbe\x06\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -12700,7 +13545,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04more\x18\x0f \x01(\x04R\x04more\x12&\n" +
 	"\x04runs\x18\x10 \x03(\v2\x12.orrery.v1.JobRunsR\x04runs\x12&\n" +
 	"\x05count\x18\x11 \x01(\v2\x10.orrery.v1.CountR\x05count\x12\x10\n" +
-	"\x03cut\x18\x12 \x01(\bR\x03cut\x127\n" +
+	"\x03cut\x18\x12 \x01(\bR\x03cut\x12*\n" +
+	"\x05named\x18\x13 \x03(\v2\x14.orrery.v1.NamedViewR\x05named\x12\x1a\n" +
+	"\brevision\x18\x14 \x01(\x04R\brevision\x127\n" +
 	"\tbackfills\x18\x18 \x03(\v2\x19.orrery.v1.BackfillRecordR\tbackfills\x121\n" +
 	"\tforecasts\x18\x19 \x03(\v2\x13.orrery.v1.ForecastR\tforecasts\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
@@ -12745,7 +13592,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x12\n" +
 	"\x04jobs\x18\x05 \x03(\tR\x04jobs\x12\x12\n" +
 	"\x04uses\x18\x06 \x01(\x04R\x04uses\x12\x16\n" +
-	"\x06sealed\x18\a \x01(\fR\x06sealed\"\xb0\x01\n" +
+	"\x06sealed\x18\a \x01(\fR\x06sealed\"\xab\x01\n" +
+	"\tNamedView\x12.\n" +
+	"\x06record\x18\x01 \x01(\v2\x16.orrery.v1.NamedRecordR\x06record\x12.\n" +
+	"\x06former\x18\x02 \x03(\v2\x16.orrery.v1.NamedRecordR\x06former\x12\x12\n" +
+	"\x04jobs\x18\x03 \x03(\tR\x04jobs\x12\x12\n" +
+	"\x04uses\x18\x04 \x01(\x04R\x04uses\x12\x16\n" +
+	"\x06pauses\x18\x05 \x03(\tR\x06pauses\"\xb0\x01\n" +
 	"\aJobView\x12,\n" +
 	"\x06record\x18\x01 \x01(\v2\x14.orrery.v1.JobRecordR\x06record\x12)\n" +
 	"\x05state\x18\x02 \x01(\v2\x13.orrery.v1.JobStateR\x05state\x12\x1e\n" +
@@ -12769,7 +13622,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 144)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 152)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Days)(nil),                  // 1: orrery.v1.Days
@@ -12778,330 +13631,352 @@ var file_orrery_proto_goTypes = []any{
 	(*Notify)(nil),                // 4: orrery.v1.Notify
 	(*Webhook)(nil),               // 5: orrery.v1.Webhook
 	(*Processor)(nil),             // 6: orrery.v1.Processor
-	(*ClusterConfig)(nil),         // 7: orrery.v1.ClusterConfig
-	(*Decision)(nil),              // 8: orrery.v1.Decision
-	(*FireTime)(nil),              // 9: orrery.v1.FireTime
-	(*Result)(nil),                // 10: orrery.v1.Result
-	(*AttemptRef)(nil),            // 11: orrery.v1.AttemptRef
-	(*Entry)(nil),                 // 12: orrery.v1.Entry
-	(*Ticket)(nil),                // 13: orrery.v1.Ticket
-	(*Command)(nil),               // 14: orrery.v1.Command
-	(*Author)(nil),                // 15: orrery.v1.Author
-	(*JobBase)(nil),               // 16: orrery.v1.JobBase
-	(*PutJob)(nil),                // 17: orrery.v1.PutJob
-	(*WriteJobs)(nil),             // 18: orrery.v1.WriteJobs
-	(*Tally)(nil),                 // 19: orrery.v1.Tally
-	(*DeleteJob)(nil),             // 20: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),            // 21: orrery.v1.SetEnabled
-	(*Fire)(nil),                  // 22: orrery.v1.Fire
-	(*FireItem)(nil),              // 23: orrery.v1.FireItem
-	(*Place)(nil),                 // 24: orrery.v1.Place
-	(*Trigger)(nil),               // 25: orrery.v1.Trigger
-	(*Boot)(nil),                  // 26: orrery.v1.Boot
-	(*Manual)(nil),                // 27: orrery.v1.Manual
-	(*Backfill)(nil),              // 28: orrery.v1.Backfill
-	(*StartBackfill)(nil),         // 29: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),        // 30: orrery.v1.CancelBackfill
-	(*CheckFinish)(nil),           // 31: orrery.v1.CheckFinish
-	(*OutboxKey)(nil),             // 32: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 33: orrery.v1.Assign
-	(*AssignItem)(nil),            // 34: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 35: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 36: orrery.v1.Finish
-	(*FinishItem)(nil),            // 37: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 38: orrery.v1.Lost
-	(*LostItem)(nil),              // 39: orrery.v1.LostItem
-	(*Cancel)(nil),                // 40: orrery.v1.Cancel
-	(*Forget)(nil),                // 41: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 42: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 43: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 44: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 45: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 46: orrery.v1.RaiseVersion
-	(*ClearHistory)(nil),          // 47: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 48: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 49: orrery.v1.RemoveSecret
-	(*Note)(nil),                  // 50: orrery.v1.Note
-	(*MoveDue)(nil),               // 51: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 52: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 53: orrery.v1.SetClock
-	(*Drained)(nil),               // 54: orrery.v1.Drained
-	(*Answer)(nil),                // 55: orrery.v1.Answer
-	(*StateMeta)(nil),             // 56: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 57: orrery.v1.JobRecord
-	(*JobState)(nil),              // 58: orrery.v1.JobState
-	(*FinishCheck)(nil),           // 59: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 60: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 61: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 62: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 63: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 64: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 65: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 66: orrery.v1.Watch
-	(*Parent)(nil),                // 67: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 68: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 69: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 70: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 71: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 72: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 73: orrery.v1.Notification
-	(*DayCount)(nil),              // 74: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 75: orrery.v1.SecretRecord
-	(*AuditRecord)(nil),           // 76: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 77: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 78: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 79: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 80: orrery.v1.Event
-	(*Envelope)(nil),              // 81: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 82: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 83: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 84: orrery.v1.HeartbeatGranted
-	(*NotLeader)(nil),             // 85: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 86: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 87: orrery.v1.AskLeader
-	(*RunAttempt)(nil),            // 88: orrery.v1.RunAttempt
-	(*AttemptStarted)(nil),        // 89: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 90: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 91: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 92: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 93: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 94: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 95: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 96: orrery.v1.ClientReply
-	(*Request)(nil),               // 97: orrery.v1.Request
-	(*WriteJobsRequest)(nil),      // 98: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 99: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 100: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 101: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 102: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 103: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 104: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 105: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 106: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 107: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 108: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 109: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 110: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 111: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 112: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 113: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 114: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 115: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 116: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 117: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 118: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 119: orrery.v1.ListSecretsRequest
-	(*ListAuditRequest)(nil),      // 120: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 121: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 122: orrery.v1.Response
-	(*JobRuns)(nil),               // 123: orrery.v1.JobRuns
-	(*Streak)(nil),                // 124: orrery.v1.Streak
-	(*Run)(nil),                   // 125: orrery.v1.Run
-	(*Count)(nil),                 // 126: orrery.v1.Count
-	(*ReadyJob)(nil),              // 127: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 128: orrery.v1.SecretView
-	(*JobView)(nil),               // 129: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 130: orrery.v1.NotedAttempt
-	nil,                           // 131: orrery.v1.Job.TagsEntry
-	nil,                           // 132: orrery.v1.Job.MetadataEntry
-	nil,                           // 133: orrery.v1.Job.LabelsEntry
-	nil,                           // 134: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 135: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 136: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 137: orrery.v1.Processor.ConfigEntry
-	nil,                           // 138: orrery.v1.Notification.SecretsEntry
-	nil,                           // 139: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 140: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 141: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 142: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 143: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Named)(nil),                 // 7: orrery.v1.Named
+	(*Pause)(nil),                 // 8: orrery.v1.Pause
+	(*ClusterConfig)(nil),         // 9: orrery.v1.ClusterConfig
+	(*Decision)(nil),              // 10: orrery.v1.Decision
+	(*FireTime)(nil),              // 11: orrery.v1.FireTime
+	(*Result)(nil),                // 12: orrery.v1.Result
+	(*AttemptRef)(nil),            // 13: orrery.v1.AttemptRef
+	(*Entry)(nil),                 // 14: orrery.v1.Entry
+	(*Ticket)(nil),                // 15: orrery.v1.Ticket
+	(*Command)(nil),               // 16: orrery.v1.Command
+	(*Author)(nil),                // 17: orrery.v1.Author
+	(*JobBase)(nil),               // 18: orrery.v1.JobBase
+	(*PutJob)(nil),                // 19: orrery.v1.PutJob
+	(*WriteNamed)(nil),            // 20: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),             // 21: orrery.v1.WriteJobs
+	(*Tally)(nil),                 // 22: orrery.v1.Tally
+	(*DeleteJob)(nil),             // 23: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),            // 24: orrery.v1.SetEnabled
+	(*Fire)(nil),                  // 25: orrery.v1.Fire
+	(*FireItem)(nil),              // 26: orrery.v1.FireItem
+	(*Place)(nil),                 // 27: orrery.v1.Place
+	(*Trigger)(nil),               // 28: orrery.v1.Trigger
+	(*Boot)(nil),                  // 29: orrery.v1.Boot
+	(*Manual)(nil),                // 30: orrery.v1.Manual
+	(*Backfill)(nil),              // 31: orrery.v1.Backfill
+	(*StartBackfill)(nil),         // 32: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),        // 33: orrery.v1.CancelBackfill
+	(*CheckFinish)(nil),           // 34: orrery.v1.CheckFinish
+	(*OutboxKey)(nil),             // 35: orrery.v1.OutboxKey
+	(*Assign)(nil),                // 36: orrery.v1.Assign
+	(*AssignItem)(nil),            // 37: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),        // 38: orrery.v1.SlotAssignment
+	(*Finish)(nil),                // 39: orrery.v1.Finish
+	(*FinishItem)(nil),            // 40: orrery.v1.FinishItem
+	(*Lost)(nil),                  // 41: orrery.v1.Lost
+	(*LostItem)(nil),              // 42: orrery.v1.LostItem
+	(*Cancel)(nil),                // 43: orrery.v1.Cancel
+	(*Forget)(nil),                // 44: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 45: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 46: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 47: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 48: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 49: orrery.v1.RaiseVersion
+	(*ClearHistory)(nil),          // 50: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 51: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 52: orrery.v1.RemoveSecret
+	(*Note)(nil),                  // 53: orrery.v1.Note
+	(*MoveDue)(nil),               // 54: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 55: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 56: orrery.v1.SetClock
+	(*Drained)(nil),               // 57: orrery.v1.Drained
+	(*Answer)(nil),                // 58: orrery.v1.Answer
+	(*StateMeta)(nil),             // 59: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 60: orrery.v1.JobRecord
+	(*JobState)(nil),              // 61: orrery.v1.JobState
+	(*FinishCheck)(nil),           // 62: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 63: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 64: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 65: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 66: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 67: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 68: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 69: orrery.v1.Watch
+	(*Parent)(nil),                // 70: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 71: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 72: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 73: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 74: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 75: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 76: orrery.v1.Notification
+	(*DayCount)(nil),              // 77: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 78: orrery.v1.SecretRecord
+	(*NamedRecord)(nil),           // 79: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 80: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 81: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 82: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 83: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 84: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 85: orrery.v1.Event
+	(*Envelope)(nil),              // 86: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 87: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 88: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 89: orrery.v1.HeartbeatGranted
+	(*NotLeader)(nil),             // 90: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 91: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 92: orrery.v1.AskLeader
+	(*RunAttempt)(nil),            // 93: orrery.v1.RunAttempt
+	(*AttemptStarted)(nil),        // 94: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 95: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 96: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 97: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 98: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 99: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 100: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 101: orrery.v1.ClientReply
+	(*Request)(nil),               // 102: orrery.v1.Request
+	(*WriteJobsRequest)(nil),      // 103: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 104: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 105: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 106: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 107: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 108: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 109: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 110: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 111: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 112: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 113: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 114: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 115: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 116: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 117: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 118: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 119: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 120: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 121: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 122: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 123: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 124: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 125: orrery.v1.ListNamedRequest
+	(*ListAuditRequest)(nil),      // 126: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 127: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 128: orrery.v1.Response
+	(*JobRuns)(nil),               // 129: orrery.v1.JobRuns
+	(*Streak)(nil),                // 130: orrery.v1.Streak
+	(*Run)(nil),                   // 131: orrery.v1.Run
+	(*Count)(nil),                 // 132: orrery.v1.Count
+	(*ReadyJob)(nil),              // 133: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 134: orrery.v1.SecretView
+	(*NamedView)(nil),             // 135: orrery.v1.NamedView
+	(*JobView)(nil),               // 136: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 137: orrery.v1.NotedAttempt
+	nil,                           // 138: orrery.v1.Job.TagsEntry
+	nil,                           // 139: orrery.v1.Job.MetadataEntry
+	nil,                           // 140: orrery.v1.Job.LabelsEntry
+	nil,                           // 141: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 142: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 143: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 144: orrery.v1.Processor.ConfigEntry
+	nil,                           // 145: orrery.v1.Pause.MembersEntry
+	nil,                           // 146: orrery.v1.Notification.SecretsEntry
+	nil,                           // 147: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 148: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 149: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 150: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 151: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	131, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	132, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	133, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	138, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	139, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	140, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	2,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	3,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	134, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	135, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	141, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	142, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	4,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	1,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	3,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
 	5,   // 10: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	5,   // 11: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	136, // 12: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	137, // 13: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
-	9,   // 14: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	13,  // 15: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	14,  // 16: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	15,  // 17: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	17,  // 18: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	20,  // 19: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	21,  // 20: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	22,  // 21: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	25,  // 22: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	33,  // 23: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	36,  // 24: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	38,  // 25: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	40,  // 26: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	41,  // 27: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	44,  // 28: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	45,  // 29: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	46,  // 30: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	54,  // 31: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	47,  // 32: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	48,  // 33: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	49,  // 34: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	50,  // 35: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	51,  // 36: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	43,  // 37: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	18,  // 38: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	53,  // 39: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	29,  // 40: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	30,  // 41: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	31,  // 42: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	0,   // 43: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	16,  // 44: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	8,   // 45: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	19,  // 46: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	17,  // 47: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	20,  // 48: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	16,  // 49: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	8,   // 50: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	16,  // 51: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	8,   // 52: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	23,  // 53: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	8,   // 54: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	24,  // 55: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	27,  // 56: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	32,  // 57: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	28,  // 58: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	26,  // 59: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	24,  // 60: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	16,  // 61: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	28,  // 62: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	106, // 63: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	60,  // 64: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	59,  // 65: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	34,  // 66: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	35,  // 67: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	24,  // 68: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	37,  // 69: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	11,  // 70: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	10,  // 71: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	39,  // 72: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	11,  // 73: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	42,  // 74: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	7,   // 75: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	52,  // 76: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	7,   // 77: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 78: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	15,  // 79: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	64,  // 80: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	64,  // 81: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	59,  // 82: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	60,  // 83: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	61,  // 84: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	106, // 85: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	63,  // 86: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	30,  // 87: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	15,  // 88: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	67,  // 89: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	68,  // 90: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	66,  // 91: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	69,  // 92: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	10,  // 93: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	32,  // 94: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	67,  // 95: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	67,  // 96: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	55,  // 97: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	5,   // 98: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	65,  // 99: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	138, // 100: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	60,  // 101: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	15,  // 102: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	15,  // 103: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	11,  // 104: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	83,  // 105: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	11,  // 106: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	11,  // 107: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	139, // 108: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	140, // 109: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	67,  // 110: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	141, // 111: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	11,  // 112: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	11,  // 113: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	11,  // 114: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	11,  // 115: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	11,  // 116: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	10,  // 117: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	97,  // 118: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	122, // 119: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	15,  // 120: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	100, // 121: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	101, // 122: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	102, // 123: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	103, // 124: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	109, // 125: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	110, // 126: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	44,  // 127: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	111, // 128: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	114, // 129: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	118, // 130: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	121, // 131: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	105, // 132: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	112, // 133: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	104, // 134: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	113, // 135: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	48,  // 136: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	49,  // 137: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	119, // 138: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	50,  // 139: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	120, // 140: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	114, // 141: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	115, // 142: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	116, // 143: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	117, // 144: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	98,  // 145: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	99,  // 146: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	103, // 147: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	106, // 148: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	30,  // 149: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	107, // 150: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	108, // 151: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	100, // 152: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	101, // 153: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 154: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	19,  // 155: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	142, // 156: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	143, // 157: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	55,  // 158: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	129, // 159: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	65,  // 160: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	7,   // 161: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	74,  // 162: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	128, // 163: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	76,  // 164: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	123, // 165: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	126, // 166: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	62,  // 167: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	60,  // 168: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	125, // 169: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	124, // 170: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	127, // 171: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	15,  // 172: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	57,  // 173: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	58,  // 174: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	57,  // 175: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	88,  // 176: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	10,  // 177: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	6,   // 178: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	6,   // 179: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	180, // [180:180] is the sub-list for method output_type
-	180, // [180:180] is the sub-list for method input_type
-	180, // [180:180] is the sub-list for extension type_name
-	180, // [180:180] is the sub-list for extension extendee
-	0,   // [0:180] is the sub-list for field type_name
+	143, // 12: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	144, // 13: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	8,   // 14: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
+	1,   // 15: orrery.v1.Pause.days:type_name -> orrery.v1.Days
+	145, // 16: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	11,  // 17: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
+	15,  // 18: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	16,  // 19: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	17,  // 20: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	19,  // 21: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	23,  // 22: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	24,  // 23: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	25,  // 24: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	28,  // 25: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	36,  // 26: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	39,  // 27: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	41,  // 28: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	43,  // 29: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	44,  // 30: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	47,  // 31: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	48,  // 32: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	49,  // 33: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	57,  // 34: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	50,  // 35: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	51,  // 36: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	52,  // 37: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	53,  // 38: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	54,  // 39: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	46,  // 40: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	21,  // 41: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	56,  // 42: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	20,  // 43: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	32,  // 44: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	33,  // 45: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	34,  // 46: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	0,   // 47: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	18,  // 48: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	10,  // 49: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	22,  // 50: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	7,   // 51: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	19,  // 52: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	23,  // 53: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	18,  // 54: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	10,  // 55: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	18,  // 56: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	10,  // 57: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	26,  // 58: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	10,  // 59: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	27,  // 60: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	30,  // 61: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	35,  // 62: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	31,  // 63: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	29,  // 64: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	27,  // 65: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	18,  // 66: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	31,  // 67: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	111, // 68: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	63,  // 69: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	62,  // 70: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	37,  // 71: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	38,  // 72: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	27,  // 73: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	40,  // 74: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	13,  // 75: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	12,  // 76: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	42,  // 77: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	13,  // 78: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	45,  // 79: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	9,   // 80: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	55,  // 81: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	9,   // 82: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 83: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	17,  // 84: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	67,  // 85: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	67,  // 86: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	62,  // 87: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	63,  // 88: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	64,  // 89: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	111, // 90: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	66,  // 91: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	33,  // 92: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	17,  // 93: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	70,  // 94: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	71,  // 95: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	69,  // 96: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	72,  // 97: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	12,  // 98: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	35,  // 99: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	70,  // 100: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	70,  // 101: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	58,  // 102: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	5,   // 103: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	68,  // 104: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	146, // 105: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	63,  // 106: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	17,  // 107: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	7,   // 108: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	17,  // 109: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	79,  // 110: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	9,   // 111: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	17,  // 112: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	13,  // 113: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	88,  // 114: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	13,  // 115: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	13,  // 116: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	147, // 117: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	148, // 118: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	70,  // 119: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	149, // 120: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	13,  // 121: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	13,  // 122: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	13,  // 123: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	13,  // 124: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	13,  // 125: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	12,  // 126: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	102, // 127: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	128, // 128: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	17,  // 129: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	105, // 130: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	106, // 131: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	107, // 132: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	108, // 133: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	114, // 134: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	115, // 135: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	47,  // 136: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	116, // 137: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	119, // 138: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	123, // 139: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	127, // 140: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	110, // 141: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	117, // 142: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	109, // 143: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	118, // 144: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	51,  // 145: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	52,  // 146: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	124, // 147: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	53,  // 148: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	126, // 149: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	119, // 150: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	120, // 151: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	121, // 152: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	122, // 153: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	103, // 154: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	104, // 155: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	20,  // 156: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	125, // 157: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	108, // 158: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	111, // 159: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	33,  // 160: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	112, // 161: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	113, // 162: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	105, // 163: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	106, // 164: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 165: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	22,  // 166: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	150, // 167: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	151, // 168: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	58,  // 169: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	136, // 170: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	68,  // 171: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	9,   // 172: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	77,  // 173: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	134, // 174: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	81,  // 175: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	129, // 176: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	132, // 177: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	135, // 178: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	65,  // 179: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	63,  // 180: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	131, // 181: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	130, // 182: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	133, // 183: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	17,  // 184: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	79,  // 185: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	79,  // 186: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	60,  // 187: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	61,  // 188: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	60,  // 189: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	93,  // 190: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	12,  // 191: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	6,   // 192: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	6,   // 193: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	194, // [194:194] is the sub-list for method output_type
+	194, // [194:194] is the sub-list for method input_type
+	194, // [194:194] is the sub-list for extension type_name
+	194, // [194:194] is the sub-list for extension extendee
+	0,   // [0:194] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -13109,7 +13984,7 @@ func file_orrery_proto_init() {
 	if File_orrery_proto != nil {
 		return
 	}
-	file_orrery_proto_msgTypes[14].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[16].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -13132,17 +14007,18 @@ func file_orrery_proto_init() {
 		(*Command_Slow)(nil),
 		(*Command_WriteJobs)(nil),
 		(*Command_SetClock)(nil),
+		(*Command_WriteNamed)(nil),
 		(*Command_StartBackfill)(nil),
 		(*Command_CancelBackfill)(nil),
 		(*Command_CheckFinish)(nil),
 	}
-	file_orrery_proto_msgTypes[25].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[28].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[97].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[102].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -13169,6 +14045,8 @@ func file_orrery_proto_init() {
 		(*Request_Chain)(nil),
 		(*Request_WriteJobs)(nil),
 		(*Request_Recall)(nil),
+		(*Request_WriteNamed)(nil),
+		(*Request_ListNamed)(nil),
 		(*Request_RunForDate)(nil),
 		(*Request_StartBackfill)(nil),
 		(*Request_CancelBackfill)(nil),
@@ -13181,7 +14059,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   144,
+			NumMessages:   152,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -347,7 +347,16 @@ func (r *reader) pointer(s *shape, v reflect.Value) {
 		r.seen[at] = r.proto(s)
 	case s.Form == asDefinition:
 		record := r.proto(&shape{goType: reflect.TypeFor[*orrerypb.JobRecord]()}).Interface().(*orrerypb.JobRecord)
-		r.seen[at] = reflect.ValueOf(store.Define(record, readRules(r.text())))
+		config := readRules(r.text())
+		if record.GetJob().GetDays() != nil {
+			r.pointer(&shape{Form: asCalendars}, reflect.ValueOf(&config.Calendars).Elem())
+		}
+		r.seen[at] = reflect.ValueOf(store.Define(record, config))
+	case s.Form == asCatalog || s.Form == asCalendars:
+		catalog := store.NewCatalog(r.proto(&shape{goType: reflect.TypeFor[*orrerypb.Catalog]()}).Interface().(*orrerypb.Catalog))
+		if r.seen[at] = reflect.ValueOf(catalog); s.Form == asCalendars {
+			r.seen[at] = reflect.ValueOf(catalog.Calendars())
+		}
 	case s.goType != nil:
 		r.seen[at] = reflect.New(s.goType.Elem())
 		r.value(s.Elem, r.seen[at].Elem())

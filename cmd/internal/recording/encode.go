@@ -16,6 +16,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -44,6 +46,8 @@ const (
 	asLocation               // by name
 	asDefinition             // a job record, and the cluster settings it was parsed with
 	asSnapshot               // omitted
+	asCatalog                // its records
+	asCalendars              // as a catalog
 )
 
 func formOf(t reflect.Type) form {
@@ -59,6 +63,10 @@ func formOf(t reflect.Type) form {
 			return asSnapshot
 		case t == reflect.TypeFor[*store.Definition]():
 			return asDefinition
+		case t == reflect.TypeFor[*store.Catalog]():
+			return asCatalog
+		case t == reflect.TypeFor[*orrery.Calendars]():
+			return asCalendars
 		case t == reflect.TypeFor[*time.Location]():
 			return asLocation
 		case t.Kind() == reflect.Pointer && t.Implements(reflect.TypeFor[proto.Message]()):
@@ -231,6 +239,17 @@ func (w *writer) pointer(v reflect.Value) {
 		def := (*store.Definition)(v.UnsafePointer())
 		w.proto(def.Record)
 		w.text(rules(def))
+		if def.Record.GetJob().GetDays() != nil {
+			w.pointer(reflect.ValueOf(def.Calendars))
+		}
+	case asCatalog:
+		w.proto((*store.Catalog)(v.UnsafePointer()).Source())
+	case asCalendars:
+		source := &orrerypb.Catalog{}
+		for _, c := range (*orrery.Calendars)(v.UnsafePointer()).All() {
+			source.Records = append(source.Records, &orrerypb.NamedRecord{Named: wire.FromCalendar(c)})
+		}
+		w.proto(source)
 	default:
 		w.value(v.Elem())
 	}

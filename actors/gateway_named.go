@@ -1,0 +1,75 @@
+package actors
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// writeNamed returns the command that writes a named definition, without the fields that it does not use.
+// What depends on other definitions is checked by the state.
+func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orrerypb.Command_WriteNamed, error) {
+	kind, name := request.GetNamed().GetKind(), request.GetNamed().GetName()
+	command := &orrerypb.WriteNamed{CheckVersion: request.GetCheckVersion()}
+	pause := wire.ToPause(request.GetNamed())
+	var err error
+	switch {
+	case kind != wire.KindCalendar && kind != wire.KindPause:
+		err = orrery.Invalidf("kind %q: expected calendar or pause", kind)
+	case request.GetDelete():
+		command.Named, command.Delete = &orrerypb.Named{Kind: kind, Name: name}, true
+	case request.GetResume() && (kind != wire.KindPause || pause.Missed > orrery.MissedSkip):
+		err = orrery.Invalidf("resume %s %q with missed %d: expected a pause, and skip, once, all or the default", kind, name, pause.Missed)
+	case request.GetResume():
+		command.Named, command.Resume = wire.FromPause(orrery.Pause{Name: name, Missed: pause.Missed}), true
+	case kind == wire.KindCalendar:
+		calendar := wire.ToCalendar(request.GetNamed())
+		command.Named, err = wire.FromCalendar(calendar), calendar.Validate()
+	default:
+		pause.Resumed, pause.ResumedMissed = time.Time{}, orrery.MissedDefault
+		command.Named, err = wire.FromPause(pause), pause.Validate(config)
+	}
+	return &orrerypb.Command_WriteNamed{WriteNamed: command}, err
+}
+
+// edit begins to compute a write of a job. If an edit of its calendars has not reached the job yet, it
+// first proposes to move its head, so that the write need not wait for the walk. If the move fails,
+// the state refuses a write that depends on it.
+func (g *Gateway) edit(read JobRead, at time.Time) jobEdit {
+	e := jobEdit{JobRead: read, at: at}
+	if _, head := e.timeline(); wire.Nanos(head) != e.State.GetNextNs() {
+		g.env.Emit(ProbeEditBeforeWalk)
+		command := e.Catalog.Move(movedTo(e.Definition, wire.Time(e.State.GetNextNs()), head))
+		command.AtNs = wire.Nanos(e.at)
+		g.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: GatewayName, Term: g.term, Command: command})
+	}
+	return e
+}
+
+// timeline is [store.Catalog.Timeline] for the job, which may not exist.
+func (e jobEdit) timeline() (*orrery.Schedule, time.Time) {
+	if e.Definition == nil {
+		return nil, time.Time{}
+	}
+	return e.Catalog.Timeline(e.Definition, e.State)
+}
+
+// decide decides the due times of a job with a readable schedule, or returns the pause that holds it.
+func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
+	schedule, head := e.timeline()
+	pauses := e.Catalog.JobPauses(head, e.at).OfJob(e.Job.Name, e.Job.Scope())
+	d, window := pauses.Decide(schedule, e.Job.MisfirePolicy(e.Config), head, e.at)
+	return d, window.Pause
+}
+
+// keepsDue reports whether an edit leaves the due times that it would settle undecided, because the job
+// is in a pause and they are also those of its next version.
+func (e jobEdit) keepsDue(job orrery.Job, settled orrery.Decision) bool {
+	if settled.Skipped.Pause == "" || job.Disabled || !e.Job.SameSchedule(job) {
+		return false
+	}
+	_, heldBy := e.decide()
+	return heldBy != ""
+}

@@ -1,0 +1,102 @@
+package actors
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Calendars and pauses add no timers. A job that comes due in a pause is held: the state sorts it by
+// the end of the pause, and its due time stays undecided. After an edit of a definition, each read
+// brings one page of its jobs, which are moved or released while others fire. A job that comes due
+// before its page is moved then.
+
+// walkPage is how many jobs are examined between two decisions: a few milliseconds' work.
+const walkPage = 128
+
+// timeline is [store.Catalog.Timeline] for a job that was read. state is nil if there is no catalog.
+func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrerypb.JobState) (*orrery.Schedule, time.Time) {
+	if state == nil || s.env.Knob(KnobIgnoreCalendarEdit) {
+		return def.Schedule, head
+	}
+	return s.catalog.Timeline(def, state)
+}
+
+// movedTo returns the item that moves the head of a job. Even if that stays, the job is released from
+// its pause and marked as up to date.
+func movedTo(def *store.Definition, head, next time.Time) *orrerypb.MovedDue {
+	return &orrerypb.MovedDue{Uid: def.Record.GetUid(), Version: def.Record.GetVersion(), DueNs: wire.Nanos(head), NextNs: wire.Nanos(next)}
+}
+
+// moveCommand returns the command for the moves of due jobs and for a page of a walk, or nil if there is
+// neither.
+func (s *Scheduler) moveCommand(moves []*orrerypb.MovedDue, page *store.Walk) *orrerypb.Command {
+	if page == nil && moves == nil {
+		return nil
+	}
+	command := s.catalog.Move()
+	move := command.GetMoveDue()
+	if page != nil {
+		s.env.Emit(ProbeWalked)
+		move.Walk, move.Walked = page.Ref, page.Last
+		for _, job := range page.Jobs {
+			_, next := s.timeline(job.Definition, job.Head, job.State)
+			move.Jobs = append(move.Jobs, movedTo(job.Definition, job.Head, next))
+		}
+	}
+	move.Jobs = append(move.Jobs, moves...) // last, as the page would undo a hold
+	return command
+}
+
+// jobPauses returns the pauses of jobs that were in force at some time since the earliest of the due times.
+func (s *Scheduler) jobPauses(jobs []store.DueJob, now time.Time) orrery.Pauses {
+	if s.catalog == nil || len(jobs) == 0 || s.env.Knob(KnobFireInPause) {
+		return nil
+	}
+	return s.catalog.JobPauses(slices.MinFunc(jobs, func(a, b store.DueJob) int { return a.Head.Compare(b.Head) }).Head, now)
+}
+
+// allPausedFor returns how much longer a pause of all jobs lasts, or 0. As in the pause of the whole
+// scheduler, no job is examined meanwhile, except at first: earlier due times may still fire late.
+func (s *Scheduler) allPausedFor(config orrery.ClusterConfig) time.Duration {
+	if s.catalog == nil || s.env.Knob(KnobFireInPause) {
+		return 0
+	}
+	now := s.now()
+	since := now.Add(-config.MisfireAfter)
+	all := slices.DeleteFunc(s.catalog.JobPauses(since, now), func(p *orrery.PausePlan) bool { return !p.CoversAllJobs() })
+	if window, ok := all.At(since); ok {
+		return max(0, wire.Time(endOf(window)).Sub(now))
+	}
+	return 0
+}
+
+// endOf returns the end of a window as the state stores it.
+func endOf(window orrery.PauseWindow) int64 {
+	if window.Until.IsZero() {
+		return math.MaxInt64
+	}
+	return wire.Nanos(window.Until)
+}
+
+// decideIn is [orrery.Pauses.Decide], with its knobs.
+func (s *Scheduler) decideIn(pauses orrery.Pauses, schedule *orrery.Schedule, policy orrery.MisfirePolicy, head, now time.Time) (orrery.Decision, orrery.PauseWindow) {
+	decision, held := pauses.Decide(schedule, policy, head, now)
+	if window, owed := pauses.At(head); owed && held.Pause == "" {
+		s.env.Emit(ProbeOwedAfterPause)
+		switch {
+		case s.env.Knob(KnobPauseRunsAll):
+			policy.Policy = orrery.MisfireAll
+			decision = orrery.Decide(schedule, policy, head, now)
+		case s.env.Knob(KnobForgetOwedAfterPause):
+			decision = orrery.Settle(schedule, head, window.Until.Add(-1), orrery.ReasonPaused)
+			decision.Skipped.Pause = window.Pause
+		}
+	}
+	return decision, held
+}

@@ -1,0 +1,302 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Calendars and pauses are named definitions: they are stored beside jobs, with versions. Each has
+// an index of its jobs: those that name a calendar, and those that a pause holds.
+//
+// A change raises the state's revision, which makes pending commands outdated if they depend on
+// it, and begins a walk over the definition's jobs. Apply computes no times: the leader examines
+// these jobs in pages, and MoveDue records how far it has come.
+
+// namedKept is the maximum number of definitions of each kind.
+var namedKept = map[string]int{wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses}
+
+// writeNamed writes or deletes a named definition. Writing what is stored changes nothing.
+func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer {
+	kind, name := command.Named.GetKind(), command.Named.GetName()
+	former := c.s.catalog.current(refOf(kind, name))
+	switch want := command.CheckVersion; {
+	case former == nil && (command.Delete || command.Resume):
+		return refuse(orrery.NotFound, "no %s %q", kind, name)
+	case former == nil && want != 0 && want != wire.NoJob:
+		return refuse(orrery.Conflict, "%s %q does not exist, but the write expects it to", kind, name)
+	case former != nil && want == wire.NoJob:
+		return refuse(orrery.Conflict, "%s %q already exists", kind, name)
+	case former != nil && want != 0 && want != wire.AnyJob && want != former.Version:
+		return refuse(orrery.Conflict, "%s %q is at version %d; the write asked for version %d", kind, name, former.Version, want)
+	case command.Delete:
+		return c.deleteNamed(former, orrery.ReasonNone)
+	case command.Resume:
+		return c.putNamed(resumed(former.Named, c.at, command.Named.Pause.GetMissed()), former)
+	case former == nil && len(c.namesOf(kind)) >= namedKept[kind]:
+		return refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
+	}
+	if refused := c.checkCalendars(command.Named.Pause.GetDays()); refused != nil {
+		return refused
+	}
+	// A window that was resumed stays so, unless it is the only one and is edited.
+	was := former.GetNamed().GetPause()
+	named := resumed(command.Named, was.GetResumedNs(), was.GetResumedMissed())
+	if proto.Equal(named, former.GetNamed()) {
+		return &orrerypb.Answer{Version: former.Version}
+	}
+	if was.GetSchedule() == "" || named.Pause.GetSchedule() == "" {
+		named = command.Named
+	}
+	return c.putNamed(named, former)
+}
+
+// resumed returns a copy of a pause that was resumed at a time, and other definitions as they are.
+func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
+	if named.Pause != nil {
+		named = proto.CloneOf(named)
+		named.Pause.ResumedNs, named.Pause.ResumedMissed = at, missed
+	}
+	return named
+}
+
+// putNamed adds a version, and drops old ones beyond the limits that jobs have. Its time is the
+// latest stamp, so that no due time after it is decided yet.
+func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
+	record := &orrerypb.NamedRecord{
+		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.meta.Revision + 1,
+	}
+	versions := append(slices.Clone(c.s.catalog.orEmpty().versions[refOf(named.Kind, named.Name)]), parseVersion(record))
+	bytes := 0
+	for _, v := range versions {
+		bytes += proto.Size(v.NamedRecord)
+	}
+	for len(versions) > versionsKept || len(versions) > 2 && bytes > versionBytesKept {
+		bytes -= proto.Size(versions[0].NamedRecord)
+		versions = slices.Delete(versions, 0, 1)
+	}
+	c.revise(named, versions)
+	c.emit(&orrerypb.Event{Kind: named.Kind + "_put", Name: named.Name, Version: record.Version})
+	return &orrerypb.Answer{Version: record.Version, Changed: true}
+}
+
+// deleteNamed deletes a definition with all its versions, unless it is a calendar in use.
+func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
+	named := record.Named
+	if named.Kind == wire.KindCalendar {
+		view := query{c.s, c.t}.namedView(refOf(named.Kind, named.Name))
+		for _, pause := range view.Pauses {
+			view.Jobs = append(view.Jobs, "pause "+pause)
+		}
+		if len(view.Jobs) > 0 {
+			return refuse(orrery.Conflict, "calendar %q is used by %s; remove it from their days first", named.Name, listed(view.Jobs))
+		}
+	}
+	c.revise(named, nil)
+	c.emit(&orrerypb.Event{Kind: named.Kind + "_deleted", Name: named.Name, Version: record.Version, Reason: string(reason)})
+	return &orrerypb.Answer{Version: record.Version, Changed: true}
+}
+
+// revise replaces the versions of a definition, and begins the walks that this requires.
+func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
+	ref, before := refOf(named.Kind, named.Name), c.s.catalog.orEmpty()
+	for _, v := range before.versions[ref] {
+		if !slices.Contains(versions, v) {
+			c.t.del(namedKey(ref, v.Version))
+		}
+	}
+	for _, v := range versions {
+		if !slices.Contains(before.versions[ref], v) {
+			c.t.put(namedKey(ref, v.Version), encode(v.NamedRecord))
+		}
+	}
+	c.meta.Revision++
+	c.s.catalog = c.s.catalog.with(c.meta, named.Kind, named.Name, versions)
+	for _, affected := range before.affectedBy(ref) {
+		if countUsers(c.t, affected) > 0 && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
+			c.t.put(walkKey(affected), number(0))
+		}
+		if len(named.Pause.GetMembers()) > 0 || len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
+			c.meta.MembersRevision = c.meta.Revision
+		}
+	}
+}
+
+// reviseAll parses all definitions again, after a change of the cluster's zone.
+func (c *transaction) reviseAll() {
+	if c.meta.Revision != 0 {
+		c.meta.Revision++
+		c.meta.MembersRevision = c.meta.Revision
+		c.s.catalog = loadCatalog(c.t, c.meta)
+	}
+}
+
+// redateNamed makes the edits that a step of the clock has put into the future take effect now.
+func (c *transaction) redateNamed(now int64) {
+	for _, ref := range c.s.catalog.refs() {
+		current := c.s.catalog.current(ref)
+		if current.UpdatedNs <= now {
+			continue
+		}
+		versions := slices.Clone(c.s.catalog.versions[ref])
+		for i, v := range versions {
+			if pause := v.Named.Pause; v.UpdatedNs > now {
+				versions[i].NamedRecord = &orrerypb.NamedRecord{
+					Named:   resumed(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
+					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.meta.Revision + 1,
+				}
+			}
+		}
+		c.revise(current.Named, versions)
+	}
+}
+
+// namesOf returns the names of all definitions of a kind, sorted.
+func (c *transaction) namesOf(kind string) (names []string) {
+	for _, ref := range c.s.catalog.refs() {
+		if name, ok := strings.CutPrefix(ref, refOf(kind, "")); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// checkCalendars rejects days that name a calendar that does not exist.
+func (c *transaction) checkCalendars(days *orrerypb.Days) *orrerypb.Answer {
+	for _, name := range calendarsOf(days) {
+		if c.s.catalog.current(refOf(wire.KindCalendar, name)) == nil {
+			return refuse(orrery.Invalid, "days: no calendar %q; the cluster has %s", name, cmp.Or(listed(c.namesOf(wire.KindCalendar)), "none"))
+		}
+	}
+	return nil
+}
+
+func revised() *orrerypb.Answer {
+	return outdated("a calendar or pause changed while the command was computed")
+}
+
+// checkRevision rejects a leader's command that was computed from other definitions. Writes of jobs
+// are checked on their own, as most do not depend on any.
+func (c *transaction) checkRevision(command *orrerypb.Command) *orrerypb.Answer {
+	c.revised = command.Revision != c.meta.Revision
+	decides := command.GetFire() != nil || command.GetMoveDue() != nil
+	places := command.GetAssign() != nil || command.GetTrigger().GetBoot() != nil
+	if decides && c.revised || places && command.Revision < c.meta.MembersRevision {
+		return revised()
+	}
+	return nil
+}
+
+// checkDues rejects a version of a job whose due times are not those that the leader computed. j is nil
+// for a new job.
+func (c *transaction) checkDues(j *job, put *orrerypb.PutJob) *orrerypb.Answer {
+	if c.revised && (put.KeepsDue || len(calendarsOf(put.Job.GetDays())) > 0) {
+		return revised()
+	}
+	if refused := c.checkCalendars(put.Job.GetDays()); refused != nil || j == nil {
+		return refused
+	}
+	if put.KeepsDue && put.NextNs == dueOf(j.JobState) {
+		return nil
+	}
+	return c.checkSettle(j, put.Settle, put.NextNs, 0)
+}
+
+// setHead sets a job's next due time, which the leader computed from the current definitions, and
+// releases the job from its pause.
+func (c *transaction) setHead(j *job, next int64) {
+	j.NextNs = next
+	if len(j.def.calendars) > 0 {
+		j.Revision = c.meta.Revision
+	}
+	c.hold(j, "", 0)
+}
+
+// hold keeps a job from the Scheduler until a pause ends or changes. Without a pause, it releases the job.
+func (c *transaction) hold(j *job, pause string, until int64) {
+	if j.PausedBy != "" {
+		c.setUser(refOf(wire.KindPause, j.PausedBy), j.Uid, false)
+	}
+	if j.PausedBy, j.PausedUntilNs = pause, until; pause != "" {
+		c.setUser(refOf(wire.KindPause, pause), j.Uid, true)
+		c.emitJob(j, &orrerypb.Event{Kind: EventJobHeld, Name: pause, DueNs: j.NextNs, NextNs: until})
+	}
+}
+
+// releaseAll releases all jobs from their pauses. The Scheduler holds them again if need be.
+func (c *transaction) releaseAll() {
+	for _, uid := range allIDs(c.t, userSpace+refOf(wire.KindPause, "")) {
+		c.hold(c.job(uid), "", 0)
+		c.saveJob(c.job(uid))
+	}
+}
+
+// setUser adds a job to the index of a definition, or removes it.
+func (c *transaction) setUser(ref string, uid uint64, uses bool) {
+	n := countUsers(c.t, ref)
+	if uses {
+		c.t.put(userKey(ref, uid), "")
+		n++
+	} else {
+		c.t.del(userKey(ref, uid))
+		n--
+	}
+	if n == 0 {
+		c.t.del(usersKey(ref))
+	} else {
+		c.t.put(usersKey(ref), number(n))
+	}
+}
+
+// countUsers returns the number of jobs in the index of a definition.
+func countUsers(t *tx, ref string) uint64 {
+	value, _ := t.get(usersKey(ref))
+	return parseNumber(cmp.Or(value, "0"))
+}
+
+// advanceWalk records the progress of a walk, and reports whether there is one.
+func (c *transaction) advanceWalk(command *orrerypb.MoveDue) bool {
+	_, walking := c.t.get(walkKey(command.Walk))
+	if walking && command.Walked != 0 {
+		c.t.put(walkKey(command.Walk), number(command.Walked))
+	} else {
+		c.t.del(walkKey(command.Walk))
+	}
+	return walking
+}
+
+// forgetPauses deletes ended pauses, unless a definition has changed since the leader found them.
+func (c *transaction) forgetPauses(command *orrerypb.Forget) (n uint32) {
+	if command.Revision != c.meta.Revision {
+		return 0
+	}
+	for _, name := range command.EndedPauses {
+		if record := c.s.catalog.current(refOf(wire.KindPause, name)); record != nil {
+			c.deleteNamed(record, orrery.ReasonOver)
+			n++
+		}
+	}
+	return n
+}
+
+// endedBatch is how many pauses one Forget deletes: each takes up to a millisecond.
+const endedBatch = 4
+
+// endedPauses returns pauses that have neither been in force nor been written for [orrery.PauseKept],
+// and never will be in force again.
+func (c *Catalog) endedPauses(now time.Time) (names []string) {
+	before := now.Add(-orrery.PauseKept)
+	for _, pause := range c.Pauses() {
+		if _, left := pause.Window(before); !left && c.current(refOf(wire.KindPause, pause.Name)).UpdatedNs < before.UnixNano() {
+			names = append(names, pause.Name)
+		}
+	}
+	return names[:min(len(names), endedBatch)]
+}

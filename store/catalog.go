@@ -1,0 +1,281 @@
+package store
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Catalog is the parsed form of the named definitions at one revision. It is immutable and shared.
+// A nil Catalog is that of a state that never had any.
+type Catalog struct {
+	revision, zoneSet uint64
+	settings          *orrerypb.ClusterConfig
+	versions          map[string][]namedVersion // by ref, oldest first
+
+	calendars     *orrery.Calendars
+	plans         map[string]*orrery.PausePlan // by ref; without those that this server cannot read
+	jobs, members orrery.Pauses                // the same, by whom they affect
+	pausesUsing   map[string][]string          // names of pauses, by the ref of a calendar
+}
+
+// namedVersion is one version of a named definition.
+type namedVersion struct {
+	*orrerypb.NamedRecord
+	calendar *orrery.Calendars // a set of only this version; nil for other kinds
+}
+
+func parseVersion(record *orrerypb.NamedRecord) namedVersion {
+	if record.Named.GetKind() != wire.KindCalendar {
+		return namedVersion{NamedRecord: record}
+	}
+	return namedVersion{record, orrery.NewCalendars(wire.ToCalendar(record.Named))}
+}
+
+// refOf identifies a named definition among all kinds.
+func refOf(kind, name string) string { return kind + "/" + name }
+
+// NewCatalog parses named definitions. The records are shared and must not be modified.
+func NewCatalog(source *orrerypb.Catalog) *Catalog {
+	c := &Catalog{revision: source.Revision, zoneSet: source.ZoneSet, settings: source.Config, versions: map[string][]namedVersion{}}
+	for _, record := range source.Records {
+		ref := refOf(record.Named.GetKind(), record.Named.GetName())
+		c.versions[ref] = append(c.versions[ref], parseVersion(record))
+	}
+	c.mergeCalendars()
+	c.parsePauses(nil)
+	return c
+}
+
+// Source is the inverse of NewCatalog. c must not be nil.
+func (c *Catalog) Source() *orrerypb.Catalog {
+	source := &orrerypb.Catalog{Revision: c.revision, ZoneSet: c.zoneSet, Config: c.settings}
+	for _, ref := range c.refs() {
+		for _, v := range c.versions[ref] {
+			source.Records = append(source.Records, v.NamedRecord)
+		}
+	}
+	return source
+}
+
+// loadCatalog parses all named definitions of a state.
+func loadCatalog(t *tx, meta *orrerypb.StateMeta) *Catalog {
+	if meta.Revision == 0 {
+		return nil
+	}
+	source := &orrerypb.Catalog{Revision: meta.Revision, ZoneSet: meta.ZoneSet, Config: meta.Config}
+	t.scan(namedSpace, "", func(key, _ string) bool {
+		source.Records = append(source.Records, load[orrerypb.NamedRecord](t, key))
+		return true
+	})
+	return NewCatalog(source)
+}
+
+// with returns the catalog after a change of one definition; without versions it is deleted. Only
+// what depends on it is parsed again.
+func (c *Catalog) with(meta *orrerypb.StateMeta, kind, name string, versions []namedVersion) *Catalog {
+	if c == nil {
+		c = NewCatalog(&orrerypb.Catalog{})
+	}
+	ref, next, known := refOf(kind, name), *c, maps.Clone(c.plans)
+	next.revision, next.zoneSet, next.settings, next.versions = meta.Revision, meta.ZoneSet, meta.Config, maps.Clone(c.versions)
+	if next.versions[ref] = versions; versions == nil {
+		delete(next.versions, ref)
+	}
+	if kind == wire.KindCalendar {
+		next.mergeCalendars()
+	}
+	for _, affected := range c.affectedBy(ref) {
+		delete(known, affected)
+	}
+	next.parsePauses(known)
+	return &next
+}
+
+func (c *Catalog) mergeCalendars() {
+	var sets []*orrery.Calendars
+	for _, versions := range c.versions {
+		if set := versions[len(versions)-1].calendar; set != nil {
+			sets = append(sets, set)
+		}
+	}
+	c.calendars = orrery.MergeCalendars(sets...)
+}
+
+// parsePauses parses the pauses, except those that are known.
+func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
+	c.plans, c.pausesUsing, c.jobs, c.members = map[string]*orrery.PausePlan{}, map[string][]string{}, nil, nil
+	for _, ref := range c.refs() {
+		named := c.current(ref).Named
+		if named.Kind != wire.KindPause {
+			continue
+		}
+		for _, name := range calendarsOf(named.Pause.GetDays()) {
+			calendar := refOf(wire.KindCalendar, name)
+			c.pausesUsing[calendar] = append(c.pausesUsing[calendar], named.Name)
+		}
+		plan := known[ref]
+		if plan == nil {
+			var err error
+			if plan, err = orrery.ParsePause(wire.ToPause(named), c.config(c.calendars)); err != nil {
+				continue // its zone is newer than this server's data
+			}
+		}
+		if c.plans[ref] = plan; len(plan.Members) > 0 {
+			c.members = append(c.members, plan)
+		} else {
+			c.jobs = append(c.jobs, plan)
+		}
+	}
+}
+
+// calendarsOf returns the names of the calendars in days, sorted.
+func calendarsOf(days *orrerypb.Days) []string {
+	if days == nil {
+		return nil
+	}
+	return wire.ToDays(days).Calendars()
+}
+
+// config returns the cluster's settings with the given calendars.
+func (c *Catalog) config(calendars *orrery.Calendars) orrery.ClusterConfig {
+	config := wire.ToConfig(c.settings).WithDefaults()
+	config.Calendars = calendars
+	return config
+}
+
+// refs returns the refs of all definitions, sorted.
+func (c *Catalog) refs() []string { return slices.Sorted(maps.Keys(c.orEmpty().versions)) }
+
+// current returns the latest version of a definition, or nil.
+func (c *Catalog) current(ref string) *orrerypb.NamedRecord {
+	if versions := c.orEmpty().versions[ref]; versions != nil {
+		return versions[len(versions)-1].NamedRecord
+	}
+	return nil
+}
+
+// affectedBy returns the refs of a definition and of those whose meaning depends on it.
+func (c *Catalog) affectedBy(ref string) []string {
+	refs := []string{ref}
+	for _, pause := range c.orEmpty().pausesUsing[ref] {
+		refs = append(refs, refOf(wire.KindPause, pause))
+	}
+	return refs
+}
+
+var emptyCatalog Catalog
+
+func (c *Catalog) orEmpty() *Catalog {
+	if c == nil {
+		return &emptyCatalog
+	}
+	return c
+}
+
+// Revision returns the revision to name in a command that is computed from c.
+func (c *Catalog) Revision() uint64 { return c.orEmpty().revision }
+
+// Calendars returns the current calendars.
+func (c *Catalog) Calendars() *orrery.Calendars { return c.orEmpty().calendars }
+
+// Pauses returns all pauses, ended ones included: those of jobs, then those of members, by name.
+func (c *Catalog) Pauses() orrery.Pauses { return slices.Concat(c.orEmpty().jobs, c.orEmpty().members) }
+
+// JobPauses returns the pauses of jobs that are in force at some time from one instant to another.
+func (c *Catalog) JobPauses(from, to time.Time) orrery.Pauses {
+	return during(c.orEmpty().jobs, from, to)
+}
+
+// MemberPauses is like JobPauses, for the pauses of members.
+func (c *Catalog) MemberPauses(from, to time.Time) orrery.Pauses {
+	return during(c.orEmpty().members, from, to)
+}
+
+func during(pauses orrery.Pauses, from, to time.Time) (found orrery.Pauses) {
+	for _, pause := range pauses {
+		if window, ok := pause.Window(from); ok && !window.From.After(to) {
+			found = append(found, pause)
+		}
+	}
+	return found
+}
+
+// Move returns the command for moves that were computed from c, without a stamp.
+func (c *Catalog) Move(jobs ...*orrerypb.MovedDue) *orrerypb.Command {
+	move := &orrerypb.MoveDue{Jobs: jobs, ZoneSet: c.orEmpty().zoneSet}
+	return &orrerypb.Command{Revision: c.Revision(), Body: &orrerypb.Command_MoveDue{MoveDue: move}}
+}
+
+// Timeline returns the undecided due times of a job: the first one, or zero, and a schedule for
+// the rest. Each version of a calendar applies to the due times after it was written, so an edit
+// neither adds past due times nor removes them, however far the job is behind.
+//
+// If head differs from the one in j, it must be moved before it is decided. def is the job's current
+// version; its Schedule is returned as it is if that is nil.
+func (c *Catalog) Timeline(def *Definition, j *orrerypb.JobState) (s *orrery.Schedule, head time.Time) {
+	s, head = def.Schedule, wire.Time(dueOf(j))
+	if s == nil || len(def.calendars) == 0 || !enabled(j) {
+		return s, head
+	}
+	edits, unseen := c.edits(def, j.Revision)
+	from, moves := dueOf(j), unseen != math.MaxInt64 && (head.IsZero() || dueOf(j) > unseen)
+	if moves {
+		from = max(unseen, j.LastDecidedNs) + 1
+	}
+	for _, at := range slices.Backward(edits) {
+		if at < from || from == 0 {
+			break
+		}
+		if former := def.under(c.config(c.calendarsBefore(def, at))).Schedule; former != nil {
+			s = former.Then(wire.Time(at), s)
+		}
+	}
+	if moves {
+		head = s.Next(wire.Time(from - 1))
+	}
+	return s, head
+}
+
+// LastEdit returns when a job or one of its calendars was last written.
+func (c *Catalog) LastEdit(def *Definition) time.Time {
+	edits, _ := c.edits(def, 0)
+	return wire.Time(slices.Max(append(edits, def.Record.UpdatedNs)))
+}
+
+// edits returns when the calendars of a job were written, ascending, and the first such time after
+// a revision, or the maximum.
+func (c *Catalog) edits(def *Definition, revision uint64) (all []int64, unseen int64) {
+	unseen = math.MaxInt64
+	for _, name := range def.calendars {
+		for _, v := range c.orEmpty().versions[refOf(wire.KindCalendar, name)] {
+			if all = append(all, v.UpdatedNs); v.Revision > revision {
+				unseen = min(unseen, v.UpdatedNs)
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all), unseen
+}
+
+// calendarsBefore returns the calendars of a job as they were just before a time, or as far back as
+// their versions are kept.
+func (c *Catalog) calendarsBefore(def *Definition, at int64) *orrery.Calendars {
+	var sets []*orrery.Calendars
+	for _, name := range def.calendars {
+		versions := c.versions[refOf(wire.KindCalendar, name)]
+		for len(versions) > 1 && versions[len(versions)-1].UpdatedNs >= at {
+			versions = versions[:len(versions)-1]
+		}
+		sets = append(sets, versions[len(versions)-1].calendar)
+	}
+	return orrery.MergeCalendars(sets...)
+}
+
+// Catalog returns the named definitions, or nil if there never was one.
+func (s *State) Catalog() *Catalog { return s.catalog }

@@ -1,0 +1,96 @@
+package store
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A list of named definitions is cut so that it fits a message and takes a few milliseconds.
+const (
+	namedBytesListed = 1 << 20
+	namedJobsListed  = 2000
+)
+
+// named lists named definitions by kind and name.
+func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
+	catalog := q.s.catalog
+	refs := catalog.refs()
+	switch _, known := namedKept[req.Kind]; {
+	case !known && (req.Kind != "" || req.Name != ""):
+		return orrery.Invalidf("list: unknown kind %q, want calendar or pause", req.Kind)
+	case req.Name != "":
+		if refs = []string{refOf(req.Kind, req.Name)}; catalog.current(refs[0]) == nil {
+			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)
+		}
+	case known:
+		refs = slices.DeleteFunc(refs, func(ref string) bool { return !strings.HasPrefix(ref, refOf(req.Kind, "")) })
+	}
+	r.Total, r.Revision = uint64(len(refs)), catalog.Revision()
+	bytes, jobs := 0, 0
+	for _, ref := range slices.DeleteFunc(refs, func(ref string) bool { return ref <= req.After }) {
+		if r.Cut = bytes > namedBytesListed || jobs > namedJobsListed; r.Cut {
+			break
+		}
+		view, versions := q.namedView(ref), catalog.versions[ref]
+		for i := len(versions) - 2; req.Former && i >= 0; i-- {
+			view.Former = append(view.Former, versions[i].NamedRecord)
+		}
+		r.Named, bytes, jobs = append(r.Named, view), bytes+proto.Size(view), jobs+len(view.Jobs)
+	}
+	return nil
+}
+
+// namedView returns the current version of a definition that exists, with its users.
+func (q query) namedView(ref string) *orrerypb.NamedView {
+	view := &orrerypb.NamedView{Record: q.s.catalog.current(ref), Uses: countUsers(q.t, ref), Pauses: q.s.catalog.pausesUsing[ref]}
+	for _, uid := range usersAfter(q.t, ref, 0, jobsShown) {
+		view.Jobs = append(view.Jobs, (&lazyJob{q: q, uid: uid}).name())
+	}
+	return view
+}
+
+// usersAfter returns up to limit jobs in the index of a definition, after a given one.
+func usersAfter(t *tx, ref string, after uint64, limit int) (uids []uint64) {
+	t.scan(userPrefix(ref), userKey(ref, after+1), func(key, _ string) bool {
+		uids = append(uids, lastNumber(key))
+		return len(uids) < limit
+	})
+	return uids
+}
+
+// Walk is a page of the jobs that must be examined because a named definition has changed.
+type Walk struct {
+	Ref  string    // of the definition, as in MoveDue
+	Jobs []NextDue // without those that are disabled or over
+	Last uint64    // the highest uid on the page; 0: there are no more
+}
+
+// Walk returns the next page of up to limit jobs, or nil if no walk is pending. Pauses come first, as
+// their jobs are already due.
+func (s *State) Walk(limit int) (page *Walk) {
+	if s.kv.count(walkSpace) == 0 {
+		return nil
+	}
+	s.kv.view(func(t *tx) {
+		var uids []uint64
+		t.scanDown(walkSpace, "", func(key, value string) bool {
+			page = &Walk{Ref: key[len(walkSpace):]}
+			uids = usersAfter(t, page.Ref, parseNumber(value), limit)
+			return false
+		})
+		for _, uid := range uids {
+			if j := loadJob(t, uid); enabled(j) {
+				page.Jobs = append(page.Jobs, s.nextDue(t, j))
+			}
+		}
+		if len(uids) == limit {
+			page.Last = uids[limit-1]
+		}
+	})
+	return page
+}
