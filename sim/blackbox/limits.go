@@ -35,7 +35,7 @@ func (j *judge) limits(job *job) {
 			end = j.history.End
 		}
 		latest := j.works.within(j.reachable[p.Member]).clock(begun[id]+most(deadline), grace+settle) // by then its member knows
-		switch ran, open := end-p.Started, end-j.created(p); {
+		switch ran, open := end-p.Started, end-min(j.created(p), begun[id]); {                        // a clock that is ahead fires before the due time
 		case p.Result.Reason == "timeout" && ran < least(timeout):
 			j.breach(end, "%s: attempt %v was ended by its timeout after %v, but that is %v", job.name, p.Attempt, ran, timeout)
 		case p.Result.Reason == "deadline" && open < least(deadline) && !j.timeWrong(end-max(open, ran), end):
