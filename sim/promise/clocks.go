@@ -64,6 +64,7 @@ type timekeeping struct {
 // mostlyWrong returns the times at which the clocks of more than half of the members were wrong enough to
 // mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
 // members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
+// A member that has been down for lost_after has no vote.
 func (h *History) mostlyWrong() spans {
 	var turns []time.Duration
 	clocks := map[string][]piece{}
@@ -79,7 +80,13 @@ func (h *History) mostlyWrong() spans {
 		}
 	}
 	leaves := slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return f.Verb != "leave" })
-	for _, f := range leaves {
+	var outages []Fault
+	for _, f := range h.Faults {
+		if f.From += h.Config.WithDefaults().LostAfter; stopsMembers(&f) && f.From < f.until(h) {
+			outages = append(outages, f)
+		}
+	}
+	for _, f := range slices.Concat(leaves, outages) {
 		turns = append(turns, f.From, f.until(h))
 	}
 	skew, stamped := h.Config.WithDefaults().MaxClockSkew, h.End
@@ -88,17 +95,25 @@ func (h *History) mostlyWrong() spans {
 	}
 	return h.periodsWhen(turns, clockRecovery, func(from, to time.Duration) bool {
 		off, left, undetectable := 0, 0, false
+		outvoted := 0 // among the members that have a vote: wrong clocks, less correct ones
 		for name, pieces := range clocks {
-			if slices.ContainsFunc(leaves, func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }) {
+			hits := func(f Fault) bool { return slices.Contains(f.Members, name) && f.From <= from && to <= f.until(h) }
+			if slices.ContainsFunc(leaves, hits) {
 				left++
-			} else if i := slices.IndexFunc(pieces, func(p piece) bool {
+				continue
+			}
+			vote := -1
+			if i := slices.IndexFunc(pieces, func(p piece) bool {
 				return p.At <= from && to <= p.to && max(p.ahead(from).Abs(), p.ahead(to).Abs()) > skew/2
 			}); i >= 0 {
-				off++
+				off, vote = off+1, 1
 				undetectable = undetectable || pieces[i].At <= stamped || slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
 			}
+			if !slices.ContainsFunc(outages, hits) {
+				outvoted += vote
+			}
 		}
-		return 2*off > len(clocks) || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left
+		return 2*off > len(clocks) || outvoted > 0 || (left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left
 	})
 }
 
