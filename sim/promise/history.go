@@ -85,6 +85,8 @@ type Process struct {
 	UID         orrery.UID
 	Due         time.Duration        // the due time that it was given; 0: none
 	Parents     []orrery.ExecutionID // likewise
+	Date        orrery.Date          // likewise
+	Backfill    bool                 // the cause that it was given is a backfill
 	Exclusive   bool
 	Started     time.Duration
 	Ended       time.Duration // < 0: still running at the end of the run
@@ -200,6 +202,7 @@ type Effect struct {
 	At        time.Duration
 	ID        uint64 // of the row in the outbox
 	Execution orrery.ExecutionID
+	Job       string // that it is about
 	Start     bool   // it is about the start of the execution; otherwise see Kind
 	Kind      string // as in package store; "" is the start or the end, according to Start
 	Own       bool   // to the job's own webhook instead of the members'
