@@ -88,7 +88,7 @@ func (p passOn) Receive(msg any) {
 	}
 	p.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: SchedulerName, Ref: m.Ref, Term: m.Term,
-		Command: &orrerypb.Command{AtNs: p.env.Now().UnixNano(), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: fire}},
+		Command: &orrerypb.Command{AtNs: m.At.UnixNano(), Revision: m.Revision, Body: &orrerypb.Command_Fire{Fire: fire}},
 	})
 }
 

@@ -63,6 +63,8 @@ func scalar(f protoreflect.FieldDescriptor) protoreflect.Value {
 		return protoreflect.ValueOfUint32(uint32(f.Number()))
 	case protoreflect.Uint64Kind:
 		return protoreflect.ValueOfUint64(uint64(f.Number()) << 40)
+	case protoreflect.Int32Kind:
+		return protoreflect.ValueOfInt32(-int32(f.Number()))
 	case protoreflect.Int64Kind:
 		return protoreflect.ValueOfInt64(-int64(f.Number()))
 	case protoreflect.StringKind:

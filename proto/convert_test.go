@@ -36,6 +36,8 @@ func fill(v reflect.Value, next *int64) {
 	case time.Time:
 		v.Set(reflect.ValueOf(time.Unix(0, *next).UTC()))
 		return
+	case *orrery.Calendars: // not a part of the settings on the wire
+		return
 	case []byte:
 		v.SetBytes([]byte{byte(*next)})
 		return
@@ -105,6 +107,8 @@ func TestConversionsCoverEveryField(t *testing.T) {
 			func() any { return ToJob(wire(t, FromJob(filled[orrery.Job]()))) }},
 		"config": {filled[orrery.ClusterConfig](), FromConfig(filled[orrery.ClusterConfig]()),
 			func() any { return ToConfig(wire(t, FromConfig(filled[orrery.ClusterConfig]()))) }},
+		"pause": {filled[orrery.Pause](), FromPause(filled[orrery.Pause]()).Pause,
+			func() any { return ToPause(wire(t, FromPause(filled[orrery.Pause]()))) }},
 		"result": {filled[orrery.Result](), FromResult(filled[orrery.Result]()),
 			func() any { return ToResult(wire(t, FromResult(filled[orrery.Result]()))) }},
 		"attempt": {filled[attempt](), filled[attempt]().from(),
@@ -145,7 +149,10 @@ var anySlot = rapid.IntRange(0, math.MaxUint32)
 
 func anyWord[T any]() *rapid.Generator[T] {
 	return rapid.MakeCustom[T](rapid.MakeConfig{
-		Types: map[reflect.Type]*rapid.Generator[any]{reflect.TypeFor[time.Time](): anyTime.AsAny()},
+		Types: map[reflect.Type]*rapid.Generator[any]{
+			reflect.TypeFor[time.Time]():         anyTime.AsAny(),
+			reflect.TypeFor[*orrery.Calendars](): rapid.Just[*orrery.Calendars](nil).AsAny(),
+		},
 		Fields: map[reflect.Type]map[string]*rapid.Generator[any]{
 			reflect.TypeFor[orrery.AttemptID](): {"Slot": anySlot.AsAny(), "N": anySlot.AsAny()},
 		},
@@ -158,6 +165,9 @@ func TestConversionsRoundTrip(t *testing.T) {
 	}))
 	t.Run("config", rapid.MakeCheck(func(t *rapid.T) {
 		survives(t, anyWord[orrery.ClusterConfig](), func(c orrery.ClusterConfig) orrery.ClusterConfig { return ToConfig(wire(t, FromConfig(c))) })
+	}))
+	t.Run("calendar", rapid.MakeCheck(func(t *rapid.T) {
+		survives(t, anyWord[orrery.Calendar](), func(c orrery.Calendar) orrery.Calendar { return ToCalendar(wire(t, FromCalendar(c))) })
 	}))
 	t.Run("result", rapid.MakeCheck(func(t *rapid.T) {
 		survives(t, anyWord[orrery.Result](), func(r orrery.Result) orrery.Result { return ToResult(wire(t, FromResult(r))) })

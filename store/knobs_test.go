@@ -17,6 +17,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 	}{
 		"fire-without-check":     {"put a next=10s\n fire a fires=10s next=20s\n fire a due=10s fires=10s next=20s", invariants},
 		"ignore-pause":           {"put a next=10s\n pause\n fire a fires=10s next=20s", script},
+		"hold-after-pause":       {"raise-version 6\n put a next=10s\n blackout p\n move a due=10s next=10s held=p until=1h\n resume p\n walk", script},
 		"ignore-writes-paused":   {"raise-version 3\n pause writes\n put a", script},
 		"forget-starts":          {"raise-version 3\n put a\n boot m1 one a\n boot m1 one a", script},
 		"no-overlap-check":       {"put a overlap=skip\n run a\n run a", invariants},

@@ -51,6 +51,7 @@ func renderEvents(events []*orrerypb.Event) string {
 	for _, e := range events {
 		fmt.Fprintf(&b, "  %s", e.Kind)
 		fact(&b, e.Job != "", "%s", e.Job)
+		fact(&b, e.Name != "", "[%s]", e.Name)
 		fact(&b, e.Version != 0 && e.Execution == 0, "v%d", e.Version)
 		fact(&b, e.Execution != 0 && e.Attempt == nil, "%d", e.Execution)
 		if a := e.Attempt; a != nil {

@@ -116,6 +116,7 @@ func (s *script) run(line string) string {
 	if command := s.command(verb, o); command != nil {
 		command.RequestId, command.AtNs = o.text("request", ""), ns(s.now)
 		command.IssuedNs, command.Author = ns(s.now), authorOf(o)
+		command.Revision = o.number("revision", s.state.Meta().Revision)
 		if o.has("issued") {
 			command.IssuedNs = o.instant("issued")
 		}
@@ -167,6 +168,7 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 			Job: jobOf(o.rest[0], o), Base: s.base(o), CheckVersion: o.number("if-match", 0),
 			Settle: s.settleOf(o), NextNs: o.instant("next"), Tally: tallyOf(o), Secrets: splitList(o.text("secrets", "")),
+			KeepsDue: o.flag("keeps-due"),
 		}}}
 	case "delete":
 		return &orrerypb.Command{Body: &orrerypb.Command_DeleteJob{DeleteJob: &orrerypb.DeleteJob{
@@ -231,6 +233,16 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 				Compat: compatOf(o),
 			},
 		}}}
+	case "calendar": // a name and its dates
+		return writeNamed(o, wire.FromCalendar(orrery.Calendar{Name: o.rest[0], Dates: o.rest[1:]}), &orrerypb.WriteNamed{})
+	case "blackout", "resume": // a named pause
+		p := orrery.Pause{Name: o.rest[0], Days: orrery.Days{Except: splitList(o.text("except", ""))}}
+		if o.has("members") {
+			p.Members = map[string]string{"role": o.at["members"]}
+		}
+		return writeNamed(o, wire.FromPause(p), &orrerypb.WriteNamed{Resume: verb == "resume"})
+	case "drop": // a kind and a name
+		return writeNamed(o, &orrerypb.Named{Kind: o.rest[0], Name: o.rest[1]}, &orrerypb.WriteNamed{Delete: true})
 	case "set-secret":
 		return &orrerypb.Command{Body: &orrerypb.Command_PutSecret{PutSecret: &orrerypb.PutSecret{
 			Name: o.rest[0], Sealed: []byte("sealed " + o.rest[0]), Admin: o.flag("admin"),
@@ -252,13 +264,14 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		}
 		return &orrerypb.Command{Body: &orrerypb.Command_Drained{Drained: drained}}
 	case "move": // a job's next due time, or with zones= the release of the zone data; late=yes: computed before the zone was set
-		move := &orrerypb.MoveDue{Zones: o.text("zones", ""), ZoneSet: s.state.Meta().ZoneSet}
+		move := &orrerypb.MoveDue{Zones: o.text("zones", ""), ZoneSet: s.state.Meta().ZoneSet, Walk: o.text("walk", ""), Walked: o.number("walked", 0)}
 		if o.has("late") {
 			move.ZoneSet--
 		}
 		for _, name := range o.rest {
 			move.Jobs = append(move.Jobs, &orrerypb.MovedDue{
 				Uid: s.uid(name), Version: o.number("version", s.version(name)), DueNs: o.instant("due"), NextNs: o.instant("next"),
+				PausedBy: o.text("held", ""), PausedUntilNs: o.instant("until"),
 			})
 		}
 		return &orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: move}}
@@ -272,6 +285,11 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 		return &orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: uint32(parseUint(o.rest[0]))}}}
 	}
 	return nil
+}
+
+func writeNamed(o options, named *orrerypb.Named, write *orrerypb.WriteNamed) *orrerypb.Command {
+	write.Named, write.CheckVersion = named, o.number("if-match", 0)
+	return &orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}
 }
 
 // authorOf parses by=<name>; a trailing ! marks an admin. Without it there is no author.
@@ -328,6 +346,7 @@ func jobOf(name string, o options) *orrerypb.Job {
 		Retry:  orrery.Retry{Max: int(o.number("retries", 0)), Backoff: orrery.Backoff{Jitter: -1}},
 		Notify: orrery.Notify{Before: orrery.Webhook{URL: o.text("before", "")}, After: orrery.Webhook{URL: o.text("after", "")}},
 	}
+	j.Days.Except = splitList(o.text("except", ""))
 	if o.flag("as-dkron") {
 		j.Compat = orrery.CompatDkron
 	}
@@ -415,7 +434,7 @@ func (s *script) settleOf(o options) *orrerypb.Decision {
 // catch-up), skip=from..to/reason, next=.
 func (s *script) decisionOf(name string, o options) *orrerypb.Decision {
 	_, j := s.state.InForce(name)
-	d := &orrerypb.Decision{DueNs: j.GetNextNs(), NextNs: o.instant("next")}
+	d := &orrerypb.Decision{DueNs: j.GetNextNs(), NextNs: o.instant("next"), SkippedPause: o.text("in", "")}
 	if o.has("due") {
 		d.DueNs = o.instant("due")
 	}
@@ -546,6 +565,15 @@ func (s *script) inspect(verb string, o options) string {
 	case "secrets":
 		for _, secret := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListSecrets{ListSecrets: &orrerypb.ListSecretsRequest{}}}).Secrets {
 			fmt.Fprintf(&b, "%s set %s by %s, admin %v, %d jobs: %s\n", secret.Name, since(secret.SetNs), secret.Author.GetWho(), secret.Admin, secret.Uses, strings.Join(secret.Jobs, ", "))
+		}
+	case "named":
+		for _, v := range listNamed(s.state, &orrerypb.ListNamedRequest{Kind: strings.Join(o.rest, ""), Former: true}).Named {
+			r := v.Record
+			fmt.Fprintf(&b, "%s %s v%d %v at %s, %d former, %d jobs %v\n", r.Named.Kind, r.Named.Name, r.Version, r.Named.Dates, since(r.UpdatedNs), len(v.Former), v.Uses, v.Jobs)
+		}
+	case "walk":
+		if page := s.state.Walk(int(o.number("limit", 10))); page != nil {
+			fmt.Fprintf(&b, "%s, last %d: %v\n", page.Ref, page.Last, mapped(page.Jobs, func(j NextDue) string { return j.Job.Name }))
 		}
 	case "secrets-of":
 		def, _ := s.state.InForce(o.rest[0])

@@ -19,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -41,10 +42,16 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
+var holidays = orrery.Calendar{Name: "holidays", Dates: []string{"12-25 Christmas"}}
+
 var sameMessage = cmp.Options{
 	protocmp.Transform(), cmp.Exporter(func(reflect.Type) bool { return true }),
 	cmp.Comparer(func(a, b *store.Definition) bool {
-		return a == b || a != nil && b != nil && a.Zone == b.Zone && a.Compat == b.Compat && proto.Equal(a.Record, b.Record)
+		return a == b || a != nil && b != nil && a.Zone == b.Zone && a.Compat == b.Compat && proto.Equal(a.Record, b.Record) &&
+			a.Schedule.Next(time.Time{}).Equal(b.Schedule.Next(time.Time{}))
+	}),
+	cmp.Comparer(func(a, b *store.Catalog) bool {
+		return a == b || a != nil && b != nil && proto.Equal(a.Source(), b.Source())
 	}),
 }
 
@@ -157,7 +164,16 @@ func (f filler) fill(v reflect.Value) {
 		v.Set(reflect.ValueOf(time.UTC))
 		return
 	case asDefinition:
-		v.Set(reflect.ValueOf(store.Define(&orrerypb.JobRecord{Uid: 7, Job: &orrerypb.Job{Name: "a"}}, orrery.ClusterConfig{Zone: "Asia/Tokyo"})))
+		job := &orrerypb.Job{Name: "a", Schedule: "@daily", Days: &orrerypb.Days{Only: []string{holidays.Name}}}
+		v.Set(reflect.ValueOf(store.Define(&orrerypb.JobRecord{Uid: 7, Job: job}, orrery.ClusterConfig{Zone: "Asia/Tokyo", Calendars: orrery.NewCalendars(holidays)})))
+		return
+	case asCalendars:
+		v.Set(reflect.ValueOf(orrery.NewCalendars(holidays)))
+		return
+	case asCatalog:
+		v.Set(reflect.ValueOf(store.NewCatalog(&orrerypb.Catalog{Revision: 3, ZoneSet: 2, Records: []*orrerypb.NamedRecord{
+			{Named: wire.FromCalendar(holidays)}, {Named: wire.FromPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour})},
+		}})))
 		return
 	}
 	switch v.Kind() {

@@ -1,0 +1,71 @@
+package actors
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// pauseMember gives a member the role web, and pauses that role for a time from now.
+func (k *desk) pauseMember(name string, d time.Duration) {
+	k.give(MemberChanged{Member{Name: name, Incarnation: 1, Tags: map[string]string{"role": "web"}}})
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{
+		Named: wire.FromPause(orrery.Pause{Name: "patch", From: k.wall, Until: k.wall.Add(d), Members: map[string]string{"role": "web"}}),
+	}}})
+	k.give(CatalogChanged{k.state.Catalog()})
+}
+
+func TestAPausedMemberGetsNoWork(t *testing.T) {
+	for knob, want := range map[string]int{"": 0, KnobPlaceOnPausedMember: 1} {
+		k := working(t, orrery.Job{}, "m1", "m2")
+		k.knobs[knob] = knob != ""
+		k.pauseMember("m1", time.Minute)
+		k.trigger()
+		k.trigger()
+		if len(k.runs("m1")) != want || len(k.runs("m2")) != 2-want {
+			t.Errorf("knob %q: m1 got %v, m2 got %v", knob, k.runs("m1"), k.runs("m2"))
+		}
+	}
+}
+
+func TestARetryWaitsForAPausedMember(t *testing.T) {
+	k := working(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
+	id := k.trigger()
+	k.pauseMember("m1", 5*time.Second)
+	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+	k.give(BackoffElapsed{Term: k.term, Execution: id, N: 1})
+	k.passing(4*time.Second, "m1")
+	k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
+	k.passing(2*time.Second, "m1")
+	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+}
+
+func TestAPlacementThatAPauseOvertakesIsRefused(t *testing.T) {
+	k := working(t, orrery.Job{}, "m1")
+	k.held = true
+	id := k.trigger()
+	k.pauseMember("m1", time.Minute)
+	k.held = false
+	k.commit(k.waiting[0], FateApplied)
+	if k.passing(3*time.Second, "m1"); len(k.execution(id).GetSlots()) > 0 {
+		t.Errorf("it was placed: %v", k.execution(id))
+	}
+}
+
+func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
+	k := working(t, orrery.Job{Schedule: "@reboot"}, "m1")
+	k.pauseMember("m1", 5*time.Second)
+	k.machine = map[string]string{"m1": "patched"}
+	k.open("m1")
+	if k.passing(4*time.Second, "m1"); len(k.runs("m1")) > 0 {
+		t.Fatal("it ran in the pause")
+	}
+	if k.passing(2*time.Second, "m1"); len(k.runs("m1")) == 0 {
+		t.Error("it did not run after the pause")
+	}
+}
