@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -40,7 +39,7 @@ func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer 
 		return c.deleteNamed(former, orrery.ReasonNone)
 	case command.Resume:
 		return c.putNamed(resumed(former.Named, c.at, command.Named.Pause.GetMissed()), former)
-	case former == nil && len(c.namesOf(kind)) >= namedKept[kind]:
+	case former == nil && len(c.s.catalog.refs(kind)) >= namedKept[kind]:
 		return refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first", kind, name, namedKept[kind])
 	}
 	if refused := c.checkCalendars(command.Named.Pause.GetDays()); refused != nil {
@@ -71,7 +70,7 @@ func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 // latest stamp, so that no due time after it is decided yet.
 func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
-		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.meta.Revision + 1,
+		Named: named, Version: former.GetVersion() + 1, UpdatedNs: c.meta.LastAtNs, Author: c.author, Revision: c.nextRevision(),
 	}
 	versions := append(slices.Clone(c.s.catalog.orEmpty().versions[refOf(named.Kind, named.Name)]), parseVersion(record))
 	bytes := 0
@@ -117,7 +116,7 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 			c.t.put(namedKey(ref, v.Version), encode(v.NamedRecord))
 		}
 	}
-	c.meta.Revision++
+	c.meta.Revision = c.nextRevision()
 	c.s.catalog = c.s.catalog.with(c.meta, named.Kind, named.Name, versions)
 	for _, affected := range before.affectedBy(ref) {
 		if countUsers(c.t, affected) > 0 && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
@@ -129,10 +128,13 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 	}
 }
 
+// nextRevision follows the log's index, so that a revision is not used again after a backup is restored.
+func (c *transaction) nextRevision() uint64 { return max(c.meta.Revision+1, c.s.index) }
+
 // reviseAll parses all definitions again, after a change of the cluster's zone.
 func (c *transaction) reviseAll() {
 	if c.meta.Revision != 0 {
-		c.meta.Revision++
+		c.meta.Revision = c.nextRevision()
 		c.meta.MembersRevision = c.meta.Revision
 		c.s.catalog = loadCatalog(c.t, c.meta)
 	}
@@ -140,7 +142,7 @@ func (c *transaction) reviseAll() {
 
 // redateNamed makes the edits that a step of the clock has put into the future take effect now.
 func (c *transaction) redateNamed(now int64) {
-	for _, ref := range c.s.catalog.refs() {
+	for _, ref := range c.s.catalog.refs("") {
 		current := c.s.catalog.current(ref)
 		if current.UpdatedNs <= now {
 			continue
@@ -150,7 +152,7 @@ func (c *transaction) redateNamed(now int64) {
 			if pause := v.Named.Pause; v.UpdatedNs > now {
 				versions[i].NamedRecord = &orrerypb.NamedRecord{
 					Named:   resumed(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
-					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.meta.Revision + 1,
+					Version: v.Version, UpdatedNs: now, Author: v.Author, Revision: c.nextRevision(),
 				}
 			}
 		}
@@ -158,21 +160,11 @@ func (c *transaction) redateNamed(now int64) {
 	}
 }
 
-// namesOf returns the names of all definitions of a kind, sorted.
-func (c *transaction) namesOf(kind string) (names []string) {
-	for _, ref := range c.s.catalog.refs() {
-		if name, ok := strings.CutPrefix(ref, refOf(kind, "")); ok {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // checkCalendars rejects days that name a calendar that does not exist.
 func (c *transaction) checkCalendars(days *orrerypb.Days) *orrerypb.Answer {
 	for _, name := range calendarsOf(days) {
 		if c.s.catalog.current(refOf(wire.KindCalendar, name)) == nil {
-			return refuse(orrery.Invalid, "days: no calendar %q; the cluster has %s", name, cmp.Or(listed(c.namesOf(wire.KindCalendar)), "none"))
+			return refuse(orrery.Invalid, "days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func NewCatalog(source *orrerypb.Catalog) *Catalog {
 // Source is the inverse of NewCatalog. c must not be nil.
 func (c *Catalog) Source() *orrerypb.Catalog {
 	source := &orrerypb.Catalog{Revision: c.revision, ZoneSet: c.zoneSet, Config: c.settings}
-	for _, ref := range c.refs() {
+	for _, ref := range c.refs("") {
 		for _, v := range c.versions[ref] {
 			source.Records = append(source.Records, v.NamedRecord)
 		}
@@ -110,11 +110,8 @@ func (c *Catalog) mergeCalendars() {
 // parsePauses parses the pauses, except those that are known.
 func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
 	c.plans, c.pausesUsing, c.jobs, c.members = map[string]*orrery.PausePlan{}, map[string][]string{}, nil, nil
-	for _, ref := range c.refs() {
+	for _, ref := range c.refs(wire.KindPause) {
 		named := c.current(ref).Named
-		if named.Kind != wire.KindPause {
-			continue
-		}
 		for _, name := range calendarsOf(named.Pause.GetDays()) {
 			calendar := refOf(wire.KindCalendar, name)
 			c.pausesUsing[calendar] = append(c.pausesUsing[calendar], named.Name)
@@ -149,8 +146,11 @@ func (c *Catalog) config(calendars *orrery.Calendars) orrery.ClusterConfig {
 	return config
 }
 
-// refs returns the refs of all definitions, sorted.
-func (c *Catalog) refs() []string { return slices.Sorted(maps.Keys(c.orEmpty().versions)) }
+// refs returns the refs of all definitions of a kind, sorted; "" is all kinds.
+func (c *Catalog) refs(kind string) []string {
+	all := slices.Sorted(maps.Keys(c.orEmpty().versions))
+	return slices.DeleteFunc(all, func(ref string) bool { return kind != "" && c.current(ref).Named.GetKind() != kind })
+}
 
 // current returns the latest version of a definition, or nil.
 func (c *Catalog) current(ref string) *orrerypb.NamedRecord {

@@ -385,7 +385,7 @@ func (a *checker) checkNamed() {
 	a.must(is.Config.GetZone() == want.Config.GetZone(), "the catalog was parsed with the zone %q", is.Config.GetZone())
 	is.Config, want.Config = nil, nil
 	a.must(proto.Equal(is, want), "the catalog differs from the stored definitions")
-	for _, ref := range c.refs() {
+	for _, ref := range c.refs("") {
 		a.must(len(c.versions[ref]) <= versionsKept, "%s keeps %d versions", ref, len(c.versions[ref]))
 		a.must(c.current(ref).UpdatedNs <= a.s.meta.LastAtNs, "%s was written after the latest stamp", ref)
 	}

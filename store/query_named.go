@@ -2,7 +2,6 @@ package store
 
 import (
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,7 +18,7 @@ const (
 // named lists named definitions by kind and name.
 func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
 	catalog := q.s.catalog
-	refs := catalog.refs()
+	refs := catalog.refs(req.Kind)
 	switch _, known := namedKept[req.Kind]; {
 	case !known && (req.Kind != "" || req.Name != ""):
 		return orrery.Invalidf("list: unknown kind %q, want calendar or pause", req.Kind)
@@ -27,8 +26,6 @@ func (q query) named(req *orrerypb.ListNamedRequest, r *orrerypb.Response) error
 		if refs = []string{refOf(req.Kind, req.Name)}; catalog.current(refs[0]) == nil {
 			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)
 		}
-	case known:
-		refs = slices.DeleteFunc(refs, func(ref string) bool { return !strings.HasPrefix(ref, refOf(req.Kind, "")) })
 	}
 	r.Total, r.Revision = uint64(len(refs)), catalog.Revision()
 	bytes, jobs := 0, 0

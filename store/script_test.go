@@ -116,7 +116,7 @@ func (s *script) run(line string) string {
 	if command := s.command(verb, o); command != nil {
 		command.RequestId, command.AtNs = o.text("request", ""), ns(s.now)
 		command.IssuedNs, command.Author = ns(s.now), authorOf(o)
-		command.Revision = o.number("revision", s.state.Meta().Revision)
+		command.Revision = s.state.Meta().Revision - o.number("behind", 0)
 		if o.has("issued") {
 			command.IssuedNs = o.instant("issued")
 		}
