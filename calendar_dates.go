@@ -25,10 +25,11 @@ const dateForms = "a date such as 2027-05-06, a yearly one such as 12-25, a rang
 func parseDateEntry(field, text string) (e dateEntry, err error) {
 	value, label, _ := cutBlank(strings.TrimSpace(text))
 	e.label, e.weekly = label, parseWeekdays(value)
+	rest := strings.TrimLeft(strings.TrimPrefix(label, "to "), ",-– ")
 	switch {
 	case strings.ContainsFunc(text, unicode.IsControl):
 		return e, Invalidf("%s %s: contains a line break or another control character; write one entry for each date", field, quoted(text))
-	case strings.HasPrefix(label, "..") || parseWeekdays(strings.TrimLeft(label, ",- ")) != nil && e.weekly != nil || isDate(strings.TrimLeft(strings.TrimPrefix(label, "to "), ",-– ")):
+	case strings.HasPrefix(label, "..") || isDate(rest) || parseWeekdays(rest) != nil && parseWeekdays(strings.TrimRight(value, ",-")) != nil:
 		return e, Invalidf("%s %s: %s would be a label; write ranges and lists without spaces, as in 12-24..12-31 or SAT,SUN", field, quoted(text), quoted(label))
 	case e.weekly != nil:
 		return e, nil

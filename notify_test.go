@@ -128,3 +128,16 @@ func TestSlowThreshold(t *testing.T) {
 		}
 	}
 }
+
+func TestLateIsWantedByDefault(t *testing.T) {
+	hook, cluster := Webhook{URL: "https://example.org"}, ClusterNotify{After: NotifyEndsFailure, When: NewsFailure}
+	for _, test := range []struct {
+		notify Notify
+		want   bool
+	}{{Notify{}, true}, {Notify{On: NotifyFailure}, true}, {Notify{When: NewsLate}, true}, {Notify{When: NewsSlow}, false}, {Notify{On: NotifyNever}, false}} {
+		test.notify.After = hook
+		if own, members := test.notify.Receivers(cluster, Occasion{News: NewsLate}); own != test.want || (members == AudienceAll) != test.want {
+			t.Errorf("%+v: own %t, members %d", test.notify, own, members)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package orrery
 import (
 	"cmp"
 	"math"
+	"math/bits"
+	"slices"
 	"time"
 )
 
@@ -57,6 +59,25 @@ func (ps Pauses) At(t time.Time) (all PauseWindow, paused bool) {
 		return PauseWindow{}, false
 	}
 	return all, true
+}
+
+// Unpaused removes the due times that are in a pause from ascending minutes, in place.
+func (ps Pauses) Unpaused(due []DueMinute) []DueMinute {
+	for _, p := range ps {
+		w, ok := PauseWindow{Until: time.Unix(horizonFrom, 0)}, true
+		for i, m := range due {
+			for set := m.seconds; set != 0 && ok; set &= set - 1 {
+				at := time.Unix(m.Minute*60+int64(bits.TrailingZeros64(set)), 0)
+				if !endsAfter(w.Until, at) {
+					w, ok = p.Window(at)
+				}
+				if ok && w.Contains(at) {
+					due[i].seconds &^= set & -set
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(due, func(m DueMinute) bool { return m.seconds == 0 })
 }
 
 // Decide is like the function [Decide], for a job that ps cover. They should include those that have ended.

@@ -157,6 +157,9 @@ func (s *Schedule) Excluded(day Date) (e Exclusion, excluded bool) {
 		r := c.dates.days
 		if has(r.named(&c.dates, m, r.open(m)), date) {
 			e = r.exclusion(day)
+			if r.move == 0 {
+				return e, true
+			}
 			if to, ok := r.search(&c.dates, day.day(), day.day()+int64(r.move)*maxMove, r.move); ok {
 				e.MovedTo = unixDate + Date(to)
 			}
