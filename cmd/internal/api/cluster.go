@@ -112,7 +112,7 @@ type ClusterConfig struct {
 	Compat          string   `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: jobs that do not set compat behave as in Dkron"`
 	NotifyBefore    bool     `json:"notify_before,omitempty" doc:"call the members' webhooks when executions start"`
 	NotifyAfter     string   `json:"notify_after,omitempty" enum:"none,failure,all" doc:"call the members' webhooks after no, failed or all executions"`
-	NotifyWhen      News     `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow" doc:"notifications for jobs that do not set notify.when; default failure and recovery"`
+	NotifyWhen      Words    `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"notifications for jobs that do not set notify.when; default failure, recovery and late"`
 }
 
 // FromConfig converts the settings to their JSON form.
@@ -147,7 +147,7 @@ type Problem struct {
 	Status     int         `json:"status"`
 	Detail     string      `json:"detail"`
 	Code       orrery.Code `json:"code"`
-	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this one and prevent its deletion"`
+	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this job or use this calendar, and so prevent its deletion"`
 	Errors     []Mistake   `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
 	At         *int        `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
 }
@@ -162,6 +162,7 @@ type Recording struct {
 
 // Mistake is an error in a job's definition, with its position in the submitted text.
 type Mistake struct {
+	Kind    string `json:"kind,omitempty" enum:"calendar,pause" doc:"set if job is the name of a calendar or pause"`
 	Job     string `json:"job,omitempty" doc:"name of the job; absent if it has none or the error concerns the whole text"`
 	Field   string `json:"field,omitempty" doc:"path of the field, such as retry.backoff.max"`
 	Line    int    `json:"line,omitempty" doc:"line, from 1; absent if unknown"`
@@ -180,7 +181,7 @@ type AuditRow struct {
 	Job       string `json:"job,omitempty" doc:"affected job"`
 	Version   uint64 `json:"version,omitempty" doc:"version of the job after the action"`
 	Execution string `json:"execution,omitempty" doc:"execution that was started or cancelled"`
-	About     string `json:"about,omitempty" doc:"affected secret, member or server"`
+	About     string `json:"about,omitempty" doc:"affected calendar, pause, secret, member or server"`
 	Index     uint64 `json:"index" doc:"log index of the change, as in the response to the write"`
 }
 

@@ -53,7 +53,8 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 	c := conversion{}
 	w := orrery.Job{
 		Name: j.Name, DisplayName: j.DisplayName, Description: j.Description, Owner: j.Owner, OwnerEmail: j.OwnerEmail,
-		Schedule: j.Schedule, Timezone: j.Timezone, DST: c.dst(j.DST),
+		Schedule: j.Schedule, Timezone: j.Timezone, DST: c.dst(j.DST), Days: c.days(j.Days),
+		WaitFor: c.edges(j.WaitFor), FinishBy: j.FinishBy,
 		Disabled: j.Disabled, Ephemeral: j.Ephemeral,
 		Tags: j.Tags, Metadata: j.Metadata, Labels: j.Labels,
 		Overlap: c.overlap(j), QueueLimit: int(j.QueueLimit), Priority: j.Priority, MaxParallel: j.MaxParallel,
@@ -64,6 +65,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		Needs: c.needs(j), Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Processors: j.Processors, History: int(j.History),
 		Notify: c.notify(j.Notify),
 	}
+	c.enum(&w.ForDate, j.ForDate)
 	c.enum(&w.Targets, j.Targets)
 	c.enum(&w.QueueKeep, j.QueueKeep)
 	c.enum(&w.Misfire, j.Misfire)
@@ -71,10 +73,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 	c.enum(&w.Delivery, j.Delivery)
 	c.enum(&w.Join, j.Join)
 	c.enum(&w.Compat, j.Compat)
-	zone, err := w.Location(cfg)
-	if err != nil {
-		zone = time.UTC // the validation reports it
-	}
+	zone := zoneOf(w, cfg)
 	w.StartsAt, w.ExpiresAt = j.StartsAt.In(zone), j.ExpiresAt.In(zone)
 	w = replaceZeroLimits(w)
 	if j.ParentJob != "" && j.Schedule != "" {
@@ -89,6 +88,14 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		w.ExecutorConfig["command"] = j.Command
 	}
 	return w, c.errs
+}
+
+// zoneOf returns the time zone of a job, or UTC if it is invalid, which the validation reports.
+func zoneOf(w orrery.Job, cfg orrery.ClusterConfig) *time.Location {
+	if zone, err := w.Location(cfg); err == nil {
+		return zone
+	}
+	return time.UTC
 }
 
 // replaceZeroLimits replaces an explicit limit of 0, which the domain type cannot represent, with the equivalent policy.
@@ -173,6 +180,14 @@ func (c *conversion) dst(d *DST) (w orrery.DST) {
 	return w
 }
 
+func (c *conversion) days(d *Days) (w orrery.Days) {
+	if d != nil {
+		w.Only, w.Except = d.Only, d.Except
+		c.enum(&w.Instead, d.Instead)
+	}
+	return w
+}
+
 func (c *conversion) overlap(j *Job) (w orrery.Overlap) {
 	c.enum(&w, j.Overlap)
 	was := orrery.OverlapAllow
@@ -233,12 +248,17 @@ func (c *conversion) thousandths(field string, f float64) int {
 	return int(n)
 }
 
-func (c *conversion) needs(j *Job) (w []orrery.Need) {
-	for _, need := range j.Needs {
+func (c *conversion) edges(needs []Need) (w []orrery.Need) {
+	for _, need := range needs {
 		n := orrery.Need{Job: need.Job}
 		c.enum(&n.On, need.On)
 		w = append(w, n)
 	}
+	return w
+}
+
+func (c *conversion) needs(j *Job) []orrery.Need {
+	w := c.edges(j.Needs)
 	if j.ParentJob == "" {
 		return w
 	}
@@ -259,7 +279,7 @@ func (c *conversion) notify(n *Notify) (w orrery.Notify) {
 	return w
 }
 
-func (c *conversion) notifyKinds(field string, names News) orrery.News {
+func (c *conversion) notifyKinds(field string, names Words) orrery.News {
 	news, err := orrery.ParseNews(names)
 	if err != nil {
 		c.fail(orrery.Invalidf("%s %v", field, err))
@@ -278,7 +298,8 @@ func (h *Webhook) toDomain() orrery.Webhook {
 func FromDomain(w orrery.Job) Job {
 	j := Job{
 		ID: w.Name, Name: w.Name, DisplayName: w.DisplayName, Description: w.Description, Owner: w.Owner, OwnerEmail: w.OwnerEmail,
-		Schedule: w.Schedule, Timezone: w.Timezone, DST: fromDST(w.DST),
+		Schedule: w.Schedule, Timezone: w.Timezone, DST: fromDST(w.DST), Days: fromDays(w.Days), ForDate: enumName(w.ForDate),
+		WaitFor: fromEdges(w.WaitFor), FinishBy: w.FinishBy,
 		StartsAt: Time{w.StartsAt}, ExpiresAt: Time{w.ExpiresAt}, Disabled: w.Disabled, Ephemeral: w.Ephemeral,
 		Tags: w.Tags, Metadata: w.Metadata, Labels: w.Labels, Targets: enumName(w.Targets),
 		QueueLimit: CountOrDefault(w.QueueLimit), Priority: w.Priority, QueueKeep: enumName(w.QueueKeep), MaxParallel: w.MaxParallel,
@@ -314,11 +335,23 @@ func FromDomain(w orrery.Job) Job {
 			j.Schedule = idle
 		}
 	} else {
-		for _, need := range w.Needs {
-			j.Needs = append(j.Needs, Need{Job: need.Job, On: need.On.String()})
-		}
+		j.Needs = fromEdges(w.Needs)
 	}
 	return j
+}
+
+func fromEdges(w []orrery.Need) (needs []Need) {
+	for _, need := range w {
+		needs = append(needs, Need{Job: need.Job, On: need.On.String()})
+	}
+	return needs
+}
+
+func fromDays(w orrery.Days) *Days {
+	if w.IsZero() {
+		return nil
+	}
+	return &Days{Only: w.Only, Except: w.Except, Instead: enumName(w.Instead)}
 }
 
 // enumName returns the name of an enumeration value, or "" for the default.

@@ -278,7 +278,7 @@ func TestSettingsRoundTrip(t *testing.T) {
 }
 
 func TestInvalidSettings(t *testing.T) {
-	for field, c := range map[string]api.ClusterConfig{"notify_when": {NotifyWhen: api.News{"x"}}, "notify.after": {NotifyAfter: "x"}} {
+	for field, c := range map[string]api.ClusterConfig{"notify_when": {NotifyWhen: api.Words{"x"}}, "notify.after": {NotifyAfter: "x"}} {
 		if _, err := c.ToDomain(); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s: %v", field, err)
 		}

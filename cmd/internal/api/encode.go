@@ -293,7 +293,7 @@ func commandLine(j *orrerypb.Job) string {
 	return text.Shorten(strings.Join(strings.Fields(line), " "), maxCommandBytes)
 }
 
-var jobFields, nowFields = fieldsOf(reflect.TypeFor[Job]()), fieldsOf(reflect.TypeFor[JobNow]())
+var jobFields, nowFields, namedFields = fieldsOf(reflect.TypeFor[Job]()), fieldsOf(reflect.TypeFor[JobNow]()), fieldsOf(reflect.TypeFor[Named]())
 
 // fieldsOf maps JSON names to the fields of a struct.
 func fieldsOf(t reflect.Type) map[string]column {
@@ -304,11 +304,8 @@ func fieldsOf(t reflect.Type) map[string]column {
 	return fields
 }
 
-// IsJobField reports whether name is the JSON name of a field of [Job].
-func IsJobField(name string) bool {
-	_, is := jobFields[name]
-	return is
-}
+// IsField reports whether name is the JSON name of a field of [Job] or [Named].
+func IsField(name string) bool { return jobFields[name].name != "" || namedFields[name].name != "" }
 
 // JobFields is a set of field names of [Job] and [JobNow].
 type JobFields []string
@@ -366,9 +363,20 @@ func (j Job) Field(name string) any {
 }
 
 // Differing returns the names of the fields whose values differ in JSON. All empty values are equal.
-func Differing(x, y Job) (names []string) {
-	of, other := reflect.ValueOf(&x).Elem(), reflect.ValueOf(&y).Elem()
-	for _, c := range jobColumns {
+func Differing(x, y Job) []string { return differing(jobColumns, &x, &y) }
+
+// ChangesTo returns the fields in which another definition differs.
+func (n Named) ChangesTo(other Named) (all []FieldChange) {
+	for _, name := range differing(namedColumns, &n, &other) {
+		i := namedFields[name].index
+		all = append(all, FieldChange{name, reflect.ValueOf(n).Field(i).Interface(), reflect.ValueOf(other).Field(i).Interface()})
+	}
+	return all
+}
+
+func differing(columns []column, x, y any) (names []string) {
+	of, other := reflect.ValueOf(x).Elem(), reflect.ValueOf(y).Elem()
+	for _, c := range columns {
 		a, b := of.Field(c.index), other.Field(c.index)
 		if !bytes.Equal(appendValue(nil, a), appendValue(nil, b)) && !(isEmpty(a) && isEmpty(b)) {
 			names = append(names, c.name)

@@ -31,6 +31,8 @@ type Execution struct {
 	Reason    string    `json:"reason,omitempty" doc:"why it ended or did not run"`
 	CreatedAt time.Time `json:"created_at"`
 	Due       time.Time `json:"due,omitzero"`
+	Date      string    `json:"date,omitempty" doc:"the date that the run is for, such as 2027-05-06"`
+	Backfill  string    `json:"backfill,omitempty" doc:"backfill that the run belongs to"`
 	SkippedTo time.Time `json:"skipped_to,omitzero" doc:"end of a skipped span that starts at due"`
 	Skips     uint64    `json:"skips,omitempty" doc:"number of skipped due times that this record covers"`
 	ExitCode  int       `json:"exit_code"`
@@ -189,6 +191,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonMisfire:       "there was no leader to start it in time",
 	orrery.ReasonUnplaced:      "no matching member was available in time",
 	orrery.ReasonPaused:        "the schedule was paused",
+	orrery.ReasonUnmet:         "the jobs that it waits for did not end as required in time",
 	orrery.ReasonDisabled:      "its job was disabled",
 	orrery.ReasonEarly:         "its job had not reached its starts_at",
 	orrery.ReasonDeleted:       "its job was deleted",

@@ -51,6 +51,8 @@ type Job struct {
 	Description   string            `json:"description,omitempty" doc:"what the job does"`
 	Labels        map[string]string `json:"labels,omitempty" doc:"like metadata, but not shown to Dkron's clients"`
 	DST           *DST              `json:"dst,omitempty" doc:"how fixed times are handled at DST transitions"`
+	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`
+	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
 	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it"`
 	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 means overlap skip"`
@@ -63,12 +65,14 @@ type Job struct {
 	Retry         *Retry            `json:"retry,omitempty" doc:"retry policy"`
 	Timeout       Duration          `json:"timeout,omitempty" doc:"kill an attempt after this time; 0 is unlimited"`
 	KillGrace     DurationOrDefault `json:"kill_grace,omitempty" doc:"time between SIGTERM and SIGKILL; 0 kills immediately"`
-	StartDeadline Duration          `json:"start_deadline,omitempty" doc:"skip an execution that could not start within this time after it was due; 0 is unlimited"`
+	StartDeadline Duration          `json:"start_deadline,omitempty" doc:"skip an execution that could not start within this time after it was due; 0 is unlimited, or 24 hours with wait_for"`
 	Deadline      Duration          `json:"deadline,omitempty" doc:"end the execution, retries included, this long after its creation; 0 is unlimited"`
 	OnLost        string            `json:"on_lost,omitempty" enum:"retry,fail,wait" doc:"when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it"`
 	Delivery      string            `json:"delivery,omitempty" enum:"default,exclusive,at_least_once" doc:"if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive"`
 	Needs         []Need            `json:"needs,omitempty" doc:"jobs after which this one runs"`
 	Join          string            `json:"join,omitempty" enum:"all,any" doc:"run after all of the needed jobs or after any of them"`
+	WaitFor       []Need            `json:"wait_for,omitempty" doc:"jobs that must have ended for the same date before a due run starts"`
+	FinishBy      string            `json:"finish_by,omitempty" doc:"time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that"`
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of ended executions to keep, in addition to the latest failure"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
@@ -89,6 +93,13 @@ type DST struct {
 	Repeat string `json:"repeat,omitempty" enum:"first,last,both" doc:"for a time in the repeated hour: run at its first occurrence, its last, or both"`
 }
 
+// Days restricts a schedule to some dates.
+type Days struct {
+	Only    Words  `json:"only,omitempty" doc:"run only on these dates: names of calendars, or dates as in a calendar"`
+	Except  Words  `json:"except,omitempty" doc:"do not run on these dates"`
+	Instead string `json:"instead,omitempty" enum:"skip,next,previous" doc:"if a day of the schedule is not allowed: skip it, or run on the next or previous allowed day"`
+}
+
 // Retry is the retry policy of a job.
 type Retry struct {
 	Max     int      `json:"max,omitempty" doc:"same as retries"`
@@ -105,16 +116,16 @@ type Backoff struct {
 	Jitter  *float64          `json:"jitter,omitempty" doc:"random variation, as a fraction of the delay; 0 disables it"`
 }
 
-// Need is an edge of a chain.
+// Need is an edge of a chain: a job that starts this one, or that this one waits for.
 type Need struct {
 	Job string `json:"job" doc:"name of the job"`
-	On  string `json:"on,omitempty" enum:"success,failure,lost,always" doc:"outcome after which to run"`
+	On  string `json:"on,omitempty" enum:"success,failure,lost,always" doc:"outcome that the job must have"`
 }
 
 // Notify configures the webhooks of a job.
 type Notify struct {
 	On        string   `json:"on,omitempty" enum:"default,always,failure,never" doc:"predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings"`
-	When      News     `json:"when,omitempty" enum:"failure,recovery,missed,slow" doc:"instead of on: notify only when an execution fails, the job recovers, an execution is missed, or one is slow"`
+	When      Words    `json:"when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"instead of on: notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met"`
 	SlowAfter Duration `json:"slow_after,omitempty" doc:"an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes"`
 	Before    *Webhook `json:"before,omitempty" doc:"called when an execution starts"`
 	After     *Webhook `json:"after,omitempty" doc:"called when an execution ends, is missed, or is slow"`
@@ -189,6 +200,9 @@ func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time)
 	}
 	if len(w.Needs) > 0 {
 		all = append(all, "after "+DescribeNeeds(w))
+	}
+	if len(w.WaitFor) > 0 {
+		all = append(all, "waits for "+DescribeNeeds(orrery.Job{Needs: w.WaitFor}))
 	}
 	return strings.Join(all, "; ")
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -37,6 +38,19 @@ type Chain struct {
 	Edges []ChainEdge       `json:"edges"`
 	Join  map[string]string `json:"join" doc:"any: the job runs after the first of its needs; jobs not listed here run after all of them"`
 	Cut   bool              `json:"cut" doc:"more distant jobs are omitted"`
+
+	Finish *Finish `json:"finish,omitempty" doc:"absent unless the job, or one that follows it, has finish_by"`
+}
+
+// Finish is the forecast for the current or next run of a job with finish_by.
+type Finish struct {
+	Job      string    `json:"job"`
+	By       time.Time `json:"by"`
+	Expected time.Time `json:"expected" doc:"expected end, from median run times"`
+	Late     bool      `json:"late" doc:"a job has missed its latest start"`
+	Culprit  string    `json:"culprit,omitempty" doc:"with late: that job"`
+	Path     []string  `json:"path" nullable:"false" doc:"the critical path, which ends with job"`
+	Unknown  []string  `json:"unknown,omitempty" doc:"jobs with fewer than five successes, whose run time counts as 0"`
 }
 
 // ChainNode is a job in a chain, and its latest run.
@@ -48,13 +62,16 @@ type ChainNode struct {
 	Execution    string    `json:"execution,omitempty" doc:"latest run"`
 	At           time.Time `json:"at,omitzero" doc:"when the latest run ended or, while it runs, when it started"`
 	ScheduleText string    `json:"schedule_text"`
+	LatestStart  time.Time `json:"latest_start,omitzero" doc:"when the job must start for finish to hold"`
+	Critical     bool      `json:"critical,omitempty" doc:"the job is on the critical path"`
 }
 
 // ChainEdge means that one job runs after another.
 type ChainEdge struct {
-	From string `json:"from" doc:"the job that runs first"`
-	To   string `json:"to"`
-	On   string `json:"on" enum:"success,failure,lost,always" doc:"required outcome of the first job"`
+	From  string `json:"from" doc:"the job that runs first"`
+	To    string `json:"to"`
+	On    string `json:"on" enum:"success,failure,lost,always" doc:"required outcome of the first job"`
+	Waits bool   `json:"waits,omitempty" doc:"the edge is from wait_for: the first job releases the second, but does not start it"`
 }
 
 // ChainRuns is a grid with a row for each job of a chain and a column for each of its latest runs.
@@ -85,6 +102,31 @@ type ChainCell struct {
 	Reason   string  `json:"reason,omitempty"`
 	ExitCode int     `json:"exit_code"`
 	Took     float64 `json:"took,omitempty" doc:"duration in seconds"`
+}
+
+// Backfill is a request to run the due times of past dates.
+type Backfill struct {
+	Jobs        []string `json:"jobs" doc:"names of the jobs; wait_for holds among them"`
+	From        string   `json:"from" doc:"first date, such as 2027-03-01"`
+	To          string   `json:"to" doc:"last date"`
+	Parallel    int      `json:"parallel,omitempty" doc:"number of concurrent runs of each job; more than 1 needs overlap allow"`
+	LatestFirst bool     `json:"latest_first,omitempty"`
+}
+
+// BackfillJob counts the runs of one job in a backfill.
+type BackfillJob struct {
+	Job       string    `json:"job"`
+	ID        string    `json:"id,omitempty" doc:"the same for all jobs of a backfill; absent in a dry run"`
+	From      string    `json:"from,omitempty" doc:"first date"`
+	To        string    `json:"to,omitempty" doc:"last date"`
+	Total     int       `json:"total" doc:"0 if the job has no backfill"`
+	First     time.Time `json:"first,omitzero" doc:"earliest due time; only in the response to a start"`
+	Last      time.Time `json:"last,omitzero" doc:"latest due time, likewise"`
+	Waiting   int       `json:"waiting"`
+	Running   int       `json:"running"`
+	Succeeded int       `json:"succeeded"`
+	Failed    int       `json:"failed" doc:"failed or lost"`
+	Cancelled int       `json:"cancelled" doc:"cancelled or skipped"`
 }
 
 // Moving is a request to change the schedules of several jobs: either Moves, or Jobs with By and Spread.
@@ -149,14 +191,35 @@ type SuggestionDay struct {
 
 // Declaration is the desired state of a list of jobs.
 type Declaration struct {
-	Jobs       []Job  `json:"jobs"`
-	Prune      bool   `json:"prune,omitempty" doc:"delete all jobs that are not in the list, except those with a scope"`
-	Scope      string `json:"scope,omitempty" doc:"scope that the jobs belong to, such as a team or a repository"`
-	PruneScope bool   `json:"prune_scope,omitempty" doc:"delete all jobs of the scope that are not in the list"`
+	Jobs       []Job   `json:"jobs"`
+	Named      []Named `json:"-"` // written before the jobs, and never pruned
+	Prune      bool    `json:"prune,omitempty" doc:"delete all jobs that are not in the list, except those with a scope"`
+	Scope      string  `json:"scope,omitempty" doc:"scope that the jobs belong to, such as a team or a repository"`
+	PruneScope bool    `json:"prune_scope,omitempty" doc:"delete all jobs of the scope that are not in the list"`
+}
+
+// MarshalJSON puts the calendars and pauses into the list of jobs, as in a file. Releases that do not know them then
+// reject the list; they would ignore another key.
+func (d Declaration) MarshalJSON() ([]byte, error) {
+	type plain Declaration
+	var list []any
+	for i := range d.Named {
+		list = append(list, &d.Named[i])
+	}
+	if list == nil {
+		return json.Marshal(plain(d))
+	}
+	for i := range d.Jobs {
+		list = append(list, &d.Jobs[i])
+	}
+	return json.Marshal(struct {
+		plain
+		Jobs []any `json:"jobs"`
+	}{plain(d), list})
 }
 
 // ScopeKey is the metadata key that holds the scope of a job. Dkron's clients preserve metadata.
-const ScopeKey = "orrery/scope"
+const ScopeKey = orrery.ScopeKey
 
 // Plan lists the changes that a declaration would make or has made.
 type Plan struct {
@@ -164,8 +227,9 @@ type Plan struct {
 	Applied bool     `json:"applied" doc:"all changes were made"`
 }
 
-// Change is the change to one job.
+// Change is the change to one job, calendar or pause.
 type Change struct {
+	Kind   string   `json:"kind,omitempty" enum:"calendar,pause" doc:"absent for a job"`
 	Name   string   `json:"name"`
 	Action string   `json:"action" enum:"create,update,delete,none"`
 	Fields []string `json:"fields,omitempty" doc:"fields that an update changes"`
@@ -177,6 +241,10 @@ type Change struct {
 	Version      uint64        `json:"version,omitempty" doc:"current version of the job; absent if there is none"`
 	ScheduleText string        `json:"schedule_text,omitempty" doc:"human-readable description of the schedule"`
 	Next         []Occurrence  `json:"next,omitempty" doc:"next due times, if requested"`
+
+	Moves    []DueMove `json:"moves,omitempty" doc:"of a calendar: the first 200 jobs whose due times it moves"`
+	AllMoves int       `json:"all_moves,omitempty" doc:"total number of such jobs"`
+	Held     *Held     `json:"held,omitempty" doc:"of a pause: what it will hold in its current or next window"`
 }
 
 // FieldChange is the change of a field by an update.
@@ -198,6 +266,8 @@ const (
 type Occurrence struct {
 	Due     time.Time `json:"due"`
 	Touched string    `json:"touched,omitempty" enum:"shifted,repeated" doc:"how a DST transition affects this time"`
+	Date    string    `json:"date,omitempty" doc:"the date that the run is for"`
+	Notes   []string  `json:"notes,omitempty" doc:"how calendars, pauses, wait_for and finish_by affect the run, such as: instead of Thu (Ascension)"`
 }
 
 // ScheduleCheck is the result of checking a schedule before it is saved.
@@ -220,6 +290,9 @@ type Upcoming struct {
 	Paused  bool      `json:"paused,omitempty" doc:"the schedule is paused: nothing starts until it resumes"`
 	Cut     bool      `json:"cut" doc:"the counts are incomplete: there are too many due times"`
 	Folded  int       `json:"folded,omitempty" doc:"with fold: number of frequent jobs that are omitted"`
+
+	Holidays []Holiday `json:"holidays,omitempty" doc:"dates of calendars in the period, except weekdays"`
+	Pauses   []Window  `json:"pauses,omitempty" doc:"windows of pauses in the period; the due times that they hold are not counted"`
 }
 
 // Due counts the due times in an interval that starts at At: a bucket or a minute, depending on the list.

@@ -75,6 +75,8 @@ type RehearsedRuns struct {
 	Skipped int `json:"skipped" doc:"runs that the job's own policies skip"`
 	Lost    int `json:"lost" doc:"runs that are lost with their member"`
 	Waiting int `json:"waiting" doc:"runs that are still waiting 2 hours after the end"`
+	Overdue int `json:"overdue,omitempty" doc:"runs that miss finish_by"`
+	Paused  int `json:"paused,omitempty" doc:"due times that a pause skips, as planned; not counted in skipped"`
 }
 
 // RehearsedJob is a job with runs that do not start on time.

@@ -1,8 +1,8 @@
 package api
 
 import (
-	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -15,6 +15,8 @@ type Status struct {
 	Well     bool     `json:"well" doc:"there are no problems"`
 	Problems []string `json:"problems" doc:"problems that need attention, one sentence each, worst first"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
+
+	ProblemKinds []string `json:"problem_kinds" enum:"cluster,job,pause,calendar" doc:"what each problem is about, in the same order; older releases send none"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
 	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
@@ -29,6 +31,8 @@ type Status struct {
 
 	SchedulePaused bool `json:"schedule_paused" doc:"due times do not fire"`
 	WritesPaused   bool `json:"writes_paused" doc:"jobs cannot be created or changed"`
+
+	Pauses []Window `json:"pauses,omitempty" doc:"pauses in force"`
 
 	Jobs        int             `json:"jobs"`
 	Open        int             `json:"open" doc:"number of running or waiting executions"`
@@ -80,9 +84,20 @@ type UpcomingStart struct {
 	At  time.Time `json:"at"`
 }
 
-// Problem adds a problem that needs attention.
-func (s *Status) Problem(format string, args ...any) {
-	s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
+// KindCluster is the kind of a problem with the leader, the members or their clocks.
+const KindCluster = "cluster"
+
+// Problem adds a problem of the cluster itself.
+func (s *Status) Problem(format string, args ...any) { s.ProblemOf(KindCluster, format, args...) }
+
+// ProblemOf adds a problem of a kind: KindCluster, or that of a definition.
+func (s *Status) ProblemOf(kind, format string, args ...any) {
+	s.Problems, s.ProblemKinds = append(s.Problems, fmt.Sprintf(format, args...)), append(s.ProblemKinds, kind)
+}
+
+// WorstProblem is like Problem, but puts it first.
+func (s *Status) WorstProblem(format string, args ...any) {
+	s.Problems, s.ProblemKinds = slices.Insert(s.Problems, 0, fmt.Sprintf(format, args...)), slices.Insert(s.ProblemKinds, 0, KindCluster)
 }
 
 // Ago formats the time between t and now in at most two units, such as 3h20m.
@@ -228,16 +243,4 @@ func optionalTime(ns int64) *time.Time {
 	}
 	t := wire.Time(ns)
 	return &t
-}
-
-// News lists kinds of notifications. In JSON it may also be a single string.
-type News []string
-
-func (n *News) UnmarshalJSON(data []byte) error {
-	var word string
-	if json.Unmarshal(data, &word) == nil && word != "" {
-		*n = News{word}
-		return nil
-	}
-	return json.Unmarshal(data, (*[]string)(n))
 }

@@ -3,10 +3,12 @@ package api
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -27,7 +29,7 @@ var zonedLayouts = []string{
 }
 
 // localLayouts are the layouts without an offset. The first is used for encoding.
-var localLayouts = []string{"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04"}
+var localLayouts = []string{"2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", time.DateOnly}
 
 // unzoned marks a time without an offset. Unless [Time.In] is used, it counts as UTC.
 var unzoned = time.FixedZone("by the clock", 0)
@@ -210,6 +212,39 @@ func excerpt(data []byte) string {
 		return string(data[:most]) + "…"
 	}
 	return string(data)
+}
+
+// Words is a list of strings. One string is read as a list of one, and a pair as its key and value with a space between
+// them, since users write both "2027-05-06 Ascension" and "2027-05-06: Ascension".
+type Words []string
+
+func (w *Words) UnmarshalJSON(data []byte) error {
+	var value any
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	if *w = nil; d.Decode(&value) != nil || value == "" || !w.add(value) {
+		return orrery.Invalidf("%s: expected a string or a list of strings", excerpt(data))
+	}
+	return nil
+}
+
+func (w *Words) add(value any) (ok bool) {
+	switch value := value.(type) {
+	case nil:
+	case []any:
+		return !slices.ContainsFunc(value, func(item any) bool { return !w.add(item) })
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			text, ok := value[key].(string)
+			if !ok && value[key] != nil {
+				return false
+			}
+			*w = append(*w, strings.TrimSpace(key+" "+text))
+		}
+	default:
+		*w = append(*w, fmt.Sprint(value))
+	}
+	return true
 }
 
 // Options are the options of an executor or a processor. Numbers, booleans, lists and objects are converted

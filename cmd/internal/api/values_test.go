@@ -79,12 +79,12 @@ func TestOptionTypes(t *testing.T) {
 
 func TestNotifyWhenAcceptsAString(t *testing.T) {
 	for text, want := range map[string]int{`"failure"`: 1, `["failure","slow"]`: 2, `[]`: 0, `null`: 0} {
-		var n api.News
+		var n api.Words
 		if err := json.Unmarshal([]byte(text), &n); err != nil || len(n) != want || want > 0 && n[0] != "failure" {
 			t.Errorf("%s: %q, %v", text, n, err)
 		}
 	}
-	if err := json.Unmarshal([]byte(`""`), new(api.News)); err == nil {
+	if err := json.Unmarshal([]byte(`""`), new(api.Words)); err == nil {
 		t.Error("an empty value is accepted")
 	}
 }

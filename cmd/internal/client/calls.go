@@ -53,6 +53,21 @@ func set(v url.Values, name, value string) {
 	}
 }
 
+// query returns a query with one parameter, or with none if the value is "".
+func query(name, value string) url.Values {
+	v := url.Values{}
+	set(v, name, value)
+	return v
+}
+
+// flag returns a query with one boolean parameter, or with none if it is false.
+func flag(name string, on bool) url.Values {
+	if !on {
+		return nil
+	}
+	return query(name, "true")
+}
+
 func setFrom(v url.Values, from time.Time) {
 	if !from.IsZero() {
 		v.Set("from", from.UTC().Format(time.RFC3339Nano))
@@ -115,7 +130,12 @@ func (c *Client) SetEnabled(ctx context.Context, name string, enabled bool) (job
 
 // Run starts an execution and returns its ID.
 func (c *Client) Run(ctx context.Context, name string) (execution string, err error) {
-	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: jobPath(name, "run")}, nil, nil)
+	return c.RunFor(ctx, name, "")
+}
+
+// RunFor is Run for a date such as 2027-05-06; "" is today.
+func (c *Client) RunFor(ctx context.Context, name, date string) (execution string, err error) {
+	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: jobPath(name, "run"), query: query("date", date)}, nil, nil)
 	if err != nil {
 		return "", err
 	}
@@ -178,9 +198,7 @@ func (c *Client) Why(ctx context.Context, id string) (why api.Why, err error) {
 
 // WhyDue explains what happened to a due time of a job. due is as the user typed it; "" is the latest.
 func (c *Client) WhyDue(ctx context.Context, job, due string) (why api.Why, err error) {
-	v := url.Values{}
-	set(v, "due", due)
-	return why, c.get(ctx, jobPath(job, "why"), v, &why)
+	return why, c.get(ctx, jobPath(job, "why"), query("due", due), &why)
 }
 
 func (q ExecutionQuery) values() (path string, v url.Values) {
@@ -234,11 +252,7 @@ func (c *Client) Agent(ctx context.Context) (agent api.Agent, err error) {
 // Leave makes the server leave the cluster permanently once its running jobs have ended; with now it ends
 // them. It returns the server's name.
 func (c *Client) Leave(ctx context.Context, now bool) (member string, err error) {
-	query := url.Values{}
-	if now {
-		query.Set("now", "true")
-	}
-	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/leave", query: query, once: true}, nil, nil)
+	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/leave", query: flag("now", now), once: true}, nil, nil)
 	return header.Get(headerMember), err
 }
 
@@ -298,20 +312,12 @@ func (c *Client) Recording(ctx context.Context, member string) (r api.Recording,
 
 // SaveRecording downloads a member's recording. Commands and job output are masked unless plain is set.
 func (c *Client) SaveRecording(ctx context.Context, member string, plain bool, to io.Writer) error {
-	query := url.Values{}
-	if plain {
-		query.Set("plain", "true")
-	}
-	return c.download(ctx, "/v1/members/"+url.PathEscape(member)+"/recording/file", query, to)
+	return c.download(ctx, "/v1/members/"+url.PathEscape(member)+"/recording/file", flag("plain", plain), to)
 }
 
 // RestoreSnapshot replaces the cluster's state. With runMissed, work that was missed since the snapshot runs.
 func (c *Client) RestoreSnapshot(ctx context.Context, from io.Reader, runMissed bool) error {
-	query := url.Values{}
-	if runMissed {
-		query.Set("run_missed", "true")
-	}
-	response, err := c.upload(ctx, "/v1/snapshot", query, from)
+	response, err := c.upload(ctx, "/v1/snapshot", flag("run_missed", runMissed), from)
 	if err != nil {
 		return err
 	}
@@ -433,12 +439,7 @@ func (c *Client) SetSecret(ctx context.Context, name string, value api.SecretVal
 
 // RemoveSecret removes a secret; with force, even if jobs refer to it.
 func (c *Client) RemoveSecret(ctx context.Context, name string, force bool) error {
-	remove := call{method: http.MethodDelete, path: secretPath(name)}
-	if force {
-		remove.query = url.Values{"force": {""}}
-	}
-	_, err := c.roundTrip(ctx, remove, nil, nil)
-	return err
+	return c.doWith(ctx, http.MethodDelete, secretPath(name), flag("force", force), nil, nil)
 }
 
 func secretPath(name string) string { return "/v1/secrets/" + url.PathEscape(name) }

@@ -368,7 +368,11 @@ func (c *Client) roundTrip(ctx context.Context, call call, in, out any) (http.He
 }
 
 func (c *Client) do(ctx context.Context, method, path string, in, out any) error {
-	_, err := c.roundTrip(ctx, call{method: method, path: path}, in, out)
+	return c.doWith(ctx, method, path, nil, in, out)
+}
+
+func (c *Client) doWith(ctx context.Context, method, path string, query url.Values, in, out any) error {
+	_, err := c.roundTrip(ctx, call{method: method, path: path, query: query}, in, out)
 	return err
 }
 
@@ -379,8 +383,7 @@ func (c *Client) getLocal(ctx context.Context, path string, query url.Values, ou
 }
 
 func (c *Client) get(ctx context.Context, path string, query url.Values, out any) error {
-	_, err := c.roundTrip(ctx, call{method: http.MethodGet, path: path, query: query}, nil, out)
-	return err
+	return c.doWith(ctx, http.MethodGet, path, query, nil, out)
 }
 
 // notices suppresses repeated messages, since a command may run for hours.

@@ -1,9 +1,9 @@
-// Package definition reads job definitions from YAML and JSON; package crontab below it converts crontabs. It
-// reports every error of a job with its line and column. It does no I/O.
+// Package definition reads jobs, calendars and pauses from YAML and JSON; package crontab below it converts crontabs. It
+// reports every error with its line and column. It does no I/O.
 //
 // Both formats go through one decoder, that of package yaml, whose values know their positions. Valid JSON
 // without unknown fields takes a shortcut through encoding/json. The fields and their validation are defined by
-// [api.Job].
+// [api.Job] and [api.Named].
 package definition
 
 import (
@@ -23,9 +23,10 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// Definition is a job as read from a text.
+// Definition is a job, calendar or pause as read from a text.
 type Definition struct {
-	Job api.Job
+	Job   api.Job
+	Named *api.Named // set instead of Job for a calendar or pause
 	Source
 
 	Where   string  // file:line of its first field, if it comes from a file
@@ -35,9 +36,24 @@ type Definition struct {
 	file string
 }
 
-// Problems returns the decoding errors, followed by the validation errors of [api.Job.Problems].
-func (d *Definition) Problems(cfg orrery.ClusterConfig) []error {
-	all := d.Job.Problems(cfg)
+// Kind returns [api.KindJob], [api.KindCalendar] or [api.KindPause].
+func (d *Definition) Kind() string { return cmp.Or(kindOf(d.value), api.KindJob) }
+
+// Name returns the name, or "" if it is missing.
+func (d *Definition) Name() string {
+	if d.Named != nil {
+		return d.Named.Name()
+	}
+	return d.Job.Name
+}
+
+// Problems returns the decoding errors, followed by the validation errors of [api.Job.Problems] or [api.Named.Problems].
+func (d *Definition) Problems(cfg orrery.ClusterConfig) (all []error) {
+	if d.Named == nil {
+		all = d.Job.Problems(cfg)
+	} else if d.Name() != "" {
+		all = d.Named.Problems(cfg)
+	}
 	if d.Errors != nil { // a field that seems to be missing may be the one that failed to decode
 		all = slices.DeleteFunc(all, func(err error) bool { return strings.Contains(err.Error(), ": missing: ") })
 	}
@@ -45,7 +61,8 @@ func (d *Definition) Problems(cfg orrery.ClusterConfig) []error {
 }
 
 // ParseFile parses the jobs in a file's content, as returned by [text.Decode]. Each document, in YAML or JSON, is
-// a job, a list of jobs or a map with such a list under the key jobs. Keys that start with x- only serve as anchors.
+// a job, a list of jobs or a map with such a list under the key jobs. A calendar or pause may stand in place of any
+// job. Keys that start with x- only serve as anchors.
 // A file with the extension .json must be JSON. Errors include the file name and the position.
 //
 // If the only errors are bad values or unknown fields within jobs, ParseFile returns all jobs together with the
@@ -85,19 +102,23 @@ func DecodeJob(data []byte, isYAML bool) (d *Definition, unknown []string, err e
 			return nil, nil, err
 		}
 		d, unknown = fromJSON(document(data))
-		return d, unknown, nil
+	} else {
+		_, _, err = DecodeYAMLJobs(data, func(job *Definition) error {
+			if d != nil {
+				return errorAt(job.value.Position, "a second job: expected only one; send several to /v1/jobs:apply")
+			}
+			d = job
+			return nil
+		})
 	}
-	_, _, err = DecodeYAMLJobs(data, func(job *Definition) error {
-		if d != nil {
-			return errorAt(job.value.Position, "a second job: expected only one; send several to /v1/jobs:apply")
-		}
-		d = job
-		return nil
-	})
-	if err == nil && d == nil {
+	switch {
+	case err != nil:
+	case d == nil:
 		err = errorAt(startOfText, "expected a job")
+	case d.Named != nil:
+		err = errorAt(d.value.Position, "expected a job: send a %s to /v1/%[1]ss or /v1/jobs:apply", d.Kind())
 	}
-	return d, nil, err
+	return d, unknown, err
 }
 
 // IsYAML reports whether a request body is YAML, by its media type or, failing that, by its content.
@@ -182,7 +203,7 @@ func declarationFields(d *api.Declaration) map[string]any {
 
 // jobsField returns the value of the key jobs, or nil.
 func jobsField(document *yaml.Value) *yaml.Value {
-	if document.Kind == yaml.Map {
+	if document.Kind == yaml.Map && kindOf(document) == "" { // a pause has the key too
 		for name, value := range document.Pairs() {
 			if name.Text == "jobs" {
 				return value
@@ -226,8 +247,58 @@ func jobsOf(document *yaml.Value) (jobs []*yaml.Value, err error) {
 	return jobsOf(list)
 }
 
-// fromYAML decodes as much of a job as is valid.
+// kindOf returns the kind of a calendar or pause, or "" for any other value. With the key name it is a job, in which
+// calendar and pause are unknown fields.
+func kindOf(v *yaml.Value) string {
+	for _, kind := range []string{api.KindCalendar, api.KindPause} {
+		if v != nil && v.Kind == yaml.Map && child(v, kind) != nil && child(v, "name") == nil {
+			return kind
+		}
+	}
+	return ""
+}
+
+// DecodeNamed decodes a request body in JSON or YAML with one calendar or pause, which may lack its kind and name.
+// err concerns the text as a whole.
+func DecodeNamed(data []byte, kind, name string) (*Definition, error) {
+	documents, err := yaml.ParseWithin(data, baseExpansion+expansionPerByte*len(data))
+	if err != nil {
+		return nil, err
+	}
+	if len(documents) != 1 {
+		return nil, errorAt(startOfText, "expected one %s; send several to /v1/jobs:apply", kind)
+	}
+	n := api.Named{Pause: name}
+	if kind == api.KindCalendar {
+		n = api.Named{Calendar: name}
+	}
+	return namedFromYAML(&documents[0], n), nil
+}
+
+// namedFromYAML decodes as much of a calendar or pause as is valid, on top of n. Unknown fields are always errors:
+// if a misspelled jobs were ignored, the pause would hold all jobs.
+func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
+	joinSchedules(v, false)
+	report := v.DecodeAll(&n)
+	d := &Definition{Named: &n, Source: Source{value: v}, Errors: report.Errors}
+	for _, field := range report.Unknown {
+		field.Suggestion = cmp.Or(namedSynonyms[strings.ToLower(field.Name)], field.Suggestion)
+		d.Errors = append(d.Errors, field.Err())
+	}
+	if n.Name() == "" && d.Errors == nil {
+		d.Errors = []error{errorAt(v.Position, "%s: missing: expected its name, with the other fields below it at the same indentation", d.Kind())}
+	}
+	return d
+}
+
+// namedSynonyms is like synonyms, for calendars and pauses.
+var namedSynonyms = map[string]string{"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates"}
+
+// fromYAML decodes as much of a definition as is valid.
 func fromYAML(v *yaml.Value) *Definition {
+	if kindOf(v) != "" {
+		return namedFromYAML(v, api.Named{})
+	}
 	d := &Definition{Source: Source{value: v}}
 	joinSchedules(v, false)
 	d.setErrors(v.DecodeAll(&d.Job))
@@ -277,6 +348,7 @@ var synonyms = map[string]string{
 	"depends_on": "needs", "dependencies": "needs", "after": "needs",
 	"retry_delay": "retry.backoff.initial", "retry_interval": "retry.backoff.initial", "max_retries": "retries",
 	"email": "owner_email", "mailto": "owner_email", "on_failure": "notify", "webhook": "notify.after.url",
+	"calendar": "days.only", "holidays": "days.except", "pause": "disabled", "sla": "finish_by",
 }
 
 // optionName returns the canonical name of an executor's option, given that name or a synonym, or "" if the executor
@@ -297,7 +369,7 @@ var typicalFields = []string{"schedule", "executor", "executor_config", "command
 
 // typicalField matches such a field in a text that cannot be parsed. Other tools nest command and needs, so these
 // count only at the top level.
-var typicalField = regexp.MustCompile(`(?m)^[\s{-]*["']?(?:schedule|executor|executor_config|parent_job|cron)["']?\s*:|^(?:- )?(?:command|needs)\s*:`)
+var typicalField = regexp.MustCompile(`(?m)^[\s{-]*["']?(?:schedule|executor|executor_config|parent_job|cron)["']?\s*:|^(?:- )?(?:command|needs|calendar|pause)\s*:`)
 
 // LooksLikeJobs reports whether a file that [ParseFile] rejected was meant to define jobs; found is what ParseFile
 // returned. It is false for the configuration of another tool, such as .gitlab-ci.yml, and true for a job with every
@@ -309,6 +381,9 @@ func LooksLikeJobs(found []Definition, data []byte) bool {
 	return slices.ContainsFunc(found, func(d Definition) bool {
 		if d.value == nil || d.value.Kind != yaml.Map {
 			return false
+		}
+		if d.Named != nil && d.Name() != "" {
+			return true
 		}
 		for name := range d.value.Pairs() {
 			if orrery.Nearest(name.Text, typicalFields) != "" && len(name.Text) > 3 || slices.Contains(typicalFields, strings.ToLower(name.Text)) {

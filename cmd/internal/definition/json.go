@@ -77,6 +77,11 @@ func DecodeJobs(data []byte, each func(*Definition) error) (d api.Declaration, u
 	if root.first() != '{' {
 		return d, nil, errorAt(root.at, "expected a list of jobs or an object that contains one")
 	}
+	if len(data) <= maxElementBytes && CheckValues(data) == nil { // one pause may look like a declaration: it has jobs and scope
+		if v, _ := yaml.ParseJSONAt(data, root.at); kindOf(v) != "" {
+			return d, nil, each(fromYAML(v))
+		}
+	}
 	fields := declarationFields(&d)
 	hasName, isDeclaration := false, false
 	err = root.each(func(_ int, name string, value rawValue) error {
@@ -173,7 +178,10 @@ func fromJSON(raw rawValue) (d *Definition, unknown []string) {
 		return d, nil
 	}
 	var report yaml.Report
-	if d.value, report = raw.decode(&d.Job); report.Errors != nil {
+	if d.value, report = raw.decode(&d.Job); kindOf(d.value) != "" {
+		return fromYAML(d.value), nil
+	}
+	if report.Errors != nil {
 		report.Unknown = nil
 	}
 	d.setErrors(report)

@@ -54,7 +54,7 @@ func (s Source) Read() *Definition {
 }
 
 // Locate returns the position of an error as file:line:column.
-func (d *Definition) Locate(err error) string { return d.PositionOf(d.Mistake(d.Job.Name, err)) }
+func (d *Definition) Locate(err error) string { return d.PositionOf(d.Mistake(d.Name(), err)) }
 
 // PositionOf returns the position of a mistake as file:line:column.
 func (d *Definition) PositionOf(m api.Mistake) string {
@@ -69,7 +69,7 @@ func (s *Source) Mistake(job string, err error) api.Mistake {
 
 // MistakeIn is Mistake for an error whose message does not start with the field, but about does.
 func (s *Source) MistakeIn(job, about string, err error) api.Mistake {
-	m := api.Mistake{Job: job, Message: err.Error()}
+	m := api.Mistake{Kind: kindOf(s.value), Job: job, Message: err.Error()}
 	var located *text.Error
 	if errors.As(err, &located) {
 		m.Message = listPrefix.ReplaceAllString(located.Text, "")
@@ -113,7 +113,7 @@ func leadingField(message string) string {
 		return ""
 	}
 	first, _, _ := strings.Cut(found[1], ".")
-	if !api.IsJobField(first) {
+	if !api.IsField(first) {
 		return ""
 	}
 	return found[1]

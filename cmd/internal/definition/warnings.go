@@ -5,13 +5,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
 // Warnings reports likely mistakes that are visible only in the text, not in the decoded job: separate lines that
-// YAML folded into one, and zeros without effect.
+// YAML folded into one, zeros without effect, and an end without a time of day.
 func (d *Definition) Warnings() (all []string) {
 	v := d.value
 	if v == nil || v.Kind != yaml.Map {
@@ -19,6 +20,11 @@ func (d *Definition) Warnings() (all []string) {
 	}
 	if command := child(v, "command"); command != nil {
 		all = append(all, foldWarning("command", command, startsCommand))
+	}
+	for _, name := range []string{"until", "expires_at"} {
+		if end := child(v, name); end != nil && len(end.Text) == len(time.DateOnly) {
+			all = append(all, fmt.Sprintf("%s: %s is the start of that day; write %[2]sT00:00 if you mean that, or the next date to include it", name, end.Text))
+		}
 	}
 	all = append(all, d.zeroWarnings(child(v, "retry"))...)
 	if config := child(v, "executor_config"); config != nil && config.Kind == yaml.Map {

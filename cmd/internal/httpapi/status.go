@@ -53,7 +53,7 @@ func (a *API) showStatus(c *call) error {
 // reportLeaderError reports that the leader did not return its status, unless that is expected or already reported.
 func reportLeaderError(s *api.Status, leader string, err error) {
 	if !errors.Is(err, errOlderRelease) && !slices.Contains(s.Failed, leader) {
-		s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("leader %s did not report its status to %s: %v", leader, s.Member, err))
+		s.WorstProblem("leader %s did not report its status to %s: %v", leader, s.Member, err)
 	}
 }
 
@@ -83,7 +83,7 @@ var errOlderRelease = errors.New("it runs an older release")
 func (a *API) buildStatus(c *call, detailed bool) api.Status {
 	standing := a.backend.Standing()
 	s := api.Status{
-		Member: a.self, Leader: standing.Leader, Since: standing.Since, Problems: []string{},
+		Member: a.self, Leader: standing.Leader, Since: standing.Since, Problems: []string{}, ProblemKinds: []string{},
 		Failed: []string{}, Behind: []api.Lag{}, Stuck: []api.StuckRun{}, FailedJobs: []api.FailedJob{}, Next: []api.UpcomingStart{},
 	}
 	if s.Leader == "" {
@@ -130,7 +130,7 @@ func (a *API) addMembers(c *call, s *api.Status, tooOld []string) {
 		case silent[i] && needsOperator(health[i].Reason):
 			s.Problem("%s %s", role, health[i].Reason)
 		case silent[i] && m.Name == s.Leader:
-			s.Problems = slices.Insert(s.Problems, 0, fmt.Sprintf("%s %s was the leader and does not answer: no job starts until a new leader is elected", role, m.Name))
+			s.WorstProblem("%s %s was the leader and does not answer: no job starts until a new leader is elected", role, m.Name)
 		case silent[i]:
 			s.Problem("%s %s does not answer", role, m.Name)
 		case m.Draining && a.backend.Leaves(m.Name):
@@ -171,9 +171,9 @@ func checkQuorum(s *api.Status, servers map[string]bool, full, out []string) {
 	s.NoSpare = s.Leader != "" && without(full)-1 <= half
 	switch {
 	case len(out) > 0 && without(out) <= half:
-		s.Problems = slices.Insert(s.Problems, 0, "nothing is being scheduled until a majority of the servers can write")
+		s.WorstProblem("nothing is being scheduled until a majority of the servers can write")
 	case len(full) > 0 && without(full) <= half && s.Leader != "":
-		s.Problems = slices.Insert(s.Problems, 0, "scheduling will stop when the logs of the servers that cannot write are full: free some space on their disks")
+		s.WorstProblem("scheduling will stop when the logs of the servers that cannot write are full: free some space on their disks")
 	}
 }
 
@@ -287,10 +287,10 @@ func (a *API) addPauses(c *call, s *api.Status) error {
 	}
 	s.SchedulePaused, s.WritesPaused = status.GetPaused(), writesPaused(status)
 	if s.SchedulePaused {
-		s.Problem("the schedule is paused: run orrery resume to continue")
+		s.ProblemOf(api.KindPause, "the schedule is paused: run orrery resume to continue")
 	}
 	if s.WritesPaused {
-		s.Problem("creating and changing jobs is paused: run orrery resume --writes to continue")
+		s.ProblemOf(api.KindPause, "creating and changing jobs is paused: run orrery resume --writes to continue")
 	}
 	return nil
 }
@@ -337,11 +337,11 @@ func (a *API) addFailed(c *call, s *api.Status, detailed bool) error {
 		}
 		s.FailedJobs = append(s.FailedJobs, j)
 		if i < maxStatusItems {
-			s.Problem("job %s failed %s ago: %s", j.Job, api.Ago(j.At, time.Now()), cmp.Or(j.Why, "no details are available"))
+			s.ProblemOf(api.KindJob, "job %s failed %s ago: %s", j.Job, api.Ago(j.At, time.Now()), cmp.Or(j.Why, "no details are available"))
 		}
 	}
 	if more := s.AllFailed - min(len(s.FailedJobs), maxStatusItems); more > 0 {
-		s.Problem("%d more jobs failed: see orrery job list --status failed", more)
+		s.ProblemOf(api.KindJob, "%d more jobs failed: see orrery job list --status failed", more)
 	}
 	return nil
 }
@@ -369,10 +369,10 @@ func (a *API) addUnplaced(c *call, s *api.Status) error {
 			why = "all members were unavailable or full; one is available now"
 		}
 		s.Unplaced = append(s.Unplaced, api.UnplacedJob{Job: job.Name, Why: why})
-		s.Problem("job %s did not run at its last due time: %s", job.Name, why)
+		s.ProblemOf(api.KindJob, "job %s did not run at its last due time: %s", job.Name, why)
 	}
 	if more := s.AllUnplaced - len(s.Unplaced); more > 0 {
-		s.Problem("%d more jobs found no member: see orrery job list --status unplaced", more)
+		s.ProblemOf(api.KindJob, "%d more jobs found no member: see orrery job list --status unplaced", more)
 	}
 	return nil
 }
@@ -418,7 +418,7 @@ func (a *API) addStuck(c *call, s *api.Status) error {
 			run.Why = strings.TrimPrefix(x.Reason, "waits: ")
 		}
 		s.Stuck = append(s.Stuck, run)
-		s.Problem("execution %s of %s has waited for %s: %s", run.Execution, run.Job, api.Ago(run.Since, time.Now()), run.Why)
+		s.ProblemOf(api.KindJob, "execution %s of %s has waited for %s: %s", run.Execution, run.Job, api.Ago(run.Since, time.Now()), run.Why)
 	}
 	return nil
 }

@@ -1,0 +1,187 @@
+package api
+
+import (
+	"cmp"
+	"reflect"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// The kinds of definitions. The route of a kind is its plural.
+const (
+	KindJob      = "job"
+	KindCalendar = "calendar"
+	KindPause    = "pause"
+)
+
+// Named is a definition beside jobs, as users write it. The key that holds its name is its kind: exactly one of
+// Calendar and Pause is set. The tag kind marks the keys that only one kind has.
+type Named struct {
+	Calendar    string `json:"calendar,omitempty" kind:"calendar" doc:"name of the calendar"`
+	Pause       string `json:"pause,omitempty" kind:"pause" doc:"name of the pause"`
+	Description string `json:"description,omitempty" doc:"what it is for"`
+
+	Dates Words `json:"dates,omitempty" kind:"calendar" doc:"'2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2'"`
+
+	Schedule string            `json:"schedule,omitempty" kind:"pause" doc:"when a recurring pause begins"`
+	For      Duration          `json:"for,omitempty" kind:"pause" doc:"with schedule or from: how long it lasts, in elapsed time"`
+	From     Time              `json:"from,omitzero" kind:"pause" doc:"when the pause begins; with schedule, no window begins earlier"`
+	Until    Time              `json:"until,omitzero" kind:"pause" doc:"when the pause ends; with schedule, no window ends later"`
+	Timezone string            `json:"timezone,omitempty" kind:"pause" doc:"time zone of schedule, and of times without an offset. Default: the cluster's"`
+	Days     *Days             `json:"days,omitempty" kind:"pause" doc:"with schedule: as for a job"`
+	Jobs     Words             `json:"jobs,omitempty" kind:"pause" doc:"pause the jobs with these names; '*' and '?' are wildcards. Without jobs, scope and members: all jobs"`
+	Scope    string            `json:"scope,omitempty" kind:"pause" doc:"pause the jobs of this scope"`
+	Members  map[string]string `json:"members,omitempty" kind:"pause" doc:"instead of jobs: start nothing on members with all of these tags"`
+	Missed   string            `json:"missed,omitempty" kind:"pause" enum:",skip,once,all" doc:"which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire"`
+}
+
+var namedColumns = columnsOf(reflect.TypeFor[Named]())
+
+// Kind returns KindCalendar or KindPause.
+func (n Named) Kind() string {
+	if n.Calendar != "" {
+		return KindCalendar
+	}
+	return KindPause
+}
+
+// Name returns the name, which is unique within its kind.
+func (n Named) Name() string { return cmp.Or(n.Calendar, n.Pause) }
+
+// Problems returns all validation errors. It accepts the names of calendars that cfg lacks.
+func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
+	v := reflect.ValueOf(n)
+	for _, c := range namedColumns {
+		if kind := v.Type().Field(c.index).Tag.Get("kind"); kind != "" && kind != n.Kind() && !isEmpty(v.Field(c.index)) {
+			all = append(all, orrery.Invalidf("%s: only a %s has this field; separate definitions with a line ---", c.name, kind))
+		}
+	}
+	if n.Kind() == KindCalendar {
+		return append(all, n.ToCalendar().Problems()...)
+	}
+	pause, err := n.ToPause(cfg)
+	if err != nil {
+		all = append(all, err)
+	}
+	return append(all, pause.Problems(cfg)...)
+}
+
+// Warnings reports valid but probably unintended settings.
+func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
+	if n.Kind() == KindCalendar {
+		return n.ToCalendar().Warnings(orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
+	}
+	pause, _ := n.ToPause(cfg)
+	return pause.Warnings(cfg, now)
+}
+
+// ToCalendar converts a calendar without validating it.
+func (n Named) ToCalendar() orrery.Calendar {
+	return orrery.Calendar{Name: n.Calendar, Description: n.Description, Dates: n.Dates}
+}
+
+// ToPause converts a pause without validating it. The error is about a value that cannot be converted.
+func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
+	c := conversion{}
+	zone := zoneOf(orrery.Job{Schedule: n.Schedule, Timezone: n.Timezone}, cfg)
+	p := orrery.Pause{
+		Name: n.Pause, Description: n.Description, Schedule: n.Schedule, For: time.Duration(n.For), From: n.From.In(zone), Until: n.Until.In(zone),
+		Timezone: n.Timezone, Days: c.days(n.Days), Jobs: n.Jobs, Scope: n.Scope, Members: n.Members,
+	}
+	if p.Schedule == "" && !p.From.IsZero() && p.Until.IsZero() && p.For > 0 {
+		p.Until, p.For = p.From.Add(p.For), 0
+	}
+	c.enum(&p.Missed, n.Missed)
+	return p, cmp.Or(c.errs...)
+}
+
+// FromCalendar is the inverse of [Named.ToCalendar].
+func FromCalendar(c orrery.Calendar) Named {
+	return Named{Calendar: c.Name, Description: c.Description, Dates: c.Dates}
+}
+
+// FromPause is the inverse of [Named.ToPause].
+func FromPause(p orrery.Pause) Named {
+	return Named{
+		Pause: p.Name, Description: p.Description, Schedule: p.Schedule, For: Duration(p.For), From: Time{p.From}, Until: Time{p.Until},
+		Timezone: p.Timezone, Days: fromDays(p.Days), Jobs: p.Jobs, Scope: p.Scope, Members: p.Members, Missed: enumName(p.Missed),
+	}
+}
+
+// WithNamed returns cfg with the valid calendars among the definitions, which replace those of the same name.
+func WithNamed(cfg orrery.ClusterConfig, all []Named) orrery.ClusterConfig {
+	for _, n := range all {
+		if c := n.ToCalendar(); c.Validate() == nil {
+			cfg.Calendars = cfg.Calendars.With(c)
+		}
+	}
+	return cfg
+}
+
+// NamedView is a version of a calendar or pause, and what it means now.
+type NamedView struct {
+	Kind       string    `json:"kind" enum:"calendar,pause"`
+	Name       string    `json:"name"`
+	Definition Named     `json:"definition"`
+	Version    uint64    `json:"version" doc:"also in the ETag; use it with If-Match"`
+	Written    time.Time `json:"written_at"`
+	By         string    `json:"by,omitempty" doc:"name of the API token that wrote it"`
+	Text       string    `json:"text" doc:"human-readable description"`
+	Warnings   []string  `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
+	Users      []string  `json:"users,omitempty" doc:"of a calendar: the first jobs and pauses that use it"`
+	AllUsers   int       `json:"all_users,omitempty" doc:"total number of users"`
+	Window     *Window   `json:"window,omitempty" doc:"of a pause: the current or next window; absent if none is left"`
+}
+
+// Window is a period in which a pause is in force.
+type Window struct {
+	Pause  string    `json:"pause"`
+	From   time.Time `json:"from,omitzero" doc:"absent if the pause names no beginning"`
+	Until  time.Time `json:"until,omitzero" doc:"absent if it has no end"`
+	Active bool      `json:"active" doc:"it is in force now"`
+	Whom   string    `json:"whom" doc:"human-readable description of the jobs or members that it pauses"`
+	By     string    `json:"by,omitempty" doc:"name of the API token that wrote the pause"`
+}
+
+// Held counts the due times that a pause holds, and what happens to them when it ends.
+type Held struct {
+	Jobs    []HeldJob `json:"jobs" nullable:"false" doc:"the first 200 jobs, those that lose runs first"`
+	AllJobs int       `json:"all_jobs" doc:"total number of jobs with such due times"`
+	Due     int       `json:"due"`
+	Runs    int       `json:"runs"`
+	Lost    int       `json:"lost"`
+}
+
+// HeldJob counts the due times of one job that a pause holds.
+type HeldJob struct {
+	Job    string    `json:"job"`
+	Due    int       `json:"due" doc:"number of due times; the count stops at 10,000"`
+	First  time.Time `json:"first"`
+	Last   time.Time `json:"last"`
+	Missed string    `json:"missed" enum:"skip,once,all" doc:"the policy that applies"`
+	Runs   int       `json:"runs" doc:"number of due times that run when the pause ends"`
+	Lost   int       `json:"lost" doc:"number of due times that will be older than the job's misfire_window"`
+}
+
+// DueMove is the effect of a changed calendar on a job's next due time.
+type DueMove struct {
+	Job    string    `json:"job"`
+	Before time.Time `json:"before,omitzero" doc:"absent if the job was never due"`
+	After  time.Time `json:"after,omitzero" doc:"absent if the job is never due again"`
+	Past   time.Time `json:"past,omitzero" doc:"a new due time that has already passed, and does not run"`
+}
+
+// Holiday is a date of a calendar.
+type Holiday struct {
+	Date     string `json:"date"`
+	Calendar string `json:"calendar"`
+	Name     string `json:"name,omitempty"`
+}
+
+// Outlook is what calendars, pauses and backfills have in store for a job.
+type Outlook struct {
+	Warnings []string     `json:"warnings" nullable:"false" doc:"such as a calendar that runs out of dates"`
+	Pauses   []Window     `json:"pauses" nullable:"false" doc:"the current or next window of each pause that covers the job"`
+	Backfill *BackfillJob `json:"backfill,omitempty" doc:"absent unless a backfill is in progress"`
+}
