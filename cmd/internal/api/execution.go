@@ -112,6 +112,7 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		JobName: r.GetJobName(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
 		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
+		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()),
 	}
 	if r.GetRoot() != r.GetId() {
 		base.Root = FormatID(r.GetRoot())
@@ -125,8 +126,12 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		base.FinishedAt = wire.Time(r.GetClosedNs())
 		switch {
 		case base.State != "queued":
+		case len(r.GetWaitsFor()) > 0:
+			base.WaitsFor = "no suitable end of " + strings.Join(r.GetWaitsFor(), ", ") + " for " + base.Date + " yet"
 		case r.GetReady():
 			base.WaitsFor = "no suitable member is free"
+		case r.GetBackfill() != 0:
+			base.WaitsFor = "it is not yet its turn in the backfill"
 		default:
 			base.WaitsFor = "an earlier execution of the job has not ended"
 		}

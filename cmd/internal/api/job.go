@@ -245,10 +245,10 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 		if cfg == unknownCluster {
 			cfg = orrery.ClusterConfig{} // show the anchor in UTC
 		}
-		return describeSpec(w.ScheduleSpec(cfg, created))
+		return describeSpec(w.ScheduleSpec(cfg, created), w.Days)
 	}
 	spec := w.ScheduleSpec(cfg, created)
-	spec.Anchor, spec.StartsAt, spec.ExpiresAt = 0, 0, 0
+	spec.Anchor, spec.StartsAt, spec.ExpiresAt, spec.Calendars = 0, 0, 0, nil
 	if !strings.Contains(spec.Text, "~") {
 		spec.Name = ""
 	}
@@ -258,7 +258,7 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 	if ok {
 		return description
 	}
-	description = describeSpec(spec)
+	description = describeSpec(spec, w.Days)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.known) >= maxCachedDescriptions {
@@ -268,7 +268,8 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 	return description
 }
 
-func describeSpec(spec orrery.ScheduleSpec) string {
+func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) string {
+	spec.Calendars = spec.Calendars.Assuming(days) // only their names appear
 	parsed, err := orrery.ParseSchedule(spec)
 	if err != nil {
 		return "" // the time zone data has changed since the job was written

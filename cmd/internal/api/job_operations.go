@@ -46,7 +46,7 @@ type Chain struct {
 type Finish struct {
 	Job      string    `json:"job"`
 	By       time.Time `json:"by"`
-	Expected time.Time `json:"expected" doc:"expected end, from median run times"`
+	Expected time.Time `json:"expected,omitzero" doc:"expected end, from median run times; absent if a job must be run again first"`
 	Late     bool      `json:"late" doc:"a job has missed its latest start"`
 	Culprit  string    `json:"culprit,omitempty" doc:"with late: that job"`
 	Path     []string  `json:"path" nullable:"false" doc:"the critical path, which ends with job"`

@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // The kinds of definitions. The route of a kind is its plural.
 const (
 	KindJob      = "job"
-	KindCalendar = "calendar"
-	KindPause    = "pause"
+	KindCalendar = wire.KindCalendar
+	KindPause    = wire.KindPause
 )
 
 // Named is a definition beside jobs, as users write it. The key that holds its name is its kind: exactly one of
@@ -109,6 +111,23 @@ func FromPause(p orrery.Pause) Named {
 	}
 }
 
+// ToWire converts a valid definition to its record.
+func (n Named) ToWire(cfg orrery.ClusterConfig) *orrerypb.Named {
+	if n.Kind() == KindCalendar {
+		return wire.FromCalendar(n.ToCalendar())
+	}
+	pause, _ := n.ToPause(cfg)
+	return wire.FromPause(pause)
+}
+
+// FromNamed is the inverse of [Named.ToWire].
+func FromNamed(n *orrerypb.Named) Named {
+	if n.GetKind() == KindCalendar {
+		return FromCalendar(wire.ToCalendar(n))
+	}
+	return FromPause(wire.ToPause(n))
+}
+
 // WithNamed returns cfg with the valid calendars among the definitions, which replace those of the same name.
 func WithNamed(cfg orrery.ClusterConfig, all []Named) orrery.ClusterConfig {
 	for _, n := range all {
@@ -164,7 +183,7 @@ type HeldJob struct {
 	Lost   int       `json:"lost" doc:"number of due times that will be older than the job's misfire_window"`
 }
 
-// DueMove is the effect of a changed calendar on a job's next due time.
+// DueMove is the effect of a changed calendar on a job: the first of its due times that differs.
 type DueMove struct {
 	Job    string    `json:"job"`
 	Before time.Time `json:"before,omitzero" doc:"absent if the job was never due"`

@@ -197,6 +197,7 @@ type Event struct {
 	At           time.Time  `json:"at" doc:"time by the leader's clock"`
 	Kind         string     `json:"kind"`
 	JobName      string     `json:"job_name,omitempty"`
+	Name         string     `json:"name,omitempty" doc:"calendar or pause"`
 	Version      uint64     `json:"version,omitempty"`
 	Execution    string     `json:"execution,omitempty"`
 	Slot         int        `json:"slot,omitempty"`
@@ -206,6 +207,8 @@ type Event struct {
 	Reason       string     `json:"reason,omitempty"`
 	Cause        string     `json:"cause,omitempty"`
 	Due          *time.Time `json:"due,omitempty"`
+	Date         string     `json:"date,omitempty"`
+	Backfill     string     `json:"backfill,omitempty"`
 	Next         *time.Time `json:"next,omitempty"`
 	SkippedTo    *time.Time `json:"skipped_to,omitempty"`
 	Parent       string     `json:"parent,omitempty"`
@@ -223,7 +226,7 @@ func FromEvent(w *orrerypb.Event) Event {
 		Execution: FormatID(w.GetExecution()), NodeName: w.GetMember(), Reason: w.GetReason(),
 		Due: optionalTime(w.GetDueNs()), Next: optionalTime(w.GetNextNs()), SkippedTo: optionalTime(w.GetSkippedToNs()),
 		Parent: FormatID(w.GetParent()), Root: FormatID(w.GetRoot()), Late: w.GetLate(), For: Duration(w.GetForNs()), Count: w.GetCount(),
-		Notification: w.GetNotification(),
+		Notification: w.GetNotification(), Name: w.GetName(), Date: orrery.Date(w.GetDate()).String(), Backfill: FormatID(w.GetBackfill()),
 	}
 	if a := w.GetAttempt(); a != nil {
 		e.Execution, e.Slot, e.Attempt = FormatID(a.GetExecution()), int(a.GetSlot()), int(a.GetN())
