@@ -155,7 +155,7 @@ func TestPairsMustAgree(t *testing.T) {
 		"too large a factor":          {`"retry":{"backoff":{"factor":1e12}}`, "retry.backoff.factor 1e+12: expected a number from 0 with at most three decimals"},
 		"no gap rule":                 {`"dst":{"gap":"jump"}`, `dst gap "jump": expected shift or skip`},
 		"no repeat rule":              {`"dst":{"repeat":"never"}`, `dst repeat "never": expected first, last or both`},
-		"no news":                     {`"notify":{"when":["sometimes"]}`, `notify.when "sometimes": expected failure, recovery, missed or slow`},
+		"no news":                     {`"notify":{"when":["sometimes"]}`, `notify.when "sometimes": expected failure, recovery, missed, slow or late`},
 		"an unknown option":           {`"executor_config":{"command":"true","comand":"x"}`, `executor_config: "comand": shell has no such option; did you mean command?`},
 		"too fine a factor":           {`"retry":{"backoff":{"factor":1.2345}}`, "retry.backoff.factor 1.2345: expected a number from 0 with at most three decimals"},
 	} {

@@ -127,7 +127,7 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		switch {
 		case base.State != "queued":
 		case len(r.GetWaitsFor()) > 0:
-			base.WaitsFor = "no suitable end of " + strings.Join(r.GetWaitsFor(), ", ") + " for " + base.Date + " yet"
+			base.WaitsFor = "it waits for " + strings.Join(r.GetWaitsFor(), ", ") + " of " + base.Date
 		case r.GetReady():
 			base.WaitsFor = "no suitable member is free"
 		case r.GetBackfill() != 0:

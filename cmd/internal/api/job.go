@@ -269,7 +269,9 @@ func (s *descriptionCache) describe(w orrery.Job, cfg orrery.ClusterConfig, crea
 }
 
 func describeSpec(spec orrery.ScheduleSpec, days orrery.Days) string {
-	spec.Calendars = spec.Calendars.Assuming(days) // only their names appear
+	for _, name := range days.Calendars() { // only the names appear, so empty calendars do
+		spec.Calendars, spec.Stored = spec.Calendars.With(orrery.Calendar{Name: name}), true
+	}
 	parsed, err := orrery.ParseSchedule(spec)
 	if err != nil {
 		return "" // the time zone data has changed since the job was written

@@ -45,8 +45,12 @@ func TestRecordsReachClients(t *testing.T) {
 	}
 	waits := full(&orrerypb.ExecutionRecord{})
 	waits.State, waits.Slots = uint32(orrery.StateQueued), nil
+	shown["execution that waits for other jobs"] = api.FromExecution(waits)
+	waits.WaitsFor = nil
 	shown["execution that waits for a member"] = api.FromExecution(waits)
 	waits.Ready = false
+	shown["execution that waits in a backfill"] = api.FromExecution(waits)
+	waits.Backfill = 0
 	shown["execution that waits its turn"] = api.FromExecution(waits)
 	got, err := json.MarshalIndent(shown, "", "  ")
 	if err != nil {
