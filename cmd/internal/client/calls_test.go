@@ -70,7 +70,7 @@ func TestCallsAreRequests(t *testing.T) {
 		"GET /v1/secrets":                                                           func(ctx context.Context, c *Client) { c.Secrets(ctx) },
 		`PUT /v1/secrets/db {"value":"v"}`:                                          func(ctx context.Context, c *Client) { c.SetSecret(ctx, "db", api.SecretValue{Value: "v"}) },
 		"DELETE /v1/secrets/db":                                                     func(ctx context.Context, c *Client) { c.RemoveSecret(ctx, "db", false) },
-		"DELETE /v1/secrets/db?force=true":                                              func(ctx context.Context, c *Client) { c.RemoveSecret(ctx, "db", true) },
+		"DELETE /v1/secrets/db?force=true":                                          func(ctx context.Context, c *Client) { c.RemoveSecret(ctx, "db", true) },
 		"GET /v1/audit?_end=5&from=2027-01-31T08%3A00%3A00Z&job=a&who=ci": func(ctx context.Context, c *Client) {
 			c.Audit(ctx, AuditQuery{Job: "a", Who: "ci", From: from, Limit: 5})
 		},
