@@ -60,6 +60,7 @@ var Measurements = []Measurement{
 	{"executions", "executions of the http executor at several rates: lateness and leader memory", true, (*Bench).executions},
 	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
 	{"burst", "1000 jobs due at the same time, every five seconds", false, (*Bench).burst},
+	{"calendar", "executions of cron jobs that are due every second, without and with a calendar", false, (*Bench).calendar},
 	{"recording", "CPU time of the agents with and without recording, alternating", false, (*Bench).recording},
 	{"failover", "leaders killed under load: time without executions, and executions lost or duplicated", false, (*Bench).failover},
 	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},

@@ -119,6 +119,8 @@ type periodicLoad struct {
 	jobs   int
 	period time.Duration
 	spread bool
+	cron   bool     // a cron schedule, which days require, instead of @every; only for a period of 1s without spread
+	except []string // the calendars on whose dates the jobs do not run
 	anchor time.Time
 	sink   *sink
 }
@@ -132,10 +134,17 @@ func (t periodicLoad) offset(i int) time.Duration {
 
 // job returns the i-th job. It has one retry, in case its member loses the attempt.
 func (t periodicLoad) job(i int) job {
-	return job{
+	j := job{
 		"schedule": "@every " + t.period.String(), "starts_at": t.anchor.Add(t.offset(i)).UTC().Format(time.RFC3339Nano), "retries": 1,
 		"executor": "http", "executor_config": map[string]string{"method": "GET", "url": t.sink.url},
 	}
+	if t.cron {
+		j["schedule"] = "* * * * * *"
+	}
+	if t.except != nil {
+		j["days"] = map[string]any{"except": t.except}
+	}
+	return j
 }
 
 // dues yields the due times in [from, to).
