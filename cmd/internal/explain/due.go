@@ -19,6 +19,7 @@ type history struct {
 	State    *orrerypb.JobState
 	Versions []*orrerypb.JobRecord // newest first
 	Paused   bool                  // the schedule is currently paused
+	Pauses   orrery.Pauses
 }
 
 func (h history) job(i int) orrery.Job { return wire.ToJob(h.Versions[i].GetJob()) }
@@ -122,7 +123,7 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 		if h.Paused {
 			text += " The schedule is paused: it will not run until the schedule is resumed."
 		}
-		return text, rule{}
+		return text + aboutPause(h.Pauses, job, due), rule{}
 	case h.State.GetOver() && due.After(wire.Time(h.State.GetLastSuccessNs())):
 		return fmt.Sprintf("It did not run at %s because the job is ephemeral and had already succeeded.", at), ruleOf("ephemeral", true, false)
 	}
@@ -130,9 +131,12 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 		if h.Paused {
 			return fmt.Sprintf("It has not run because the schedule is paused. When it is resumed, the misfire policy decides about %s.", at), misfireRule(job)
 		}
+		if pause := aboutPause(h.Pauses, job, h.Now); pause != "" {
+			return fmt.Sprintf("It was due at %s, and has not run because the job is paused.%s", at, pause), rule{}
+		}
 		return fmt.Sprintf("It was due at %s, and no leader has started it yet.", at), rule{}
 	}
-	return fmt.Sprintf("It was due at %s, but that execution is no longer in the history.", at), ruleOf("history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0)
+	return fmt.Sprintf("It was due at %s, but that execution is no longer in the history.%s", at, aboutPause(h.Pauses, job, due)), ruleOf("history", cmp.Or(job.History, orrery.Job{}.WithDefaults(h.Config).History), job.History == 0)
 }
 
 // whyDisabled reports the period in which a job was disabled.
@@ -169,6 +173,9 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 		return fmt.Sprintf("It %s not due at %s because the job starts at %s.", was, h.formatDue(at), formatTime(job.StartsAt)), ruleOf("starts_at", job.StartsAt.Format(time.RFC3339), false)
 	case !job.ExpiresAt.IsZero() && !at.Before(job.ExpiresAt):
 		return fmt.Sprintf("It %s not due at %s because the job %s.", was, h.formatDue(at), h.expires(job)), expiryRule(job)
+	}
+	if e, excluded := exclusion(s, at); excluded {
+		return fmt.Sprintf("It %s not due at %s because %s.", was, h.formatDue(at), e), rule{}
 	}
 	schedule := ruleOf("schedule", job.Schedule, false)
 	for other := range h.Versions {

@@ -66,16 +66,23 @@ func FromRecord(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	w := api.Why{Execution: api.FormatID(r.GetId()), JobName: r.GetJobName(), State: api.StateOf(r)}
 	placement := job.Placement(c.Config)
+	paused := c.drainPaused()
 	var decided rule
 	switch {
 	case orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSkipped:
 		w.Text, decided = whySkipped(r, job)
 	case r.GetReady() && w.State == "queued":
 		short, _, _ := strings.Cut(placement.Shortfall(c.Members), "; ") // w.Members has the details
+		if len(paused) > 0 {
+			short = strings.Replace(short, "is draining", "is paused or draining", 1)
+		}
 		w.Text = "It is waiting for a member: " + cmp.Or(short, "all matching members are full") + "."
 		for _, m := range c.Members {
-			w.Members = append(w.Members, api.MemberWhy{Name: m.Member, Against: placement.Against(m)})
+			against := strings.Replace(placement.Against(m), "is draining", cmp.Or(paused[m.Member], "is draining"), 1)
+			w.Members = append(w.Members, api.MemberWhy{Name: m.Member, Against: against})
 		}
+	case len(r.GetWaitsFor()) > 0 && w.State == "queued":
+		w.Text = "It is waiting for " + awaited(r) + "."
 	case len(r.GetSlots()) == 0 && w.State == "queued":
 		w.Text, decided = whyQueued(r, job)
 	case len(r.GetSlots()) == 0:
@@ -88,7 +95,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		}
 	}
 	w.Rule, w.Unsaid = decided.text, decided.isDefault
-	if late := whyLate(r); late != "" {
+	if late := c.whyLate(r, job); late != "" {
 		w.Text += " " + late
 	}
 	if short := placement.Shortfall(c.Members); short != "" && len(c.Members) > 0 && endedUnplaced(r) {
@@ -126,6 +133,8 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 	sentence = "It is waiting for an earlier execution of the job to end"
 	decided = concurrencyRule(job)
 	switch kind := orrery.CauseKind(r.GetCause()); {
+	case r.GetBackfill() != 0:
+		return "It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill.", rule{}
 	case r.GetReplacing() != 0:
 		return "It is waiting for execution " + api.FormatID(r.GetReplacing()) + ", which it replaces, to end.", decided
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
@@ -141,11 +150,11 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 const minDelay = time.Second
 
 // whyLate explains the delay between the due time and the first start, or returns "" if it is negligible.
-func whyLate(r *orrerypb.ExecutionRecord) string {
+func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
 	started := wire.Time(r.GetStartedNs())
 	switch early := due.Sub(started); {
-	case due.IsZero() || started.IsZero() || early.Abs() < minDelay:
+	case due.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0:
 		return ""
 	case early > 0:
 		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", text.FormatDuration(early.Round(time.Second/10)))
@@ -156,13 +165,18 @@ func whyLate(r *orrerypb.ExecutionRecord) string {
 			assigned = wire.Time(first.GetAssignedNs())
 		}
 	}
+	first, released := "for a leader", wire.Time(max(r.GetReleasedNs(), r.GetCreatedNs()))
+	if _, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(due); paused {
+		first = "for the end of a pause"
+	}
 	var held []string
 	for _, part := range []struct {
 		took  time.Duration
 		until string
 	}{
-		{created.Sub(due), "for a leader"},
-		{assigned.Sub(created), "for its turn or a free member"},
+		{created.Sub(due), first},
+		{released.Sub(created), "for the jobs in wait_for"},
+		{assigned.Sub(released), "for its turn or a free member"},
 		{started.Sub(assigned), "for its process to start"}, // by the member's clock
 	} {
 		if part.took >= minDelay {
@@ -272,7 +286,15 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		return sentence + "execution " + api.FormatID(r.GetBlocker()) + " of the job had not ended.", decided
 	case orrery.ReasonQueueFull:
 		return sentence + "the job's queue was full.", decided
+	case orrery.ReasonUnmet:
+		if r.GetBackfill() == 0 {
+			decided = ruleOf("start_deadline", job.WaitLimit(), job.StartDeadline == 0)
+		}
+		return sentence + "it waited in vain for " + awaited(r) + ".", decided
 	case orrery.ReasonReplaced:
+		if len(r.GetWaitsFor()) > 0 {
+			return sentence + "a newer execution replaced it while it waited for " + awaited(r) + ".", rule{}
+		}
 		return sentence + "a newer execution replaced it.", decided
 	case orrery.ReasonMisfire:
 		if last := wire.Time(max(r.GetDueNs(), r.GetSkippedToNs())); job.Misfire != orrery.MisfireSkip && job.MisfireWindow > 0 && wire.Time(r.GetCreatedNs()).Sub(last) > job.MisfireWindow {
@@ -280,6 +302,9 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		}
 		return sentence + "its due time was missed. " + describeCatchUp(job), decided
 	case orrery.ReasonPaused:
+		if r.GetPause() != "" {
+			return sentence + "it was due in the pause " + r.GetPause() + ".", decided
+		}
 		return sentence + "the job was edited while the schedule was paused.", decided
 	case orrery.ReasonDisabled:
 		return sentence + "the job was disabled at the time.", decided

@@ -1,8 +1,8 @@
 // Package explain answers why an execution is waiting, was skipped, ran late or failed, and what happened to a due
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
-// execution.go explains executions, due.go due times without one, and this file parents that did not start a job.
-// The clause for each reason comes from
+// execution.go explains executions, due.go due times without one, time.go calendars, pauses and dates, and this file
+// parents that did not start a job. The clause for each reason comes from
 // [api.DescribeReason]. The package reads the cluster only through [State].
 package explain
 
@@ -37,9 +37,10 @@ type State interface {
 type Cluster struct {
 	State   State
 	Now     time.Time
-	Config  orrery.ClusterConfig
-	Paused  bool               // the schedule is paused
-	Members []orrery.Candidate // alive members; none: unknown
+	Config  orrery.ClusterConfig // with the calendars
+	Pauses  orrery.Pauses        // all, including those that have ended
+	Paused  bool                 // the schedule is paused
+	Members []orrery.Candidate   // alive members; none: unknown
 }
 
 // Execution explains an execution.
@@ -49,7 +50,9 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	if err != nil && !deleted {
 		return api.Why{}, err
 	}
-	why := c.describe(r, JobThen(view, r))
+	job := JobThen(view, r)
+	why := c.describe(r, job)
+	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs()))
 	if deleted {
 		why.Rule, why.Unsaid, why.Place = "", false, ""
 	}
@@ -58,6 +61,9 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	}
 	if orrery.Reason(r.GetReason()) == orrery.ReasonMisfire || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
 		why.Text += c.pausedAt(wire.Time(r.GetDueNs()))
+	}
+	if r.GetPause() != "" || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
+		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
 	}
 	why.Output = LastLines(r)
 	return why, nil
@@ -109,7 +115,7 @@ func whyUnmet(need orrery.Need, latest []*orrerypb.ExecutionRecord) string {
 
 func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why, err error) {
 	h := history{
-		Now: c.Now, Config: c.Config, Paused: c.Paused,
+		Now: c.Now, Config: c.Config, Paused: c.Paused, Pauses: c.Pauses,
 		State: view.GetState(), Versions: append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...),
 	}
 	due := dueTime{at: h.latest()}
@@ -133,6 +139,9 @@ func (c Cluster) due(job string, view *orrerypb.JobView, at string) (why api.Why
 	}
 	if at == "" {
 		why = h.noteIfLast(why)
+		if e, excluded := exclusion(h.schedule(0), c.Now); excluded {
+			why.Text += " It is not due today: " + e.String() + "."
+		}
 	}
 	return why, nil
 }
