@@ -30,7 +30,7 @@ func (r *Report) ForAPI(before *Report) api.Rehearsal {
 	}
 	for _, j := range r.Jobs {
 		was := previous[j.Name]
-		if j.trouble() == 0 && was.Late+was.Missed+was.Skipped+was.Lost+was.Waiting == 0 {
+		if j.Trouble() == 0 && was.Late+was.Missed+was.Skipped+was.Lost+was.Waiting+was.Overdue == 0 {
 			continue
 		}
 		if a.Troubled++; len(a.Jobs) == maxAPIJobs {
@@ -74,7 +74,7 @@ func (t Tally) forAPI() api.RehearsalTally {
 func (r *Report) summary() api.RehearsedDay {
 	day := api.RehearsedDay{
 		Sentence:      r.Sentence(),
-		RehearsedRuns: api.RehearsedRuns{Runs: r.Runs, Late: r.Late, Missed: r.Missed, Skipped: r.Skipped, Lost: r.Lost, Waiting: r.Waiting},
+		RehearsedRuns: api.RehearsedRuns{Runs: r.Runs, Late: r.Late, Missed: r.Missed, Skipped: r.Skipped, Lost: r.Lost, Waiting: r.Waiting, Overdue: r.Overdue, Paused: r.Paused},
 		Groups:        []api.RehearsedGroup{},
 	}
 	for _, g := range r.Groups[:min(len(r.Groups), maxCharts)] {
@@ -91,7 +91,7 @@ func (r *Report) summary() api.RehearsedDay {
 }
 
 func (j *JobReport) count() api.RehearsedRuns {
-	return api.RehearsedRuns{Runs: j.Runs, Late: j.Late, Missed: j.Missed, Skipped: j.Skipped, Lost: j.Lost, Waiting: j.Waiting}
+	return api.RehearsedRuns{Runs: j.Runs, Late: j.Late, Missed: j.Missed, Skipped: j.Skipped, Lost: j.Lost, Waiting: j.Waiting, Overdue: j.Overdue, Paused: j.Paused}
 }
 
 func seconds(d time.Duration) int { return int(d.Round(time.Second) / time.Second) }

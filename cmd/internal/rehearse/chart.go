@@ -106,11 +106,11 @@ func (a *Answer) HTML() string {
 <style>body{font:15px/1.5 system-ui,sans-serif;max-width:62rem;margin:2rem auto;padding:0 1rem}svg{width:100%}table{border-collapse:collapse}td,th{padding:.2rem .8rem .2rem 0;text-align:left;border-bottom:1px solid #ddd}</style>
 `)
 	fmt.Fprintf(&b, "<h1>%s to %s</h1>\n%s", a.From.Format("Mon 2006-01-02 15:04"), a.Clock(a.To), a.SVG())
-	b.WriteString("<table><tr><th>Job<th>Runs<th>Late<th>Missed<th>Skipped<th>Lost<th>Waiting<th>Longest delay<th>No start for</tr>\n")
+	b.WriteString("<table><tr><th>Job<th>Runs<th>Late<th>Missed<th>Skipped<th>Lost<th>Waiting<th>Overdue<th>Longest delay<th>No start for</tr>\n")
 	for _, j := range a.Jobs {
-		if j.trouble() > 0 {
-			fmt.Fprintf(&b, "<tr><td>%s<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%s<td>%s</tr>\n",
-				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost, j.Waiting, formatDuration(j.Delay), formatDuration(j.Gap))
+		if j.Trouble() > 0 {
+			fmt.Fprintf(&b, "<tr><td>%s<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%d<td>%s<td>%s</tr>\n",
+				html.EscapeString(j.Name), j.Runs, j.Late, j.Missed, j.Skipped, j.Lost, j.Waiting, j.Overdue, formatDuration(j.Delay), formatDuration(j.Gap))
 		}
 	}
 	b.WriteString("</table></html>\n")

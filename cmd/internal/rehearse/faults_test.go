@@ -55,7 +55,7 @@ func watched(t *testing.T, look func(w *world, at time.Duration), faults ...stri
 	}
 	w := newWorld(&r, 1, noon.Add(-minLead))
 	defer w.state.Close()
-	if err := w.define(); err != nil {
+	if err := w.define(w.start); err != nil {
 		t.Fatal(err)
 	}
 	for at := time.Duration(0); at < time.Hour; at += time.Second {

@@ -176,6 +176,15 @@ func (e *env) Send(to actors.Address, msg any) {
 
 func (e *env) After(d time.Duration, msg any) (stop func()) {
 	w := e.member.world
+	switch e.box.actor.(type) {
+	case *actors.Dispatcher:
+		if d == rareHeartbeat {
+			w.ticks = append(w.ticks, envelope{e.box, msg})
+			return func() {}
+		}
+	case *actors.Janitor: // it works as often in a year as in a day
+		d *= max(1, w.day.To.Sub(w.day.From)/(24*time.Hour))
+	}
 	return w.after(d, func() { w.queue.push(envelope{e.box, msg}) })
 }
 

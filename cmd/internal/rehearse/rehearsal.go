@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,9 +24,11 @@ import (
 
 // Rehearsal describes the day to simulate.
 type Rehearsal struct {
-	Config  orrery.ClusterConfig
-	Members []Member
-	Jobs    []Job // in order of creation, which is the order of placement
+	Config    orrery.ClusterConfig // with the calendars
+	Pauses    []orrery.Pause
+	Members   []Member
+	Jobs      []Job                            // in order of creation, which is the order of placement
+	Backfills []*orrerypb.StartBackfillRequest // they start at From
 
 	From, To time.Time     // the reported due times are in [From, To)
 	Late     time.Duration // delay after which a run counts as late
@@ -33,6 +36,9 @@ type Rehearsal struct {
 
 	// Watch is called for each run when it has started, or ended without starting; may be nil.
 	Watch func(RunResult) `json:"-"`
+
+	// Observe is called for each change of the state; may be nil.
+	Observe func(*orrerypb.Event) `json:"-"`
 }
 
 // RunResult is the result of a run.
@@ -68,6 +74,9 @@ type Job struct {
 // known reports whether the job's duration is known from its own runs.
 func (j *Job) known() bool { return j.Succeeded != nil || j.Failed != nil }
 
+// dated reports whether the job depends on earlier runs for the same date.
+func (j Job) dated() bool { return len(j.WaitFor) > 0 || j.FinishBy != "" }
+
 // longest returns a duration that the job rarely exceeds.
 func (j *Job) longest() time.Duration {
 	if !j.known() {
@@ -90,6 +99,10 @@ type Fault struct {
 const (
 	minLead = 10 * time.Minute
 	maxLead = 12 * time.Hour
+
+	// datedLead is for jobs that wait_for and finish_by depend on. With for_date, runs for the same
+	// date are up to three days apart.
+	datedLead = 72 * time.Hour
 )
 
 // overtime is how long the simulation continues after To for runs that are still open.
@@ -110,9 +123,13 @@ func (r Rehearsal) Run(seed uint64, progress func(part float64) bool) (*Report, 
 	for i := range r.Jobs {
 		lead = max(lead, min(r.Jobs[i].longest(), maxLead))
 	}
-	w := newWorld(&r, seed, r.From.Add(-lead))
+	start := r.From.Add(-lead)
+	if slices.ContainsFunc(r.Jobs, Job.dated) {
+		start = r.From.Add(-datedLead)
+	}
+	w := newWorld(&r, seed, start)
 	defer w.state.Close()
-	if err := w.define(); err != nil {
+	if err := w.define(r.From.Add(-lead)); err != nil {
 		return nil, err
 	}
 	return w.run(progress), nil
@@ -147,42 +164,56 @@ func (r *Rehearsal) check() error {
 	return nil
 }
 
-// thin returns a job without fields that do not affect decisions.
-func thin(j orrery.Job) orrery.Job {
+// Thin returns a job without fields that do not affect decisions, which include all that may be secret.
+func Thin(j orrery.Job) orrery.Job {
+	scope := j.Scope()
 	j.Description, j.DisplayName, j.Owner, j.OwnerEmail = "", "", "", ""
 	j.ExecutorConfig, j.Processors, j.Metadata, j.Labels = nil, nil, nil, nil
 	j.Notify, j.History = orrery.Notify{}, 1
+	if scope != "" {
+		j.Metadata = map[string]string{orrery.ScopeKey: scope}
+	}
 	return j
 }
 
-// While all members are alive, they contact the leader less often than in reality, as that
-// would be most of the work. So it may take longer to notice that a run finds no member.
+// Heartbeats would be nearly all of the work, and decide nothing while all members are alive. So
+// without faults there is one a day, and the Dispatcher's tick, which has the same period, is sent
+// only while a run has no member: every minTick to maxTick, depending on the number of members.
 const (
-	minHeartbeat = 5 * time.Second
-	maxHeartbeat = time.Minute
+	rareHeartbeat = 24 * time.Hour
+	minTick       = 5 * time.Second
+	maxTick       = time.Minute
 )
 
-// define writes the settings and jobs to the state, after the jobs that they need.
-func (w *world) define() error {
+// define writes the settings, calendars, pauses and jobs to the state, after the jobs that they need.
+// Jobs are due after first, or from the start if they are linked to others.
+func (w *world) define(first time.Time) error {
 	config := w.day.Config
 	if len(w.day.Faults) == 0 {
-		config.HeartbeatEvery = min(max(time.Duration(len(w.members))*time.Second, minHeartbeat), maxHeartbeat)
-		config.LostAfter = 10 * config.HeartbeatEvery
+		config.HeartbeatEvery, config.LostAfter = rareHeartbeat, 10*rareHeartbeat
 	}
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_SetClusterConfig{SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)}}})
+	if err := w.defineNamed(); err != nil {
+		return err
+	}
 	// Mark the due times as computed with our zone data. Otherwise the leader would recompute them from
 	// each job's creation, and catch up with those before the day.
 	w.apply(&orrerypb.Command{Body: &orrerypb.Command_MoveDue{MoveDue: &orrerypb.MoveDue{Zones: orrery.ZoneRelease(), ZoneSet: w.state.Meta().GetZoneSet()}}})
-	waiting := make([]int, len(w.day.Jobs))
-	for i := range waiting {
-		waiting[i] = i
+	waiting, after := make([]int, len(w.day.Jobs)), map[string]time.Time{}
+	for i, j := range w.day.Jobs {
+		if waiting[i] = i; j.dated() {
+			after[j.Name] = w.start
+		}
+		for _, need := range slices.Concat(j.Needs, j.WaitFor) {
+			after[need.Job] = w.start
+		}
 	}
 	for len(waiting) > 0 {
 		var refused []int
 		var reason error
 		for _, i := range waiting {
-			answer, err := w.put(&w.day.Jobs[i])
+			answer, err := w.put(&w.day.Jobs[i], cmp.Or(after[w.day.Jobs[i].Name], first))
 			if err != nil {
 				return err
 			}
@@ -200,8 +231,12 @@ func (w *world) define() error {
 	return nil
 }
 
-func (w *world) put(j *Job) (*orrerypb.Answer, error) {
-	created, job := cmp.Or(j.Created, w.start), thin(j.Job)
+// put writes a job that is due after a time or, if it is paused then, since the pause began.
+func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
+	created, job := cmp.Or(j.Created, w.start), Thin(j.Job)
+	if pause, paused := w.pauseOf(&job, after); paused && !pause.From.IsZero() {
+		after = pause.From.Add(-1)
+	}
 	if created.After(w.start) { // a later stamp would set the leader's clock
 		if created = w.start; job.StartsAt.IsZero() {
 			job.StartsAt = j.Created.Truncate(time.Second) // from where @every counts
@@ -213,14 +248,29 @@ func (w *world) put(j *Job) (*orrerypb.Answer, error) {
 		if err != nil {
 			return nil, err
 		}
-		command.NextNs = wire.Nanos(schedule.Next(later(w.start, j.Created)))
+		command.NextNs = wire.Nanos(schedule.Next(later(after, j.Created)))
 	}
 	return w.apply(&orrerypb.Command{AtNs: wire.Nanos(created), Body: &orrerypb.Command_PutJob{PutJob: command}}), nil
 }
 
 func (w *world) apply(c *orrerypb.Command) *orrerypb.Answer {
+	c.Revision = w.state.Meta().GetRevision()
 	answers, _ := w.state.Apply(w.state.Index()+1, w.term, &orrerypb.Entry{Term: w.term, Commands: []*orrerypb.Command{c}})
 	return answers[0]
+}
+
+// applyAtStamp applies a command now if its time has passed, or else hands it to the leader of that time, if any.
+func (w *world) applyAtStamp(c *orrerypb.Command) {
+	at := wire.Time(c.GetAtNs())
+	if !at.After(w.start) {
+		w.apply(c)
+		return
+	}
+	w.at(at, func() {
+		if w.leader != nil {
+			w.post(w.leader, actors.ProposerName, actors.Propose{Term: w.term, Command: c})
+		}
+	})
 }
 
 // sorted returns the members by name.
@@ -305,7 +355,7 @@ func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 	needs, index := make(map[string][]string, len(jobs)), make(map[string]int, len(r.Jobs))
 	for _, job := range jobs {
 		needs[job.Name] = nil
-		for _, need := range job.Needs {
+		for _, need := range slices.Concat(job.Needs, job.WaitFor) {
 			needs[job.Name] = append(needs[job.Name], need.Job)
 		}
 	}

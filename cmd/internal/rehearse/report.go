@@ -19,6 +19,10 @@ type Report struct {
 	Skipped   int           `json:"skipped"` // by the job's own policy
 	Lost      int           `json:"lost"`    // with their member
 	Waiting   int           `json:"waiting"` // still waiting when the rehearsal ended
+	Overdue   int           `json:"overdue"` // no success by a finish_by that is in the period
+	Paused    int           `json:"paused"`  // skipped by a pause, which is not trouble
+
+	Backfill BackfillReport `json:"backfill,omitzero"`
 
 	Assumed int            `json:"assumed"` // jobs with unknown duration
 	Jobs    []JobReport    `json:"jobs"`    // most problems first
@@ -26,8 +30,14 @@ type Report struct {
 	Members []MemberReport `json:"members"` // busiest first
 }
 
-// Trouble returns the number of runs that did not start in time.
-func (r *Report) Trouble() int { return r.Late + r.Missed + r.Skipped + r.Lost + r.Waiting }
+// Trouble returns the number of runs that did not start in time, plus those that did not finish in time.
+func (r *Report) Trouble() int { return r.Late + r.Missed + r.Skipped + r.Lost + r.Waiting + r.Overdue }
+
+// BackfillReport describes the runs of all backfills, which no other figure of a job includes.
+type BackfillReport struct {
+	Runs  int       `json:"runs"`
+	Ended time.Time `json:"ended,omitzero"` // zero: not within the rehearsal
+}
 
 // JobReport describes the runs of a job.
 type JobReport struct {
@@ -38,6 +48,8 @@ type JobReport struct {
 	Skipped int            `json:"skipped"`
 	Lost    int            `json:"lost"`
 	Waiting int            `json:"waiting"`
+	Overdue int            `json:"overdue"`
+	Paused  int            `json:"paused"`
 	Reasons map[string]int `json:"reasons,omitempty"`
 	Delay   time.Duration  `json:"delay_ns"`          // the longest from due to start
 	DelayOf time.Time      `json:"delay_of,omitzero"` // the due time of that run
@@ -47,7 +59,10 @@ type JobReport struct {
 	Assumed bool           `json:"assumed,omitempty"` // its duration was unknown
 }
 
-func (j *JobReport) trouble() int { return j.Late + j.Missed + j.Skipped + j.Lost + j.Waiting }
+// Trouble is [Report.Trouble] for one job.
+func (j *JobReport) Trouble() int {
+	return j.Late + j.Missed + j.Skipped + j.Lost + j.Waiting + j.Overdue
+}
 
 // GroupReport describes members that can run the same jobs.
 type GroupReport struct {
@@ -98,14 +113,22 @@ type MemberReport struct {
 // report creates the report.
 func (s *stats) report() *Report {
 	w := s.world
-	r := &Report{From: w.day.From, To: w.day.To, LateAfter: w.day.Late}
+	r := &Report{From: w.day.From, To: w.day.To, LateAfter: w.day.Late, Backfill: s.backfill}
 	if end := w.clock(); end.Before(r.To) {
 		r.To = later(end, r.From)
+	}
+	if s.backfilling > 0 {
+		r.Backfill.Ended = time.Time{}
 	}
 	s.countWaiting()
 	for i := range s.jobs {
 		j := &s.jobs[i]
-		if j.Runs == 0 {
+		for _, by := range j.doubted {
+			if by.Before(r.To) {
+				j.Overdue++
+			}
+		}
+		if j.Runs+j.Overdue == 0 {
 			continue
 		}
 		j.Usual = j.usual
@@ -115,17 +138,19 @@ func (s *stats) report() *Report {
 		r.Skipped += j.Skipped
 		r.Lost += j.Lost
 		r.Waiting += j.Waiting
+		r.Overdue += j.Overdue
+		r.Paused += j.Paused
 		if j.Assumed {
 			r.Assumed++
 		}
 		r.Jobs = append(r.Jobs, j.JobReport)
 	}
 	slices.SortFunc(r.Jobs, func(a, b JobReport) int {
-		return cmp.Or(cmp.Compare(b.trouble(), a.trouble()), cmp.Compare(b.Delay, a.Delay), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(b.Trouble(), a.Trouble()), cmp.Compare(b.Delay, a.Delay), cmp.Compare(a.Name, b.Name))
 	})
 	for _, g := range s.groups {
 		s.addFull(g)
-		r.Groups = append(r.Groups, g.report(w.day.From, s.sampled))
+		r.Groups = append(r.Groups, g.report(w.day.From, max(s.sampled, 0)))
 	}
 	slices.SortStableFunc(r.Groups, func(a, b GroupReport) int { return cmp.Compare(full(b.Full), full(a.Full)) })
 	for _, m := range w.members {

@@ -273,8 +273,10 @@ func (s *scorer) add(f RunResult, was Past) {
 // count counts a run, and reports whether it was late or did not start.
 func (t *Tally) count(due, started time.Time, reason orrery.Reason, late time.Duration) bool {
 	switch {
-	case started.IsZero() && (reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline || reason == orrery.ReasonDeadline):
+	case started.IsZero() && (reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline || reason == orrery.ReasonDeadline || reason == orrery.ReasonUnmet):
 		t.Missed++
+	case reason == orrery.ReasonPaused:
+		return false
 	case started.IsZero():
 		t.Skipped++
 	case started.Sub(due) > late:

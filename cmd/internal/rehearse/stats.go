@@ -20,7 +20,11 @@ type stats struct {
 	open    map[uint64]*run // executions, by id
 	waiting int             // reported ones that have not started
 
-	sampled int // minutes
+	unplaced map[uint64]bool // executions that may need a member for their next attempt
+	sampled  int             // minutes since From; -1 until the peaks of the lead are dropped
+
+	backfill    BackfillReport
+	backfilling int // backfills that have not ended
 }
 
 // jobStats accumulates the results of one job.
@@ -31,6 +35,8 @@ type jobStats struct {
 	JobReport
 	lastDue, lastStart time.Time
 	usual              time.Duration // the longest time between two due times
+
+	doubted map[int32]time.Time // by date: finish_by of runs that were reported as late, unless they have kept it
 }
 
 // groupStats accumulates the load of the members that can run certain jobs.
@@ -49,7 +55,10 @@ type groupStats struct {
 type run struct {
 	job      *jobStats
 	due      time.Time
-	reported bool
+	since    time.Time // from when a delay counts: due, or the end of a pause or of wait_for
+	date     int32
+	reported bool // false for backfills
+	awaiting bool // other jobs
 	waiting  bool // for a member
 	started  bool
 }
@@ -58,7 +67,7 @@ type run struct {
 const sampleAt = 30 * time.Second
 
 func newStats(w *world) *stats {
-	s := &stats{world: w, jobs: make([]jobStats, len(w.day.Jobs)), open: make(map[uint64]*run)}
+	s := &stats{world: w, jobs: make([]jobStats, len(w.day.Jobs)), open: map[uint64]*run{}, unplaced: map[uint64]bool{}, sampled: -1, backfilling: len(w.day.Backfills)}
 	groups, byTags := map[string]*groupStats{}, map[string]*groupStats{}
 	groupOf := func(placement orrery.Placement) *groupStats {
 		tags := fmt.Sprint(placement.Tags) // in the order of their names
@@ -93,7 +102,7 @@ func newStats(w *world) *stats {
 		for _, b := range []byte(job.Name) {
 			key = (key ^ uint64(b)) * 1099511628211
 		}
-		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(job.Placement(w.day.Config)), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}}
+		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(job.Placement(w.day.Config)), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
 	}
 	return s
 }
@@ -109,18 +118,24 @@ func (s *stats) reported(due time.Time) bool {
 func (s *stats) handle(event any) {
 	switch e := event.(type) {
 	case actors.AttemptBegun:
-		if r := s.open[uint64(e.Attempt.Execution)]; r != nil {
-			if !r.started {
-				s.started(r)
-			}
+		delete(s.unplaced, uint64(e.Attempt.Execution))
+		if r := s.open[uint64(e.Attempt.Execution)]; r != nil && !r.started {
+			s.started(r)
 		}
 	case *orrerypb.Event:
+		if observe := s.world.day.Observe; observe != nil {
+			observe(e)
+		}
 		switch e.GetKind() {
 		case store.EventExecutionCreated:
 			s.created(e)
 		case store.EventExecutionReady:
+			s.unplaced[e.GetExecution()] = true
 			s.setWaiting(s.open[e.GetExecution()], true)
+		case store.EventBackoffSet, store.EventAttemptWithdrawn:
+			s.unplaced[e.GetExecution()] = true
 		case store.EventSkipped, store.EventExecutionClosed:
+			delete(s.unplaced, e.GetExecution())
 			s.closed(e)
 		}
 	}
@@ -128,9 +143,16 @@ func (s *stats) handle(event any) {
 
 func (s *stats) created(e *orrerypb.Event) {
 	j := s.world.jobs[orrery.UID(e.GetUid())]
-	r := &run{job: j, due: s.world.clock()}
+	r := &run{job: j, due: s.world.clock(), since: s.world.clock(), date: e.GetDate()}
+	if s.open[e.GetExecution()] = r; e.GetBackfill() != 0 {
+		s.backfill.Runs++
+		return
+	}
 	if e.GetDueNs() != 0 {
 		r.due = wire.Time(e.GetDueNs())
+	}
+	if _, paused := s.world.pauseOf(&j.Job.Job, r.due); !paused {
+		r.since = r.due
 	}
 	j.dueAt(r.due)
 	if r.reported = s.reported(r.due); r.reported {
@@ -138,7 +160,6 @@ func (s *stats) created(e *orrerypb.Event) {
 		s.waiting++
 		j.group.minutes[s.minute(r.due)].Due++
 	}
-	s.open[e.GetExecution()] = r
 }
 
 // setWaiting records whether a run waits for a member.
@@ -186,7 +207,7 @@ func (s *stats) started(r *run) {
 	}
 	s.waiting--
 	s.notifyWatch(r, now, orrery.ReasonNone)
-	late := now.Sub(r.due)
+	late := now.Sub(r.since)
 	if late > s.world.day.Late {
 		j.Late++
 	}
@@ -198,7 +219,7 @@ func (s *stats) started(r *run) {
 // countWaiting counts the runs that are late and still waiting when the rehearsal ends.
 func (s *stats) countWaiting() {
 	for _, r := range s.open {
-		if r.reported && !r.started && s.world.clock().Sub(r.due) > s.world.day.Late {
+		if r.reported && !r.started && !r.awaiting && s.world.clock().Sub(r.since) > s.world.day.Late {
 			r.job.Waiting++
 		}
 	}
@@ -218,6 +239,10 @@ func (s *stats) closed(e *orrerypb.Event) {
 		return
 	}
 	s.setWaiting(r, false)
+	outcome, reason := orrery.Outcome(e.GetOutcome()), orrery.Reason(e.GetReason())
+	if outcome == orrery.OutcomeSucceeded && !s.world.clock().After(r.job.doubted[r.date]) {
+		delete(r.job.doubted, r.date)
+	}
 	if !r.started && r.reported {
 		s.waiting--
 	}
@@ -229,11 +254,10 @@ func (s *stats) closed(e *orrerypb.Event) {
 			r.job.lastStart = r.due // it has not started since then
 		}
 		r.job.recordGap(s.world.clock())
-		s.notifyWatch(r, time.Time{}, orrery.Reason(e.GetReason()))
+		s.notifyWatch(r, time.Time{}, reason)
 	}
-	outcome := orrery.Outcome(e.GetOutcome())
 	switch {
-	case !r.started && (outcome == orrery.OutcomeFailed || e.GetReason() == string(orrery.ReasonUnplaced) || e.GetReason() == string(orrery.ReasonStartDeadline)):
+	case !r.started && (outcome == orrery.OutcomeFailed || reason == orrery.ReasonUnplaced || reason == orrery.ReasonStartDeadline || reason == orrery.ReasonUnmet):
 		r.job.Missed++
 	case outcome == orrery.OutcomeLost:
 		r.job.Lost++
@@ -245,7 +269,7 @@ func (s *stats) closed(e *orrerypb.Event) {
 	r.job.Reasons[e.GetReason()]++
 }
 
-// misfired records due times that passed without a leader and are not caught up.
+// misfired records due times that passed without a leader, or in a pause, and are not caught up.
 func (s *stats) misfired(e *orrerypb.Event) {
 	j := s.world.jobs[orrery.UID(e.GetUid())]
 	schedule, err := orrery.ParseSchedule(j.ScheduleSpec(s.world.day.Config, cmp.Or(j.Created, s.world.start)))
@@ -255,9 +279,12 @@ func (s *stats) misfired(e *orrerypb.Event) {
 	for due := wire.Time(e.GetDueNs()); !due.IsZero() && !due.After(wire.Time(max(e.GetSkippedToNs(), e.GetDueNs()))); due = schedule.Next(due) {
 		j.dueAt(due)
 		if s.reported(due) {
-			j.Runs++
-			j.Skipped++
-			j.Reasons[e.GetReason()]++
+			if j.Runs++; orrery.Reason(e.GetReason()) == orrery.ReasonPaused {
+				j.Paused++
+			} else {
+				j.Skipped++
+				j.Reasons[e.GetReason()]++
+			}
 			s.notifyWatch(&run{job: j, due: due}, time.Time{}, orrery.Reason(e.GetReason()))
 		}
 	}
@@ -306,20 +333,21 @@ func (s *stats) integrate(m *member) {
 	}
 }
 
-// sample records the load and the waiting runs each minute.
+// sample records the load and the waiting runs of each minute that the clock has jumped over.
 func (s *stats) sample() {
-	now := s.world.clock()
-	if s.reported(now) {
-		i := s.minute(now)
-		for _, g := range s.groups {
-			g.minutes[i].Busy, g.minutes[i].Waiting = int32((g.peak+slotParts-1)/slotParts), int32(g.waiting)
+	day := s.world.day
+	last := s.world.clock().Sub(day.From) - sampleAt
+	for length := day.To.Sub(day.From) - sampleAt; ; s.sampled++ {
+		if at := time.Duration(s.sampled) * time.Minute; at > last || at >= length {
+			return
 		}
-		s.sampled = i + 1
+		for _, g := range s.groups {
+			if s.sampled >= 0 {
+				g.minutes[s.sampled].Busy, g.minutes[s.sampled].Waiting = int32((g.peak+slotParts-1)/slotParts), int32(g.waiting)
+			}
+			g.peak = g.busy
+		}
 	}
-	for _, g := range s.groups {
-		g.peak = g.busy
-	}
-	s.world.at(now.Truncate(time.Minute).Add(time.Minute+sampleAt), s.sample)
 }
 
 // minute returns the number of minutes since From.

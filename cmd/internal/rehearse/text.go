@@ -14,7 +14,7 @@ import (
 
 // Sentence summarizes what matters most to an operator. Times are in the zone of r.From.
 func (r *Report) Sentence() string {
-	if r.Runs == 0 {
+	if r.Runs+r.Overdue+r.Backfill.Runs == 0 {
 		return "Nothing is due."
 	}
 	var troubles []string
@@ -32,9 +32,18 @@ func (r *Report) Sentence() string {
 	add(r.Skipped, "is skipped", "are skipped")
 	add(r.Lost, "is lost with its member", "are lost with their member")
 	add(r.Waiting, "is still waiting at the end", "are still waiting at the end")
-	text := fmt.Sprintf("All %s runs start within %s.", Count(r.Runs), formatDuration(r.LateAfter))
+	add(r.Overdue, "misses its finish_by", "miss their finish_by")
+	text := fmt.Sprintf("All %s runs start within %s.", Count(r.Runs-r.Paused), formatDuration(r.LateAfter))
 	if troubles != nil {
 		text = strings.Join(troubles, ", ") + "."
+	}
+	if r.Paused > 0 {
+		text += fmt.Sprintf(" Pauses skip %s due %s.", Count(r.Paused), plural(r.Paused, "time", "times"))
+	}
+	if b := r.Backfill; !b.Ended.IsZero() {
+		text += fmt.Sprintf(" The backfill ends at %s, after %s %s.", r.Clock(b.Ended), Count(b.Runs), plural(b.Runs, "run", "runs"))
+	} else if b.Runs > 0 {
+		text += " The backfill does not end in this period."
 	}
 	for _, g := range r.Groups {
 		full := g.fullest()
@@ -155,7 +164,10 @@ func (r *Report) spans(all []Span) string {
 // Clock formats a time of day, with the date if the report covers several.
 func (r *Report) Clock(t time.Time) string {
 	layout := "15:04"
-	if r.To.Sub(r.From) > 25*time.Hour {
+	switch length := r.To.Sub(r.From); {
+	case length > 7*24*time.Hour:
+		layout = "Jan 2 15:04"
+	case length > 25*time.Hour:
 		layout = "Mon 15:04"
 	}
 	return t.In(r.From.Location()).Format(layout)

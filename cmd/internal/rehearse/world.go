@@ -19,6 +19,7 @@ type world struct {
 	now    time.Duration // since start
 	timers timers
 	queue  queue
+	ticks  []envelope // the Dispatcher's, held back; see rareHeartbeat
 
 	members []*member // in the order of their names
 	byName  map[string]*member
@@ -56,14 +57,13 @@ func (w *world) run(progress func(part float64) bool) *Report {
 	for _, f := range w.day.Faults {
 		w.at(f.At, func() { w.inject(f) })
 	}
-	w.at(w.clock().Truncate(time.Minute).Add(time.Minute+sampleAt), w.stats.sample)
 	length, nextProgress := w.day.To.Sub(w.start), time.Duration(0)
 	for w.step() {
 		if w.now > length && (w.stats.waiting == 0 || w.now > length+overtime) {
 			break
 		}
 		if w.now >= nextProgress {
-			nextProgress += 5 * time.Minute
+			nextProgress = w.now + 5*time.Minute
 			if progress != nil && !progress(min(1, float64(w.now)/float64(length))) {
 				break
 			}
@@ -84,11 +84,19 @@ func (w *world) step() bool {
 		}
 		return true
 	}
+	if len(w.stats.unplaced) > 0 {
+		every := min(max(time.Duration(len(w.members))*time.Second, minTick), maxTick)
+		for _, tick := range w.ticks {
+			w.after(every-w.now%every, func() { w.queue.push(tick) })
+		}
+		w.ticks = nil
+	}
 	at, fire, ok := w.timers.pop()
 	if !ok {
 		return false
 	}
 	w.now = max(w.now, at)
+	w.stats.sample()
 	fire()
 	for w.timers.due(w.now) { // simultaneous events share log entries
 		_, fire, _ := w.timers.pop()

@@ -149,7 +149,7 @@ func follow(stdout io.Reader, progress func(part float64)) (last status, err err
 func stripped(day rehearse.Rehearsal) rehearse.Rehearsal {
 	jobs := make([]rehearse.Job, len(day.Jobs))
 	for i, j := range day.Jobs {
-		j.ExecutorConfig, j.Processors, j.Metadata, j.Notify = nil, nil, nil, orrery.Notify{}
+		j.Job = rehearse.Thin(j.Job)
 		jobs[i] = j
 	}
 	day.Jobs = jobs
