@@ -16,8 +16,9 @@ import (
 // brings one page of its jobs, which are moved or released while others fire. A job that comes due
 // before its page is moved then.
 
-// walkPage is how many jobs are examined between two decisions: a few milliseconds' work.
-const walkPage = 128
+// walkPage is how many jobs are examined between two decisions: about a millisecond's work, so that
+// a due time is not delayed by 10 ms even while the garbage collector runs.
+const walkPage = 64
 
 // timeline is [store.Catalog.Timeline] for a job that was read. state is nil if there is no catalog.
 func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrerypb.JobState) (*orrery.Schedule, time.Time) {

@@ -222,10 +222,12 @@ func TestEditsSurviveAStepBackOfTheClock(t *testing.T) {
 }
 
 // crowd writes more jobs on the calendar than three pages of a walk hold.
-func (w *week) crowd(schedule string) {
+func (w *week) crowd(schedule string) { w.putMany("crowd", 3*walkPage+1, schedule) }
+
+func (w *week) putMany(prefix string, n int, schedule string) {
 	list := &orrerypb.WriteJobsRequest{}
-	for i := range 3*walkPage + 1 {
-		list.Puts = append(list.Puts, &orrerypb.PutJobRequest{Job: workdays(fmt.Sprint("crowd", i), schedule)})
+	for i := range n {
+		list.Puts = append(list.Puts, &orrerypb.PutJobRequest{Job: workdays(fmt.Sprint(prefix, i), schedule)})
 	}
 	w.do(&orrerypb.Request{Body: &orrerypb.Request_WriteJobs{WriteJobs: list}})
 }
@@ -515,12 +517,12 @@ func BenchmarkCalendarEdit(b *testing.B) {
 	w.raise()
 	w.log.lead()
 	w.do(putHolidays())
-	for i := range fleet {
-		w.do(putJob(workdays(fmt.Sprintf("team-%d.report-%06d", i%50, i), fmt.Sprintf("%d %d 8 * * *", i%60, i/60%60))))
+	for i := 0; i < fleet; i += 100 {
+		w.putMany(fmt.Sprintf("team-%d.report-", i), 100, fmt.Sprintf("%d 8 * * *", i/100%60))
 	}
 	var steps []time.Duration
 	for i := 0; b.Loop(); i++ {
-		w.effects = nil
+		w.effects = make([]*orrerypb.Event, 0, 2*fleet)
 		w.ask("m1", putHolidays(3+i%2))
 		for more := true; more; {
 			start := time.Now()
