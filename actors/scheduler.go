@@ -324,6 +324,8 @@ func (s *Scheduler) decided(m Proposed) {
 			s.followed = s.following
 		}
 		s.read()
+	case s.catalog != nil && orrery.Code(m.Answer.GetCode()) == orrery.Internal:
+		s.wait(refusedPause) // a page of a walk would hit the same bug again at once
 	case fate == FateApplied:
 		s.readAfter(s.firedAt + fireEvery)
 	case !s.env.Knob(KnobNeverRetryProposal):

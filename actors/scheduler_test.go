@@ -579,3 +579,15 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 		}
 	})
 }
+
+func TestAWalkThatHitsABugDoesNotSpin(t *testing.T) {
+	env := newTestScheduler()
+	env.give(CatalogChanged{store.NewCatalog(&orrerypb.Catalog{Revision: 1})})
+	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Walk: &store.Walk{Ref: "calendar/holidays"}})
+	env.give(Proposed{Ref: asked[Propose](t, env).Ref, Answer: &orrerypb.Answer{Code: string(orrery.Internal)}})
+	if len(env.taken()) != 0 {
+		t.Fatal("it reads again at once")
+	}
+	env.pass(refusedPause)
+	asked[ReadDue](t, env)
+}
