@@ -3,6 +3,7 @@ package orrery
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -53,9 +54,11 @@ func parseDateEntry(field, text string) (e dateEntry, err error) {
 // parseDay parses 2027-05-06 or 12-25. It returns 0 for anything else.
 func parseDay(text string) (date Date, yearly bool) {
 	if yearly = len(text) == len("12-25"); yearly {
-		text = "2000-" + text
+		text = strconv.Itoa(leapYear) + "-" + text
 	}
-	date, _ = ParseDate(text)
+	if len(text) == len(time.DateOnly) { // spares most errors
+		date, _ = ParseDate(text)
+	}
 	return date, yearly
 }
 

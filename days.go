@@ -56,12 +56,13 @@ func (d Days) Calendars() (names []string) {
 // entries yields each entry with its field.
 func (d Days) entries() iter.Seq2[string, string] {
 	return func(yield func(field, entry string) bool) {
-		for i, entry := range slices.Concat(d.Only, d.Except) {
-			field := "days.except"
-			if i < len(d.Only) {
-				field = "days.only"
+		for _, entry := range d.Only {
+			if !yield("days.only", entry) {
+				return
 			}
-			if !yield(field, entry) {
+		}
+		for _, entry := range d.Except {
+			if !yield("days.except", entry) {
 				return
 			}
 		}
@@ -76,13 +77,14 @@ func (d Days) check() (err error) {
 		return Invalidf("days.instead %s: requires days.only or days.except", d.Instead)
 	}
 	for field, entry := range d.entries() {
-		if _, err = parseDateEntry(field, entry); err == nil || namesCalendar(entry) && checkName(field, entry) == nil {
-			continue
+		if !namesCalendar(entry) {
+			_, err = parseDateEntry(field, entry)
+		} else if checkName(field, entry) != nil {
+			err = Invalidf("%s %s: expected the name of a calendar, %s", field, quoted(entry), dateForms)
 		}
-		if _, label, _ := cutBlank(entry); label == "" && namesCalendar(entry) {
-			return Invalidf("%s %s: expected the name of a calendar, %s", field, quoted(entry), dateForms)
+		if err != nil {
+			return err
 		}
-		return err
 	}
 	return insteadNames.check(d.Instead)
 }
@@ -111,7 +113,7 @@ func parseDays(spec ScheduleSpec) (*dayRule, error) {
 		if set == nil && namesCalendar(entry) {
 			return nil, spec.Calendars.Check(days)
 		} else if set == nil {
-			value, _, _ := cutBlank(entry)
+			value, _, _ := cutBlank(strings.TrimSpace(entry))
 			set = newDateSet(Calendar{Name: value, Dates: []string{entry}})
 		}
 		sets = append(sets, set)

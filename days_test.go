@@ -140,6 +140,12 @@ func TestNoFreeDayEndsTheSearch(t *testing.T) {
 	}
 }
 
+func TestDaysAreNotJudgedBeforeTheAnchorIsKnown(t *testing.T) {
+	if err := onDays("@every 1w", Days{Only: []string{"MON"}}).Validate(ClusterConfig{}); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestARunMovesAtMostAYear(t *testing.T) {
 	for closed, want := range map[string]Date{"2027-01-01..2028-01-01": date("2028-01-02"), "2027-01-01..2028-01-02": 0} {
 		s := stored(t, onDays("0 0 8 1 1 * 2027", Days{Except: []string{closed}, Instead: InsteadNext}), nil)

@@ -161,7 +161,7 @@ func (p Pause) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 			break
 		}
 	}
-	if p.From.IsZero() || !strings.Contains(p.Schedule, "@every") { // else it would ask for starts_at
+	if !strings.Contains(p.Schedule, "@every") { // whose warnings are about jobs
 		all = append(all, plan.starts.WarningsAt(now)...)
 	}
 	return append(all, cfg.Calendars.warnings(p.Days.Calendars(), DateOf(now, plan.starts.Zone()))...)

@@ -492,6 +492,9 @@ func (p *scheduleParser) every(text string) (timetable, error) {
 		}
 		e.rest.dates.first -= e.rest.dates.step // the anchor's day is judged like any other
 		e.rest.dates.days = p.days
+		if p.spec.countsFromCreation() {
+			return &e.rest, nil // its days are not known yet
+		}
 		return &e.rest, p.everDue(&e.rest)
 	}
 	return every{anchor: anchor, period: int64(period.elapsed), from: from}, nil
