@@ -90,7 +90,7 @@ func parseWeekdays(text string) *dates {
 // namesCalendar reports whether an entry of [Days] is the name of a calendar. Entries of only digits, dots
 // and dashes count as dates, so that a mistyped one gets the right error.
 func namesCalendar(entry string) bool {
-	return !strings.ContainsAny(entry, " ,#") && strings.Trim(entry, "0123456789.-") != "" && parseWeekdays(entry) == nil
+	return !strings.ContainsAny(entry, " \t\n,#") && strings.Trim(entry, "0123456789.-") != "" && parseWeekdays(entry) == nil
 }
 
 func (e dateEntry) has(date Date) bool {

@@ -70,6 +70,7 @@ var limits = []struct {
 	{"calendars in a cluster", ".", "MaxCalendars", inNumbers},
 	{"pauses in a cluster", ".", "MaxPauses", inNumbers},
 	{"all text in one calendar", ".", "maxJobBytes", inBytes},
+	{"versions kept of each", "store", "versionsKept", inNumbers},
 	{"entries in `days`", ".", "maxDays", inNumbers},
 	{"days by which", ".", "maxMove", inNumbers},
 	{"patterns in a pause", ".", "maxPatterns", inNumbers},
