@@ -100,3 +100,13 @@ func TestProgress(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutEmptyDropsOnlyColumnsOfDashes(t *testing.T) {
+	table := Table{Columns: []string{"A", "B", "C", "D"}, Rows: [][]string{{"-", "-", "-", "-"}, {"-", "b", "-", "-"}}}
+	if got, want := table.WithoutEmpty(table.Columns[:3]...).Text(0), "B  D\n-  -\nb  -\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := table.Text(0); !strings.HasPrefix(got, "A  B  C  D\n-  -  -  -\n") {
+		t.Errorf("the original has changed: %q", got)
+	}
+}

@@ -39,6 +39,22 @@ func (t *Table) Add(cells ...any) {
 	t.Rows = append(t.Rows, row)
 }
 
+// WithoutEmpty returns the table without those of the given columns that have only "-" in every row.
+func (t Table) WithoutEmpty(columns ...string) Table {
+	for _, name := range columns {
+		i := slices.Index(t.Columns, name)
+		if i < 0 || slices.ContainsFunc(t.Rows, func(row []string) bool { return row[i] != "-" }) {
+			continue
+		}
+		rows := slices.Concat([][]string{t.Columns}, t.Rows)
+		for r, row := range rows {
+			rows[r] = slices.Concat(row[:i], row[i+1:])
+		}
+		t.Columns, t.Rows = rows[0], rows[1:]
+	}
+	return t
+}
+
 // Print writes the table, fitted to the terminal if w is one.
 func (t Table) Print(w io.Writer) error {
 	_, err := io.WriteString(w, t.Text(Width(w)))
