@@ -86,6 +86,9 @@ func statusTable(s api.Status) printer.Table {
 		schedule = "waiting for " + s.Leader + " or a new leader"
 	}
 	t.Add("SCHEDULE", schedule)
+	for _, w := range s.Pauses {
+		t.Add("PAUSE", describeWindow(w))
+	}
 	t.Add("JOBS", fmt.Sprintf("%d; running or waiting executions: %d", s.Jobs, s.Open))
 	var next []string
 	for _, n := range s.Next {
@@ -135,67 +138,12 @@ func healthCommand() *cobra.Command {
 	return cmd
 }
 
-func pauseCommand() *cobra.Command {
-	var writes, status bool
-	var s outputFlags
-	cmd := withClient(&cobra.Command{
-		Use:   "pause",
-		Short: "Pause scheduling in the whole cluster",
-		Long: "Pause scheduling in the whole cluster until `orrery resume`. Running executions finish, and jobs can\n" +
-			"still be run manually. Each job's misfire policy decides what happens to the due times it missed.\n\n" +
-			"With --writes, scheduling continues, but jobs cannot be created or changed. They can still be deleted,\n" +
-			"enabled, disabled and run manually.",
-		Args: noArgs("this pauses all jobs; to pause one, use orrery job disable %s"),
-	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		switch {
-		case status:
-			return show(cmd, s, c.Pauses, pausesTable)
-		case writes:
-			return printOnSuccess(cmd, c.PauseWrites(cmd.Context(), true), "creating and changing jobs is paused: run orrery resume --writes to continue")
-		}
-		return printOnSuccess(cmd, c.PauseSchedule(cmd.Context(), true), "the schedule is paused: run orrery resume to continue")
-	})
-	cmd.Flags().BoolVar(&writes, "writes", false, "pause changes to jobs instead of the schedule")
-	cmd.Flags().BoolVar(&status, "status", false, "show what is paused, and change nothing")
-	s.addFlags(cmd, false)
-	return cmd
-}
-
-func resumeCommand() *cobra.Command {
-	var writes bool
-	cmd := withClient(&cobra.Command{
-		Use:   "resume",
-		Short: "Resume scheduling after a pause",
-		Args:  noArgs("this resumes all jobs; to resume one, use orrery job enable %s"),
-	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		if writes {
-			return printOnSuccess(cmd, c.PauseWrites(cmd.Context(), false), "jobs can be created and changed again")
-		}
-		if err := printOnSuccess(cmd, c.PauseSchedule(cmd.Context(), false), "the schedule is active again"); err != nil {
-			return err
-		}
-		if still, err := c.Pauses(cmd.Context()); err == nil && still.Writes { // an error here does not matter, since the schedule was resumed
-			fmt.Fprintln(cmd.ErrOrStderr(), "job writes are still paused: run orrery resume --writes")
-		}
-		return nil
-	})
-	cmd.Flags().BoolVar(&writes, "writes", false, "allow changes to jobs again")
-	return cmd
-}
-
 // printOnSuccess prints text if err is nil, and returns err.
 func printOnSuccess(cmd *cobra.Command, err error, text string) error {
 	if err == nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
 	}
 	return err
-}
-
-func pausesTable(p client.Pauses) printer.Table {
-	word := map[bool]string{true: "paused", false: "active"}
-	t := printer.Table{Columns: []string{"SCHEDULE", "JOB WRITES"}}
-	t.Add(word[p.Schedule], word[p.Writes])
-	return t
 }
 
 func auditCommand() *cobra.Command {

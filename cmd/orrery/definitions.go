@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -17,12 +16,36 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text"
 )
 
-// definitions holds the jobs read from files, with their positions.
+// definitions holds the jobs, calendars and pauses read from files, with their positions.
 type definitions struct {
-	jobs  []definition.Definition
-	empty []string // arguments that define no job, and blank files in folders
+	jobs   []definition.Definition
+	others []definition.Definition // calendars and pauses
+	empty  []string                // arguments that define no job, and blank files in folders
 
 	skipped []string // files in folders that are not job definitions
+}
+
+// each returns the calendars and pauses, and then the jobs.
+func (all definitions) each() (each []*definition.Definition) {
+	for _, list := range [][]definition.Definition{all.others, all.jobs} {
+		for i := range list {
+			each = append(each, &list[i])
+		}
+	}
+	return each
+}
+
+// named returns the calendars and pauses.
+func (all definitions) named() (named []api.Named) {
+	for _, d := range all.others {
+		named = append(named, *d.Named)
+	}
+	return named
+}
+
+// label returns the kind and name with which messages about a definition begin.
+func label(d *definition.Definition) string {
+	return fmt.Sprintf("%s %q", d.Kind(), cmp.Or(d.Name(), "?"))
 }
 
 // maxDefinitions limits the size of one file, in bytes. It is enough for some hundred thousand
@@ -36,22 +59,25 @@ func readDefinitions(stdin io.Reader, paths []string) (all definitions, err erro
 		return all, usagef("--file is required: expected a file or folder of definitions, or - for stdin")
 	}
 	for _, path := range paths {
-		jobs, empty := len(all.jobs), len(all.empty)
+		before := len(all.jobs) + len(all.others) + len(all.empty)
 		if err := all.read(stdin, path); err != nil {
 			return all, err
 		}
-		if len(all.jobs) == jobs && len(all.empty) == empty {
+		if len(all.jobs)+len(all.others)+len(all.empty) == before {
 			all.empty = append(all.empty, displayName(path))
 		}
 	}
 	seen := map[string]string{}
-	for i := range all.jobs {
-		d := &all.jobs[i]
-		if before, ok := seen[d.Job.Name]; ok && d.Job.Name != "" {
-			d.Errors = append(d.Errors, orrery.Invalidf("name: already defined in %s", before))
+	for _, d := range all.each() {
+		if before, ok := seen[label(d)]; ok && d.Name() != "" {
+			key := "name"
+			if d.Named != nil {
+				key = d.Kind()
+			}
+			d.Errors = append(d.Errors, orrery.Invalidf("%s: already defined in %s", key, before))
 			continue
 		}
-		seen[d.Job.Name] = d.Where
+		seen[label(d)] = d.Where
 	}
 	return all, nil
 }
@@ -78,7 +104,13 @@ func (all *definitions) read(stdin io.Reader, path string) error {
 		if file != path && strings.TrimSpace(string(data)) == "" {
 			all.empty = append(all.empty, file)
 		}
-		all.jobs = append(all.jobs, found...)
+		for _, d := range found {
+			if d.Named != nil {
+				all.others = append(all.others, d)
+			} else {
+				all.jobs = append(all.jobs, d)
+			}
+		}
 	}
 	return nil
 }
@@ -121,13 +153,13 @@ func readAll(stdin io.Reader, path string, limit int64) ([]byte, error) {
 // declaration returns the request to apply the definitions. With prune, it refuses files without jobs,
 // because a failed command may have left them empty and pruning would then delete the cluster's jobs.
 func (all definitions) declaration(scope string, prune, allowEmpty bool) (api.Declaration, error) {
-	d := api.Declaration{Jobs: []api.Job{}, Scope: scope, Prune: prune && scope == "", PruneScope: prune && scope != ""}
-	if slices.ContainsFunc(all.jobs, func(d definition.Definition) bool { return d.Errors != nil }) {
+	d := api.Declaration{Jobs: []api.Job{}, Named: all.named(), Scope: scope, Prune: prune && scope == "", PruneScope: prune && scope != ""}
+	if slices.ContainsFunc(all.each(), func(d *definition.Definition) bool { return d.Errors != nil }) {
 		_, err := validate(all, orrery.ClusterConfig{})
 		return d, err
 	}
-	if prune && !allowEmpty && len(all.empty) > 0 {
-		return d, usagef("--prune: no job is defined in %s, so jobs of the cluster might be deleted by mistake: confirm with --allow-empty", strings.Join(all.empty, ", "))
+	if prune && !allowEmpty && (len(all.empty) > 0 || len(all.jobs) == 0) {
+		return d, usagef("--prune: no job is defined in %s, so jobs of the cluster might be deleted by mistake: confirm with --allow-empty", cmp.Or(strings.Join(all.empty, ", "), "the files"))
 	}
 	for _, read := range all.jobs {
 		d.Jobs = append(d.Jobs, read.Job)
@@ -135,23 +167,27 @@ func (all definitions) declaration(scope string, prune, allowEmpty bool) (api.De
 	return d, nil
 }
 
-// validate checks all definitions without a cluster, and returns all errors together.
+// validate checks all definitions without a cluster, and returns the jobs, or all errors together. The calendars
+// of the files replace those of cfg.
 func validate(all definitions, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 	var jobs []orrery.Job
 	var problems []string
-	for _, d := range all.jobs {
-		job, _ := d.Job.ToDomain(cfg)
+	cfg = api.WithNamed(cfg, all.named())
+	for _, d := range all.each() {
 		var mistakes []api.Mistake
 		for _, err := range d.Problems(cfg) {
-			mistakes = append(mistakes, d.Mistake(d.Job.Name, err))
+			mistakes = append(mistakes, d.Mistake(d.Name(), err))
 		}
 		slices.SortStableFunc(mistakes, func(a, b api.Mistake) int {
 			return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 		})
 		for _, m := range mistakes {
-			problems = append(problems, fmt.Sprintf("%s: job %q: %s", d.PositionOf(m), cmp.Or(d.Job.Name, "?"), m.Message))
+			problems = append(problems, fmt.Sprintf("%s: %s: %s", d.PositionOf(m), label(d), m.Message))
 		}
-		jobs = append(jobs, job)
+		if d.Named == nil {
+			job, _ := d.Job.ToDomain(cfg)
+			jobs = append(jobs, job)
+		}
 	}
 	if problems != nil {
 		return nil, orrery.Invalidf("%s", strings.Join(problems, "\n"))
@@ -166,21 +202,18 @@ func (all definitions) withPositions(err error) error {
 		return err
 	}
 	defined := map[string]*definition.Definition{}
-	for i := range all.jobs {
-		defined[all.jobs[i].Job.Name] = &all.jobs[i]
+	for _, d := range all.each() {
+		defined[label(d)] = d
 	}
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		line = strings.TrimPrefix(line, "job ")
-		quoted, _ := strconv.QuotedPrefix(line)
-		name, _ := strconv.Unquote(quoted)
-		if d := defined[name]; d != nil {
-			problem := strings.TrimPrefix(line[len(quoted):], ": ")
+		label, problem, _ := strings.Cut(line, `": `)
+		if d := defined[label+`"`]; d != nil {
 			lines[i] = d.Locate(errors.New(problem)) + ": " + lines[i]
 		}
 	}
 	return orrery.Errorf(orrery.CodeOf(err), "%s", strings.Join(lines, "\n"))
 }
 
-// validationPrefix starts an agent's error about several jobs. One line per job follows, with "job" and its quoted name.
+// validationPrefix starts an agent's error about several definitions. Each line after it begins with a [label].
 const validationPrefix = "Job validation failed: "

@@ -104,8 +104,8 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 
 func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT"},
-		Optional: []string{"ATTEMPT", "CAUSE", "DUE"},
+		Columns:  []string{"ID", "JOB", "STATE", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "EXIT", "DATE"},
+		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
 	}
 	for _, x := range all {
 		took, exit := "-", "-"
@@ -115,9 +115,9 @@ func executionTable(all []api.Execution) printer.Table {
 		if x.Success || x.ExitCode != 0 { // otherwise there may be no exit code
 			exit = strconv.Itoa(x.ExitCode)
 		}
-		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit)
+		t.Add(x.ID, x.JobName, x.State, orDash(x.Reason), x.Cause, x.Due, x.StartedAt, took, orDash(x.NodeName), x.Attempt, exit, orDash(x.Date))
 	}
-	return t
+	return t.WithoutEmpty("DATE")
 }
 
 func executionGetCommand() *cobra.Command {
@@ -218,6 +218,7 @@ func executionWaitCommand() *cobra.Command {
 
 func jobRunCommand() *cobra.Command {
 	var wait bool
+	var date string
 	cmd := withClient(&cobra.Command{
 		Use:   "run NAME",
 		Short: "Run a job now",
@@ -226,7 +227,7 @@ func jobRunCommand() *cobra.Command {
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		id, err := c.Run(cmd.Context(), names[0])
+		id, err := c.RunFor(cmd.Context(), names[0], date)
 		if err != nil {
 			return err
 		}
@@ -239,6 +240,7 @@ func jobRunCommand() *cobra.Command {
 		return followExecution(cmd, c, names[0], id)
 	})
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends")
+	cmd.Flags().StringVar(&date, "date", "", "the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)")
 	return cmd
 }
 

@@ -26,7 +26,7 @@ import (
 func jobCommand() *cobra.Command {
 	return group("job", "Manage jobs",
 		jobListCommand(), jobGetCommand(), jobApplyCommand(), jobPlanCommand(), jobDeleteCommand(), jobRunCommand(),
-		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
+		jobEnableCommand(), jobDisableCommand(), jobToggleCommand(), jobSkipCommand(), jobBackfillCommand(), jobNextCommand(), jobHistoryCommand(), jobValidateCommand(),
 		jobVersionsCommand(), jobDiffCommand(), jobRestoreCommand(), jobExportCommand(), jobImportCommand())
 }
 
@@ -97,21 +97,25 @@ func jobGetCommand() *cobra.Command {
 }
 
 func jobDeleteCommand() *cobra.Command {
-	var yes bool
-	cmd := withClient(&cobra.Command{
-		Use:   "delete NAME…",
+	return deleteCommand(&cobra.Command{
 		Short: "Delete jobs and their versions",
 		Long: "Delete jobs. Running executions finish; queued ones are cancelled. The versions are deleted too, so\n" +
 			"`job restore` cannot bring a job back. Use `job export` first to keep the definition, or `job disable`\n" +
 			"to keep the job.",
-		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
-	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+	}, (*client.Client).DeleteJob)
+}
+
+// deleteCommand makes cmd call remove for each of its arguments, after asking for confirmation.
+func deleteCommand[T any](cmd *cobra.Command, remove func(*client.Client, context.Context, string) (T, error)) *cobra.Command {
+	var yes bool
+	cmd.Use, cmd.Args = "delete NAME…", checkArgs(cobra.MinimumNArgs(1))
+	withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if err := confirm(cmd, yes, "Delete "+strings.Join(names, ", ")+" with all versions?"); err != nil {
 			return err
 		}
 		for _, name := range names {
-			if _, err := c.DeleteJob(cmd.Context(), name); err != nil {
+			if _, err := remove(c, cmd.Context(), name); err != nil {
 				return fmt.Errorf("delete %s: %w", name, err)
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), "deleted", name)
@@ -143,52 +147,62 @@ func jobToggleCommand() *cobra.Command {
 }
 
 func jobEnableCommand() *cobra.Command {
-	return setEnabledCommand(true, &cobra.Command{
+	return eachJobCommand(&cobra.Command{
 		Use:   "enable NAME…",
 		Short: "Enable jobs",
 		Long: "Enable jobs, so that they are scheduled again. Enabled jobs are left unchanged. NAME can be a quoted\n" +
 			"pattern, such as 'web-*'.",
+	}, func(cmd *cobra.Command, c *client.Client, name string) error {
+		if _, err := c.SetEnabled(cmd.Context(), name, true); err != nil {
+			return err
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), name, "is enabled")
+		printOutlook(cmd, c, name)
+		return nil
 	})
 }
 
 func jobDisableCommand() *cobra.Command {
-	return setEnabledCommand(false, &cobra.Command{
+	var until string
+	cmd := eachJobCommand(&cobra.Command{
 		Use:   "disable NAME…",
 		Short: "Disable jobs",
 		Long: "Disable jobs, so that they are no longer scheduled. Running executions finish, and the jobs can\n" +
 			"still be run manually. Disabled jobs are left unchanged. NAME can be a quoted pattern, such as\n" +
 			"'web-*'.\n\n" +
-			"`job apply` enables a job again unless its definition says `disabled: true`.",
+			"`job apply` enables a job again unless its definition says `disabled: true`.\n\n" +
+			"--until creates a pause instead, which skips the job's due times and ends by itself. `job apply`\n" +
+			"leaves it alone, and `orrery resume` ends it early.",
+		Example: "  orrery job disable backup\n  orrery job disable 'web-*' --until 2027-01-31T08:00\n  orrery job disable backup --until 3d",
+	}, func(cmd *cobra.Command, c *client.Client, name string) error {
+		if cmd.Flags().Changed("until") {
+			pause, err := c.PauseJob(cmd.Context(), name, until)
+			printPause(cmd.OutOrStdout(), pause.Window)
+			return err
+		}
+		if _, err := c.SetEnabled(cmd.Context(), name, false); err != nil {
+			return err
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), name, "is disabled")
+		return nil
 	})
+	cmd.Flags().StringVar(&until, "until", "", "skip due times only until this time in the job's time zone, or for this duration")
+	return cmd
 }
 
-func setEnabledCommand(enabled bool, cmd *cobra.Command) *cobra.Command {
-	word := map[bool]string{true: "enabled", false: "disabled"}[enabled]
+// eachJobCommand makes cmd call do for each job that its arguments match. It continues after errors and returns
+// all of them.
+func eachJobCommand(cmd *cobra.Command, do func(cmd *cobra.Command, c *client.Client, name string) error) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = checkArgs(cobra.MinimumNArgs(1)), completeNames(jobNames)
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
-		return eachJob(cmd.Context(), c, patterns, func(name string) error {
-			if _, err := c.SetEnabled(cmd.Context(), name, enabled); err != nil {
-				return err
+		names, err := matchJobs(cmd.Context(), c, patterns)
+		for _, name := range names {
+			if failed := do(cmd, c, name); failed != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), name, "is", word)
-			return nil
-		})
-	})
-}
-
-// eachJob calls do for each job that the patterns match. It continues after errors and returns all of them.
-func eachJob(ctx context.Context, c *client.Client, patterns []string, do func(name string) error) error {
-	names, err := matchJobs(ctx, c, patterns)
-	if err != nil {
-		return err
-	}
-	var failed []error
-	for _, name := range names {
-		if err := do(name); err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", name, err))
 		}
-	}
-	return errors.Join(failed...)
+		return err
+	})
 }
 
 // matchJobs returns the names of the jobs that the patterns match. Names without wildcards are
@@ -338,7 +352,7 @@ func jobDiffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		changes, err := diffJobs(versionLabel(from), from.Job, versionLabel(to), to.Job)
+		changes, err := diffYAML(versionLabel(from), from.Job.Definition(), versionLabel(to), to.Job.Definition())
 		if err != nil {
 			return err
 		}
@@ -347,10 +361,10 @@ func jobDiffCommand() *cobra.Command {
 	})
 }
 
-// diffJobs returns the difference between two definitions, or nothing if they are equal.
-func diffJobs(from string, before api.Job, to string, after api.Job) ([]byte, error) {
+// diffYAML returns the difference between two definitions, or nothing if they are equal.
+func diffYAML(from string, before any, to string, after any) ([]byte, error) {
 	var old, new bytes.Buffer
-	if err := cmp.Or(writeYAML(&old, before.Definition()), writeYAML(&new, after.Definition())); err != nil {
+	if err := cmp.Or(writeYAML(&old, before), writeYAML(&new, after)); err != nil {
 		return nil, err
 	}
 	_, changes, _ := bytes.Cut(diff.Diff(from, old.Bytes(), to, new.Bytes()), []byte("\n")) // drop the "diff" line

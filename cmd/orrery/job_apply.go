@@ -47,10 +47,8 @@ func (d *applyFlags) read(cmd *cobra.Command) (_ api.Declaration, err error) {
 		return api.Declaration{}, err
 	}
 	d.all.printSkipped(cmd.ErrOrStderr())
-	for i := range d.all.jobs { // the agent never sees the files, so it cannot warn about their text
-		for _, warning := range d.all.jobs[i].Warnings() {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", printer.Plain(d.all.jobs[i].Job.Name), printer.Plain(warning))
-		}
+	for _, read := range d.all.each() { // the agent never sees the files, so it cannot warn about their text
+		printWarnings(cmd.ErrOrStderr(), read.Kind(), read.Name(), read.Warnings())
 	}
 	return d.all.declaration(d.scope, d.prune, d.allowEmpty)
 }
@@ -61,7 +59,7 @@ func jobApplyCommand() *cobra.Command {
 	var yes bool
 	cmd := withClient(&cobra.Command{
 		Use:   "apply -f FILE",
-		Short: "Create and update jobs from files",
+		Short: "Create and update jobs, calendars and pauses from files",
 		Long: "Create and update jobs so that they match the definitions. A file is YAML or JSON and holds one job,\n" +
 			"several separated by ---, a list of jobs, or a map with the list under `jobs`. Top-level keys that\n" +
 			"start with x- are ignored, so that they can hold YAML anchors:\n\n" +
@@ -70,6 +68,8 @@ func jobApplyCommand() *cobra.Command {
 			"    - <<: *defaults\n" +
 			"      name: backup\n" +
 			"      schedule: \"@daily\"\n\n" +
+			"A definition with the key `calendar` or `pause` can stand wherever a job can. These are written first,\n" +
+			"and never pruned. apply lists the due times that they move or hold back.\n\n" +
 			"--scope marks the jobs as belonging to a team or repository. --prune deletes the jobs of that scope\n" +
 			"that the files do not define; without --scope, it deletes only jobs that have no scope. apply lists\n" +
 			"what it will delete, and asks for confirmation on a terminal.",
@@ -93,12 +93,7 @@ func jobApplyCommand() *cobra.Command {
 
 // applyJobs creates and updates jobs, and shows what changed.
 func applyJobs(cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.Declaration) error {
-	var plan api.Plan
-	err := show(cmd, s, func(ctx context.Context) (_ api.Plan, err error) {
-		plan, err = c.Apply(ctx, wanted)
-		return plan, err
-	}, planTable)
-	printWarnings(cmd.ErrOrStderr(), plan)
+	plan, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) { return c.Apply(ctx, wanted) })
 	if err == nil && !plan.Applied {
 		err = exitError{exitFailed, errors.New("some changes failed")}
 	}
@@ -129,18 +124,53 @@ func jobsToPrune(ctx context.Context, c *client.Client, wanted api.Declaration) 
 	return names, err
 }
 
-// printWarnings prints the warnings about the jobs of a plan.
-func printWarnings(w io.Writer, p api.Plan) {
-	for _, change := range p.Changes {
-		for _, warning := range change.Warnings {
-			fmt.Fprintf(w, "warning: job %s: %s\n", printer.Plain(change.Name), printer.Plain(warning))
+// showChanges shows the plan that fetch returns, with its effects on due times and its warnings.
+func showChanges(cmd *cobra.Command, s outputFlags, fetch func(context.Context) (api.Plan, error)) (plan api.Plan, err error) {
+	err = show(cmd, s, func(ctx context.Context) (_ api.Plan, err error) {
+		plan, err = fetch(ctx)
+		return plan, err
+	}, planTable)
+	for _, change := range plan.Changes {
+		if err == nil && s.format == "table" {
+			printEffects(cmd.OutOrStdout(), change)
 		}
+		printWarnings(cmd.ErrOrStderr(), cmp.Or(change.Kind, "job"), change.Name, change.Warnings)
+	}
+	return plan, err
+}
+
+// printEffects prints the due times that a calendar moves, or that a pause holds back.
+func printEffects(w io.Writer, c api.Change) {
+	if c.Kind == "" || c.Action == api.ActionNone || c.Error != "" {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n", printer.Plain(c.Kind+" "+c.Name+": "+c.ScheduleText))
+	if c.AllMoves > 0 {
+		t := printer.Table{Columns: []string{"JOB", "NEXT BEFORE", "NEXT AFTER", "PASSED, WILL NOT RUN"}}
+		for _, m := range c.Moves {
+			t.Add(m.Job, m.Before, m.After, m.Past)
+		}
+		_ = t.WithoutEmpty("PASSED, WILL NOT RUN").Print(w) // a failed write to stdout ends the command
+		fmt.Fprintln(w, "this changes the due times of", printer.Plural(c.AllMoves, "job"))
+	}
+	if c.Held != nil {
+		_ = heldTable(*c.Held).Print(w)
+		printHeldSummary(w, *c.Held)
+	}
+}
+
+func printWarnings(w io.Writer, kind, name string, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintf(w, "warning: %s %s: %s\n", kind, printer.Plain(name), printer.Plain(warning))
 	}
 }
 
 func planTable(p api.Plan) printer.Table {
 	t := printer.Table{Columns: []string{"ACTION", "JOB", "FIELDS", "ERROR"}}
 	for _, c := range p.Changes {
+		if c.Kind != "" {
+			t.Columns[1], c.Name = "NAME", c.Kind+" "+c.Name
+		}
 		t.Add(c.Action, c.Name, orDash(strings.Join(c.Fields, ",")), orDash(c.Error))
 	}
 	return t
@@ -151,6 +181,7 @@ func jobExportCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:               "export [NAME…]",
 		Short:             "Print job definitions that apply accepts",
+		Long:              "Print job definitions that apply accepts. Without NAME and --scope, this includes all calendars, and\nthe pauses that have not ended.",
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if scope != "" && len(names) > 0 {
@@ -161,7 +192,13 @@ func jobExportCommand() *cobra.Command {
 			return err
 		}
 		warnIfRedacted(cmd.ErrOrStderr(), jobs)
-		return export(cmd.OutOrStdout(), format, jobs)
+		var named []api.Named
+		if scope == "" && len(names) == 0 {
+			if named, err = currentNamed(cmd.Context(), c); err != nil {
+				return err
+			}
+		}
+		return export(cmd.OutOrStdout(), format, jobs, named...)
 	})
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	cmd.Flags().StringVar(&scope, "scope", "", "export only jobs of this scope")
@@ -197,21 +234,40 @@ func jobsOf(ctx context.Context, c *client.Client, scope string, names []string)
 	return jobs, nil
 }
 
-// export prints the definitions of jobs in a form that apply accepts.
-func export(w io.Writer, format string, jobs []api.Job) error {
-	all := make([]api.Fields, len(jobs))
-	for i, job := range jobs {
-		all[i] = job.Definition()
+// currentNamed returns all calendars, and the pauses that have not ended.
+func currentNamed(ctx context.Context, c *client.Client) (named []api.Named, err error) {
+	for _, kind := range []string{api.KindCalendar, api.KindPause} {
+		all, err := c.ListNamed(ctx, kind)
+		if err != nil && orrery.CodeOf(err) != orrery.Invalid { // an older agent does not know the route
+			return nil, err
+		}
+		for _, v := range all {
+			if kind == api.KindCalendar || v.Window != nil {
+				named = append(named, v.Definition)
+			}
+		}
+	}
+	return named, nil
+}
+
+// export prints definitions in a form that apply accepts.
+func export(w io.Writer, format string, jobs []api.Job, named ...api.Named) error {
+	all := []any{}
+	for _, n := range named {
+		all = append(all, n)
+	}
+	for _, job := range jobs {
+		all = append(all, job.Definition())
 	}
 	switch format {
 	case "json":
 		return writeJSON(w, all)
 	case "yaml":
-		for i, job := range all {
+		for i, one := range all {
 			if i > 0 {
 				fmt.Fprintln(w, "---")
 			}
-			if err := writeYAML(w, job); err != nil {
+			if err := writeYAML(w, one); err != nil {
 				return err
 			}
 		}
@@ -254,12 +310,7 @@ func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags,
 	if err != nil {
 		return false, err
 	}
-	var plan api.Plan
-	err = show(cmd, s, func(ctx context.Context) (api.Plan, error) {
-		plan, err = c.Plan(ctx, wanted)
-		return plan, err
-	}, planTable)
-	printWarnings(cmd.ErrOrStderr(), plan)
+	plan, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) { return c.Plan(ctx, wanted) })
 	for _, change := range plan.Changes {
 		changes = changes || change.Action != api.ActionNone
 		if change.Error != "" && err == nil {
@@ -272,30 +323,18 @@ func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags,
 	return changes, d.all.withPositions(err)
 }
 
-// diffPlan prints how each update changes the definition of its job.
+// diffPlan prints how each update changes its definition.
 func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 	for _, change := range p.Changes {
 		if len(change.Changes) == 0 {
 			continue
 		}
-		job, err := c.Job(cmd.Context(), change.Name)
+		before, after, err := beforeAndAfter(cmd.Context(), c, change)
 		if err != nil {
 			return err
 		}
-		now, then := map[string]any{}, map[string]any{} // as in the plan, which omits secrets
-		for _, f := range change.Changes {
-			now[f.Field], then[f.Field] = f.Before, f.After
-		}
-		before, err := withFields(job, now)
-		if err != nil {
-			return err
-		}
-		after, err := withFields(job, then)
-		if err != nil {
-			return err
-		}
-		name := printer.Plain(change.Name)
-		text, err := diffJobs(name+" now", before, name+" as planned", after)
+		name := printer.Plain(strings.TrimSpace(change.Kind + " " + change.Name))
+		text, err := diffYAML(name+" now", before, name+" as planned", after)
 		if err != nil {
 			return err
 		}
@@ -305,6 +344,21 @@ func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 		fmt.Fprintf(cmd.OutOrStdout(), "\n%s", text)
 	}
 	return nil
+}
+
+// beforeAndAfter returns a job's definition before and after a change, or the changed fields of another kind.
+func beforeAndAfter(ctx context.Context, c *client.Client, change api.Change) (before, after any, err error) {
+	now, then := map[string]any{}, map[string]any{} // as in the plan, which omits secrets
+	for _, f := range change.Changes {
+		now[f.Field], then[f.Field] = f.Before, f.After
+	}
+	if change.Kind != "" {
+		return now, then, nil
+	}
+	job, err := c.Job(ctx, change.Name)
+	old, oldErr := withFields(job, now)
+	new, newErr := withFields(job, then)
+	return old.Definition(), new.Definition(), cmp.Or(err, oldErr, newErr)
 }
 
 // withFields returns a copy of job with some fields changed. values has their JSON names.

@@ -29,6 +29,7 @@ func jobImportCommand() *cobra.Command {
 // imported is the result of a conversion, with notes on what the user has to decide.
 type imported struct {
 	jobs    []api.Job
+	named   []api.Named
 	notes   []string
 	skipped int // jobs that could not be converted
 
@@ -39,7 +40,7 @@ func (i *imported) note(format string, args ...any) {
 	i.notes = append(i.notes, fmt.Sprintf(format, args...))
 }
 
-// importer returns a command that converts files with read, and then prints or applies the jobs.
+// importer returns a command that converts files with read, and then prints or applies the definitions.
 func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) (*imported, error)) *cobra.Command {
 	var apply bool
 	var format string
@@ -51,11 +52,11 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		for _, text := range found.notes {
 			fmt.Fprintln(cmd.ErrOrStderr(), text)
 		}
-		if len(found.jobs) == 0 {
+		if len(found.jobs)+len(found.named) == 0 {
 			return errors.New("found nothing to import")
 		}
 		if !apply {
-			return export(cmd.OutOrStdout(), format, found.jobs)
+			return export(cmd.OutOrStdout(), format, found.jobs, found.named...)
 		}
 		err = found.apply(cmd, c, found.jobs)
 		if err == nil && found.skipped > 0 {
@@ -63,7 +64,7 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		}
 		return err
 	})
-	cmd.Flags().BoolVar(&apply, "apply", false, "create the jobs in the cluster instead of printing their definitions")
+	cmd.Flags().BoolVar(&apply, "apply", false, "apply the definitions to the cluster instead of printing them")
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	return cmd
 }

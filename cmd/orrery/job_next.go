@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
 )
@@ -27,10 +28,12 @@ func jobNextCommand() *cobra.Command {
 	var count int
 	var spec orrery.ScheduleSpec
 	var after string
+	var files []string
 	cmd := &cobra.Command{
 		Use:   "next [NAME]",
 		Short: "Show the next due times of a job or a schedule",
 		Example: "  orrery job next backup\n" +
+			"  orrery job next invoices -f jobs/\n" +
 			"  orrery job next --schedule '0 30 2 * * *' --timezone Europe/Berlin --count 3",
 		Args:              checkArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: completeNames(jobNames),
@@ -39,6 +42,14 @@ func jobNextCommand() *cobra.Command {
 		switch {
 		case count < 1 || count > maxOccurrences:
 			return usagef("--count %d: expected 1 to %d", count, maxOccurrences)
+		case len(files) > 0 && (len(names) == 0 || spec.Text != ""):
+			return usagef("--file needs the NAME of a job, and no --schedule")
+		case len(files) > 0:
+			spec, err := scheduleInFiles(cmd, files, names[0], orrery.ClusterConfig{Zone: spec.Zone})
+			if err != nil {
+				return err
+			}
+			return preview(cmd, s, spec, after, count)
 		case len(names) == 1 && spec.Text == "":
 			c, err := to.dial()
 			if err != nil {
@@ -49,7 +60,8 @@ func jobNextCommand() *cobra.Command {
 				return err
 			}
 			printSchedule(cmd, job.ScheduleText, storedSchedule(job))
-			return show(cmd, s, func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) }, dueTable(time.UTC))
+			printOutlook(cmd, c, names[0])
+			return show(cmd, s, func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) }, dueTable(time.UTC, job.Days != nil || job.ForDate != ""))
 		case spec.Text == "":
 			return usagef("expected the NAME of a job, or --schedule")
 		}
@@ -60,12 +72,40 @@ func jobNextCommand() *cobra.Command {
 	}
 	s.addFlags(cmd, false)
 	to.addFlags(cmd)
+	fileFlag(cmd, &files)
 	f := cmd.Flags()
 	f.IntVarP(&count, "count", "n", 10, "number of due times")
 	f.StringVar(&spec.Text, "schedule", "", "show the due times of this schedule; NAME, if given, determines the values of ~")
-	f.StringVar(&spec.Zone, "timezone", "", "time zone of --schedule (default: the one it names, or UTC)")
-	f.StringVar(&after, "after", "", "with --schedule: show due times after this time (default: now)")
+	f.StringVar(&spec.Zone, "timezone", "", "with --schedule or --file: time zone of a schedule that names none (default: UTC)")
+	f.StringVar(&after, "after", "", "with --schedule or --file: show due times after this time (default: now)")
 	return cmd
+}
+
+// scheduleInFiles returns the schedule of a job that files define, with their calendars.
+func scheduleInFiles(cmd *cobra.Command, files []string, name string, cfg orrery.ClusterConfig) (orrery.ScheduleSpec, error) {
+	all, err := readDefinitions(cmd.InOrStdin(), files)
+	if err != nil {
+		return orrery.ScheduleSpec{}, err
+	}
+	jobs, err := validate(all, cfg)
+	for _, job := range jobs {
+		if job.Name == name {
+			return job.ScheduleSpec(api.WithNamed(cfg, all.named()), time.Now()), nil
+		}
+	}
+	return orrery.ScheduleSpec{}, cmp.Or[error](err, orrery.Errorf(orrery.NotFound, "no job %q is defined in %s", name, strings.Join(files, ", ")))
+}
+
+// printOutlook prints the pauses that hold a job now, and warnings about its calendars. These are only hints, so
+// it ignores errors.
+func printOutlook(cmd *cobra.Command, c *client.Client, job string) {
+	outlook, _ := c.Outlook(cmd.Context(), job)
+	printWarnings(cmd.ErrOrStderr(), "job", job, outlook.Warnings)
+	for _, w := range outlook.Pauses {
+		if w.Active {
+			printPause(cmd.ErrOrStderr(), &w)
+		}
+	}
 }
 
 // storedSchedule returns the schedule of an existing job, or nil if this release cannot parse it.
@@ -110,23 +150,24 @@ func preview(cmd *cobra.Command, s outputFlags, spec orrery.ScheduleSpec, after 
 	printSchedule(cmd, parsed.Describe(), parsed)
 	return show(cmd, s, func(context.Context) ([]api.Occurrence, error) {
 		return httpapi.Occurrences(parsed, from, count), nil
-	}, dueTable(parsed.Zone()))
+	}, dueTable(parsed.Zone(), spec.Only+spec.Except != "" || spec.ForDate != orrery.ForSame))
 }
 
-func dueTable(zone *time.Location) func([]api.Occurrence) printer.Table {
+// dueTable lists due times. If dated is set, it adds the date that each run is for.
+func dueTable(zone *time.Location, dated bool) func([]api.Occurrence) printer.Table {
 	return func(due []api.Occurrence) printer.Table {
-		t := printer.Table{Columns: []string{"DUE", "LOCAL TIME", "DST"}}
-		if zone == time.UTC {
-			t.Columns = []string{"DUE", "DST"}
-		}
+		t := printer.Table{Columns: []string{"DUE", "LOCAL TIME", "DST", "DATE", "NOTES"}, NoTruncate: true}
 		for _, o := range due {
-			if zone == time.UTC {
-				t.Add(o.Due, orDash(o.Touched))
-			} else {
-				t.Add(o.Due, o.Due.In(zone).Format("Mon 2006-01-02 15:04:05 MST"), orDash(o.Touched))
+			local, date := "-", "-"
+			if zone != time.UTC {
+				local = o.Due.In(zone).Format("Mon 2006-01-02 15:04:05 MST")
 			}
+			if day, err := time.Parse(time.DateOnly, o.Date); dated && err == nil {
+				date = day.Format("Mon " + time.DateOnly)
+			}
+			t.Add(o.Due, local, orDash(o.Touched), date, orDash(strings.Join(o.Notes, "; ")))
 		}
-		return t
+		return t.WithoutEmpty("LOCAL TIME", "DATE", "NOTES")
 	}
 }
 
@@ -150,17 +191,19 @@ func jobValidateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			checked, err := firstDue(all, jobs, cfg, time.Now())
+			cfg, now := api.WithNamed(cfg, all.named()), time.Now()
+			checked, err := firstDue(all, jobs, cfg, now)
 			if err != nil {
 				return err
 			}
 			if cfg.Zone == "" && slices.ContainsFunc(jobs, usesClusterZone) {
 				fmt.Fprintln(cmd.ErrOrStderr(), "assuming UTC for jobs without a timezone; override with --timezone")
 			}
+			for _, d := range all.others {
+				printWarnings(cmd.ErrOrStderr(), d.Kind(), d.Name(), append(d.Warnings(), d.Named.Warnings(cfg, now)...))
+			}
 			for _, v := range checked {
-				for _, warning := range v.Warnings {
-					fmt.Fprintf(cmd.ErrOrStderr(), "warning: job %s: %s\n", v.Name, warning)
-				}
+				printWarnings(cmd.ErrOrStderr(), "job", v.Name, v.Warnings)
 			}
 			return show(cmd, s, func(context.Context) ([]validJob, error) { return checked, nil }, validatedTable)
 		},
@@ -190,19 +233,28 @@ const firstDueCount = 3
 
 // firstDue returns the first due times and the warnings of valid jobs.
 func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, now time.Time) ([]validJob, error) {
-	all := []validJob{}
+	all, byName := []validJob{}, map[string]orrery.Job{}
+	for _, job := range jobs {
+		byName[job.Name] = job
+	}
+	find := func(name string) (orrery.Job, bool) { job, ok := byName[name]; return job, ok }
 	for i, job := range jobs {
 		d := &defined.jobs[i]
-		parsed, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, now))
-		if err != nil {
-			return nil, err
-		}
 		v := validJob{
 			Name: job.Name, ScheduleText: api.DescribeSchedule(job, cfg, now), Next: []time.Time{},
-			Warnings: append(d.Warnings(), d.Job.Warnings(job, cfg, now)...),
+			Warnings: slices.Concat(d.Warnings(), d.Job.Warnings(job, cfg, now), job.WaitWarnings(cfg, now, find)),
 		}
 		if near := nearestExecutor(job.Executor); near != "" {
 			v.Warnings = append(v.Warnings, fmt.Sprintf("executor %q: did you mean %s?", job.Executor, near))
+		}
+		if err := cfg.Calendars.Check(job.Days); err != nil {
+			v.Warnings = append(v.Warnings, fmt.Sprintf("%v (if the cluster has it, check the job with orrery job plan)", err))
+			all = append(all, v)
+			continue
+		}
+		parsed, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, now))
+		if err != nil {
+			return nil, err
 		}
 		for _, o := range parsed.Preview(now, firstDueCount) {
 			v.Next = append(v.Next, o.Due)

@@ -271,6 +271,7 @@ func newFakeAgent(t *testing.T) *fakeAgent {
 	mux.HandleFunc("GET /v1/pause", func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(api.Paused{Paused: r.Header.Get("Authorization") == "Bearer frozen"})
 	})
+	refuse("GET /v1/pauses/backup/held", 404, `no such pause: "backup"`)
 	answer("GET /v1/audit", []api.AuditRow{
 		{ID: 8, At: api.Time{Time: noon}, Who: "ci", From: "10.0.0.9", Member: "one", Action: "update_job", Job: "backup", Version: 7, Index: 80},
 		{ID: 7, At: api.Time{Time: noon}, Who: "root", Member: "two", Action: "remove_member", About: "three", Index: 79},

@@ -30,8 +30,8 @@ func TestNotifyTest(t *testing.T) {
 		out, err string
 		code     int
 	}{
-		"notify: [\"slack URL/s3cret\"]\n":                           {out: "slack URL: sent failure, recovery, missed, slow\n"},
-		"notify: [\"slack URL/s3cret\", \"ntfy URL/gone-s3cret\"]\n": {"slack URL: sent failure, recovery, missed, slow\nntfy URL: failed: URL answered 404 Not Found\n", "1 of 2 notifications failed", exitFailed},
+		"notify: [\"slack URL/s3cret\"]\n":                           {out: "slack URL: sent failure, recovery, missed, slow, late\n"},
+		"notify: [\"slack URL/s3cret\", \"ntfy URL/gone-s3cret\"]\n": {"slack URL: sent failure, recovery, missed, slow, late\nntfy URL: failed: URL answered 404 Not Found\n", "1 of 2 notifications failed", exitFailed},
 		"notify: [\"slak URL/s3cret\"]\n":                            {"", "notify: 1: expected a line that begins with one of slack, ", exitUsage},
 		"server: true\n":                                             {"", "no receiver is configured: set notify, mail-host or webhook-endpoint", exitUsage},
 	} {

@@ -118,12 +118,19 @@ func confirm(cmd *cobra.Command, yes bool, question string) error {
 	if yes || printer.Terminal(cmd.InOrStdin()) == nil {
 		return nil
 	}
-	fmt.Fprint(cmd.ErrOrStderr(), question, " [y/N] ")
-	answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
-		return exitError{exitFailed, errors.New("aborted: nothing was changed")}
+	if answer := ask(cmd, question+" [y/N]"); answer != "y" && answer != "yes" {
+		return errAborted
 	}
 	return nil
+}
+
+var errAborted = exitError{exitFailed, errors.New("aborted: nothing was changed")}
+
+// ask prints a question and returns the answer in lower case.
+func ask(cmd *cobra.Command, question string) string {
+	fmt.Fprint(cmd.ErrOrStderr(), question, " ")
+	answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
+	return strings.ToLower(strings.TrimSpace(answer))
 }
 
 func yesFlag(cmd *cobra.Command, yes *bool) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -116,14 +115,19 @@ func secretListCommand() *cobra.Command {
 // jobsInCell limits how many jobs a table cell lists.
 const jobsInCell = 5
 
+// usersCell lists the first of total jobs.
+func usersCell(first []string, total int) string {
+	first = first[:min(len(first), jobsInCell)]
+	if total > len(first) {
+		return fmt.Sprintf("%s and %d more", strings.Join(first, ","), total-len(first))
+	}
+	return orDash(strings.Join(first, ","))
+}
+
 func secretTable(secrets []api.Secret) printer.Table {
 	t := printer.Table{Columns: []string{"NAME", "SET", "BY", "SCOPE", "USED BY"}}
 	for _, s := range secrets {
-		jobs := strings.Join(s.Jobs[:min(len(s.Jobs), jobsInCell)], ",")
-		if s.JobCount > jobsInCell {
-			jobs += " and " + strconv.FormatUint(s.JobCount-jobsInCell, 10) + " more"
-		}
-		t.Add(s.Name, s.SetAt.Time, s.SetBy, map[bool]string{true: "admin", false: "write"}[s.Admin], orDash(jobs))
+		t.Add(s.Name, s.SetAt.Time, s.SetBy, map[bool]string{true: "admin", false: "write"}[s.Admin], usersCell(s.Jobs, int(s.JobCount)))
 	}
 	return t
 }

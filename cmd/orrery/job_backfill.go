@@ -1,0 +1,130 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+)
+
+func jobBackfillCommand() *cobra.Command {
+	var s outputFlags
+	var b api.Backfill
+	var dryRun, wait, cancel, running bool
+	cmd := withClient(&cobra.Command{
+		Use:   "backfill NAME…",
+		Short: "Run jobs for past dates",
+		Long: "Run jobs for each of their due times from one date to another, oldest first. Regular runs go first, and\n" +
+			"jobs with `needs` follow as usual. NAME can be a quoted pattern. Without --from and --to, show the\n" +
+			"progress of each job's latest backfill.",
+		Example: "  orrery job backfill ledger --from 2027-03-01 --to 2027-03-14 --wait\n" +
+			"  orrery job backfill 'import-*' report --from 2027-03-01 --to 2027-03-14 --dry-run\n" +
+			"  orrery job backfill ledger --cancel",
+		Args:              checkArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: completeNames(jobNames),
+	}, func(cmd *cobra.Command, c *client.Client, patterns []string) (err error) {
+		start := b.From != "" || b.To != "" || b.LatestFirst || dryRun || cmd.Flags().Changed("parallel")
+		switch {
+		case cancel && (start || wait):
+			return usagef("--cancel can only be combined with --running")
+		case running && !cancel:
+			return usagef("--running needs --cancel")
+		case start && (b.From == "" || b.To == ""):
+			return usagef("--from and --to are both required: expected dates such as 2027-03-01")
+		case dryRun && wait:
+			return usagef("--dry-run cannot be combined with --wait")
+		}
+		if b.Jobs, err = matchJobs(cmd.Context(), c, patterns); err != nil {
+			return err
+		}
+		var all []api.BackfillJob
+		err = show(cmd, s, func(ctx context.Context) (_ []api.BackfillJob, err error) {
+			switch {
+			case start:
+				all, err = c.Backfill(ctx, b, dryRun)
+			case cancel:
+				all, err = eachBackfill(b.Jobs, func(job string) (api.BackfillJob, error) { return c.CancelBackfill(ctx, job, running) })
+			case !wait:
+				all, err = backfillsOf(ctx, c, b.Jobs)
+			}
+			if err == nil && wait {
+				all, err = awaitBackfills(cmd, c, b.Jobs)
+			}
+			return all, err
+		}, backfillTable)
+		if sum := sumBackfills(all); err == nil && wait && sum.Succeeded < sum.Total {
+			return exitError{exitFailed, fmt.Errorf("%d of %s did not succeed: see orrery execution list --cause backfill --skipped", sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"))}
+		}
+		return err
+	})
+	s.addFlags(cmd, false)
+	f := cmd.Flags()
+	f.StringVar(&b.From, "from", "", "first date, such as 2027-03-01")
+	f.StringVar(&b.To, "to", "", "last date, included")
+	f.IntVar(&b.Parallel, "parallel", 1, "runs of each job at a time; more than 1 needs overlap: allow")
+	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
+	f.BoolVar(&dryRun, "dry-run", false, "count the runs, and start nothing")
+	f.BoolVar(&wait, "wait", false, "show the progress until all runs have ended, and exit with 1 unless all succeeded")
+	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started")
+	f.BoolVar(&running, "running", false, "with --cancel: also cancel the runs in progress")
+	return cmd
+}
+
+// eachBackfill returns the results of ask for each job. It stops at the first error.
+func eachBackfill(jobs []string, ask func(job string) (api.BackfillJob, error)) (all []api.BackfillJob, err error) {
+	for _, job := range jobs {
+		one, err := ask(job)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", job, err)
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+func backfillsOf(ctx context.Context, c *client.Client, jobs []string) ([]api.BackfillJob, error) {
+	return eachBackfill(jobs, func(job string) (api.BackfillJob, error) { return c.BackfillOf(ctx, job) })
+}
+
+// backfillLogInterval is how often progress is printed to a log: often enough that CI does not take it for a hang.
+const backfillLogInterval = 30 * time.Second
+
+// awaitBackfills shows the progress of the jobs' backfills until all their runs have ended.
+func awaitBackfills(cmd *cobra.Command, c *client.Client, jobs []string) ([]api.BackfillJob, error) {
+	ctx, progress := cmd.Context(), printer.NewProgress(cmd.ErrOrStderr(), backfillLogInterval)
+	defer progress.Hide()
+	for ctx.Err() == nil {
+		all, err := backfillsOf(ctx, c, jobs)
+		sum := sumBackfills(all)
+		if ctx.Err() == nil && sum.Waiting+sum.Running == 0 {
+			return all, err
+		}
+		progress.Printf("%d of %d ended, %d failed, %d running", sum.Total-sum.Waiting-sum.Running, sum.Total, sum.Failed, sum.Running)
+		time.Sleep(pollInterval)
+	}
+	return nil, exitError{exitFailed, errors.New("stopped waiting: the backfill continues; --cancel ends it")}
+}
+
+func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
+	for _, b := range all {
+		sum.Total, sum.Waiting, sum.Running = sum.Total+b.Total, sum.Waiting+b.Waiting, sum.Running+b.Running
+		sum.Succeeded, sum.Failed = sum.Succeeded+b.Succeeded, sum.Failed+b.Failed
+	}
+	return sum
+}
+
+func backfillTable(all []api.BackfillJob) printer.Table {
+	t := printer.Table{Columns: []string{"JOB", "RUNS", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING", "SUCCEEDED", "FAILED", "CANCELLED"}, Optional: []string{"FIRST DUE", "LAST DUE"}}
+	for _, b := range all {
+		t.Add(b.Job, b.Total, b.First, b.Last, orDash(b.Waiting), orDash(b.Running), orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled))
+	}
+	return t.WithoutEmpty(t.Columns[4:]...)
+}

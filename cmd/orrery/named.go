@@ -1,0 +1,144 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/definition/holidays"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+)
+
+// namedKind is a kind of definition beside jobs: calendars or pauses. All kinds have the same commands.
+type namedKind struct {
+	name  string
+	table func([]api.NamedView) printer.Table
+}
+
+var (
+	calendarKind = namedKind{api.KindCalendar, calendarTable}
+	pauseKind    = namedKind{api.KindPause, pauseTable}
+)
+
+func (k namedKind) commands() []*cobra.Command {
+	list := func(c *client.Client, ctx context.Context) ([]api.NamedView, error) { return c.ListNamed(ctx, k.name) }
+	return []*cobra.Command{listCommand("list", "List "+k.name+"s", true, list, k.table), k.getCommand(), k.versionsCommand(), k.deleteCommand()}
+}
+
+func (k namedKind) names(ctx context.Context, c *client.Client) ([]string, error) {
+	all, err := c.ListNamed(ctx, k.name)
+	return namesOf(all, func(v api.NamedView) string { return v.Name }), err
+}
+
+func (k namedKind) getCommand() *cobra.Command {
+	var format string
+	cmd := withClient(&cobra.Command{
+		Use:               "get NAME [VERSION]",
+		Short:             "Print the definition of a " + k.name,
+		Long:              "Print the definition of a " + k.name + ", or an earlier version of it, in the form that `job apply` accepts.",
+		Args:              checkArgs(cobra.RangeArgs(1, 2)),
+		ValidArgsFunction: completeFirst(k.names),
+	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
+		all, err := c.NamedVersions(cmd.Context(), k.name, given[0])
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(all, func(v api.NamedView) bool { return len(given) == 1 || strconv.FormatUint(v.Version, 10) == given[1] })
+		if i < 0 {
+			return orrery.Errorf(orrery.NotFound, "%s %q has no version %q: expected %d to %d", k.name, given[0], given[1], all[len(all)-1].Version, all[0].Version)
+		}
+		if format == "json" {
+			return writeJSON(cmd.OutOrStdout(), all[i].Definition)
+		}
+		return export(cmd.OutOrStdout(), format, nil, all[i].Definition)
+	})
+	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
+	return cmd
+}
+
+func (k namedKind) versionsCommand() *cobra.Command {
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
+		Use:               "versions NAME",
+		Short:             "List the last 20 versions of a " + k.name + " and their authors",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeFirst(k.names),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		return show(cmd, s, func(ctx context.Context) ([]api.NamedView, error) { return c.NamedVersions(ctx, k.name, names[0]) }, func(all []api.NamedView) printer.Table {
+			t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "SUMMARY"}}
+			for _, v := range all {
+				t.Add(v.Version, v.Written, orDash(v.By), v.Text)
+			}
+			return t
+		})
+	})
+	s.addFlags(cmd, true)
+	return cmd
+}
+
+func (k namedKind) deleteCommand() *cobra.Command {
+	return deleteCommand(&cobra.Command{Short: "Delete " + k.name + "s and their versions", ValidArgsFunction: completeNames(k.names)},
+		func(c *client.Client, ctx context.Context, name string) (api.NamedView, error) {
+			return c.DeleteNamed(ctx, k.name, name)
+		})
+}
+
+func calendarCommand() *cobra.Command {
+	cmd := group("calendar", "Manage calendars of holidays and other dates", append(calendarKind.commands(), calendarImportCommand())...)
+	cmd.Long = "Manage calendars: named sets of dates, which jobs refer to under `days`. `job apply` creates and updates\n" +
+		"them. A calendar that is in use cannot be deleted."
+	return cmd
+}
+
+func calendarTable(all []api.NamedView) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "DATES", "USED BY", "WARNINGS"}}
+	for _, v := range all {
+		t.Add(v.Name, v.Text, usersCell(v.Users, v.AllUsers), orDash(strings.Join(v.Warnings, "; ")))
+	}
+	return t.WithoutEmpty("WARNINGS")
+}
+
+func calendarImportCommand() *cobra.Command {
+	var name, region string
+	cmd := importer(&cobra.Command{
+		Use:   "import FILE…",
+		Short: "Convert holiday files to a calendar",
+		Long: "Convert holiday files to one calendar. FILE is iCalendar (.ics), as Google and Outlook export it, or JSON\n" +
+			"as from Nager.Date, or - for stdin. The definition goes to stdout; events that were left out go to stderr.",
+		Example: "  orrery calendar import holidays.ics --name holidays > holidays.yml\n" +
+			"  orrery calendar import 2027.json 2028.json --name bavaria --region DE-BY --apply",
+		Args: checkArgs(cobra.MinimumNArgs(1)),
+	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
+		var files []holidays.File
+		for _, path := range paths {
+			data, err := readAll(cmd.InOrStdin(), path, maxDefinitions)
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, holidays.File{Name: displayName(path), Data: data})
+		}
+		calendar, notes, err := holidays.Read(files, region)
+		if err != nil {
+			return nil, err
+		}
+		if calendar.Name = cmp.Or(name, calendar.Name); calendar.Name == "" {
+			return nil, usagef("--name is required, because the files do not name the calendar")
+		}
+		named := []api.Named{{Calendar: calendar.Name, Description: calendar.Description, Dates: calendar.Dates}}
+		return &imported{named: named, notes: notes, apply: func(cmd *cobra.Command, c *client.Client, _ []api.Job) error {
+			return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: []api.Job{}, Named: named})
+		}}, calendar.Validate()
+	})
+	cmd.Flags().StringVar(&name, "name", "", "name of the calendar (default: taken from the files)")
+	cmd.Flags().StringVar(&region, "region", "", "include the holidays of this region, such as DE-BY; for JSON files")
+	return cmd
+}

@@ -1,0 +1,258 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/printer"
+)
+
+func pauseCommand() *cobra.Command {
+	var writes, status bool
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
+		Use:   "pause",
+		Short: "Pause scheduling, or plan maintenance windows",
+		Long: "Pause scheduling in the whole cluster until `orrery resume`. Running executions finish, and jobs can\n" +
+			"still be run manually. Each job's misfire policy decides what happens to the due times it missed.\n" +
+			"For a pause that ends by itself, repeats, or covers only some jobs or members, use `pause set`.\n\n" +
+			"With --writes, scheduling continues, but jobs cannot be created or changed. They can still be deleted,\n" +
+			"enabled, disabled and run manually.",
+		Args: noArgs("this pauses all jobs; to pause one, use orrery job disable %s; for named pauses, see orrery pause --help"),
+	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		switch {
+		case status:
+			defer printActivePauses(cmd, c)
+			return show(cmd, s, c.Pauses, pausedTable)
+		case writes:
+			return printOnSuccess(cmd, c.PauseWrites(cmd.Context(), true), "creating and changing jobs is paused: run orrery resume --writes to continue")
+		}
+		return printOnSuccess(cmd, c.PauseSchedule(cmd.Context(), true), "the schedule is paused: run orrery resume to continue")
+	})
+	cmd.Flags().BoolVar(&writes, "writes", false, "pause changes to jobs instead of the schedule")
+	cmd.Flags().BoolVar(&status, "status", false, "show what is paused, and change nothing")
+	s.addFlags(cmd, false)
+	cmd.AddCommand(append(pauseKind.commands(), pauseSetCommand())...)
+	return cmd
+}
+
+func pausedTable(p client.Pauses) printer.Table {
+	word := map[bool]string{true: "paused", false: "active"}
+	t := printer.Table{Columns: []string{"SCHEDULE", "JOB WRITES"}}
+	t.Add(word[p.Schedule], word[p.Writes])
+	return t
+}
+
+func pauseTable(all []api.NamedView) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "STATE", "FROM", "UNTIL", "BY", "SUMMARY"}, Optional: []string{"BY", "FROM"}}
+	for _, v := range all {
+		state, w := "ended", api.Window{}
+		if v.Window != nil {
+			state, w = map[bool]string{true: "active", false: "planned"}[v.Window.Active], *v.Window
+		}
+		t.Add(v.Name, state, w.From, w.Until, orDash(v.By), v.Text)
+	}
+	return t
+}
+
+// printActivePauses prints the named pauses that are in force. This is only a hint, so it ignores errors.
+func printActivePauses(cmd *cobra.Command, c *client.Client) {
+	all, _ := c.ListNamed(cmd.Context(), api.KindPause)
+	for _, v := range all {
+		if v.Window != nil && v.Window.Active {
+			printPause(cmd.ErrOrStderr(), v.Window)
+		}
+	}
+}
+
+// printPause prints the window of a pause, if there is one, and how to end it.
+func printPause(to io.Writer, w *api.Window) {
+	if w != nil {
+		fmt.Fprintln(to, printer.Plain(describeWindow(*w)+": run orrery resume "+w.Pause+" to end it"))
+	}
+}
+
+func describeWindow(w api.Window) string {
+	text := w.Pause + " pauses " + w.Whom
+	if !w.Active {
+		text += " from " + printer.Time(w.From)
+	}
+	if w.Until.IsZero() {
+		return text + " with no end"
+	}
+	return text + " until " + printer.Time(w.Until)
+}
+
+func pauseSetCommand() *cobra.Command {
+	var s outputFlags
+	var p api.Named
+	var dryRun bool
+	cmd := withClient(&cobra.Command{
+		Use:   "set NAME",
+		Short: "Create or replace a named pause",
+		Long: "Create or replace a named pause, and show which due times it holds back. It covers all jobs, unless\n" +
+			"--jobs, --scope or --members narrows it. `job apply` accepts the same keys in a file.",
+		Example: "  orrery pause set deploy --for 30m --jobs 'shop-*'\n" +
+			"  orrery pause set freeze --from 2027-12-24T00:00 --until 2028-01-03T06:00 --scope shop --missed skip\n" +
+			"  orrery pause set patching --schedule '0 1 * * SUN' --for 4h --members role=db",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeFirst(pauseKind.names),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		p.Pause = names[0]
+		if p.Schedule == "" && p.From.IsZero() {
+			p.From.Time = time.Now().UTC().Truncate(time.Second)
+		}
+		_, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) {
+			change, err := c.PutNamed(ctx, p, dryRun)
+			return api.Plan{Changes: []api.Change{change}, Applied: !dryRun}, err
+		})
+		return err
+	})
+	s.addFlags(cmd, false)
+	f := cmd.Flags()
+	f.TextVar(&p.From, "from", api.Time{}, "when it begins (default: now)")
+	f.TextVar(&p.Until, "until", api.Time{}, "when it ends")
+	f.Var((*daysFlag)(&p.For), "for", "how long it lasts, such as 30m or 2d")
+	f.Lookup("for").DefValue = ""
+	f.StringVar(&p.Schedule, "schedule", "", "repeat it at the due times of this schedule; needs --for")
+	f.StringVar(&p.Timezone, "timezone", "", "time zone of --schedule, --from and --until (default: the cluster's)")
+	f.StringSliceVar((*[]string)(&p.Jobs), "jobs", nil, "pause only these jobs: names or patterns, comma-separated")
+	f.StringVar(&p.Scope, "scope", "", "pause only the jobs of this scope")
+	f.StringToStringVar(&p.Members, "members", nil, "instead of pausing jobs, start nothing on the members with this tag=value; repeatable")
+	f.StringVar(&p.Description, "description", "", "the reason for the pause")
+	f.BoolVar(&dryRun, "dry-run", false, "show what it would hold back, and change nothing")
+	missedFlag(cmd, &p.Missed, "each job's misfire policy")
+	_ = cmd.RegisterFlagCompletionFunc("jobs", completeNames(jobNames))
+	return cmd
+}
+
+var missedChoices = []string{"skip", "once", "all"}
+
+func missedFlag(cmd *cobra.Command, missed *string, byDefault string) {
+	cmd.Flags().StringVar(missed, "missed", "", "which missed due times run afterwards: skip (none), once (the latest) or all (default: "+byDefault+")")
+	_ = cmd.RegisterFlagCompletionFunc("missed", cobra.FixedCompletions(missedChoices, cobra.ShellCompDirectiveNoFileComp))
+}
+
+func resumeCommand() *cobra.Command {
+	var s outputFlags
+	var missed string
+	var writes, dryRun, yes bool
+	cmd := withClient(&cobra.Command{
+		Use:   "resume [NAME]",
+		Short: "End a pause, and choose what happens to the missed runs",
+		Long: "End the pause NAME, or the one that `orrery pause` began. A pause that repeats comes again at its next\n" +
+			"time. resume lists the due times that were missed and, on a terminal, asks which of them to run.",
+		Example:           "  orrery resume\n  orrery resume deploy --dry-run\n  orrery resume deploy --missed skip",
+		Args:              checkArgs(cobra.MaximumNArgs(1)),
+		ValidArgsFunction: completeFirst(pauseKind.names),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		ctx, name := cmd.Context(), strings.Join(names, "")
+		plain := name == "" && missed == "" && !dryRun
+		switch {
+		case missed != "" && !slices.Contains(missedChoices, missed):
+			return usagef("--missed %q: expected skip, once or all", missed)
+		case writes && !plain:
+			return usagef("--writes cannot be combined with NAME, --missed or --dry-run")
+		case writes:
+			return printOnSuccess(cmd, c.PauseWrites(ctx, false), "jobs can be created and changed again")
+		}
+		held, err := c.Held(ctx, name, missed)
+		switch {
+		case name != "" && orrery.CodeOf(err) == orrery.NotFound:
+			return fmt.Errorf("%w; to resume a disabled job, use orrery job enable %s", err, name)
+		case err != nil && !plain: // a plain resume works without the list, which older agents lack
+			return err
+		}
+		if err := show(cmd, s, func(context.Context) (api.Held, error) { return held, nil }, heldTable); err != nil {
+			return err
+		}
+		if printHeldSummary(cmd.ErrOrStderr(), held); dryRun {
+			return nil
+		}
+		if held.Due > 0 && missed == "" && !yes && printer.Terminal(cmd.InOrStdin()) != nil {
+			if missed, err = askMissed(cmd); err != nil {
+				return err
+			}
+		}
+		return resume(cmd, c, name, missed)
+	})
+	s.addFlags(cmd, false)
+	missedFlag(cmd, &missed, "as the pause or the job says")
+	yesFlag(cmd, &yes)
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what was missed, and change nothing")
+	cmd.Flags().BoolVar(&writes, "writes", false, "allow changes to jobs again")
+	return cmd
+}
+
+// askMissed asks which missed due times to run. "" keeps the policies that were listed.
+func askMissed(cmd *cobra.Command) (string, error) {
+	switch answer := ask(cmd, "Resume? y: as listed; skip: run none; once: run each job once; all: run all [y/skip/once/all/N]"); answer {
+	case "y", "yes":
+		return "", nil
+	case "skip", "once", "all":
+		return answer, nil
+	}
+	return "", errAborted
+}
+
+// resume ends a pause, and prints what is still paused.
+func resume(cmd *cobra.Command, c *client.Client, name, missed string) error {
+	done := "the schedule is active again"
+	if name != "" {
+		done = "pause " + name + " has ended"
+	}
+	if err := printOnSuccess(cmd, c.Resume(cmd.Context(), name, missed), done); err != nil {
+		return err
+	}
+	still, _ := c.Pauses(cmd.Context()) // an error does not matter, since the pause has ended
+	if still.Schedule && name != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "the schedule is still paused: run orrery resume")
+	}
+	if still.Writes {
+		fmt.Fprintln(cmd.ErrOrStderr(), "job writes are still paused: run orrery resume --writes")
+	}
+	printActivePauses(cmd, c)
+	return nil
+}
+
+// heldTable lists the due times that a pause holds back. It is empty if there are none.
+func heldTable(h api.Held) (t printer.Table) {
+	for _, j := range h.Jobs {
+		t.Columns = []string{"JOB", "MISSED", "FIRST", "LAST", "POLICY", "WILL RUN", "TOO OLD"}
+		t.Add(j.Job, j.Due, j.First, j.Last, j.Missed, j.Runs, orDash(j.Lost))
+	}
+	return t.WithoutEmpty("TOO OLD")
+}
+
+func printHeldSummary(w io.Writer, h api.Held) {
+	if h.Due > 0 {
+		fmt.Fprintf(w, "%s of %s in the pause; %d will run when it ends\n", printer.Plural(h.Due, "due time"), printer.Plural(h.AllJobs, "job"), h.Runs)
+	}
+	if h.Lost > 0 {
+		fmt.Fprintf(w, "warning: %s will be skipped as too old: raise the jobs' misfire_window to keep them\n", printer.Plural(h.Lost, "run"))
+	}
+}
+
+func jobSkipCommand() *cobra.Command {
+	return eachJobCommand(&cobra.Command{
+		Use:   "skip NAME…",
+		Short: "Skip the next run of jobs",
+		Long: "Skip the next due time of each job. Repeat the command to skip one more. This creates a pause, so\n" +
+			"`orrery resume` undoes it. NAME can be a quoted pattern, such as 'web-*'.",
+	}, func(cmd *cobra.Command, c *client.Client, name string) error {
+		pause, err := c.SkipNext(cmd.Context(), name)
+		printPause(cmd.OutOrStdout(), pause.Window)
+		return err
+	})
+}
