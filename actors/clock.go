@@ -209,8 +209,8 @@ func (d *Dispatcher) followClocks() {
 }
 
 // medianOffset returns how far the median is ahead of the time, or 0 if the time lies between the two
-// middle clocks. A silent member counts as agreeing, so only a majority of all members changes the
-// time. It records which clocks agree.
+// middle clocks. A silent member counts as agreeing until it is lost, so only a majority of all
+// members changes the time. It records which clocks agree.
 func (d *Dispatcher) medianOffset() time.Duration {
 	now, clocks := d.clock.now(), d.clocks()
 	common, most := agreement(clocks, d.config.MaxClockSkew)
@@ -226,7 +226,8 @@ func (d *Dispatcher) medianOffset() time.Duration {
 		off = append(off, r.at.Sub(now))
 	}
 	for _, m := range d.members {
-		if m.name != d.env.Self() && m.known && m.roster.Status <= MemberSuspect && !(m.confirmed && m.clock.known) {
+		votes := m.roster.Status <= MemberSuspect || m.roster.Status == MemberFailed && d.env.Boot() < m.deadline
+		if m.name != d.env.Self() && m.known && votes && !(m.confirmed && m.clock.known) {
 			off = append(off, 0)
 		}
 	}
