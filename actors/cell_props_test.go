@@ -239,3 +239,8 @@ func TestBrokenRulesOfAnswersAreNoticed(t *testing.T) {
 		})
 	}
 }
+
+// cancelRun is a write for which the Gateway reads nothing.
+func cancelRun() *orrerypb.Request {
+	return &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 5}}}
+}

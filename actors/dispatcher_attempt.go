@@ -292,6 +292,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		Job:            x.GetJobName(),
 		Uid:            x.GetUid(),
 		DueNs:          x.GetDueNs(),
+		Date:           x.GetDate(),
 		Cause:          x.GetCause(),
 		Executor:       definition.GetExecutor(),
 		ExecutorConfig: a.job.ExecutorConfig,
@@ -311,7 +312,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 // that heartbeat's delay.
 func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 	limit := a.job.StartDeadline
-	if limit == 0 || a.id.N > 1 || !m.clock.known {
+	if limit == 0 || a.id.N > 1 || a.execution.GetBackfill() != 0 || !m.clock.known {
 		return 0
 	}
 	from := wire.Time(a.execution.GetCreatedNs())

@@ -493,7 +493,7 @@ func (d *Dispatcher) startsRead(m StartsRead) {
 				member.recordedBootID = start
 			}
 		case !m.Paused && !d.paused(member, d.memberPauses(time.Time{})): // otherwise the jobs run after the pause
-			d.recordBoot(member, start, d.basesFor(due, member))
+			d.recordBoot(member, start, due)
 		}
 	}
 }
@@ -505,26 +505,22 @@ func (d *Dispatcher) dueOnBoot(jobs []*store.Definition) []*store.Definition {
 	})
 }
 
-// basesFor returns the jobs that may run on a member, however busy it is.
-func (d *Dispatcher) basesFor(due []*store.Definition, m *member) (bases []*orrerypb.JobBase) {
-	for _, def := range due {
-		p := def.Job.Placement(d.config)
-		if p.Matches(m.roster.Tags) && (m.executors == nil || slices.Contains(m.executors, p.Executor)) {
-			bases = append(bases, def.Base())
-		}
-	}
-	return bases
-}
-
 // inForce reports whether the current time is within the job's start and end.
 func (d *Dispatcher) inForce(job *orrery.Job) bool {
 	now := d.clock.now()
 	return !now.Before(job.StartsAt) && (job.ExpiresAt.IsZero() || now.Before(job.ExpiresAt))
 }
 
-// recordBoot records a boot id and runs the jobs that are due.
-func (d *Dispatcher) recordBoot(m *member, start string, jobs []*orrerypb.JobBase) {
-	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start, Jobs: jobs}
+// recordBoot records a boot id, and runs those of the due jobs that may run on the member, however
+// busy it is.
+func (d *Dispatcher) recordBoot(m *member, start string, due []*store.Definition) {
+	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start}
+	for _, def := range due {
+		p := def.Job.Placement(d.config)
+		if p.Matches(m.roster.Tags) && (m.executors == nil || slices.Contains(m.executors, p.Executor)) {
+			boot.Jobs, boot.Dates = append(boot.Jobs, def.Base()), append(boot.Dates, int32(def.Job.DateAt(d.config, d.clock.now())))
+		}
+	}
 	d.propose(&orrerypb.Command{Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Boot{Boot: boot}}}}, startProposed{m, start})
 }
 

@@ -76,7 +76,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive,
 			ExecutorConfig: map[string]string{"command": "true"},
 		},
-		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Cause: uint32(orrery.CauseChain), Parents: parents},
+		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents},
 		record: &orrerypb.JobRecord{Job: &orrerypb.Job{
 			Executor: "shell", Processors: map[string]*orrerypb.Processor{"log": {}},
 		}},

@@ -443,6 +443,10 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.ListRuns.GetConsistent())
 	case *orrerypb.Request_Chain:
 		return readKind(b.Chain.GetConsistent())
+	case *orrerypb.Request_ListBackfills:
+		return readKind(b.ListBackfills.GetConsistent())
+	case *orrerypb.Request_Forecast:
+		return readKind(b.Forecast.GetConsistent())
 	case *orrerypb.Request_Count:
 		return readKind(b.Count.GetConsistent())
 	case *orrerypb.Request_ListExecutions:

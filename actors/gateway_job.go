@@ -81,6 +81,23 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 	return &orrerypb.Command_SetEnabled{SetEnabled: command}, nil
 }
 
+// today returns the date of a manual run, or 0 if the job does not exist.
+func (e jobEdit) today() orrery.Date {
+	if e.Definition == nil {
+		return 0
+	}
+	return e.Job.DateAt(e.Config, e.at)
+}
+
+// runFor returns the command that runs the job for a given date.
+func (e jobEdit) runFor(request *orrerypb.RunRequest) (*orrerypb.Command_Trigger, error) {
+	if !store.KnowsDates(e.Version) {
+		return nil, orrery.Errorf(orrery.Conflict, "a run for a date is possible once all servers run this release")
+	}
+	date, err := orrery.ParseDate(orrery.Date(request.GetDate()).String())
+	return runCommand(request.GetName(), date), err
+}
+
 // backfill returns the command that runs the due times in a past span, including both ends.
 func (e jobEdit) backfill(request *orrerypb.BackfillRequest) (*orrerypb.Command_Trigger, error) {
 	command := &orrerypb.Backfill{Job: request.GetName()}
@@ -97,7 +114,7 @@ func (e jobEdit) backfill(request *orrerypb.BackfillRequest) (*orrerypb.Command_
 			if len(command.DueNs) == orrery.MaxFires {
 				return nil, orrery.Invalidf("backfill of job %q: the span has more than %d due times; expected a shorter one", command.Job, orrery.MaxFires)
 			}
-			command.DueNs = append(command.DueNs, wire.Nanos(due))
+			command.DueNs, command.Dates = append(command.DueNs, wire.Nanos(due)), append(command.Dates, int32(schedule.DateOf(due)))
 		}
 	}
 	return &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: command}}}, nil
@@ -281,15 +298,18 @@ func (w *pendingWrite) awaits(ref uint64) bool {
 	return w.ref == ref || w.list != nil && slices.Contains(w.list.refs, ref)
 }
 
-// beginList reads the jobs of a list.
-func (g *Gateway) beginList(r *clientRequest, list *orrerypb.WriteJobsRequest) {
-	var names []string
+func namesIn(list *orrerypb.WriteJobsRequest) (names []string) {
 	for _, put := range list.GetPuts() {
 		names = append(names, put.GetJob().GetName())
 	}
 	for _, d := range list.GetDeletes() {
 		names = append(names, d.GetName())
 	}
+	return names
+}
+
+// beginList reads the jobs of a list.
+func (g *Gateway) beginList(r *clientRequest, names []string) {
 	r.write.list = &pendingList{reads: make([]JobRead, len(names)), left: len(names)}
 	for _, name := range names {
 		ref := g.newRef(r)
@@ -306,7 +326,13 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		return
 	}
 	at := g.clock.now()
-	command, err := list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit { return g.edit(read, at) })
+	var command *orrerypb.Command
+	var err error
+	if backfill := r.body.GetStartBackfill(); backfill != nil {
+		command, err = list.backfill(backfill, at)
+	} else {
+		command, err = list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit { return g.edit(read, at) })
+	}
 	if err == nil {
 		err = g.checkRaised(command, m.Version)
 	}
@@ -315,6 +341,15 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		return
 	}
 	g.propose(r, command, at)
+}
+
+func (l *pendingList) backfill(request *orrerypb.StartBackfillRequest, at time.Time) (*orrerypb.Command, error) {
+	var jobs []*store.Definition
+	for _, read := range l.reads {
+		jobs = append(jobs, read.Definition)
+	}
+	start, err := store.PlanBackfill(jobs, request, at)
+	return &orrerypb.Command{Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}, err
 }
 
 func (l *pendingList) command(request *orrerypb.WriteJobsRequest, edit func(JobRead) jobEdit) (*orrerypb.Command, error) {

@@ -365,15 +365,47 @@ func TestWritesOfAJobAreComputedFromIt(t *testing.T) {
 	})
 }
 
+func TestAManualRunHasADate(t *testing.T) {
+	job := orrery.Job{Name: "a", Schedule: "@manually", Timezone: "Pacific/Kiritimati", ForDate: orrery.ForPrevious}
+	def := store.Define(&orrerypb.JobRecord{Uid: 1, Version: 1, Job: wire.FromJob(job)}, orrery.ClusterConfig{})
+	march := orrery.NewDate(2027, 3, 1)
+	runFor := func(date orrery.Date) *orrerypb.Request {
+		return &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: "a", Date: int32(date)}}}
+	}
+	for name, test := range map[string]struct {
+		request *orrerypb.Request
+		version uint32
+		date    orrery.Date
+		code    orrery.Code
+	}{
+		"the day before today in the job's zone": {runJob("a"), store.Version, orrery.DateOf(fakeEpoch.Add(14*time.Hour), time.UTC) - 1, ""},
+		"the given one":                          {runFor(march), store.Version, march, ""},
+		"which must be one":                      {runFor(0), store.Version, 0, orrery.Invalid},
+		"and needs all servers":                  {runFor(march), 5, 0, orrery.Conflict},
+	} {
+		t.Run(name, func(t *testing.T) {
+			env, _ := newLeadingGateway()
+			env.give(ask(1, test.request))
+			env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Definition: def, State: &orrerypb.JobState{}, Version: test.version})
+			if test.code != "" {
+				if a := answered(t, env).GetAnswer(); orrery.Code(a.GetCode()) != test.code {
+					t.Fatalf("answered %v, want %s", a, test.code)
+				}
+			} else if run := asked[Propose](t, env).Command.GetTrigger().GetManual(); run.GetJob() != "a" || orrery.Date(run.GetDate()) != test.date {
+				t.Fatalf("proposed %v, want the date %v", run, test.date)
+			}
+		})
+	}
+}
+
 func TestCommandsOfWritesWithoutAJob(t *testing.T) {
 	config := wire.FromConfig(orrery.ClusterConfig{}.WithDefaults())
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
 		right   func(*orrerypb.Command) bool
 	}{
-		"run":   {runJob("a"), func(c *orrerypb.Command) bool { return c.GetTrigger().GetManual().GetJob() == "a" }},
 		"pause": {pause(true), func(c *orrerypb.Command) bool { return c.GetSetPaused().GetPaused() }},
-		"cancel": {&orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: 5}}}, func(c *orrerypb.Command) bool {
+		"cancel": {cancelRun(), func(c *orrerypb.Command) bool {
 			return c.GetCancel().GetExecution() == 5 && c.GetCancel().GetReason() == "user"
 		}},
 		"config": {&orrerypb.Request{Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: config}}}, func(c *orrerypb.Command) bool { return c.GetSetClusterConfig().GetConfig() == config }},

@@ -74,7 +74,7 @@ func reply(to *orrerypb.ClientRequest, code orrery.Code) *orrerypb.ClientReply {
 // stamps the command, and says when the request was first sent.
 func TestOnlyTheLeaderStamps(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, runJob("a")))
+	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
 	sent := sentRequest(t, env, "m2")
 	if sent.GetRequest().GetIssuedNs() != 0 || sent.GetActor() != "" || sent.GetMember() != "m1" || sent.GetRequest().GetRequestId() == "" {
 		t.Fatalf("sent %v", sent)
@@ -90,7 +90,7 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 		t.Fatalf("proposed %v", p.Command)
 	}
 	t.Run("the client's own issue time is kept", func(t *testing.T) {
-		leader.give(ask(1, &orrerypb.Request{RequestId: "mine", IssuedNs: 77, Body: runJob("a").Body}))
+		leader.give(ask(1, &orrerypb.Request{RequestId: "mine", IssuedNs: 77, Body: cancelRun().Body}))
 		if p := asked[Propose](t, leader); p.Command.GetIssuedNs() != 77 || p.Command.GetRequestId() != "mine" {
 			t.Fatalf("proposed %v", p.Command)
 		}
@@ -118,10 +118,10 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 		then    func(*fakeEnv)
 		want    orrery.Code
 	}{
-		"no leader was known":              {runJob("a"), func(*fakeEnv) {}, orrery.Unavailable},
-		"the own member was about to lead": {runJob("a"), func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable},
-		"it was sent":                      {runJob("a"), sentTo2, orrery.Unknown},
-		"it was sent and turned away": {runJob("a"), func(env *fakeEnv) {
+		"no leader was known":              {cancelRun(), func(*fakeEnv) {}, orrery.Unavailable},
+		"the own member was about to lead": {cancelRun(), func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable},
+		"it was sent":                      {cancelRun(), sentTo2, orrery.Unknown},
+		"it was sent and turned away": {cancelRun(), func(env *fakeEnv) {
 			sentTo2(env)
 			for range 30 {
 				for _, s := range env.taken() {
@@ -133,9 +133,9 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 			}
 		}, orrery.Unavailable},
 		"a read was sent":            {getJob("a", true), sentTo2, orrery.Unavailable},
-		"it is proposed":             {runJob("a"), leading, orrery.Unknown},
-		"its proposals were refused": {runJob("a"), fate(FateRefused), orrery.Unavailable},
-		"one of them is unknown":     {runJob("a"), fate(FateUnknown), orrery.Unknown},
+		"it is proposed":             {cancelRun(), leading, orrery.Unknown},
+		"its proposals were refused": {cancelRun(), fate(FateRefused), orrery.Unavailable},
+		"one of them is unknown":     {cancelRun(), fate(FateUnknown), orrery.Unknown},
 		"the job was not even read":  {putJob(shell("a", "@manually")), leading, orrery.Unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -202,7 +202,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	for name, fate := range map[string]Fate{"refused": FateRefused, "unknown": FateUnknown} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, runJob("a")))
+			env.give(ask(1, cancelRun()))
 			p := asked[Propose](t, env)
 			env.give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: fate}, LeaderHeard{Term: 2, Leader: "m2"})
 			sent := sentRequest(t, env, "m2")
@@ -215,7 +215,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	}
 	t.Run("at once when it is known", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, runJob("a")))
+		env.give(ask(1, cancelRun()))
 		p := asked[Propose](t, env)
 		env.give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
 		if sent := env.taken(); len(sent) != 0 {
@@ -227,7 +227,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	t.Run("or proposes again, while it leads", func(t *testing.T) {
 		for _, fate := range []Fate{FateRefused, FateUnknown} {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, runJob("a")))
+			env.give(ask(1, cancelRun()))
 			first := asked[Propose](t, env)
 			env.give(Proposed{Ref: first.Ref, Fate: fate})
 			env.pass(retryRefusedAfter)
@@ -248,7 +248,7 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	})
 	t.Run("a forwarded request is answered to its gateway", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")}
+		request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: cancelRun()}
 		env.give(request)
 		p := asked[Propose](t, env)
 		env.give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: FateUnknown}, LeaderHeard{Term: 2, Leader: "m2"})
@@ -277,7 +277,7 @@ func TestGatewayIgnoresStaleTimers(t *testing.T) {
 		}
 	}
 	env, _ := newTestGateway()
-	env.give(ask(1, runJob("a"))) // parked
+	env.give(ask(1, cancelRun())) // parked
 	env.give(LeaderHeard{Term: 1, Leader: "m2"})
 	env.taken()
 	late(env)
@@ -350,7 +350,7 @@ func TestARequestIsForwardedOnlyOnce(t *testing.T) {
 
 // TestADuplicateRequestIsAnsweredOnce: open, or answered already, or turned away.
 func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
-	request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")}
+	request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: cancelRun()}
 	env, _ := newTestGateway()
 	env.give(request, proto.Clone(request))
 	if sent := env.taken(); len(sent) != 1 {
@@ -361,10 +361,10 @@ func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
 		t.Fatalf("a late double was taken for new: %v", sent)
 	}
 	for _, other := range []*orrerypb.ClientRequest{
-		{Id: 5, Member: "m3", Incarnation: 6, Request: runJob("a")},
-		{Id: 4, Member: "m2", Incarnation: 6, Request: runJob("a")},
-		{Id: 4, Member: "m3", Incarnation: 7, Request: runJob("a")},
-		{Id: 4, Member: "m3", Incarnation: 6, Actor: "client", Request: runJob("a")},
+		{Id: 5, Member: "m3", Incarnation: 6, Request: cancelRun()},
+		{Id: 4, Member: "m2", Incarnation: 6, Request: cancelRun()},
+		{Id: 4, Member: "m3", Incarnation: 7, Request: cancelRun()},
+		{Id: 4, Member: "m3", Incarnation: 6, Actor: "client", Request: cancelRun()},
 	} {
 		env.give(other)
 		asked[Propose](t, env)

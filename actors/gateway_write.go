@@ -24,6 +24,7 @@ type pendingWrite struct {
 	term    uint64           // in which it is computed
 	ref     uint64           // of the pending query
 	written *orrerypb.Answer // the job is written and should now run; nil: not yet
+	date    orrery.Date      // of that run
 	list    *pendingList     // nil: it is a write of a single object
 }
 
@@ -51,10 +52,15 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	command := &orrerypb.Command{}
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_WriteJobs:
-		g.beginList(r, b.WriteJobs)
+		g.beginList(r, namesIn(b.WriteJobs))
 		return
-	case *orrerypb.Request_Run:
-		command.Body = runCommand(b.Run.GetName())
+	case *orrerypb.Request_StartBackfill:
+		if n := len(b.StartBackfill.GetNames()); n == 0 || n > orrery.MaxFires {
+			g.finish(r, refusalOf(orrery.Invalidf("backfill of %d jobs: expected 1 to %d", n, orrery.MaxFires)))
+			return
+		}
+		g.beginList(r, b.StartBackfill.GetNames())
+		return
 	case *orrerypb.Request_Cancel:
 		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
 			Execution: b.Cancel.GetExecution(), Reason: string(orrery.ReasonUser),
@@ -71,15 +77,19 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	g.propose(r, command, g.clock.now())
 }
 
-func runCommand(job string) *orrerypb.Command_Trigger {
+func runCommand(job string, date orrery.Date) *orrerypb.Command_Trigger {
 	return &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
-		Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: job}},
+		Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: job, Date: int32(date)}},
 	}}
 }
 
 // jobWanted returns the job that a write is computed from.
 func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 	switch b := r.GetBody().(type) {
+	case *orrerypb.Request_Run:
+		return b.Run.GetName(), true
+	case *orrerypb.Request_RunForDate:
+		return b.RunForDate.GetName(), true
 	case *orrerypb.Request_Backfill:
 		return b.Backfill.GetName(), true
 	case *orrerypb.Request_ClearHistory:
@@ -120,6 +130,13 @@ func (g *Gateway) jobRead(m JobRead) {
 	switch b := r.body.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		command.Body, err = edit.put(b.PutJob)
+		if b.PutJob.GetRunOnCreate() {
+			r.write.date = wire.ToJob(b.PutJob.GetJob()).DateAt(m.Config, edit.at)
+		}
+	case *orrerypb.Request_Run:
+		command.Body = runCommand(b.Run.GetName(), edit.today())
+	case *orrerypb.Request_RunForDate:
+		command.Body, err = edit.runFor(b.RunForDate)
 	case *orrerypb.Request_DeleteJob:
 		command.Body = edit.delete(b.DeleteJob)
 	case *orrerypb.Request_Toggle:
@@ -220,7 +237,7 @@ func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrery
 	case isPut && put.PutJob.GetRunOnCreate() && answer.GetChanged() && answer.GetVersion() == 1:
 		r.write.written = answer
 		r.maybeApplied = true // from here on it is partly done
-		g.propose(r, &orrerypb.Command{Body: runCommand(put.PutJob.GetJob().GetName())}, g.clock.now())
+		g.propose(r, &orrerypb.Command{Body: runCommand(put.PutJob.GetJob().GetName(), r.write.date)}, g.clock.now())
 	default:
 		g.decided(r, done)
 	}
@@ -278,7 +295,7 @@ func versionWanted(r *orrerypb.Request) bool {
 		return b.Pause.GetWrites()
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
-	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_Note:
+	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_Note:
 		return true
 	}
 	return false
@@ -306,6 +323,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_WriteJobs:
 		command.Body = &orrerypb.Command_WriteJobs{WriteJobs: &orrerypb.WriteJobs{Memo: b.WriteJobs.GetMemo()}}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_CancelBackfill:
+		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Note:
 		command.Body = &orrerypb.Command_Note{Note: b.Note}

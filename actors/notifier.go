@@ -240,7 +240,7 @@ func (n *Notifier) happened(events []*orrerypb.Event) {
 	added := false
 	for _, e := range events {
 		switch e.GetKind() {
-		case store.EventAttemptAssigned, store.EventExecutionClosed, store.EventMissed, store.EventSlow:
+		case store.EventAttemptAssigned, store.EventExecutionClosed, store.EventMissed, store.EventSlow, store.EventLate:
 			added = true
 		case store.EventNotificationDropped:
 			n.evicted(e.GetNotification())

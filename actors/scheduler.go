@@ -391,6 +391,8 @@ func (s *Scheduler) handleTimer(t store.Timer) {
 		s.cancel(t.Execution, orrery.ReasonStartDeadline)
 	case store.TimerDeadline:
 		s.cancel(t.Execution, orrery.ReasonDeadline)
+	case store.TimerFinishBy:
+		s.propose(&orrerypb.Command{Body: &orrerypb.Command_CheckFinish{CheckFinish: t.Verdict}})
 	case store.TimerSlow:
 		if s.env.Emit(ProbeSlow); !s.env.Knob(KnobForgetSlow) {
 			s.propose(&orrerypb.Command{Body: &orrerypb.Command_Slow{Slow: &orrerypb.Slow{Execution: uint64(t.Execution)}}})

@@ -22,7 +22,7 @@ func putSecret(name, sealed string) *orrerypb.Request {
 // A command carries its author, whichever way its request went.
 func TestACommandCarriesItsAuthor(t *testing.T) {
 	env, _ := newLeadingGateway()
-	run := runJob("a")
+	run := cancelRun()
 	run.Author = ann
 	env.give(ask(1, run))
 	if p := asked[Propose](t, env); !proto.Equal(p.Command.GetAuthor(), ann) {

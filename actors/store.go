@@ -301,6 +301,9 @@ var interests = map[string][]string{
 	store.EventAttemptLost:         {DispatcherName},
 	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due immediately
 	store.EventWatched:             {SchedulerName},
+	store.EventReleased:            {SchedulerName}, // its deadline
+	store.EventFinishWatched:       {SchedulerName},
+	store.EventLate:                {NotifierName},
 	store.EventMissed:              {NotifierName},
 	store.EventSlow:                {NotifierName},
 	store.EventOutboxAdded:         {ChainName},

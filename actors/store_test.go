@@ -172,7 +172,7 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 	}
 	env.give(store.LeadershipGained{Term: 1})
 	env.taken()
-	run := &orrerypb.Command{Body: runCommand("a")}
+	run := &orrerypb.Command{Body: runCommand("a", 0)}
 	commit(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: &orrerypb.Job{Name: "a", Executor: "shell", History: 1}, Base: &orrerypb.JobBase{},
 	}}}, run)

@@ -87,6 +87,12 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.setClock(body.SetClock)
 	case *orrerypb.Command_Slow:
 		answer = c.slow(body.Slow)
+	case *orrerypb.Command_StartBackfill:
+		answer = c.startBackfill(body.StartBackfill, command.RequestId)
+	case *orrerypb.Command_CancelBackfill:
+		answer = c.cancelBackfill(body.CancelBackfill)
+	case *orrerypb.Command_CheckFinish:
+		answer = c.checkFinish(body.CheckFinish)
 	default:
 		// The entry says which version of Apply it needs, and this server offers it.
 		panic(unknownCommand)
@@ -315,7 +321,7 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
 		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
 			c.GetClearHistory().GetJob(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
-		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild()),
+		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild(), c.GetCheckFinish().GetUid()),
 		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
 			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
 	}

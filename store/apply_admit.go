@@ -11,18 +11,32 @@ import (
 // The overlap policies. An execution occupies its job from the moment it may start until it
 // closes: while it waits for a member, runs or is in back-off, and while its member is silent.
 
-// admit starts, queues or skips a new execution, as the current overlap policy says. One that
-// may start is assigned to members if any were chosen; admit reports whether they were used.
+// admit is the one way in for new executions: each waits for other jobs, or enters its lane. One
+// that may start is assigned to members if any were chosen; admit reports whether they were used.
 func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) bool {
-	c.emitExecution(x, &orrerypb.Event{
-		Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Parent: x.Parent, Root: x.Root,
-	})
+	c.emitCreated(x)
+	return !c.await(j, x) && c.enter(j, x, members)
+}
+
+// enter starts, queues or skips an execution, as the current overlap policy says.
+func (c *transaction) enter(j *job, x *execution, members []*orrerypb.Place) bool {
 	lane := laneOf(x.ExecutionRecord)
-	c.endStranded(j, lane)
+	if lane == laneBackfill {
+		c.save(x)
+		c.release(j)
+		return false
+	}
+	c.makeWay(j, lane)
+	if blocker := c.unplacedBlocker(j, x); blocker != nil {
+		c.miss(j, x, blocker.Id)
+		return false
+	}
 	switch policy := overlapOf(j.def, c.raisedTo(versionEnds)); {
 	case c.mayStartAnother(j, lane), bypassesOverlap(j, x): // if permitted, nothing in the lane waits: see release
 		return c.start(x, members)
 	case lane == laneSerial:
+		c.save(x)
+	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !c.s.knobs["backfill-before-tonight"]:
 		c.save(x)
 	case policy == orrery.OverlapSkip:
 		c.skip(x, orrery.ReasonOverlap, c.oldestOpen(j))
@@ -33,6 +47,25 @@ func (c *transaction) admit(j *job, x *execution, members []*orrerypb.Place) boo
 	}
 	return false
 }
+
+// makeWay clears a job of executions that would block a new one without running: stranded ones
+// end, and one of a backfill that has no member yet returns to its lane.
+func (c *transaction) makeWay(j *job, lane string) {
+	c.endStranded(j, lane)
+	if j.Backfills == j.BackfillsWaiting || c.mayStartAnother(j, laneCurrent) || lane == laneSerial && j.Serial > j.SerialWaiting {
+		return
+	}
+	for _, id := range slices.Backward(openIDs(c.t, j.Uid)) {
+		if x := c.execution(id); x.Backfill != 0 && x.Ready {
+			x.Ready, x.Reason = false, ""
+			c.save(x)
+			return
+		}
+	}
+}
+
+// onlyBackfillsAhead reports whether nothing but backfills occupies a job or waits for its turn.
+func onlyBackfillsAhead(j *job) bool { return j.Open == j.Awaiting+j.Backfills }
 
 // mayStartAnother reports whether another execution in a lane may start now.
 func (c *transaction) mayStartAnother(j *job, lane string) bool {
@@ -49,7 +82,7 @@ func mayStart(j *orrerypb.JobState, def *Definition, policy orrery.Overlap, lane
 	case def.Job.MaxParallel > 0 && occupying >= uint64(def.Job.MaxParallel):
 		return false
 	}
-	return lane == laneCurrent || j.Serial == j.SerialWaiting
+	return lane != laneSerial || j.Serial == j.SerialWaiting
 }
 
 // start lets an execution run on the chosen members, or once some are found.
@@ -78,7 +111,7 @@ func (c *transaction) skip(x *execution, reason orrery.Reason, blocker uint64) {
 // catch-ups and backfills are limited where they are requested.
 func (c *transaction) enqueue(j *job, x *execution) {
 	limit := uint64(max(1, j.def.Job.QueueLimit))
-	for j.Waiting-j.SerialWaiting >= limit {
+	for j.Waiting-j.SerialWaiting-j.BackfillsWaiting-j.Awaiting >= limit {
 		if j.def.Job.QueueKeep == orrery.QueueKeepFirst {
 			c.skip(x, orrery.ReasonQueueFull, c.oldestOpen(j))
 			return
@@ -90,16 +123,17 @@ func (c *transaction) enqueue(j *job, x *execution) {
 }
 
 // replace cancels the executions that occupy the job, and makes the new one wait for them to
-// end. Others that wait are skipped. Waiting catch-ups keep their turn.
+// end. Others that wait are skipped. Waiting catch-ups keep their turn, and backfills finish.
 func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) bool {
 	for _, id := range allIDs(c.t, lanePrefix(j.Uid, laneCurrent)) {
 		c.skip(c.execution(id), orrery.ReasonReplaced, x.Id)
 	}
 	for _, id := range openIDs(c.t, j.Uid) {
-		if other := c.execution(id); !waits(other.ExecutionRecord) {
+		if other := c.execution(id); !waits(other.ExecutionRecord) && other.Backfill == 0 {
 			c.stopAttempts(other, orrery.ReasonReplaced)
 		}
 	}
+	c.makeWay(j, laneCurrent) // a backfill may have taken the place
 	if c.mayStartAnother(j, laneCurrent) {
 		return c.start(x, members)
 	}
@@ -115,12 +149,15 @@ func (c *transaction) release(j *job) {
 		if x == nil {
 			return
 		}
+		if x.Backfill != 0 {
+			c.markReleased(x)
+		}
 		c.start(x, nil)
 	}
 }
 
 // nextWaiting returns the oldest waiting execution that may start, or nil. Each lane is served
-// in order, and does not block the other.
+// in order, and does not block the others; that of backfills comes last.
 func (c *transaction) nextWaiting(j *job) *execution {
 	var next uint64
 	for _, lane := range []string{laneCurrent, laneSerial} {
@@ -129,15 +166,29 @@ func (c *transaction) nextWaiting(j *job) *execution {
 			next = id
 		}
 	}
-	if next == 0 {
+	if next != 0 {
+		return c.execution(next)
+	}
+	if j.BackfillsWaiting == 0 || !c.mayStartAnother(j, laneBackfill) {
 		return nil
 	}
-	return c.execution(next)
+	next, _ = firstID(c.t, lanePrefix(j.Uid, laneBackfill))
+	if c.s.knobs["backfill-any-order"] {
+		next, _ = lastID(c.t, lanePrefix(j.Uid, laneBackfill))
+	}
+	x := c.execution(next)
+	if x.Backfill == c.stopping || j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !c.s.knobs["backfill-all-at-once"] {
+		return nil
+	}
+	return x
 }
 
 // oldestOpen returns the execution to report as the blocker, or 0.
-func (c *transaction) oldestOpen(j *job) uint64 {
-	id, _ := firstID(c.t, openPrefix(j.Uid))
+func (c *transaction) oldestOpen(j *job) (id uint64) {
+	c.t.scan(openPrefix(j.Uid), "", func(key, _ string) bool {
+		id = lastNumber(key)
+		return j.Awaiting+j.BackfillsWaiting > 0 && standsBack(c.execution(id).ExecutionRecord)
+	})
 	return id
 }
 
@@ -250,25 +301,14 @@ func (c *transaction) activeSerial(j *job) (found *execution) {
 	return found
 }
 
-// admitDue is admit for a due time. It is also missed if all executions that occupy its job
-// wait for a member: otherwise the overlap policy would skip it because of something that does
-// not even run.
-func (c *transaction) admitDue(j *job, x *execution, members []*orrerypb.Place) bool {
-	c.endStranded(j, laneOf(x.ExecutionRecord))
-	blocker := c.unplacedBlocker(j, laneOf(x.ExecutionRecord))
-	if blocker == nil {
-		return c.admit(j, x, members)
-	}
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Root: x.Root})
-	c.miss(j, x, blocker.Id)
-	return false
-}
-
 // unplacedBlocker returns the oldest execution that blocks a new one, if none of the blocking ones has
 // found a member in time; otherwise nil. Replacing needs no member. Its cost does not depend on
 // how many wait behind them.
-func (c *transaction) unplacedBlocker(j *job, lane string) (oldest *execution) {
-	if !c.raisedTo(versionPlacement) || j.def.Job.Overlap == orrery.OverlapReplace || c.mayStartAnother(j, lane) {
+//
+// A due time behind such an execution is missed as well: otherwise the overlap policy would skip
+// it because of something that does not even run.
+func (c *transaction) unplacedBlocker(j *job, due *execution) (oldest *execution) {
+	if !c.raisedTo(versionPlacement) || !hasDueTime(due) || j.def.Job.Overlap == orrery.OverlapReplace || c.mayStartAnother(j, laneOf(due.ExecutionRecord)) {
 		return nil
 	}
 	left := j.Open - j.Waiting

@@ -182,7 +182,7 @@ func TestAdmissionDoesNotScanTheQueue(t *testing.T) {
 	for _, first := range []string{"it is to get a member", "it has found none"} {
 		s.state.kv.update(func(kv *tx) {
 			c := newTransaction(s.state, kv)
-			c.unplacedBlocker(c.jobNamed("job"), laneCurrent)
+			c.unplacedBlocker(c.jobNamed("job"), &execution{ExecutionRecord: &orrerypb.ExecutionRecord{}})
 			if len(c.executions) != 1 {
 				t.Errorf("while %s, %d executions were read", first, len(c.executions))
 			}

@@ -236,6 +236,7 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 	if c.shouldRetry(x, slot, how) {
 		c.backOff(x, i)
 		c.save(x)
+		c.checkSoon(c.job(x.Uid), x.Date)
 		return
 	}
 	if how != orrery.OutcomeSucceeded && x.Cancelling != "" {
@@ -403,7 +404,7 @@ func (c *transaction) requeue(x *execution) {
 		return
 	}
 	c.save(x)
-	if late := c.at - x.DueNs; hasDueTime(x) && x.def.Job.StartDeadline == 0 && late >= int64(c.s.Config().MisfireAfter) {
+	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && late >= int64(c.s.Config().MisfireAfter) {
 		c.miss(c.job(x.Uid), x, 0)
 		return
 	}
@@ -422,8 +423,12 @@ func (c *transaction) tooLate(x *execution) bool {
 
 // skipLate closes an execution that did not start in time.
 func (c *transaction) skipLate(x *execution) {
-	c.reportMissed(c.job(x.Uid), x, orrery.ReasonStartDeadline)
-	c.skip(x, orrery.ReasonStartDeadline, 0)
+	reason := orrery.ReasonStartDeadline
+	if awaits(x.ExecutionRecord) {
+		reason = orrery.ReasonUnmet
+	}
+	c.reportMissed(c.job(x.Uid), x, reason)
+	c.skip(x, reason, 0)
 }
 
 // missedStart reports whether a member did not start an attempt because it was too late.
@@ -444,7 +449,7 @@ func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment) boo
 	if !c.raisedTo(versionStranded) || !namesOpenSlots(x, slots) {
 		return false
 	}
-	if c.job(x.Uid).Waiting > 0 || c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
+	if j := c.job(x.Uid); j.Waiting > j.Awaiting || c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
 		c.giveUp(x)
 		return true
 	}

@@ -92,13 +92,13 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 		if fire.CatchUp {
 			x.Cause = uint32(orrery.CauseCatchUp)
 		}
-		x.DueNs = fire.DueNs
+		x.DueNs, x.Date = fire.DueNs, c.dated(fire.Date)
 		if c.tooLate(x) {
-			c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, DueNs: x.DueNs, Root: x.Root})
+			c.emitCreated(x)
 			c.skipLate(x)
 			continue
 		}
-		if c.admitDue(j, x, members) {
+		if c.admit(j, x, members) {
 			members = nil // chosen only for the first one that starts
 		}
 	}
@@ -168,7 +168,7 @@ func (c *transaction) trigger(command *orrerypb.Trigger, request string) *orrery
 	case *orrerypb.Trigger_Chain:
 		return c.runAfter(cause.Chain)
 	case *orrerypb.Trigger_Backfill:
-		return c.backfill(cause.Backfill, request)
+		return c.startBackfill(&orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{cause.Backfill}}, request)
 	case *orrerypb.Trigger_Boot:
 		return c.recordBoot(cause.Boot)
 	}
@@ -185,32 +185,9 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
-	x.RequestId = request
+	x.RequestId, x.Date = request, c.dated(command.Date)
 	c.admit(j, x, nil)
 	return created(j, x)
-}
-
-// backfillMax is how many due times one backfill may run: as many as one decision fires.
-const backfillMax = orrery.MaxFires
-
-func (c *transaction) backfill(command *orrerypb.Backfill, request string) *orrerypb.Answer {
-	j := c.jobNamed(command.Job)
-	if j == nil {
-		return refuse(orrery.NotFound, "no job %q", command.Job)
-	}
-	if n := len(command.DueNs); n == 0 || n > backfillMax {
-		return refuse(orrery.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted", j.Name, n, backfillMax)
-	}
-	var first *execution
-	for _, due := range command.DueNs {
-		x := c.newExecution(j, orrery.CauseBackfill)
-		x.DueNs, x.RequestId = due, request
-		c.admit(j, x, nil)
-		if first == nil {
-			first = x
-		}
-	}
-	return created(j, first)
 }
 
 // created answers a command that created an execution.
@@ -252,19 +229,20 @@ func (c *transaction) recordBoot(b *orrerypb.Boot) *orrerypb.Answer {
 	if !c.s.knobs["forget-starts"] {
 		c.t.put(key, encode(&orrerypb.Boot{Place: &orrerypb.Place{Member: b.Place.Member}, Boot: b.Boot}))
 	}
-	for _, base := range b.Jobs {
-		c.runOnBoot(c.job(base.Uid), b.Place)
+	for i, base := range b.Jobs {
+		c.runOnBoot(c.job(base.Uid), b.Place, c.dateAt(b.Dates, i))
 	}
 	return &orrerypb.Answer{Changed: true}
 }
 
 // runOnBoot runs a job on the member that booted. It does not queue, as it would run long after
 // the boot.
-func (c *transaction) runOnBoot(j *job, place *orrerypb.Place) {
+func (c *transaction) runOnBoot(j *job, place *orrerypb.Place, date int32) {
 	x := c.newExecution(j, orrery.CauseBoot)
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, Cause: x.Cause, Root: x.Root})
+	x.Date = date
+	c.emitCreated(x)
 	c.endEarlierBoot(j, place.Member)
-	c.endStranded(j, laneCurrent)
+	c.makeWay(j, laneCurrent)
 	if c.mayStartAnother(j, laneCurrent) {
 		c.start(x, []*orrerypb.Place{place})
 		return

@@ -47,6 +47,9 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 	c.emitWritten(j, EventJobPut)
 	c.trim(j)
 	c.release(j)
+	if j.Awaiting > 0 && !c.deferDeletes {
+		c.reviewWaits(j.Uid, lanePrefix(j.Uid, laneAwaiting))
+	}
 	return j
 }
 
@@ -104,9 +107,10 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	c.s.versions.put(j.def)
 	delete(c.s.jobIndex.known, j.Uid)
 	c.saveJob(j)
+	c.renewCheck(j)
 	if former != nil {
 		c.keepFormer(j, former.Record.Version)
-		c.deleteUnneeded(former.Job.Needs)
+		c.deleteUnneeded(slices.Concat(former.Job.Needs, former.Job.WaitFor))
 	}
 }
 
@@ -114,8 +118,8 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 // current one.
 func (c *transaction) setEdges(j *job, former *Definition) {
 	if former != nil {
-		for _, need := range former.Job.Needs {
-			c.t.del(edgeKey(need.Job, j.Uid))
+		for _, edge := range edgesOf(former) {
+			c.t.del(edge.key)
 		}
 		for _, secret := range former.Record.Secrets {
 			c.t.del(usesKey(secret, j.Uid))
@@ -127,8 +131,8 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 	if j.Deleted {
 		return
 	}
-	for _, need := range j.def.Job.Needs {
-		c.t.put(edgeKey(need.Job, j.Uid), "")
+	for _, edge := range edgesOf(j.def) {
+		c.t.put(edge.key, edge.value)
 	}
 	for _, secret := range j.def.Record.Secrets {
 		c.t.put(usesKey(secret, j.Uid), "")
@@ -147,7 +151,7 @@ func (c *transaction) deleteJob(command *orrerypb.DeleteJob) *orrerypb.Answer {
 	if refused := c.check(command.Name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
-	if dependents := dependentIDs(c.t, j.Name); len(dependents) > 0 {
+	if dependents := linkedIDs(c.t, j.Name, edgeAny); len(dependents) > 0 {
 		return refuse(orrery.Conflict, "job %q has dependents: %s", j.Name, strings.Join(c.names(dependents), ", "))
 	}
 	if refused := c.checkSettle(j, command.Settle, 0, 0); refused != nil {
@@ -164,16 +168,19 @@ func (c *transaction) remove(j *job, reason orrery.Reason) {
 	j.Deleted, j.NextNs = true, 0
 	c.t.del(nameKey(j.Name))
 	c.setEdges(j, j.def)
+	c.renewCheck(j)
 	c.saveJob(j)
 	c.emitJob(j, &orrerypb.Event{Kind: EventJobDeleted, Reason: string(reason)})
 	for _, id := range openIDs(c.t, j.Uid) {
-		c.abandon(c.execution(id))
+		if x := c.execution(id); x != nil && !x.closed() { // the end of a backfill may have skipped it
+			c.abandon(x)
+		}
 	}
 	for version := cmp.Or(j.Oldest, j.Version); version <= j.Version; version++ {
 		c.releaseVersion(j, version)
 	}
 	c.releaseJob(j)
-	c.deleteUnneeded(j.def.Job.Needs)
+	c.deleteUnneeded(slices.Concat(j.def.Job.Needs, j.def.Job.WaitFor))
 }
 
 // abandon closes the slots in back-off of a deleted job's execution, and the execution unless
@@ -306,6 +313,11 @@ func (c *transaction) writeJobs(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		c.audit(&orrerypb.Command{Author: c.author, Body: &orrerypb.Command_DeleteJob{DeleteJob: d}}, changedJob(j))
 	}
 	c.deferDeletes = false
+	for _, put := range command.Puts { // only now do all jobs that they wait for exist
+		if j := c.jobNamed(put.Job.GetName()); j != nil && j.Awaiting > 0 {
+			c.reviewWaits(j.Uid, lanePrefix(j.Uid, laneAwaiting))
+		}
+	}
 	c.deleteUnneeded(c.deferred)
 	c.deferred = nil
 	return answer
@@ -372,58 +384,37 @@ func inList(job string, refused *orrerypb.Answer) *orrerypb.Answer {
 	return refused
 }
 
-// checkChains rejects a list after which the needs of a job would be missing, form a cycle, or
-// never be satisfied together.
+// checkChains is checkNeeds for a list. It also rejects deleting a job that others depend on.
 func (c *transaction) checkChains(command *orrerypb.WriteJobs) *orrerypb.Answer {
-	puts, deleted := map[string]*orrerypb.Job{}, map[string]bool{}
+	var names []string
+	listed := map[string]*orrerypb.Job{} // nil: deleted
 	for _, put := range command.Puts {
-		puts[put.Job.GetName()] = put.Job
+		names, listed[put.Job.GetName()] = append(names, put.Job.GetName()), put.Job
 	}
 	for _, d := range command.Deletes {
-		deleted[d.Name] = true
+		listed[d.Name] = nil
 	}
-	needs := func(name string) (needs []string) {
-		if put := puts[name]; put != nil {
-			return needed(put.Needs)
+	after := func(name string) *orrerypb.Job {
+		if job, ok := listed[name]; ok {
+			return job
 		}
-		if j := c.jobNamed(name); j != nil && !deleted[name] {
-			return needed(j.def.Record.Job.Needs)
-		}
-		return nil
+		return c.stored(name)
 	}
-	var after []string // the jobs whose needs may be affected
-	for _, put := range command.Puts {
-		name := put.Job.GetName()
-		for _, need := range needs(name) {
-			_, there := lookupName(c.t, need)
-			if deleted[need] || !there && puts[need] == nil {
-				return inList(name, refuse(orrery.NotFound, "specified parent job not found: %q", need))
-			}
+	for _, name := range names {
+		if refused := checkParents(listed[name], after); refused != nil {
+			return inList(name, refused)
 		}
-		if cycle := orrery.FindCycle(name, needs); cycle != nil {
-			return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, strings.Join(cycle, " needs "))
+		if refused := checkCycle(name, after); refused != nil {
+			return refused
 		}
-		after = append(after, name)
 	}
 	for _, d := range command.Deletes {
-		dependents := slices.DeleteFunc(c.names(dependentIDs(c.t, d.Name)), func(name string) bool { return deleted[name] || puts[name] != nil })
+		dependents := slices.DeleteFunc(c.names(linkedIDs(c.t, d.Name, edgeAny)), func(name string) bool { _, ok := listed[name]; return ok })
 		if len(dependents) > 0 {
 			return refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
 		}
 	}
-	seen := map[string]bool{}
-	for ; len(after) > 0; after = after[1:] {
-		name := after[0]
-		if seen[name] || deleted[name] {
-			continue
-		}
-		seen[name] = true
-		if parents := needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, needs) {
-			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", name, strings.Join(parents, ", "))
-		}
-		after = append(after, c.names(dependentIDs(c.t, name))...)
-	}
-	return nil
+	return c.checkRoots(names, after)
 }
 
 func needed(needs []*orrerypb.Need) (names []string) {
@@ -475,7 +466,7 @@ func (c *transaction) retire(j *job) {
 	j.Over, j.NextNs, j.blocked = true, 0, true
 	c.saveJob(j)
 	for _, id := range openIDs(c.t, j.Uid) {
-		if x := c.execution(id); !runs(x.ExecutionRecord) {
+		if x := c.execution(id); x != nil && !x.closed() && !runs(x.ExecutionRecord) {
 			c.stopAttempts(x, orrery.ReasonOver)
 		}
 	}

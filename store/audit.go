@@ -1,6 +1,8 @@
 package store
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -23,6 +25,7 @@ const (
 	ActionDisableJob      = "disable_job"
 	ActionRunJob          = "run_job"
 	ActionBackfillJob     = "backfill_job"
+	ActionCancelBackfill  = "cancel_backfill"
 	ActionClearHistory    = "clear_history"
 	ActionCancelExecution = "cancel_execution"
 	ActionPauseSchedule   = "pause_schedule"
@@ -98,6 +101,12 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 		case *orrerypb.Trigger_Backfill:
 			return &orrerypb.AuditRecord{Action: ActionBackfillJob, Job: cause.Backfill.Job, Version: answer.Version, Execution: answer.Execution}
 		}
+	case *orrerypb.Command_StartBackfill:
+		request := body.StartBackfill.Request
+		about := fmt.Sprintf("%s, %v to %v", strings.Join(request.GetNames(), ", "), orrery.Date(request.GetFromDate()), orrery.Date(request.GetToDate()))
+		return &orrerypb.AuditRecord{Action: ActionBackfillJob, Job: body.StartBackfill.Jobs[0].Job, Version: answer.Version, Execution: answer.Execution, About: about}
+	case *orrerypb.Command_CancelBackfill:
+		return &orrerypb.AuditRecord{Action: ActionCancelBackfill, Job: loadBackfill(c.t, answer.Execution).Jobs[0].Name, Execution: answer.Execution}
 	case *orrerypb.Command_ClearHistory:
 		return &orrerypb.AuditRecord{Action: ActionClearHistory, Job: body.ClearHistory.Job, Version: answer.Version}
 	case *orrerypb.Command_Cancel:

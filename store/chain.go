@@ -27,12 +27,12 @@ func (c *transaction) chain(x *execution) {
 		child := c.job(uid)
 		needs := child.def.Job.Needs
 		if len(needs) == 1 && needs[0].On.Matches(orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && partly(x)) {
-			c.queueChild(tree, child, x.Id, tree.Ended[len(tree.Ended)-1:])
+			c.queueChild(tree, x, child, x.Id, tree.Ended[len(tree.Ended)-1:])
 		}
 	}
 	tree.Open--
 	if tree.Open == 0 {
-		c.decideJoins(tree)
+		c.decideJoins(tree, x)
 	}
 	if tree.Open == 0 {
 		c.t.del(treeKey(tree.Root))
@@ -47,6 +47,9 @@ func (c *transaction) tree(x *execution) (*orrerypb.TreeRecord, []uint64) {
 	dependents := dependentIDs(c.t, x.JobName)
 	if c.raisedTo(versionOwnChildren) && c.job(x.Uid).Deleted {
 		dependents = nil // they need the job that has the name now
+	}
+	if c.cancelledWithBackfill(x) {
+		dependents = nil
 	}
 	if x.Root == x.Id {
 		if len(dependents) == 0 {
@@ -69,7 +72,7 @@ func (c *transaction) treeOf(root uint64) *orrerypb.TreeRecord {
 // decideJoins decides the jobs with several needs, each once per root, when nothing in the tree
 // is open. Its decisions reopen the tree; jobs that are not satisfied yet may be when it closes
 // again.
-func (c *transaction) decideJoins(tree *orrerypb.TreeRecord) {
+func (c *transaction) decideJoins(tree *orrerypb.TreeRecord, last *execution) {
 	for _, ended := range tree.Ended {
 		for _, uid := range dependentIDs(c.t, ended.Job) {
 			child := c.job(uid)
@@ -77,7 +80,7 @@ func (c *transaction) decideJoins(tree *orrerypb.TreeRecord) {
 				continue
 			}
 			if parents, ok := joined(child.def.Job, tree.Ended); ok {
-				c.queueChild(tree, child, tree.Root, parents)
+				c.queueChild(tree, last, child, tree.Root, parents)
 			}
 		}
 	}
@@ -106,12 +109,16 @@ func joined(job orrery.Job, ended []*orrerypb.Parent) (parents []*orrerypb.Paren
 }
 
 // queueChild adds a decision for a child to the outbox. It contains everything that the child needs
-// from its parents, which may then be forgotten.
-func (c *transaction) queueChild(tree *orrerypb.TreeRecord, child *job, parent uint64, parents []*orrerypb.Parent) {
+// from its parents, which may then be forgotten. last is the execution of the tree that just ended.
+func (c *transaction) queueChild(tree *orrerypb.TreeRecord, last *execution, child *job, parent uint64, parents []*orrerypb.Parent) {
 	row := &orrerypb.OutboxRow{
 		Key:  &orrerypb.OutboxKey{Parent: parent, Child: child.Uid},
-		Root: tree.Root, Parents: parents, CreatedNs: c.at,
+		Root: tree.Root, Parents: parents, CreatedNs: c.at, Date: last.Date, Backfill: last.Backfill,
 	}
+	c.updateBackfill(row.Backfill, func(b *orrerypb.BackfillRecord) {
+		addPart(b, child).Total++
+		b.Open++
+	})
 	tree.Open++
 	tree.Decided = append(tree.Decided, child.Uid)
 	child.Outbox++
@@ -152,8 +159,12 @@ func (c *transaction) runAfter(key *orrerypb.OutboxKey) *orrerypb.Answer {
 		c.skip(x, orrery.ReasonOver, 0)
 	case c.raisedTo(versionEarly) && j.def.Record.Job.StartsAtNs > c.at:
 		c.skip(x, orrery.ReasonEarly, 0)
+	case loadBackfill(c.t, x.Backfill).GetCancelled().GetRunning():
+		c.emitCreated(x)
+		c.stopAttempts(x, orrery.ReasonUser)
 	default:
 		c.admit(j, x, nil)
+		c.reviewBackfill(x.Backfill)
 	}
 	return created(j, x)
 }
@@ -176,64 +187,114 @@ func (c *transaction) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution)
 		c.saveJob(j)
 	}
 	x := c.newExecution(j, orrery.CauseChain)
-	x.Root, x.Parents = row.Root, row.Parents
+	x.Root, x.Parents, x.Date = row.Root, row.Parents, row.Date
+	if c.s.knobs["chain-takes-today"] {
+		x.Date = int32(c.date())
+	}
+	joinBackfill(x, row.Backfill, loadBackfill(c.t, row.Backfill).GetRequest().GetParallel())
 	x.Parent = row.Parents[len(row.Parents)-1].Execution
 	c.emitExecution(x, &orrerypb.Event{Kind: EventOutboxSettled, Parent: row.Key.Parent, Root: row.Root})
 	return j, x
 }
 
-// checkNeeds rejects a definition whose needs do not exist, form a cycle, or can never be
-// satisfied together. Only writes of jobs are checked, so if two writes together form a cycle,
-// the second is rejected.
+// checkNeeds rejects a definition whose needs or waits name no job or form a cycle, or whose needs
+// can never be satisfied together. Only writes of jobs are checked, so if two writes together form
+// a cycle, the second is rejected.
 func (c *transaction) checkNeeds(definition *orrerypb.Job) *orrerypb.Answer {
-	for _, need := range definition.Needs {
-		if _, ok := lookupName(c.t, need.Job); !ok && need.Job != definition.Name {
+	after := func(name string) *orrerypb.Job {
+		if name == definition.Name {
+			return definition
+		}
+		return c.stored(name)
+	}
+	if refused := checkParents(definition, after); refused != nil {
+		return refused
+	}
+	if refused := checkCycle(definition.Name, after); refused != nil {
+		return refused
+	}
+	return c.checkRoots([]string{definition.Name}, after)
+}
+
+// afterWrite returns the definition that a job has after a write, or nil if it does not exist then.
+type afterWrite func(name string) *orrerypb.Job
+
+func (w afterWrite) needs(name string) []string { return needed(w(name).GetNeeds()) }
+
+// stored returns the current definition of a job, or nil.
+func (c *transaction) stored(name string) *orrerypb.Job {
+	if j := c.jobNamed(name); j != nil {
+		return j.def.Record.Job
+	}
+	return nil
+}
+
+func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
+	for _, need := range job.GetNeeds() {
+		if after(need.Job) == nil {
 			return refuse(orrery.NotFound, "specified parent job not found: %q", need.Job)
 		}
 	}
-	needs := c.needsWith(definition)
-	if cycle := orrery.FindCycle(definition.Name, needs); cycle != nil {
-		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", definition.Name, strings.Join(cycle, " needs "))
-	}
-	for _, job := range c.descendants(definition.Name) {
-		if parents := needs(job); len(parents) > 1 && !orrery.HaveCommonRoot(parents, needs) {
-			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", job, strings.Join(parents, ", "))
+	for _, need := range job.GetWaitFor() {
+		if after(need.Job) == nil {
+			return refuse(orrery.NotFound, "wait_for: no job %q; write it first, or in the same list", need.Job)
 		}
 	}
 	return nil
 }
 
-// needsWith returns the needs of all jobs as if the definition were current.
-func (c *transaction) needsWith(definition *orrerypb.Job) func(name string) []string {
-	return func(name string) []string {
-		if name == definition.Name {
-			return needed(definition.Needs)
-		}
-		if j := c.jobNamed(name); j != nil {
-			return needed(j.def.Record.Job.Needs)
-		}
-		return nil
+func checkCycle(name string, after afterWrite) *orrerypb.Answer {
+	if cycle := orrery.FindCycle(name, after.needs); cycle != nil {
+		return refuse(orrery.Invalid, "the needs of %q lead back to it: %s", name, strings.Join(cycle, " needs "))
 	}
+	both := func(name string) []string { return append(after.needs(name), needed(after(name).GetWaitFor())...) }
+	if cycle := orrery.FindCycle(name, both); cycle != nil {
+		return refuse(orrery.Invalid, "job %q would wait for itself: %s", name, strings.Join(cycle, " after "))
+	}
+	return nil
 }
 
-// descendants returns a job and all jobs that run after it, at any distance. There must be no
-// cycle.
-func (c *transaction) descendants(name string) []string {
-	all := []string{name}
+// checkRoots rejects a write after which the needs of the given jobs, or of those after them, have
+// no common root.
+func (c *transaction) checkRoots(names []string, after afterWrite) *orrerypb.Answer {
+	for seen := map[string]bool{}; len(names) > 0; names = names[1:] {
+		name := names[0]
+		if seen[name] || after(name) == nil {
+			continue
+		}
+		seen[name] = true
+		if parents := after.needs(name); len(parents) > 1 && !orrery.HaveCommonRoot(parents, after.needs) {
+			return refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s", name, strings.Join(parents, ", "))
+		}
+		for _, uid := range dependentIDs(c.t, name) {
+			names = append(names, c.job(uid).Name)
+		}
+	}
+	return nil
+}
+
+// descendants returns a job and all jobs that depend on it in the given ways, nearest first. name
+// returns the name of a job.
+func descendants(t *tx, uid uint64, ways edge, name func(uid uint64) string) []uint64 {
+	all, seen := []uint64{uid}, map[uint64]bool{uid: true}
 	for i := 0; i < len(all); i++ {
-		for _, uid := range dependentIDs(c.t, all[i]) {
-			if child := c.job(uid).Name; !slices.Contains(all, child) {
-				all = append(all, child)
+		for _, child := range linkedIDs(t, name(all[i]), ways) {
+			if !seen[child] {
+				all, seen[child] = append(all, child), true
 			}
 		}
 	}
 	return all
 }
 
+func (c *transaction) descendants(j *job, ways edge) []uint64 {
+	return descendants(c.t, j.Uid, ways, func(uid uint64) string { return c.job(uid).Name })
+}
+
 // maxLinked bounds the number of jobs in one answer about a chain.
 const maxLinked = 1000
 
-// chain lists the jobs connected to one by needs in either direction, nearest first. Their
+// chain lists the jobs connected to one by needs and waits in either direction, nearest first. Their
 // definitions only contain what determines when they run.
 func (q query) chain(req *orrerypb.ChainRequest, r *orrerypb.Response) error {
 	if req.Limit == 0 || req.Limit > maxLinked {
@@ -258,7 +319,7 @@ func (q query) chain(req *orrerypb.ChainRequest, r *orrerypb.Response) error {
 		view := seen.brief()
 		view.Record = seen.linked()
 		r.Jobs = append(r.Jobs, view)
-		for _, need := range view.Record.Job.Needs {
+		for _, need := range slices.Concat(view.Record.Job.Needs, view.Record.Job.WaitFor) {
 			if parent, ok := lookupName(q.t, need.Job); ok {
 				add(parent)
 			}
@@ -280,6 +341,7 @@ func (j *lazyJob) linked() *orrerypb.JobRecord {
 	record.Job = &orrerypb.Job{
 		Name: job.Name, Schedule: job.Schedule, Timezone: job.Timezone, Gap: job.Gap, Repeat: job.Repeat,
 		StartsAtNs: job.StartsAtNs, ExpiresAtNs: job.ExpiresAtNs, Needs: job.Needs, Join: job.Join,
+		Days: job.Days, ForDate: job.ForDate, WaitFor: job.WaitFor, FinishBy: job.FinishBy,
 	}
 	return record
 }

@@ -407,8 +407,12 @@ func (c *transaction) keepSpan(x *execution, how orrery.Outcome, result *orreryp
 	if result.GetStartedNs() != 0 {
 		ran = time.Duration(result.GetFinishedNs() - result.GetStartedNs())
 	}
+	before := median(j.JobState)
 	j.Succeeded, j.Failed = addSpan(j.Succeeded, j.Failed, how, ran)
 	c.saveJob(j)
+	if median(j.JobState) > before {
+		c.checkSoon(j, 0)
+	}
 }
 
 // SpansWithout returns the histogram without one attempt that ran for d, or nil if that was the only

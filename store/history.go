@@ -78,18 +78,21 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.countDay(outcome)
 	c.s.ends.add(c.at, outcome, 1)
 	c.emitClosed(x)
+	c.countInBackfill(j, x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
 		c.chain(x)
 	}
 	if outcome != orrery.OutcomeSkipped {
 		c.notifyEnd(x, end)
 	}
+	c.recordEnd(j, x)
 	c.trim(j)
 	if outcome == orrery.OutcomeSucceeded && !partly(x) && c.fulfils(j, x) {
 		c.retire(j)
 	}
 	c.releaseVersion(j, x.JobVersion)
 	c.release(j)
+	c.reviewBackfill(x.Backfill)
 }
 
 // count adds an end to the counters of a job. Skips do not count, as the job did not run.

@@ -30,6 +30,8 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 	keys := make([]indexKey, 0, 4)
 	keys = append(keys, indexKey{key: openKey(x.Uid, x.JobVersion, x.Id)})
 	switch {
+	case awaits(x):
+		keys = append(keys, indexKey{key: awaitPrefix(x.Uid, x.Date) + number(x.Id)})
 	case waits(x):
 		keys = append(keys, indexKey{key: queueKey(x.Uid, laneOf(x), x.Id)})
 	case len(x.Slots) == 0:
@@ -42,11 +44,18 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 
 // appendTimers adds the timers of an open execution.
 func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
-	if limit := int64(def.Job.StartDeadline); limit > 0 && len(x.Slots) == 0 {
-		keys = append(keys, timerIndexKey(x, TimerStartDeadline, 0, setAt{x.CreatedNs, x.CreatedTerm}, startWithin(x, limit)))
+	limit, since := int64(def.Job.StartDeadline), setAt{x.CreatedNs, x.CreatedTerm}
+	if awaits(x) {
+		limit = int64(def.Job.WaitLimit())
 	}
-	if limit := int64(def.Job.Deadline); limit > 0 && x.Cancelling == "" {
-		keys = append(keys, timerIndexKey(x, TimerDeadline, 0, setAt{x.CreatedNs, x.CreatedTerm}, limit))
+	if limit > 0 && len(x.Slots) == 0 && x.Backfill == 0 {
+		keys = append(keys, timerIndexKey(x, TimerStartDeadline, 0, since, startWithin(x, limit)))
+	}
+	if x.ReleasedNs != 0 {
+		since = setAt{x.ReleasedNs, x.ReleasedTerm}
+	}
+	if limit := int64(def.Job.Deadline); limit > 0 && x.Cancelling == "" && !standsBack(x) {
+		keys = append(keys, timerIndexKey(x, TimerDeadline, 0, since, limit))
 	}
 	if w := x.Watch; w != nil && !w.Slow {
 		keys = append(keys, timerIndexKey(x, TimerSlow, 0, setAt{w.SetNs, w.Term}, w.ForNs))
@@ -97,7 +106,7 @@ func after(at, span int64) int64 {
 }
 
 // share is an execution's contribution to the counters of its job.
-type share struct{ open, waiting, serial, serialWaiting, kept, skips uint64 }
+type share struct{ open, waiting, awaiting, serial, serialWaiting, backfills, backfillsWaiting, kept, skips uint64 }
 
 func shareOf(x *orrerypb.ExecutionRecord) share {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
@@ -107,8 +116,13 @@ func shareOf(x *orrerypb.ExecutionRecord) share {
 	if waits(x) {
 		s.waiting = 1
 	}
-	if serialCause(x.Cause) {
+	switch laneOf(x) {
+	case laneAwaiting:
+		s.awaiting = 1
+	case laneSerial:
 		s.serial, s.serialWaiting = s.open, s.waiting
+	case laneBackfill:
+		s.backfills, s.backfillsWaiting = s.open, s.waiting
 	}
 	return s
 }
@@ -117,6 +131,9 @@ func shareOf(x *orrerypb.ExecutionRecord) share {
 func (s share) apply(j *orrerypb.JobState, before share) {
 	j.Open += s.open - before.open
 	j.Waiting += s.waiting - before.waiting
+	j.Awaiting += s.awaiting - before.awaiting
+	j.Backfills += s.backfills - before.backfills
+	j.BackfillsWaiting += s.backfillsWaiting - before.backfillsWaiting
 	j.Serial += s.serial - before.serial
 	j.SerialWaiting += s.serialWaiting - before.serialWaiting
 	j.Kept += s.kept - before.kept
@@ -138,7 +155,7 @@ func stateOf(x *orrerypb.ExecutionRecord) orrery.State {
 	return orrery.StateBackoff
 }
 
-// waits reports whether the overlap policy keeps an open execution waiting.
+// waits reports whether an open execution waits in a lane.
 func waits(x *orrerypb.ExecutionRecord) bool { return len(x.Slots) == 0 && !x.Ready }
 
 // runs reports whether an open execution has a running attempt.
@@ -146,15 +163,18 @@ func runs(x *orrerypb.ExecutionRecord) bool {
 	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.State == uint32(orrery.StateRunning) })
 }
 
-// serialCause reports whether executions with this cause run one at a time, whatever the
-// overlap policy.
-func serialCause(cause uint32) bool {
-	kind := orrery.CauseKind(cause)
-	return kind == orrery.CauseCatchUp || kind == orrery.CauseBackfill
-}
+// standsBack reports whether an open execution waits for other jobs, or for its turn in a backfill.
+// It then blocks nothing, and its deadline has not begun.
+func standsBack(x *orrerypb.ExecutionRecord) bool { return awaits(x) || x.Backfill != 0 && waits(x) }
 
+// laneOf returns the lane of an open execution. Backfills from before version 6 are serial.
 func laneOf(x *orrerypb.ExecutionRecord) string {
-	if serialCause(x.Cause) {
+	switch cause := orrery.CauseKind(x.Cause); {
+	case awaits(x):
+		return laneAwaiting
+	case x.Backfill != 0:
+		return laneBackfill
+	case cause == orrery.CauseCatchUp, cause == orrery.CauseBackfill:
 		return laneSerial
 	}
 	return laneCurrent
@@ -282,6 +302,9 @@ func (s *State) Timers(by LeaderTime, limit int) (timers []Timer, next time.Time
 				wait(at)
 				return false
 			case !at.After(by.Now):
+				if timer.Kind == TimerFinishBy {
+					timer.Verdict = query{s: s, t: t}.verdict(uint64(timer.Execution), by.Now)
+				}
 				timers = append(timers, timer)
 			case timer.At.After(by.Now.Add(by.Ahead)):
 				wait(timer.At.Add(-by.Ahead)) // no later timer expires before that
@@ -434,6 +457,7 @@ const (
 	TimerStartDeadline                  // it is too late to start
 	TimerDeadline                       // the execution has taken too long
 	TimerSlow                           // it has taken long enough to be reported as slow
+	TimerFinishBy                       // a job's finish_by may not hold any more
 )
 
 // Timer is a timeout in the state.
@@ -442,10 +466,12 @@ type Timer struct {
 	Set       time.Time // stamp of the leader that set it
 	For       time.Duration
 	Kind      TimerKind
-	Execution orrery.ExecutionID
+	Execution orrery.ExecutionID // TimerFinishBy: the uid of the job
 	Slot      int
-	N         int    // TimerBackoff: the attempt that ended
+	N         int    // TimerBackoff: the attempt that ended; TimerFinishBy: the number of the check
 	Term      uint64 // of the leader that set it
+
+	Verdict *orrerypb.CheckFinish // TimerFinishBy: the command to propose
 }
 
 // LeaderTime is the time against which a leader evaluates timers.

@@ -23,7 +23,7 @@ func (s *State) CheckInvariants() error {
 	a := checker{
 		s: s, index: make(map[string]string), want: make(map[string]string),
 		shares: make(map[uint64]share), rows: make(map[uint64]uint64),
-		users: make(map[string]uint64), trees: make(map[uint64]uint64), fences: make(map[uint64]uint64),
+		users: make(map[string]uint64), backfills: make(map[uint64]share), trees: make(map[uint64]uint64), fences: make(map[uint64]uint64),
 	}
 	s.kv.view(func(t *tx) {
 		a.t = t
@@ -38,6 +38,7 @@ func (s *State) CheckInvariants() error {
 			a.checkJob(j)
 		}
 		a.checkNamed()
+		a.checkBackfills()
 		a.checkRequests()
 		a.checkMeta()
 		a.checkIndices()
@@ -50,25 +51,28 @@ type checker struct {
 	s *State
 	t *tx
 
-	jobs          []*orrerypb.JobState
-	executions    []*orrerypb.ExecutionRecord
-	rowRecords    []*orrerypb.OutboxRow
-	treeRecords   []*orrerypb.TreeRecord
-	requests      []*orrerypb.RequestRecord
-	notifications uint64
-	days          int
-	auditRows     int
-	secrets       int
-	historyBytes  int64
-	index         map[string]string // existing index keys; versions of jobs too, by key alone
+	jobs            []*orrerypb.JobState
+	executions      []*orrerypb.ExecutionRecord
+	rowRecords      []*orrerypb.OutboxRow
+	treeRecords     []*orrerypb.TreeRecord
+	requests        []*orrerypb.RequestRecord
+	backfillRecords []*orrerypb.BackfillRecord
+	finishChecks    uint64
+	notifications   uint64
+	days            int
+	auditRows       int
+	secrets         int
+	historyBytes    int64
+	index           map[string]string // existing index keys; versions of jobs too, by key alone
 
-	want   map[string]string // expected index keys
-	shares map[uint64]share  // by uid
-	rows   map[uint64]uint64 // chain decisions due, by uid of the child
-	trees  map[uint64]uint64 // open executions and rows, by root
-	fences map[uint64]uint64 // the execution that has it
-	users  map[string]uint64 // jobs in the index of a named definition, by ref
-	wrong  []error
+	want      map[string]string // expected index keys
+	shares    map[uint64]share  // by uid
+	rows      map[uint64]uint64 // chain decisions due, by uid of the child
+	trees     map[uint64]uint64 // open executions and rows, by root
+	backfills map[uint64]share  // of open executions and rows, by backfill
+	fences    map[uint64]uint64 // the execution that has it
+	users     map[string]uint64 // jobs in the index of a named definition, by ref
+	wrong     []error
 }
 
 func (a *checker) fail(format string, args ...any) {
@@ -99,6 +103,8 @@ func (a *checker) read() {
 			a.rowRecords = append(a.rowRecords, readRecord(a, key, value, new(orrerypb.OutboxRow), func(r *orrerypb.OutboxRow) string { return outboxKey(r.Key.Parent, r.Key.Child) }))
 		case treeSpace:
 			a.treeRecords = append(a.treeRecords, readRecord(a, key, value, new(orrerypb.TreeRecord), func(r *orrerypb.TreeRecord) string { return treeKey(r.Root) }))
+		case backfillSpace:
+			a.backfillRecords = append(a.backfillRecords, readRecord(a, key, value, new(orrerypb.BackfillRecord), func(b *orrerypb.BackfillRecord) string { return backfillKey(b.Id) }))
 		case requestSpace:
 			a.requests = append(a.requests, readRecord(a, key, value, new(orrerypb.RequestRecord), func(r *orrerypb.RequestRecord) string { return requestKey(r.RequestId) }))
 		case noteSpace:
@@ -161,6 +167,7 @@ func (a *checker) checkExecution(x *orrerypb.ExecutionRecord) {
 		if x.Root != x.Id {
 			a.trees[x.Root]++
 		}
+		a.backfills[x.Backfill] = a.backfills[x.Backfill].plus(shareOf(x))
 	}
 	sum := a.shares[x.Uid]
 	a.shares[x.Uid] = sum.plus(shareOf(x))
@@ -247,6 +254,7 @@ func (a *checker) checkOutbox() {
 	for _, row := range a.rowRecords {
 		a.rows[row.Key.Child]++
 		a.trees[row.Root]++
+		a.backfills[row.Backfill] = a.backfills[row.Backfill].plus(share{open: 1})
 		a.must(len(row.Parents) > 0, "the chain decision of %d and %d has no parents", row.Key.Parent, row.Key.Child)
 	}
 	for _, tree := range a.treeRecords {
@@ -258,9 +266,29 @@ func (a *checker) checkOutbox() {
 	}
 }
 
+// checkBackfills checks the counts of backfills, and that none is stranded.
+func (a *checker) checkBackfills() {
+	var all share
+	for _, has := range a.backfills {
+		all = all.plus(has)
+	}
+	for _, b := range a.backfillRecords {
+		has := a.backfills[b.Id]
+		a.must(b.Open == has.open && b.Awaiting == has.awaiting, "backfill %d counts %d open and %d awaiting, and has %+v", b.Id, b.Open, b.Awaiting, has)
+		a.must((b.Open == b.Awaiting) == (b.ClosedNs != 0) && (b.ClosedNs == 0 || b.Open == 0), "backfill %d: its end does not match its %d open executions", b.Id, b.Open)
+		delete(a.backfills, b.Id)
+	}
+	delete(a.backfills, 0)
+	a.must(a.s.meta.Awaiting == all.awaiting && a.s.meta.BackfillsWaiting == all.backfillsWaiting, "the totals of waiting executions are not those of %+v", all)
+	a.must(len(a.backfills) == 0, "backfills %v have executions but no record", slices.Sorted(maps.Keys(a.backfills)))
+}
+
 // checkJob compares one job with its executions and indices.
 func (a *checker) checkJob(j *orrerypb.JobState) {
-	counted := share{open: j.Open, waiting: j.Waiting, serial: j.Serial, serialWaiting: j.SerialWaiting, kept: j.Kept, skips: j.SkipsKept}
+	counted := share{
+		open: j.Open, waiting: j.Waiting, awaiting: j.Awaiting, serial: j.Serial, serialWaiting: j.SerialWaiting,
+		backfills: j.Backfills, backfillsWaiting: j.BackfillsWaiting, kept: j.Kept, skips: j.SkipsKept,
+	}
 	a.must(counted == a.shares[j.Uid], "job %q counts %+v, and has %+v", j.Name, counted, a.shares[j.Uid])
 	a.must(j.Outbox == a.rows[j.Uid], "job %q counts %d chain decisions, and has %d", j.Name, j.Outbox, a.rows[j.Uid])
 	delete(a.shares, j.Uid)
@@ -288,8 +316,13 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 		a.want[defKey(j.Uid, version)] = ""
 	}
 	a.want[nameKey(j.Name)] = number(j.Uid)
-	for _, need := range def.Job.Needs {
-		a.want[edgeKey(need.Job, j.Uid)] = ""
+	for _, edge := range edgesOf(def) {
+		a.want[edge.key] = edge.value
+	}
+	a.must((j.Finish != nil) == (def.Job.FinishBy != "" && !j.Disabled), "job %q: its check does not match its finish_by", j.Name)
+	if j.Finish != nil {
+		a.want[checkTimer(j).key] = checkTimer(j).value
+		a.finishChecks++
 	}
 	for _, secret := range def.Record.Secrets {
 		a.want[usesKey(secret, j.Uid)] = ""
@@ -338,6 +371,10 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 		_, waiting := firstID(a.t, lanePrefix(j.Uid, lane))
 		a.must(!waiting || !mayStart(j, def, overlapOf(def, ends), lane), "job %q: an execution waits that may start", j.Name)
 	}
+	if id, waiting := firstID(a.t, lanePrefix(j.Uid, laneBackfill)); waiting {
+		full := j.Backfills-j.BackfillsWaiting >= uint64(loadExecution(a.t, id).Parallel)
+		a.must(full || !mayStart(j, def, overlapOf(def, ends), laneBackfill), "job %q: a backfill waits that may start", j.Name)
+	}
 	for _, id := range openIDs(a.t, j.Uid) {
 		if x := loadExecution(a.t, id); x.JobVersion != j.Version || def.asDkron() && orrery.CauseKind(x.Cause) == orrery.CauseManual {
 			return
@@ -348,7 +385,7 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *Definition) {
 		limit = 1
 	}
 	a.must(limit == 0 || j.Open-j.Waiting <= limit, "job %q: %d executions run, its overlap policy allows %d", j.Name, j.Open-j.Waiting, limit)
-	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups or backfills run at once", j.Name, j.Serial-j.SerialWaiting)
+	a.must(j.Serial-j.SerialWaiting <= 1, "job %q: %d catch-ups run at once", j.Name, j.Serial-j.SerialWaiting)
 }
 
 // checkUses checks a job against its calendars and its pause. If one has changed since the job was
@@ -423,6 +460,7 @@ func (a *checker) checkMeta() {
 	}
 	m := a.s.meta
 	a.must(m.HistoryBytes == a.historyBytes, "the history counts %d bytes, and has %d", m.HistoryBytes, a.historyBytes)
+	a.must(m.FinishChecks == a.finishChecks, "%d checks of finish_by are counted, and %d kept", m.FinishChecks, a.finishChecks)
 	a.must(m.Requests == uint64(len(a.requests)), "%d requests are counted, and %d kept", m.Requests, len(a.requests))
 	a.must(m.Notifications == a.notifications, "%d notifications are counted, and %d wait", m.Notifications, a.notifications)
 	a.must(m.Notifications <= notificationsKept, "%d notifications wait", m.Notifications)
@@ -454,7 +492,8 @@ func (a *checker) checkIndices() {
 // plus returns the sum of two shares.
 func (s share) plus(o share) share {
 	return share{
-		open: s.open + o.open, waiting: s.waiting + o.waiting,
+		open: s.open + o.open, waiting: s.waiting + o.waiting, awaiting: s.awaiting + o.awaiting,
+		backfills: s.backfills + o.backfills, backfillsWaiting: s.backfillsWaiting + o.backfillsWaiting,
 		serial: s.serial + o.serial, serialWaiting: s.serialWaiting + o.serialWaiting, kept: s.kept + o.kept, skips: s.skips + o.skips,
 	}
 }

@@ -10,6 +10,10 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 	const (
 		invariants = "the invariants"
 		script     = "the script"
+
+		waiting  = "raise-version 6\n put a\n put b waits=a next=10s\n"
+		filling  = "raise-version 6\n put a schedule=@daily\n at 100h\n fill a from=2 to=4\n"
+		promised = "raise-version 6\n put a schedule=0_2_*_*_* finish_by=07:00\n usually a 1h\n check\n"
 	)
 	tests := map[string]struct {
 		commands string
@@ -36,6 +40,19 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"forget-requests":        {"put a\n run a request=r\n run a request=r", invariants},
 		"apply-panics":           {"put faulty\n run faulty", script},
 		"diverge":                {"put a\n run a\n put b\n assign 1 on=m1", script},
+
+		"ignore-wait-for":         {waiting + "fire b fires=10s date=1", script},
+		"wait-for-any-date":       {waiting + "run a date=2\n work 1 ok\n fire b fires=10s date=1", script},
+		"never-release":           {waiting + "fire b fires=10s date=1\n run a date=1\n work 2 ok", script},
+		"chain-takes-today":       {"raise-version 6\n put a\n put b needs=a\n run a date=5\n work 1 ok\n chain 1 b", script},
+		"backfill-before-tonight": {filling + "put a schedule=@daily overlap=skip\n assign 1 on=m1\n run a", script},
+		"backfill-all-at-once":    {filling, script},
+		"backfill-any-order":      {filling + "work 1 ok", script},
+		"cancel-strands-backfill": {filling + "cancel-backfill 1", script},
+		"forget-late":             {promised + "at 7h\n check", script},
+		"late-twice":              {promised + "at 7h\n check", script},
+		"late-after-the-fact":     {promised + "at 6h30m\n check", script},
+		"late-though-started":     {promised + "at 5h30m\n run a date=1\n assign 6 on=m1\n at 6h15m\n check", script},
 
 		"apply-new-early":        {"put a", invariants},
 		"old-record-drops-field": {"put a next=10s\n raise-version 3\n run a\n jobs", script},
@@ -70,7 +87,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 func runCommands(t *testing.T, commands string) (printed string, wrong error) {
 	s := newScript()
 	defer func() { _ = s.state.Close() }()
-	for _, line := range strings.Split(commands, "\n") {
+	for _, line := range strings.Split(strings.TrimSpace(commands), "\n") {
 		printed += s.run(strings.TrimSpace(line))
 	}
 	return printed, s.state.CheckInvariants()

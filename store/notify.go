@@ -16,6 +16,7 @@ const (
 	NotificationClosed = "closed" // likewise, in version 1: whether or not it is wanted
 	NotificationMissed = "missed" // one did not start in time
 	NotificationSlow   = "slow"   // one takes too long
+	NotificationLate   = "late"   // a job's finish_by cannot hold; it is about no execution
 )
 
 // notificationsKept bounds the outbox if nothing drains it: a receiver that was down that long
@@ -80,8 +81,8 @@ const maxNoticeSlots = 100
 // Before version 6 it has only that slot.
 func (c *transaction) summaryOf(x *execution) *orrerypb.ExecutionRecord {
 	summary := &orrerypb.ExecutionRecord{
-		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
-		SkippedToNs: x.SkippedToNs, Watch: x.Watch,
+		Id: x.Id, JobName: x.JobName, Cause: x.Cause, DueNs: x.DueNs, Date: x.Date, StartedNs: x.StartedNs, Outcome: x.Outcome, Reason: x.Reason,
+		SkippedToNs: x.SkippedToNs, Watch: x.Watch, WaitsFor: x.WaitsFor,
 	}
 	if len(x.Slots) == 0 {
 		return summary
@@ -171,7 +172,7 @@ func (c *transaction) endOf(j *job, x *execution) orrery.Occasion {
 		}
 		c.addTrouble(j, o.News)
 	case o.Ended == orrery.OutcomeSucceeded && !c.otherIsSlow(j, x) && !c.s.knobs["forget-trouble"]:
-		o.Recovers, j.Trouble, j.MissedNs = TroubleOf(j.JobState), 0, 0
+		o.Recovers, j.Trouble, j.MissedNs, j.Late = TroubleOf(j.JobState), 0, 0, nil
 	}
 	return o
 }
@@ -209,9 +210,9 @@ func (c *transaction) otherIsSlow(j *job, x *execution) bool {
 const MissedAgain = 20 * time.Hour
 
 // reportMissed reports once that an execution did not start in time, whatever happens to it
-// later.
+// later. Backfills are late on purpose.
 func (c *transaction) reportMissed(j *job, x *execution, reason orrery.Reason) {
-	if !c.raisedTo(versionNews) || x.Missed {
+	if !c.raisedTo(versionNews) || x.Missed || x.Backfill != 0 {
 		return
 	}
 	x.Missed = true

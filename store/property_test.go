@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -311,7 +312,27 @@ func (m *machine) command(t *rapid.T) *orrerypb.Command {
 	if m.servers[1].Offers() >= versionSetClock {
 		kinds = append(kinds, "set clock")
 	}
+	if m.servers[1].Offers() >= versionDates {
+		kinds = append(kinds, "fill", "cancel backfill", "check")
+	}
 	switch rapid.SampledFrom(kinds).Draw(t, "kind") {
+	case "fill":
+		start := &orrerypb.StartBackfill{Request: &orrerypb.StartBackfillRequest{Parallel: rapid.Uint32Range(0, 2).Draw(t, "parallel")}}
+		for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom(names), 1, 3, rapid.ID).Draw(t, "jobs") {
+			start.Jobs = append(start.Jobs, &orrerypb.Backfill{Job: name, DueNs: []int64{m.ns(-10), m.ns(-9)}, Dates: []int32{dateOf("1"), dateOf("2")}})
+		}
+		return &orrerypb.Command{Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}
+	case "cancel backfill":
+		cancel := &orrerypb.CancelBackfill{Running: rapid.Bool().Draw(t, "running")}
+		m.servers[0].kv.view(func(kv *tx) { cancel.Id = rapid.SampledFrom(append(allIDs(kv, backfillSpace), 1)).Draw(t, "backfill") })
+		return &orrerypb.Command{Body: &orrerypb.Command_CancelBackfill{CancelBackfill: cancel}}
+	case "check":
+		check := &orrerypb.CheckFinish{}
+		timers, _ := m.servers[0].Timers(LeaderTime{Now: time.Unix(0, m.ns(m.now)), Gained: epoch}, 100)
+		for _, timer := range timers {
+			check = cmp.Or(timer.Verdict, check)
+		}
+		return &orrerypb.Command{Body: &orrerypb.Command_CheckFinish{CheckFinish: check}}
 	case "list":
 		list := &orrerypb.WriteJobs{}
 		for _, name := range names {
@@ -353,7 +374,7 @@ func (m *machine) command(t *rapid.T) *orrerypb.Command {
 	case "fire":
 		return m.fire(t)
 	case "run":
-		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: name}}})
+		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: name, Date: m.date(t)}}})
 	case "backfill":
 		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Backfill{Backfill: &orrerypb.Backfill{
 			Job: name, DueNs: []int64{m.ns(-10), m.ns(-9)}[:rapid.IntRange(1, 2).Draw(t, "dues")],
@@ -424,6 +445,9 @@ func (m *machine) history(t *rapid.T) int64 {
 	return orrery.NoHistory
 }
 
+// date draws one of two dates, so that runs wait for each other.
+func (m *machine) date(t *rapid.T) int32 { return dateOf("1") + rapid.Int32Range(0, 1).Draw(t, "date") }
+
 func (m *machine) put(t *rapid.T, name string) *orrerypb.Command {
 	job := &orrerypb.Job{
 		Name: name, Schedule: "@manually", Executor: "shell",
@@ -448,6 +472,13 @@ func (m *machine) put(t *rapid.T, name string) *orrerypb.Command {
 		job.Needs = append(job.Needs, &orrerypb.Need{
 			Job: rapid.SampledFrom(names).Draw(t, "need"), On: uint32(rapid.IntRange(0, 3).Draw(t, "on")),
 		})
+	}
+	if m.servers[1].Offers() >= versionDates {
+		for range max(0, rapid.IntRange(-2, 2).Draw(t, "waits")) {
+			job.WaitFor = append(job.WaitFor, &orrerypb.Need{Job: rapid.SampledFrom(names).Draw(t, "awaited"), On: uint32(rapid.IntRange(0, 3).Draw(t, "on"))})
+		}
+		job.Schedule = rapid.SampledFrom([]string{"@manually", "@daily"}).Draw(t, "schedule")
+		job.FinishBy = rapid.SampledFrom([]string{"", "00:01"}).Draw(t, "finish_by")
 	}
 	put := &orrerypb.PutJob{Job: job, Base: m.base(t, name), Settle: m.decision(t, name), NextNs: m.next(t)}
 	if m.servers[1].Offers() >= versionTally && rapid.IntRange(0, 3).Draw(t, "counted elsewhere") == 0 {
@@ -497,7 +528,7 @@ func (m *machine) decision(t *rapid.T, name string) *orrerypb.Decision {
 		return d
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "fires") {
-		d.Fires = append(d.Fires, &orrerypb.FireTime{DueNs: due, CatchUp: rapid.Bool().Draw(t, "catch-up")})
+		d.Fires = append(d.Fires, &orrerypb.FireTime{Date: m.date(t), DueNs: due, CatchUp: rapid.Bool().Draw(t, "catch-up")})
 		due += 1e9
 	}
 	d.NextNs = max(d.NextNs, due+1)

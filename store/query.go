@@ -47,6 +47,10 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 		return q.runs(body.ListRuns, r)
 	case *orrerypb.Request_Chain:
 		return q.chain(body.Chain, r)
+	case *orrerypb.Request_ListBackfills:
+		return q.backfills(body.ListBackfills, r)
+	case *orrerypb.Request_Forecast:
+		return q.forecasts(body.Forecast, r)
 	case *orrerypb.Request_Count:
 		r.Count = q.count(body.Count)
 		return nil
@@ -105,6 +109,8 @@ func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 		Running: count(assignedSpace), Held: count(queueSpace), Ready: count(readySpace),
 	}
 	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready
+	c.Awaiting, c.Backfills = q.s.meta.Awaiting, q.s.meta.BackfillsWaiting
+	c.Held -= c.Awaiting + c.Backfills
 	c.Ends, c.Cut = q.s.ends.before(req.NowNs)
 	c.Failures = q.s.ends.failuresBefore(req.NowNs)
 	examined, at := 0, map[string]*orrerypb.ReadyJob{}

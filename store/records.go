@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -114,8 +115,47 @@ func pastIDs(t *tx, uid uint64) []uint64 {
 	return append(allIDs(t, pastPrefix(uid)), allIDs(t, skipPrefix(uid))...)
 }
 
+// edge is a set of the ways in which one job depends on another.
+type edge uint8
+
+const (
+	edgeNeeds edge = 1 << iota
+	edgeWaits
+	edgeAny = edgeNeeds | edgeWaits
+)
+
+// edgeValues are the values of the index of edges. Released states only have the empty one.
+var edgeValues = [...]string{edgeNeeds: "", edgeWaits: "w", edgeAny: "nw"}
+
+// edgesOf returns the keys of a job in the index of edges.
+func edgesOf(def *Definition) (keys []indexKey) {
+	for _, need := range slices.Concat(def.Job.Needs, def.Job.WaitFor) {
+		var e edge
+		same := func(other orrery.Need) bool { return other.Job == need.Job }
+		if slices.ContainsFunc(def.Job.Needs, same) {
+			e |= edgeNeeds
+		}
+		if slices.ContainsFunc(def.Job.WaitFor, same) {
+			e |= edgeWaits
+		}
+		keys = append(keys, indexKey{edgeKey(need.Job, def.Record.Uid), edgeValues[e]})
+	}
+	return keys
+}
+
+// linkedIDs returns the uids of the jobs that depend on the given one in one of the given ways.
+func linkedIDs(t *tx, name string, ways edge) (uids []uint64) {
+	t.scan(edgePrefix(name), "", func(key, value string) bool {
+		if ways == edgeAny || value == edgeValues[ways] || value == edgeValues[edgeAny] {
+			uids = append(uids, lastNumber(key))
+		}
+		return true
+	})
+	return uids
+}
+
 // dependentIDs returns the uids of the jobs that run after the given one.
-func dependentIDs(t *tx, name string) []uint64 { return allIDs(t, edgePrefix(name)) }
+func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeNeeds) }
 
 // The key spaces. Those marked R contain records; all others are indices derived from them,
 // which keep the cost of queries proportional to their answers. Numbers are 16 hexadecimal
@@ -135,8 +175,9 @@ func dependentIDs(t *tx, name string) []uint64 { return allIDs(t, edgePrefix(nam
 //	R named/<ref>/<version>            NamedRecord; a ref is <kind>/<name>
 //	R walk/<ref>                       the last uid that was examined since the definition changed
 //	R audit/<time>/<id>                AuditRecord
+//	R backfill/<id>                    BackfillRecord
 //	  name/<name>                      uid of the job that currently has the name
-//	  edge/<parent name>/<child uid>   jobs that run after one, while they exist
+//	  edge/<parent name>/<child uid>   jobs that run after one or wait for it, while they exist
 //	  uses/<secret>/<uid>              jobs that refer to a secret, set or not, while they exist
 //	  user/<ref>/<uid>                 jobs that name a calendar, or are held by a pause
 //	  users/<ref>                      their number, unless it is 0
@@ -146,10 +187,10 @@ func dependentIDs(t *tx, name string) []uint64 { return allIDs(t, edgePrefix(nam
 //	  past/<uid>/<id>                  closed executions of a job, except skips
 //	  skip/<uid>/<id>                  skipped executions; before version 3 they are in past
 //	  closed/<time>/<id>               closed executions of all jobs, by end
-//	  queue/<uid>/<lane>/<id>          executions that overlap keeps waiting
+//	  queue/<uid>/<lane>/<id>          executions that wait for their turn; in the lane w, by date
 //	  ready/<turn>                     executions that wait for members
 //	  assigned/<id>                    executions with a running attempt
-//	  timer/<time>/<id>/<kind>/<slot>  timers of executions: set, for, n
+//	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
 const (
 	metaKey       = "meta"
@@ -168,6 +209,7 @@ const (
 	walkSpace     = "walk/"
 	userSpace     = "user/"
 	usersSpace    = "users/"
+	backfillSpace = "backfill/"
 	nameSpace     = "name/"
 	edgeSpace     = "edge/"
 	usesSpace     = "uses/"
@@ -184,11 +226,12 @@ const (
 	askedSpace    = "asked/"
 )
 
-// A job's waiting executions are in two lanes: one for due times, requests and parents, and one
-// for catch-ups and backfills, which run one at a time whatever the overlap policy.
+// A job's waiting executions are in lanes.
 const (
-	laneCurrent = "c"
-	laneSerial  = "s"
+	laneCurrent  = "c" // due times, requests and parents
+	laneSerial   = "s" // catch-ups, which run one at a time whatever the overlap policy
+	laneBackfill = "b" // served after both
+	laneAwaiting = "w" // those that wait for other jobs; they enter one of the others when released
 )
 
 const hexDigits = "0123456789abcdef"
@@ -234,7 +277,7 @@ func outboxKey(parent, child uint64) string {
 	return outboxSpace + number(parent) + "/" + number(child)
 }
 
-// edgePrefix is the key prefix of the jobs that run after the given one.
+// edgePrefix is the key prefix of the jobs that run after the given one, or wait for it.
 func edgePrefix(parent string) string { return edgeSpace + parent + "/" }
 
 func edgeKey(parent string, child uint64) string { return edgePrefix(parent) + number(child) }
@@ -278,6 +321,12 @@ func lanePrefix(uid uint64, l string) string { return queueSpace + number(uid) +
 
 func queueKey(uid uint64, lane string, id uint64) string { return lanePrefix(uid, lane) + number(id) }
 
+// awaitPrefix is the key prefix of a job's executions that wait for other jobs on a date.
+func awaitPrefix(uid uint64, date int32) string {
+	return lanePrefix(uid, laneAwaiting) + number(uint64(date)) + "/"
+}
+
+func backfillKey(id uint64) string { return backfillSpace + number(id) }
 func readyKey(turn Turn) string    { return readySpace + number(uint64(turn)) }
 func assignedKey(id uint64) string { return assignedSpace + number(id) }
 

@@ -62,6 +62,7 @@ func renderEvents(events []*orrerypb.Event) string {
 		fact(&b, e.Outcome != 0, "%s", orrery.Outcome(e.Outcome))
 		fact(&b, e.Late, "late")
 		fact(&b, e.DueNs != 0, "due %s", since(e.DueNs))
+		fact(&b, e.Date != 0, "for %v", orrery.Date(e.Date))
 		fact(&b, e.SkippedToNs != 0, "skipped to %s", since(e.SkippedToNs))
 		fact(&b, e.Reason != "", "(%s)", e.Reason)
 		fact(&b, e.ForNs != 0, "for %s", time.Duration(e.ForNs))
@@ -102,6 +103,8 @@ func renderExecution(x *orrerypb.ExecutionRecord) string {
 	fact(&b, x.Skips > 1, "%d times", x.Skips)
 	fact(&b, true, "%s", orrery.State(x.State))
 	fact(&b, x.Ready, "ready")
+	fact(&b, x.Date != 0, "for %v", orrery.Date(x.Date))
+	fact(&b, x.WaitsFor != nil, "waits for %s", strings.Join(x.WaitsFor, ", "))
 	fact(&b, x.Early, "early")
 	fact(&b, x.Outcome != 0, "%s", orrery.Outcome(x.Outcome))
 	fact(&b, x.Reason != "", "(%s)", x.Reason)
@@ -128,6 +131,7 @@ func renderNotification(n *orrerypb.Notification) string {
 	fact(&b, n.Reason != "", "(%s)", n.Reason)
 	fact(&b, n.Webhook != nil, "to %s", n.Webhook.GetUrl())
 	fact(&b, n.Audience != 0, "for %s", []string{"all", "the regular", "watchers"}[n.Audience])
+	fact(&b, n.Forecast != nil, "%s", renderForecast(n.Forecast))
 	fact(&b, n.Recovers != 0, "after %s", orrery.News(n.Recovers))
 	fact(&b, n.Record.GetWatch().GetSlow(), "for longer than %s", time.Duration(n.Record.GetWatch().GetForNs()))
 	for _, slot := range n.Record.GetSlots() {
@@ -135,6 +139,11 @@ func renderNotification(n *orrerypb.Notification) string {
 	}
 	b.WriteString("\n")
 	return b.String()
+}
+
+func renderForecast(f *orrerypb.Forecast) string {
+	return fmt.Sprintf("%s for %v by %s: expected %s, late %t, path %v, unmeasured %v",
+		f.GetJob(), orrery.Date(f.GetDate()), since(f.GetByNs()), since(f.GetExpectedNs()), f.GetLate(), f.GetPath(), f.GetUnmeasured())
 }
 
 func renderParents(parents []*orrerypb.Parent) string {

@@ -125,6 +125,16 @@ func (s *script) run(line string) string {
 	switch verb {
 	case "at":
 		s.now = parseSpan(o.rest[0])
+	case "work": // assigns an execution and ends it, as "done" does; only the end is printed
+		s.run("assign " + o.rest[0] + " on=m1")
+		return s.run("done " + strings.TrimPrefix(line, "work "))
+	case "usually": // gives a job a median run time, by five manual runs
+		for range minSamples {
+			s.run("run " + o.rest[0])
+			s.run(fmt.Sprintf("work %d ok took=%s", s.state.Meta().LastExecution, o.rest[1]))
+		}
+	case "check":
+		return s.check()
 	case "leader":
 		s.term++
 	case "again":
@@ -139,6 +149,27 @@ func (s *script) run(line string) string {
 		return s.inspect(verb, o)
 	}
 	return ""
+}
+
+// check proposes the verdicts on finish_by until none is left, as the Scheduler does.
+func (s *script) check() (printed string) {
+	for {
+		timers, _ := s.state.Timers(LeaderTime{Now: epoch.Add(s.now), Term: s.term, Gained: epoch}, 100)
+		i := slices.IndexFunc(timers, func(t Timer) bool { return t.Kind == TimerFinishBy })
+		if i < 0 {
+			return printed
+		}
+		command := &orrerypb.Command{AtNs: ns(s.now), Body: &orrerypb.Command_CheckFinish{CheckFinish: timers[i].Verdict}}
+		printed += s.propose(&orrerypb.Entry{Term: s.term, Commands: []*orrerypb.Command{command}})
+	}
+}
+
+// dateOf reads a day of the month of the epoch; "" is no date.
+func dateOf(day string) int32 {
+	if day == "" {
+		return 0
+	}
+	return int32(orrery.DateOf(epoch, time.UTC)) + int32(parseUint(day)) - 1
 }
 
 func (s *script) propose(e *orrerypb.Entry) string {
@@ -184,7 +215,22 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			Decision: s.decisionOf(o.rest[0], o), Members: placesOn(o.text("on", "")),
 		}}}}}
 	case "run":
-		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: o.rest[0]}}})
+		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: o.rest[0], Date: dateOf(o.text("date", ""))}}})
+	case "fill": // jobs, from= and to=
+		request := &orrerypb.StartBackfillRequest{
+			Names: splitList(o.rest[0]), FromDate: dateOf(o.at["from"]), ToDate: dateOf(o.at["to"]),
+			Parallel: uint32(o.number("parallel", 0)), LatestFirst: o.flag("latest-first"),
+		}
+		var jobs []*Definition
+		for _, name := range request.Names {
+			def, _ := s.state.InForce(name)
+			jobs = append(jobs, def)
+		}
+		start, err := PlanBackfill(jobs, request, epoch.Add(s.now))
+		must(err)
+		return &orrerypb.Command{Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}
+	case "cancel-backfill":
+		return &orrerypb.Command{Body: &orrerypb.Command_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: parseUint(o.rest[0]), Running: o.flag("running")}}}
 	case "backfill":
 		backfill := &orrerypb.Backfill{Job: o.rest[0]}
 		for _, due := range o.rest[1:] {
@@ -371,7 +417,14 @@ func jobOf(name string, o options) *orrerypb.Job {
 	if o.has("command") {
 		j.ExecutorConfig = map[string]string{"command": o.at["command"]}
 	}
-	for _, need := range splitList(o.text("needs", "")) {
+	j.Schedule, j.FinishBy = strings.ReplaceAll(o.text("schedule", j.Schedule), "_", " "), o.text("finish_by", "")
+	j.Needs, j.WaitFor = needsOf(o.text("needs", "")), needsOf(o.text("waits", ""))
+	return wire.FromJob(j)
+}
+
+// needsOf reads a list of jobs, each with an optional :outcome.
+func needsOf(list string) (needs []orrery.Need) {
+	for _, need := range splitList(list) {
 		parent, on, _ := strings.Cut(need, ":")
 		n := orrery.Need{Job: parent}
 		if on != "" {
@@ -379,9 +432,9 @@ func jobOf(name string, o options) *orrerypb.Job {
 				panic(err)
 			}
 		}
-		j.Needs = append(j.Needs, n)
+		needs = append(needs, n)
 	}
-	return wire.FromJob(j)
+	return needs
 }
 
 func splitList(list string) []string {
@@ -445,7 +498,7 @@ func (s *script) decisionOf(name string, o options) *orrerypb.Decision {
 	}
 	for _, fire := range splitList(o.text("fires", "")) {
 		due, catchUp := strings.CutSuffix(fire, "!")
-		d.Fires = append(d.Fires, &orrerypb.FireTime{DueNs: ns(parseSpan(due)), CatchUp: catchUp})
+		d.Fires = append(d.Fires, &orrerypb.FireTime{DueNs: ns(parseSpan(due)), CatchUp: catchUp, Date: dateOf(o.text("date", ""))})
 	}
 	return d
 }
@@ -536,7 +589,7 @@ func (s *script) inspect(verb string, o options) string {
 	case "timers":
 		timers, next := s.state.Timers(LeaderTime{Now: now, Term: s.state.term, Gained: now}, int(o.number("limit", 10)))
 		for _, t := range timers {
-			kind := [...]string{"backoff", "start_deadline", "deadline", "slow"}[t.Kind]
+			kind := [...]string{"backoff", "start_deadline", "deadline", "slow", "finish_by"}[t.Kind]
 			fmt.Fprintf(&b, "%s of %d.%d.%d at %s, set %s for %s\n", kind, t.Execution, t.Slot, t.N, since(wire.Nanos(t.At)), since(wire.Nanos(t.Set)), t.For)
 		}
 		fmt.Fprintf(&b, "next %s\n", since(wire.Nanos(next)))
@@ -628,6 +681,21 @@ func (s *script) inspect(verb string, o options) string {
 				return true
 			})
 		})
+	case "backfills":
+		for _, f := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{}}}).Backfills {
+			fmt.Fprintf(&b, "backfill %d: %d open, %d awaiting, ended %s\n", f.Id, f.Open, f.Awaiting, since(f.ClosedNs))
+			for _, j := range f.Jobs {
+				fmt.Fprintf(&b, "  %s: %d ok, %d bad, %d cancelled, %d skipped of %d\n", j.Name, j.Succeeded, j.Failed, j.Cancelled, j.Skipped, j.Total)
+			}
+		}
+	case "forecast":
+		request := &orrerypb.ForecastRequest{Name: o.rest[0], NowNs: ns(s.now)}
+		for _, f := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Forecast{Forecast: request}}).Forecasts {
+			fmt.Fprintf(&b, "%s\n", renderForecast(f))
+			for _, step := range f.Steps {
+				fmt.Fprintf(&b, "  %s starts by %s, done %t\n", step.Job, since(step.LatestStartNs), step.Done)
+			}
+		}
 	case "trees":
 		s.state.kv.view(func(t *tx) {
 			t.scan(treeSpace, "", func(_, value string) bool {

@@ -95,6 +95,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		if c.setHead(j, moved.NextNs); moved.NextNs != moved.DueNs {
 			j.MovedNs = moved.NextNs
 			c.emitJob(j, &orrerypb.Event{Kind: EventDueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})
+			c.checkSoon(j, 0)
 		} else {
 			c.hold(j, moved.PausedBy, moved.PausedUntilNs)
 		}
@@ -165,6 +166,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	for _, id := range allIDs(c.t, openSpace) {
 		x := c.execution(id)
 		move(&x.CreatedNs)
+		move(&x.ReleasedNs)
 		if x.Watch != nil {
 			move(&x.Watch.SetNs)
 		}
@@ -182,6 +184,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	c.meta.LastAtNs, c.meta.ClockSet = now, c.s.index
 	c.redateNamed(now)
 	c.emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})
+	c.checkAll(min(now, c.at))
 	return &orrerypb.Answer{Changed: true}
 }
 

@@ -24,6 +24,8 @@ type transaction struct {
 	unwritten  []*execution
 	day        *orrerypb.DayCount // the day being counted; nil once written
 
+	stopping uint64 // the backfill whose executions are being ended; 0: none
+
 	deferDeletes bool          // a list is being written, so deleteUnneeded is deferred
 	deferred     []orrery.Need // the arguments of the deferred calls
 }
@@ -175,6 +177,11 @@ func (c *transaction) setShare(x *execution, to share) {
 		j.LastSkip = 0 // later skips start a new record
 	}
 	to.apply(j.JobState, x.share)
+	c.meta.BackfillsWaiting += to.backfillsWaiting - x.share.backfillsWaiting
+	if by := to.awaiting - x.share.awaiting; by != 0 {
+		c.meta.Awaiting += by
+		c.updateBackfill(x.Backfill, func(b *orrerypb.BackfillRecord) { b.Awaiting += by })
+	}
 	x.share = to
 	c.saveJob(j)
 }
@@ -275,7 +282,7 @@ func (x *execution) closed() bool { return x.Outcome != uint32(orrery.OutcomeNon
 
 // The kinds of events, a closed list. Besides the fields listed here, each event has an index, its
 // position among the events of its entry, and a stamp. An event about a job has the job, uid and
-// version, and one about an execution also its cause.
+// version, and one about an execution also its cause and its backfill.
 const (
 	EventJobPut      = "job_put"      // next
 	EventJobDeleted  = "job_deleted"  // reason: over, if no client requested it
@@ -293,7 +300,7 @@ const (
 	EventPausePut        = "pause_put"        // or resumed: name, version
 	EventPauseDeleted    = "pause_deleted"    // name, version; reason: over, if no client requested it
 
-	EventExecutionCreated = "execution_created" // execution, due, parent, root
+	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
 	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
 	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause
@@ -301,6 +308,16 @@ const (
 	EventMissed           = "missed"            // it did not start in time, and still may: reason, due, skipped_to
 	EventWatched          = "watched"           // it started, and is reported if it takes longer than for_ns
 	EventSlow             = "slow"              // it takes longer than for_ns
+
+	EventWaiting  = "waiting"  // it waits for other jobs: due, date
+	EventReleased = "released" // that wait, or the one for its turn in a backfill, is over: due, date
+
+	EventBackfillStarted   = "backfill_started"   // backfill, its first job, count
+	EventBackfillCancelled = "backfill_cancelled" // backfill, its first job
+	EventBackfillEnded     = "backfill_ended"     // likewise; all its executions are closed
+
+	EventFinishWatched = "finish_watched" // the job's finish_by is checked at next, or never: date
+	EventLate          = "late"           // it cannot hold: date, due: the promised time, next: the expected end, reason: the culprit
 
 	EventAttemptAssigned = "attempt_assigned" // attempt, member, incarnation
 	EventAttemptEnded    = "attempt_ended"    // outcome, reason; late: without any other effect
@@ -348,7 +365,12 @@ func (c *transaction) emitJob(j *job, e *orrerypb.Event) {
 // under.
 func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
 	e.Job, e.Uid, e.Version, e.Execution, e.Cause = x.JobName, x.Uid, x.JobVersion, x.Id, x.Cause
+	e.Backfill = x.Backfill
 	c.emit(e)
+}
+
+func (c *transaction) emitCreated(x *execution) {
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root})
 }
 
 // emitAttempt adds an event about the current or an earlier attempt of a slot.
@@ -359,7 +381,7 @@ func (c *transaction) emitAttempt(x *execution, slot int, a *orrerypb.AttemptRec
 }
 
 func (c *transaction) emitClosed(x *execution) {
-	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Root: x.Root}
+	e := &orrerypb.Event{Kind: EventExecutionClosed, Outcome: x.Outcome, Reason: x.Reason, DueNs: x.DueNs, Date: x.Date, Root: x.Root}
 	if x.Outcome == uint32(orrery.OutcomeSkipped) {
 		e.Kind, e.SkippedToNs, e.Parent, e.Name = EventSkipped, x.SkippedToNs, x.Blocker, x.Pause
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -75,6 +76,7 @@ const (
 	versionEarly         = 6 // a job does not run after others before its starts_at
 	versionNoHistory     = 6 // jobs can keep no history
 	versionNamed         = 6 // calendars and pauses
+	versionDates         = 6 // runs have dates; wait_for, finish_by; backfills have a record and a lane
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 )
 
@@ -121,6 +123,8 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		return versionLists
 	case *orrerypb.Command_WriteNamed:
 		return versionNamed
+	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill, *orrerypb.Command_CheckFinish:
+		return versionDates
 	case *orrerypb.Command_SetClock:
 		return versionSetClock
 	case *orrerypb.Command_SetClusterConfig:
@@ -130,6 +134,9 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 	case *orrerypb.Command_PutJob:
 		if body.PutJob.GetJob().GetCompat() != 0 {
 			return versionCompat
+		}
+		if usesDates(body.PutJob.GetJob()) {
+			return versionDates
 		}
 		if body.PutJob.GetJob().GetHistory() < 0 {
 			return versionNoHistory
@@ -150,6 +157,14 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		}
 	}
 	return firstVersion
+}
+
+// usesDates reports whether a job has keys, or working days in its schedule, that a leader before
+// version 6 would ignore or fail to read.
+func usesDates(j *orrerypb.Job) bool {
+	schedule := strings.ToUpper(j.GetSchedule())
+	return j.GetDays() != nil || j.GetForDate() != 0 || len(j.GetWaitFor()) > 0 || j.GetFinishBy() != "" ||
+		strings.Contains(schedule, "W#") || strings.Contains(schedule, "LW-")
 }
 
 // KnowsCompat reports whether jobs can have a Compat in a state of that version.

@@ -3266,7 +3266,7 @@ type CheckFinish struct {
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	N             uint64                 `protobuf:"varint,2,opt,name=n,proto3" json:"n,omitempty"`
 	Late          *Forecast              `protobuf:"bytes,3,opt,name=late,proto3" json:"late,omitempty"` // to report; absent: the promise can hold, or has held
-	Next          *FinishCheck           `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"` // absent: nothing is promised any more
+	Next          *FinishCheck           `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4765,6 +4765,8 @@ type StateMeta struct {
 	Revision          uint64                 `protobuf:"varint,21,opt,name=revision,proto3" json:"revision,omitempty"`                                                // version 6: grows when named definitions or their meaning change; 0: there never was one
 	MembersRevision   uint64                 `protobuf:"varint,22,opt,name=members_revision,json=membersRevision,proto3" json:"members_revision,omitempty"`           // version 6: the last revision that affected a pause of members
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
+	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
+	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -4956,6 +4958,20 @@ func (x *StateMeta) GetMembersRevision() uint64 {
 func (x *StateMeta) GetFinishChecks() uint64 {
 	if x != nil {
 		return x.FinishChecks
+	}
+	return 0
+}
+
+func (x *StateMeta) GetAwaiting() uint64 {
+	if x != nil {
+		return x.Awaiting
+	}
+	return 0
+}
+
+func (x *StateMeta) GetBackfillsWaiting() uint64 {
+	if x != nil {
+		return x.BackfillsWaiting
 	}
 	return 0
 }
@@ -5446,7 +5462,7 @@ func (x *JobState) GetLate() *Forecast {
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	AtNs          int64                  `protobuf:"varint,1,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`          // 0: never, as no run is due any more
-	N             uint64                 `protobuf:"varint,2,opt,name=n,proto3" json:"n,omitempty"`                            // grows with each change, which makes pending verdicts void
+	N             uint64                 `protobuf:"varint,2,opt,name=n,proto3" json:"n,omitempty"`                            // index of the entry that last changed it, which makes pending verdicts void
 	AfterNs       int64                  `protobuf:"varint,3,opt,name=after_ns,json=afterNs,proto3" json:"after_ns,omitempty"` // the promise is for the first due time after this
 	DueNs         int64                  `protobuf:"varint,4,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`       // that due time; 0: not computed yet
 	Date          int32                  `protobuf:"varint,5,opt,name=date,proto3" json:"date,omitempty"`                      // of the run that has to finish
@@ -5536,8 +5552,9 @@ type Forecast struct {
 	ByNs          int64                  `protobuf:"varint,4,opt,name=by_ns,json=byNs,proto3" json:"by_ns,omitempty"`
 	ExpectedNs    int64                  `protobuf:"varint,5,opt,name=expected_ns,json=expectedNs,proto3" json:"expected_ns,omitempty"` // 0: it does not end unless a job is run again
 	Late          bool                   `protobuf:"varint,6,opt,name=late,proto3" json:"late,omitempty"`
-	Path          []string               `protobuf:"bytes,7,rep,name=path,proto3" json:"path,omitempty"` // the critical path, from the culprit to the job
-	Steps         []*ForecastStep        `protobuf:"bytes,8,rep,name=steps,proto3" json:"steps,omitempty"`
+	Path          []string               `protobuf:"bytes,7,rep,name=path,proto3" json:"path,omitempty"`             // the critical path, from the culprit to the job
+	Steps         []*ForecastStep        `protobuf:"bytes,8,rep,name=steps,proto3" json:"steps,omitempty"`           // none in reports
+	Unmeasured    []string               `protobuf:"bytes,9,rep,name=unmeasured,proto3" json:"unmeasured,omitempty"` // the jobs that count as 0, for lack of a median
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5624,6 +5641,13 @@ func (x *Forecast) GetPath() []string {
 func (x *Forecast) GetSteps() []*ForecastStep {
 	if x != nil {
 		return x.Steps
+	}
+	return nil
+}
+
+func (x *Forecast) GetUnmeasured() []string {
+	if x != nil {
+		return x.Unmeasured
 	}
 	return nil
 }
@@ -11994,6 +12018,8 @@ type Count struct {
 	Cut           bool                   `protobuf:"varint,8,opt,name=cut,proto3" json:"cut,omitempty"`                             // ends from before the last snapshot restore are only those in the histories
 	ReadyJobs     []*ReadyJob            `protobuf:"bytes,9,rep,name=ready_jobs,json=readyJobs,proto3" json:"ready_jobs,omitempty"` // those whose executions wait longest for members
 	Failures      []uint64               `protobuf:"varint,10,rep,packed,name=failures,proto3" json:"failures,omitempty"`           // ends in the hour that failed or were lost, by minute, the current one first
+	Awaiting      uint64                 `protobuf:"varint,11,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                  // that wait for other jobs
+	Backfills     uint64                 `protobuf:"varint,12,opt,name=backfills,proto3" json:"backfills,omitempty"`                // that wait for their turn in a backfill
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12096,6 +12122,20 @@ func (x *Count) GetFailures() []uint64 {
 		return x.Failures
 	}
 	return nil
+}
+
+func (x *Count) GetAwaiting() uint64 {
+	if x != nil {
+		return x.Awaiting
+	}
+	return 0
+}
+
+func (x *Count) GetBackfills() uint64 {
+	if x != nil {
+		return x.Backfills
+	}
+	return 0
 }
 
 // ReadyJob is a job with executions that wait for members.
@@ -12850,7 +12890,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04more\x18\b \x01(\rR\x04more\x12#\n" +
 	"\rwrites_paused\x18\t \x01(\bR\fwritesPaused\x12\x12\n" +
 	"\x04memo\x18\n" +
-	" \x01(\fR\x04memo\"\xa0\x06\n" +
+	" \x01(\fR\x04memo\"\xe9\x06\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -12878,7 +12918,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\tclock_set\x18\x14 \x01(\x04R\bclockSet\x12\x1a\n" +
 	"\brevision\x18\x15 \x01(\x04R\brevision\x12)\n" +
 	"\x10members_revision\x18\x16 \x01(\x04R\x0fmembersRevision\x12#\n" +
-	"\rfinish_checks\x18\x1a \x01(\x04R\ffinishChecks\"\x88\x02\n" +
+	"\rfinish_checks\x18\x1a \x01(\x04R\ffinishChecks\x12\x1a\n" +
+	"\bawaiting\x18\x1b \x01(\x04R\bawaiting\x12+\n" +
+	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\"\x88\x02\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -12947,7 +12989,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bafter_ns\x18\x03 \x01(\x03R\aafterNs\x12\x15\n" +
 	"\x06due_ns\x18\x04 \x01(\x03R\x05dueNs\x12\x12\n" +
 	"\x04date\x18\x05 \x01(\x05R\x04date\x12\x15\n" +
-	"\x06set_ns\x18\x06 \x01(\x03R\x05setNs\"\xd4\x01\n" +
+	"\x06set_ns\x18\x06 \x01(\x03R\x05setNs\"\xf4\x01\n" +
 	"\bForecast\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x05R\x04date\x12\x15\n" +
@@ -12957,7 +12999,10 @@ const file_orrery_proto_rawDesc = "" +
 	"expectedNs\x12\x12\n" +
 	"\x04late\x18\x06 \x01(\bR\x04late\x12\x12\n" +
 	"\x04path\x18\a \x03(\tR\x04path\x12-\n" +
-	"\x05steps\x18\b \x03(\v2\x17.orrery.v1.ForecastStepR\x05steps\"\x95\x01\n" +
+	"\x05steps\x18\b \x03(\v2\x17.orrery.v1.ForecastStepR\x05steps\x12\x1e\n" +
+	"\n" +
+	"unmeasured\x18\t \x03(\tR\n" +
+	"unmeasured\"\x95\x01\n" +
 	"\fForecastStep\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x0flatest_start_ns\x18\x02 \x01(\x03R\rlatestStartNs\x12\x1b\n" +
@@ -13567,7 +13612,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
 	"started_ns\x18\x05 \x01(\x03R\tstartedNs\x12\x1b\n" +
-	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\x8d\x02\n" +
+	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\xc7\x02\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\x04R\bdisabled\x12\x18\n" +
@@ -13580,7 +13625,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"ready_jobs\x18\t \x03(\v2\x13.orrery.v1.ReadyJobR\treadyJobs\x12\x1a\n" +
 	"\bfailures\x18\n" +
-	" \x03(\x04R\bfailures\"4\n" +
+	" \x03(\x04R\bfailures\x12\x1a\n" +
+	"\bawaiting\x18\v \x01(\x04R\bawaiting\x12\x1c\n" +
+	"\tbackfills\x18\f \x01(\x04R\tbackfills\"4\n" +
 	"\bReadyJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"\xb8\x01\n" +

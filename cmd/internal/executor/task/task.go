@@ -66,6 +66,7 @@ func IsTest(fence orrery.Fence) bool { return fence >= FirstTest }
 type Identity struct {
 	cluster                                    string // "": the leader is too old to send it
 	job, execution, due, attempt, fence, cause string
+	date                                       string // "": the cluster is not upgraded yet
 	trace                                      string // W3C traceparent; "": none
 }
 
@@ -79,6 +80,7 @@ func IdentityOf(run *orrerypb.RunAttempt) Identity {
 		attempt:   id.String(),
 		fence:     strconv.FormatUint(uint64(fence), 10),
 		cause:     orrery.CauseKind(run.GetCause()).String(),
+		date:      orrery.Date(run.GetDate()).String(),
 		trace:     run.GetTraceparent(),
 	}
 	if IsTest(fence) { // a resource that keeps the highest fence must not lock out later runs
@@ -104,7 +106,7 @@ func (i Identity) Key(of string) string {
 func (i Identity) Headers() map[string]string {
 	all := map[string]string{
 		"Idempotency-Key": i.Key(orrery.KeyOfAttempt), "X-Orrery-Job": i.job, "X-Orrery-Execution": i.execution, "X-Orrery-Due": i.due,
-		"X-Orrery-Attempt": i.attempt, "X-Orrery-Fence": i.fence, "X-Orrery-Cause": i.cause, "traceparent": i.trace,
+		"X-Orrery-Attempt": i.attempt, "X-Orrery-Fence": i.fence, "X-Orrery-Cause": i.cause, "X-Orrery-Date": i.date, "traceparent": i.trace,
 	}
 	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
 	return all
@@ -121,6 +123,7 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 		{Name: "ORRERY_JOB", Value: i.job},
 		{Name: "ORRERY_EXECUTION", Value: i.execution},
 		{Name: "ORRERY_DUE", Value: i.due},
+		{Name: "ORRERY_DATE", Value: i.date},
 		{Name: "ORRERY_ATTEMPT", Value: i.attempt},
 		{Name: FenceVariable, Value: i.fence},
 		{Name: "ORRERY_CAUSE", Value: i.cause},

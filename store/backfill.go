@@ -1,0 +1,273 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A backfill runs past due times of some jobs, and the chains after them. Its executions have a
+// lane of their own, which is served last, and the lowest rank, so they only use what the runs of
+// today leave. A record counts them, as they soon leave the history.
+
+const (
+	// backfillMax is how many due times one backfill may run: as many as one decision fires.
+	backfillMax = orrery.MaxFires
+
+	// backfillsKept bounds the records, open and ended: a few kilobytes each.
+	backfillsKept = 200
+
+	// backfillRank is after the ranks of all priorities.
+	backfillRank = 255
+)
+
+// PlanBackfill returns the command for a request. jobs are those that it names, in order; nil for
+// one that does not exist. The error is NotFound or Invalid.
+func PlanBackfill(jobs []*Definition, request *orrerypb.StartBackfillRequest, now time.Time) (*orrerypb.StartBackfill, error) {
+	command, total := &orrerypb.StartBackfill{Request: request}, 0
+	for i, def := range jobs {
+		name := request.Names[i]
+		switch {
+		case def == nil:
+			return nil, noJob(name)
+		case def.Schedule == nil:
+			return nil, def.Unreadable
+		case slices.Index(request.Names, name) < i:
+			return nil, orrery.Invalidf("backfill: job %q is listed twice", name)
+		case request.Parallel > 1 && overlapOf(def, true) != orrery.OverlapAllow:
+			return nil, orrery.Invalidf("backfill of %q: parallel %d needs overlap: allow", name, request.Parallel)
+		}
+		dues, err := def.Schedule.Backfill(orrery.Date(request.FromDate), orrery.Date(request.ToDate), now)
+		if err != nil {
+			return nil, orrery.Invalidf("backfill of %q: %v", name, err)
+		}
+		if total += len(dues); total > backfillMax {
+			return nil, orrery.Invalidf("backfill: the jobs have more than %d due times together; expected fewer jobs or dates", backfillMax)
+		}
+		if request.LatestFirst {
+			slices.Reverse(dues)
+		}
+		part := &orrerypb.Backfill{Job: name}
+		for _, due := range dues {
+			part.DueNs, part.Dates = append(part.DueNs, wire.Nanos(due)), append(part.Dates, int32(def.Schedule.DateOf(due)))
+		}
+		command.Jobs = append(command.Jobs, part)
+	}
+	return command, nil
+}
+
+// startBackfill creates all executions of a backfill. Before version 6 there is no record, and they
+// share the lane of catch-ups.
+func (c *transaction) startBackfill(command *orrerypb.StartBackfill, request string) *orrerypb.Answer {
+	if len(command.Jobs) == 0 {
+		return refuse(orrery.Invalid, "a backfill without jobs; at least one is expected")
+	}
+	var jobs []*job
+	for _, part := range command.Jobs {
+		j := c.jobNamed(part.Job)
+		if j == nil {
+			return refuse(orrery.NotFound, "no job %q", part.Job)
+		}
+		if n := len(part.DueNs); n == 0 || n > backfillMax {
+			return refuse(orrery.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted", j.Name, n, backfillMax)
+		}
+		jobs = append(jobs, j)
+	}
+	answer, id := changedJob(jobs[0]), uint64(0)
+	answer.Execution = c.meta.LastExecution + 1
+	if c.raisedTo(versionDates) {
+		if !c.trimBackfills() {
+			return refuse(orrery.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait", backfillsKept)
+		}
+		id = answer.Execution
+		c.openBackfill(id, command, jobs)
+	}
+	for i, part := range command.Jobs {
+		for n, due := range part.DueNs {
+			x := c.newExecution(jobs[i], orrery.CauseBackfill)
+			x.DueNs, x.Date, x.RequestId = due, c.dateAt(part.Dates, n), request
+			joinBackfill(x, id, command.Request.GetParallel())
+			c.admit(jobs[i], x, nil)
+		}
+	}
+	c.reviewBackfill(id)
+	return answer
+}
+
+// trimBackfills makes room for a record by dropping the oldest one that has ended.
+func (c *transaction) trimBackfills() bool {
+	if c.t.kv.count(backfillSpace) < backfillsKept {
+		return true
+	}
+	for _, id := range allIDs(c.t, backfillSpace) {
+		if loadBackfill(c.t, id).Open == 0 {
+			c.t.del(backfillKey(id))
+			return true
+		}
+	}
+	return false
+}
+
+// openBackfill writes the record of a new backfill. It lists the jobs that run after the given
+// ones too, as others may wait for them.
+func (c *transaction) openBackfill(id uint64, command *orrerypb.StartBackfill, jobs []*job) {
+	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: c.at, Author: c.author}
+	for i, j := range jobs {
+		n := uint64(len(command.Jobs[i].DueNs))
+		addPart(b, j).Total, b.Open = n, b.Open+n
+	}
+	for _, j := range jobs {
+		for _, uid := range c.descendants(j, edgeNeeds) {
+			addPart(b, c.job(uid))
+		}
+	}
+	c.t.put(backfillKey(id), encode(b))
+	c.emitJob(jobs[0], &orrerypb.Event{Kind: EventBackfillStarted, Backfill: id, Count: b.Open})
+}
+
+// joinBackfill makes a new execution part of a backfill, unless id is 0.
+func joinBackfill(x *execution, id uint64, parallel uint32) {
+	if id != 0 {
+		x.Backfill, x.Parallel, x.Rank = id, max(parallel, 1), backfillRank
+	}
+}
+
+// loadBackfill returns the record of a backfill, or nil.
+func loadBackfill(t *tx, id uint64) *orrerypb.BackfillRecord {
+	if id == 0 {
+		return nil
+	}
+	return load[orrerypb.BackfillRecord](t, backfillKey(id))
+}
+
+// updateBackfill changes the record of a backfill, unless id is 0. change must not close executions.
+func (c *transaction) updateBackfill(id uint64, change func(*orrerypb.BackfillRecord)) {
+	if b := loadBackfill(c.t, id); b != nil {
+		change(b)
+		c.t.put(backfillKey(id), encode(b))
+	}
+}
+
+// partOf returns the counts of a job in a backfill, or nil.
+func partOf(b *orrerypb.BackfillRecord, uid uint64) *orrerypb.BackfillJob {
+	if i := slices.IndexFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return part.Uid == uid }); i >= 0 {
+		return b.Jobs[i]
+	}
+	return nil
+}
+
+// addPart is like partOf, but adds the job if necessary.
+func addPart(b *orrerypb.BackfillRecord, j *job) *orrerypb.BackfillJob {
+	if partOf(b, j.Uid) == nil {
+		b.Jobs = append(b.Jobs, &orrerypb.BackfillJob{Name: j.Name, Uid: j.Uid})
+	}
+	return partOf(b, j.Uid)
+}
+
+// countInBackfill counts the end of an execution in its backfill.
+func (c *transaction) countInBackfill(j *job, x *execution) {
+	c.updateBackfill(x.Backfill, func(b *orrerypb.BackfillRecord) {
+		part := addPart(b, j)
+		b.Open--
+		switch orrery.Outcome(x.Outcome) {
+		case orrery.OutcomeSkipped:
+			part.Skipped++
+			return
+		case orrery.OutcomeSucceeded:
+			part.Succeeded++
+		case orrery.OutcomeCancelled:
+			part.Cancelled++
+		default:
+			part.Failed++
+		}
+		part.Ends = withEnd(part.Ends, x)
+	})
+}
+
+// reviewBackfill ends a backfill in which nothing is left to run. Executions that still wait for
+// other jobs are skipped, as no further end can come.
+func (c *transaction) reviewBackfill(id uint64) {
+	b := loadBackfill(c.t, id)
+	if b == nil || b.Open > b.Awaiting || b.ClosedNs != 0 || c.stopping == id {
+		return
+	}
+	if b.Open > 0 {
+		c.stopBackfill(b, func(x *execution) { c.skip(x, orrery.ReasonUnmet, 0) })
+		return
+	}
+	b.ClosedNs = c.at
+	for _, part := range b.Jobs {
+		part.Ends = nil
+	}
+	c.t.put(backfillKey(id), encode(b))
+	c.emit(&orrerypb.Event{Kind: EventBackfillEnded, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Backfill: id})
+}
+
+// stopBackfill calls stop for each open execution of a backfill. None of them starts meanwhile.
+func (c *transaction) stopBackfill(b *orrerypb.BackfillRecord, stop func(*execution)) {
+	outer := c.stopping
+	c.stopping = b.Id
+	for _, part := range b.Jobs {
+		for _, id := range openIDs(c.t, part.Uid) {
+			if x := c.execution(id); x != nil && x.Backfill == b.Id && !x.closed() {
+				stop(x)
+			}
+		}
+	}
+	c.stopping = outer
+	for _, part := range b.Jobs {
+		if j := c.job(part.Uid); j != nil {
+			c.release(j) // another backfill may be next
+		}
+	}
+	c.reviewBackfill(b.Id)
+}
+
+// cancelBackfill cancels what has not started. Runs that may finish still start the jobs after them.
+func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb.Answer {
+	b := loadBackfill(c.t, command.Id)
+	switch {
+	case b == nil:
+		return refuse(orrery.NotFound, "no backfill %d", command.Id)
+	case b.Open == 0:
+		return refuse(orrery.Conflict, "backfill %d has ended", command.Id)
+	}
+	b.Cancelled = &orrerypb.CancelBackfill{Id: b.Id, Running: command.Running || b.Cancelled.GetRunning()}
+	c.t.put(backfillKey(b.Id), encode(b))
+	c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Backfill: b.Id})
+	if !c.s.knobs["cancel-strands-backfill"] {
+		c.stopBackfill(b, func(x *execution) {
+			if command.Running || len(x.Slots) == 0 {
+				c.stopAttempts(x, orrery.ReasonUser)
+			}
+		})
+	}
+	return &orrerypb.Answer{Changed: true, Execution: b.Id}
+}
+
+// cancelledWithBackfill reports whether the cancellation of its backfill ended an execution.
+func (c *transaction) cancelledWithBackfill(x *execution) bool {
+	return x.Outcome == uint32(orrery.OutcomeCancelled) && loadBackfill(c.t, x.Backfill).GetCancelled() != nil
+}
+
+// backfills lists backfills, newest first.
+func (q query) backfills(req *orrerypb.ListBackfillsRequest, r *orrerypb.Response) error {
+	q.t.scanDown(backfillSpace, "", func(key, value string) bool {
+		if req.Id != 0 && lastNumber(key) != req.Id {
+			return true
+		}
+		b := new(orrerypb.BackfillRecord)
+		decode(value, b)
+		if req.Job == "" || slices.ContainsFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return part.Name == req.Job }) {
+			r.Backfills = append(r.Backfills, b)
+		}
+		return true
+	})
+	if req.Id != 0 && len(r.Backfills) == 0 {
+		return orrery.Errorf(orrery.NotFound, "no backfill %d; the latest %d are kept", req.Id, backfillsKept)
+	}
+	return nil
+}

@@ -1,0 +1,319 @@
+package store
+
+import (
+	"math"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A job with finish_by makes one promise at a time, about one date, and has a timer for the moment
+// at which it would be late. The leader then judges it with [orrery.Forecast]. The command that
+// reports a promise as late also moves on to the next, so none is reported twice.
+//
+// Starts and successes only postpone that moment, so they leave the timer alone. Failures, edits and
+// a longer median make it expire at once.
+
+// setCheck replaces the check of a job; nil removes it.
+func (c *transaction) setCheck(j *job, check *orrerypb.FinishCheck) {
+	if j.Finish != nil {
+		c.meta.FinishChecks--
+		c.t.del(checkTimer(j.JobState).key)
+	}
+	j.Finish = check
+	c.saveJob(j)
+	if check == nil {
+		return
+	}
+	c.meta.FinishChecks++
+	check.N = c.s.index
+	timer := checkTimer(j.JobState)
+	c.t.put(timer.key, timer.value)
+	c.emitJob(j, &orrerypb.Event{Kind: EventFinishWatched, NextNs: check.AtNs, Date: check.Date})
+}
+
+// checkTimer returns the timer of a job's check. It is for an instant, not for a duration, so no
+// leader shortens it.
+func checkTimer(j *orrerypb.JobState) indexKey {
+	at := j.Finish.AtNs
+	if at == 0 {
+		at = math.MaxInt64
+	}
+	return indexKey{key: timerKey(at, j.Uid, TimerFinishBy, 0), value: number(0) + number(math.MaxInt64) + number(j.Finish.N) + number(0)}
+}
+
+// renewCheck follows a change of a job's definition or due times.
+func (c *transaction) renewCheck(j *job) {
+	switch wanted := !j.Deleted && !j.Disabled && j.def.Job.FinishBy != ""; {
+	case wanted && j.Finish == nil:
+		c.setCheck(j, &orrerypb.FinishCheck{AfterNs: c.at})
+	case !wanted && j.Finish != nil:
+		c.setCheck(j, nil)
+	}
+	c.checkSoon(j, 0)
+}
+
+// checkSoon has the leader check the promises that depend on a job: those for a date, or all for 0.
+func (c *transaction) checkSoon(j *job, date int32) {
+	if c.meta.FinishChecks == 0 || j.Deleted {
+		return
+	}
+	for _, uid := range c.descendants(j, edgeAny) {
+		if last := c.job(uid); last.Finish != nil && (date == 0 || date == last.Finish.Date) {
+			c.checkAt(last, c.at)
+		}
+	}
+}
+
+func (c *transaction) checkAt(j *job, at int64) {
+	was := j.Finish
+	c.setCheck(j, &orrerypb.FinishCheck{AtNs: at, AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date, SetNs: was.SetNs})
+}
+
+// checkAll has the leader check all promises at a time.
+func (c *transaction) checkAll(at int64) {
+	var uids []uint64
+	c.t.scan(timerSpace, "", func(key, value string) bool {
+		if timer := parseTimer(key, value); timer.Kind == TimerFinishBy {
+			uids = append(uids, uint64(timer.Execution))
+		}
+		return uint64(len(uids)) < c.meta.FinishChecks
+	})
+	for _, uid := range uids {
+		c.checkAt(c.job(uid), at)
+	}
+}
+
+// checkFinish applies the leader's verdict on a promise.
+func (c *transaction) checkFinish(command *orrerypb.CheckFinish) *orrerypb.Answer {
+	j := c.job(command.Uid)
+	if j == nil || j.Finish == nil || j.Finish.N != command.N {
+		return unchanged()
+	}
+	// A job that was disabled and enabled may make the same promise again.
+	if late := command.Late; late != nil && late.ByNs != j.Late.GetByNs() && !c.s.knobs["forget-late"] {
+		c.reportLate(j, late)
+		if c.s.knobs["late-twice"] {
+			c.reportLate(j, late)
+		}
+	}
+	next := command.Next // the entry must not be modified
+	c.setCheck(j, &orrerypb.FinishCheck{AtNs: next.GetAtNs(), AfterNs: next.GetAfterNs(), DueNs: next.GetDueNs(), Date: next.GetDate(), SetNs: c.at})
+	return &orrerypb.Answer{Changed: true}
+}
+
+// reportLate notifies the job's receivers that its promise cannot hold.
+func (c *transaction) reportLate(j *job, late *orrerypb.Forecast) {
+	j.Late = late
+	c.addTrouble(j, orrery.NewsLate)
+	c.emitJob(j, &orrerypb.Event{Kind: EventLate, Date: late.Date, DueNs: late.ByNs, NextNs: late.ExpectedNs, Reason: late.Path[0]})
+	own, members := j.def.Job.Notify.Receivers(wire.ToConfig(c.meta.Config).Notify, orrery.Occasion{News: orrery.NewsLate})
+	if own {
+		c.putNotice(&orrerypb.Notification{
+			Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Forecast: late, Webhook: j.def.Record.Job.Notify.After, Admin: j.def.Record.Admin,
+		})
+	}
+	if members != orrery.AudienceNone {
+		c.putNotice(&orrerypb.Notification{Kind: NotificationLate, Job: j.Name, Uid: j.Uid, Forecast: late, Audience: uint32(members)})
+	}
+}
+
+// verdict judges the current promise of a job.
+func (q query) verdict(uid uint64, now time.Time) *orrerypb.CheckFinish {
+	j := loadJob(q.t, uid)
+	def := q.s.scheduled(q.t, uid, j.Version)
+	p := q.promise(j, def, now)
+	command := &orrerypb.CheckFinish{Uid: uid, N: j.Finish.N, Next: p}
+	if p.DueNs == 0 {
+		return command
+	}
+	if p.AfterNs > now.UnixNano() { // the previous promise's time has not come yet
+		p.AtNs = p.AfterNs
+		return command
+	}
+	o, forecast := q.forecast(def, p.DueNs, p.Date, now)
+	if q.s.knobs["late-after-the-fact"] && now.UnixNano() <= forecast.ByNs {
+		o.Late, o.LateFrom = false, wire.Time(forecast.ByNs+1)
+	}
+	switch {
+	case o.Late:
+		forecast.Steps = nil // a chain may be long, and the path says enough
+		command.Late = forecast
+	case !o.Done:
+		p.AtNs = wire.Nanos(o.LateFrom)
+		return command
+	}
+	if command.Next = q.promiseAfter(j, def, forecast.ByNs-1, now); command.Next.DueNs != 0 {
+		command.Next.AtNs = max(now.UnixNano(), command.Next.AfterNs)
+	}
+	return command
+}
+
+// promise returns the current promise of a job that has a check. Once its due time has come, it
+// stays, whatever happens to the schedule; until then it follows edits.
+func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *orrerypb.FinishCheck {
+	was, at := j.Finish, now.UnixNano()
+	switch {
+	case was.SetNs == 0: // the job was just written
+		return q.promiseAfter(j, def, min(was.AfterNs, at), now)
+	case was.SetNs-at > int64(q.s.Config().MisfireAfter): // computed by a clock that was ahead
+		return q.promiseAfter(j, def, at, now)
+	case was.DueNs != 0 && was.DueNs <= at:
+		root, due := q.firstDue(def, wire.Time(was.DueNs-1))
+		if due.UnixNano() == was.DueNs || root != nil && loadJob(q.t, root.Record.Uid).LastDecidedNs >= was.DueNs {
+			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
+		}
+	}
+	return q.promiseAfter(j, def, max(was.AfterNs, at), now)
+}
+
+// promiseAfter returns the first promise for a due time after the given one whose time has not
+// passed. If several due times precede that time, it is about the date of the last.
+func (q query) promiseAfter(j *orrerypb.JobState, def *Definition, after int64, now time.Time) *orrerypb.FinishCheck {
+	p := &orrerypb.FinishCheck{AfterNs: after}
+	for from := max(after, def.Record.Job.StartsAtNs-1, now.UnixNano()-2*day); !j.Over; {
+		root, due := q.firstDue(def, wire.Time(from))
+		by := def.Job.FinishAfter(due, q.s.Config())
+		if expires := def.Job.ExpiresAt; due.IsZero() || by.IsZero() || !expires.IsZero() && !due.Before(expires) {
+			break
+		}
+		if by.After(now) {
+			p.DueNs, p.Date = wire.Nanos(due), int32(root.Schedule.DateOf(root.Schedule.Prev(by.Add(-1))))
+			break
+		}
+		from = wire.Nanos(by) - 1
+	}
+	return p
+}
+
+// firstDue returns the first due time after the given one that leads to a run of a job, and the job
+// that is due then: itself or, without due times of its own, one that it runs after.
+func (q query) firstDue(def *Definition, after time.Time) (root *Definition, first time.Time) {
+	seen := map[string]bool{}
+	for queue := []*Definition{def}; len(queue) > 0; queue = queue[1:] {
+		if due := queue[0].nextDue(after); !due.IsZero() {
+			if root == nil || due.Before(first) {
+				root, first = queue[0], due
+			}
+			continue
+		}
+		for _, need := range queue[0].Job.Needs {
+			if !seen[need.Job] && need.On.Matches(orrery.OutcomeSucceeded) {
+				seen[need.Job] = true
+				parent, _ := q.jobNamed(need.Job)
+				queue = append(queue, parent)
+			}
+		}
+	}
+	return root, first
+}
+
+// nextDue returns the job's first due time after the given one, or zero.
+func (d *Definition) nextDue(after time.Time) time.Time {
+	if d.Schedule == nil {
+		return time.Time{}
+	}
+	return d.Schedule.Next(after)
+}
+
+// jobNamed returns a job that exists, and its state.
+func (q query) jobNamed(name string) (*Definition, *orrerypb.JobState) {
+	uid, _ := lookupName(q.t, name)
+	j := loadJob(q.t, uid)
+	return q.s.scheduled(q.t, uid, j.Version), j
+}
+
+// forecast judges the promise of a job for a due time.
+func (q query) forecast(def *Definition, due int64, date int32, now time.Time) (orrery.Outlook, *orrerypb.Forecast) {
+	by, steps := def.Job.FinishAfter(wire.Time(due), q.s.Config()), map[string]*orrerypb.ForecastStep{}
+	o := orrery.Forecast(def.Job.Name, by, now, func(name string) orrery.Progress {
+		def, j := q.jobNamed(name)
+		p := q.progress(def, j, wire.Time(due), date)
+		steps[name] = &orrerypb.ForecastStep{
+			Job: name, MedianNs: int64(p.Median), Measured: total(j.Succeeded) >= minSamples, Done: p.Ended == orrery.OutcomeSucceeded,
+		}
+		return p
+	})
+	f := &orrerypb.Forecast{
+		Job: def.Job.Name, Date: date, DueNs: due, ByNs: wire.Nanos(by), ExpectedNs: wire.Nanos(o.Expected), Late: o.Late, Path: o.Path,
+	}
+	for _, step := range o.Steps {
+		steps[step.Job].LatestStartNs = wire.Nanos(step.LatestStart)
+		f.Steps = append(f.Steps, steps[step.Job])
+		if !steps[step.Job].Measured {
+			f.Unmeasured = append(f.Unmeasured, step.Job)
+		}
+	}
+	return o, f
+}
+
+// median returns the median duration of a job's recent successful attempts, or 0 if there were too few.
+func median(j *orrerypb.JobState) time.Duration {
+	if total(j.Succeeded) < minSamples {
+		return 0
+	}
+	return Quantile(j.Succeeded, 50)
+}
+
+// progress returns how far a job has come on the date of a promise.
+func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, date int32) orrery.Progress {
+	p := orrery.Progress{Join: def.Job.Join, WaitFor: def.Job.WaitFor, Median: median(j), Ended: EndOn(j.Ends, orrery.Date(date))}
+	if def.nextDue(due.Add(-1)).IsZero() {
+		p.Needs = def.Job.Needs
+	}
+	if next := wire.Time(dueOf(j)); !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(date) {
+		p.Due = next
+	}
+	for _, id := range openIDs(q.t, j.Uid) {
+		x := loadExecution(q.t, id)
+		if x.Date != date || awaits(x) || p.Runs {
+			continue
+		}
+		var start int64
+		for _, slot := range x.Slots {
+			if slot.State == uint32(orrery.StateRunning) {
+				start = max(start, lastAttempt(slot).AssignedNs)
+			}
+		}
+		p.Open, p.Start = true, wire.Time(max(start, waitsSince(x)))
+		p.Runs = start != 0 && waitsSince(x) == 0 && !q.s.knobs["late-though-started"]
+	}
+	return p
+}
+
+// forecasts lists the promises that depend on a job. One that was reported as late is shown until
+// the next is due.
+func (q query) forecasts(req *orrerypb.ForecastRequest, r *orrerypb.Response) error {
+	uid, ok := lookupName(q.t, req.Name)
+	if !ok {
+		return noJob(req.Name)
+	}
+	if q.s.meta.FinishChecks == 0 {
+		return nil
+	}
+	now := wire.Time(req.NowNs)
+	for _, uid := range descendants(q.t, uid, edgeAny, func(uid uint64) string { return loadJob(q.t, uid).Name }) {
+		j := loadJob(q.t, uid)
+		if j.Finish == nil {
+			continue
+		}
+		if r.Cut = len(r.Forecasts) == maxForecasts; r.Cut {
+			break
+		}
+		def := q.s.scheduled(q.t, uid, j.Version)
+		p := q.promise(j, def, now)
+		if j.Late != nil && (p.DueNs == 0 || p.DueNs > req.NowNs) {
+			p.DueNs, p.Date = j.Late.DueNs, j.Late.Date
+		}
+		if p.DueNs != 0 {
+			_, forecast := q.forecast(def, p.DueNs, p.Date, now)
+			r.Forecasts = append(r.Forecasts, forecast)
+		}
+	}
+	return nil
+}
+
+// maxForecasts bounds one answer, nearest first: each walks a whole chain.
+const maxForecasts = 20
