@@ -153,19 +153,21 @@ func (w *World) setUp() {
 		return
 	}
 	c := w.newClient("setup", 2*time.Second)
-	requests := []*orrerypb.Request{script.Configure(w.history.Config)}
-	for _, name := range w.jobs.Names {
-		requests = append(requests, script.Put(script.Definition(name, w.jobs.Defs[name], w.scenario.Starts)))
+	c.askInTurn(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job { return script.Definition(name, j, w.scenario.Starts) }))
+}
+
+// askInTurn sends requests one after the other. The dated ones wait until the state is raised to a version that supports them,
+// and are dropped if the run has been healed by then.
+func (c *client) askInTurn(plain, dated []*orrerypb.Request) {
+	switch w := c.world; {
+	case len(plain) > 0:
+		c.ask(plain[0], script.Patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], dated) })
+	case len(dated) == 0 || w.nemesis.Stopped():
+	case w.replica.Meta().GetVersion() >= store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{}}):
+		c.askInTurn(dated, nil)
+	default:
+		w.after(100*time.Millisecond, func() { c.askInTurn(nil, dated) })
 	}
-	var next func(*orrerypb.Response)
-	next = func(*orrerypb.Response) {
-		if len(requests) > 0 {
-			r := requests[0]
-			requests = requests[1:]
-			c.ask(r, script.Patience, next)
-		}
-	}
-	next(nil)
 }
 
 // takeStep sends the request of a step. done receives the answer, or nil if the client
@@ -177,8 +179,16 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 		c.ask(script.Put(script.Definition(s.Job, s.Put, w.scenario.Starts)), script.Patience, done)
 	case scenario.StepCancel:
 		c.cancel(s.Job, done)
+	case scenario.StepCancelBackfill:
+		c.ask(script.LatestBackfill(s.Job), script.Patience, func(r *orrerypb.Response) {
+			if cancel := script.CancelBackfill(r, s.Running); cancel != nil {
+				c.ask(cancel, script.Patience, done)
+			} else if done != nil {
+				done(r)
+			}
+		})
 	default:
-		c.ask(script.Request(s), script.Patience, done)
+		c.ask(script.RequestFrom(s, w.scenario.Starts), script.Patience, done)
 	}
 }
 

@@ -206,7 +206,7 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	s.Steps = append(s.Steps, l.steps...)
 	s.Steps = append(s.Steps, st)
 	if err := errors.Join(s.Check(), script.CheckJobs(s)); err != nil {
-		return fmt.Errorf("%s %s: %w", st.Verb, st.Job, firstError(err))
+		return fmt.Errorf("%s %s: %w", st.Verb, st.Job+st.Definition.Name, firstError(err))
 	}
 	l.sentNow = true
 	l.steps = append(l.steps, st)

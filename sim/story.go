@@ -167,6 +167,17 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is paused")
 	case store.EventUnpaused:
 		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is resumed")
+	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted:
+		kind, verb, _ := strings.Cut(strings.Replace(e.GetKind(), "put", "written", 1), "_")
+		s.addToLine(storyEvent{r.At, kind + " " + verb, verb, kind + " " + e.GetName()}, mergeWindow, func(texts []string) string {
+			return fmt.Sprintf("  %s %s", shorten(texts), verb)
+		})
+	case store.EventBackfillStarted, store.EventBackfillCancelled, store.EventBackfillEnded:
+		_, verb, _ := strings.Cut(e.GetKind(), "_")
+		s.printEvent(r.At, "backfill "+verb, fmt.Sprintf("  backfill %d of %s %s", e.GetBackfill(), e.GetJob(), verb))
+	case store.EventLate:
+		by := wallText(time.Unix(0, e.GetDueNs()).UTC(), s.starts)
+		s.printEvent(r.At, "late", fmt.Sprintf("! %s will not finish by %s, because of %s", e.GetJob(), by, e.GetReason()))
 	default:
 		s.count[e.GetKind()]++
 	}
@@ -282,6 +293,8 @@ var counted = []struct{ kind, one, many string }{
 	{orrery.OutcomeFailed.String(), "failed", "failed"},
 	{orrery.OutcomeCancelled.String(), "cancelled", "cancelled"},
 	{orrery.OutcomeLost.String(), "lost", "lost"},
+	{store.EventJobHeld, "held by a pause", "held by a pause"},
+	{store.EventWaiting, "waits for other jobs", "wait for other jobs"},
 	{store.EventBackoffSet, "retry", "retries"},
 	{store.EventJobPut, "job written", "jobs written"},
 	{store.EventJobDeleted, "job deleted", "jobs deleted"},

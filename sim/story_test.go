@@ -86,6 +86,21 @@ func TestStory(t *testing.T) {
 				"  00:01:00.419  ★ m2 leads in term 2, after 419ms without a leader",
 			},
 		},
+		"definitions, backfills and late chains": {
+			[]Record{
+				event(time.Second, &orrerypb.Event{Kind: store.EventCalendarPut, Name: "holidays"}),
+				event(time.Second, &orrerypb.Event{Kind: store.EventPausePut, Name: "move"}),
+				event(3*time.Second, &orrerypb.Event{Kind: store.EventPauseDeleted, Name: "move"}),
+				event(4*time.Second, &orrerypb.Event{Kind: store.EventBackfillStarted, Backfill: 7, Job: "a"}),
+				event(5*time.Second, &orrerypb.Event{Kind: store.EventLate, Job: "payroll", Reason: "extract", DueNs: monday.Add(7 * time.Hour).UnixNano()}),
+			},
+			[]string{
+				"  00:00:01.000    calendar holidays, pause move written",
+				"  00:00:03.000    pause move deleted",
+				"  00:00:04.000    backfill 7 of a started",
+				"  00:00:05.000  ! payroll will not finish by 07:00:00, because of extract",
+			},
+		},
 		"or the leader that has not stepped down": {
 			[]Record{leads(time.Second, "m3", 1), leads(2*time.Second, "m2", 2), gaveUp(3*time.Second, "m3", "no majority answers")},
 			[]string{"  00:00:01.000  ★ m3 leads in term 1, after 1s without a leader", "  00:00:02.000  ★ m2 leads in term 2, while m3 has not stepped down yet"},

@@ -280,13 +280,19 @@ const maxComputed = 1_000_000
 // diagram. Whether a decision was required is up to the promises; this uses the product's
 // own parser, and edits as in the log.
 type calendar struct {
-	history  *promise.History
-	config   orrery.ClusterConfig
-	written  map[jobVersion]*orrerypb.Job
-	plans    map[uint64]*plan // by uid
-	order    []*plan
-	computed int
-	missed   func(job string, due int64) // called for each
+	history *promise.History
+	config  orrery.ClusterConfig
+	written map[jobVersion]*orrerypb.Job
+	plans   map[uint64]*plan // by uid
+	order   []*plan
+	named   []namedDue                  // all that the schedules have named so far
+	missed  func(job string, due int64) // called for each
+}
+
+// namedDue is a due time of a plan. Its decision may come much later, for example after a pause.
+type namedDue struct {
+	plan *plan
+	due  int64
 }
 
 type jobVersion struct{ uid, number uint64 }
@@ -294,9 +300,10 @@ type jobVersion struct{ uid, number uint64 }
 // plan is a job at a point of the log. Stamps are in unix nanoseconds.
 type plan struct {
 	name     string
+	uid      uint64
 	created  int64
 	schedule *orrery.Schedule // nil: disabled
-	since    int64            // due times up to here were checked
+	since    int64            // due times up to here were collected
 	decided  map[int64]bool
 	spans    [][2]int64 // skipped ones, first and last
 }
@@ -311,6 +318,9 @@ func (c *calendar) commit(entry *promise.Commit) {
 		if job := command.GetPutJob().GetJob(); job != nil && i < len(entry.Answers) {
 			c.written[jobVersion{entry.Answers[i].GetUid(), entry.Answers[i].GetVersion()}] = job
 		}
+		if n := command.GetWriteNamed().GetNamed(); n.GetKind() == wire.KindCalendar && i < len(entry.Answers) && entry.Answers[i].GetChanged() {
+			c.config.Calendars = c.config.Calendars.With(wire.ToCalendar(n))
+		}
 	}
 	for _, e := range entry.Events {
 		c.event(e)
@@ -321,9 +331,15 @@ func (c *calendar) event(e *orrerypb.Event) {
 	switch e.GetKind() {
 	case store.EventJobPut, store.EventJobEnabled, store.EventJobDisabled:
 		c.write(e)
+	case store.EventCalendarPut:
+		for _, p := range c.order {
+			if p.schedule != nil {
+				c.write(&orrerypb.Event{Kind: store.EventJobEnabled, Uid: p.uid, AtNs: e.GetAtNs()})
+			}
+		}
 	case store.EventJobDeleted:
 		p := c.planOf(e)
-		c.checkUntil(p, e.GetAtNs())
+		c.collectUntil(p, e.GetAtNs())
 		p.schedule = nil
 	case store.EventExecutionCreated:
 		if e.GetDueNs() != 0 {
@@ -340,7 +356,7 @@ func (c *calendar) event(e *orrerypb.Event) {
 func (c *calendar) planOf(e *orrerypb.Event) *plan {
 	p := c.plans[e.GetUid()]
 	if p == nil {
-		p = &plan{name: e.GetJob(), created: e.GetAtNs(), decided: map[int64]bool{}}
+		p = &plan{name: e.GetJob(), uid: e.GetUid(), created: e.GetAtNs(), decided: map[int64]bool{}}
 		c.plans[e.GetUid()] = p
 		c.order = append(c.order, p)
 	}
@@ -351,7 +367,7 @@ func (c *calendar) planOf(e *orrerypb.Event) *plan {
 // the old version.
 func (c *calendar) write(e *orrerypb.Event) {
 	p := c.planOf(e)
-	c.checkUntil(p, e.GetAtNs())
+	c.collectUntil(p, e.GetAtNs())
 	p.schedule, p.since = nil, e.GetAtNs()
 	if job := c.written[jobVersion{e.GetUid(), e.GetVersion()}]; e.GetKind() == store.EventJobPut && job != nil {
 		c.written[jobVersion{uid: e.GetUid()}] = job // the last definition, in case it is enabled again
@@ -365,17 +381,14 @@ func (c *calendar) write(e *orrerypb.Event) {
 	}
 }
 
-// checkUntil checks the due times of a job up to a stamp.
-func (c *calendar) checkUntil(p *plan, to int64) {
+// collectUntil collects the due times of a job up to a stamp.
+func (c *calendar) collectUntil(p *plan, to int64) {
 	if p.schedule == nil {
 		return
 	}
-	for t := p.schedule.Next(wire.Time(p.since)); !t.IsZero() && t.UnixNano() <= to && c.computed < maxComputed; t = p.schedule.Next(t) {
-		c.computed++
+	for t := p.schedule.Next(wire.Time(p.since)); !t.IsZero() && t.UnixNano() <= to && len(c.named) < maxComputed; t = p.schedule.Next(t) {
 		p.since = t.UnixNano()
-		if !p.hasDecision(p.since) {
-			c.missed(p.name, p.since)
-		}
+		c.named = append(c.named, namedDue{p, p.since})
 	}
 }
 
@@ -392,11 +405,16 @@ func (p *plan) hasDecision(due int64) bool {
 	return false
 }
 
-// end checks due times that are late at the end of the run.
+// end reports the due times that have no decision and are late at the end of the run.
 func (c *calendar) end() {
 	late := c.history.End - c.config.MisfireAfter - 5*c.config.HeartbeatEvery
 	for _, p := range c.order {
-		c.checkUntil(p, c.history.Start.Add(late).UnixNano())
+		c.collectUntil(p, c.history.Start.Add(late).UnixNano())
+	}
+	for _, n := range c.named {
+		if !n.plan.hasDecision(n.due) {
+			c.missed(n.plan.name, n.due)
+		}
 	}
 }
 

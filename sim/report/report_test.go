@@ -198,7 +198,9 @@ func TestDueTimesWithoutDecision(t *testing.T) {
 		some bool
 	}{
 		"all are decided": {"", false},
-		"none is":         {"knob forget-due\nmust-break every-due-decided-once", true},
+		"a holiday has none, and a pause decides late": {"calendar off 01-05\njob c cron \"*/2 * * * * *\" days except off\npause p from 10s until 45s jobs a, c\n" +
+			"at 15s put a every 3s\nat 30s put calendar off 01-06\nat 40s put calendar off 01-05", false},
+		"none is": {"knob forget-due\nmust-break every-due-decided-once", true},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -53,7 +53,7 @@ func (b *Jobs) addAfterParents(name string) {
 	if slices.Contains(b.Names, name) {
 		return
 	}
-	for _, need := range b.Defs[name].Schedule.Needs {
+	for _, need := range b.Defs[name].Upstream() {
 		b.addAfterParents(need.Job)
 	}
 	b.Names = append(b.Names, name)
@@ -68,6 +68,8 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		Timeout: j.Timeout, Deadline: j.Deadline, StartDeadline: j.StartDeadline, KillGrace: j.KillGrace,
 		Delivery: deliveryWords[j.Delivery], OnLost: onLostWords[j.OnLost],
 		Disabled: j.Disabled, Ephemeral: j.Ephemeral, History: j.History, Compat: compatWords[j.Compat],
+		StartsAt: timeOf(j.StartsAt, start), ExpiresAt: timeOf(j.Expires, start), Tags: tagsOf(j.On), Needs: needsOf(j.Schedule.Needs),
+		Days: daysOf(j.Days), ForDate: forDateWords[j.ForDate], WaitFor: needsOf(j.WaitsFor), FinishBy: j.FinishBy,
 		DST:      orrery.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
 		Executor: "shell", ExecutorConfig: map[string]string{"command": name},
 		Retry: orrery.Retry{
@@ -77,7 +79,10 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	}
 	webhook := orrery.Webhook{URL: "http://receivers.test/" + name}
 	if j.SlowAfter > 0 {
-		w.Notify = orrery.Notify{When: orrery.NewsAll, SlowAfter: j.SlowAfter, After: webhook}
+		w.Notify = orrery.Notify{When: undatedNews, SlowAfter: j.SlowAfter, After: webhook}
+		if j.FinishBy != "" {
+			w.Notify.When = orrery.NewsAll
+		}
 	}
 	if j.NotifyOn != "" {
 		w.Notify.On, w.Notify.After = notifyOnWords[j.NotifyOn], webhook
@@ -88,28 +93,45 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	if j.Everywhere {
 		w.Targets = orrery.TargetsAll
 	}
-	if j.StartsAt > 0 {
-		w.StartsAt = start.Add(j.StartsAt)
-	}
-	if j.Expires > 0 {
-		w.ExpiresAt = start.Add(j.Expires)
-	}
-	for _, place := range j.On {
-		if w.Tags == nil {
-			w.Tags = map[string]string{}
-		}
-		w.Tags[place.Key] = place.Value
-		if place.Count > 0 {
-			w.Tags[place.Key] += ":" + strconv.Itoa(place.Count)
-		}
-	}
-	for _, need := range j.Schedule.Needs {
-		w.Needs = append(w.Needs, orrery.Need{Job: need.Job, On: needWords[need.On]})
+	if j.Scope != "" {
+		w.Metadata = map[string]string{orrery.ScopeKey: j.Scope}
 	}
 	if j.Schedule.Join == scenario.JoinAny {
 		w.Join = orrery.JoinAny
 	}
 	return w
+}
+
+// timeOf returns the time d after the start, or the zero time if d is 0.
+func timeOf(d time.Duration, start time.Time) time.Time {
+	if d == 0 {
+		return time.Time{}
+	}
+	return start.Add(d)
+}
+
+func tagsOf(places []scenario.Place) (tags map[string]string) {
+	for _, place := range places {
+		if tags == nil {
+			tags = map[string]string{}
+		}
+		_, tags[place.Key], _ = strings.Cut(place.String(), "=")
+	}
+	return tags
+}
+
+func needsOf(needs []scenario.Need) (all []orrery.Need) {
+	for _, need := range needs {
+		all = append(all, orrery.Need{Job: need.Job, On: needWords[need.On]})
+	}
+	return all
+}
+
+func needsLike(needs []orrery.Need) (all []scenario.Need) {
+	for _, need := range needs {
+		all = append(all, scenario.Need{Job: need.Job, On: cmp.Or(wordOf(needWords, need.On), scenario.OnSuccess)})
+	}
+	return all
 }
 
 func scheduleText(s scenario.Schedule, start time.Time) string {
@@ -126,6 +148,9 @@ func scheduleText(s scenario.Schedule, start time.Time) string {
 	return ""
 }
 
+// undatedNews are the notifications that previous releases know too.
+const undatedNews = orrery.NewsAll &^ orrery.NewsLate
+
 // These tables map words of the language to values of the product.
 var (
 	overlapWords    = map[scenario.Overlap]orrery.Overlap{scenario.OverlapSkip: orrery.OverlapSkip, scenario.OverlapQueue: orrery.OverlapQueue, scenario.OverlapReplace: orrery.OverlapReplace}
@@ -138,12 +163,12 @@ var (
 	gapWords        = map[scenario.Gap]orrery.GapRule{scenario.GapSkip: orrery.GapSkip}
 	repeatWords     = map[scenario.Repeat]orrery.RepeatRule{scenario.RepeatLast: orrery.RepeatLast, scenario.RepeatBoth: orrery.RepeatBoth}
 	compatWords     = map[scenario.Compat]orrery.Compat{scenario.CompatNone: orrery.CompatNone, scenario.CompatDkron: orrery.CompatDkron}
-	newsWords       = map[scenario.News]orrery.News{scenario.NewsFailure: orrery.NewsFailure, scenario.NewsRecovery: orrery.NewsRecovery, scenario.NewsMissed: orrery.NewsMissed, scenario.NewsSlow: orrery.NewsSlow, scenario.NewsAll: orrery.NewsAll}
+	newsWords       = map[scenario.News]orrery.News{scenario.NewsFailure: orrery.NewsFailure, scenario.NewsRecovery: orrery.NewsRecovery, scenario.NewsMissed: orrery.NewsMissed, scenario.NewsSlow: orrery.NewsSlow, scenario.NewsAll: undatedNews}
 	notifyOnWords   = map[scenario.NotifyOn]orrery.NotifyOn{scenario.NotifyAlways: orrery.NotifyAlways, scenario.NotifyFailure: orrery.NotifyFailure, scenario.NotifyNever: orrery.NotifyNever}
 	needWords       = map[scenario.Condition]orrery.NeedOn{scenario.OnFailure: orrery.NeedFailure, scenario.OnLoss: orrery.NeedLost, scenario.OnAlways: orrery.NeedAlways}
 )
 
-// CheckJobs checks the jobs of the scenario against the product's rules for schedules, zones and limits,
+// CheckJobs checks the jobs, calendars and pauses of the scenario against the product's rules for schedules, zones and limits,
 // which the parser does not know.
 func CheckJobs(s *scenario.Scenario) error {
 	if _, err := orrery.LoadZone(s.Zone); err != nil {
@@ -155,8 +180,12 @@ func CheckJobs(s *scenario.Scenario) error {
 			return fmt.Errorf("%s:%d: with %s the members start as a previous release, which does not support compat", s.Name, f.Line, f.Verb)
 		}
 	}
+	cfg, err := checkDefinitions(s)
+	if err != nil {
+		return err
+	}
 	check := func(name string, j scenario.Job) error {
-		if err := Definition(name, j, s.Starts).Validate(Config(s)); err != nil {
+		if err := cmp.Or(cfg.Calendars.Check(daysOf(j.Days)), Definition(name, j, s.Starts).Validate(cfg)); err != nil {
 			return fmt.Errorf("%s:%d: job %s: %w", s.Name, j.Line, name, err)
 		}
 		return nil
@@ -204,7 +233,9 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 		Timeout: def.Timeout, Deadline: def.Deadline, StartDeadline: def.StartDeadline, KillGrace: def.KillGrace,
 		Delivery: wordOf(deliveryWords, full.Delivery), OnLost: wordOf(onLostWords, def.OnLost), Everywhere: where.Count() == 0,
 		Disabled: def.Disabled, Ephemeral: def.Ephemeral, History: def.History, Compat: wordOf(compatWords, cmp.Or(def.Compat, cfg.Compat)),
-		Gap: wordOf(gapWords, def.DST.Gap), Repeat: wordOf(repeatWords, def.DST.Repeat),
+		Scope: def.Scope(), ForDate: wordOf(forDateWords, def.ForDate), WaitsFor: needsLike(def.WaitFor), FinishBy: def.FinishBy,
+		Days: scenario.Days{Only: def.Days.Only, Except: def.Days.Except, Instead: wordOf(insteadWords, def.Days.Instead)},
+		Gap:  wordOf(gapWords, def.DST.Gap), Repeat: wordOf(repeatWords, def.DST.Repeat),
 		Retries: def.Retry.Max, RetryOn: wordOf(retryNodeWords, def.Retry.Node), RetryAfter: wordOf(retryAfterWords, def.Retry.On),
 		Backoff: scenario.Backoff{Initial: def.Retry.Backoff.Initial, Factor: def.Retry.Backoff.Factor, Max: def.Retry.Backoff.Max, Jitter: scenario.Chance(max(def.Retry.Backoff.Jitter, 0) * 1000)},
 	}
@@ -231,12 +262,9 @@ func scheduleLike(def orrery.Job) scenario.Schedule {
 	}
 	switch {
 	case len(def.Needs) > 0:
-		s = scenario.Schedule{Kind: scenario.After, Join: scenario.JoinAll}
+		s = scenario.Schedule{Kind: scenario.After, Join: scenario.JoinAll, Needs: needsLike(def.Needs)}
 		if def.Join == orrery.JoinAny && len(def.Needs) > 1 {
 			s.Join = scenario.JoinAny
-		}
-		for _, need := range def.Needs {
-			s.Needs = append(s.Needs, scenario.Need{Job: need.Job, On: cmp.Or(wordOf(needWords, need.On), scenario.OnSuccess)})
 		}
 	case def.Schedule == "" || def.Schedule == "@manually":
 		s = scenario.Schedule{Kind: scenario.Manually}

@@ -35,12 +35,25 @@ func Cancel(execution uint64) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Cancel{Cancel: &orrerypb.CancelRequest{Execution: execution}}}
 }
 
-// Request returns the request of a step that neither writes a job nor cancels an execution.
-func Request(s scenario.Step) *orrerypb.Request {
+// Request is [RequestFrom] for steps that contain no times.
+func Request(s scenario.Step) *orrerypb.Request { return RequestFrom(s, time.Time{}) }
+
+// RequestFrom returns the request of a step that neither writes a job nor cancels anything. Its times count from start.
+func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	r := &orrerypb.Request{}
 	switch s.Verb {
+	case scenario.StepPutCalendar, scenario.StepDeleteCalendar, scenario.StepPutPause, scenario.StepDeletePause, scenario.StepResumePause:
+		return writeNamed(s.Verb, s.Definition, start)
+	case scenario.StepBackfill:
+		b := s.Backfill
+		r.Body = &orrerypb.Request_StartBackfill{StartBackfill: &orrerypb.StartBackfillRequest{
+			Names: b.Jobs, FromDate: dateOf(b.From), ToDate: dateOf(b.To), Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst,
+		}}
 	case scenario.StepRun:
 		r.Body = &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: s.Job}}
+		if s.Date != "" {
+			r.Body = &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: s.Job, Date: dateOf(s.Date)}}
+		}
 	case scenario.StepToggle:
 		r.Body = &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: s.Job, Flip: true}}
 	case scenario.StepClear:

@@ -40,7 +40,7 @@ func RequestID(key string) string { return anonymous + key }
 const newest = 1000
 
 // Of returns the API request for r. The request id of a write must come from [RequestID] or be empty. job is needed
-// only for a cancel, whose request does not name the execution's job.
+// only for a cancel, whose request does not name the job of the execution or backfill.
 //
 // The error has code Invalid if the API has no equivalent of r.
 func Of(r *orrerypb.Request, job string) (Question, error) {
@@ -85,6 +85,20 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 		return Question{Method: "POST", Path: pathOf(b.Toggle.GetName()) + "/toggle", Header: ifMatch(b.Toggle.GetCheckVersion()), read: parseWritten}, nil
 	case *orrerypb.Request_Run:
 		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: parseEmpty}, nil
+	case *orrerypb.Request_RunForDate:
+		return Question{Method: "POST", Path: pathOf(b.RunForDate.GetName()) + "/run?date=" + orrery.Date(b.RunForDate.GetDate()).String(), read: parseEmpty}, nil
+	case *orrerypb.Request_WriteNamed:
+		return writeNamed(b.WriteNamed)
+	case *orrerypb.Request_StartBackfill:
+		return startBackfill(b.StartBackfill)
+	case *orrerypb.Request_ListBackfills:
+		if l := b.ListBackfills; l.GetJob() != "" && l.GetId() == 0 {
+			return Question{Method: "GET", Path: pathOf(l.GetJob()) + "/backfill" + query(url.Values{}, l.GetConsistent()), read: parseBackfill}, nil
+		}
+	case *orrerypb.Request_CancelBackfill:
+		if job != "" { // the API cancels the job's latest backfill
+			return Question{Method: "DELETE", Path: pathOf(job) + "/backfill?running=" + strconv.FormatBool(b.CancelBackfill.GetRunning()), read: parseEmpty}, nil
+		}
 	case *orrerypb.Request_ClearHistory:
 		return Question{Method: "DELETE", Path: pathOf(b.ClearHistory.GetName()) + "/executions", read: parseEmpty}, nil
 	case *orrerypb.Request_Cancel:

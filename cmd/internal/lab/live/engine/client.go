@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
@@ -28,15 +30,15 @@ type client struct {
 	chance     *rand.Rand
 	timeout    time.Duration
 	asked      int
-	cancelling string // the job whose execution is being cancelled
+	cancelling string // the job whose execution or backfill is being cancelled
 }
 
 func (w *world) newClient(name string, timeout time.Duration) *client {
 	return &client{world: w, name: name, chance: netsim.Stream(w.seed, "client/"+name), timeout: timeout}
 }
 
-// ask sends a request until it gets a definite answer, or until patience has passed.
-func (c *client) ask(r *orrerypb.Request, patience time.Duration) {
+// ask sends a request until it gets a definite answer, or until patience has passed. It returns the last answer, or nil.
+func (c *client) ask(r *orrerypb.Request, patience time.Duration) *orrerypb.Response {
 	w := c.world
 	c.asked++
 	r.RequestId, r.IssuedNs = question.RequestID(fmt.Sprintf("%s-%d", c.name, c.asked)), time.Now().UnixNano()
@@ -64,6 +66,7 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration) {
 		}
 	}
 	w.edit(func(all *promise.History) { all.Requests = append(all.Requests, *h) })
+	return h.Response
 }
 
 // try sends a request to one member. After an error, the result of the request is unknown.
@@ -77,25 +80,35 @@ func (c *client) try(m *live.Member, q question.Question) (*orrerypb.Response, e
 	return q.Answer(status, header, body)
 }
 
-// setUp writes the settings of the cluster and the jobs of the scenario, parents first.
+// setUp writes the settings of the cluster and the definitions of the scenario. Those with dates are refused until all servers
+// are upgraded, so it repeats them.
 func (w *world) setUp() {
 	c := w.newClient("setup", 2*time.Second)
-	c.ask(script.Configure(script.Config(w.scenario)), script.Patience)
-	for _, name := range w.jobs.Names {
-		c.ask(script.Put(w.definition(name, w.jobs.Defs[name])), script.Patience)
+	plain, dated := w.jobs.Setup(w.scenario, w.definition)
+	for _, r := range plain {
+		c.ask(r, script.Patience)
+	}
+	for _, r := range dated {
+		for c.ask(proto.CloneOf(r), script.Patience).GetAnswer().GetCode() != "" && w.sleep(time.Second) && !w.isOver() {
+		}
 	}
 }
 
 // step performs a step of the scenario.
 func (c *client) step(s scenario.Step) {
-	c.world.say("  %s %s", s.Verb, s.Job)
+	c.world.say("  %s", s)
 	switch s.Verb {
 	case scenario.StepPut:
 		c.ask(script.Put(c.world.definition(s.Job, s.Put)), script.Patience)
 	case scenario.StepCancel:
 		c.cancel(s.Job)
+	case scenario.StepCancelBackfill:
+		if r := script.CancelBackfill(c.ask(script.LatestBackfill(s.Job), script.Patience), s.Running); r != nil {
+			c.cancelling = s.Job
+			c.ask(r, script.Patience)
+		}
 	default:
-		c.ask(script.Request(s), script.Patience)
+		c.ask(script.RequestFrom(s, c.world.scenario.Starts), script.Patience)
 	}
 }
 

@@ -82,8 +82,9 @@ func (w *world) handleLedgerLine(l ledger.Line) {
 	}
 	p := promise.Process{
 		Member: l.Member, Attempt: orrery.AttemptID{Execution: orrery.ExecutionID(l.Execution), Slot: l.Slot, N: l.Attempt},
-		Fence: orrery.Fence(l.Fence), Job: l.Job, Started: w.at(l.At), Ended: -1,
+		Fence: orrery.Fence(l.Fence), Job: l.Job, Backfill: l.Cause == orrery.CauseBackfill.String(), Started: w.at(l.At), Ended: -1,
 	}
+	p.Date, _ = orrery.ParseDate(l.Date) // 0 unless the process got a valid one
 	if !l.Due.IsZero() {
 		p.Due = w.at(l.Due)
 	}

@@ -115,7 +115,7 @@ func ppm(text string) (uint32, error) {
 
 // identify returns a ledger line for the attempt that the environment describes.
 func identify() (ledger.Line, error) {
-	l := ledger.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Member: member()}
+	l := ledger.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Date: os.Getenv("ORRERY_DATE"), Cause: os.Getenv("ORRERY_CAUSE"), Member: member()}
 	if l.Job == "" {
 		return l, errors.New("ORRERY_JOB is not set: expected to be started by a cluster")
 	}

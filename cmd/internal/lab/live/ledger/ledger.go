@@ -31,6 +31,8 @@ type Line struct {
 	Attempt   int // from 1
 	Fence     uint64
 	Due       time.Time // of the execution; zero for manual runs and chains
+	Date      string    // ORRERY_DATE; "": none
+	Cause     string    // ORRERY_CAUSE
 	Code      int       // exit code; End only
 }
 
@@ -49,18 +51,18 @@ func Append(path string, l Line) error {
 
 // String returns the line in the format of the ledger, without a newline.
 func (l Line) String() string {
-	return fmt.Sprintf("%s %d %d %s %s %d %d %d %d %d %d",
-		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot, l.Attempt, l.Fence, nanos(l.Due), l.Code)
+	return fmt.Sprintf("%s %d %d %s %s %d %d %d %d %d %d date=%s cause=%s",
+		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot, l.Attempt, l.Fence, nanos(l.Due), l.Code, l.Date, l.Cause)
 }
 
 // Parse parses a line.
 func Parse(text string) (Line, error) {
 	f := strings.Fields(text)
-	if len(f) != 11 || f[0] != string(Begin) && f[0] != string(End) {
+	if len(f) != 13 || f[0] != string(Begin) && f[0] != string(End) {
 		return Line{}, fmt.Errorf("invalid ledger line %q", text)
 	}
 	var numbers [11]int64
-	for i, word := range f {
+	for i, word := range f[:len(numbers)] {
 		if i == 0 || i == 3 || i == 4 {
 			continue
 		}
@@ -73,6 +75,7 @@ func Parse(text string) (Line, error) {
 	l := Line{
 		Kind: Kind(f[0]), At: time.Unix(0, numbers[1]), PID: int(numbers[2]), Member: f[3], Job: f[4],
 		Execution: uint64(numbers[5]), Slot: int(numbers[6]), Attempt: int(numbers[7]), Fence: uint64(numbers[8]), Code: int(numbers[10]),
+		Date: strings.TrimPrefix(f[11], "date="), Cause: strings.TrimPrefix(f[12], "cause="),
 	}
 	if numbers[9] != 0 {
 		l.Due = time.Unix(0, numbers[9])

@@ -16,7 +16,7 @@ func TestConcurrentAppends(t *testing.T) {
 	line := func(i int) ledger.Line {
 		l := ledger.Line{Kind: ledger.Begin, At: time.Unix(100, int64(i)), PID: i + 1, Member: "m1", Job: "job-1", Execution: 7, Slot: 2, Attempt: 3, Fence: 1 << 50}
 		if i%2 == 0 {
-			l.Kind, l.Code, l.Due = ledger.End, 9, time.Unix(99, 1)
+			l.Kind, l.Code, l.Due, l.Date, l.Cause = ledger.End, 9, time.Unix(99, 1), "2026-01-05", "backfill"
 		}
 		return l
 	}
@@ -46,7 +46,7 @@ func TestConcurrentAppends(t *testing.T) {
 }
 
 func TestParseRejectsInvalidLines(t *testing.T) {
-	for _, text := range []string{"", "begin", "middle 1 2 m1 j 1 0 1 1 0 0", "begin x 2 m1 j 1 0 1 1 0 0"} {
+	for _, text := range []string{"", "begin", "middle 1 2 m1 j 1 0 1 1 0 0 date= cause=", "begin x 2 m1 j 1 0 1 1 0 0 date= cause="} {
 		if l, err := ledger.Parse(text); err == nil {
 			t.Errorf("%q was read as %+v", text, l)
 		}

@@ -8,6 +8,7 @@ package outside
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -162,7 +163,7 @@ const maxJobs = 1000
 // invalid if the API does not support the request, or for a cancel of an execution that this
 // client has not seen in a list.
 func (c *Client) Ask(to socket.Address, r *orrerypb.Request, done func(*orrerypb.Response)) (stop func()) {
-	q, err := question.Of(r, c.jobs[r.GetCancel().GetExecution()])
+	q, err := question.Of(r, c.jobs[cmp.Or(r.GetCancel().GetExecution(), r.GetCancelBackfill().GetId())])
 	if err != nil {
 		return c.after(0, func() { done(failure(orrery.Invalid, err)) })
 	}
@@ -179,7 +180,7 @@ func (c *Client) Ask(to socket.Address, r *orrerypb.Request, done func(*orrerypb
 			done(failure(orrery.Unknown, err))
 			return
 		}
-		c.remember(response.GetExecutions())
+		c.remember(r, response)
 		done(response)
 	})
 }
@@ -188,13 +189,17 @@ func failure(code orrery.Code, err error) *orrerypb.Response {
 	return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(code), Text: err.Error()}}
 }
 
-// remember records the jobs of executions, which a cancel must name.
-func (c *Client) remember(executions []*orrerypb.ExecutionRecord) {
+// remember records the jobs of executions and backfills, which a cancel must name. A backfill has the id of its first execution.
+func (c *Client) remember(asked *orrerypb.Request, r *orrerypb.Response) {
+	executions := r.GetExecutions()
 	if len(c.jobs)+len(executions) > maxJobs {
 		clear(c.jobs)
 	}
 	for _, x := range executions {
 		c.jobs[x.GetId()] = x.GetJobName()
+	}
+	for _, b := range r.GetBackfills() {
+		c.jobs[b.GetId()] = asked.GetListBackfills().GetJob()
 	}
 }
 

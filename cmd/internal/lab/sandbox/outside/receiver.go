@@ -2,6 +2,7 @@ package outside
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -29,17 +30,26 @@ const (
 	maxConns = 1000
 )
 
-var kinds = []string{store.NotificationBefore, store.NotificationAfter, store.NotificationMissed, store.NotificationSlow}
+var kinds = []string{store.NotificationBefore, store.NotificationAfter, store.NotificationMissed, store.NotificationSlow, store.NotificationLate}
 
 // Notification is a received notification.
 type Notification struct {
 	ID        uint64 // of the row in the outbox
 	Execution orrery.ExecutionID
-	Kind      string // before, after, missed or slow
+	Kind      string // before, after, missed, slow or late
 	Own       bool   // to the job's own webhook instead of the members'
 
 	Path string
 	Body []byte // the payload
+}
+
+// Job returns the job that a payload in the default form names, or "".
+func (n Notification) Job() string {
+	var summary struct{ Job string }
+	if json.Unmarshal(n.Body, &summary) != nil {
+		return ""
+	}
+	return summary.Job
 }
 
 // Receiver receives webhooks.
@@ -238,7 +248,9 @@ func notification(r *http.Request, body []byte) (n Notification, err error) {
 	if err != nil || !slices.Contains(kinds, kind) {
 		return n, fmt.Errorf("Idempotency-Key %q: expected a cluster, an execution and one of %s, such as C1-42-after", key, strings.Join(kinds, ", "))
 	}
-	n.Kind, n.Execution = kind, orrery.ExecutionID(id)
+	if n.Kind = kind; kind != store.NotificationLate { // which is about no execution
+		n.Execution = orrery.ExecutionID(id)
+	}
 	if n.ID, err = strconv.ParseUint(r.Header.Get(notify.HeaderNotification), 10, 64); err != nil {
 		return n, fmt.Errorf("%s %q: expected a number", notify.HeaderNotification, r.Header.Get(notify.HeaderNotification))
 	}
