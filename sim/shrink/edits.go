@@ -48,6 +48,7 @@ func (k *shrinker) removeLines() {
 	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) { s.Jobs = remaining(s.Jobs, gone) })
 	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) { s.Clients = remaining(s.Clients, gone) })
 	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) { s.Steps = remaining(s.Steps, gone) })
+	k.removeOf("without calendars and pauses", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) { s.Definitions = remaining(s.Definitions, gone) })
 	k.fewerMembers()
 	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = remaining(s.Tags, gone) })
 	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = remaining(s.Slots, gone) })
@@ -187,24 +188,54 @@ func renamed(targets []scenario.Target, names map[string]string) []scenario.Targ
 
 // The edits below simplify jobs and clients: fewer options, smaller numbers.
 
-// simplifyOptions removes the options of jobs, steps and clients, all together or one by one.
+// simplifyOptions removes the options of jobs, steps, definitions and clients, all together or one by one.
 func (k *shrinker) simplifyOptions() {
-	var edits []edit
-	for i := range k.best.Jobs {
-		for _, change := range jobChanges {
-			edits = append(edits, func(s *scenario.Scenario) bool { return i < len(s.Jobs) && changed(&s.Jobs[i], change) })
-		}
-	}
-	for i := range k.best.Steps {
-		for _, change := range jobChanges {
-			edits = append(edits, func(s *scenario.Scenario) bool { return i < len(s.Steps) && changed(&s.Steps[i].Put, change) })
-		}
-	}
+	edits := slices.Concat(
+		editsOf(k.best, func(s *scenario.Scenario) []scenario.Job { return s.Jobs }, jobChanges),
+		editsOf(k.best, func(s *scenario.Scenario) []scenario.Step { return s.Steps }, stepChanges),
+		editsOf(k.best, func(s *scenario.Scenario) []scenario.Definition { return s.Definitions }, definitionChanges),
+	)
 	for i := range k.best.Clients {
 		edits = append(edits, clientEdits(i, k.best.Clients[i].Ops)...)
 	}
 	k.try("simpler options", edits)
 }
+
+// editsOf returns an edit for each change of each element of a list in best.
+func editsOf[T any](best *scenario.Scenario, list func(*scenario.Scenario) []T, changes []func(*T)) (edits []edit) {
+	for i := range list(best) {
+		for _, change := range changes {
+			edits = append(edits, func(s *scenario.Scenario) bool { return i < len(list(s)) && changed(&list(s)[i], change) })
+		}
+	}
+	return edits
+}
+
+// within turns changes of a part into changes of the whole.
+func within[T, P any](part func(*T) *P, changes []func(*P)) (whole []func(*T)) {
+	for _, change := range changes {
+		whole = append(whole, func(t *T) { change(part(t)) })
+	}
+	return whole
+}
+
+// stepChanges and definitionChanges remove one option each.
+var (
+	stepChanges = slices.Concat(
+		within(func(s *scenario.Step) *scenario.Job { return &s.Put }, jobChanges),
+		within(func(s *scenario.Step) *scenario.Definition { return &s.Definition }, definitionChanges),
+		within(func(s *scenario.Step) *scenario.Backfill { return &s.Backfill }, resets[scenario.Backfill]("Jobs", "From", "To")),
+		[]func(*scenario.Step){
+			func(s *scenario.Step) { s.Date, s.Running = "", false },
+			func(s *scenario.Step) { s.Backfill.From = s.Backfill.To },
+			func(s *scenario.Step) { s.Backfill.Jobs = first(s.Backfill.Jobs) },
+		},
+	)
+	definitionChanges = append(resets[scenario.Definition]("Kind", "Name", "Dates", "Line"), func(d *scenario.Definition) { d.Dates = first(d.Dates) })
+)
+
+// first returns the first element, if there is one.
+func first[T any](all []T) []T { return all[:min(len(all), 1)] }
 
 // changed applies a change and reports whether it had an effect.
 func changed[T any](thing *T, change func(*T)) bool {
@@ -225,12 +256,14 @@ func stripOptions(j *scenario.Job) {
 var jobDrops = append(resets[scenario.Job]("Name", "Times", "Schedule", "Line"),
 	func(j *scenario.Job) { j.Backoff.Factor, j.Backoff.Max = 0, 0 },
 	func(j *scenario.Job) { j.Backoff.Jitter = 0 },
+	func(j *scenario.Job) { j.Days.Instead = "" },
 )
 
 // jobLowerings reduce the remaining numbers and slow down the schedule.
 var jobLowerings = slices.Concat([]func(*scenario.Job){
-	func(j *scenario.Job) { j.On = j.On[:min(len(j.On), 1)] },
-	func(j *scenario.Job) { j.Schedule.Needs = j.Schedule.Needs[:min(len(j.Schedule.Needs), 1)] },
+	func(j *scenario.Job) { j.On = first(j.On) },
+	func(j *scenario.Job) { j.WaitsFor = first(j.WaitsFor) },
+	func(j *scenario.Job) { j.Schedule.Needs = first(j.Schedule.Needs) },
 	func(j *scenario.Job) { j.Schedule.Needs = j.Schedule.Needs[max(len(j.Schedule.Needs)-1, 0):] },
 	func(j *scenario.Job) { j.Takes.Hi = j.Takes.Lo },
 	slower(time.Minute), slower(30 * time.Second), slower(10 * time.Second), slower(5 * time.Second),

@@ -92,6 +92,28 @@ func job(s *scenario.Scenario, name string) (scenario.Job, bool) {
 	return s.Jobs[i], true
 }
 
+func TestShrinkSimplifiesCalendarsPausesAndBackfills(t *testing.T) {
+	s := parse(t, `members 3 servers
+lasts 5m
+calendar holidays 01-06, 12-25
+pause move from 30s until 1m jobs a missed once
+pause patch from 2m members role=db
+job a cron "0 0 0 * * *" days except holidays instead next for-date previous finish-by 07:00
+job b cron "0 0 0 * * *" waits for a
+at 40s resume pause patch
+at 50s put calendar holidays 01-07
+at 1m backfill a, b dates 2026-01-01..2026-01-04 parallel 2 latest-first
+at 2m cancel backfill b running`)
+	small, err := Shrink(s, judgeOf(func(s *scenario.Scenario) bool {
+		return has(s.Definitions, func(d scenario.Definition) bool { return d.Missed != "" }) &&
+			has(s.Steps, func(st scenario.Step) bool { return st.Backfill.LatestFirst })
+	}), func(Step) {})
+	want := "members 1 server\nseeds 1\nlasts 1s\npause move missed once\njob a cron \"0 0 0 * * *\"\nat 1s backfill a dates 2026-01-04..2026-01-04 latest-first"
+	if err != nil || body(small) != want {
+		t.Errorf("got %v:\n%s\nwant:\n%s", err, body(small), want)
+	}
+}
+
 // TestShrinkKeepsOnlyWhatAFailureNeeds defines failures by their conditions, and checks that only those
 // remain.
 func TestShrinkKeepsOnlyWhatAFailureNeeds(t *testing.T) {

@@ -1,0 +1,55 @@
+package search
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
+)
+
+// TestDatesOnlyAddToARandomScenario also checks that every word about dates is drawn, and that about half of the scenarios have none.
+func TestDatesOnlyAddToARandomScenario(t *testing.T) {
+	const salts = 200
+	var all strings.Builder
+	dated := 0
+	for salt := range uint64(salts) {
+		s, plain := Random(salt, script.CheckJobs), randomWithoutDates(salt, script.CheckJobs)
+		all.Write(scenario.Print(s))
+		if len(s.Definitions) > 0 {
+			dated++
+			s.Starts, s.Definitions, s.Jobs, s.Steps = plain.Starts, nil, s.Jobs[:len(plain.Jobs)], s.Steps[:len(plain.Steps)]
+		}
+		if diff := cmp.Diff(string(scenario.Print(plain)), string(scenario.Print(s))); diff != "" {
+			t.Fatalf("salt %d (-without dates +with):\n%s", salt, diff)
+		}
+	}
+	if dated < salts/3 || dated > 2*salts/3 {
+		t.Errorf("%d of %d scenarios have dates", dated, salts)
+	}
+	for _, words := range []string{
+		"days only", "instead next", "instead previous", "for-date", "waits for", "finish-by", "scope", "members role", "missed all", "put calendar",
+		"delete calendar", "put pause", "resume pause", "delete pause", " date 2026", "latest-first", "parallel 2", "cancel backfill",
+	} {
+		if !strings.Contains(all.String(), words) {
+			t.Errorf("no scenario has %q", words)
+		}
+	}
+}
+
+func TestRandomEndsIfTheCheckRefusesDates(t *testing.T) {
+	for salt := range uint64(6) {
+		s := Random(salt, func(s *scenario.Scenario) error {
+			if len(s.Definitions) > 0 {
+				return errors.New("this engine has no calendars")
+			}
+			return nil
+		})
+		if len(s.Definitions) > 0 {
+			t.Errorf("salt %d has calendars", salt)
+		}
+	}
+}
