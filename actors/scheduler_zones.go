@@ -1,0 +1,61 @@
+package actors
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// The state stores next due times as instants, but governments change local time. So it also
+// records the release of the zone data that they were computed with. A leader with another
+// release first moves them, a page of jobs at a time, and fires nothing until then: a job could
+// otherwise fire twice. The same happens when the cluster's time zone changes, and after its clock
+// was ahead, which leaves future due times decided and the next ones too far away.
+
+// maxMoved is how many jobs one message covers: some milliseconds.
+const maxMoved = 256
+
+func (s *Scheduler) readNext(after orrery.UID) {
+	s.enter(schedulerFollowing)
+	s.env.Send(Address{Actor: StoreName}, ReadNextDues{ReplyTo: SchedulerName, Ref: s.turn, After: after, Limit: maxMoved})
+}
+
+// follow updates the next due times of a page to our zone data. If none of them moves, nothing
+// is proposed, except for the last page, which records that all are updated.
+func (s *Scheduler) follow(m NextDuesRead) {
+	var moved []*orrerypb.MovedDue
+	now := s.clock.now()
+	for _, job := range m.Jobs {
+		if next := s.movedDue(job, now); !next.Equal(job.Head) || job.State.GetPausedBy() != "" { // its pause may end at another time
+			moved = append(moved, movedTo(job.Definition, job.Head, next))
+		}
+	}
+	s.following = m.Last
+	if len(moved) == 0 && m.Last != 0 {
+		s.readNext(m.Last)
+		return
+	}
+	move := &orrerypb.MoveDue{Jobs: moved, ZoneSet: s.zoneSet}
+	if m.Last == 0 {
+		move.Zones = orrery.ZoneRelease()
+	}
+	s.proposeStep(&orrerypb.Command{Revision: s.catalog.Revision(), Body: &orrerypb.Command_MoveDue{MoveDue: move}}, now)
+}
+
+// movedDue returns the next due time of a job by our zone data and clock. Schedules that we
+// cannot read are reported when they come due.
+func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
+	schedule, head := s.timeline(job.Definition, job.Head, job.State)
+	switch {
+	case schedule == nil:
+		return head
+	case job.Last.Sub(now) > s.ahead:
+		s.env.Emit(ProbeClockBarredDues)
+		return job.Schedule.Next(now)
+	case head.IsZero():
+		return head
+	}
+	return schedule.Follow(head, job.Last, s.catalog.LastEdit(job.Definition), job.Moved)
+}

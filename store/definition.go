@@ -1,0 +1,158 @@
+package store
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Definition is one version of a job: its record, its decoded form and its schedule. It is
+// immutable and shared, so it is decoded and parsed only once.
+type Definition struct {
+	Record *orrerypb.JobRecord
+	Job    orrery.Job // with its defaults; Timezone and Compat are as written: the zero value is the cluster's
+
+	// Schedule uses the cluster's settings. It is nil, with the reason in Unreadable, if this
+	// server's zone data does not support it, unlike that of the server that accepted the job.
+	Schedule   *orrery.Schedule
+	Unreadable error
+	Zone       string            // the cluster's zone that Schedule was parsed with; "": not parsed yet
+	Calendars  *orrery.Calendars // likewise, its calendars; nil if the job names none
+
+	Compat orrery.Compat // the cluster's setting that Job's defaults came from
+
+	calendars []string // that the job names
+}
+
+// versionsCached is how many decoded versions are cached: enough for all jobs due in the same
+// minute on a large cluster, 10 MB at most.
+const versionsCached = 4096
+
+// versions caches decoded versions of jobs with the clock algorithm: versions used since the
+// last pass are spared once. It only affects performance.
+type versions struct {
+	at   map[[2]uint64]int // uid, version → position in dial
+	dial []cached
+	hand int
+}
+
+type cached struct {
+	id   [2]uint64
+	def  *Definition
+	used bool
+}
+
+func (v *versions) get(uid, version uint64) *Definition {
+	i, ok := v.at[[2]uint64{uid, version}]
+	if !ok {
+		return nil
+	}
+	v.dial[i].used = true
+	return v.dial[i].def
+}
+
+func (v *versions) put(def *Definition) {
+	id := [2]uint64{def.Record.Uid, def.Record.Version}
+	if v.at == nil {
+		v.at = make(map[[2]uint64]int)
+	}
+	if len(v.dial) < versionsCached {
+		v.at[id] = len(v.dial)
+		v.dial = append(v.dial, cached{id: id, def: def})
+		return
+	}
+	for v.dial[v.hand].used {
+		v.dial[v.hand].used = false
+		v.hand = (v.hand + 1) % len(v.dial)
+	}
+	delete(v.at, v.dial[v.hand].id)
+	v.dial[v.hand] = cached{id: id, def: def}
+	v.at[id] = v.hand
+	v.hand = (v.hand + 1) % len(v.dial)
+}
+
+// drop removes a version that the state no longer keeps.
+func (v *versions) drop(uid, version uint64) {
+	i, ok := v.at[[2]uint64{uid, version}]
+	if !ok {
+		return
+	}
+	delete(v.at, v.dial[i].id)
+	last := len(v.dial) - 1
+	if i != last {
+		v.dial[i] = v.dial[last]
+		v.at[v.dial[i].id] = i
+	}
+	v.dial = v.dial[:last]
+	v.hand = min(v.hand, max(last-1, 0))
+}
+
+func (v *versions) clear() { *v = versions{} }
+
+// define decodes a version. Its schedule is parsed on demand, as applying entries does not need
+// it.
+func define(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
+	job := wire.ToJob(record.Job)
+	zone := job.Timezone
+	job = job.WithDefaults(orrery.ClusterConfig{Compat: compat})
+	job.Timezone = zone
+	return &Definition{Record: record, Job: job, Compat: compat, calendars: calendarsOf(record.Job.GetDays())}
+}
+
+// Define returns the version in a record, with its schedule under the given settings.
+func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
+	return define(record, c.Compat).under(c)
+}
+
+// Base returns the base to name in a write that was computed from this version; d may be nil.
+func (d *Definition) Base() *orrerypb.JobBase {
+	if d == nil {
+		return &orrerypb.JobBase{}
+	}
+	return &orrerypb.JobBase{Uid: d.Record.Uid, Version: d.Record.Version}
+}
+
+// under returns the version with its schedule under the given settings.
+func (d *Definition) under(c orrery.ClusterConfig) *Definition {
+	c = c.WithDefaults()
+	if len(d.calendars) == 0 {
+		c.Calendars = nil
+	}
+	if d.Zone == c.Zone && d.Calendars == c.Calendars {
+		return d
+	}
+	read := *d // d may be shared
+	read.Zone, read.Calendars = c.Zone, c.Calendars
+	read.Schedule, read.Unreadable = orrery.ParseSchedule(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
+	return &read
+}
+
+// definition returns a version of a job, or nil if it is no longer kept.
+func (s *State) definition(t *tx, uid, version uint64) *Definition {
+	if def := s.versions.get(uid, version); def != nil {
+		return def
+	}
+	record := loadDefinition(t, uid, version)
+	if record == nil {
+		return nil
+	}
+	def := define(record, s.compat())
+	s.versions.put(def)
+	return def
+}
+
+// compat returns the rules for jobs that set none.
+func (s *State) compat() orrery.Compat { return orrery.Compat(s.meta.GetConfig().GetCompat()) }
+
+// scheduled is like definition, with the schedule parsed.
+func (s *State) scheduled(t *tx, uid, version uint64) *Definition {
+	def := s.definition(t, uid, version)
+	if def == nil {
+		return nil
+	}
+	read := def.under(s.Config())
+	if read != def {
+		s.versions.dial[s.versions.at[[2]uint64{uid, version}]].def = read
+	}
+	return read
+}
