@@ -235,17 +235,18 @@ func (c *transaction) cancelBackfill(command *orrerypb.CancelBackfill) *orrerypb
 	case b.Open == 0:
 		return refuse(orrery.Conflict, "backfill %d has ended", command.Id)
 	}
-	b.Cancelled = &orrerypb.CancelBackfill{Id: b.Id, Running: command.Running || b.Cancelled.GetRunning()}
-	c.t.put(backfillKey(b.Id), encode(b))
-	c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Backfill: b.Id})
-	if !c.s.knobs["cancel-strands-backfill"] {
-		c.stopBackfill(b, func(x *execution) {
-			if command.Running || len(x.Slots) == 0 {
-				c.stopAttempts(x, orrery.ReasonUser)
-			}
-		})
+	answer := &orrerypb.Answer{Execution: b.Id, Changed: b.Cancelled == nil || command.Running && !b.Cancelled.Running}
+	if answer.Changed {
+		b.Cancelled = &orrerypb.CancelBackfill{Id: b.Id, Running: command.Running}
+		c.t.put(backfillKey(b.Id), encode(b))
+		c.emit(&orrerypb.Event{Kind: EventBackfillCancelled, Job: b.Jobs[0].Name, Uid: b.Jobs[0].Uid, Backfill: b.Id})
 	}
-	return &orrerypb.Answer{Changed: true, Execution: b.Id}
+	c.stopBackfill(b, func(x *execution) {
+		if (command.Running || len(x.Slots) == 0) && !c.s.knobs["cancel-strands-backfill"] {
+			answer.Changed = c.stopAttempts(x, orrery.ReasonUser) || answer.Changed
+		}
+	})
+	return answer
 }
 
 // cancelledWithBackfill reports whether the cancellation of its backfill ended an execution.
