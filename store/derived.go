@@ -400,7 +400,7 @@ func (s *State) Spans(j *orrerypb.JobState) (succeeded, failed *orrerypb.Spans) 
 // are ignored: they do not predict the next.
 func (c *transaction) keepSpan(x *execution, how orrery.Outcome, result *orrerypb.Result) {
 	stopped := x.Cancelling != "" && stoppedOutcome(x.Cancelling) == orrery.OutcomeCancelled
-	if !c.raisedTo(versionSpans) || c.s.noHistory || stopped || how == orrery.OutcomeLost {
+	if !c.raisedTo(versionSpans) || c.s.noHistory && c.meta.FinishChecks == 0 || stopped || how == orrery.OutcomeLost {
 		return
 	}
 	j, ran := c.job(x.Uid), time.Duration(0)
