@@ -1,6 +1,7 @@
 package orrery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -126,6 +127,15 @@ func (j Job) texts() []fieldText {
 	}
 	for field, entry := range j.Days.entries() {
 		all = append(all, fieldText{field, "", entry})
+	}
+	for _, name := range j.Params.Names() {
+		p := j.Params[name]
+		for _, text := range append([]string{name, p.From, p.About, *cmp.Or(p.Default, new(""))}, p.Choices...) {
+			all = append(all, fieldText{"params", name, text})
+		}
+	}
+	for _, t := range j.Triggers {
+		all = appendPairs(all, "triggers", t.Options)
 	}
 	all = appendPairs(all, "tags", j.Tags)
 	all = appendPairs(all, "metadata", j.Metadata)

@@ -35,6 +35,8 @@ const (
 	CauseChain                      // the jobs it needs have ended
 	CauseBackfill                   // a user requested a past due time
 	CauseBoot                       // a member's machine booted; the execution runs on that member
+	CauseBooking                    // a call, a file, a message, or a user with a key or a time
+	CauseRepair                     // it takes the place of one that did not succeed
 )
 
 // Outcome is how an execution, or one of its slots, ended. OutcomeNone means that it is still
@@ -88,6 +90,8 @@ const (
 	ReasonOver          Reason = "over"         // the job had expired, or was ephemeral and done
 	ReasonRestored      Reason = "restored"     // dropped by a restore: it may have run since the backup
 	ReasonUnmet         Reason = "unmet"        // the jobs in WaitFor had not ended as required within WaitLimit
+	ReasonParameters    Reason = "parameters"   // a value was missing or wrong; never retried
+	ReasonResults       Reason = "results"      // the command wrote results that are malformed or too long
 
 	// ReasonUnplaced means that an execution has waited longer than MisfireAfter for a member:
 	// none matches, or the matching ones are full. It also marks a due time that was skipped
@@ -99,7 +103,7 @@ const (
 var Reasons = []Reason{
 	ReasonExit, ReasonTimeout, ReasonDeadline, ReasonStartDeadline, ReasonUser, ReasonReplaced, ReasonOverlap, ReasonQueueFull, ReasonMisfire, ReasonUnplaced,
 	ReasonPaused, ReasonDisabled, ReasonEarly, ReasonDeleted, ReasonCutOff, ReasonSilent, ReasonRestarted, ReasonRefused, ReasonShutdown, ReasonStartFailed,
-	ReasonOver, ReasonRestored, ReasonUnmet,
+	ReasonOver, ReasonRestored, ReasonUnmet, ReasonParameters, ReasonResults,
 }
 
 // Result is how an attempt ended, as reported by its member.
@@ -111,6 +115,8 @@ type Result struct {
 	Finished  time.Time
 	Output    []byte // the tail, at most MaxChainOutput bytes; records keep MaxOutputTail of it
 	Truncated bool   // the output was longer
+
+	Results map[string]string // see ParseResults; nil: none
 }
 
 // MaxOutputTail is how many bytes of output a record keeps: enough for the error message, and

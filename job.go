@@ -23,7 +23,7 @@ type Job struct {
 	Owner       string
 	OwnerEmail  string
 
-	Schedule  string // see ParseSchedule; "" only with Needs: the job runs after others
+	Schedule  string // see ParseSchedule; "" only with Needs, Params or Triggers
 	Timezone  string // IANA name; "" is the one that Schedule names, or the cluster's
 	DST       DST
 	Days      Days // limits or moves the days of Schedule
@@ -63,6 +63,11 @@ type Job struct {
 
 	WaitFor  []Need // hold a run back until these jobs have ended as required on its date; see WaitLimit
 	FinishBy string // time of day in the job's zone by which it should have succeeded: see ParseTimeOfDay; "": none
+
+	Params     Params
+	Triggers   []Trigger
+	Uses       map[string]int64 // amounts that each attempt holds, by name: see Resource
+	PauseAfter int              // failures in a row after which the job is paused; 0: never
 
 	Executor       string
 	ExecutorConfig map[string]string

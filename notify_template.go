@@ -464,7 +464,7 @@ var templateAction = regexp.MustCompile(`\{\{.*?\}\}`)
 // executions.
 func checkTemplate(name, text string, at escaping) error {
 	if !strings.Contains(text, "{{") {
-		if err := checkSecrets(text, secretWithin); err != nil {
+		if err := checkSecrets(text, referenceWithin); err != nil {
 			return Invalidf("%s: %v", name, err)
 		}
 		return nil

@@ -237,6 +237,9 @@ func (j Job) optionProblems() iter.Seq[error] {
 				}
 			}
 		}
+		if err := j.checkParamsInOptions(); err != nil && !yield(err) {
+			return
+		}
 		for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
 			if set, ok := ProcessorOptions(name); ok {
 				for err := range set.problems(j.Processors[name]) {
@@ -294,6 +297,9 @@ func (j Job) OptionWarnings() (all []string) {
 		if j.Compat == CompatDkron {
 			all = append(all, j.warnSplit()...)
 			config = j.withDkronDefaults().ExecutorConfig
+		}
+		if _, ok := NeedsShellWith(config["command"], j.Params.Names()); ok && len(j.Params) > 0 && j.Executor == ExecutorShell && config["shell"] == "" {
+			config = withEntry(maps.Clone(config), "shell", "true") // variables are how commands get values
 		}
 		for _, warning := range set.warnings(set.Read(config)) {
 			all = append(all, "executor_config: "+warning)
@@ -369,7 +375,9 @@ func (v *OptionValues) Duration(name string) time.Duration {
 }
 
 // Size reads an OptionSize, in bytes; 0 if it was not given.
-func (v *OptionValues) Size(name string) int64 { return readOption(v, name, OptionSize, parseSize) }
+func (v *OptionValues) Size(name string) int64 {
+	return readOption(v, name, OptionSize, v.option(name).parseSize)
+}
 
 // Number reads an OptionNumber; 0 if it was not given.
 func (v *OptionValues) Number(name string) int {

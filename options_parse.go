@@ -96,7 +96,7 @@ func (o *Option) check(text string) error {
 		_, err = parseSeconds(text)
 	case OptionSize:
 		var size int64
-		if size, err = parseSize(text); err == nil && size < int64(o.Min) {
+		if size, err = o.parseSize(text); err == nil && size < int64(o.Min) {
 			err = Invalidf("%d bytes: expected at least %d", size, o.Min)
 		}
 	case OptionNumber:
@@ -208,6 +208,14 @@ func parseSize(text string) (int64, error) {
 		return int64(bytes), nil
 	}
 	return 0, Invalidf("expected a positive size in B, KB, MB, GB or TB, such as 512MB")
+}
+
+// parseSize also accepts 0, if the option has no minimum.
+func (o *Option) parseSize(text string) (int64, error) {
+	if o.Min == 0 && strings.TrimSpace(text) == "0" {
+		return 0, nil
+	}
+	return parseSize(text)
 }
 
 func (o *Option) parseNumber(text string) (int, error) {

@@ -14,6 +14,9 @@ type Placement struct {
 	Tags     map[string]string // all must match, see Matches; "value:n" asks for n members; the smallest n counts
 	Targets  Targets
 	Executor string // a member must offer it; "": any member
+
+	Uses   map[string]int64 // what it needs of each member; the caller removes the cluster's resources
+	Params bool             // a member must know parameters
 }
 
 // Candidate is an alive member, as seen by Choose.
@@ -24,12 +27,15 @@ type Candidate struct {
 	Slots     int      // its capacity, one slot per process; 0: no limit
 	Executors []string // that it offers; nil: all
 	Drains    bool     // it is draining and gets no new work
+
+	Has, Used map[string]int64 // its resources other than slots
+	NoParams  bool             // it is of a release that knows no parameters
 }
 
 // Placement returns where the job runs. With CompatDkron or cfg.DkronPlacement, a job whose tags
 // give no count runs on every matching member.
 func (j Job) Placement(cfg ClusterConfig) Placement {
-	p := Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor}
+	p := Placement{Tags: j.Tags, Targets: j.Targets, Executor: j.Executor, Uses: j.Uses, Params: j.TakesParams()}
 	if p.asked() == 0 && (cfg.DkronPlacement && j.Compat != CompatNone || j.asDkron(cfg)) {
 		p.Targets = TargetsAll
 	}
@@ -73,7 +79,7 @@ func (p Placement) Matches(tags map[string]string) bool {
 
 // Suits reports whether a candidate is eligible, however busy it is.
 func (p Placement) Suits(c Candidate) bool {
-	return p.Matches(c.Tags) && !c.Drains && c.offers(p.Executor)
+	return p.Matches(c.Tags) && !c.Drains && p.able(&c)
 }
 
 // Choose returns the members to run on, or nil if too few have a free slot.
@@ -127,11 +133,11 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		c := &candidates[i]
 		has, asked := matchAll(required, c.Tags)
 		switch {
-		case !has || c.Drains || !c.offers(p.Executor):
+		case !has || c.Drains || !p.able(c):
 			continue
 		case asked > 1:
 			return nil, false
-		case c.Slots > 0 && c.Running >= c.Slots || chosen != nil && c.Running > best.running:
+		case p.full(c) || chosen != nil && c.Running > best.running:
 			continue
 		}
 		r := ranked{member: c.Member, running: c.Running, draw: mixText(key, c.Member)}
@@ -160,19 +166,24 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 	required := p.required()
 	for _, c := range candidates {
 		has, asked := matchAll(required, c.Tags)
-		if !has || c.Drains || !c.offers(p.Executor) {
+		if !has || c.Drains || !p.able(&c) {
 			continue
 		}
 		matching = append(matching, ranked{
 			member:  c.Member,
 			running: c.Running,
 			draw:    mixText(key, c.Member),
-			full:    c.Slots > 0 && c.Running >= c.Slots,
+			full:    p.full(&c),
 			avoid:   slices.Contains(avoid, c.Member),
 			asked:   asked,
 		})
 	}
 	return matching
+}
+
+// able reports whether a member could do the work if it were idle.
+func (p Placement) able(c *Candidate) bool {
+	return c.offers(p.Executor) && !(p.Params && c.NoParams) && (len(p.Uses) == 0 || p.exceeds(c) == "")
 }
 
 func (c *Candidate) offers(executor string) bool {
@@ -309,11 +320,22 @@ func (p Placement) Shortfall(candidates []Candidate) string {
 	if len(offer) == 0 {
 		return "no matching member offers the executor " + shortText(p.Executor) + ": " + namesOf(match)
 	}
+	first := slices.MinFunc(offer, func(a, b Candidate) int { return strings.Compare(a.Member, b.Member) })
+	if offer = slices.DeleteFunc(offer, func(c Candidate) bool { return !p.able(&c) }); len(offer) == 0 {
+		return "no matching member can run it: " + first.Member + " " + p.Against(first)
+	}
 	if !slices.ContainsFunc(offer, func(c Candidate) bool { return !c.Drains }) {
 		return "every matching member is draining: " + namesOf(offer)
 	}
 	if p.Choose(candidates, 0) == nil {
-		return "no free slot on " + namesOf(offer)
+		var lacks []string
+		for _, c := range offer {
+			lacks = append(lacks, p.Lacks(c)...)
+		}
+		if len(p.Uses) == 0 || lacks == nil {
+			return "no free slot on " + namesOf(offer)
+		}
+		return "not enough free " + orList(slices.Compact(slices.Sorted(slices.Values(lacks)))) + " on " + namesOf(offer)
 	}
 	return ""
 }
@@ -329,15 +351,22 @@ func (p Placement) Against(c Candidate) string {
 			unmet = append(unmet, shortText(w.key)+"="+shortText(w.value))
 		}
 	}
-	switch {
+	switch short := p.exceeds(&c); {
 	case len(unmet) > 0:
 		return "lacks the tag " + join(unmet[:min(len(unmet), shownTags)]) + "; it has " + actualTags(required, c.Tags)
 	case !c.offers(p.Executor):
 		return "lacks the executor " + shortText(p.Executor)
+	case p.Params && c.NoParams:
+		return "must be upgraded to run jobs with parameters"
+	case short != "":
+		has, _ := c.amounts(short)
+		return "has " + FormatAmount(short, has) + " of " + short + ", and the job uses " + FormatAmount(short, p.Uses[short])
 	case c.Drains:
 		return "is draining"
 	case c.Slots > 0 && c.Running >= c.Slots:
 		return "is full"
+	case p.full(&c):
+		return "has not enough free " + join(p.Lacks(c))
 	}
 	return ""
 }

@@ -42,6 +42,7 @@ func (j Job) Redacted() Job {
 		processors[name] = RedactOptions(options)
 	}
 	j.Processors = processors
+	j.Triggers = mapTriggers(j.Triggers, redactOption)
 	j.Notify.Before, j.Notify.After = j.Notify.Before.redacted(), j.Notify.After.redacted()
 	return j
 }
@@ -69,7 +70,7 @@ func (j Job) CheckShown() error {
 		return strings.ReplaceAll(value, Redacted, probeMarker)
 	}
 	j.ExecutorConfig, j.Metadata, j.Labels = mapValues(j.ExecutorConfig, unmark), mapValues(j.Metadata, unmark), mapValues(j.Labels, unmark)
-	j.Processors = maps.Clone(j.Processors)
+	j.Processors, j.Triggers = maps.Clone(j.Processors), mapTriggers(j.Triggers, unmark)
 	for name, options := range j.Processors {
 		j.Processors[name] = mapValues(options, unmark)
 	}

@@ -2,6 +2,7 @@ package orrery
 
 import (
 	"encoding/base64"
+	"errors"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,15 +12,18 @@ import (
 
 // A definition refers to a secret of the cluster by {{secret "NAME"}} anywhere in a value, or
 // by secret://NAME as the whole value. Anything else is plain text.
+// An executor's options refer to a parameter by {{param "NAME"}} in the same places. One pass fills
+// in both, so no value is ever read as a reference.
 
 const secretName = `[A-Za-z0-9_.-]{1,128}`
 
 var (
 	isSecretName    = regexp.MustCompile(`^` + secretName + `$`)
 	secretWhole     = regexp.MustCompile(`^\s*secret://(` + secretName + `)\s*$`)
-	secretWithin    = regexp.MustCompile(`\{\{secret "(` + secretName + `)"\}\}`)
-	secretInJSON    = regexp.MustCompile(`\{\{secret \\?"(` + secretName + `)\\?"\}\}`) // quotes are escaped inside JSON strings
+	referenceWithin = regexp.MustCompile(`\{\{(secret|param) "(` + secretName + `)"\}\}`)
+	referenceInJSON = regexp.MustCompile(`\{\{(secret|param) \\?"(` + secretName + `)\\?"\}\}`) // quotes are escaped inside JSON strings
 	secretMisspelt  = regexp.MustCompile(`\{\{-?\s*secret(?:\s+[^\s}|]|["'\x60\\])[^}]*\}{0,2}`)
+	paramMisspelt   = regexp.MustCompile(`\{\{-?\s*param\s+[^\s}|][^}]*\}{0,2}`)
 	secretWholeNear = regexp.MustCompile(`(?i)(?:^|[^a-z0-9-])secret://`) // but not another scheme, such as gcpsecret://
 )
 
@@ -31,8 +35,20 @@ func CheckSecretName(name string) error {
 	return nil
 }
 
-// secretValues looks up a secret by name. Its errors are returned to the caller.
+// secretValues looks up a secret by name, or a parameter by its SealedName. Its errors are returned
+// to the caller.
 type secretValues func(name string) (string, error)
+
+// errNoParam leaves a reference as it is written: jobs that are older than parameters may have such text.
+var errNoParam = errors.New("no such parameter")
+
+// referenceName returns the name by which secretValues finds what a reference of that function names.
+func referenceName(function, name string) string {
+	if function == secretFunction {
+		return name
+	}
+	return SealedName(name)
+}
 
 // secretsIn looks up secrets in a map. A missing one is an Error with code NotFound.
 func secretsIn(values map[string]string) secretValues {
@@ -57,8 +73,11 @@ func fillSecrets(text string, within *regexp.Regexp, values secretValues, escape
 	var filled strings.Builder
 	end := 0
 	for _, at := range within.FindAllStringSubmatchIndex(text, -1) {
-		value, err := values(text[at[2]:at[3]])
-		if err != nil {
+		function, name := text[at[2]:at[3]], text[at[4]:at[5]]
+		value, err := values(referenceName(function, name))
+		if err == errNoParam {
+			continue
+		} else if err != nil {
 			return "", err
 		}
 		filled.WriteString(text[end:at[0]])
@@ -86,12 +105,12 @@ func checkSecrets(text string, within *regexp.Regexp) error {
 
 // mentionsSecret is a fast check for anything like a reference, well-formed or not.
 func mentionsSecret(text string) bool {
-	return strings.Contains(text, "secret") || secretWholeNear.MatchString(text)
+	return strings.Contains(text, "secret") || strings.Contains(text, "param") || secretWholeNear.MatchString(text)
 }
 
 // refersToSecret reports whether a text has a reference.
 func refersToSecret(text string) bool {
-	return secretWhole.MatchString(text) || secretWithin.MatchString(text)
+	return secretWhole.MatchString(text) || referenceWithin.MatchString(text)
 }
 
 // secretInURL escapes a value for its position in an address. A value at the beginning is
@@ -116,7 +135,7 @@ func insideJSON(_, value string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// SecretNames returns the cluster secrets that a job's executor options and webhooks refer to,
+// SecretNames returns the cluster secrets that a job's executor options, triggers and webhooks refer to,
 // sorted and unique.
 func (j Job) SecretNames() []string {
 	if !j.mayNameSecrets() {
@@ -127,13 +146,16 @@ func (j Job) SecretNames() []string {
 		names[name] = true
 		return "", nil
 	}
+	for _, t := range j.Triggers {
+		_, _ = fillOptions(t.Kind, t.Options, note)
+	}
 	_, _ = fillOptions(j.Executor, j.ExecutorConfig, note) // only note could return an error
 	for _, h := range []Webhook{j.Notify.Before, j.Notify.After} {
 		for _, name := range h.SecretNames() {
 			names[name] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { return !isSecretName.MatchString(name) })
 }
 
 // mayNameSecrets is a fast check that rules out most jobs.
@@ -143,7 +165,7 @@ func (j Job) mayNameSecrets() bool {
 			return true
 		}
 	}
-	return j.Notify.Before.URL != "" || j.Notify.After.URL != ""
+	return j.Notify.Before.URL != "" || j.Notify.After.URL != "" || len(j.Triggers) > 0
 }
 
 // FillSecrets returns the options of an executor with references replaced by the values of
@@ -151,7 +173,32 @@ func (j Job) mayNameSecrets() bool {
 // not modify its arguments. The error names the option but shows no value; it has code NotFound
 // if a secret is missing.
 func FillSecrets(executor string, config, secrets map[string]string) (map[string]string, error) {
-	return fillOptions(executor, config, secretsIn(secrets))
+	return FillOptions(executor, config, secrets, nil)
+}
+
+// FillOptions is FillSecrets that also replaces references to the given parameters. A value that
+// would lead out of its folder in an address is an Error with code Invalid.
+func FillOptions(executor string, config, secrets, params map[string]string) (map[string]string, error) {
+	filled, err := fillOptions(executor, config, func(name string) (string, error) {
+		param, isParam := strings.CutPrefix(name, SealedName(""))
+		if !isParam {
+			return secretsIn(secrets)(name)
+		}
+		if value, found := params[param]; found {
+			return value, nil
+		}
+		return "", errNoParam
+	})
+	if err == nil && len(params) > 0 && climbs(filled["url"]) > climbs(config["url"]) {
+		return nil, Invalidf("url: a parameter puts .. into its path")
+	}
+	return filled, err
+}
+
+// climbs counts the segments .. in the path of an address.
+func climbs(address string) int {
+	path, _, _ := strings.Cut(address, "?")
+	return strings.Count(strings.ReplaceAll(path, "/", "//")+"/", "/../")
 }
 
 func fillOptions(executor string, config map[string]string, values secretValues) (map[string]string, error) {
@@ -180,7 +227,7 @@ func fillOptions(executor string, config map[string]string, values secretValues)
 func (k OptionKind) takesSecrets() bool { return k.secretive() && k != OptionCommand }
 
 func (k OptionKind) fillSecrets(text string, form bool, values secretValues) (string, error) {
-	if !strings.Contains(text, "secret") || !k.takesSecrets() {
+	if !strings.Contains(text, "secret") && !strings.Contains(text, "{{param ") || !k.takesSecrets() {
 		return text, nil
 	}
 	switch k {
@@ -189,33 +236,34 @@ func (k OptionKind) fillSecrets(text string, form bool, values secretValues) (st
 	case OptionHeaders:
 		return fillPairs(text, parseHeaders, values)
 	case OptionURL:
-		return fillSecrets(text, secretWithin, values, secretInURL)
+		return fillSecrets(text, referenceWithin, values, secretInURL)
 	case OptionServers:
-		return fillSecrets(text, secretWithin, values, func(before, value string) string {
+		return fillSecrets(text, referenceWithin, values, func(before, value string) string {
 			return secretInURL(before[strings.LastIndexByte(before, ',')+1:], value)
 		})
 	case OptionBase64:
 		if whole := secretAlone(text); whole != "" {
-			value, err := values(whole)
-			return base64.StdEncoding.EncodeToString([]byte(value)), err
+			if value, err := values(whole); err != errNoParam {
+				return base64.StdEncoding.EncodeToString([]byte(value)), err
+			}
 		}
 		return text, nil
 	}
 	switch within := k.references(text); {
-	case within == secretInJSON:
+	case within == referenceInJSON:
 		return fillSecrets(text, within, values, insideJSON)
 	case form:
 		return fillSecrets(text, within, values, func(_, value string) string { return escapeQuery(value) })
 	}
-	return fillSecrets(text, secretWithin, values, nil)
+	return fillSecrets(text, referenceWithin, values, nil)
 }
 
 // references returns the pattern of references in a value of this kind.
 func (k OptionKind) references(text string) *regexp.Regexp {
 	if (k == OptionText || k == OptionJSON) && startsJSON.MatchString(templateAction.ReplaceAllString(text, "")) {
-		return secretInJSON
+		return referenceInJSON
 	}
-	return secretWithin
+	return referenceWithin
 }
 
 // secretAlone returns the name of the secret if the whole text is a reference, in either form,
@@ -224,8 +272,8 @@ func secretAlone(text string) string {
 	if whole := secretWhole.FindStringSubmatch(text); whole != nil {
 		return whole[1]
 	}
-	if within := secretWithin.FindStringSubmatch(text); within != nil && within[0] == strings.TrimSpace(text) {
-		return within[1]
+	if within := referenceWithin.FindStringSubmatch(text); within != nil && within[0] == strings.TrimSpace(text) {
+		return referenceName(within[1], within[2])
 	}
 	return ""
 }
@@ -239,7 +287,7 @@ func fillPairs(text string, parse func(string) ([]Pair, error), values secretVal
 	}
 	var filled []map[string]string
 	for _, p := range all {
-		value, err := fillSecrets(p.Value, secretWithin, values, nil)
+		value, err := fillSecrets(p.Value, referenceWithin, values, nil)
 		if err != nil {
 			return "", Errorf(CodeOf(err), "%s: %v", p.Name, err)
 		}
@@ -262,18 +310,23 @@ func (o *Option) checkSecrets(text string) (string, error) {
 	switch {
 	case !mentionsSecret(text):
 		return text, nil
-	case o.Kind == OptionCommand && (secretWhole.MatchString(text) || secretInJSON.MatchString(text)):
+	case o.Kind == OptionCommand && strings.Contains(text, `{{param "`):
+		return "", Invalidf(`%s: a value could run as code there; use the variable of the parameter, such as "$customer", or "$ORRERY_DATE"`, o.Name)
+	case o.Kind == OptionCommand && (secretWhole.MatchString(text) || referenceInJSON.MatchString(text)):
 		return "", Invalidf(`%s: every user of the machine could read a secret in a command; put it in env, such as {"DB_PASSWORD": "secret://NAME"}, and use $DB_PASSWORD`, o.Name)
 	case !o.Kind.takesSecrets() && refersToSecret(text):
-		return "", Invalidf("%s: cannot contain a secret: expected %s", o.Name, o.Form())
+		return "", Invalidf("%s: cannot contain a %s: expected %s", o.Name, referenceKind(text), o.Form())
 	case !o.Kind.takesSecrets():
 		return text, nil
+	}
+	if near := paramMisspelt.FindString(referenceInJSON.ReplaceAllString(text, "")); near != "" {
+		return "", Invalidf(`%s: malformed reference %s: expected {{param "NAME"}}`, o.Name, quoted(near))
 	}
 	if err := o.checkReferences(text); err != nil {
 		return "", Invalidf("%s: %v", o.Name, err)
 	}
 	switch {
-	case o.Kind == OptionURL && o.Schemes == nil && (secretWhole.MatchString(text) || strings.HasPrefix(text, "{{") && secretWithin.MatchString(text)):
+	case o.Kind == OptionURL && o.Schemes == nil && (secretWhole.MatchString(text) || strings.HasPrefix(text, "{{") && referenceWithin.MatchString(text)):
 		return "http://secret", nil
 	case (o.Kind == OptionBase64 || o.Kind == OptionURL || o.Kind == OptionServers) && secretAlone(text) != "":
 		return "", nil
@@ -281,6 +334,14 @@ func (o *Option) checkSecrets(text string) (string, error) {
 		return o.Kind.references(text).ReplaceAllString(text, "0"), nil
 	}
 	return text, nil
+}
+
+// referenceKind names what a text refers to.
+func referenceKind(text string) string {
+	if strings.Contains(text, "{{param ") {
+		return "parameter"
+	}
+	return "secret"
 }
 
 // checkReferences checks each value of variables and headers.
@@ -295,7 +356,7 @@ func (o *Option) checkReferences(text string) error {
 		return checkSecrets(text, o.Kind.references(text))
 	}
 	for _, p := range all {
-		if err := checkSecrets(p.Value, secretWithin); err != nil {
+		if err := checkSecrets(p.Value, referenceWithin); err != nil {
 			return Invalidf("%s: %v", p.Name, err)
 		}
 	}

@@ -32,7 +32,8 @@ var (
 	retryNodeNames = enum[RetryNode]{kind: "retry.node", texts: []string{"any", "same", "different"}}
 	notifyOnNames  = enum[NotifyOn]{kind: "notify.on", texts: []string{"default", "always", "failure", "never"}}
 	notifyEndNames = enum[NotifyEnds]{kind: "notify.after", texts: []string{"none", "failure", "all"}}
-	causeNames     = enum[CauseKind]{kind: "cause", texts: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot"}}
+	causeNames     = enum[CauseKind]{kind: "cause", texts: []string{"scheduled", "catch_up", "manual", "chain", "backfill", "boot", "booking", "repair"}}
+	paramTypeNames = enum[ParamType]{kind: "params.type", texts: []string{"text", "number", "boolean", "date"}}
 	outcomeNames   = enum[Outcome]{kind: "outcome", texts: []string{"none", "succeeded", "failed", "lost", "cancelled", "skipped"}}
 	stateNames     = enum[State]{kind: "state", texts: []string{"queued", "running", "backoff", "cancelling", "closed"}}
 )
@@ -80,9 +81,12 @@ func (v *enum[W]) check(w W) error {
 	return Invalidf("%s %d: expected %s", v.kind, uint8(w), orList(v.texts))
 }
 
-// orList formats two or more alternatives: "a, b or c".
+// orList formats one or more alternatives: "a, b or c".
 func orList(names []string) string {
 	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
 	return strings.Join(names[:last], ", ") + " or " + names[last]
 }
 
@@ -153,6 +157,10 @@ func (w *NotifyEnds) UnmarshalText(b []byte) error { return notifyEndNames.unmar
 func (w CauseKind) String() string                { return causeNames.text(w) }
 func (w CauseKind) MarshalText() ([]byte, error)  { return causeNames.marshal(w) }
 func (w *CauseKind) UnmarshalText(b []byte) error { return causeNames.unmarshal(w, b) }
+
+func (w ParamType) String() string                { return paramTypeNames.text(w) }
+func (w ParamType) MarshalText() ([]byte, error)  { return paramTypeNames.marshal(w) }
+func (w *ParamType) UnmarshalText(b []byte) error { return paramTypeNames.unmarshal(w, b) }
 
 func (w Outcome) String() string                { return outcomeNames.text(w) }
 func (w Outcome) MarshalText() ([]byte, error)  { return outcomeNames.marshal(w) }

@@ -76,6 +76,9 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkNeeds,
 	Job.checkWaitFor,
 	Job.checkFinishBy,
+	Job.checkParams,
+	Job.checkTriggers,
+	Job.checkUses,
 	Job.checkExecutor,
 	Job.checkNotify,
 	Job.checkSlowAfter,
@@ -111,7 +114,7 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	if j.FinishBy != "" && (j.Notify.On == NotifyNever || j.Notify.When != 0 && j.Notify.When&NewsLate == 0) {
 		all = append(all, "finish_by: nobody is notified if the job is late; add late to notify.when")
 	}
-	return slices.Concat(all, j.warnOwner(), j.OptionWarnings(), j.Notify.Warnings())
+	return slices.Concat(all, j.warnOwner(), j.warnSecondShell(), j.OptionWarnings(), j.Notify.Warnings())
 }
 
 func (j Job) checkTexts(ClusterConfig) error {
@@ -131,7 +134,7 @@ func (j Job) checkTexts(ClusterConfig) error {
 }
 
 func (j Job) checkSchedule(cfg ClusterConfig) error {
-	if j.Schedule == "" && len(j.Needs) == 0 {
+	if j.Schedule == "" && len(j.Needs)+len(j.Params)+len(j.Triggers) == 0 {
 		return Invalidf(`schedule: missing: expected a schedule such as "0 30 2 * * *", @every 90s or @manually, or the field needs`)
 	}
 	if _, err := LoadZone(j.Timezone); err != nil {
@@ -220,6 +223,7 @@ func (j Job) checkRetry(ClusterConfig) error {
 		checkCount("retry.max", j.Retry.Max, maxRetries),
 		checkDuration("retry.backoff.initial", b.Initial),
 		checkDuration("retry.backoff.max", b.Max),
+		checkCount("pause_after", j.PauseAfter, maxRetries),
 		retryOnNames.check(j.Retry.On),
 		retryNodeNames.check(j.Retry.Node),
 	)
