@@ -44,9 +44,13 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		OnLost: uint32(j.OnLost), Delivery: uint32(j.Delivery), Join: uint32(j.Join),
 		Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, History: int64(j.History), Compat: uint32(j.Compat),
 		Needs: fromNeeds(j.Needs), Days: FromDays(j.Days), ForDate: uint32(j.ForDate), WaitFor: fromNeeds(j.WaitFor), FinishBy: j.FinishBy,
+		Params: FromParams(j.Params), Uses: j.Uses, PauseAfter: int64(j.PauseAfter),
 	}
 	if j.Retry != (orrery.Retry{}) {
 		w.Retry = fromRetry(j.Retry)
+	}
+	for _, t := range j.Triggers {
+		w.Triggers = append(w.Triggers, FromTrigger(t))
 	}
 	w.Notify = fromNotify(j.Notify)
 	if j.Processors != nil {
@@ -81,6 +85,10 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		History: int(w.GetHistory()), Notify: toNotify(w.GetNotify()), Compat: orrery.Compat(narrow(w.GetCompat())),
 		Needs: toNeeds(w.GetNeeds()), Days: ToDays(w.GetDays()), ForDate: orrery.ForDate(narrow(w.GetForDate())),
 		WaitFor: toNeeds(w.GetWaitFor()), FinishBy: w.GetFinishBy(),
+		Params: ToParams(w.GetParams()), Uses: w.GetUses(), PauseAfter: int(w.GetPauseAfter()),
+	}
+	for _, t := range w.GetTriggers() {
+		j.Triggers = append(j.Triggers, ToTrigger(t))
 	}
 	if w.GetProcessors() != nil {
 		j.Processors = make(map[string]map[string]string, len(w.GetProcessors()))
@@ -197,7 +205,7 @@ func ToConfig(w *orrerypb.ClusterConfig) orrery.ClusterConfig {
 func FromResult(r orrery.Result) *orrerypb.Result {
 	return &orrerypb.Result{
 		Succeeded: r.Succeeded, ExitCode: int64(r.ExitCode), Reason: string(r.Reason),
-		StartedNs: Nanos(r.Started), FinishedNs: Nanos(r.Finished), Output: r.Output, Truncated: r.Truncated,
+		StartedNs: Nanos(r.Started), FinishedNs: Nanos(r.Finished), Output: r.Output, Truncated: r.Truncated, Results: r.Results,
 	}
 }
 
@@ -206,6 +214,7 @@ func ToResult(w *orrerypb.Result) orrery.Result {
 	return orrery.Result{
 		Succeeded: w.GetSucceeded(), ExitCode: int(w.GetExitCode()), Reason: orrery.Reason(w.GetReason()),
 		Started: Time(w.GetStartedNs()), Finished: Time(w.GetFinishedNs()), Output: w.GetOutput(), Truncated: w.GetTruncated(),
+		Results: w.GetResults(),
 	}
 }
 

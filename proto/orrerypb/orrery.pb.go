@@ -74,6 +74,10 @@ type Job struct {
 	ForDate         uint32                 `protobuf:"varint,43,opt,name=for_date,json=forDate,proto3" json:"for_date,omitempty"`
 	WaitFor         []*Need                `protobuf:"bytes,44,rep,name=wait_for,json=waitFor,proto3" json:"wait_for,omitempty"`
 	FinishBy        string                 `protobuf:"bytes,45,opt,name=finish_by,json=finishBy,proto3" json:"finish_by,omitempty"`
+	Params          map[string]*Param      `protobuf:"bytes,46,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Triggers        []*JobTrigger          `protobuf:"bytes,47,rep,name=triggers,proto3" json:"triggers,omitempty"`
+	Uses            map[string]int64       `protobuf:"bytes,48,rep,name=uses,proto3" json:"uses,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	PauseAfter      int64                  `protobuf:"varint,49,opt,name=pause_after,json=pauseAfter,proto3" json:"pause_after,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -416,6 +420,310 @@ func (x *Job) GetFinishBy() string {
 	return ""
 }
 
+func (x *Job) GetParams() map[string]*Param {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
+func (x *Job) GetTriggers() []*JobTrigger {
+	if x != nil {
+		return x.Triggers
+	}
+	return nil
+}
+
+func (x *Job) GetUses() map[string]int64 {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
+}
+
+func (x *Job) GetPauseAfter() int64 {
+	if x != nil {
+		return x.PauseAfter
+	}
+	return 0
+}
+
+// Param mirrors orrery.Param.
+type Param struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Type          uint32                 `protobuf:"varint,1,opt,name=type,proto3" json:"type,omitempty"`
+	Choices       []string               `protobuf:"bytes,2,rep,name=choices,proto3" json:"choices,omitempty"`
+	Default       *string                `protobuf:"bytes,3,opt,name=default,proto3,oneof" json:"default,omitempty"`
+	From          string                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	Secret        bool                   `protobuf:"varint,5,opt,name=secret,proto3" json:"secret,omitempty"`
+	About         string                 `protobuf:"bytes,6,opt,name=about,proto3" json:"about,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Param) Reset() {
+	*x = Param{}
+	mi := &file_orrery_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Param) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Param) ProtoMessage() {}
+
+func (x *Param) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Param.ProtoReflect.Descriptor instead.
+func (*Param) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Param) GetType() uint32 {
+	if x != nil {
+		return x.Type
+	}
+	return 0
+}
+
+func (x *Param) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+func (x *Param) GetDefault() string {
+	if x != nil && x.Default != nil {
+		return *x.Default
+	}
+	return ""
+}
+
+func (x *Param) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Param) GetSecret() bool {
+	if x != nil {
+		return x.Secret
+	}
+	return false
+}
+
+func (x *Param) GetAbout() string {
+	if x != nil {
+		return x.About
+	}
+	return ""
+}
+
+// JobTrigger mirrors orrery.Trigger.
+type JobTrigger struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Options       map[string]string      `protobuf:"bytes,2,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobTrigger) Reset() {
+	*x = JobTrigger{}
+	mi := &file_orrery_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobTrigger) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobTrigger) ProtoMessage() {}
+
+func (x *JobTrigger) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobTrigger.ProtoReflect.Descriptor instead.
+func (*JobTrigger) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *JobTrigger) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *JobTrigger) GetOptions() map[string]string {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+// Values mirrors orrery.Given.
+type Values struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Plain         map[string]string      `protobuf:"bytes,1,rep,name=plain,proto3" json:"plain,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Sealed        map[string][]byte      `protobuf:"bytes,2,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // encrypted like secrets; never passed on to clients
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Values) Reset() {
+	*x = Values{}
+	mi := &file_orrery_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Values) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Values) ProtoMessage() {}
+
+func (x *Values) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Values.ProtoReflect.Descriptor instead.
+func (*Values) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Values) GetPlain() map[string]string {
+	if x != nil {
+		return x.Plain
+	}
+	return nil
+}
+
+func (x *Values) GetSealed() map[string][]byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+// Value is a parameter of an execution as clients see it; see orrery.Value.
+type Value struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"` // "" if it is secret
+	Secret        bool                   `protobuf:"varint,3,opt,name=secret,proto3" json:"secret,omitempty"`
+	Source        string                 `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`
+	Job           string                 `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"` // of a result, as is the following
+	Execution     uint64                 `protobuf:"varint,6,opt,name=execution,proto3" json:"execution,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Value) Reset() {
+	*x = Value{}
+	mi := &file_orrery_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Value) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Value) ProtoMessage() {}
+
+func (x *Value) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Value.ProtoReflect.Descriptor instead.
+func (*Value) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Value) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Value) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Value) GetSecret() bool {
+	if x != nil {
+		return x.Secret
+	}
+	return false
+}
+
+func (x *Value) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Value) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Value) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
 // Days mirrors orrery.Days.
 type Days struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -428,7 +736,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_orrery_proto_msgTypes[1]
+	mi := &file_orrery_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -440,7 +748,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[1]
+	mi := &file_orrery_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -453,7 +761,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{1}
+	return file_orrery_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Days) GetOnly() []string {
@@ -492,7 +800,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_orrery_proto_msgTypes[2]
+	mi := &file_orrery_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -504,7 +812,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[2]
+	mi := &file_orrery_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -517,7 +825,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{2}
+	return file_orrery_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Retry) GetMax() int64 {
@@ -579,7 +887,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_orrery_proto_msgTypes[3]
+	mi := &file_orrery_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +899,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[3]
+	mi := &file_orrery_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +912,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{3}
+	return file_orrery_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Need) GetJob() string {
@@ -635,7 +943,7 @@ type Notify struct {
 
 func (x *Notify) Reset() {
 	*x = Notify{}
-	mi := &file_orrery_proto_msgTypes[4]
+	mi := &file_orrery_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -647,7 +955,7 @@ func (x *Notify) String() string {
 func (*Notify) ProtoMessage() {}
 
 func (x *Notify) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[4]
+	mi := &file_orrery_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -660,7 +968,7 @@ func (x *Notify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notify.ProtoReflect.Descriptor instead.
 func (*Notify) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{4}
+	return file_orrery_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Notify) GetOn() uint32 {
@@ -709,7 +1017,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_orrery_proto_msgTypes[5]
+	mi := &file_orrery_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +1029,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[5]
+	mi := &file_orrery_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +1042,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{5}
+	return file_orrery_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Webhook) GetUrl() string {
@@ -767,7 +1075,7 @@ type Processor struct {
 
 func (x *Processor) Reset() {
 	*x = Processor{}
-	mi := &file_orrery_proto_msgTypes[6]
+	mi := &file_orrery_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +1087,7 @@ func (x *Processor) String() string {
 func (*Processor) ProtoMessage() {}
 
 func (x *Processor) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[6]
+	mi := &file_orrery_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +1100,7 @@ func (x *Processor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Processor.ProtoReflect.Descriptor instead.
 func (*Processor) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{6}
+	return file_orrery_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Processor) GetConfig() map[string]string {
@@ -817,7 +1125,7 @@ type Named struct {
 
 func (x *Named) Reset() {
 	*x = Named{}
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +1137,7 @@ func (x *Named) String() string {
 func (*Named) ProtoMessage() {}
 
 func (x *Named) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[7]
+	mi := &file_orrery_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +1150,7 @@ func (x *Named) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Named.ProtoReflect.Descriptor instead.
 func (*Named) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{7}
+	return file_orrery_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Named) GetKind() string {
@@ -901,7 +1209,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1221,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[8]
+	mi := &file_orrery_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1234,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{8}
+	return file_orrery_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Pause) GetSchedule() string {
@@ -1036,7 +1344,7 @@ type ClusterConfig struct {
 
 func (x *ClusterConfig) Reset() {
 	*x = ClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1048,7 +1356,7 @@ func (x *ClusterConfig) String() string {
 func (*ClusterConfig) ProtoMessage() {}
 
 func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[9]
+	mi := &file_orrery_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1061,7 +1369,7 @@ func (x *ClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterConfig.ProtoReflect.Descriptor instead.
 func (*ClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{9}
+	return file_orrery_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClusterConfig) GetZone() string {
@@ -1177,7 +1485,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1189,7 +1497,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[10]
+	mi := &file_orrery_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1202,7 +1510,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{10}
+	return file_orrery_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Decision) GetDueNs() int64 {
@@ -1265,7 +1573,7 @@ type FireTime struct {
 
 func (x *FireTime) Reset() {
 	*x = FireTime{}
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1277,7 +1585,7 @@ func (x *FireTime) String() string {
 func (*FireTime) ProtoMessage() {}
 
 func (x *FireTime) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[11]
+	mi := &file_orrery_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1290,7 +1598,7 @@ func (x *FireTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTime.ProtoReflect.Descriptor instead.
 func (*FireTime) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{11}
+	return file_orrery_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FireTime) GetDueNs() int64 {
@@ -1323,13 +1631,14 @@ type Result struct {
 	FinishedNs    int64                  `protobuf:"varint,5,opt,name=finished_ns,json=finishedNs,proto3" json:"finished_ns,omitempty"`
 	Output        []byte                 `protobuf:"bytes,6,opt,name=output,proto3" json:"output,omitempty"`
 	Truncated     bool                   `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	Results       map[string]string      `protobuf:"bytes,8,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1341,7 +1650,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[12]
+	mi := &file_orrery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1354,7 +1663,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{12}
+	return file_orrery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Result) GetSucceeded() bool {
@@ -1406,6 +1715,13 @@ func (x *Result) GetTruncated() bool {
 	return false
 }
 
+func (x *Result) GetResults() map[string]string {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 type AttemptRef struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
@@ -1418,7 +1734,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1746,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[13]
+	mi := &file_orrery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1759,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{13}
+	return file_orrery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -1488,7 +1804,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1816,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[14]
+	mi := &file_orrery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1829,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{14}
+	return file_orrery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -1556,7 +1872,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1884,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[15]
+	mi := &file_orrery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1897,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{15}
+	return file_orrery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Ticket) GetMember() string {
@@ -1642,6 +1958,7 @@ type Command struct {
 	//	*Command_StartBackfill
 	//	*Command_CancelBackfill
 	//	*Command_CheckFinish
+	//	*Command_Repair
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1649,7 +1966,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1978,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[16]
+	mi := &file_orrery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1991,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{16}
+	return file_orrery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Command) GetRequestId() string {
@@ -1953,6 +2270,15 @@ func (x *Command) GetCheckFinish() *CheckFinish {
 	return nil
 }
 
+func (x *Command) GetRepair() *Repair {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Repair); ok {
+			return x.Repair
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -2061,6 +2387,10 @@ type Command_CheckFinish struct {
 	CheckFinish *CheckFinish `protobuf:"bytes,39,opt,name=check_finish,json=checkFinish,proto3,oneof"`
 }
 
+type Command_Repair struct {
+	Repair *Repair `protobuf:"bytes,45,opt,name=repair,proto3,oneof"`
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -2113,6 +2443,8 @@ func (*Command_CancelBackfill) isCommand_Body() {}
 
 func (*Command_CheckFinish) isCommand_Body() {}
 
+func (*Command_Repair) isCommand_Body() {}
+
 // Author is the client that requested a write, as reported by the member that received it.
 type Author struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2126,7 +2458,7 @@ type Author struct {
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2138,7 +2470,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[17]
+	mi := &file_orrery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2151,7 +2483,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{17}
+	return file_orrery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Author) GetWho() string {
@@ -2196,7 +2528,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2540,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[18]
+	mi := &file_orrery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2553,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{18}
+	return file_orrery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -2254,7 +2586,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2266,7 +2598,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[19]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2611,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{19}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -2351,7 +2683,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2695,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[20]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2708,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{20}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -2419,7 +2751,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2431,7 +2763,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[21]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2444,7 +2776,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{21}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -2481,7 +2813,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2825,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2838,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -2549,7 +2881,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2893,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2906,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -2619,7 +2951,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2631,7 +2963,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +2976,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -2698,7 +3030,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +3042,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +3055,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -2747,7 +3079,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2759,7 +3091,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2772,7 +3104,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -2814,7 +3146,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2826,7 +3158,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2839,7 +3171,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Place) GetMember() string {
@@ -2872,7 +3204,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +3216,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +3229,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -2984,7 +3316,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +3328,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +3341,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -3043,14 +3375,15 @@ func (x *Boot) GetDates() []int32 {
 type Manual struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"` // version 6: that the run is for
+	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`    // version 6: that the run is for
+	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"` // version 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3062,7 +3395,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3075,7 +3408,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Manual) GetJob() string {
@@ -3092,19 +3425,27 @@ func (x *Manual) GetDate() int32 {
 	return 0
 }
 
+func (x *Manual) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // Backfill runs past due times of one job, one at a time.
 type Backfill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	DueNs         []int64                `protobuf:"varint,2,rep,packed,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`
 	Dates         []int32                `protobuf:"varint,3,rep,packed,name=dates,proto3" json:"dates,omitempty"` // version 6: of the runs, by due time
+	Values        *Values                `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`       // version 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3457,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3470,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Backfill) GetJob() string {
@@ -3153,6 +3494,13 @@ func (x *Backfill) GetDates() []int32 {
 	return nil
 }
 
+func (x *Backfill) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // StartBackfill runs past due times of several jobs, each job's in the given order.
 type StartBackfill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3164,7 +3512,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3176,7 +3524,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3189,7 +3537,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -3217,7 +3565,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3229,7 +3577,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3242,7 +3590,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -3259,6 +3607,67 @@ func (x *CancelBackfill) GetRunning() bool {
 	return false
 }
 
+// Repair runs an execution that did not succeed again or, if it succeeded, those after it that did not.
+type Repair struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	Done          bool                   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`                                                                                // the repair succeeds without running
+	Results       map[string]string      `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with done: to hand on
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Repair) Reset() {
+	*x = Repair{}
+	mi := &file_orrery_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Repair) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Repair) ProtoMessage() {}
+
+func (x *Repair) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Repair.ProtoReflect.Descriptor instead.
+func (*Repair) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Repair) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Repair) GetDone() bool {
+	if x != nil {
+		return x.Done
+	}
+	return false
+}
+
+func (x *Repair) GetResults() map[string]string {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 // CheckFinish is the leader's verdict on a job's finish_by. It applies only while the job's check
 // has this number.
 type CheckFinish struct {
@@ -3273,7 +3682,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3285,7 +3694,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3298,7 +3707,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -3341,7 +3750,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3353,7 +3762,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3366,7 +3775,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -3394,7 +3803,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3406,7 +3815,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3419,7 +3828,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -3439,7 +3848,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3451,7 +3860,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3464,7 +3873,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -3492,7 +3901,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3504,7 +3913,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3517,7 +3926,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -3550,7 +3959,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3971,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3984,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -3595,7 +4004,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3607,7 +4016,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3620,7 +4029,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -3646,7 +4055,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +4067,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +4080,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -3692,7 +4101,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +4113,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +4126,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -3752,7 +4161,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +4173,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +4186,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -3812,7 +4221,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +4233,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +4246,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -3913,7 +4322,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3925,7 +4334,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3938,7 +4347,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -3965,7 +4374,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4386,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4399,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -4009,7 +4418,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4430,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4443,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -4055,7 +4464,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4067,7 +4476,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4080,7 +4489,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -4113,7 +4522,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4125,7 +4534,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4138,7 +4547,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4159,7 +4568,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4171,7 +4580,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4184,7 +4593,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -4206,7 +4615,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4627,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4640,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PutSecret) GetName() string {
@@ -4265,7 +4674,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4277,7 +4686,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4290,7 +4699,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -4318,7 +4727,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4330,7 +4739,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4343,7 +4752,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Note) GetAction() string {
@@ -4375,7 +4784,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4796,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4809,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -4453,7 +4862,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4874,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4887,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -4536,7 +4945,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4957,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4970,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -4588,7 +4997,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4600,7 +5009,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4613,7 +5022,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -4642,7 +5051,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4654,7 +5063,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4667,7 +5076,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Answer) GetCode() string {
@@ -4773,7 +5182,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4785,7 +5194,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4798,7 +5207,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -4994,7 +5403,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5006,7 +5415,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5019,7 +5428,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -5130,13 +5539,15 @@ type JobState struct {
 	BackfillsWaiting uint64                 `protobuf:"varint,42,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"` // of them, those that wait
 	Finish           *FinishCheck           `protobuf:"bytes,43,opt,name=finish,proto3" json:"finish,omitempty"`                                              // absent: it has no finish_by, or is disabled
 	Late             *Forecast              `protobuf:"bytes,44,opt,name=late,proto3" json:"late,omitempty"`                                                  // as last reported; absent: it has succeeded since
+	Failures         uint64                 `protobuf:"varint,50,opt,name=failures,proto3" json:"failures,omitempty"`                                         // in a row, as pause_after counts them
+	PausedAfter      bool                   `protobuf:"varint,51,opt,name=paused_after,json=pausedAfter,proto3" json:"paused_after,omitempty"`                // pause_after has begun a pause, and the job has not succeeded since
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5148,7 +5559,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5161,7 +5572,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -5458,6 +5869,20 @@ func (x *JobState) GetLate() *Forecast {
 	return nil
 }
 
+func (x *JobState) GetFailures() uint64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *JobState) GetPausedAfter() bool {
+	if x != nil {
+		return x.PausedAfter
+	}
+	return false
+}
+
 // FinishCheck is the promise that a job's finish_by makes next, and when to check it. Version 6.
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5473,7 +5898,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5485,7 +5910,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5498,7 +5923,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -5561,7 +5986,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5573,7 +5998,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5586,7 +6011,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Forecast) GetJob() string {
@@ -5665,7 +6090,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5677,7 +6102,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5690,7 +6115,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -5746,7 +6171,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5758,7 +6183,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5771,7 +6196,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -5854,7 +6279,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5866,7 +6291,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5879,7 +6304,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -5949,7 +6374,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5961,7 +6386,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5974,7 +6399,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -6029,13 +6454,23 @@ type ExecutionRecord struct {
 	ReleasedTerm  uint64                 `protobuf:"varint,38,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"` // of the leader that stamped released_ns
 	Backfill      uint64                 `protobuf:"varint,39,opt,name=backfill,proto3" json:"backfill,omitempty"`                             // that it belongs to; 0: none
 	Parallel      uint32                 `protobuf:"varint,40,opt,name=parallel,proto3" json:"parallel,omitempty"`                             // of that backfill
+	Given         *Values                `protobuf:"bytes,46,opt,name=given,proto3" json:"given,omitempty"`                                    // for this run
+	Inherited     *Values                `protobuf:"bytes,47,opt,name=inherited,proto3" json:"inherited,omitempty"`                            // the parameters of its root
+	Members       []string               `protobuf:"bytes,48,rep,name=members,proto3" json:"members,omitempty"`                                // it runs on exactly these; none: where its job's placement says
+	ByMember      bool                   `protobuf:"varint,49,opt,name=by_member,json=byMember,proto3" json:"by_member,omitempty"`             // its results are objects by member
+	Repairs       uint64                 `protobuf:"varint,50,opt,name=repairs,proto3" json:"repairs,omitempty"`                               // the execution that it replaces; 0: none
+	RepairedBy    uint64                 `protobuf:"varint,51,opt,name=repaired_by,json=repairedBy,proto3" json:"repaired_by,omitempty"`
+	Author        *Author                `protobuf:"bytes,52,opt,name=author,proto3" json:"author,omitempty"`                                                                             // of a repair
+	Carried       map[string]*Values     `protobuf:"bytes,53,rep,name=carried,proto3" json:"carried,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of a repair: the results of the members that had succeeded
+	Marked        bool                   `protobuf:"varint,54,opt,name=marked,proto3" json:"marked,omitempty"`                                                                            // a repair that was marked as done, and did not run
+	Results       map[string]string      `protobuf:"bytes,55,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with marked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6047,7 +6482,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6060,7 +6495,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -6315,6 +6750,76 @@ func (x *ExecutionRecord) GetParallel() uint32 {
 	return 0
 }
 
+func (x *ExecutionRecord) GetGiven() *Values {
+	if x != nil {
+		return x.Given
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetInherited() *Values {
+	if x != nil {
+		return x.Inherited
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetByMember() bool {
+	if x != nil {
+		return x.ByMember
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetRepairs() uint64 {
+	if x != nil {
+		return x.Repairs
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetRepairedBy() uint64 {
+	if x != nil {
+		return x.RepairedBy
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetCarried() map[string]*Values {
+	if x != nil {
+		return x.Carried
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetMarked() bool {
+	if x != nil {
+		return x.Marked
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetResults() map[string]string {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6329,7 +6834,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6341,7 +6846,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6354,7 +6859,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -6399,13 +6904,16 @@ type Parent struct {
 	Execution     uint64                 `protobuf:"varint,2,opt,name=execution,proto3" json:"execution,omitempty"`
 	Outcome       uint32                 `protobuf:"varint,3,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	Output        []byte                 `protobuf:"bytes,4,opt,name=output,proto3" json:"output,omitempty"`
+	ExitCode      int64                  `protobuf:"varint,5,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // version 6, as are the following
+	Results       map[string]string      `protobuf:"bytes,6,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	LeftOut       []string               `protobuf:"bytes,7,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // members whose results did not fit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6417,7 +6925,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6430,7 +6938,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Parent) GetJob() string {
@@ -6461,6 +6969,27 @@ func (x *Parent) GetOutput() []byte {
 	return nil
 }
 
+func (x *Parent) GetExitCode() int64 {
+	if x != nil {
+		return x.ExitCode
+	}
+	return 0
+}
+
+func (x *Parent) GetResults() map[string]string {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *Parent) GetLeftOut() []string {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
 type SlotRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed
@@ -6479,7 +7008,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6491,7 +7020,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6504,7 +7033,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -6594,7 +7123,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6606,7 +7135,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6619,7 +7148,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -6694,13 +7223,14 @@ type OutboxRow struct {
 	CreatedNs     int64                  `protobuf:"varint,4,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
 	Date          int32                  `protobuf:"varint,5,opt,name=date,proto3" json:"date,omitempty"` // version 6: of the root, as is the following
 	Backfill      uint64                 `protobuf:"varint,6,opt,name=backfill,proto3" json:"backfill,omitempty"`
+	Inherited     *Values                `protobuf:"bytes,7,opt,name=inherited,proto3" json:"inherited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6712,7 +7242,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6725,7 +7255,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -6770,6 +7300,13 @@ func (x *OutboxRow) GetBackfill() uint64 {
 	return 0
 }
 
+func (x *OutboxRow) GetInherited() *Values {
+	if x != nil {
+		return x.Inherited
+	}
+	return nil
+}
+
 // TreeRecord tracks the executions of one root that has dependents, so that a job with several
 // needs is decided once, after everything it might wait for has ended.
 type TreeRecord struct {
@@ -6778,13 +7315,16 @@ type TreeRecord struct {
 	Open          uint64                 `protobuf:"varint,2,opt,name=open,proto3" json:"open,omitempty"`              // executions not closed and outbox rows not settled
 	Ended         []*Parent              `protobuf:"bytes,3,rep,name=ended,proto3" json:"ended,omitempty"`             // in the order of their ends
 	Decided       []uint64               `protobuf:"varint,4,rep,packed,name=decided,proto3" json:"decided,omitempty"` // uids of the jobs that got a row
+	Inherited     *Values                `protobuf:"bytes,5,opt,name=inherited,proto3" json:"inherited,omitempty"`     // version 6, as are the following: the parameters of the root
+	Broken        []uint64               `protobuf:"varint,6,rep,packed,name=broken,proto3" json:"broken,omitempty"`   // executions in the history that neither succeeded nor were repaired
+	Repaired      bool                   `protobuf:"varint,7,opt,name=repaired,proto3" json:"repaired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6796,7 +7336,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6809,7 +7349,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -6840,6 +7380,27 @@ func (x *TreeRecord) GetDecided() []uint64 {
 	return nil
 }
 
+func (x *TreeRecord) GetInherited() *Values {
+	if x != nil {
+		return x.Inherited
+	}
+	return nil
+}
+
+func (x *TreeRecord) GetBroken() []uint64 {
+	if x != nil {
+		return x.Broken
+	}
+	return nil
+}
+
+func (x *TreeRecord) GetRepaired() bool {
+	if x != nil {
+		return x.Repaired
+	}
+	return false
+}
+
 type RequestRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RequestId     string                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -6853,7 +7414,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6865,7 +7426,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6878,7 +7439,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -6942,7 +7503,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6954,7 +7515,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6967,7 +7528,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -7087,7 +7648,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7099,7 +7660,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7112,7 +7673,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -7150,7 +7711,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7162,7 +7723,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7175,7 +7736,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -7227,7 +7788,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7239,7 +7800,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7252,7 +7813,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -7303,7 +7864,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7315,7 +7876,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7328,7 +7889,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -7378,7 +7939,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7390,7 +7951,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7403,7 +7964,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -7483,7 +8044,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7495,7 +8056,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7508,7 +8069,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -7544,7 +8105,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7556,7 +8117,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7569,7 +8130,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -7596,7 +8157,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7608,7 +8169,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7621,7 +8182,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -7669,13 +8230,14 @@ type Event struct {
 	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`          // version 6: of the calendar or pause
 	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`         // version 6: of the execution or promise
 	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"` // version 6
+	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`   // execution_created
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7687,7 +8249,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7700,7 +8262,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -7892,6 +8454,13 @@ func (x *Event) GetBackfill() uint64 {
 	return 0
 }
 
+func (x *Event) GetRepairs() uint64 {
+	if x != nil {
+		return x.Repairs
+	}
+	return 0
+}
+
 // Envelope carries one message from an actor of a member to an actor of another.
 type Envelope struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -7908,7 +8477,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7920,7 +8489,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7933,7 +8502,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -8013,7 +8582,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8025,7 +8594,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8038,7 +8607,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -8172,7 +8741,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8184,7 +8753,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8197,7 +8766,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -8235,7 +8804,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8247,7 +8816,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8260,7 +8829,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -8344,7 +8913,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8356,7 +8925,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8369,7 +8938,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -8398,7 +8967,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8410,7 +8979,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8423,7 +8992,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -8451,7 +9020,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8463,7 +9032,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8476,7 +9045,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -8520,13 +9089,14 @@ type RunAttempt struct {
 	StartByNs     int64             `protobuf:"varint,19,opt,name=start_by_ns,json=startByNs,proto3" json:"start_by_ns,omitempty"` // deadline for the start, by the member's boot-time clock; 0: none
 	Cluster       string            `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`                         // id of the cluster, to distinguish its attempts from those of others; "": sent by an older leader
 	Date          int32             `protobuf:"varint,21,opt,name=date,proto3" json:"date,omitempty"`                              // that the run is for
+	Params        *Values           `protobuf:"bytes,27,opt,name=params,proto3" json:"params,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8538,7 +9108,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8551,7 +9121,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -8701,6 +9271,13 @@ func (x *RunAttempt) GetDate() int32 {
 	return 0
 }
 
+func (x *RunAttempt) GetParams() *Values {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
 // AttemptStarted: Executor to Dispatcher: the attempt is durably recorded and starts.
 type AttemptStarted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8714,7 +9291,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8726,7 +9303,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8739,7 +9316,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -8785,7 +9362,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8797,7 +9374,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8810,7 +9387,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -8861,7 +9438,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8873,7 +9450,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8886,7 +9463,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -8930,7 +9507,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8942,7 +9519,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8955,7 +9532,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -8992,7 +9569,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9004,7 +9581,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9017,7 +9594,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -9058,7 +9635,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9070,7 +9647,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9083,7 +9660,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -9110,7 +9687,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9122,7 +9699,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9135,7 +9712,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -9191,7 +9768,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9203,7 +9780,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9216,7 +9793,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -9281,6 +9858,7 @@ type Request struct {
 	//	*Request_CancelBackfill
 	//	*Request_ListBackfills
 	//	*Request_Forecast
+	//	*Request_Repair
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9288,7 +9866,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9300,7 +9878,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9313,7 +9891,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Request) GetRequestId() string {
@@ -9641,6 +10219,15 @@ func (x *Request) GetForecast() *ForecastRequest {
 	return nil
 }
 
+func (x *Request) GetRepair() *Repair {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Repair); ok {
+			return x.Repair
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -9760,7 +10347,7 @@ type Request_ListNamed struct {
 }
 
 type Request_RunForDate struct {
-	RunForDate *RunRequest `protobuf:"bytes,35,opt,name=run_for_date,json=runForDate,proto3,oneof"` // as run, with a date
+	RunForDate *RunRequest `protobuf:"bytes,35,opt,name=run_for_date,json=runForDate,proto3,oneof"` // as run, with a date or values
 }
 
 type Request_StartBackfill struct {
@@ -9777,6 +10364,10 @@ type Request_ListBackfills struct {
 
 type Request_Forecast struct {
 	Forecast *ForecastRequest `protobuf:"bytes,39,opt,name=forecast,proto3,oneof"`
+}
+
+type Request_Repair struct {
+	Repair *Repair `protobuf:"bytes,45,opt,name=repair,proto3,oneof"`
 }
 
 func (*Request_PutJob) isRequest_Body() {}
@@ -9845,6 +10436,8 @@ func (*Request_ListBackfills) isRequest_Body() {}
 
 func (*Request_Forecast) isRequest_Body() {}
 
+func (*Request_Repair) isRequest_Body() {}
+
 // WriteJobsRequest has the fields of WriteJobs.
 type WriteJobsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9857,7 +10450,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9869,7 +10462,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9882,7 +10475,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -9918,7 +10511,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9930,7 +10523,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9943,7 +10536,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -9972,7 +10565,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9984,7 +10577,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9997,7 +10590,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -10038,7 +10631,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10050,7 +10643,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10063,7 +10656,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *JobRequest) GetName() string {
@@ -10094,7 +10687,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10106,7 +10699,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10119,7 +10712,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -10153,14 +10746,15 @@ func (x *ToggleRequest) GetCheckVersion() uint64 {
 type RunRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"` // only with run_for_date
+	Date          int32                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"` // only with run_for_date, as is the following; 0: today's
+	Values        *Values                `protobuf:"bytes,3,opt,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10172,7 +10766,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10185,7 +10779,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RunRequest) GetName() string {
@@ -10202,6 +10796,13 @@ func (x *RunRequest) GetDate() int32 {
 	return 0
 }
 
+func (x *RunRequest) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 type ClearHistoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -10211,7 +10812,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10223,7 +10824,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10236,7 +10837,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -10257,7 +10858,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10269,7 +10870,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10282,7 +10883,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -10314,13 +10915,14 @@ type StartBackfillRequest struct {
 	ToDate        int32                  `protobuf:"varint,3,opt,name=to_date,json=toDate,proto3" json:"to_date,omitempty"`
 	Parallel      uint32                 `protobuf:"varint,4,opt,name=parallel,proto3" json:"parallel,omitempty"` // runs of each job at a time; 0 is 1
 	LatestFirst   bool                   `protobuf:"varint,5,opt,name=latest_first,json=latestFirst,proto3" json:"latest_first,omitempty"`
+	Values        *Values                `protobuf:"bytes,6,opt,name=values,proto3" json:"values,omitempty"` // each job gets those that it declares
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10332,7 +10934,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10345,7 +10947,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -10383,6 +10985,13 @@ func (x *StartBackfillRequest) GetLatestFirst() bool {
 	return false
 }
 
+func (x *StartBackfillRequest) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // ListBackfillsRequest asks for backfills, newest first.
 type ListBackfillsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10395,7 +11004,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10407,7 +11016,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10420,7 +11029,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -10457,7 +11066,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10469,7 +11078,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10482,7 +11091,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -10515,7 +11124,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10527,7 +11136,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10540,7 +11149,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -10561,7 +11170,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10573,7 +11182,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10586,7 +11195,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -10614,7 +11223,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10626,7 +11235,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10639,7 +11248,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -10672,7 +11281,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10684,7 +11293,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10697,7 +11306,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -10718,7 +11327,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10730,7 +11339,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10743,7 +11352,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -10786,7 +11395,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10798,7 +11407,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10811,7 +11420,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -10946,7 +11555,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10958,7 +11567,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10971,7 +11580,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -11006,7 +11615,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11018,7 +11627,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11031,7 +11640,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -11060,7 +11669,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11072,7 +11681,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11085,7 +11694,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -11134,7 +11743,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11146,7 +11755,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11159,7 +11768,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -11292,7 +11901,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11304,7 +11913,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11317,7 +11926,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -11355,7 +11964,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11367,7 +11976,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11380,7 +11989,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -11435,7 +12044,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11447,7 +12056,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11460,7 +12069,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -11529,7 +12138,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11541,7 +12150,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11554,7 +12163,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -11595,13 +12204,14 @@ type Response struct {
 	Revision      uint64                 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"` // with status and list_named: as in StateMeta
 	Backfills     []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
 	Forecasts     []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
+	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"` // get_execution
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11613,7 +12223,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11626,7 +12236,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -11783,6 +12393,13 @@ func (x *Response) GetForecasts() []*Forecast {
 	return nil
 }
 
+func (x *Response) GetValues() []*Value {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11797,7 +12414,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11809,7 +12426,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11822,7 +12439,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -11872,7 +12489,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11884,7 +12501,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11897,7 +12514,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -11936,7 +12553,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11948,7 +12565,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11961,7 +12578,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Run) GetId() uint64 {
@@ -12026,7 +12643,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12038,7 +12655,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12051,7 +12668,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -12149,7 +12766,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12161,7 +12778,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12174,7 +12791,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -12207,7 +12824,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12219,7 +12836,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12232,7 +12849,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *SecretView) GetName() string {
@@ -12298,7 +12915,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12310,7 +12927,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12323,7 +12940,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -12374,7 +12991,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12386,7 +13003,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12399,7 +13016,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -12442,7 +13059,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12454,7 +13071,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12467,7 +13084,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -12488,7 +13105,7 @@ var File_orrery_proto protoreflect.FileDescriptor
 
 const file_orrery_proto_rawDesc = "" +
 	"\n" +
-	"\forrery.proto\x12\torrery.v1\"\xb3\x0e\n" +
+	"\forrery.proto\x12\torrery.v1\"\xef\x10\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12 \n" +
@@ -12543,7 +13160,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04days\x18* \x01(\v2\x0f.orrery.v1.DaysR\x04days\x12\x19\n" +
 	"\bfor_date\x18+ \x01(\rR\aforDate\x12*\n" +
 	"\bwait_for\x18, \x03(\v2\x0f.orrery.v1.NeedR\awaitFor\x12\x1b\n" +
-	"\tfinish_by\x18- \x01(\tR\bfinishBy\x1a7\n" +
+	"\tfinish_by\x18- \x01(\tR\bfinishBy\x122\n" +
+	"\x06params\x18. \x03(\v2\x1a.orrery.v1.Job.ParamsEntryR\x06params\x121\n" +
+	"\btriggers\x18/ \x03(\v2\x15.orrery.v1.JobTriggerR\btriggers\x12,\n" +
+	"\x04uses\x180 \x03(\v2\x18.orrery.v1.Job.UsesEntryR\x04uses\x12\x1f\n" +
+	"\vpause_after\x181 \x01(\x03R\n" +
+	"pauseAfter\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -12558,7 +13180,46 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
 	"\x0fProcessorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
-	"\x05value\x18\x02 \x01(\v2\x14.orrery.v1.ProcessorR\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"L\n" +
+	"\x05value\x18\x02 \x01(\v2\x14.orrery.v1.ProcessorR\x05value:\x028\x01\x1aK\n" +
+	"\vParamsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a7\n" +
+	"\tUsesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01J\x04\b\x1e\x10\x1f\"\xa2\x01\n" +
+	"\x05Param\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\rR\x04type\x12\x18\n" +
+	"\achoices\x18\x02 \x03(\tR\achoices\x12\x1d\n" +
+	"\adefault\x18\x03 \x01(\tH\x00R\adefault\x88\x01\x01\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\tR\x04from\x12\x16\n" +
+	"\x06secret\x18\x05 \x01(\bR\x06secret\x12\x14\n" +
+	"\x05about\x18\x06 \x01(\tR\x05aboutB\n" +
+	"\n" +
+	"\b_default\"\x9a\x01\n" +
+	"\n" +
+	"JobTrigger\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12<\n" +
+	"\aoptions\x18\x02 \x03(\v2\".orrery.v1.JobTrigger.OptionsEntryR\aoptions\x1a:\n" +
+	"\fOptionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe8\x01\n" +
+	"\x06Values\x122\n" +
+	"\x05plain\x18\x01 \x03(\v2\x1c.orrery.v1.Values.PlainEntryR\x05plain\x125\n" +
+	"\x06sealed\x18\x02 \x03(\v2\x1d.orrery.v1.Values.SealedEntryR\x06sealed\x1a8\n" +
+	"\n" +
+	"PlainEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vSealedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x91\x01\n" +
+	"\x05Value\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
+	"\x06secret\x18\x03 \x01(\bR\x06secret\x12\x16\n" +
+	"\x06source\x18\x04 \x01(\tR\x06source\x12\x10\n" +
+	"\x03job\x18\x05 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x06 \x01(\x04R\texecution\"L\n" +
 	"\x04Days\x12\x12\n" +
 	"\x04only\x18\x01 \x03(\tR\x04only\x12\x16\n" +
 	"\x06except\x18\x02 \x03(\tR\x06except\x12\x18\n" +
@@ -12645,7 +13306,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bFireTime\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12\x19\n" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
-	"\x04date\x18\x03 \x01(\x05R\x04date\"\xd1\x01\n" +
+	"\x04date\x18\x03 \x01(\x05R\x04date\"\xc7\x02\n" +
 	"\x06Result\x12\x1c\n" +
 	"\tsucceeded\x18\x01 \x01(\bR\tsucceeded\x12\x1b\n" +
 	"\texit_code\x18\x02 \x01(\x03R\bexitCode\x12\x16\n" +
@@ -12655,7 +13316,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\vfinished_ns\x18\x05 \x01(\x03R\n" +
 	"finishedNs\x12\x16\n" +
 	"\x06output\x18\x06 \x01(\fR\x06output\x12\x1c\n" +
-	"\ttruncated\x18\a \x01(\bR\ttruncated\"b\n" +
+	"\ttruncated\x18\a \x01(\bR\ttruncated\x128\n" +
+	"\aresults\x18\b \x03(\v2\x1e.orrery.v1.Result.ResultsEntryR\aresults\x1a:\n" +
+	"\fResultsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
 	"\n" +
 	"AttemptRef\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
@@ -12670,7 +13335,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8f\f\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xbc\f\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -12710,7 +13375,8 @@ const file_orrery_proto_rawDesc = "" +
 	"writeNamed\x12A\n" +
 	"\x0estart_backfill\x18% \x01(\v2\x18.orrery.v1.StartBackfillH\x00R\rstartBackfill\x12D\n" +
 	"\x0fcancel_backfill\x18& \x01(\v2\x19.orrery.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12;\n" +
-	"\fcheck_finish\x18' \x01(\v2\x16.orrery.v1.CheckFinishH\x00R\vcheckFinishB\x06\n" +
+	"\fcheck_finish\x18' \x01(\v2\x16.orrery.v1.CheckFinishH\x00R\vcheckFinish\x12+\n" +
+	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repairB\x06\n" +
 	"\x04body\"\\\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -12777,20 +13443,29 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05place\x18\x01 \x01(\v2\x10.orrery.v1.PlaceR\x05place\x12\x12\n" +
 	"\x04boot\x18\x02 \x01(\tR\x04boot\x12&\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x12.orrery.v1.JobBaseR\x04jobs\x12\x14\n" +
-	"\x05dates\x18\x04 \x03(\x05R\x05dates\".\n" +
+	"\x05dates\x18\x04 \x03(\x05R\x05dates\"Y\n" +
 	"\x06Manual\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
-	"\x04date\x18\x02 \x01(\x05R\x04date\"I\n" +
+	"\x04date\x18\x02 \x01(\x05R\x04date\x12)\n" +
+	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"t\n" +
 	"\bBackfill\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x15\n" +
 	"\x06due_ns\x18\x02 \x03(\x03R\x05dueNs\x12\x14\n" +
-	"\x05dates\x18\x03 \x03(\x05R\x05dates\"s\n" +
+	"\x05dates\x18\x03 \x03(\x05R\x05dates\x12)\n" +
+	"\x06values\x18\x04 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"s\n" +
 	"\rStartBackfill\x12'\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x13.orrery.v1.BackfillR\x04jobs\x129\n" +
 	"\arequest\x18\x02 \x01(\v2\x1f.orrery.v1.StartBackfillRequestR\arequest\":\n" +
 	"\x0eCancelBackfill\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
-	"\arunning\x18\x02 \x01(\bR\arunning\"\x82\x01\n" +
+	"\arunning\x18\x02 \x01(\bR\arunning\"\xb0\x01\n" +
+	"\x06Repair\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\bR\x04done\x128\n" +
+	"\aresults\x18\x03 \x03(\v2\x1e.orrery.v1.Repair.ResultsEntryR\aresults\x1a:\n" +
+	"\fResultsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x82\x01\n" +
 	"\vCheckFinish\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12'\n" +
@@ -12932,7 +13607,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x18\n" +
 	"\asecrets\x18\a \x03(\tR\asecrets\x12\x14\n" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
-	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\x9d\n" +
+	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xdc\n" +
 	"\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -12982,7 +13657,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\tbackfills\x18) \x01(\x04R\tbackfills\x12+\n" +
 	"\x11backfills_waiting\x18* \x01(\x04R\x10backfillsWaiting\x12.\n" +
 	"\x06finish\x18+ \x01(\v2\x16.orrery.v1.FinishCheckR\x06finish\x12'\n" +
-	"\x04late\x18, \x01(\v2\x13.orrery.v1.ForecastR\x04late\"\x8d\x01\n" +
+	"\x04late\x18, \x01(\v2\x13.orrery.v1.ForecastR\x04late\x12\x1a\n" +
+	"\bfailures\x182 \x01(\x04R\bfailures\x12!\n" +
+	"\fpaused_after\x183 \x01(\bR\vpausedAfter\"\x8d\x01\n" +
 	"\vFinishCheck\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12\x19\n" +
@@ -13031,7 +13708,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x81\b\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\f\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -13076,18 +13753,41 @@ const file_orrery_proto_rawDesc = "" +
 	"releasedNs\x12#\n" +
 	"\rreleased_term\x18& \x01(\x04R\freleasedTerm\x12\x1a\n" +
 	"\bbackfill\x18' \x01(\x04R\bbackfill\x12\x1a\n" +
-	"\bparallel\x18( \x01(\rR\bparallel\"s\n" +
+	"\bparallel\x18( \x01(\rR\bparallel\x12'\n" +
+	"\x05given\x18. \x01(\v2\x11.orrery.v1.ValuesR\x05given\x12/\n" +
+	"\tinherited\x18/ \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x18\n" +
+	"\amembers\x180 \x03(\tR\amembers\x12\x1b\n" +
+	"\tby_member\x181 \x01(\bR\bbyMember\x12\x18\n" +
+	"\arepairs\x182 \x01(\x04R\arepairs\x12\x1f\n" +
+	"\vrepaired_by\x183 \x01(\x04R\n" +
+	"repairedBy\x12)\n" +
+	"\x06author\x184 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12A\n" +
+	"\acarried\x185 \x03(\v2'.orrery.v1.ExecutionRecord.CarriedEntryR\acarried\x12\x16\n" +
+	"\x06marked\x186 \x01(\bR\x06marked\x12A\n" +
+	"\aresults\x187 \x03(\v2'.orrery.v1.ExecutionRecord.ResultsEntryR\aresults\x1aM\n" +
+	"\fCarriedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
+	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
+	"\fResultsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"s\n" +
 	"\x05Watch\x12\x15\n" +
 	"\x06set_ns\x18\x01 \x01(\x03R\x05setNs\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"j\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\x98\x02\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
 	"\aoutcome\x18\x03 \x01(\rR\aoutcome\x12\x16\n" +
-	"\x06output\x18\x04 \x01(\fR\x06output\"\xbf\x02\n" +
+	"\x06output\x18\x04 \x01(\fR\x06output\x12\x1b\n" +
+	"\texit_code\x18\x05 \x01(\x03R\bexitCode\x128\n" +
+	"\aresults\x18\x06 \x03(\v2\x1e.orrery.v1.Parent.ResultsEntryR\aresults\x12\x19\n" +
+	"\bleft_out\x18\a \x03(\tR\aleftOut\x1a:\n" +
+	"\fResultsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbf\x02\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -13111,7 +13811,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\aoutcome\x18\x06 \x01(\rR\aoutcome\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12)\n" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
-	"\x04late\x18\t \x01(\bR\x04late\"\xc3\x01\n" +
+	"\x04late\x18\t \x01(\bR\x04late\"\xf4\x01\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12+\n" +
@@ -13119,13 +13819,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"created_ns\x18\x04 \x01(\x03R\tcreatedNs\x12\x12\n" +
 	"\x04date\x18\x05 \x01(\x05R\x04date\x12\x1a\n" +
-	"\bbackfill\x18\x06 \x01(\x04R\bbackfill\"w\n" +
+	"\bbackfill\x18\x06 \x01(\x04R\bbackfill\x12/\n" +
+	"\tinherited\x18\a \x01(\v2\x11.orrery.v1.ValuesR\tinherited\"\xdc\x01\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
 	"\x04open\x18\x02 \x01(\x04R\x04open\x12'\n" +
 	"\x05ended\x18\x03 \x03(\v2\x11.orrery.v1.ParentR\x05ended\x12\x18\n" +
-	"\adecided\x18\x04 \x03(\x04R\adecided\"\xa1\x01\n" +
+	"\adecided\x18\x04 \x03(\x04R\adecided\x12/\n" +
+	"\tinherited\x18\x05 \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x16\n" +
+	"\x06broken\x18\x06 \x03(\x04R\x06broken\x12\x1a\n" +
+	"\brepaired\x18\a \x01(\bR\brepaired\"\xa1\x01\n" +
 	"\rRequestRecord\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12)\n" +
@@ -13194,7 +13898,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
 	"\x0fSnapshotTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xa4\x05\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xbe\x05\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x12\n" +
@@ -13223,7 +13927,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03nth\x18\x18 \x01(\rR\x03nth\x12\x12\n" +
 	"\x04name\x18\x19 \x01(\tR\x04name\x12\x12\n" +
 	"\x04date\x18\x1e \x01(\x05R\x04date\x12\x1a\n" +
-	"\bbackfill\x18\x1f \x01(\x04R\bbackfill\"\xd5\x01\n" +
+	"\bbackfill\x18\x1f \x01(\x04R\bbackfill\x12\x18\n" +
+	"\arepairs\x18% \x01(\x04R\arepairs\"\xd5\x01\n" +
 	"\bEnvelope\x12\x1f\n" +
 	"\vfrom_member\x18\x01 \x01(\tR\n" +
 	"fromMember\x12)\n" +
@@ -13278,7 +13983,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"7\n" +
 	"\tAskLeader\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06member\x18\x02 \x01(\tR\x06member\"\xc7\a\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\"\xf2\a\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -13305,7 +14010,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vtraceparent\x18\x12 \x01(\tR\vtraceparent\x12\x1e\n" +
 	"\vstart_by_ns\x18\x13 \x01(\x03R\tstartByNs\x12\x18\n" +
 	"\acluster\x18\x14 \x01(\tR\acluster\x12\x12\n" +
-	"\x04date\x18\x15 \x01(\x05R\x04date\x1aA\n" +
+	"\x04date\x18\x15 \x01(\x05R\x04date\x12)\n" +
+	"\x06params\x18\x1b \x01(\v2\x11.orrery.v1.ValuesR\x06params\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -13352,7 +14058,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xfb\x0f\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xa8\x10\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -13398,7 +14104,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0estart_backfill\x18$ \x01(\v2\x1f.orrery.v1.StartBackfillRequestH\x00R\rstartBackfill\x12D\n" +
 	"\x0fcancel_backfill\x18% \x01(\v2\x19.orrery.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12H\n" +
 	"\x0elist_backfills\x18& \x01(\v2\x1f.orrery.v1.ListBackfillsRequestH\x00R\rlistBackfills\x128\n" +
-	"\bforecast\x18' \x01(\v2\x1a.orrery.v1.ForecastRequestH\x00R\bforecastB\x06\n" +
+	"\bforecast\x18' \x01(\v2\x1a.orrery.v1.ForecastRequestH\x00R\bforecast\x12+\n" +
+	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repairB\x06\n" +
 	"\x04body\"\x85\x01\n" +
 	"\x10WriteJobsRequest\x12,\n" +
 	"\x04puts\x18\x01 \x03(\v2\x18.orrery.v1.PutJobRequestR\x04puts\x12/\n" +
@@ -13423,23 +14130,25 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04flip\x18\x02 \x01(\bR\x04flip\x12\x18\n" +
 	"\aenabled\x18\x03 \x01(\bR\aenabled\x12#\n" +
-	"\rcheck_version\x18\x04 \x01(\x04R\fcheckVersion\"4\n" +
+	"\rcheck_version\x18\x04 \x01(\x04R\fcheckVersion\"_\n" +
 	"\n" +
 	"RunRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04date\x18\x02 \x01(\x05R\x04date\")\n" +
+	"\x04date\x18\x02 \x01(\x05R\x04date\x12)\n" +
+	"\x06values\x18\x03 \x01(\v2\x11.orrery.v1.ValuesR\x06values\")\n" +
 	"\x13ClearHistoryRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"S\n" +
 	"\x0fBackfillRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\afrom_ns\x18\x02 \x01(\x03R\x06fromNs\x12\x13\n" +
-	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\xa1\x01\n" +
+	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\xcc\x01\n" +
 	"\x14StartBackfillRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x1b\n" +
 	"\tfrom_date\x18\x02 \x01(\x05R\bfromDate\x12\x17\n" +
 	"\ato_date\x18\x03 \x01(\x05R\x06toDate\x12\x1a\n" +
 	"\bparallel\x18\x04 \x01(\rR\bparallel\x12!\n" +
-	"\flatest_first\x18\x05 \x01(\bR\vlatestFirst\"X\n" +
+	"\flatest_first\x18\x05 \x01(\bR\vlatestFirst\x12)\n" +
+	"\x06values\x18\x06 \x01(\v2\x11.orrery.v1.ValuesR\x06values\"X\n" +
 	"\x14ListBackfillsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -13568,7 +14277,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xbe\x06\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xe8\x06\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -13594,7 +14303,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05named\x18\x13 \x03(\v2\x14.orrery.v1.NamedViewR\x05named\x12\x1a\n" +
 	"\brevision\x18\x14 \x01(\x04R\brevision\x127\n" +
 	"\tbackfills\x18\x18 \x03(\v2\x19.orrery.v1.BackfillRecordR\tbackfills\x121\n" +
-	"\tforecasts\x18\x19 \x03(\v2\x13.orrery.v1.ForecastR\tforecasts\"\x9e\x01\n" +
+	"\tforecasts\x18\x19 \x03(\v2\x13.orrery.v1.ForecastR\tforecasts\x12(\n" +
+	"\x06values\x18\x1f \x03(\v2\x10.orrery.v1.ValueR\x06values\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -13669,361 +14379,402 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 152)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
-	(*Days)(nil),                  // 1: orrery.v1.Days
-	(*Retry)(nil),                 // 2: orrery.v1.Retry
-	(*Need)(nil),                  // 3: orrery.v1.Need
-	(*Notify)(nil),                // 4: orrery.v1.Notify
-	(*Webhook)(nil),               // 5: orrery.v1.Webhook
-	(*Processor)(nil),             // 6: orrery.v1.Processor
-	(*Named)(nil),                 // 7: orrery.v1.Named
-	(*Pause)(nil),                 // 8: orrery.v1.Pause
-	(*ClusterConfig)(nil),         // 9: orrery.v1.ClusterConfig
-	(*Decision)(nil),              // 10: orrery.v1.Decision
-	(*FireTime)(nil),              // 11: orrery.v1.FireTime
-	(*Result)(nil),                // 12: orrery.v1.Result
-	(*AttemptRef)(nil),            // 13: orrery.v1.AttemptRef
-	(*Entry)(nil),                 // 14: orrery.v1.Entry
-	(*Ticket)(nil),                // 15: orrery.v1.Ticket
-	(*Command)(nil),               // 16: orrery.v1.Command
-	(*Author)(nil),                // 17: orrery.v1.Author
-	(*JobBase)(nil),               // 18: orrery.v1.JobBase
-	(*PutJob)(nil),                // 19: orrery.v1.PutJob
-	(*WriteNamed)(nil),            // 20: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),             // 21: orrery.v1.WriteJobs
-	(*Tally)(nil),                 // 22: orrery.v1.Tally
-	(*DeleteJob)(nil),             // 23: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),            // 24: orrery.v1.SetEnabled
-	(*Fire)(nil),                  // 25: orrery.v1.Fire
-	(*FireItem)(nil),              // 26: orrery.v1.FireItem
-	(*Place)(nil),                 // 27: orrery.v1.Place
-	(*Trigger)(nil),               // 28: orrery.v1.Trigger
-	(*Boot)(nil),                  // 29: orrery.v1.Boot
-	(*Manual)(nil),                // 30: orrery.v1.Manual
-	(*Backfill)(nil),              // 31: orrery.v1.Backfill
-	(*StartBackfill)(nil),         // 32: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),        // 33: orrery.v1.CancelBackfill
-	(*CheckFinish)(nil),           // 34: orrery.v1.CheckFinish
-	(*OutboxKey)(nil),             // 35: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 36: orrery.v1.Assign
-	(*AssignItem)(nil),            // 37: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 38: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 39: orrery.v1.Finish
-	(*FinishItem)(nil),            // 40: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 41: orrery.v1.Lost
-	(*LostItem)(nil),              // 42: orrery.v1.LostItem
-	(*Cancel)(nil),                // 43: orrery.v1.Cancel
-	(*Forget)(nil),                // 44: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 45: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 46: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 47: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 48: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 49: orrery.v1.RaiseVersion
-	(*ClearHistory)(nil),          // 50: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 51: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 52: orrery.v1.RemoveSecret
-	(*Note)(nil),                  // 53: orrery.v1.Note
-	(*MoveDue)(nil),               // 54: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 55: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 56: orrery.v1.SetClock
-	(*Drained)(nil),               // 57: orrery.v1.Drained
-	(*Answer)(nil),                // 58: orrery.v1.Answer
-	(*StateMeta)(nil),             // 59: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 60: orrery.v1.JobRecord
-	(*JobState)(nil),              // 61: orrery.v1.JobState
-	(*FinishCheck)(nil),           // 62: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 63: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 64: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 65: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 66: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 67: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 68: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 69: orrery.v1.Watch
-	(*Parent)(nil),                // 70: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 71: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 72: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 73: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 74: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 75: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 76: orrery.v1.Notification
-	(*DayCount)(nil),              // 77: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 78: orrery.v1.SecretRecord
-	(*NamedRecord)(nil),           // 79: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 80: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 81: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 82: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 83: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 84: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 85: orrery.v1.Event
-	(*Envelope)(nil),              // 86: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 87: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 88: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 89: orrery.v1.HeartbeatGranted
-	(*NotLeader)(nil),             // 90: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 91: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 92: orrery.v1.AskLeader
-	(*RunAttempt)(nil),            // 93: orrery.v1.RunAttempt
-	(*AttemptStarted)(nil),        // 94: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 95: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 96: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 97: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 98: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 99: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 100: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 101: orrery.v1.ClientReply
-	(*Request)(nil),               // 102: orrery.v1.Request
-	(*WriteJobsRequest)(nil),      // 103: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 104: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 105: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 106: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 107: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 108: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 109: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 110: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 111: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 112: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 113: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 114: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 115: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 116: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 117: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 118: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 119: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 120: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 121: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 122: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 123: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 124: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 125: orrery.v1.ListNamedRequest
-	(*ListAuditRequest)(nil),      // 126: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 127: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 128: orrery.v1.Response
-	(*JobRuns)(nil),               // 129: orrery.v1.JobRuns
-	(*Streak)(nil),                // 130: orrery.v1.Streak
-	(*Run)(nil),                   // 131: orrery.v1.Run
-	(*Count)(nil),                 // 132: orrery.v1.Count
-	(*ReadyJob)(nil),              // 133: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 134: orrery.v1.SecretView
-	(*NamedView)(nil),             // 135: orrery.v1.NamedView
-	(*JobView)(nil),               // 136: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 137: orrery.v1.NotedAttempt
-	nil,                           // 138: orrery.v1.Job.TagsEntry
-	nil,                           // 139: orrery.v1.Job.MetadataEntry
-	nil,                           // 140: orrery.v1.Job.LabelsEntry
-	nil,                           // 141: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 142: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 143: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 144: orrery.v1.Processor.ConfigEntry
-	nil,                           // 145: orrery.v1.Pause.MembersEntry
-	nil,                           // 146: orrery.v1.Notification.SecretsEntry
-	nil,                           // 147: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 148: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 149: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 150: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 151: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Param)(nil),                 // 1: orrery.v1.Param
+	(*JobTrigger)(nil),            // 2: orrery.v1.JobTrigger
+	(*Values)(nil),                // 3: orrery.v1.Values
+	(*Value)(nil),                 // 4: orrery.v1.Value
+	(*Days)(nil),                  // 5: orrery.v1.Days
+	(*Retry)(nil),                 // 6: orrery.v1.Retry
+	(*Need)(nil),                  // 7: orrery.v1.Need
+	(*Notify)(nil),                // 8: orrery.v1.Notify
+	(*Webhook)(nil),               // 9: orrery.v1.Webhook
+	(*Processor)(nil),             // 10: orrery.v1.Processor
+	(*Named)(nil),                 // 11: orrery.v1.Named
+	(*Pause)(nil),                 // 12: orrery.v1.Pause
+	(*ClusterConfig)(nil),         // 13: orrery.v1.ClusterConfig
+	(*Decision)(nil),              // 14: orrery.v1.Decision
+	(*FireTime)(nil),              // 15: orrery.v1.FireTime
+	(*Result)(nil),                // 16: orrery.v1.Result
+	(*AttemptRef)(nil),            // 17: orrery.v1.AttemptRef
+	(*Entry)(nil),                 // 18: orrery.v1.Entry
+	(*Ticket)(nil),                // 19: orrery.v1.Ticket
+	(*Command)(nil),               // 20: orrery.v1.Command
+	(*Author)(nil),                // 21: orrery.v1.Author
+	(*JobBase)(nil),               // 22: orrery.v1.JobBase
+	(*PutJob)(nil),                // 23: orrery.v1.PutJob
+	(*WriteNamed)(nil),            // 24: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),             // 25: orrery.v1.WriteJobs
+	(*Tally)(nil),                 // 26: orrery.v1.Tally
+	(*DeleteJob)(nil),             // 27: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),            // 28: orrery.v1.SetEnabled
+	(*Fire)(nil),                  // 29: orrery.v1.Fire
+	(*FireItem)(nil),              // 30: orrery.v1.FireItem
+	(*Place)(nil),                 // 31: orrery.v1.Place
+	(*Trigger)(nil),               // 32: orrery.v1.Trigger
+	(*Boot)(nil),                  // 33: orrery.v1.Boot
+	(*Manual)(nil),                // 34: orrery.v1.Manual
+	(*Backfill)(nil),              // 35: orrery.v1.Backfill
+	(*StartBackfill)(nil),         // 36: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),        // 37: orrery.v1.CancelBackfill
+	(*Repair)(nil),                // 38: orrery.v1.Repair
+	(*CheckFinish)(nil),           // 39: orrery.v1.CheckFinish
+	(*OutboxKey)(nil),             // 40: orrery.v1.OutboxKey
+	(*Assign)(nil),                // 41: orrery.v1.Assign
+	(*AssignItem)(nil),            // 42: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),        // 43: orrery.v1.SlotAssignment
+	(*Finish)(nil),                // 44: orrery.v1.Finish
+	(*FinishItem)(nil),            // 45: orrery.v1.FinishItem
+	(*Lost)(nil),                  // 46: orrery.v1.Lost
+	(*LostItem)(nil),              // 47: orrery.v1.LostItem
+	(*Cancel)(nil),                // 48: orrery.v1.Cancel
+	(*Forget)(nil),                // 49: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 50: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 51: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 52: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 53: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 54: orrery.v1.RaiseVersion
+	(*ClearHistory)(nil),          // 55: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 56: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 57: orrery.v1.RemoveSecret
+	(*Note)(nil),                  // 58: orrery.v1.Note
+	(*MoveDue)(nil),               // 59: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 60: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 61: orrery.v1.SetClock
+	(*Drained)(nil),               // 62: orrery.v1.Drained
+	(*Answer)(nil),                // 63: orrery.v1.Answer
+	(*StateMeta)(nil),             // 64: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 65: orrery.v1.JobRecord
+	(*JobState)(nil),              // 66: orrery.v1.JobState
+	(*FinishCheck)(nil),           // 67: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 68: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 69: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 70: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 71: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 72: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 73: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 74: orrery.v1.Watch
+	(*Parent)(nil),                // 75: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 76: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 77: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 78: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 79: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 80: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 81: orrery.v1.Notification
+	(*DayCount)(nil),              // 82: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 83: orrery.v1.SecretRecord
+	(*NamedRecord)(nil),           // 84: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 85: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 86: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 87: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 88: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 89: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 90: orrery.v1.Event
+	(*Envelope)(nil),              // 91: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 92: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 93: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 94: orrery.v1.HeartbeatGranted
+	(*NotLeader)(nil),             // 95: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 96: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 97: orrery.v1.AskLeader
+	(*RunAttempt)(nil),            // 98: orrery.v1.RunAttempt
+	(*AttemptStarted)(nil),        // 99: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 100: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 101: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 102: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 103: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 104: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 105: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 106: orrery.v1.ClientReply
+	(*Request)(nil),               // 107: orrery.v1.Request
+	(*WriteJobsRequest)(nil),      // 108: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 109: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 110: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 111: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 112: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 113: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 114: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 115: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 116: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 117: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 118: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 119: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 120: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 121: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 122: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 123: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 124: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 125: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 126: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 127: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 128: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 129: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 130: orrery.v1.ListNamedRequest
+	(*ListAuditRequest)(nil),      // 131: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 132: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 133: orrery.v1.Response
+	(*JobRuns)(nil),               // 134: orrery.v1.JobRuns
+	(*Streak)(nil),                // 135: orrery.v1.Streak
+	(*Run)(nil),                   // 136: orrery.v1.Run
+	(*Count)(nil),                 // 137: orrery.v1.Count
+	(*ReadyJob)(nil),              // 138: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 139: orrery.v1.SecretView
+	(*NamedView)(nil),             // 140: orrery.v1.NamedView
+	(*JobView)(nil),               // 141: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 142: orrery.v1.NotedAttempt
+	nil,                           // 143: orrery.v1.Job.TagsEntry
+	nil,                           // 144: orrery.v1.Job.MetadataEntry
+	nil,                           // 145: orrery.v1.Job.LabelsEntry
+	nil,                           // 146: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 147: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 148: orrery.v1.Job.ParamsEntry
+	nil,                           // 149: orrery.v1.Job.UsesEntry
+	nil,                           // 150: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 151: orrery.v1.Values.PlainEntry
+	nil,                           // 152: orrery.v1.Values.SealedEntry
+	nil,                           // 153: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 154: orrery.v1.Processor.ConfigEntry
+	nil,                           // 155: orrery.v1.Pause.MembersEntry
+	nil,                           // 156: orrery.v1.Result.ResultsEntry
+	nil,                           // 157: orrery.v1.Repair.ResultsEntry
+	nil,                           // 158: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 159: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 160: orrery.v1.Parent.ResultsEntry
+	nil,                           // 161: orrery.v1.Notification.SecretsEntry
+	nil,                           // 162: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 163: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 164: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 165: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 166: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	138, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	139, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	140, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
-	2,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
-	3,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	141, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	142, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
-	4,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
-	1,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
-	3,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	5,   // 10: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
-	5,   // 11: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	143, // 12: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	144, // 13: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
-	8,   // 14: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
-	1,   // 15: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	145, // 16: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
-	11,  // 17: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	15,  // 18: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	16,  // 19: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	17,  // 20: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	19,  // 21: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	23,  // 22: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	24,  // 23: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	25,  // 24: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	28,  // 25: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	36,  // 26: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	39,  // 27: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	41,  // 28: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	43,  // 29: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	44,  // 30: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	47,  // 31: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	48,  // 32: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	49,  // 33: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	57,  // 34: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	50,  // 35: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	51,  // 36: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	52,  // 37: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	53,  // 38: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	54,  // 39: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	46,  // 40: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	21,  // 41: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	56,  // 42: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	20,  // 43: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	32,  // 44: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	33,  // 45: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	34,  // 46: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	0,   // 47: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	18,  // 48: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	10,  // 49: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	22,  // 50: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	7,   // 51: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	19,  // 52: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	23,  // 53: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	18,  // 54: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	10,  // 55: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	18,  // 56: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	10,  // 57: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	26,  // 58: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	10,  // 59: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	27,  // 60: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	30,  // 61: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	35,  // 62: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	31,  // 63: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	29,  // 64: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	27,  // 65: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	18,  // 66: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	31,  // 67: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	111, // 68: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	63,  // 69: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	62,  // 70: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	37,  // 71: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	38,  // 72: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	27,  // 73: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	40,  // 74: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	13,  // 75: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	12,  // 76: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	42,  // 77: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	13,  // 78: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	45,  // 79: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	9,   // 80: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	55,  // 81: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	9,   // 82: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 83: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	17,  // 84: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	67,  // 85: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	67,  // 86: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	62,  // 87: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	63,  // 88: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	64,  // 89: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	111, // 90: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	66,  // 91: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	33,  // 92: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	17,  // 93: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	70,  // 94: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	71,  // 95: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	69,  // 96: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	72,  // 97: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	12,  // 98: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	35,  // 99: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	70,  // 100: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	70,  // 101: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	58,  // 102: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	5,   // 103: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	68,  // 104: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	146, // 105: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	63,  // 106: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	17,  // 107: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	7,   // 108: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	17,  // 109: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	79,  // 110: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	9,   // 111: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	17,  // 112: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	13,  // 113: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	88,  // 114: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	13,  // 115: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	13,  // 116: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	147, // 117: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	148, // 118: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	70,  // 119: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	149, // 120: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	13,  // 121: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	13,  // 122: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	13,  // 123: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	13,  // 124: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	13,  // 125: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	12,  // 126: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	102, // 127: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	128, // 128: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	17,  // 129: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	105, // 130: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	106, // 131: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	107, // 132: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	108, // 133: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	114, // 134: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	115, // 135: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	47,  // 136: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	116, // 137: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	119, // 138: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	123, // 139: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	127, // 140: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	110, // 141: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	117, // 142: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	109, // 143: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	118, // 144: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	51,  // 145: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	52,  // 146: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	124, // 147: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	53,  // 148: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	126, // 149: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	119, // 150: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	120, // 151: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	121, // 152: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	122, // 153: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	103, // 154: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	104, // 155: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	20,  // 156: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	125, // 157: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	108, // 158: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	111, // 159: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	33,  // 160: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	112, // 161: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	113, // 162: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	105, // 163: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	106, // 164: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 165: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	22,  // 166: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	150, // 167: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	151, // 168: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	58,  // 169: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	136, // 170: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	68,  // 171: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	9,   // 172: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	77,  // 173: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	134, // 174: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	81,  // 175: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	129, // 176: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	132, // 177: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	135, // 178: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	65,  // 179: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	63,  // 180: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	131, // 181: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	130, // 182: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	133, // 183: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	17,  // 184: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	79,  // 185: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	79,  // 186: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	60,  // 187: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	61,  // 188: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	60,  // 189: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	93,  // 190: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	12,  // 191: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	6,   // 192: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	6,   // 193: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	194, // [194:194] is the sub-list for method output_type
-	194, // [194:194] is the sub-list for method input_type
-	194, // [194:194] is the sub-list for extension type_name
-	194, // [194:194] is the sub-list for extension extendee
-	0,   // [0:194] is the sub-list for field type_name
+	143, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	144, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	145, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
+	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
+	146, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	147, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
+	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
+	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
+	148, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
+	149, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	150, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	151, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	152, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
+	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
+	153, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	154, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	12,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
+	5,   // 21: orrery.v1.Pause.days:type_name -> orrery.v1.Days
+	155, // 22: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	15,  // 23: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
+	156, // 24: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	19,  // 25: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	20,  // 26: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	21,  // 27: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	23,  // 28: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	27,  // 29: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	28,  // 30: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	29,  // 31: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	32,  // 32: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	41,  // 33: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	44,  // 34: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	46,  // 35: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	48,  // 36: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	49,  // 37: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	52,  // 38: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	53,  // 39: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	54,  // 40: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	62,  // 41: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	55,  // 42: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	56,  // 43: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	57,  // 44: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	58,  // 45: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	59,  // 46: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	51,  // 47: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	25,  // 48: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	61,  // 49: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	24,  // 50: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	36,  // 51: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	37,  // 52: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	39,  // 53: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	38,  // 54: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	0,   // 55: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	22,  // 56: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	14,  // 57: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	26,  // 58: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 59: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	23,  // 60: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	27,  // 61: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	22,  // 62: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	14,  // 63: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	22,  // 64: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	14,  // 65: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	30,  // 66: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	14,  // 67: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	31,  // 68: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	34,  // 69: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	40,  // 70: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	35,  // 71: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	33,  // 72: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	31,  // 73: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	22,  // 74: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 75: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 76: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	35,  // 77: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	116, // 78: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	157, // 79: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	68,  // 80: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	67,  // 81: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	42,  // 82: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	43,  // 83: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	31,  // 84: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	45,  // 85: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	17,  // 86: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	16,  // 87: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	47,  // 88: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	17,  // 89: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	50,  // 90: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	13,  // 91: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	60,  // 92: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	13,  // 93: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 94: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	21,  // 95: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	72,  // 96: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	72,  // 97: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	67,  // 98: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	68,  // 99: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	69,  // 100: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	116, // 101: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	71,  // 102: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	37,  // 103: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	21,  // 104: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	75,  // 105: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	76,  // 106: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	74,  // 107: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 108: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 109: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	21,  // 110: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	158, // 111: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	159, // 112: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	160, // 113: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	77,  // 114: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	16,  // 115: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	40,  // 116: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	75,  // 117: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 118: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	75,  // 119: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 120: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	63,  // 121: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 122: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	73,  // 123: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	161, // 124: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	68,  // 125: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	21,  // 126: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	11,  // 127: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	21,  // 128: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	84,  // 129: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	13,  // 130: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	21,  // 131: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	17,  // 132: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	93,  // 133: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	17,  // 134: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 135: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	162, // 136: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	163, // 137: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	75,  // 138: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	164, // 139: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 140: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	17,  // 141: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 142: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 143: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 144: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 145: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	16,  // 146: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	107, // 147: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	133, // 148: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	21,  // 149: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	110, // 150: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	111, // 151: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	112, // 152: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	113, // 153: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	119, // 154: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	120, // 155: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	52,  // 156: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	121, // 157: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	124, // 158: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	128, // 159: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	132, // 160: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	115, // 161: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	122, // 162: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	114, // 163: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	123, // 164: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	56,  // 165: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	57,  // 166: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	129, // 167: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	58,  // 168: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	131, // 169: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	124, // 170: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	125, // 171: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	126, // 172: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	127, // 173: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	108, // 174: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	109, // 175: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	24,  // 176: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	130, // 177: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	113, // 178: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	116, // 179: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	37,  // 180: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	117, // 181: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	118, // 182: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	38,  // 183: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	110, // 184: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	111, // 185: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 186: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	26,  // 187: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 188: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 189: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	165, // 190: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	166, // 191: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	63,  // 192: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	141, // 193: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	73,  // 194: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	13,  // 195: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	82,  // 196: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	139, // 197: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	86,  // 198: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	134, // 199: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	137, // 200: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	140, // 201: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	70,  // 202: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	68,  // 203: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	4,   // 204: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	136, // 205: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	135, // 206: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	138, // 207: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	21,  // 208: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	84,  // 209: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	84,  // 210: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	65,  // 211: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	66,  // 212: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	65,  // 213: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	98,  // 214: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	16,  // 215: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 216: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 217: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 218: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	10,  // 219: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	220, // [220:220] is the sub-list for method output_type
+	220, // [220:220] is the sub-list for method input_type
+	220, // [220:220] is the sub-list for extension type_name
+	220, // [220:220] is the sub-list for extension extendee
+	0,   // [0:220] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -14031,7 +14782,8 @@ func file_orrery_proto_init() {
 	if File_orrery_proto != nil {
 		return
 	}
-	file_orrery_proto_msgTypes[16].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[1].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[20].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -14058,14 +14810,15 @@ func file_orrery_proto_init() {
 		(*Command_StartBackfill)(nil),
 		(*Command_CancelBackfill)(nil),
 		(*Command_CheckFinish)(nil),
+		(*Command_Repair)(nil),
 	}
-	file_orrery_proto_msgTypes[28].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[32].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[102].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[107].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -14099,6 +14852,7 @@ func file_orrery_proto_init() {
 		(*Request_CancelBackfill)(nil),
 		(*Request_ListBackfills)(nil),
 		(*Request_Forecast)(nil),
+		(*Request_Repair)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -14106,7 +14860,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   152,
+			NumMessages:   167,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,69 @@
+package proto
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// FromParams converts the parameters of a job to the wire.
+func FromParams(params orrery.Params) map[string]*orrerypb.Param {
+	return mapValues(params, func(p orrery.Param) *orrerypb.Param {
+		return &orrerypb.Param{Type: uint32(p.Type), Choices: p.Choices, Default: p.Default, From: p.From, Secret: p.Secret, About: p.About}
+	})
+}
+
+// ToParams is the inverse of FromParams.
+func ToParams(w map[string]*orrerypb.Param) orrery.Params {
+	return mapValues(w, func(p *orrerypb.Param) orrery.Param {
+		param := orrery.Param{
+			Type: orrery.ParamType(narrow(p.GetType())), Choices: p.GetChoices(), From: p.GetFrom(), Secret: p.GetSecret(), About: p.GetAbout(),
+		}
+		if p != nil {
+			param.Default = p.Default
+		}
+		return param
+	})
+}
+
+// mapValues converts the values of a map. A nil map stays nil.
+func mapValues[A, B any](from map[string]A, convert func(A) B) map[string]B {
+	if from == nil {
+		return nil
+	}
+	to := make(map[string]B, len(from))
+	for key, value := range from {
+		to[key] = convert(value)
+	}
+	return to
+}
+
+// FromTrigger converts a trigger to the wire.
+func FromTrigger(t orrery.Trigger) *orrerypb.JobTrigger {
+	return &orrerypb.JobTrigger{Kind: t.Kind, Options: t.Options}
+}
+
+// ToTrigger is the inverse of FromTrigger.
+func ToTrigger(w *orrerypb.JobTrigger) orrery.Trigger {
+	return orrery.Trigger{Kind: w.GetKind(), Options: w.GetOptions()}
+}
+
+// FromGiven converts values to the wire. It returns nil if there are none.
+func FromGiven(g orrery.Given) *orrerypb.Values {
+	if len(g.Values)+len(g.Sealed) == 0 {
+		return nil
+	}
+	return &orrerypb.Values{Plain: g.Values, Sealed: g.Sealed}
+}
+
+// ToGiven is the inverse of FromGiven.
+func ToGiven(w *orrerypb.Values) orrery.Given {
+	return orrery.Given{Values: w.GetPlain(), Sealed: w.GetSealed()}
+}
+
+// ToParent converts the end of a parent from the wire.
+func ToParent(w *orrerypb.Parent) orrery.Parent {
+	return orrery.Parent{
+		Job: w.GetJob(), Execution: orrery.ExecutionID(w.GetExecution()), Outcome: orrery.Outcome(narrow(w.GetOutcome())),
+		ExitCode: int(w.GetExitCode()), Output: w.GetOutput(), Results: w.GetResults(),
+	}
+}
