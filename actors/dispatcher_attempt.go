@@ -284,6 +284,12 @@ func (d *Dispatcher) secretsRead(read SecretsRead) {
 
 func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 	x, definition := a.execution, a.record.GetJob()
+	values, err := store.ValuesOf(a.job, x)
+	if err != nil { // every leader finds the same, so none has sent it
+		result := &orrerypb.Result{Reason: string(orrery.ReasonParameters), Output: []byte(err.Error())}
+		d.attemptDone(&orrerypb.AttemptDone{Member: a.member, Attempt: a.ref(), Result: result})
+		return
+	}
 	d.send(m, &orrerypb.RunAttempt{
 		Term:           d.term,
 		Session:        m.session,
@@ -302,6 +308,7 @@ func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 		KillGraceNs:    int64(a.job.KillGrace),
 		Exclusive:      a.job.Delivery == orrery.DeliveryExclusive,
 		Restartable:    a.restartable,
+		Params:         wire.FromGiven(values.Given()),
 		Secrets:        secrets,
 		StartByNs:      d.startBy(a, m),
 	})

@@ -171,7 +171,7 @@ func (d *Dispatcher) stays(r *retry) bool {
 // pinned reports whether a slot can only run on its own member, whose share of the work it is.
 func (d *Dispatcher) pinned(r *retry) bool {
 	return r.read.Definition.Job.Placement(d.config).Targets == orrery.TargetsAll ||
-		orrery.CauseKind(r.read.Execution.GetCause()) == orrery.CauseBoot
+		orrery.CauseKind(r.read.Execution.GetCause()) == orrery.CauseBoot || len(r.read.Execution.GetMembers()) > 0
 }
 
 // waitedTooLong reports whether a retry has waited misfire_after for its previous member.

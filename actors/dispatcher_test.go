@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -74,7 +75,7 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1", incarnation: 1, restartable: true,
 		job: &orrery.Job{
 			Timeout: time.Minute, KillGrace: time.Second, StartDeadline: time.Minute, Delivery: orrery.DeliveryExclusive,
-			ExecutorConfig: map[string]string{"command": "true"},
+			ExecutorConfig: map[string]string{"command": "true"}, Params: orrery.Params{"n": {Default: new("1")}},
 		},
 		execution: &orrerypb.ExecutionRecord{JobName: "job", Uid: 9, DueNs: 10, Date: 11, Cause: uint32(orrery.CauseChain), Parents: parents},
 		record: &orrerypb.JobRecord{Job: &orrerypb.Job{
@@ -89,5 +90,18 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 	}
 	if got := k.theRun("m1").GetParents(); len(got) != 1 || got[0] != parents[0] {
 		t.Errorf("the parents are %v", got)
+	}
+}
+
+func TestValuesThatDoNotFitEndTheAttemptUnsent(t *testing.T) {
+	k := working(t, orrery.Job{}, "m1")
+	k.forget()
+	k.d.sendRun(&attempt{
+		id: orrery.AttemptID{Execution: 7, N: 1}, fence: 8, member: "m1",
+		job: &orrery.Job{Params: orrery.Params{"customer": {}}}, execution: &orrerypb.ExecutionRecord{},
+	}, k.d.member("m1"), nil)
+	queue := k.d.finishes.queue
+	if len(queue) != 1 || queue[0].item.Result.Reason != string(orrery.ReasonParameters) || !strings.Contains(string(queue[0].item.Result.Output), "customer") {
+		t.Fatalf("results to propose: %v", queue)
 	}
 }

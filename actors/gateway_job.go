@@ -81,21 +81,24 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 	return &orrerypb.Command_SetEnabled{SetEnabled: command}, nil
 }
 
-// today returns the date of a manual run, or 0 if the job does not exist.
-func (e jobEdit) today() orrery.Date {
-	if e.Definition == nil {
-		return 0
+// run returns the command that runs the job by hand.
+func (e jobEdit) run(request *orrerypb.RunRequest) (command *orrerypb.Command_Trigger, err error) {
+	date := orrery.Date(request.GetDate())
+	switch {
+	case e.Definition == nil: // Apply reports what happened to the job
+	case date == 0:
+		date, err = e.Job.DateAt(e.Config, e.at), store.CheckValues(e.Definition, request.GetValues())
+	case !store.KnowsDates(e.Version):
+		err = orrery.Errorf(orrery.Conflict, "a run for a date is possible once all servers run this release")
+	default:
+		_, err = orrery.ParseDate(date.String())
+		err = cmp.Or(err, store.CheckValues(e.Definition, request.GetValues()))
 	}
-	return e.Job.DateAt(e.Config, e.at)
-}
-
-// runFor returns the command that runs the job for a given date.
-func (e jobEdit) runFor(request *orrerypb.RunRequest) (*orrerypb.Command_Trigger, error) {
-	if !store.KnowsDates(e.Version) {
-		return nil, orrery.Errorf(orrery.Conflict, "a run for a date is possible once all servers run this release")
+	command = runCommand(request.GetName(), date)
+	if e.Definition != nil {
+		command.Trigger.GetManual().Values = request.GetValues()
 	}
-	date, err := orrery.ParseDate(orrery.Date(request.GetDate()).String())
-	return runCommand(request.GetName(), date), err
+	return command, err
 }
 
 // backfill returns the command that runs the due times in a past span, including both ends.

@@ -380,7 +380,7 @@ func TestAManualRunHasADate(t *testing.T) {
 	}{
 		"the day before today in the job's zone": {runJob("a"), store.Version, orrery.DateOf(fakeEpoch.Add(14*time.Hour), time.UTC) - 1, ""},
 		"the given one":                          {runFor(march), store.Version, march, ""},
-		"which must be one":                      {runFor(0), store.Version, 0, orrery.Invalid},
+		"which must be one":                      {runFor(1), store.Version, 0, orrery.Invalid},
 		"and needs all servers":                  {runFor(march), 5, 0, orrery.Conflict},
 	} {
 		t.Run(name, func(t *testing.T) {

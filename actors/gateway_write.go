@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -134,9 +135,9 @@ func (g *Gateway) jobRead(m JobRead) {
 			r.write.date = wire.ToJob(b.PutJob.GetJob()).DateAt(m.Config, edit.at)
 		}
 	case *orrerypb.Request_Run:
-		command.Body = runCommand(b.Run.GetName(), edit.today())
+		command.Body, err = edit.run(&orrerypb.RunRequest{Name: b.Run.GetName()})
 	case *orrerypb.Request_RunForDate:
-		command.Body, err = edit.runFor(b.RunForDate)
+		command.Body, err = edit.run(b.RunForDate)
 	case *orrerypb.Request_DeleteJob:
 		command.Body = edit.delete(b.DeleteJob)
 	case *orrerypb.Request_Toggle:
@@ -295,7 +296,7 @@ func versionWanted(r *orrerypb.Request) bool {
 		return b.Pause.GetWrites()
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
-	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_Note:
+	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_Repair, *orrerypb.Request_Note:
 		return true
 	}
 	return false
@@ -324,6 +325,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 	case *orrerypb.Request_WriteJobs:
 		command.Body = &orrerypb.Command_WriteJobs{WriteJobs: &orrerypb.WriteJobs{Memo: b.WriteJobs.GetMemo()}}
 		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_Repair:
+		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
+		err = cmp.Or(g.checkRaised(command, m.Version), orrery.CheckResults(b.Repair.GetResults()))
 	case *orrerypb.Request_CancelBackfill:
 		command.Body = &orrerypb.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
 		err = g.checkRaised(command, m.Version)

@@ -91,6 +91,8 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.startBackfill(body.StartBackfill, command.RequestId)
 	case *orrerypb.Command_CancelBackfill:
 		answer = c.cancelBackfill(body.CancelBackfill)
+	case *orrerypb.Command_Repair:
+		answer = c.repair(body.Repair, command.RequestId)
 	case *orrerypb.Command_CheckFinish:
 		answer = c.checkFinish(body.CheckFinish)
 	default:
@@ -322,7 +324,7 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
 			c.GetClearHistory().GetJob(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
 		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild(), c.GetCheckFinish().GetUid()),
-		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
+		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
 			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
 	}
 	s.kv.view(func(t *tx) {

@@ -87,6 +87,10 @@ func mayStart(j *orrerypb.JobState, def *Definition, policy orrery.Overlap, lane
 
 // start lets an execution run on the chosen members, or once some are found.
 func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
+	if len(x.Members) > 0 {
+		c.pinSlots(x)
+		return false
+	}
 	x.Ready = true
 	if c.job(x.Uid).noMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
 		x.Reason = string(orrery.ReasonUnplaced) // it waits for the same reason as the previous one

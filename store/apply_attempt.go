@@ -87,6 +87,21 @@ func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 	c.notifyStart(x)
 }
 
+// pinSlots creates the slots of an execution whose members are given. They begin in a back-off that
+// is over, so each is placed like a retry: when its member is there and has capacity.
+func (c *transaction) pinSlots(x *execution) {
+	for _, member := range x.Members {
+		x.Slots = append(x.Slots, &orrerypb.SlotRecord{
+			State: uint32(orrery.StateBackoff), Member: member, BackoffSetNs: c.at, BackoffTerm: c.s.term,
+		})
+	}
+	x.StartedNs = c.at
+	c.markReleased(x)
+	c.watch(x)
+	c.notifyStart(x)
+	c.save(x)
+}
+
 // beginAttempt assigns a slot's next attempt to a member, with a new fence.
 func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	slot := x.Slots[i]
@@ -163,7 +178,10 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 		x.StartedNs = result.StartedNs
 	}
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
-	c.keepSpan(x, how, result)
+	c.keepResults(x, x.Slots[i])
+	if result.GetReason() != string(orrery.ReasonParameters) {
+		c.keepSpan(x, how, result)
+	}
 	c.afterAttempt(x, i, how)
 }
 
@@ -248,7 +266,7 @@ func (c *transaction) afterAttempt(x *execution, i int, how orrery.Outcome) {
 
 // shouldRetry reports whether a slot gets another attempt.
 func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how orrery.Outcome) bool {
-	if how == orrery.OutcomeSucceeded {
+	if how == orrery.OutcomeSucceeded || lastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
 		return false
 	}
 	if c.s.knobs["retry-for-ever"] {
@@ -383,7 +401,7 @@ func (c *transaction) withdraw(x *execution, i int, reason string) {
 	case c.job(x.Uid).Deleted:
 		c.save(x)
 		c.abandon(x)
-	case !hasStarted(x) && orrery.CauseKind(x.Cause) != orrery.CauseBoot:
+	case !hasStarted(x) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
 		c.requeue(x)
 	default:
 		c.save(x)

@@ -185,7 +185,7 @@ func (c *transaction) runManually(command *orrerypb.Manual, request string) *orr
 		return refused
 	}
 	x := c.newExecution(j, orrery.CauseManual)
-	x.RequestId, x.Date = request, c.dated(command.Date)
+	x.RequestId, x.Date, x.Given = request, c.dated(command.Date), command.Values
 	c.admit(j, x, nil)
 	return created(j, x)
 }

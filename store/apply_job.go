@@ -168,6 +168,7 @@ func (c *transaction) remove(j *job, reason orrery.Reason) {
 	j.Deleted, j.NextNs = true, 0
 	c.t.del(nameKey(j.Name))
 	c.setEdges(j, j.def)
+	c.endFailurePause(j)
 	c.renewCheck(j)
 	c.saveJob(j)
 	c.emitJob(j, &orrerypb.Event{Kind: EventJobDeleted, Reason: string(reason)})

@@ -28,6 +28,8 @@ const (
 	ActionCancelBackfill  = "cancel_backfill"
 	ActionClearHistory    = "clear_history"
 	ActionCancelExecution = "cancel_execution"
+	ActionRetryExecution  = "retry_execution"
+	ActionMarkDone        = "mark_done"
 	ActionPauseSchedule   = "pause_schedule"
 	ActionResumeSchedule  = "resume_schedule"
 	ActionPauseWrites     = "pause_writes"
@@ -112,6 +114,9 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 	case *orrerypb.Command_Cancel:
 		x := c.executions[body.Cancel.Execution] // it may have left the history already
 		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id}
+	case *orrerypb.Command_Repair:
+		x := c.executions[body.Repair.Execution] // likewise
+		return &orrerypb.AuditRecord{Action: either(body.Repair.Done, ActionMarkDone, ActionRetryExecution), Job: x.JobName, Execution: x.Id}
 	case *orrerypb.Command_SetPaused:
 		return &orrerypb.AuditRecord{Action: PauseAction(body.SetPaused.Paused, body.SetPaused.Writes || body.SetPaused.ForWrites)}
 	case *orrerypb.Command_SetClusterConfig:

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -50,13 +51,33 @@ func PlanBackfill(jobs []*Definition, request *orrerypb.StartBackfillRequest, no
 		if request.LatestFirst {
 			slices.Reverse(dues)
 		}
-		part := &orrerypb.Backfill{Job: name}
+		part := &orrerypb.Backfill{Job: name, Values: valuesFor(def, jobs, request.Values)}
+		if err := CheckValues(def, part.Values); err != nil {
+			return nil, err
+		}
 		for _, due := range dues {
 			part.DueNs, part.Dates = append(part.DueNs, wire.Nanos(due)), append(part.Dates, int32(def.Schedule.DateOf(due)))
 		}
 		command.Jobs = append(command.Jobs, part)
 	}
 	return command, nil
+}
+
+// valuesFor returns the values of a backfill without those that only its other jobs declare.
+func valuesFor(def *Definition, jobs []*Definition, values *orrerypb.Values) *orrerypb.Values {
+	given := orrery.Given{Values: maps.Clone(values.GetPlain()), Sealed: maps.Clone(values.GetSealed())}
+	for _, other := range jobs {
+		if other == nil {
+			continue
+		}
+		for name := range other.Job.Params {
+			if _, own := def.Job.Params[name]; !own {
+				delete(given.Values, name)
+				delete(given.Sealed, name)
+			}
+		}
+	}
+	return wire.FromGiven(given)
 }
 
 // startBackfill creates all executions of a backfill. Before version 6 there is no record, and they
@@ -88,7 +109,7 @@ func (c *transaction) startBackfill(command *orrerypb.StartBackfill, request str
 	for i, part := range command.Jobs {
 		for n, due := range part.DueNs {
 			x := c.newExecution(jobs[i], orrery.CauseBackfill)
-			x.DueNs, x.Date, x.RequestId = due, c.dateAt(part.Dates, n), request
+			x.DueNs, x.Date, x.Given, x.RequestId = due, c.dateAt(part.Dates, n), part.Values, request
 			joinBackfill(x, id, command.Request.GetParallel())
 			c.admit(jobs[i], x, nil)
 		}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,12 +21,24 @@ func (c *transaction) chain(x *execution) {
 	if tree == nil {
 		return
 	}
+	if x.Repairs != 0 {
+		tree.Ended = slices.DeleteFunc(tree.Ended, func(p *orrerypb.Parent) bool { return p.Job == x.JobName })
+	}
 	if len(dependents) > 0 {
-		tree.Ended = append(tree.Ended, asParent(x))
+		tree.Ended = append(tree.Ended, c.asParent(x))
+		if tree.Inherited == nil && !c.s.knobs["chain-forgets-params"] {
+			tree.Inherited = rootValues(x)
+		}
+	}
+	if x.Outcome != uint32(orrery.OutcomeSucceeded) && !x.gone && c.raisedTo(versionValues) {
+		tree.Broken = append(tree.Broken, x.Id)
 	}
 	for _, uid := range dependents {
 		child := c.job(uid)
 		needs := child.def.Job.Needs
+		if tree.Repaired && slices.Contains(tree.Decided, uid) && !c.s.knobs["repair-runs-twice"] {
+			continue
+		}
 		if len(needs) == 1 && needs[0].On.Matches(orrery.Outcome(x.Outcome)) && !(needs[0].On == orrery.NeedSuccess && partly(x)) {
 			c.queueChild(tree, x, child, x.Id, tree.Ended[len(tree.Ended)-1:])
 		}
@@ -34,11 +47,29 @@ func (c *transaction) chain(x *execution) {
 	if tree.Open == 0 {
 		c.decideJoins(tree, x)
 	}
-	if tree.Open == 0 {
-		c.t.del(treeKey(tree.Root))
+	c.saveTree(tree)
+}
+
+// loadTree returns the tree of a root, or nil.
+func loadTree(t *tx, root uint64) *orrerypb.TreeRecord {
+	return load[orrerypb.TreeRecord](t, treeKey(root))
+}
+
+// saveTree writes a tree, or deletes one that has nothing left to run or to repair. A closed one is
+// part of the history.
+func (c *transaction) saveTree(tree *orrerypb.TreeRecord) {
+	key := treeKey(tree.Root)
+	if was, _ := c.t.get(key); peekNumber(was, treeOpen) == 0 {
+		c.meta.HistoryBytes -= int64(len(was))
+	}
+	if tree.Open == 0 && len(tree.Broken) == 0 {
+		c.t.del(key)
 		return
 	}
-	c.t.put(treeKey(tree.Root), encode(tree))
+	value := encode(tree)
+	if c.t.put(key, value); tree.Open == 0 {
+		c.meta.HistoryBytes += int64(len(value))
+	}
 }
 
 // tree returns the tree of an execution, and the jobs that run after it. A root without such
@@ -62,7 +93,7 @@ func (c *transaction) tree(x *execution) (*orrerypb.TreeRecord, []uint64) {
 
 // treeOf returns the tree of a root that has open executions.
 func (c *transaction) treeOf(root uint64) *orrerypb.TreeRecord {
-	tree := load[orrerypb.TreeRecord](c.t, treeKey(root))
+	tree := loadTree(c.t, root)
 	if tree == nil {
 		panic("store: chained execution has no tree")
 	}
@@ -113,7 +144,7 @@ func joined(job orrery.Job, ended []*orrerypb.Parent) (parents []*orrerypb.Paren
 func (c *transaction) queueChild(tree *orrerypb.TreeRecord, last *execution, child *job, parent uint64, parents []*orrerypb.Parent) {
 	row := &orrerypb.OutboxRow{
 		Key:  &orrerypb.OutboxKey{Parent: parent, Child: child.Uid},
-		Root: tree.Root, Parents: parents, CreatedNs: c.at, Date: last.Date, Backfill: last.Backfill,
+		Root: tree.Root, Parents: parents, CreatedNs: c.at, Date: last.Date, Backfill: last.Backfill, Inherited: tree.Inherited,
 	}
 	c.updateBackfill(row.Backfill, func(b *orrerypb.BackfillRecord) {
 		addPart(b, child).Total++
@@ -130,8 +161,16 @@ func (c *transaction) queueChild(tree *orrerypb.TreeRecord, last *execution, chi
 }
 
 // asParent returns the part of an execution that its children see.
-func asParent(x *execution) *orrerypb.Parent {
-	return &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: outputOf(x.ExecutionRecord)}
+func (c *transaction) asParent(x *execution) *orrerypb.Parent {
+	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: outputOf(x.ExecutionRecord)}
+	if !c.raisedTo(versionValues) {
+		return p
+	}
+	for _, slot := range x.Slots { // the first that is not 0
+		p.ExitCode = cmp.Or(p.ExitCode, lastAttempt(slot).GetResult().GetExitCode())
+	}
+	p.Results, p.LeftOut = ResultsOf(x.ExecutionRecord)
+	return p
 }
 
 // outputOf concatenates the output of the last attempts of all slots.
@@ -187,7 +226,7 @@ func (c *transaction) takeFromOutbox(key *orrerypb.OutboxKey) (*job, *execution)
 		c.saveJob(j)
 	}
 	x := c.newExecution(j, orrery.CauseChain)
-	x.Root, x.Parents, x.Date = row.Root, row.Parents, row.Date
+	x.Root, x.Parents, x.Date, x.Inherited = row.Root, row.Parents, row.Date, row.Inherited
 	if c.s.knobs["chain-takes-today"] {
 		x.Date = int32(c.date())
 	}

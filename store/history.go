@@ -65,6 +65,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.setSkipsApart(j)
 	x.Outcome, x.Reason = uint32(outcome), string(reason)
 	x.ClosedNs, x.ClosedIndex, x.Ready = c.at, c.s.index, false
+	c.countFailures(j, x)
 	switch {
 	case c.s.noHistory:
 		c.drop(x)

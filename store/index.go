@@ -174,7 +174,7 @@ func laneOf(x *orrerypb.ExecutionRecord) string {
 		return laneAwaiting
 	case x.Backfill != 0:
 		return laneBackfill
-	case cause == orrery.CauseCatchUp, cause == orrery.CauseBackfill:
+	case cause == orrery.CauseCatchUp, cause == orrery.CauseRepair, cause == orrery.CauseBackfill:
 		return laneSerial
 	}
 	return laneCurrent

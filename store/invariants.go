@@ -237,6 +237,8 @@ func (a *checker) checkCauses() {
 		switch orrery.CauseKind(x.Cause) {
 		case orrery.CauseChain:
 			cause = fmt.Sprintf("parent %d", x.Parent)
+		case orrery.CauseRepair:
+			cause = fmt.Sprintf("repair of %d", x.Repairs)
 		case orrery.CauseManual:
 			cause = "request " + x.RequestId
 		}
@@ -258,7 +260,14 @@ func (a *checker) checkOutbox() {
 		a.must(len(row.Parents) > 0, "the chain decision of %d and %d has no parents", row.Key.Parent, row.Key.Child)
 	}
 	for _, tree := range a.treeRecords {
-		a.must(tree.Open > 0 && tree.Open == a.trees[tree.Root], "the tree of %d counts %d open, and has %d", tree.Root, tree.Open, a.trees[tree.Root])
+		for _, id := range tree.Broken {
+			x := loadExecution(a.t, id)
+			a.must(x.GetRoot() == tree.Root && x.GetOutcome() > uint32(orrery.OutcomeSucceeded) && x.GetRepairedBy() == 0, "the tree of %d: execution %d is not to be repaired", tree.Root, id)
+		}
+		if tree.Open == 0 {
+			a.historyBytes += int64(len(encode(tree)))
+		}
+		a.must(tree.Open+uint64(len(tree.Broken)) > 0 && tree.Open == a.trees[tree.Root], "the tree of %d counts %d open, and has %d", tree.Root, tree.Open, a.trees[tree.Root])
 		delete(a.trees, tree.Root)
 	}
 	for _, root := range slices.Sorted(maps.Keys(a.trees)) {

@@ -54,6 +54,13 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"late-after-the-fact":     {promised + "at 6h30m\n check", script},
 		"late-though-started":     {promised + "at 5h30m\n run a date=1\n assign 6 on=m1\n at 6h15m\n check", script},
 
+		"results-of-first-attempt": {"raise-version 6\n put a retries=1\n put b needs=a params=n:0\n run a\n work 1 fail results=n:1\n assign 1 on=m1 n=2\n done 1 ok results=n:2\n chain 1 b\n values 2", script},
+		"chain-forgets-params":     {"raise-version 6\n put a params=n:1\n put b needs=a params=n:0\n run a\n work 1 ok\n chain 1 b\n values 2", script},
+		"repair-reruns-all":        {"raise-version 6\n put a everywhere\n run a\n assign 1 on=m1,m2\n done 1 ok\n done 1 fail slot=1\n retry 1", script},
+		"repair-forgets-tree":      {"raise-version 6\n put a\n put b needs=a\n put c needs=a,b\n run a\n work 1 ok\n chain 1 b\n work 2 fail\n mark-done 2", script},
+		"repair-runs-twice":        {"raise-version 6\n put a\n put b needs=a:always\n run a\n work 1 fail\n chain 1 b\n mark-done 1", script},
+		"never-pause-after":        {"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script},
+
 		"apply-new-early":        {"put a", invariants},
 		"old-record-drops-field": {"put a next=10s\n raise-version 3\n run a\n jobs", script},
 

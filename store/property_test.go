@@ -313,7 +313,7 @@ func (m *machine) command(t *rapid.T) *orrerypb.Command {
 		kinds = append(kinds, "set clock")
 	}
 	if m.servers[1].Offers() >= versionDates {
-		kinds = append(kinds, "fill", "cancel backfill", "check")
+		kinds = append(kinds, "fill", "cancel backfill", "check", "repair", "repair")
 	}
 	switch rapid.SampledFrom(kinds).Draw(t, "kind") {
 	case "fill":
@@ -322,6 +322,8 @@ func (m *machine) command(t *rapid.T) *orrerypb.Command {
 			start.Jobs = append(start.Jobs, &orrerypb.Backfill{Job: name, DueNs: []int64{m.ns(-10), m.ns(-9)}, Dates: []int32{dateOf("1"), dateOf("2")}})
 		}
 		return &orrerypb.Command{Body: &orrerypb.Command_StartBackfill{StartBackfill: start}}
+	case "repair":
+		return &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: &orrerypb.Repair{Execution: m.anyExecution(t), Done: rapid.Bool().Draw(t, "done")}}}
 	case "cancel backfill":
 		cancel := &orrerypb.CancelBackfill{Running: rapid.Bool().Draw(t, "running")}
 		m.servers[0].kv.view(func(kv *tx) { cancel.Id = rapid.SampledFrom(append(allIDs(kv, backfillSpace), 1)).Draw(t, "backfill") })
@@ -478,6 +480,7 @@ func (m *machine) put(t *rapid.T, name string) *orrerypb.Command {
 			job.WaitFor = append(job.WaitFor, &orrerypb.Need{Job: rapid.SampledFrom(names).Draw(t, "awaited"), On: uint32(rapid.IntRange(0, 3).Draw(t, "on"))})
 		}
 		job.Schedule = rapid.SampledFrom([]string{"@manually", "@daily"}).Draw(t, "schedule")
+		job.PauseAfter = rapid.Int64Range(0, 2).Draw(t, "pause_after")
 		job.FinishBy = rapid.SampledFrom([]string{"", "00:01"}).Draw(t, "finish_by")
 	}
 	put := &orrerypb.PutJob{Job: job, Base: m.base(t, name), Settle: m.decision(t, name), NextNs: m.next(t)}

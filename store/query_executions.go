@@ -50,7 +50,7 @@ func (q query) execution(id uint64, r *orrerypb.Response) error {
 	if x == nil {
 		return orrery.Errorf(orrery.NotFound, "no execution %d; it never existed or is no longer kept", id)
 	}
-	r.Executions = []*orrerypb.ExecutionRecord{x}
+	r.Executions, r.Values = []*orrerypb.ExecutionRecord{x}, shownValues(q.s.definition(q.t, x.Uid, x.JobVersion), x)
 	return nil
 }
 

@@ -228,7 +228,7 @@ const (
 // A job's waiting executions are in lanes.
 const (
 	laneCurrent  = "c" // due times, requests and parents
-	laneSerial   = "s" // catch-ups, which run one at a time whatever the overlap policy
+	laneSerial   = "s" // catch-ups and repairs, which run one at a time whatever the overlap policy
 	laneBackfill = "b" // served after both
 	laneAwaiting = "w" // those that wait for other jobs; they enter one of the others when released
 )
@@ -354,6 +354,8 @@ var (
 	stateLastSkip    = fieldOf((*orrerypb.JobState)(nil), "last_skip_ns")
 	stateOpen        = fieldOf((*orrerypb.JobState)(nil), "open")
 	statePartly      = fieldOf((*orrerypb.JobState)(nil), "partly")
+
+	treeOpen = fieldOf((*orrerypb.TreeRecord)(nil), "open")
 
 	recordJob      = fieldOf((*orrerypb.JobRecord)(nil), "job")
 	recordCreated  = fieldOf((*orrerypb.JobRecord)(nil), "created_ns")

@@ -164,6 +164,18 @@ func (s *script) check() (printed string) {
 	}
 }
 
+// pairsOf reads an option of the form name:value,name:value.
+func pairsOf(o options, key string) (pairs map[string]string) {
+	for _, pair := range splitList(o.text(key, "")) {
+		if pairs == nil {
+			pairs = map[string]string{}
+		}
+		name, value, _ := strings.Cut(pair, ":")
+		pairs[name] = value
+	}
+	return pairs
+}
+
 // dateOf reads a day of the month of the epoch; "" is no date.
 func dateOf(day string) int32 {
 	if day == "" {
@@ -215,7 +227,9 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			Decision: s.decisionOf(o.rest[0], o), Members: placesOn(o.text("on", "")),
 		}}}}}
 	case "run":
-		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: o.rest[0], Date: dateOf(o.text("date", ""))}}})
+		return trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: o.rest[0], Date: dateOf(o.text("date", "")), Values: wire.FromGiven(orrery.Given{Values: pairsOf(o, "p")})}}})
+	case "retry", "mark-done":
+		return &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: &orrerypb.Repair{Execution: parseUint(o.rest[0]), Done: verb == "mark-done", Results: pairsOf(o, "results")}}}
 	case "fill": // jobs, from= and to=
 		request := &orrerypb.StartBackfillRequest{
 			Names: splitList(o.rest[0]), FromDate: dateOf(o.at["from"]), ToDate: dateOf(o.at["to"]),
@@ -418,6 +432,16 @@ func jobOf(name string, o options) *orrerypb.Job {
 		j.ExecutorConfig = map[string]string{"command": o.at["command"]}
 	}
 	j.Schedule, j.FinishBy = strings.ReplaceAll(o.text("schedule", j.Schedule), "_", " "), o.text("finish_by", "")
+	for name, value := range pairsOf(o, "params") { // with their defaults
+		if j.Params == nil {
+			j.Params = orrery.Params{}
+		}
+		j.Params[name] = orrery.Param{Default: &value}
+	}
+	if o.flag("everywhere") {
+		j.Targets = orrery.TargetsAll
+	}
+	j.PauseAfter = int(o.number("pause_after", 0))
 	j.Needs, j.WaitFor = needsOf(o.text("needs", "")), needsOf(o.text("waits", ""))
 	return wire.FromJob(j)
 }
@@ -553,7 +577,7 @@ func resultOf(o options) *orrerypb.Result {
 	}
 	result := &orrerypb.Result{
 		Succeeded: ok, Reason: o.text("reason", reason), Output: []byte(o.text("output", "")),
-		StartedNs: o.instant("started"), ExitCode: int64(o.number("exit", 0)),
+		StartedNs: o.instant("started"), ExitCode: int64(o.number("exit", 0)), Results: pairsOf(o, "results"),
 	}
 	if o.has("took") {
 		result.StartedNs = ns(0)
@@ -681,6 +705,11 @@ func (s *script) inspect(verb string, o options) string {
 				return true
 			})
 		})
+	case "values":
+		get := &orrerypb.GetExecutionRequest{Id: parseUint(o.rest[0])}
+		for _, v := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: get}}).Values {
+			fmt.Fprintln(&b, strings.TrimSpace(fmt.Sprintf("%s=%s, %s %s", v.Name, v.Value, v.Source, v.Job)))
+		}
 	case "backfills":
 		for _, f := range s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{}}}).Backfills {
 			fmt.Fprintf(&b, "backfill %d: %d open, %d awaiting, ended %s\n", f.Id, f.Open, f.Awaiting, since(f.ClosedNs))

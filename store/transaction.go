@@ -195,6 +195,7 @@ func (c *transaction) drop(x *execution) {
 	if j.LastSkip == x.Id {
 		j.LastSkip = 0
 	}
+	c.forgetBroken(x)
 	c.reindex(x, nil)
 	c.setShare(x, share{})
 	c.meta.HistoryBytes -= x.counted
@@ -370,7 +371,7 @@ func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
 }
 
 func (c *transaction) emitCreated(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs})
 }
 
 // emitAttempt adds an event about the current or an earlier attempt of a slot.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -77,6 +78,7 @@ const (
 	versionNoHistory     = 6 // jobs can keep no history
 	versionNamed         = 6 // calendars and pauses
 	versionDates         = 6 // runs have dates; wait_for, finish_by; backfills have a record and a lane
+	versionValues        = 6 // parameters, results, repairs, pause_after
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
 )
 
@@ -125,6 +127,8 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		return versionNamed
 	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill, *orrerypb.Command_CheckFinish:
 		return versionDates
+	case *orrerypb.Command_Repair:
+		return versionValues
 	case *orrerypb.Command_SetClock:
 		return versionSetClock
 	case *orrerypb.Command_SetClusterConfig:
@@ -137,6 +141,9 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		}
 		if usesDates(body.PutJob.GetJob()) {
 			return versionDates
+		}
+		if usesValues(body.PutJob.GetJob()) {
+			return versionValues
 		}
 		if body.PutJob.GetJob().GetHistory() < 0 {
 			return versionNoHistory
@@ -165,6 +172,12 @@ func usesDates(j *orrerypb.Job) bool {
 	schedule := strings.ToUpper(j.GetSchedule())
 	return j.GetDays() != nil || j.GetForDate() != 0 || len(j.GetWaitFor()) > 0 || j.GetFinishBy() != "" ||
 		strings.Contains(schedule, "W#") || strings.Contains(schedule, "LW-")
+}
+
+// usesValues is like usesDates, for parameters and what builds on them.
+func usesValues(j *orrerypb.Job) bool {
+	return len(j.GetTriggers())+len(j.GetUses()) > 0 || j.GetPauseAfter() != 0 ||
+		orrery.Job{Params: wire.ToParams(j.GetParams()), Executor: j.GetExecutor(), ExecutorConfig: j.GetExecutorConfig()}.TakesParams()
 }
 
 // KnowsCompat reports whether jobs can have a Compat in a state of that version.

@@ -1,0 +1,140 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// An execution keeps what its values are computed from: those that were given for it, the
+// parameters of its root, and the results of its parents. Apply only copies these. Types are checked
+// by the leader, when it accepts a request and when it sends an attempt.
+
+// CheckValues rejects the values of a request that do not fit a job. The error is Invalid.
+func CheckValues(def *Definition, values *orrerypb.Values) error {
+	if err := def.Job.Params.Check(wire.ToGiven(values)); err != nil {
+		return orrery.Invalidf("job %q: %v", def.Job.Name, err)
+	}
+	return nil
+}
+
+// ValuesOf returns the values of an execution of a job. The error says what does not fit.
+func ValuesOf(job *orrery.Job, x *orrerypb.ExecutionRecord) (orrery.Values, error) {
+	if len(job.Params) == 0 {
+		return nil, nil
+	}
+	var parents []orrery.Parent
+	for _, need := range job.Needs {
+		for _, p := range x.Parents {
+			if p.Job == need.Job {
+				parents = append(parents, wire.ToParent(p))
+			}
+		}
+	}
+	return job.Params.Resolve(wire.ToGiven(x.Given), wire.ToGiven(x.Inherited), parents)
+}
+
+// shownValues returns the values of an execution for clients. If they cannot be computed, because
+// they do not fit or the job's version is gone, it returns the given ones.
+func shownValues(def *Definition, x *orrerypb.ExecutionRecord) (shown []*orrerypb.Value) {
+	var values orrery.Values
+	if def != nil {
+		values, _ = ValuesOf(&def.Job, x)
+	}
+	if given := x.Given; values == nil {
+		for _, name := range slices.Sorted(maps.Keys(given.GetPlain())) {
+			values = append(values, orrery.Value{Name: name, Text: given.Plain[name], Source: orrery.SourceGiven})
+		}
+		for _, name := range slices.Sorted(maps.Keys(given.GetSealed())) {
+			values = append(values, orrery.Value{Name: name, Secret: true, Source: orrery.SourceGiven})
+		}
+	}
+	for _, v := range values {
+		if v.Secret {
+			v.Text = ""
+		}
+		shown = append(shown, &orrerypb.Value{Name: v.Name, Value: v.Text, Secret: v.Secret, Source: string(v.Source), Job: v.Job, Execution: uint64(v.Execution)})
+	}
+	return shown
+}
+
+// rootValues returns the parameters that a root hands down its tree: its given values and its
+// defaults. It is nil if there are none.
+func rootValues(x *execution) *orrerypb.Values {
+	if x.Inherited != nil || len(x.Parents) > 0 || x.def == nil || len(x.def.Job.Params) == 0 {
+		return x.Inherited
+	}
+	values := &orrerypb.Values{Plain: map[string]string{}, Sealed: x.Given.GetSealed()}
+	for name, param := range x.def.Job.Params {
+		if param.Default != nil && values.Sealed[name] == nil {
+			values.Plain[name] = *param.Default
+		}
+	}
+	maps.Copy(values.Plain, x.Given.GetPlain())
+	return values
+}
+
+// ResultsOf returns what a closed execution hands to the jobs after it: the results of its last
+// attempt, or objects by member for a job that runs on several. leftOut are the members that did
+// not fit.
+func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut []string) {
+	switch {
+	case x.Marked:
+		return x.Results, nil
+	case x.ByMember:
+		return orrery.MergeResults(resultsByMember(x))
+	case len(x.Slots) == 0:
+		return nil, nil
+	}
+	return lastAttempt(x.Slots[0]).GetResult().GetResults(), nil
+}
+
+// resultsByMember returns the results of each member that has some, including those that a repair
+// carries over.
+func resultsByMember(x *orrerypb.ExecutionRecord) map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for member, values := range x.Carried {
+		all[member] = values.Plain
+	}
+	for _, slot := range x.Slots {
+		if results := lastAttempt(slot).GetResult().GetResults(); len(results) > 0 {
+			all[slot.Member] = results
+		}
+	}
+	return all
+}
+
+// keepResults prepares a record for the result of a slot's latest attempt. Only those of the last
+// attempt count, so earlier ones are dropped.
+func (c *transaction) keepResults(x *execution, slot *orrerypb.SlotRecord) {
+	last := lastAttempt(slot)
+	if !c.raisedTo(versionValues) {
+		return // older servers keep them too, as a field that they do not know
+	}
+	for _, a := range slot.Attempts {
+		if results := a.Result.GetResults(); a != last && len(results) > 0 {
+			a.Result = withResults(a.Result, nil)
+			if c.s.knobs["results-of-first-attempt"] {
+				last.Result = withResults(last.Result, results)
+			}
+		}
+	}
+	x.ByMember = x.ByMember || len(last.Result.GetResults()) > 0 && onSeveral(x.def)
+}
+
+// withResults returns a copy of a result with other results.
+func withResults(r *orrerypb.Result, results map[string]string) *orrerypb.Result {
+	r = proto.CloneOf(r)
+	r.Results = results
+	return r
+}
+
+// onSeveral reports whether a job asks for all matching members, or for several.
+func onSeveral(def *Definition) bool {
+	return def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
+}
