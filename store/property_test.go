@@ -169,7 +169,7 @@ func repeats(c *orrerypb.Command) bool {
 	switch c.Body.(type) {
 	case *orrerypb.Command_Trigger:
 		return c.GetTrigger().GetChain() == nil && c.GetTrigger().GetBoot() == nil
-	case *orrerypb.Command_SetClusterConfig, *orrerypb.Command_Forget, *orrerypb.Command_PutSecret, *orrerypb.Command_Note:
+	case *orrerypb.Command_SetClusterConfig, *orrerypb.Command_Forget, *orrerypb.Command_PutSecret, *orrerypb.Command_Note, *orrerypb.Command_StartBackfill:
 		return true
 	}
 	return false
