@@ -36,6 +36,7 @@ var alertKinds = []struct {
 	{orrery.NewsFailure, "OrreryJobFailed", "error"},
 	{orrery.NewsMissed, "OrreryJobMissed", "error"},
 	{orrery.NewsSlow, "OrreryJobSlow", "warning"},
+	{orrery.NewsLate, "OrreryJobLate", "error"},
 }
 
 func alertmanager(s Service, r *report, m message) orrery.Webhook {
@@ -147,7 +148,9 @@ func (s *Sender) repeatTo(ctx context.Context, service Service, batch []*report,
 	var all []alert
 	for _, r := range batch {
 		for _, a := range service.alertsOf(r, r.message(nil, link)) {
-			a.StartsAt = toSeconds(r.at) // a service that was restarted has forgotten
+			if !r.at.IsZero() { // the state does not keep when a job became late
+				a.StartsAt = toSeconds(r.at) // a service that was restarted has forgotten
+			}
 			all = append(all, a)
 		}
 	}
@@ -177,11 +180,11 @@ func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify) (all []
 			if state.GetDisabled() {
 				continue
 			}
-			for _, event := range []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow} {
-				if store.TroubleOf(state)&event == 0 {
+			for _, kind := range alertKinds {
+				if store.TroubleOf(state)&kind.news == 0 {
 					continue
 				}
-				r, err := s.firingReport(ctx, state, event, wants)
+				r, err := s.firingReport(ctx, state, kind.news, wants)
 				if err != nil {
 					return nil, err
 				}
@@ -199,7 +202,7 @@ func (s *Sender) firing(ctx context.Context, wants orrery.ClusterNotify) (all []
 // firingReport returns a report of one problem of a job, or nil if it is over or should not alert.
 func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event orrery.News, wants orrery.ClusterNotify) (*report, error) {
 	x, err := s.culprit(ctx, job, event)
-	if x == nil || err != nil {
+	if x == nil && event != orrery.NewsLate || err != nil {
 		return nil, err
 	}
 	occasion := orrery.Occasion{News: event}
@@ -212,6 +215,8 @@ func (s *Sender) firingReport(ctx context.Context, job *orrerypb.JobState, event
 		}
 	case orrery.NewsSlow:
 		n.Kind, n.AtNs = store.NotificationSlow, x.GetWatch().GetSetNs()+x.GetWatch().GetForNs()
+	case orrery.NewsLate:
+		n.Kind, n.Forecast = store.NotificationLate, job.GetLate()
 	default:
 		n.Kind, n.AtNs, n.Outcome = store.NotificationAfter, x.GetClosedNs(), x.GetOutcome()
 		occasion.Ended = orrery.Outcome(x.GetOutcome())
@@ -233,7 +238,7 @@ func (s *Sender) culprit(ctx context.Context, job *orrerypb.JobState, event orre
 		return s.record(ctx, &orrerypb.Notification{Execution: job.GetLastFailure()})
 	}
 	slow := event == orrery.NewsSlow
-	if !slow && job.GetMissedNs() == 0 { // notifications were off
+	if event == orrery.NewsLate || !slow && job.GetMissedNs() == 0 { // without MissedNs, notifications were off
 		return nil, nil
 	}
 	latest := &orrerypb.ListExecutionsRequest{Job: job.GetName(), Limit: missedLookback}

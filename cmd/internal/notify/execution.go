@@ -22,6 +22,12 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 		Kind: kindOf(n), News: eventOf(n).String(), Execution: n.GetExecution(), Outcome: outcome.String(), Reason: n.GetReason(),
 		Cause: orrery.CauseKind(record.GetCause()).String(), Due: wire.Time(record.GetDueNs()), StartTime: wire.Time(record.GetStartedNs()),
 	}
+	e.Date = orrery.Date(record.GetDate()).String()
+	if f := n.GetForecast(); f != nil {
+		e.Date, e.Due, e.FinishBy, e.ExpectedEnd = orrery.Date(f.GetDate()).String(), wire.Time(f.GetDueNs()), wire.Time(f.GetByNs()), wire.Time(f.GetExpectedNs())
+		e.Path = strings.Join(f.GetPath(), " → ")
+		e.Culprit, _, _ = strings.Cut(e.Path, " ")
+	}
 	if outcome != orrery.OutcomeNone {
 		e.FinishedAt = wire.Time(n.GetAtNs())
 	}
@@ -45,7 +51,7 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 // exited with 0 after its timeout. Many receivers check nothing else.
 const unknownExit = 255
 
-// kindOf returns before, after, missed or slow. Version 1 of Apply had another name for after.
+// kindOf returns before, after, missed, slow or late. Version 1 of Apply had another name for after.
 func kindOf(n *orrerypb.Notification) string {
 	if n.GetKind() == store.NotificationClosed {
 		return store.NotificationAfter
@@ -60,6 +66,8 @@ func eventOf(n *orrerypb.Notification) orrery.News {
 		return orrery.NewsMissed
 	case n.GetKind() == store.NotificationSlow:
 		return orrery.NewsSlow
+	case n.GetKind() == store.NotificationLate:
+		return orrery.NewsLate
 	case outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost:
 		return orrery.NewsFailure
 	case n.GetRecovers() != 0:
@@ -68,7 +76,7 @@ func eventOf(n *orrerypb.Notification) orrery.News {
 	return 0
 }
 
-const problems = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow
+const problems = orrery.NewsFailure | orrery.NewsMissed | orrery.NewsSlow | orrery.NewsLate
 
 // reportedSlot returns the slot to report: the first with the outcome of the execution.
 func reportedSlot(record *orrerypb.ExecutionRecord, outcome uint32) *orrerypb.SlotRecord {

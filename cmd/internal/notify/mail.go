@@ -116,6 +116,8 @@ func (m Mail) subject(r *report, others int) string {
 		how = "Missed"
 	case r.event == orrery.NewsSlow:
 		how = "Slow"
+	case r.event == orrery.NewsLate:
+		how = "Late"
 	}
 	subject := fmt.Sprintf("%s%s %s execution report", m.SubjectPrefix, how, r.JobName)
 	if others > 0 {

@@ -182,7 +182,7 @@ func TestTryAllEvents(t *testing.T) {
 		subjects = append(subjects, strings.Fields(l.Subject)[0]+" "+l.To[0])
 	}
 	const to = " jobs@example.org"
-	if want := "Failed" + to + ", Missed" + to + ", Slow" + to + ", Success" + to; strings.Join(subjects, ", ") != want || len(got()) != 1 || got()[0].path != "/before" {
+	if want := "Failed" + to + ", Missed" + to + ", Slow" + to + ", Late" + to + ", Success" + to; strings.Join(subjects, ", ") != want || len(got()) != 1 || got()[0].path != "/before" {
 		t.Errorf("mailed %q, received %v", subjects, got())
 	}
 }

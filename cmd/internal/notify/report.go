@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,6 +75,8 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		r.why = whyMissed(n, record, then)
 	case orrery.NewsSlow:
 		r.why = whySlow(n.GetRecord().GetWatch())
+	case orrery.NewsLate:
+		r.why = whyLate(r.Notice, n.GetForecast())
 	default:
 		r.why = whyOf(record, then)
 		if r.Members != "" && (r.why == "" || len(record.GetSlots()) > maxPartsExplained) {
@@ -141,6 +144,23 @@ func whySlow(w *orrerypb.Watch) string {
 	return text + ", its slow_after limit. It is still running."
 }
 
+// whyLate says when a job is expected to end, and what holds it up.
+func whyLate(n orrery.Notice, f *orrerypb.Forecast) string {
+	text := fmt.Sprintf("Its run for %s has to end by %s, ", n.Date, formatTime(f.GetByNs()))
+	if f.GetExpectedNs() == 0 {
+		text += "but will not end unless " + n.Culprit + " is run again."
+	} else {
+		text += "but is expected at " + formatTime(f.GetExpectedNs()) + " or later."
+	}
+	if len(f.GetPath()) > 1 {
+		text += fmt.Sprintf(" It is held up by %s: %s.", n.Culprit, n.Path)
+	}
+	if unknown := f.GetUnmeasured(); len(unknown) > 0 {
+		text += " Too few runs are known to allow any time for " + strings.Join(unknown, ", ") + "."
+	}
+	return text
+}
+
 // whyOf explains how an execution ended, if its record still says.
 func whyOf(record *orrerypb.ExecutionRecord, job orrery.Job) string {
 	noAttempts := func(slot *orrerypb.SlotRecord) bool { return len(slot.GetAttempts()) == 0 }
@@ -172,7 +192,9 @@ func (r *report) headline() string {
 		return oneLine(r.JobName+" did not start", 200)
 	case r.event == orrery.NewsSlow:
 		how = "is slow"
-	case r.event == orrery.NewsRecovery && r.recovers == orrery.NewsSlow:
+	case r.event == orrery.NewsLate:
+		how = "will not finish in time"
+	case r.event == orrery.NewsRecovery && r.recovers != 0 && r.recovers&^(orrery.NewsSlow|orrery.NewsLate) == 0:
 		how = "finished successfully"
 	case r.event == orrery.NewsRecovery:
 		how = "has recovered"
@@ -184,6 +206,9 @@ func (r *report) headline() string {
 
 // line describes this execution in a message about several.
 func (r *report) line() string {
+	if r.event == orrery.NewsLate { // it has no execution
+		return oneLine(r.LateText(time.UTC), 300)
+	}
 	text := fmt.Sprintf("%s, execution %d", r.headline(), r.Execution)
 	if lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n"); r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
@@ -230,6 +255,9 @@ func (r *report) ownOutput() string {
 }
 
 func (r *report) link(address string) string {
+	if address != "" && r.event == orrery.NewsLate {
+		return strings.TrimRight(address, "/") + "/ui/#/jobs/" + url.PathEscape(r.JobName)
+	}
 	if address == "" || r.Execution == 0 {
 		return address
 	}
@@ -301,7 +329,7 @@ const (
 
 // exampleEvents are the events for which there are examples. The recovery comes last and resolves
 // the alerts raised by the others.
-var exampleEvents = []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsRecovery}
+var exampleEvents = []orrery.News{orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsLate, orrery.NewsRecovery}
 
 // Try sends examples to each receiver in turn: the given events, or a start and a success to services
 // that monitor jobs. Mail goes to the address to, or to the sender if it is "".
@@ -374,6 +402,9 @@ func example(event orrery.News, self string) *orrerypb.Notification {
 		n.Outcome, n.Recovers = uint32(orrery.OutcomeSucceeded), uint32(problems)
 	case orrery.NewsMissed:
 		n.Kind, n.Reason = store.NotificationMissed, "test"
+		return n
+	case orrery.NewsLate:
+		n.Kind, n.Forecast = store.NotificationLate, &orrerypb.Forecast{ByNs: now, ExpectedNs: now + int64(time.Hour), Path: []string{TriedJob}}
 		return n
 	case orrery.NewsSlow:
 		n.Kind = store.NotificationSlow

@@ -26,6 +26,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/network"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 const (
@@ -341,6 +342,9 @@ func (s *Sender) requestOf(ctx context.Context, hook orrery.Webhook, id, executi
 	request, err := newRequest(ctx, hook)
 	if err == nil {
 		key := fmt.Sprintf("%d-%s", execution, kind)
+		if kind == store.NotificationLate { // it has no execution
+			key = fmt.Sprintf("%d-%s", id, kind)
+		}
 		if s.cfg.Cluster != nil && s.cfg.Cluster() != "" {
 			key = s.cfg.Cluster() + "-" + key
 		}

@@ -1,0 +1,98 @@
+package notify
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+const lateText = "Its run for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but is expected at 2026-01-02 07:40:00Z or later. " +
+	"It is held up by import: import → dump → backup. Too few runs are known to allow any time for dump."
+
+// late returns the notification that backup will not finish by 07:00.
+func late(id uint64) *orrerypb.Notification {
+	by := time.Date(2026, time.January, 2, 7, 0, 0, 0, time.UTC)
+	return &orrerypb.Notification{Id: id, Kind: store.NotificationLate, Job: "backup", AtNs: ended.UnixNano(), Forecast: &orrerypb.Forecast{
+		Job: "backup", Date: int32(orrery.DateOf(by, time.UTC)), ByNs: by.UnixNano(), ExpectedNs: by.Add(40 * time.Minute).UnixNano(),
+		Late: true, Path: []string{"import", "dump", "backup"},
+		Unmeasured: []string{"dump"},
+	}}
+}
+
+// lateState has the job backup, which is late.
+func lateState() *fakeState {
+	state := &orrerypb.JobState{Trouble: uint32(orrery.NewsLate), Late: late(0).GetForecast()}
+	return &fakeState{jobs: map[string]*troubled{"backup": {state: state, job: orrery.Job{OwnerEmail: "ann@example.org", FinishBy: "07:00"}}}}
+}
+
+func TestServicesGetLateAndItsRecovery(t *testing.T) {
+	for line, want := range map[string][2]string{
+		"slack %s":            {`:red_circle: backup will not finish in time\n` + lateText, "backup finished successfully"},
+		"pagerduty %s/v2 KEY": {"backup will not finish in time: " + lateText, `"event_action":"resolve"`},
+		"alertmanager %s":     {lateText, `[{"labels":{"alertname":"OrreryJobLate"`},
+		"healthchecks %s/KEY": {lateText, ""},
+	} {
+		t.Run(line, func(t *testing.T) {
+			url, got := listen(t, nil)
+			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, lateState().ask)
+			for i, n := range []*orrerypb.Notification{late(7), recovered(8, orrery.NewsLate)} {
+				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
+					t.Fatalf("%+v, received %v", done, got())
+				}
+				if body := got()[i].body; !strings.Contains(body, want[i]) {
+					t.Errorf("%s: received\n%s\nwant\n%s", n.GetKind(), body, want[i])
+				}
+			}
+		})
+	}
+}
+
+func TestLateIsMailed(t *testing.T) {
+	server := mailtest.New(t, mailtest.Options{})
+	h := open(t, Hooks{Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"}, Link: "https://orrery.example.org"}, lateState().ask)
+	n := late(7)
+	n.Forecast.ExpectedNs, n.Forecast.Unmeasured = 0, nil
+	if done := h.notify(n); done.Err != "" || len(server.Letters()) != 1 {
+		t.Fatalf("%+v, received %v", done, server.Letters())
+	}
+	const want = "backup will not finish in time\n\nIts run for 2026-01-02 has to end by 2026-01-02 07:00:00Z, but will not end unless import is run again. " +
+		"It is held up by import: import → dump → backup.\n\nhttps://orrery.example.org/ui/#/jobs/backup\n"
+	if l := server.Letters()[0]; l.Subject != "Late backup execution report" || l.Text != want {
+		t.Errorf("subject %q, text\n%s", l.Subject, l.Text)
+	}
+}
+
+// Receivers drop requests whose Idempotency-Key they know, and late has no execution to tell two apart.
+func TestLateWebhooksHaveTheirOwnKeys(t *testing.T) {
+	url, got := listen(t, nil)
+	hook := orrery.Webhook{URL: url, Payload: "{{.Kind}} {{.Date}} {{.FinishBy.Hour}} {{.ExpectedEnd.Minute}} {{.Culprit}} {{.Path}}"}
+	h := open(t, Hooks{After: hook}, lateState().ask)
+	for id := range uint64(2) {
+		if done := h.notify(late(7 + id)); done.Err != "" {
+			t.Fatalf("%+v", done)
+		}
+	}
+	all := got()
+	if len(all) != 2 || all[0].body != "late 2026-01-02 7 40 import import → dump → backup" || all[0].header.Get("Idempotency-Key") == all[1].header.Get("Idempotency-Key") {
+		t.Errorf("received %+v", all)
+	}
+}
+
+func TestLateAlertIsRepeated(t *testing.T) {
+	url, got := listen(t, nil)
+	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, lateState().ask)
+	h.cfg.Leads = func() bool { return true }
+	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
+		t.Fatalf("%v, received %v", err, got())
+	}
+	all := alertsIn(t, got()[0].body)
+	if len(all) != 1 || all[0].Labels["alertname"] != "OrreryJobLate" || all[0].Annotations["description"] != lateText || all[0].StartsAt != nil || all[0].EndsAt != nil {
+		t.Errorf("received %+v", all)
+	}
+}
