@@ -52,7 +52,7 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	}
 	job := JobThen(view, r)
 	why := c.describe(r, job)
-	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs()))
+	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r)
 	if deleted {
 		why.Rule, why.Unsaid, why.Place = "", false, ""
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // exclusion reports whether days keeps a schedule, which may be nil, from being due on the day of a time.
@@ -67,3 +68,20 @@ func (c Cluster) aboutDate(r *orrerypb.ExecutionRecord, job orrery.Job, created 
 
 // awaited names the jobs that an execution waits for, or did when it was skipped.
 func awaited(r *orrerypb.ExecutionRecord) string { return strings.Join(r.GetWaitsFor(), " and ") }
+
+// aboutAwaited returns a sentence, with a leading space, for each job that an execution waits for: how it last ended.
+func (c Cluster) aboutAwaited(r *orrerypb.ExecutionRecord) (text string) {
+	if r.GetBackfill() != 0 || r.GetClosedNs() != 0 { // the state has other ends than those that count
+		return ""
+	}
+	date := orrery.Date(r.GetDate())
+	for _, name := range r.GetWaitsFor() {
+		view, err := c.State.Job(name)
+		if outcome := store.EndOn(view.GetState().GetEnds(), date); outcome != orrery.OutcomeNone {
+			text += fmt.Sprintf(" The latest run of %s for %s ended as %v: run it again.", name, date, outcome)
+		} else if err == nil {
+			text += fmt.Sprintf(" No run of %s for %s has ended.", name, date)
+		}
+	}
+	return text
+}
