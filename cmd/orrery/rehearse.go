@@ -37,15 +37,15 @@ type rehearseFlags struct {
 
 func rehearseCommand() *cobra.Command {
 	var format string
-	r := rehearseFlags{length: 24 * time.Hour}
+	var r rehearseFlags
 	cmd := &cobra.Command{
 		Use:   "rehearse",
 		Short: "Simulate a day, and show which runs will be late, missed or skipped",
 		Long: "Simulate a day with the production scheduler, and show when members will be full and which runs will be\n" +
 			"late, missed or skipped. Jobs come from the cluster, a snapshot or files; nothing is run or changed.\n" +
 			"Durations come from each job's past runs, or from --takes.\n\n" +
-			"--with and --without compare a changed day with the current plan; the exit code is 1 if more runs are\n" +
-			"late, missed or skipped. Ctrl-C stops the rehearsal and shows the partial result.",
+			"--with, --without and --backfill compare a changed day with the current plan; the exit code is 1 if more\n" +
+			"runs are late, missed or skipped, or miss their finish_by. Ctrl-C stops and shows the partial result.",
 		Example: "  orrery rehearse --day tomorrow --from 22:00 --for 8h\n" +
 			"  orrery rehearse --crontab /etc/crontab --takes 10s --takes 'backup*=40m'\n" +
 			"  orrery rehearse --with changed.yml --without app4 --fault '02:10 power-loss leader for 30m'\n" +
@@ -58,11 +58,17 @@ func rehearseCommand() *cobra.Command {
 		}
 		return r.run(cmd, format)
 	}
+	r.addFlags(cmd)
+	cmd.Flags().StringVarP(&format, "output", "o", "table", "output format: table, json, yaml, svg or html")
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(rehearseFormats, cobra.ShellCompDirectiveNoFileComp))
+	return cmd
+}
+
+func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
+	r.length = 24 * time.Hour
 	r.source.addFlags(cmd)
 	r.changes.addFlags(cmd)
 	f := cmd.Flags()
-	f.StringVarP(&format, "output", "o", "table", "output format: table, json, yaml, svg or html")
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(rehearseFormats, cobra.ShellCompDirectiveNoFileComp))
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
 	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their metadata)")
 	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the runs that differed from the forecast")
@@ -70,10 +76,9 @@ func rehearseCommand() *cobra.Command {
 	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the runs matched the forecast to within --late")
 	f.StringVar(&r.day, "day", "tomorrow", "day to rehearse: yesterday, today, tomorrow or a date such as 2027-03-28; --check and --score default to yesterday")
 	f.StringVar(&r.start, "from", "00:00", "start time on that day")
-	f.Var((*daysFlag)(&r.length), "for", "length of the rehearsal, such as 8h or 7d")
+	f.Var((*daysFlag)(&r.length), "for", "length of the rehearsal, such as 8h or 7d; at most 366d")
 	f.DurationVar(&r.late, "late", time.Minute, "delay after which a run counts as late")
 	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with different random durations; the median one is shown")
-	return cmd
 }
 
 var rehearseFormats = []string{"table", "json", "yaml", "svg", "html"}
@@ -164,7 +169,7 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 		err = writeAs(out, format, both, nil)
 	}
 	if err == nil && r.changes.planned() && both.worse() {
-		err = exitError{exitFailed, fmt.Errorf("%d runs are late, missed or skipped with the change, %d without", both.After.Trouble(), both.Before.Trouble())}
+		err = exitError{exitFailed, fmt.Errorf("%d runs are late, missed, skipped or overdue with the change, %d without", both.After.Trouble(), both.Before.Trouble())}
 	}
 	return err
 }
@@ -172,13 +177,16 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 // maxSeeds is more than anybody would wait for.
 const maxSeeds = 1000
 
+// maxRehearsed is a year, which has every holiday once. Each group of members then takes 8 MB.
+const maxRehearsed = 366 * 24 * time.Hour
+
 // read validates the flags and reads what to rehearse.
 func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err error) {
 	switch {
 	case r.seeds < 1 || r.seeds > maxSeeds:
 		return day, usagef("--seeds %d: expected 1 to %d", r.seeds, maxSeeds)
-	case r.length < time.Minute || r.length > maxAhead:
-		return day, usagef("--for %s: expected 1m to 35d", shortDuration(r.length))
+	case r.length < time.Minute || r.length > maxRehearsed:
+		return day, usagef("--for %s: expected 1m to 366d", shortDuration(r.length))
 	case r.late < time.Second:
 		return day, usagef("--late %s: expected at least 1s", r.late)
 	}
@@ -298,11 +306,11 @@ func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 	return nil
 }
 
-// troubledTable lists the jobs with late, missed, skipped, lost or waiting runs.
+// troubledTable lists the jobs with late, missed, skipped, lost, waiting or overdue runs.
 func troubledTable(a *rehearse.Answer) printer.Table {
-	t := printer.Table{Columns: []string{"JOB", "RUNS", "LATE", "MISSED", "SKIPPED", "LOST", "LONGEST DELAY", "DUE", "LONGEST GAP", "USUAL GAP", "WHY"}, Optional: []string{"USUAL GAP", "LOST", "DUE"}}
+	t := printer.Table{Columns: []string{"JOB", "RUNS", "LATE", "MISSED", "SKIPPED", "LOST", "OVERDUE", "LONGEST DELAY", "DUE", "LONGEST GAP", "USUAL GAP", "WHY"}, Optional: []string{"USUAL GAP", "LOST", "DUE"}}
 	for _, j := range a.Jobs {
-		if len(t.Rows) == shownJobs || j.Late+j.Missed+j.Skipped+j.Lost+j.Waiting == 0 {
+		if len(t.Rows) == shownJobs || j.Trouble() == 0 {
 			break
 		}
 		name, due := j.Name, "-"
@@ -319,10 +327,10 @@ func troubledTable(a *rehearse.Answer) printer.Table {
 		if j.Waiting > 0 {
 			why = append(why, fmt.Sprintf("waiting %d", j.Waiting))
 		}
-		t.Add(name, j.Runs, orDash(j.Late), orDash(j.Missed), orDash(j.Skipped), orDash(j.Lost),
+		t.Add(name, j.Runs, orDash(j.Late), orDash(j.Missed), orDash(j.Skipped), orDash(j.Lost), orDash(j.Overdue),
 			durationCell(j.Delay), due, durationCell(j.Gap), durationCell(j.Usual), orDash(strings.Join(why, ", ")))
 	}
-	return t
+	return t.WithoutEmpty("OVERDUE")
 }
 
 // durationCell formats a duration in whole seconds; "-" if it is less than one.
@@ -342,6 +350,9 @@ func densityTable(a *rehearse.Answer) printer.Table {
 		t.Columns = append(t.Columns, strings.ToUpper(strings.TrimPrefix(g.Name, "members with ")))
 	}
 	step := int(stepOf(a.To.Sub(a.From)) / time.Minute)
+	if a.To.Sub(a.From) > maxAhead {
+		step *= 7 // weeks
+	}
 	for i := 0; len(groups) > 0 && i < len(groups[0].Minutes); i += step {
 		due := int32(0)
 		for _, g := range a.Groups {

@@ -18,37 +18,39 @@ import (
 
 // changeFlags has the flags for changes to compare.
 type changeFlags struct {
-	with    []string
-	without []string
-	faults  []string
+	with      []string
+	without   []string
+	faults    []string
+	backfills []string
 }
 
 func (c *changeFlags) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&c.with, "with", nil, "file or folder of changed or new definitions: compare the day with and without them; repeatable")
+	f.StringSliceVar(&c.with, "with", nil, "file or folder of changed or new jobs, calendars and pauses: compare the day with and without them; repeatable")
 	f.StringSliceVar(&c.without, "without", nil, "member to remove: compare the day with and without it; repeatable")
 	f.StringArrayVar(&c.faults, "fault", nil, "fault to inject, such as '02:10 power-loss db1 for 30m' (leader names the current leader); also partition, pause, crash, leave, join, slow-runs and rolling-restart; repeatable")
+	f.StringArrayVar(&c.backfills, "backfill", nil, "backfill to start with the day, such as 'import,report 2027-03-01..2027-03-14 parallel 4 latest-first': compare the day with and without it; repeatable")
 	_ = cmd.MarkFlagFilename("with", "yml", "yaml", "json")
 }
 
 // planned reports whether there are changes other than faults.
-func (c *changeFlags) planned() bool { return len(c.with)+len(c.without) > 0 }
+func (c *changeFlags) planned() bool { return len(c.with)+len(c.without)+len(c.backfills) > 0 }
 
 func (c *changeFlags) any() bool { return c.planned() || len(c.faults) > 0 }
 
 // apply returns the day with the changes.
 func (c *changeFlags) apply(day rehearse.Rehearsal, cmd *cobra.Command) (_ rehearse.Rehearsal, err error) {
 	if len(c.with) > 0 {
-		all, err := readDefinitions(cmd.InOrStdin(), c.with)
-		if err != nil {
+		if day, err = withFiles(day, cmd, c.with); err != nil {
 			return day, err
 		}
-		all.printSkipped(cmd.ErrOrStderr())
-		jobs, err := validate(all, day.Config)
+	}
+	for _, text := range c.backfills {
+		backfill, err := rehearse.ParseBackfill(text)
 		if err != nil {
-			return day, err
+			return day, usagef("--backfill %w", err)
 		}
-		day = day.PutAll(jobs)
+		day.Backfills = append(day.Backfills, backfill)
 	}
 	for _, member := range c.without {
 		if day, err = day.Without(member); err != nil {

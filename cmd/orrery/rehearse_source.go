@@ -76,7 +76,8 @@ func (r *sourceFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err erro
 	case r.snapshot != "":
 		err = r.readSnapshot(&day)
 	case len(r.files) > 0:
-		err = r.readFiles(&day, cmd)
+		day.Config.Zone = r.timezone
+		day, err = withFiles(day, cmd, r.files)
 	case len(r.crontabs) > 0:
 		err = r.readCrontabs(&day, cmd)
 	default:
@@ -99,16 +100,18 @@ func (r *sourceFlags) zone(day rehearse.Rehearsal) string {
 	return cmp.Or(r.timezone, day.Config.Zone, "UTC")
 }
 
-func (r *sourceFlags) readFiles(day *rehearse.Rehearsal, cmd *cobra.Command) error {
-	all, err := readDefinitions(cmd.InOrStdin(), r.files)
+// withFiles returns the day with the jobs, calendars and pauses of some files.
+func withFiles(day rehearse.Rehearsal, cmd *cobra.Command, files []string) (rehearse.Rehearsal, error) {
+	all, err := readDefinitions(cmd.InOrStdin(), files)
 	if err != nil {
-		return err
+		return day, err
 	}
 	all.printSkipped(cmd.ErrOrStderr())
-	day.Config.Zone = r.timezone
 	jobs, err := validate(all, day.Config)
-	*day = day.PutAll(jobs)
-	return err
+	if err != nil {
+		return day, err
+	}
+	return day.PutAll(jobs).Define(all.named())
 }
 
 func (r *sourceFlags) readCrontabs(day *rehearse.Rehearsal, cmd *cobra.Command) error {
@@ -165,7 +168,8 @@ func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 		return err
 	}
 	if r.past() {
-		day.Config, r.state = state.Config(), state
+		r.state = state
+		settingsOfState(day, state)
 		return nil
 	}
 	defer state.Close()
@@ -248,9 +252,17 @@ func jobViews(state *store.State) []*orrerypb.JobView {
 	return jobs
 }
 
+// settingsOfState sets the settings, calendars and pauses of the day to those of a state.
+func settingsOfState(day *rehearse.Rehearsal, state *store.State) {
+	day.Config, day.Pauses = state.Config(), nil
+	for _, plan := range state.Catalog().Pauses() {
+		day.Pauses = append(day.Pauses, plan.Pause)
+	}
+}
+
 // jobsOfState sets the settings and the jobs of the day to those of a state.
 func jobsOfState(day *rehearse.Rehearsal, state *store.State) {
-	day.Config = state.Config()
+	settingsOfState(day, state)
 	for _, j := range jobViews(state) {
 		if !j.GetState().GetOver() {
 			day.Jobs = append(day.Jobs, rehearse.JobOf(j))

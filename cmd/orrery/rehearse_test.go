@@ -20,6 +20,24 @@ import (
 	"github.com/orrery-scheduler/orrery/store/storetest"
 )
 
+// A change is worse if it makes a job miss its finish_by, but not if a pause skips runs as planned.
+func TestRehearseWithCalendarsAndPauses(t *testing.T) {
+	const jobs = "testdata/situations/early-warning.yml"
+	for name, c := range map[string]struct {
+		with, want string
+		code       int
+	}{
+		"a pause that delays":  {"{pause: p, schedule: '0 1 * * *', timezone: Asia/Shanghai, for: 5h}", "OVERDUE", exitFailed},
+		"a pause in good time": {"{pause: p, schedule: '0 1 * * *', timezone: Asia/Shanghai, for: 2h}", "after:  All 3 runs start within 1m.", exitOK},
+		"a calendar":           {"[{calendar: c, dates: [03-09]}, {name: new, schedule: '@hourly', days: {except: c}, command: x}]", "after:  All 3 runs", exitOK},
+	} {
+		stdout, stderr, code := run(t, c.with, "rehearse", "--file", jobs, "--with", "-", "--takes", "1h", "--day", "2027-03-09", "--timezone", "Asia/Shanghai")
+		if code != c.code || !strings.Contains(stdout, c.want) {
+			t.Errorf("%s: exit code %d:\n%s%s", name, code, stdout, stderr)
+		}
+	}
+}
+
 // The example in docs/rehearsal.md must match the command's output.
 func TestDocumentedRehearsal(t *testing.T) {
 	t.Chdir("../..")
@@ -62,7 +80,7 @@ func TestRehearseErrors(t *testing.T) {
 		`--takes "nothing*=1m": matches no job`:                         "--crontab " + crontab + " --takes nothing*=1m",
 		"expected a list of members":                                    "--crontab " + crontab + " --members " + os.DevNull,
 		"--seeds 0: expected 1 to 1000":                                 "--seeds 0",
-		"--for 40d: expected 1m to 35d":                                 "--for 960h",
+		"--for 400d: expected 1m to 366d":                               "--for 400d",
 		`--output "svgg": expected`:                                     "-o svgg",
 	} {
 		_, stderr, code := run(t, "", append([]string{"rehearse"}, strings.Fields(args)...)...)

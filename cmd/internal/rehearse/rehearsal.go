@@ -228,7 +228,7 @@ func (w *world) define(first time.Time) error {
 		}
 		waiting = refused
 	}
-	return nil
+	return w.planBackfills()
 }
 
 // put writes a job that is due after a time or, if it is paused then, since the pause began.

@@ -127,6 +127,17 @@ func (s *stats) handle(event any) {
 			observe(e)
 		}
 		switch e.GetKind() {
+		case store.EventWaiting, store.EventReleased:
+			if r := s.open[e.GetExecution()]; r != nil {
+				r.awaiting, r.since = e.GetKind() == store.EventWaiting, s.world.clock()
+			}
+		case store.EventLate:
+			if by := wire.Time(e.GetDueNs()); s.reported(by) {
+				s.world.jobs[orrery.UID(e.GetUid())].doubted[e.GetDate()] = by
+			}
+		case store.EventBackfillEnded:
+			s.backfilling--
+			s.backfill.Ended = s.world.clock()
 		case store.EventExecutionCreated:
 			s.created(e)
 		case store.EventExecutionReady:
