@@ -35,19 +35,20 @@ func TestARealClusterIsMeasured(t *testing.T) {
 		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20},
 		Say: t.Logf,
 	})
-	r, err := b.Run(ctx, measurement(t, "executions"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(r.Rows) != 1 {
-		t.Fatalf("got %d rows: %v", len(r.Rows), r)
-	}
-	figures := map[string]float64{}
-	for _, f := range r.Rows[0].Figures {
-		figures[f.Name] = f.Value
-	}
-	if due := figures["due"]; due < 30 || figures["missed"] != 0 || figures["doubled"] != 0 || figures["executed"] <= 0 || figures["at last"] <= 0 {
-		t.Errorf("found %v", figures)
+	for name, rows := range map[string]int{"executions": 1, "calendar": 2} {
+		r, err := b.Run(ctx, measurement(t, name))
+		if err != nil || len(r.Rows) != rows {
+			t.Fatalf("%s: %v, got %d rows: %v", name, err, len(r.Rows), r)
+		}
+		for _, row := range r.Rows {
+			figures := map[string]float64{}
+			for _, f := range row.Figures {
+				figures[f.Name] = f.Value
+			}
+			if due := figures["due"]; due < 30 || figures["missed"] != 0 || figures["doubled"] != 0 || figures["executed"] <= 0 || figures["at last"] <= 0 {
+				t.Errorf("%s: found %v", row.At, figures)
+			}
+		}
 	}
 }
 
