@@ -71,12 +71,13 @@ type API struct {
 	requests    semaphore // limits concurrent requests
 	longLists   semaphore // limits long lists of jobs
 	yamlParsers semaphore // limits YAML bodies being parsed
-	calendar    *calendar
+	agenda      *agenda
 	crossOrigin *http.CrossOriginProtection
 
 	reportedIndex atomic.Uint64 // highest log index that this member has confirmed to a client
 	settingsIndex atomic.Uint64 // likewise, for changes to the settings and pauses
 	statusCache   atomic.Pointer[cachedStatus]
+	lastCatalog   atomic.Pointer[catalog]
 	active        activeCalls
 	digests       *digests
 	hostWarnings  *rate.Limiter // limits log lines about rejected host names
@@ -107,7 +108,7 @@ func New(b Backend, o Options) *API {
 	a := &API{
 		backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(), crossOrigin: http.NewCrossOriginProtection(),
 		rates: newRates(o.Rate, 2*o.Rate), guesses: newGuesses(), sessions: newSessions(o.Key), requests: make(semaphore, maxRequests), longLists: make(semaphore, maxLists),
-		yamlParsers: make(semaphore, maxLists), calendar: newCalendar(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
+		yamlParsers: make(semaphore, maxLists), agenda: newAgenda(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
 		ownOverview: newCached[api.Overview](), leadersOverview: newCached[api.Overview](),
 		active: activeCalls{calls: map[*call]context.CancelFunc{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}

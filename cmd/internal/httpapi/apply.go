@@ -59,7 +59,8 @@ func (a *API) planJobs(c *call, q planParams) error {
 	return c.plan(d.planned, false)
 }
 
-// applyJobs makes the changes atomically. Only a list that is too long for a log entry is applied job by job.
+// applyJobs writes the calendars and pauses one by one, and then changes the jobs atomically. Only a list that is too long
+// for a log entry is applied job by job.
 //
 // The state stores the response under the idempotency key, so a retry does not undo what others have changed since.
 func (a *API) applyJobs(c *call, q applyParams) error {
@@ -84,10 +85,14 @@ func (a *API) applyJobs(c *call, q applyParams) error {
 		return err
 	}
 	knowsLists := store.KnowsLists(d.version)
-	if all == nil && knowsLists {
+	if (all == nil || d.named != nil) && knowsLists {
 		if first := c.firstMemo(); first != nil {
 			return c.plan(retriedPlan(d.changes, first), true)
 		}
+	}
+	written, err := c.writeAllNamed(d.named)
+	if err != nil {
+		return err
 	}
 	if all == nil || !knowsLists {
 		if err := a.applyEach(c, d); err != nil {
@@ -98,7 +103,9 @@ func (a *API) applyJobs(c *call, q applyParams) error {
 	if knowsLists {
 		all.Memo = own
 		first, err := c.writeAll(all)
-		if err != nil {
+		if reason, refused := strings.CutPrefix(fmt.Sprint(err), nothingChanged); refused && written > 0 {
+			return orrery.Errorf(orrery.CodeOf(err), "the calendars and pauses were written, but no job: %s", reason)
+		} else if err != nil {
 			return err
 		}
 		if !bytes.Equal(first, own) {
@@ -109,7 +116,24 @@ func (a *API) applyJobs(c *call, q applyParams) error {
 	return c.plan(d.planned, true)
 }
 
+// writeAllNamed makes the changes in order, until one fails. Each requires that its definition is unchanged since the
+// comparison.
+func (c *call) writeAllNamed(changes []namedChange) (written int, err error) {
+	for _, n := range changes {
+		if n.Action == api.ActionNone {
+			continue
+		}
+		if err := c.writeNamed(&orrerypb.WriteNamed{Named: n.named, CheckVersion: cmp.Or(n.Version, wire.NoJob)}); err != nil {
+			return written, orrery.Errorf(orrery.CodeOf(err), "%s %s %q: %v; only the %d calendars and pauses before it were written", n.Action, n.Kind, n.Name, err, written)
+		}
+		written++
+	}
+	return written, nil
+}
+
 const (
+	nothingChanged = "nothing was changed: "
+
 	// maxMemo limits the response that is stored for retries: about a thousand changes.
 	maxMemo = 64 << 10
 
@@ -122,6 +146,13 @@ const (
 // nothing changes.
 func (d *planner) asOneRequest() (all *orrerypb.WriteJobsRequest, memo []byte, err error) {
 	all, memo = &orrerypb.WriteJobsRequest{}, []byte("[")
+	remember := func(change api.Change) {
+		text, _ := json.Marshal(change) // strings never fail
+		memo = append(append(memo, text...), ',')
+	}
+	for _, n := range d.named {
+		remember(api.Change{Kind: n.Kind, Name: n.Name, Action: n.Action, Fields: n.Fields})
+	}
 	size := 0
 	for _, l := range d.changes {
 		if d.ctx.Err() != nil {
@@ -140,8 +171,7 @@ func (d *planner) asOneRequest() (all *orrerypb.WriteJobsRequest, memo []byte, e
 			all.Puts, all.Deletes = append(all.Puts, one.Puts...), append(all.Deletes, one.Deletes...)
 		}
 		if len(memo) < maxMemo {
-			text, _ := json.Marshal(api.Change{Name: w.name, Action: w.action, Fields: w.fields}) // strings never fail
-			memo = append(append(memo, text...), ',')
+			remember(api.Change{Name: w.name, Action: w.action, Fields: w.fields})
 		} else if size > maxJobsBytes {
 			break
 		}
@@ -177,7 +207,7 @@ func (c *call) writeAll(all *orrerypb.WriteJobsRequest) (memo []byte, err error)
 	each(func(action, job string) { c.logChange(action, job, err) })
 	c.setIndex(response.GetAnswer().GetIndex())
 	if code := orrery.CodeOf(err); err != nil && code != orrery.Unknown {
-		err = orrery.Errorf(code, "nothing was changed: %v", err)
+		err = orrery.Errorf(code, "%s%v", nothingChanged, err)
 	}
 	return response.GetAnswer().GetMemo(), err
 }
@@ -214,7 +244,7 @@ func retriedPlan(list []*listedJob, memo []byte) iter.Seq[api.Change] {
 		_ = json.Unmarshal(memo, &changes) // encoded by asOneRequest
 		made := map[string]bool{}
 		for _, change := range changes {
-			if made[change.Name] = true; !yield(change) {
+			if made[change.Name] = change.Kind == ""; !yield(change) {
 				return
 			}
 		}
@@ -274,22 +304,27 @@ func (a *API) applyOne(ctx context.Context, c *call, d jobChange) error {
 // step is the part of a change that determines its order.
 type step struct {
 	name     string
-	needs    []string
-	position int32 // position in the list, from 1; 0 for jobs that are not in it
+	needs    []string // followed by the jobs of wait_for
+	waits    int32    // number of the latter
+	position int32    // position in the list, from 1; 0 for jobs that are not in it
 	deletes  bool
 }
 
 func (s *step) order() step { return *s }
 
 func (d jobChange) order() step {
-	return step{name: d.name, needs: namesOf(d.job.Needs), deletes: d.action == api.ActionDelete}
+	s := stepOf(d.job, 0)
+	s.name, s.deletes = d.name, d.action == api.ActionDelete
+	return s
 }
 
-func namesOf(needs []orrery.Need) (names []string) {
-	for _, need := range needs {
-		names = append(names, need.Job)
+func stepOf(job orrery.Job, position int) step {
+	s := step{name: job.Name, waits: int32(len(job.WaitFor)), position: int32(position)}
+	for _, need := range slices.Concat(job.Needs, job.WaitFor) {
+		s.needs = append(s.needs, need.Job)
 	}
-	return slices.Clip(names)
+	s.needs = slices.Clip(s.needs)
+	return s
 }
 
 // ordered is a change that can be sorted by its dependencies.
@@ -334,12 +369,23 @@ func arrange(ctx context.Context, current map[string]*existingJob, wanted map[st
 type graph struct {
 	existing map[string]*existingJob
 	wanted   map[string]*listedJob
-	needs    map[string][]string // only jobs that have needs
+	needs    map[string][]string // as in a step; only jobs that have some
 	cyclic   bool
 	invalid  []api.Mistake
 }
 
 func (g *graph) needsOf(job string) []string { return g.needs[job] }
+
+// parentsOf is needsOf without the jobs of wait_for.
+func (g *graph) parentsOf(job string) []string {
+	needs := g.needs[job]
+	if w := g.wanted[job]; w != nil && !w.deletes {
+		return needs[:len(needs)-int(w.waits)]
+	} else if e := g.existing[job]; e != nil {
+		return needs[:len(needs)-int(e.waits)]
+	}
+	return nil
+}
 
 func (g *graph) deletes(job string) bool { return g.wanted[job] != nil && g.wanted[job].deletes }
 
@@ -348,12 +394,14 @@ func (g *graph) check(name string) {
 	if g.deletes(name) {
 		return
 	}
-	needs, inList := g.needs[name], g.wanted[name] != nil
-	for _, need := range needs {
-		switch {
+	needs, inList := g.parentsOf(name), g.wanted[name] != nil
+	for i, need := range g.needs[name] {
+		switch missing := inList && (g.deletes(need) || g.existing[need] == nil && g.wanted[need] == nil); {
 		case !inList && g.deletes(need):
 			g.addError(need, "cannot be deleted: %q, which is not in the list, needs it", name)
-		case inList && (g.deletes(need) || g.existing[need] == nil && g.wanted[need] == nil):
+		case missing && i >= len(needs):
+			g.addError(name, "wait_for %q: no such job", need)
+		case missing:
 			g.addError(name, "specified parent job not found: %q", need)
 		}
 	}
@@ -362,7 +410,7 @@ func (g *graph) check(name string) {
 			g.addError(name, "needs itself: %s", text.Shorten(strings.Join(cycle, " needs "), maxWarning))
 		}
 	}
-	if len(needs) > 1 && !orrery.HaveCommonRoot(needs, g.needsOf) {
+	if len(needs) > 1 && !orrery.HaveCommonRoot(needs, g.parentsOf) {
 		g.addError(name, "the jobs that it needs have no common upstream job: %s", strings.Join(needs, ", "))
 	}
 }
@@ -372,7 +420,11 @@ func (g *graph) addError(name, format string, args ...any) {
 	if w := g.wanted[name]; w != nil {
 		source = w.source
 	}
-	g.invalid = append(g.invalid, source.MistakeIn(name, "needs ", fmt.Errorf(format, args...)))
+	err, about := fmt.Errorf(format, args...), "needs "
+	if strings.HasPrefix(format, "wait_for") || len(g.parentsOf(name)) == 0 {
+		about = "wait_for "
+	}
+	g.invalid = append(g.invalid, source.MistakeIn(name, about, err))
 }
 
 // inOrder sorts dependencies before their dependents and otherwise keeps the order of the list. Deletions come last,
@@ -471,6 +523,11 @@ func (c *call) plan(changes iter.Seq[api.Change], applied bool) error {
 
 // planned yields the changes as a plan shows them. It stops early if the request ends.
 func (d *planner) planned(yield func(api.Change) bool) {
+	for _, n := range d.named {
+		if !yield(n.Change) {
+			return
+		}
+	}
 	for _, l := range d.changes {
 		if d.ctx.Err() != nil {
 			return

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -127,6 +128,14 @@ func actionOf(r *orrerypb.Request) (action, on string) {
 		return store.ActionRunJob, b.Run.GetName()
 	case *orrerypb.Request_Backfill:
 		return store.ActionBackfillJob, b.Backfill.GetName()
+	case *orrerypb.Request_RunForDate:
+		return store.ActionRunJob, b.RunForDate.GetName()
+	case *orrerypb.Request_StartBackfill:
+		return store.ActionBackfillJob, strings.Join(b.StartBackfill.GetNames(), ",")
+	case *orrerypb.Request_CancelBackfill:
+		return store.ActionCancelBackfill, api.FormatID(b.CancelBackfill.GetId())
+	case *orrerypb.Request_WriteNamed:
+		return "write_" + b.WriteNamed.GetNamed().GetKind(), b.WriteNamed.GetNamed().GetName()
 	case *orrerypb.Request_ClearHistory:
 		return store.ActionClearHistory, b.ClearHistory.GetName()
 	case *orrerypb.Request_Cancel:

@@ -193,8 +193,7 @@ func (a *API) pause(c *call) error {
 }
 func (a *API) unpause(c *call) error { return c.setPaused(&orrerypb.PauseRequest{Writes: true}) }
 
-func (a *API) pauseSchedule(c *call) error  { return c.setPaused(&orrerypb.PauseRequest{Paused: true}) }
-func (a *API) resumeSchedule(c *call) error { return c.setPaused(&orrerypb.PauseRequest{}) }
+func (a *API) pauseSchedule(c *call) error { return c.setPaused(&orrerypb.PauseRequest{Paused: true}) }
 
 func (c *call) setPaused(pause *orrerypb.PauseRequest) error {
 	if _, err := c.write("", &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: pause}}); err != nil {

@@ -236,8 +236,16 @@ type condition struct {
 // impossibleVersion is a version that no job has.
 const impossibleVersion = wire.AnyJob - 1
 
-// condition reads If-Match and If-None-Match of a write.
+// condition reads If-Match and If-None-Match of a write of a job.
 func (c *call) condition(job string) (condition, error) {
+	return c.conditionOn(func() (uint64, error) {
+		view, err := c.jobForWrite(job)
+		return view.GetState().GetVersion(), err
+	})
+}
+
+// conditionOn is condition for anything with versions. current is only called if the headers require it.
+func (c *call) conditionOn(current func() (version uint64, err error)) (condition, error) {
 	match, err := parseETags("If-Match", c.params.IfMatch)
 	if err != nil {
 		return condition{}, err
@@ -246,13 +254,11 @@ func (c *call) condition(job string) (condition, error) {
 	if err != nil {
 		return condition{}, err
 	}
-	var now uint64 // current version of the job, if needed
+	var now uint64 // current version, if needed
 	if len(match.versions) > 1 || len(none.versions) > 0 {
-		view, err := c.jobForWrite(job)
-		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
+		if now, err = current(); err != nil && orrery.CodeOf(err) != orrery.NotFound {
 			return condition{}, err
 		}
-		now = view.GetState().GetVersion()
 	}
 	switch {
 	case match.given && none.any, now > 0 && slices.Contains(none.versions, now):
@@ -280,7 +286,7 @@ func (d condition) explainConflict(err error) error {
 		return err
 	}
 	if d.version >= impossibleVersion {
-		err = orrery.Errorf(orrery.Conflict, "the job does not meet the condition of the write: %s", d.header)
+		err = orrery.Errorf(orrery.Conflict, "the condition of the write is not met: %s", d.header)
 	}
 	return withStatus(err, http.StatusPreconditionFailed)
 }
@@ -305,7 +311,7 @@ func parseETags(name string, values []string) (t entityTags, err error) {
 		}
 		tag := entityTag.FindStringSubmatch(rest)
 		if tag == nil {
-			return t, orrery.Invalidf("%s %s: expected the job's ETag, such as \"3\", several separated by commas, or *", name, text)
+			return t, orrery.Invalidf("%s %s: expected an ETag, such as \"3\", several separated by commas, or *", name, text)
 		}
 		version, err := strconv.ParseUint(tag[2]+tag[3], 10, 63)
 		if weak := tag[1] != ""; err != nil || weak && name == "If-Match" { // If-Match requires a strong comparison

@@ -39,16 +39,42 @@ func (a *API) chain(c *call) error {
 	}
 	for _, v := range response.GetJobs() {
 		job := v.GetRecord().GetJob()
-		for _, need := range job.GetNeeds() {
+		for i, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 			if shown[need.GetJob()] {
-				chain.Edges = append(chain.Edges, api.ChainEdge{From: need.GetJob(), To: job.GetName(), On: orrery.NeedOn(need.GetOn()).String()})
+				chain.Edges = append(chain.Edges, api.ChainEdge{From: need.GetJob(), To: job.GetName(), On: orrery.NeedOn(need.GetOn()).String(), Waits: i >= len(job.GetNeeds())})
 			}
 		}
 		if join := orrery.Join(job.GetJoin()); join == orrery.JoinAny && len(job.GetNeeds()) > 1 {
 			chain.Join[job.GetName()] = join.String()
 		}
 	}
+	forecasts, err := c.forecasts(c.r.PathValue("job"))
+	if err != nil {
+		return err
+	}
+	if len(forecasts) > 0 {
+		addForecast(&chain, slices.MinFunc(forecasts, moreUrgent))
+	}
 	return c.json(http.StatusOK, chain)
+}
+
+// moreUrgent sorts late forecasts first, and then by their promised times.
+func moreUrgent(x, y *orrerypb.Forecast) int {
+	rank := map[bool]int{true: 0, false: 1}
+	return cmp.Or(rank[x.GetLate()]-rank[y.GetLate()], cmp.Compare(x.GetByNs(), y.GetByNs()))
+}
+
+// addForecast adds the latest starts and the critical path.
+func addForecast(chain *api.Chain, f *orrerypb.Forecast) {
+	chain.Finish = &api.Finish{Job: f.GetJob(), By: wire.Time(f.GetByNs()), Expected: wire.Time(f.GetExpectedNs()), Late: f.GetLate(), Path: emptyNotNull(f.GetPath()), Unknown: f.GetUnmeasured()}
+	if f.GetLate() {
+		chain.Finish.Culprit = cmp.Or(f.GetPath()...)
+	}
+	for _, step := range f.GetSteps() {
+		if i := slices.IndexFunc(chain.Nodes, func(n api.ChainNode) bool { return n.Name == step.GetJob() }); i >= 0 {
+			chain.Nodes[i].LatestStart, chain.Nodes[i].Critical = wire.Time(step.GetLatestStartNs()), slices.Contains(f.GetPath(), step.GetJob())
+		}
+	}
 }
 
 // maxGridJobs limits a grid to a screen or two, since it needs one query for each job.

@@ -97,16 +97,17 @@ const maxJobs = 250_000
 // expand to gigabytes.
 const maxDeclared = 16 << 20
 
-// decodeChanges returns all changes of the list in the body, decoded. It is for bodies of at most MaxBody.
-func (a *API) decodeChanges(c *call, q pruneParams) (changes []jobChange, version uint32, err error) {
+// decodeChanges returns the changes of all jobs of the list in the body, decoded, and the calendars and pauses that
+// change. It is for bodies of at most MaxBody.
+func (a *API) decodeChanges(c *call, q pruneParams) (changes []jobChange, named []api.Named, err error) {
 	end, err := c.acquireList()
 	if err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	defer end()
 	d, err := a.readList(c, planParams{pruneParams: q})
 	if err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	changes, size := make([]jobChange, len(d.changes)), 0
 	for i, l := range d.changes {
@@ -114,10 +115,15 @@ func (a *API) decodeChanges(c *call, q pruneParams) (changes []jobChange, versio
 			size += proto.Size(wire.FromJob(changes[i].job))
 		}
 		if size > maxDeclared {
-			return nil, 0, orrery.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse", maxDeclared)
+			return nil, nil, orrery.Invalidf("the jobs have more than %d bytes: send fewer, or use orrery rehearse", maxDeclared)
 		}
 	}
-	return changes, d.version, nil
+	for _, n := range d.named {
+		if n.Action != api.ActionNone {
+			named = append(named, api.FromNamed(n.named))
+		}
+	}
+	return changes, named, nil
 }
 
 // readList reads the list in the body, checks it against the existing jobs and orders its changes. It validates each
@@ -128,16 +134,16 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 		return nil, err
 	}
 	c.extendDeadline(bulkTimeout)
-	read := a.ask
+	read := a.catalog
 	if c.op.scope > ScopeRead { // a write must be compared with the latest state
-		read = a.askLeader
+		read = a.latestCatalog
 	}
-	status, err := read(c.r.Context(), statusRequest())
+	k, err := read(c.r.Context())
 	if err != nil {
 		return nil, err
 	}
 	d := &planner{
-		api: a, ctx: c.r.Context(), cfg: wire.ToConfig(status.GetConfig()), version: status.GetVersion(),
+		api: a, ctx: c.r.Context(), catalog: k, version: k.status.GetVersion(),
 		now: time.Now(), next: q.Next, secrets: c.seesSecrets(), wanted: map[string]*listedJob{},
 	}
 	if d.existing, err = c.existingJobs(); err != nil { // at least as new as the status
@@ -147,8 +153,14 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 	if len(unknown) > 0 {
 		c.warn("ignored unknown fields: " + strings.Join(unknown, ", "))
 	}
+	if err == nil {
+		err = d.addDeferred()
+	}
 	if err := d.listError(err); err != nil {
 		return nil, err
+	}
+	if len(d.wanted) == 0 && d.definitions != nil {
+		list.Jobs = nil // calendars and pauses alone must not prune all jobs
 	}
 	list.Prune, list.PruneScope, list.Scope = list.Prune || q.Prune, list.PruneScope || q.PruneScope, cmp.Or(list.Scope, q.Scope)
 	d.scope = list.Scope
@@ -161,7 +173,12 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 	if d.changes, err = arrange(d.ctx, d.existing, d.wanted); err != nil {
 		return nil, err
 	}
-	d.wanted = nil
+	if !d.waits {
+		d.wanted = nil
+	}
+	if d.named, err = c.planNamed(k, d.cfg, d.definitions); err != nil {
+		return nil, err
+	}
 	for some := range slices.Chunk(d.withSecrets, maxBatch) {
 		if err := c.checkSecrets(d.decodeAll(some)); err != nil {
 			return nil, err
@@ -170,7 +187,7 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 	if q.DryRun {
 		return d, nil
 	}
-	if c.op.scope > ScopeRead && writesPaused(status) && slices.ContainsFunc(d.changes, func(l *listedJob) bool { return d.decode(l).writes() }) {
+	if c.op.scope > ScopeRead && writesPaused(k.status) && slices.ContainsFunc(d.changes, func(l *listedJob) bool { return d.decode(l).writes() }) {
 		return nil, errWritesPaused // before the first change
 	}
 	if d.knows != nil {
@@ -183,18 +200,23 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 type planner struct {
 	api      *API
 	ctx      context.Context // of the request
-	cfg      orrery.ClusterConfig
-	version  uint32 // of the state
-	secrets  bool   // the caller may see secrets
+	catalog                  // with the calendars of the list, once it is read
+	version  uint32          // of the state
+	secrets  bool            // the caller may see secrets
 	existing map[string]*existingJob
 	now      time.Time
 	next     int    // number of due times to return for each job
 	scope    string // of the list
 
-	changes []*listedJob // in order
+	named   []namedChange // written first
+	changes []*listedJob  // in order
 
 	// While the list is read:
-	wanted      map[string]*listedJob
+	wanted      map[string]*listedJob     // kept if waits is set
+	definitions []*definition.Definition  // calendars and pauses
+	deferred    []listedJob               // jobs with days, whose calendars may follow
+	listed      int                       // number of jobs
+	waits       bool                      // some job has wait_for
 	withSecrets []*listedJob              // jobs that refer to secrets
 	needs       int                       // total over all jobs
 	knows       func(version uint32) bool // whether a version can store the first job that the current one cannot; nil: there is no such job
@@ -216,6 +238,36 @@ func (d *planner) add(read *definition.Definition) error {
 		d.addErrors(read, read.Errors...)
 		return d.checkErrorLimit()
 	}
+	switch d.listed++; {
+	case d.listed > maxJobs:
+		return tooManyJobs()
+	case read.Named != nil && len(d.definitions) == orrery.MaxCalendars+orrery.MaxPauses:
+		return orrery.Invalidf("more than %d calendars and pauses, the maximum of a cluster", len(d.definitions))
+	case read.Named != nil:
+		d.definitions = append(d.definitions, read)
+	case read.Job.Days != nil:
+		d.deferred = append(d.deferred, listedJob{step{position: int32(d.listed)}, read.Source.Compact()})
+	default:
+		return d.addJob(read, d.listed)
+	}
+	return nil
+}
+
+// addDeferred validates the calendars and pauses of the list, and then the jobs that may use them.
+func (d *planner) addDeferred() (err error) {
+	var invalid []api.Mistake
+	d.cfg, invalid = d.with(d.definitions)
+	d.invalid = append(invalid, d.invalid...)
+	for _, l := range d.deferred {
+		if err := cmp.Or(d.ctx.Err(), d.addJob(l.source.Read(), int(l.position))); err != nil {
+			return err
+		}
+	}
+	d.deferred = nil
+	return nil
+}
+
+func (d *planner) addJob(read *definition.Definition, position int) error {
 	j := &read.Job
 	job, _, err := d.api.validateJob(j, d.cfg)
 	_, twice := d.wanted[job.Name]
@@ -225,11 +277,11 @@ func (d *planner) add(read *definition.Definition) error {
 	case twice:
 		d.addErrors(read, errors.New("is in the list twice"))
 	default:
-		if d.needs += len(job.Needs); len(d.wanted)+d.needs >= maxJobs {
+		if d.needs += len(job.Needs) + len(job.WaitFor); len(d.wanted)+d.needs >= maxJobs {
 			return tooManyJobs()
 		}
-		l := &listedJob{step{name: job.Name, needs: namesOf(job.Needs), position: int32(len(d.wanted) + 1)}, read.Source.Compact()}
-		d.wanted[job.Name] = l
+		l := &listedJob{stepOf(job, position), read.Source.Compact()}
+		d.wanted[job.Name], d.waits = l, d.waits || l.waits > 0
 		if len(job.SecretNames()) > 0 {
 			d.withSecrets = append(d.withSecrets, l)
 		}
@@ -242,7 +294,7 @@ func (d *planner) add(read *definition.Definition) error {
 
 func (d *planner) addErrors(read *definition.Definition, all ...error) {
 	for _, err := range all[:min(len(all), maxListedErrors)] {
-		d.invalid = append(d.invalid, read.Mistake(read.Job.Name, err))
+		d.invalid = append(d.invalid, read.Mistake(read.Name(), err))
 	}
 }
 
@@ -324,9 +376,17 @@ func (d *planner) describe(l *listedJob) jobChange {
 		job, _ = read.Job.ToDomain(d.cfg)
 	}
 	wanted := d.compare(read, job)
-	wanted.warnings = slices.Concat(textWarnings(read), warnings, wanted.warnings)
+	wanted.warnings = slices.Concat(textWarnings(read), warnings, wanted.warnings, job.WaitWarnings(d.cfg, d.now, d.jobAfter))
 	d.addSchedule(&wanted)
 	return wanted
+}
+
+// jobAfter returns a job as it is after the list is applied.
+func (d *planner) jobAfter(name string) (orrery.Job, bool) {
+	if l := d.wanted[name]; l != nil {
+		return d.decode(l).job, true
+	}
+	return wire.ToJob(d.existing[name].view().GetRecord().GetJob()), d.existing[name] != nil
 }
 
 func (d *planner) compare(read *definition.Definition, job orrery.Job) jobChange {
@@ -348,7 +408,7 @@ func (d *planner) addSchedule(wanted *jobChange) {
 		return
 	}
 	if schedule, err := orrery.ParseSchedule(wanted.job.ScheduleSpec(d.cfg, created)); err == nil {
-		wanted.next = Occurrences(schedule, d.now, d.next)
+		wanted.next = d.occurrences(wanted.job, schedule, d.now, d.next)
 	}
 }
 
@@ -428,7 +488,8 @@ func detached(value any) any {
 // memory.
 type existingJob struct {
 	name, scope  string
-	needs        []string
+	needs        []string // as in a step
+	waits        int32
 	uid, version uint64
 	createdNs    int64
 	job          []byte
@@ -456,9 +517,10 @@ func (c *call) existingJobs() (map[string]*existingJob, error) {
 func newExistingJob(v *orrerypb.JobView) *existingJob {
 	state, job := v.GetState(), v.GetRecord().GetJob()
 	e := &existingJob{name: state.GetName(), scope: scopeOf(v), uid: state.GetUid(), version: state.GetVersion(), createdNs: v.GetRecord().GetCreatedNs()}
-	for _, need := range job.GetNeeds() {
+	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 		e.needs = append(e.needs, need.GetJob())
 	}
+	e.waits = int32(len(job.GetWaitFor()))
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/explain"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -520,6 +519,9 @@ type whyParams struct {
 
 // whyDue explains a due time, even if it has no execution.
 func (a *API) whyDue(c *call, q whyParams) error {
+	if _, err := orrery.ParseDate(q.Due); err == nil { // it would be read as midnight
+		return orrery.Invalidf("due %q: expected a time such as 02:30 after the date", q.Due)
+	}
 	return c.explain(func(cluster explain.Cluster) (api.Why, error) {
 		return cluster.Due(c.r.PathValue("job"), q.Due)
 	})
@@ -527,12 +529,12 @@ func (a *API) whyDue(c *call, q whyParams) error {
 
 // explain responds with the answer to a question about the cluster.
 func (c *call) explain(question func(explain.Cluster) (api.Why, error)) error {
-	status, err := c.api.status(c.r.Context())
+	k, err := c.api.catalog(c.r.Context())
 	if err != nil {
 		return err
 	}
 	why, err := question(explain.Cluster{
-		State: stateReader{c}, Now: time.Now(), Config: wire.ToConfig(status.GetConfig()), Paused: status.GetPaused(), Members: c.api.candidates(),
+		State: stateReader{c}, Now: time.Now(), Config: k.cfg, Pauses: k.pauses, Paused: k.status.GetPaused(), Members: c.api.candidates(),
 	})
 	if err != nil {
 		return err

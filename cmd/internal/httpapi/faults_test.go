@@ -70,6 +70,8 @@ func atWork(t *testing.T) *world {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "say hello", `"schedule":"@daily"`)).want(201, "")
 	w.a.ask("POST", "/v1/jobs", job("b", "true", `"schedule":"","needs":[{"job":"a"}]`)).want(201, "")
+	w.a.ask("PUT", "/v1/calendars/a", "dates: SUN").want(200, "")
+	w.a.ask("PUT", "/v1/pauses/a", "jobs: y\nuntil: 2150-01-01 00:00").want(200, "")
 	w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	eventually(t, "both have run", func() bool {
 		return strings.Contains(w.a.ask("GET", "/v1/jobs/b", "").body, `"success_count":1`)
@@ -84,6 +86,9 @@ var asks = map[string]struct{ path, body string }{
 	"DELETE /v1/members/{name}": {"/v1/members/gone", ""}, "PUT /v1/secrets/{name}": {"", `{"value":"x"}`}, "PUT /v1/cluster/config": {"", `{"lost_after":"40s"}`}, "GET /v1/schedules:check": {"/v1/schedules:check?schedule=@daily", ""},
 
 	"GET /v1/schedules:crowd": {"/v1/schedules:crowd?schedule=@daily", ""}, "POST /v1/jobs:move": {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
+
+	"PUT /v1/calendars/{name}": {"", "dates: 12-25"}, "PUT /v1/pauses/{name}": {"", "jobs: x"}, "POST /v1/jobs/{job}/pause": {"/v1/jobs/a/pause?until=1h", ""},
+	"POST /v1/backfills": {"", `{"jobs":["a"],"from":"2021-03-01","to":"2021-03-01"}`},
 }
 
 // call calls an operation while the cluster serves only a number of requests.

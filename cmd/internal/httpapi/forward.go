@@ -206,7 +206,7 @@ func (a *API) askWrite(ctx context.Context, body *orrerypb.Request) (*orrerypb.R
 	index := response.GetAnswer().GetIndex()
 	Raise(&a.reportedIndex, index)
 	Raise(&freshnessOf(ctx).minIndex, index)
-	if body.GetConfig() != nil || body.GetPause() != nil {
+	if body.GetConfig() != nil || body.GetPause() != nil || body.GetWriteNamed() != nil {
 		Raise(&a.settingsIndex, index)
 	}
 	return response, a.explainNoLeader(err)

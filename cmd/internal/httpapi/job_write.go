@@ -25,14 +25,14 @@ type writeJobParams struct {
 // writeJob creates or replaces a job: POST, PATCH and PUT are equivalent, as in Dkron. The name in the body
 // overrides that in the path, so writing a job back to its path under another name copies it.
 func (a *API) writeJob(c *call, q writeJobParams) error {
-	status, err := a.recentStatus(c.r.Context())
+	k, err := a.catalogFrom(c.r.Context(), a.recentStatus)
 	if err != nil {
 		return err
 	}
-	if legacyPause(status) {
+	if legacyPause(k.status) {
 		return errWritesPaused
 	}
-	job, tally, source, err := c.jobOfBody(wire.ToConfig(status.GetConfig()))
+	job, tally, source, err := c.jobOfBody(k.cfg)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 	if err != nil {
 		return err
 	}
-	if knows := canStore(job, tally); !knows(status.GetVersion()) {
+	if knows := canStore(job, tally); !knows(k.status.GetVersion()) {
 		a.awaitVersion(c.r.Context(), knows)
 	}
 	put := &orrerypb.PutJobRequest{Job: wire.FromJob(job), CheckVersion: cond.version, RunOnCreate: q.Run, Tally: tally}
@@ -101,15 +101,18 @@ func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrer
 		}
 	}
 	if job, err = c.api.validateAndWarn(c, j, cfg); err != nil {
-		status, failed := c.api.status(c.r.Context())
+		k, failed := c.api.catalog(c.r.Context())
 		if failed != nil {
 			return job, nil, source, failed
 		}
-		cfg = wire.ToConfig(status.GetConfig())
+		cfg = k.cfg
 		job, err = c.api.validateAndWarn(c, j, cfg)
 	}
 	if err != nil {
 		return job, nil, source, invalidJob(err, mistakesOf(read, c.api.problemsOf(j, cfg, err)))
+	}
+	for _, text := range c.api.waitWarnings(c, job, cfg) {
+		c.warnAboutJob(job.Name, text)
 	}
 	if path != "" && path != job.Name {
 		c.warnAboutJob(job.Name, "created as a copy: job "+path+", named in the path, is unchanged")
@@ -159,7 +162,7 @@ func invalidJobs(all []api.Mistake) error {
 func mistakeLines(all []api.Mistake) []error {
 	errs := make([]error, len(all))
 	for i, m := range all {
-		errs[i] = fmt.Errorf("job %q: %s", m.Job, m.Message)
+		errs[i] = fmt.Errorf("%s %q: %s", cmp.Or(m.Kind, api.KindJob), m.Job, m.Message)
 		if m == (api.Mistake{Message: m.Message}) {
 			errs[i] = errors.New(m.Message)
 		}
@@ -170,7 +173,7 @@ func mistakeLines(all []api.Mistake) []error {
 func mistakesOf(read *definition.Definition, errs []error) []api.Mistake {
 	all := make([]api.Mistake, len(errs))
 	for i, err := range errs {
-		all[i] = read.Mistake(read.Job.Name, err)
+		all[i] = read.Mistake(read.Name(), err)
 	}
 	return all
 }
@@ -178,7 +181,7 @@ func mistakesOf(read *definition.Definition, errs []error) []api.Mistake {
 // problemsOf returns all errors of a job that was rejected with err.
 func (a *API) problemsOf(j *api.Job, cfg orrery.ClusterConfig, err error) []error {
 	all := j.Problems(cfg)
-	if all == nil {
+	if len(all) == 0 {
 		return []error{err} // only the cluster can detect it
 	}
 	if j.Executor != "" {

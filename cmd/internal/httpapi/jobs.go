@@ -253,7 +253,7 @@ func (a *API) validateJob(j *api.Job, cfg orrery.ClusterConfig) (job orrery.Job,
 		}
 	}
 	offered, err := a.checkExecutor(job.Executor)
-	if err != nil {
+	if err := cmp.Or(cfg.Calendars.Check(job.Days), err); err != nil {
 		return job, nil, err
 	}
 	if !offered {
@@ -388,17 +388,26 @@ func runRequest(job string) *orrerypb.Request {
 
 type runParams struct {
 	Wait time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
+	Date string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
 }
 
 // runJob starts an execution. With the parameter wait, it responds when the execution has ended or the time
 // is up.
 func (a *API) runJob(c *call, q runParams) error {
 	name, wait := c.r.PathValue("job"), q.Wait
+	request := runRequest(name)
+	if q.Date != "" {
+		date, err := parseDate("date", q.Date)
+		if err != nil {
+			return err
+		}
+		request.Body = &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: name, Date: date}}
+	}
 	before, err := c.jobForWrite(name) // an ephemeral job may be gone after its run
 	if err != nil && !c.mayBeRetry(err) {
 		return err
 	}
-	done, err := c.submit("", runRequest(name))
+	done, err := c.submit("", request)
 	if err != nil {
 		return err
 	}
@@ -457,32 +466,6 @@ func (c *call) await(id uint64, d time.Duration) error {
 			return orrery.Errorf(orrery.Unknown, "the client disconnected")
 		}
 	}
-}
-
-type nextParams struct {
-	Count int `query:"count" default:"10" max:"1000" doc:"number of due times; default 10, at most 1000"`
-}
-
-// nextOfJob returns the next due times, none for a disabled job.
-func (a *API) nextOfJob(c *call, q nextParams) error {
-	view, err := c.job(c.r.PathValue("job"))
-	if err != nil {
-		return err
-	}
-	status, err := a.status(c.r.Context())
-	if err != nil {
-		return err
-	}
-	if view.GetState().GetDisabled() {
-		return c.list(0, []api.Occurrence{})
-	}
-	job := wire.ToJob(view.GetRecord().GetJob())
-	schedule, err := orrery.ParseSchedule(job.ScheduleSpec(wire.ToConfig(status.GetConfig()), wire.Time(view.GetRecord().GetCreatedNs())))
-	if err != nil {
-		return err
-	}
-	dues := Occurrences(schedule, time.Now(), q.Count)
-	return c.list(len(dues), dues)
 }
 
 // versions returns the versions of a job's definition, latest first.

@@ -289,7 +289,7 @@ func TestIfMatch(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", job("a", "true"), `If-Match: "1"`).want(412, "")
 	w.a.ask("POST", "/v1/jobs/a/toggle", "", `If-Match: "1"`).want(412, "")
 	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: "1"`).want(412, "")
-	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: soon`).want(400, "If-Match soon: expected the job's ETag")
+	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: soon`).want(400, "If-Match soon: expected an ETag")
 	w.a.ask("DELETE", "/v1/jobs/a", "", `If-Match: "2"`).want(200, "")
 }
 

@@ -144,34 +144,33 @@ func optionSchema(o orrery.Option) *huma.Schema {
 	return s
 }
 
+// bodyTypes has the bodies that their Go types describe.
+var bodyTypes = map[bodyKind]reflect.Type{
+	bodyConfig: typeOf[api.ClusterConfig](), bodySecret: typeOf[api.SecretValue](), bodyBulk: typeOf[api.Bulk](), bodyMove: typeOf[api.Moving](),
+	bodyLogin: typeOf[api.Login](), bodyNamed: typeOf[api.Named](), bodyBackfill: typeOf[api.Backfill](),
+}
+
 func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
 	media, schema := "application/json", &huma.Schema{Ref: "#/components/schemas/JobDefinition"}
 	switch kind {
 	case bodyNone:
 		return nil
-	case bodyConfig:
-		schema = schemas.Schema(reflect.TypeFor[api.ClusterConfig](), true, "")
 	case bodyJobs, bodyOptionalJobs:
-		list := &huma.Schema{Type: huma.TypeArray, Items: schema}
+		list := &huma.Schema{Type: huma.TypeArray, Items: &huma.Schema{AnyOf: []*huma.Schema{schema, schemas.Schema(typeOf[api.Named](), true, "")}}}
 		object := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{"jobs": list, "prune": {Type: huma.TypeBoolean}}}
 		schema = &huma.Schema{OneOf: []*huma.Schema{list, object}}
-	case bodySecret:
-		schema = schemas.Schema(reflect.TypeFor[api.SecretValue](), true, "")
-	case bodyBulk:
-		schema = schemas.Schema(reflect.TypeFor[api.Bulk](), true, "")
-	case bodyMove:
-		schema = schemas.Schema(reflect.TypeFor[api.Moving](), true, "")
-	case bodyLogin:
-		schema = schemas.Schema(reflect.TypeFor[api.Login](), true, "")
 	case bodyFile:
 		media, schema = "multipart/form-data", &huma.Schema{
 			Type: huma.TypeObject, Properties: map[string]*huma.Schema{"file": {Type: huma.TypeString, Format: "binary"}}, Required: []string{"file"},
 		}
 	case bodyStream:
 		media, schema = octets, &huma.Schema{Type: huma.TypeString, Format: "binary"}
+	case bodyJob:
+	default:
+		schema = schemas.Schema(bodyTypes[kind], true, "")
 	}
 	body := &huma.RequestBody{Required: kind != bodyOptionalJobs, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
-	if kind == bodyJob || kind == bodyJobs || kind == bodyOptionalJobs {
+	if kind == bodyJob || kind == bodyNamed || kind == bodyJobs || kind == bodyOptionalJobs {
 		body.Content["application/yaml"] = body.Content[media]
 	}
 	return body

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -28,7 +29,8 @@ type operation struct {
 	response   reflect.Type // type of the JSON response; nil: media applies
 	media      string
 	handler    handler
-	standalone bool // also available on a member that is not part of a cluster
+	kind       string // of the definitions that the handler serves; see namedOperations
+	standalone bool   // also available on a member that is not part of a cluster
 
 	// auditAction is the action to record in the audit log before the operation runs. It is only set for operations
 	// outside the replicated state, since changes to the state are recorded with the change.
@@ -63,6 +65,8 @@ const (
 	bodyBulk                  // names of jobs
 	bodyOptionalJobs          // like bodyJobs, but optional
 	bodyMove                  // new schedules
+	bodyNamed                 // a calendar or pause
+	bodyBackfill              // jobs and dates
 )
 
 // Combinations of common parameters.
@@ -85,7 +89,7 @@ const (
 )
 
 // operations is the whole API.
-var operations = []operation{
+var operations = slices.Concat([]operation{
 	{method: "GET", path: "/", id: "start", summary: "redirect to the web interface or, if it is disabled, a page with links", media: "text/html", handler: plain((*API).showStartPage), standalone: true},
 	{method: "GET", path: "/ui/", id: "ui", summary: "the web interface and its files", media: "text/html", handler: plain((*API).serveUI), standalone: true},
 	{method: "GET", path: "/health", id: "health", summary: "whether the member is ready to serve; 503 if not", response: typeOf[api.Health](), handler: plain((*API).showHealth), standalone: true},
@@ -129,7 +133,8 @@ var operations = []operation{
 	{method: "POST", path: "/v1/unpause", id: "unpause", summary: "allow jobs to be created and changed again", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).unpause)},
 	{method: "GET", path: "/v1/schedule", id: "getSchedule", summary: "whether the schedule is paused", scope: ScopeRead, response: typeOf[api.Paused](), common: plainRead, handler: plain((*API).schedule)},
 	{method: "POST", path: "/v1/schedule/pause", id: "pauseSchedule", summary: "stop firing due times; the jobs' misfire policies decide which of them run later", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).pauseSchedule)},
-	{method: "POST", path: "/v1/schedule/resume", id: "resumeSchedule", summary: "resume firing due times", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: plain((*API).resumeSchedule)},
+	{method: "POST", path: "/v1/schedule/resume", id: "resumeSchedule", summary: "resume firing due times", scope: ScopeWrite, response: typeOf[api.Paused](), common: plainWrite, handler: withParams((*API).resumeSchedule)},
+	{method: "GET", path: "/v1/schedule/held", id: "heldBySchedule", summary: "the due times that the paused schedule holds, and which of them would run if it resumed now", scope: ScopeRead, response: typeOf[api.Held](), common: prettyRead, handler: withParams((*API).showHeld)},
 	{method: "GET", path: "/v1/stats", id: "stats", summary: "outcomes of executions, by day", scope: ScopeRead, response: typeOf[api.Stats](), common: prettyRead, handler: withParams((*API).stats)},
 	{method: "GET", path: "/v1/busy", id: "busy", summary: "running executions, oldest first", scope: ScopeRead, response: typeOf[[]api.Execution](), common: prettyRead, handler: plain((*API).busy)},
 	{method: "POST", path: "/v1/restore", id: "restoreJobs", summary: "create or replace the jobs in an uploaded file", scope: ScopeWrite, body: bodyFile, response: typeOf[string](), common: plainWrite, handler: plain((*API).restoreJobs)},
@@ -147,7 +152,7 @@ var operations = []operation{
 	{method: "POST", path: "/v1/jobs/{job}/toggle", id: "toggleJob", summary: "enable a disabled job, disable an enabled one", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).toggleJob)},
 	{method: "POST", path: "/v1/jobs/{job}/enable", id: "enableJob", summary: "enable a job", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).enableJob)},
 	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", summary: "disable a job; it can still be run manually", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).disableJob)},
-	{method: "GET", path: "/v1/jobs/{job}/chain", id: "chainOfJob", summary: "the jobs connected to a job through needs, nearest first", scope: ScopeRead, response: typeOf[api.Chain](), common: prettyRead, handler: plain((*API).chain)},
+	{method: "GET", path: "/v1/jobs/{job}/chain", id: "chainOfJob", summary: "the jobs connected to a job through needs and wait_for, nearest first, with their latest starts", scope: ScopeRead, response: typeOf[api.Chain](), common: prettyRead, handler: plain((*API).chain)},
 	{method: "GET", path: "/v1/jobs/{job}/next", id: "nextOfJob", summary: "the next due times", scope: ScopeRead, response: typeOf[[]api.Occurrence](), common: prettyRead, handler: withParams((*API).nextOfJob)},
 
 	{method: "GET", path: "/v1/jobs/{job}/why", id: "whyDue", summary: "explain what happened to a due time of a job, even if it did not run, or when it will run", scope: ScopeRead, response: typeOf[api.Why](), common: prettyRead, handler: withParams((*API).whyDue)},
@@ -177,7 +182,16 @@ var operations = []operation{
 			"The events are start (TestRunStart), output (OutputEvent), and end (TestRunEnd) or error. Closing the connection cancels the run"},
 	{method: "POST", path: "/v1/jobs:move", id: "moveJobs", summary: "change the schedules of several jobs: all of them or, if one is rejected, none", scope: ScopeWrite, body: bodyMove, response: typeOf[api.Moved](), common: prettyWrite, handler: withParams((*API).moveJobs)},
 	{method: "GET", path: "/v1/jobs/{job}/chain/runs", id: "runsOfChain", summary: "the latest runs of a job's chain, with the execution of each job in each run", scope: ScopeRead, response: typeOf[api.ChainRuns](), common: prettyRead, handler: withParams((*API).chainRuns)},
-}
+
+	{method: "GET", path: "/v1/jobs/{job}/outlook", id: "outlookOfJob", summary: "the pauses of a job, its backfill, and warnings about its calendars and the jobs that it waits for", scope: ScopeRead, response: typeOf[api.Outlook](), common: prettyRead, handler: plain((*API).outlook)},
+	{method: "POST", path: "/v1/jobs/{job}/pause", id: "pauseJob", summary: "skip the due times of a job until a time, with a pause", scope: ScopeWrite, response: typeOf[api.NamedView](), common: prettyWrite, handler: withParams((*API).pauseJob)},
+	{method: "POST", path: "/v1/jobs/{job}/skip", id: "skipJob", summary: "skip the next due time of a job, with a pause; each call skips one more", scope: ScopeWrite, response: typeOf[api.NamedView](), common: prettyWrite, handler: plain((*API).skipJob)},
+	{method: "POST", path: "/v1/backfills", id: "startBackfill", summary: "run the due times of past dates", scope: ScopeRun, body: bodyBackfill, response: typeOf[[]api.BackfillJob](), common: prettyWrite, handler: withParams((*API).startBackfill)},
+	{method: "GET", path: "/v1/jobs/{job}/backfill", id: "backfillOfJob", summary: "progress of the latest backfill of a job", scope: ScopeRead, response: typeOf[api.BackfillJob](), common: prettyRead, handler: plain((*API).showBackfill)},
+	{method: "DELETE", path: "/v1/jobs/{job}/backfill", id: "cancelBackfill", summary: "cancel the backfills that a job is part of, for all their jobs", scope: ScopeRun, response: typeOf[api.BackfillJob](), common: prettyWrite, handler: withParams((*API).cancelBackfill)},
+	{method: "GET", path: "/v1/pauses/{name}/held", id: "heldByPause", summary: "the due times that a pause has held so far, or will hold in its next window, and which of them run afterwards", scope: ScopeRead, response: typeOf[api.Held](), common: prettyRead, handler: withParams((*API).showHeld)},
+	{method: "POST", path: "/v1/pauses/{name}/end", id: "endPause", summary: "end the current window of a pause; a recurring pause keeps its later ones", scope: ScopeWrite, response: typeOf[api.NamedView](), common: prettyWrite, handler: withParams((*API).endPause)},
+}, namedOperations(api.KindCalendar), namedOperations(api.KindPause))
 
 // startPage is shown to browsers if the web interface is disabled.
 var startPage = template.Must(template.New("start").Parse(`<!doctype html>

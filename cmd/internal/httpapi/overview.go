@@ -73,7 +73,7 @@ func (a *API) addCounts(c *call, o *api.Overview) error {
 		return err
 	}
 	n := response.GetCount()
-	o.Disabled, o.Running, o.Retrying, o.Waiting = int(n.GetDisabled()), int(n.GetRunning()), int(n.GetRetrying()), int(n.GetHeld()+n.GetReady())
+	o.Disabled, o.Running, o.Retrying, o.Waiting = int(n.GetDisabled()), int(n.GetRunning()), int(n.GetRetrying()), int(n.GetHeld()+n.GetReady()+n.GetAwaiting()+n.GetBackfills())
 	ended := func(outcome orrery.Outcome) int { return int(n.GetEnds()[outcome]) }
 	o.LastHour = api.Ends{
 		Succeeded: ended(orrery.OutcomeSucceeded), Failed: ended(orrery.OutcomeFailed), Lost: ended(orrery.OutcomeLost),
@@ -114,12 +114,14 @@ func (c *call) failingJobs(limit int, overview bool) (*orrerypb.Response, error)
 
 // waits counts the reasons why executions have not started.
 func (a *API) waits(c *call, n *orrerypb.Count) []api.Wait {
-	why := map[string]int{"an earlier execution of the job has not ended": int(n.GetHeld())}
+	why := map[string]int{
+		"an earlier execution of the job has not ended": int(n.GetHeld()), "it waits for other jobs": int(n.GetAwaiting()), "it is not yet its turn in the backfill": int(n.GetBackfills()),
+	}
 	rest := int(n.GetReady())
-	if status, err := a.status(c.r.Context()); err == nil {
-		cfg, members := wire.ToConfig(status.GetConfig()), a.candidates()
+	if k, err := a.catalog(c.r.Context()); err == nil {
+		members := a.candidates()
 		for _, job := range n.GetReadyJobs()[:min(len(n.GetReadyJobs()), maxExplained)] {
-			if reason := a.waitReason(c.r.Context(), job.GetName(), cfg, members); reason != "" {
+			if reason := a.waitReason(c.r.Context(), job.GetName(), k, members); reason != "" {
 				why[reason] += int(job.GetCount())
 				rest -= int(job.GetCount())
 			}

@@ -43,8 +43,8 @@ type commonParams struct {
 }
 
 type conditional struct {
-	IfMatch     []string `header:"If-Match" doc:"required version of the job; * is any"`
-	IfNoneMatch []string `header:"If-None-Match" doc:"*: only if there is no job of that name"`
+	IfMatch     []string `header:"If-Match" doc:"required version of the job, calendar or pause; * is any"`
+	IfNoneMatch []string `header:"If-None-Match" doc:"*: only if there is none of that name"`
 }
 
 type idempotent struct {

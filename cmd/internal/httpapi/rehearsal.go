@@ -96,16 +96,20 @@ func (a *API) runRehearsal(ctx context.Context, order worker.Order, progress fun
 // rehearsalOrder builds the input of a rehearsal from the request and the state.
 func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, err error) {
 	var changes []jobChange
+	var named []api.Named
 	if c.r.ContentLength != 0 {
-		if changes, _, err = a.decodeChanges(c, q.pruneParams); err != nil {
+		if changes, named, err = a.decodeChanges(c, q.pruneParams); err != nil {
 			return order, err
 		}
 	}
-	status, err := a.status(c.r.Context())
+	k, err := a.catalog(c.r.Context())
 	if err != nil {
 		return order, err
 	}
-	day := rehearse.Rehearsal{Config: wire.ToConfig(status.GetConfig()), Members: rehearse.MembersOf(a.backend.Members()), Late: time.Minute}
+	day := rehearse.Rehearsal{Config: k.cfg, Members: rehearse.MembersOf(a.backend.Members()), Late: time.Minute}
+	for _, p := range k.pauses {
+		day.Pauses = append(day.Pauses, p.Pause)
+	}
 	order.Zone = cmp.Or(q.Timezone, day.Config.Zone, "UTC")
 	if day.From, day.To, err = q.period(order.Zone); err != nil {
 		return order, err
@@ -116,7 +120,7 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 		return order, err
 	}
 	slices.SortFunc(views, func(a, b *orrerypb.JobView) int { return cmp.Compare(a.GetState().GetUid(), b.GetState().GetUid()) })
-	edited := changes != nil || len(q.Without) > 0 || cmp.Or(q.Faults...) != ""
+	edited := len(changes)+len(named) > 0 || len(q.Without) > 0 || cmp.Or(q.Faults...) != ""
 	switch order.Suggest = q.Suggest; {
 	case order.Suggest && (edited || q.Score):
 		return order, orrery.Invalidf("suggest: cannot be combined with other changes")
@@ -135,7 +139,9 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 			day.Jobs = append(day.Jobs, rehearse.JobOf(v))
 		}
 	}
-	order.Day = day
+	if order.Day, err = day.Define(named); err != nil {
+		return order, err
+	}
 	order.Day.Jobs = withChanges(day.Jobs, changes)
 	for _, jobs := range [][]rehearse.Job{day.Jobs, order.Day.Jobs} {
 		for i := range jobs {
@@ -153,7 +159,7 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 	if order.Day.Faults, err = order.Day.ReadFaults(q.Faults); err != nil {
 		return order, orrery.Invalidf("fault %v", err)
 	}
-	planned := len(q.Without) > 0 || slices.ContainsFunc(changes, func(d jobChange) bool { return d.action != api.ActionNone })
+	planned := len(q.Without)+len(named) > 0 || slices.ContainsFunc(changes, func(d jobChange) bool { return d.action != api.ActionNone })
 	if planned { // faults apply to both days, so that only the change is compared
 		day.Faults = order.Day.Faults
 	}

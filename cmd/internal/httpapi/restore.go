@@ -25,11 +25,11 @@ import (
 // JSON array of one line per job. Jobs keep their counters, and their version if nothing changes. One job's failure
 // does not affect the others.
 func (a *API) restoreJobs(c *call) error {
-	status, err := a.status(c.r.Context())
+	k, err := a.catalog(c.r.Context())
 	if err != nil {
 		return err
 	}
-	if writesPaused(status) {
+	if writesPaused(k.status) {
 		return errWritesPaused
 	}
 	end, err := c.acquireList()
@@ -41,7 +41,7 @@ func (a *API) restoreJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	r := restorer{call: c, cfg: wire.ToConfig(status.GetConfig()), wanted: map[string]*restoredJob{}}
+	r := restorer{call: c, cfg: k.cfg, wanted: map[string]*restoredJob{}}
 	err = definition.EachElement(file, r.add)
 	switch {
 	case err == nil:
@@ -108,7 +108,7 @@ func (r *restorer) add(i int, element json.RawMessage) error {
 		r.fail(cmp.Or(d.name, fmt.Sprintf("number %d", i+1)), err)
 		return nil
 	}
-	if r.needs += len(d.job.Needs); i+r.needs >= maxJobs {
+	if r.needs += len(d.job.Needs) + len(d.job.WaitFor); i+r.needs >= maxJobs {
 		return tooManyJobs()
 	}
 	for _, note := range d.warnings { // including those that every write gets
@@ -117,7 +117,7 @@ func (r *restorer) add(i int, element json.RawMessage) error {
 	if r.wanted[d.name] != nil {
 		r.fail(d.name, errors.New("the file contains this job twice: the later one is used"))
 	}
-	r.wanted[d.name] = &restoredJob{step{name: d.name, needs: namesOf(d.job.Needs), position: int32(i + 1)}, element}
+	r.wanted[d.name] = &restoredJob{stepOf(d.job, i+1), element}
 	r.tallies = r.tallies || d.tally != nil
 	return nil
 }

@@ -20,20 +20,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Occurrences returns the next due times of a schedule.
-func Occurrences(s *orrery.Schedule, after time.Time, count int) []api.Occurrence {
-	dues := []api.Occurrence{}
-	for _, o := range s.Preview(after, count) {
-		dues = append(dues, api.Occurrence{Due: o.Due, Touched: string(o.Touched)})
-	}
-	return dues
-}
-
 // scheduleParams describe a schedule that has not been saved yet.
 type scheduleParams struct {
 	Schedule string `query:"schedule" doc:"as in a job"`
 	Timezone string `query:"timezone" doc:"as in a job"`
 	Name     string `query:"name" doc:"name of the job: it determines ~, @every counts from the job's creation, and a crowd does not include the job"`
+	Only []string `query:"only" doc:"an entry of days.only. Repeatable"`
+	Except []string `query:"except" doc:"an entry of days.except. Repeatable"`
+	Instead  string `query:"instead" enum:"skip,next,previous" doc:"days.instead"`
+	ForDate  string `query:"for_date" enum:"same,previous,next" doc:"as in a job"`
 }
 
 type checkScheduleParams struct {
@@ -50,32 +45,31 @@ func (a *API) checkSchedule(c *call, q checkScheduleParams) error {
 	now := time.Now()
 	return c.json(http.StatusOK, api.ScheduleCheck{
 		ScheduleText: api.DescribeSchedule(draft.job, draft.cfg, draft.created), Timezone: draft.schedule.Zone().String(),
-		Next: Occurrences(draft.schedule, now, q.Count), Warnings: append([]string{}, draft.job.Warnings(draft.cfg, now)...),
+		Next: draft.occurrences(draft.job, draft.schedule, now, q.Count), Warnings: append([]string{}, draft.job.Warnings(draft.cfg, now)...),
 	})
 }
 
 // draftSchedule is a schedule that has not been saved yet.
 type draftSchedule struct {
-	job      orrery.Job // only name, schedule and time zone
-	cfg      orrery.ClusterConfig
-	created  time.Time // of the job with that name; now if there is none
+	catalog
+	job      orrery.Job // only the name, the scope and what determines due times
+	created  time.Time  // of the job with that name; now if there is none
 	schedule *orrery.Schedule
 }
 
 // parseDraft parses the schedule in a request.
 func (c *call) parseDraft(q scheduleParams) (d draftSchedule, err error) {
-	status, err := c.api.status(c.r.Context())
-	if err != nil {
+	if d.catalog, err = c.api.catalog(c.r.Context()); err != nil {
 		return d, err
 	}
-	d.cfg, d.created = wire.ToConfig(status.GetConfig()), time.Now()
-	d.job = orrery.Job{Name: q.Name, Schedule: q.Schedule, Timezone: q.Timezone}
+	d.job, d.created = orrery.Job{Name: q.Name, Schedule: q.Schedule, Timezone: q.Timezone, Days: orrery.Days{Only: nonEmpty(q.Only...), Except: nonEmpty(q.Except...)}}, time.Now()
+	_, _ = d.job.Days.Instead.UnmarshalText([]byte(q.Instead)), d.job.ForDate.UnmarshalText([]byte(q.ForDate)) // checked against the enums
 	if d.job.Schedule == "" {
 		return d, orrery.Invalidf(`schedule: missing: expected one such as "0 30 2 * * *", @every 90s or @manually`)
 	}
 	if d.job.Name != "" {
 		if view, _, err := c.api.readJob(c.r.Context(), d.job.Name); err == nil {
-			d.created = wire.Time(view.GetRecord().GetCreatedNs())
+			d.created, d.job.Metadata = wire.Time(view.GetRecord().GetCreatedNs()), view.GetRecord().GetJob().GetMetadata()
 		}
 	}
 	spec := d.job.ScheduleSpec(d.cfg, d.created)
@@ -118,12 +112,12 @@ func (a *API) definition(c *call) error {
 const redactedComment = "# Your token may not write jobs, so anything that could be a password is hidden,\n" +
 	"# including arguments of the command that are not known to be harmless.\n"
 
-type moveParams struct {
+type dryRunParams struct {
 	DryRun bool `query:"dry_run" doc:"only show what would change"`
 }
 
 // moveJobs changes schedules.
-func (a *API) moveJobs(c *call, q moveParams) error {
+func (a *API) moveJobs(c *call, q dryRunParams) error {
 	var request api.Moving
 	if err := c.decodeBody(&request); err != nil {
 		return err
@@ -131,7 +125,7 @@ func (a *API) moveJobs(c *call, q moveParams) error {
 	if first := c.firstMemo(); first != nil && !q.DryRun { // a retry must not shift the jobs again
 		return c.jsonText(http.StatusOK, first)
 	}
-	status, err := a.askLeader(c.r.Context(), statusRequest())
+	k, err := a.latestCatalog(c.r.Context())
 	if err != nil {
 		return err
 	}
@@ -140,7 +134,7 @@ func (a *API) moveJobs(c *call, q moveParams) error {
 	if err != nil {
 		return err
 	}
-	m := newMover(views, wire.ToConfig(status.GetConfig()))
+	m := newMover(views, k.cfg)
 	moved, changes, err := m.plan(request)
 	switch {
 	case err != nil:
@@ -149,14 +143,14 @@ func (a *API) moveJobs(c *call, q moveParams) error {
 		return c.json(http.StatusOK, moved)
 	case len(moved.Fixed) > 0:
 		return orrery.Invalidf("nothing was changed: the schedule of job %q cannot be shifted: expected a schedule with a fixed minute that stays on the same day", moved.Fixed[0])
-	case writesPaused(status):
+	case writesPaused(k.status):
 		return errWritesPaused
 	}
 	if err := c.checkSecrets(changes); err != nil {
 		return err
 	}
 	moved.Applied = true
-	if err := c.writeMoves(changes, moved, store.KnowsLists(status.GetVersion())); err != nil {
+	if err := c.writeMoves(changes, moved, store.KnowsLists(k.status.GetVersion())); err != nil {
 		return err
 	}
 	return c.json(http.StatusOK, moved)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -51,7 +52,7 @@ func TestACheckedScheduleIsThatOfItsJob(t *testing.T) {
 		w.a.ask("POST", "/v1/jobs", strings.Replace(job("mine", "true"), "@manually", schedule, 1)).want(201, "")
 		want := as[[]api.Occurrence](w.a.ask("GET", "/v1/jobs/mine/next?count=3", ""))
 		got := as[api.ScheduleCheck](check(w, schedule, "name", "mine", "count", "3")).Next
-		if !slices.Equal(got, want) {
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v; want %v", schedule, got, want)
 		}
 	}

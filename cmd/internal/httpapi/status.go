@@ -94,7 +94,7 @@ func (a *API) buildStatus(c *call, detailed bool) api.Status {
 	}
 	a.addMembers(c, &s, standing.TooOld)
 	addFailed := func(c *call, s *api.Status) error { return a.addFailed(c, s, detailed) }
-	for _, part := range []func(*call, *api.Status) error{a.addPauses, a.addNext, addFailed, a.addUnplaced, a.addStuck} {
+	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addNext, addFailed, a.addUnplaced, a.addStuck} {
 		if err := part(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported
@@ -280,19 +280,29 @@ func (a *API) healthOf(ctx context.Context, member string) (h api.Health, ok boo
 	return h, true
 }
 
-func (a *API) addPauses(c *call, s *api.Status) error {
-	status, err := a.status(c.r.Context())
+// addCatalog adds the pauses, and the calendars that run out of dates.
+func (a *API) addCatalog(c *call, s *api.Status) error {
+	k, err := a.catalog(c.r.Context())
 	if err != nil {
 		return err
 	}
-	s.SchedulePaused, s.WritesPaused = status.GetPaused(), writesPaused(status)
+	now := time.Now()
+	s.SchedulePaused, s.WritesPaused, s.Pauses = k.status.GetPaused(), writesPaused(k.status), k.windows(k.pauses, now, now.Add(1), 1)
 	if s.SchedulePaused {
 		s.ProblemOf(api.KindPause, "the schedule is paused: run orrery resume to continue")
 	}
 	if s.WritesPaused {
 		s.ProblemOf(api.KindPause, "creating and changing jobs is paused: run orrery resume --writes to continue")
 	}
-	return nil
+	endless := slices.DeleteFunc(slices.Clone(s.Pauses), func(w api.Window) bool { return ends(k.pause(w.Pause), now) })
+	for _, w := range endless[:min(len(endless), maxStatusItems)] {
+		s.ProblemOf(api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until", w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom)
+	}
+	ending, err := a.runningOut(c.r.Context(), k)
+	for _, v := range ending[:min(len(ending), maxStatusItems)] {
+		s.ProblemOf(api.KindCalendar, "%s: add them, since %s uses it", k.cfg.Calendars.Warning(v.Name, k.today()), v.Users[0])
+	}
+	return err
 }
 
 // firstJobs reads the start of a list.
@@ -356,7 +366,7 @@ func (a *API) addUnplaced(c *call, s *api.Status) error {
 	if err != nil || len(unplaced.GetJobs()) == 0 {
 		return err
 	}
-	status, err := a.status(c.r.Context())
+	k, err := a.catalog(c.r.Context())
 	if err != nil {
 		return err
 	}
@@ -364,7 +374,7 @@ func (a *API) addUnplaced(c *call, s *api.Status) error {
 	members := a.candidates()
 	for _, v := range unplaced.GetJobs() {
 		job := wire.ToJob(v.GetRecord().GetJob())
-		why := job.Placement(wire.ToConfig(status.GetConfig())).Shortfall(members)
+		why := k.shortfall(job, members)
 		if why == "" {
 			why = "all members were unavailable or full; one is available now"
 		}
@@ -407,7 +417,8 @@ func (a *API) addStuck(c *call, s *api.Status) error {
 	for _, r := range response.GetExecutions() {
 		x := api.FromExecution(r)[0]
 		reported := slices.ContainsFunc(s.Unplaced, func(j api.UnplacedJob) bool { return j.Job == x.JobName })
-		if !reported && x.State == "queued" && x.Attempt == 0 && time.Since(x.CreatedAt) > stuckAfter && len(all) < maxStatusItems {
+		planned := len(r.GetWaitsFor()) > 0 || r.GetBackfill() != 0 // these may wait for hours
+		if !reported && !planned && x.State == "queued" && x.Attempt == 0 && time.Since(wire.Time(max(r.GetCreatedNs(), r.GetReleasedNs()))) > stuckAfter && len(all) < maxStatusItems {
 			records, all = append(records, r), append(all, x)
 		}
 	}
@@ -448,11 +459,11 @@ func (a *API) explainWaits(ctx context.Context, records []*orrerypb.ExecutionRec
 	if len(ready) == 0 {
 		return
 	}
-	status, err := a.status(ctx)
+	k, err := a.catalog(ctx)
 	if err != nil {
 		return // reasons are optional
 	}
-	cfg, members, reasons := wire.ToConfig(status.GetConfig()), a.candidates(), map[string]string{}
+	members, reasons := a.candidates(), map[string]string{}
 	for i := range list {
 		x := &list[i]
 		if !ready[x.Group] {
@@ -460,7 +471,7 @@ func (a *API) explainWaits(ctx context.Context, records []*orrerypb.ExecutionRec
 		}
 		reason, known := reasons[x.JobName]
 		if !known && len(reasons) < maxExplained {
-			reason = a.waitReason(ctx, x.JobName, cfg, members)
+			reason = a.waitReason(ctx, x.JobName, k, members)
 			reasons[x.JobName] = reason
 		}
 		if reason != "" {
@@ -471,14 +482,10 @@ func (a *API) explainWaits(ctx context.Context, records []*orrerypb.ExecutionRec
 }
 
 // waitReason returns why no member runs an execution that is ready to start, or "" if the job is gone.
-func (a *API) waitReason(ctx context.Context, name string, cfg orrery.ClusterConfig, members []orrery.Candidate) string {
+func (a *API) waitReason(ctx context.Context, name string, k catalog, members []orrery.Candidate) string {
 	view, _, err := a.readJob(ctx, name)
 	if err != nil {
 		return ""
 	}
-	why := wire.ToJob(view.GetRecord().GetJob()).Placement(cfg).Shortfall(members)
-	if why == "" {
-		return "all matching members are full"
-	}
-	return why
+	return cmp.Or(k.shortfall(wire.ToJob(view.GetRecord().GetJob()), members), "all matching members are full")
 }

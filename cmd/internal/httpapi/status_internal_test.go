@@ -68,7 +68,7 @@ func TestAnExecutionThatWaitsSaysWhy(t *testing.T) {
 			t.Errorf("rack %s: %q and %q", rack, list[0].Reason, list[1].Reason)
 		}
 	}
-	if got := rollOf(orrery.Job{Name: "x", Executor: "kafka"}).waitReason(t.Context(), "x", orrery.ClusterConfig{}, rollOf(onRack("7")).candidates()); got != "no matching member offers the executor kafka: db1" {
+	if got := rollOf(orrery.Job{Name: "x", Executor: "kafka"}).waitReason(t.Context(), "x", catalog{}, rollOf(onRack("7")).candidates()); got != "no matching member offers the executor kafka: db1" {
 		t.Errorf("for another executor: %s", got)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -34,11 +33,11 @@ type testJobParams struct {
 // testJob runs the job in the body. The member that receives the request validates the job and chooses a member,
 // which runs it and streams the output.
 func (a *API) testJob(c *call, q testJobParams) error {
-	status, err := a.status(c.r.Context())
+	k, err := a.catalog(c.r.Context())
 	if err != nil {
 		return err
 	}
-	if writesPaused(status) {
+	if writesPaused(k.status) {
 		return errWritesPaused
 	}
 	body, err := c.body()
@@ -47,7 +46,7 @@ func (a *API) testJob(c *call, q testJobParams) error {
 	}
 	rewind := func() { c.r.Body, c.r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body)) }
 	rewind()
-	cfg := wire.ToConfig(status.GetConfig())
+	cfg := k.cfg
 	job, _, _, err := c.jobOfBody(cfg)
 	if err != nil {
 		return err

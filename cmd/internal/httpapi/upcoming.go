@@ -22,6 +22,7 @@ import (
 const (
 	maxUpcomingSpan = 35 * 24 * time.Hour // a month plus the rest of its first and last weeks
 	maxBuckets      = 7 * 24 * 60         // the minutes of a week
+	maxWindows      = 100                 // of each pause
 	maxNamed        = 60_000              // names in all buckets together, if more than defaultBucketNames per bucket are requested
 )
 
@@ -46,7 +47,7 @@ type upcomingParams struct {
 	Names  int           `query:"names" max:"10000" doc:"number of jobs to name in each bucket; default 6. At most 60,000 in all buckets"`
 }
 
-func (c *call) calendarPeriod(q upcomingParams, now time.Time) (period, error) {
+func (c *call) upcomingPeriod(q upcomingParams, now time.Time) (period, error) {
 	p := period{
 		from: cmp.Or(q.From.Time, now).UTC().Truncate(time.Minute), to: q.To.UTC(), step: cmp.Or(q.Step, 5*time.Minute),
 		job: q.Job, search: strings.TrimSpace(q.Search), masked: !c.seesSecrets(), fold: q.Fold, names: q.Names,
@@ -73,9 +74,9 @@ func (c *call) calendarPeriod(q upcomingParams, now time.Time) (period, error) {
 	return p, nil
 }
 
-// calendar caches the schedules of all jobs and recent answers. It handles one request at a time, since
+// agenda caches the schedules of all jobs and recent answers. It handles one request at a time, since
 // counting the due times of many jobs keeps a processor busy.
-type calendar struct {
+type agenda struct {
 	lock      semaphore
 	cfg       orrery.ClusterConfig
 	jobs      map[uint64]dueJob // by uid
@@ -89,56 +90,85 @@ type dueJob struct {
 	version  uint64
 	spec     orrery.ScheduleSpec
 	schedule *orrery.Schedule // nil: never
+
+	scope     string
+	calendars []string
+	policy    orrery.MisfirePolicy
+}
+
+// scheduledJob is an enabled job that has a schedule.
+type scheduledJob struct {
+	dueJob
+	name string
+	head time.Time // its first undecided due time; zero: none
+}
+
+// scheduledJobs returns the jobs that calendars and pauses can affect, by name. Jobs with equal schedules share them.
+func (c *call) scheduledJobs(of catalog) ([]scheduledJob, error) {
+	k := c.api.agenda
+	enabled, err := k.lockAndList(c, of.cfg, period{})
+	if err != nil {
+		return nil, err
+	}
+	defer k.lock.release()
+	err = k.loadSchedules(c, enabled)
+	all := []scheduledJob{}
+	for _, s := range enabled {
+		if job := k.jobs[s.GetUid()]; job.schedule != nil {
+			all = append(all, scheduledJob{job, s.GetName(), wire.Time(s.GetNextNs())})
+		}
+	}
+	return all, err
 }
 
 // cachedUpcoming is a cached answer, valid as long as the same versions of the same jobs are enabled.
 type cachedUpcoming struct {
 	period
-	jobs   uint64 // hash of the jobs' uids and versions
+	jobs   uint64 // hash of the jobs' uids and versions, and the revision of the pauses
 	answer api.Upcoming
 }
 
-// maxCachedUpcoming is the number of cached answers: a few open calendars, each with its days and hours.
+// maxCachedUpcoming is the number of cached answers: a few open calendar pages, each with its days and hours.
 const maxCachedUpcoming = 16
 
-func newCalendar() *calendar {
-	k := &calendar{lock: make(semaphore, 1), seed: maphash.MakeSeed()}
+func newAgenda() *agenda {
+	k := &agenda{lock: make(semaphore, 1), seed: maphash.MakeSeed()}
 	k.reset(orrery.ClusterConfig{})
 	return k
 }
 
-// reset clears the cache after a change of the settings, which contain the default time zone.
-func (k *calendar) reset(cfg orrery.ClusterConfig) {
+// reset clears the cache after a change of the settings, which contain the default time zone and the calendars.
+func (k *agenda) reset(cfg orrery.ClusterConfig) {
 	k.cfg, k.answers = cfg, nil
 	k.jobs, k.schedules = map[uint64]dueJob{}, map[orrery.ScheduleSpec]*orrery.Schedule{}
 }
 
 // upcoming returns the number of due times over a period.
 func (a *API) upcoming(c *call, q upcomingParams) error {
-	p, err := c.calendarPeriod(q, time.Now())
+	p, err := c.upcomingPeriod(q, time.Now())
 	if err != nil {
 		return err
 	}
-	status, err := a.status(c.r.Context())
+	of, err := a.catalog(c.r.Context())
 	if err != nil {
 		return err
 	}
-	k := a.calendar
-	enabled, err := k.lockAndList(c, wire.ToConfig(status.GetConfig()), p)
+	k := a.agenda
+	enabled, err := k.lockAndList(c, of.cfg, p)
 	if err != nil {
 		return err
 	}
 	defer k.lock.release()
-	answer, err := k.answer(c, p, enabled)
+	answer, err := k.answer(c, p, enabled, of)
 	if err != nil {
 		return err
 	}
-	answer.Paused = status.GetPaused()
+	answer.Paused, answer.Holidays, answer.Pauses = of.status.GetPaused(), of.holidays(p.from, p.to), of.windows(of.pauses, p.from, p.to, maxWindows)
 	return c.json(http.StatusOK, answer)
 }
 
-// lockAndList locks the calendar and returns the jobs that p selects. Unless it fails, the caller must release k.lock.
-func (k *calendar) lockAndList(c *call, cfg orrery.ClusterConfig, p period) ([]*orrerypb.JobState, error) {
+// lockAndList locks the agenda and returns the jobs that p selects. Unless it fails, the caller must release k.lock.
+func (k *agenda) lockAndList(c *call, cfg orrery.ClusterConfig, p period) ([]*orrerypb.JobState, error) {
 	if err := k.lock.acquire(c.r.Context()); err != nil {
 		return nil, err
 	}
@@ -175,9 +205,10 @@ func (c *call) enabledJobs(p period) ([]*orrerypb.JobState, error) {
 }
 
 // answer counts the due times, or returns the cached answer.
-func (k *calendar) answer(c *call, p period, enabled []*orrerypb.JobState) (api.Upcoming, error) {
+func (k *agenda) answer(c *call, p period, enabled []*orrerypb.JobState, of catalog) (api.Upcoming, error) {
 	var h maphash.Hash
 	h.SetSeed(k.seed)
+	maphash.WriteComparable(&h, of.status.GetRevision())
 	for _, s := range enabled {
 		maphash.WriteComparable(&h, [2]uint64{s.GetUid(), s.GetVersion()})
 	}
@@ -191,7 +222,7 @@ func (k *calendar) answer(c *call, p period, enabled []*orrerypb.JobState) (api.
 		return api.Upcoming{}, err
 	}
 	var folded []jobGroup
-	all := k.groupJobs(p.from, enabled)
+	all := k.groupJobs(p.from, enabled, of.pauses)
 	if p.fold {
 		folded, all = splitFrequent(all, p.from)
 	}
@@ -211,7 +242,7 @@ func (k *calendar) answer(c *call, p period, enabled []*orrerypb.JobState) (api.
 const fewJobs = 20
 
 // loadSchedules reads the schedules that are not cached yet.
-func (k *calendar) loadSchedules(c *call, enabled []*orrerypb.JobState) error {
+func (k *agenda) loadSchedules(c *call, enabled []*orrerypb.JobState) error {
 	if len(k.jobs) > 2*maxJobs {
 		k.reset(k.cfg)
 	}
@@ -238,7 +269,7 @@ func (k *calendar) loadSchedules(c *call, enabled []*orrerypb.JobState) error {
 	return nil
 }
 
-func (k *calendar) cacheSchedule(v *orrerypb.JobView) {
+func (k *agenda) cacheSchedule(v *orrerypb.JobView) {
 	if v == nil || k.jobs[v.GetState().GetUid()].version == v.GetState().GetVersion() {
 		return
 	}
@@ -255,11 +286,14 @@ func (k *calendar) cacheSchedule(v *orrerypb.JobView) {
 		schedule, _ = orrery.ParseSchedule(spec) // a schedule made invalid by new time zone data is never due
 		k.schedules[spec] = schedule
 	}
-	k.jobs[v.GetState().GetUid()] = dueJob{version: v.GetState().GetVersion(), spec: spec, schedule: schedule}
+	k.jobs[v.GetState().GetUid()] = dueJob{
+		version: v.GetState().GetVersion(), spec: spec, schedule: schedule,
+		scope: job.Scope(), calendars: job.Days.Calendars(), policy: job.MisfirePolicy(k.cfg),
+	}
 }
 
 // prune removes deleted jobs from the cache when they are the majority.
-func (k *calendar) prune(enabled []*orrerypb.JobState) {
+func (k *agenda) prune(enabled []*orrerypb.JobState) {
 	if len(k.jobs) < 2*len(enabled)+1000 {
 		return
 	}
@@ -275,13 +309,24 @@ func (k *calendar) prune(enabled []*orrerypb.JobState) {
 // jobGroup is a group of jobs with the same due times.
 type jobGroup struct {
 	schedule *orrery.Schedule
+	pauses   orrery.Pauses
 	names    []string
 }
 
+// minutes returns the group's due times in a period that no pause holds. It reuses buffer.
+func (g jobGroup) minutes(buffer []orrery.DueMinute, from, to time.Time) []orrery.DueMinute {
+	return g.pauses.Unpaused(g.schedule.AppendMinutes(buffer[:0], from, to))
+}
+
 // groupJobs groups jobs with the same due times after from: there are far fewer schedules than jobs.
-func (k *calendar) groupJobs(from time.Time, enabled []*orrerypb.JobState) []jobGroup {
+func (k *agenda) groupJobs(from time.Time, enabled []*orrerypb.JobState, pauses orrery.Pauses) []jobGroup {
 	var all []jobGroup
-	at := map[orrery.ScheduleSpec]int{}
+	type alike struct {
+		spec   orrery.ScheduleSpec
+		pauses string // their names
+	}
+	at := map[alike]int{}
+	pauses = slices.DeleteFunc(slices.Clone(pauses), func(p *orrery.PausePlan) bool { _, left := p.Window(from); return !left })
 	for _, s := range enabled {
 		job := k.jobs[s.GetUid()]
 		if job.schedule == nil || job.schedule.Manual() {
@@ -293,11 +338,15 @@ func (k *calendar) groupJobs(from time.Time, enabled []*orrerypb.JobState) []job
 				spec.Anchor, spec.StartsAt = first[0].Due.UnixNano(), 0
 			}
 		}
-		i, known := at[spec]
+		key, own := alike{spec: spec}, pauses.OfJob(s.GetName(), job.scope)
+		for _, p := range own {
+			key.pauses += p.Name + " "
+		}
+		i, known := at[key]
 		if !known {
 			i = len(all)
-			at[spec] = i
-			all = append(all, jobGroup{schedule: job.schedule})
+			at[key] = i
+			all = append(all, jobGroup{schedule: job.schedule, pauses: own})
 		}
 		all[i].names = append(all[i].names, s.GetName())
 	}
@@ -360,7 +409,7 @@ func countDue(ctx context.Context, p period, all []jobGroup) (api.Upcoming, erro
 		if answer.Cut = counted > maxCounted; answer.Cut {
 			break
 		}
-		due = a.schedule.AppendMinutes(due[:0], p.from, p.to)
+		due = a.minutes(due, p.from, p.to)
 		counted += len(due)
 		in, end, times, size := 0, 0, 0, len(a.names) // current bucket, its end, and due times in it
 		for _, m := range due {
@@ -411,7 +460,7 @@ func busiest(p period, minutes []int, total int, all []jobGroup) []api.Due {
 		var b bucket
 		from := p.from.Add(time.Duration(at) * time.Minute)
 		for jobs, a := range all {
-			if due = a.schedule.AppendMinutes(due[:0], from, from.Add(time.Minute)); len(due) > 0 {
+			if due = a.minutes(due, from, from.Add(time.Minute)); len(due) > 0 {
 				b.add(jobs, len(a.names), due[0].Times(), defaultBucketNames)
 			}
 		}
@@ -489,7 +538,7 @@ func (a *API) crowd(c *call, q scheduleParams) error {
 	if due.IsZero() {
 		return c.json(http.StatusOK, api.Crowd{})
 	}
-	k := a.calendar
+	k := a.agenda
 	enabled, err := k.lockAndList(c, draft.cfg, period{})
 	if err != nil {
 		return err
@@ -499,7 +548,7 @@ func (a *API) crowd(c *call, q scheduleParams) error {
 		return err
 	}
 	from := due.UTC().Truncate(time.Minute).Add(-crowdRadius * time.Minute)
-	hourly, others := splitFrequent(k.groupJobs(from, enabled), from)
+	hourly, others := splitFrequent(k.groupJobs(from, enabled, draft.pauses), from)
 	return c.json(http.StatusOK, crowdOf(draft.job.Schedule, from, jobsByMinute(others, draft.job.Name, from), jobsByMinute(hourly, draft.job.Name, from)))
 }
 
@@ -512,7 +561,7 @@ func jobsByMinute(all []jobGroup, name string, from time.Time) []int {
 		if slices.Contains(a.names, name) {
 			jobs--
 		}
-		due = a.schedule.AppendMinutes(due[:0], from, from.Add(3*crowdRadius*time.Minute))
+		due = a.minutes(due, from, from.Add(3*crowdRadius*time.Minute))
 		for _, m := range due {
 			counts[m.Minute-from.Unix()/60] += jobs
 		}

@@ -98,13 +98,13 @@ func byHand(p period, all []jobGroup) api.Upcoming {
 }
 
 // Deleted jobs are evicted once they are the majority of the cache.
-func TestCalendarEvictsDeletedJobs(t *testing.T) {
+func TestAgendaEvictsDeletedJobs(t *testing.T) {
 	for deleted, left := range map[int]int{1000: 1001, 1001: 1} {
-		k := newCalendar()
+		k := newAgenda()
 		for uid := range uint64(deleted + 1) {
 			k.cacheSchedule(&orrerypb.JobView{State: &orrerypb.JobState{Uid: uid, Version: 1}, Record: &orrerypb.JobRecord{Job: &orrerypb.Job{Schedule: "@daily"}}})
 		}
-		if gone := k.groupJobs(time.Now(), []*orrerypb.JobState{{Uid: 5000}}); gone != nil {
+		if gone := k.groupJobs(time.Now(), []*orrerypb.JobState{{Uid: 5000}}, nil); gone != nil {
 			t.Errorf("a job that was deleted meanwhile is due: %v", gone)
 		}
 		k.prune([]*orrerypb.JobState{{Uid: 7}})
@@ -118,14 +118,14 @@ func TestCalendarEvictsDeletedJobs(t *testing.T) {
 func TestEqualSchedulesAreCountedOnce(t *testing.T) {
 	at := time.Date(2027, 1, 31, 12, 0, 0, 0, time.UTC)
 	for schedule, want := range map[string]int{"@every 10m": 2, "@every 10m; 3 5 * * *": 3, "3 5 * * *": 1, "@manually": 0} {
-		k := newCalendar()
+		k := newAgenda()
 		var enabled []*orrerypb.JobState
 		for uid, age := range []time.Duration{time.Hour, 2 * time.Hour, 63 * time.Minute} {
 			state := &orrerypb.JobState{Uid: uint64(uid), Version: 1}
 			k.cacheSchedule(&orrerypb.JobView{State: state, Record: &orrerypb.JobRecord{CreatedNs: at.Add(-age).UnixNano(), Job: &orrerypb.Job{Name: fmt.Sprint(uid), Schedule: schedule}}})
 			enabled = append(enabled, state)
 		}
-		if all := k.groupJobs(at, enabled); len(all) != want {
+		if all := k.groupJobs(at, enabled, nil); len(all) != want {
 			t.Errorf("%s: %d schedules, want %d", schedule, len(all), want)
 		}
 	}
