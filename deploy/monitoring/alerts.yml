@@ -83,6 +83,14 @@ groups:
           summary: The schedule of {{ $labels.job }} has been paused for an hour
           description: No scheduled job starts until you run `orrery resume`.
 
+      - alert: OrreryCalendarRunsOut
+        expr: max by (job) (orrery_calendars_running_out) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Calendars of {{ $labels.job }} run out of dates: {{ $value }}"
+          description: "`orrery status` names them. Add the missing year, or their jobs will run on holidays, or not at all."
+
       - alert: OrreryJobFailing
         expr: max by (job, job_name) (orrery_job_failing) == 1
         labels: {severity: warning}
@@ -94,6 +102,7 @@ groups:
         expr: |
           time() - max by (job, job_name) (orrery_job_next_due_timestamp_seconds) > 60
             unless on (job) max by (job) (orrery_schedule_paused) == 1
+            unless on (job) max by (job) (orrery_pauses_of_all_jobs) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

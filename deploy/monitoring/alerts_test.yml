@@ -93,6 +93,13 @@ tests:
       - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '1x30 0x200'}
     promql_expr_test:
       - {eval_time: 2h, expr: 'ALERTS{alertname="OrreryPaused", alertstate="firing"}', exp_samples: []}
+  # a calendar runs out of dates, and is extended
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_calendars_running_out{job="orrery", instance="s1:8080"}', values: '0 1x30 0x30'}
+    promql_expr_test:
+      - {eval_time: 20m, expr: 'ALERTS{alertname="OrreryCalendarRunsOut", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryCalendarRunsOut", alertstate="firing", severity="warning", job="orrery"}', value: 1}]}
+      - {eval_time: 40m, expr: 'ALERTS{alertname="OrreryCalendarRunsOut", alertstate="firing"}', exp_samples: []}
   # a job fails
   - interval: 1m
     input_series:
@@ -117,6 +124,13 @@ tests:
     input_series:
       - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '120x20'}
       - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '1x20'}
+    promql_expr_test:
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: []}
+  # a due time passes in a maintenance window of all jobs
+  - interval: 1m
+    input_series:
+      - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '120x20'}
+      - {series: 'orrery_pauses_of_all_jobs{job="orrery", instance="s1:8080"}', values: '1x20'}
     promql_expr_test:
       - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: []}
   # jobs fire on time

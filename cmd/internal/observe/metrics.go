@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -88,7 +89,7 @@ func newStateMetrics() *stateMetrics {
 			labelValues(orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill, orrery.CauseBoot)...),
 		skips: counter("orrery_state_skips_total", "Executions skipped, by reason.", "reason",
 			orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonMisfire, orrery.ReasonPaused,
-			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced, orrery.ReasonStartDeadline),
+			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced, orrery.ReasonStartDeadline, orrery.ReasonUnmet),
 		closed: counter("orrery_state_executions_total", "Executions that ended, by outcome.", "outcome",
 			labelValues(orrery.OutcomeSucceeded, orrery.OutcomeFailed, orrery.OutcomeLost, orrery.OutcomeCancelled)...),
 		lost: counter("orrery_state_attempts_lost_total", "Attempts declared lost, by reason.", "reason",
@@ -211,20 +212,25 @@ var eachJob = []series{
 			outcome := orrery.Outcome(s.LastOutcome)
 			return Flag(!s.Disabled && (outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost)), true
 		}},
-	{"orrery_job_last_due_timestamp_seconds", "Latest due time of a job that was fired or skipped.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastDecidedNs) }},
+	{"orrery_job_last_due_timestamp_seconds", "Latest due time of a job that was fired or skipped; absent while a run waits for other jobs.", false,
+		func(s *orrerypb.JobState) (float64, bool) {
+			seconds, has := timestamp(s.LastDecidedNs)
+			return seconds, has && s.Awaiting == 0
+		}},
 	{"orrery_job_last_failure_timestamp_seconds", "Time of the latest failed or lost execution of a job.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastErrorNs) }},
 	{"orrery_job_last_success_timestamp_seconds", "Time of the latest successful execution of a job.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastSuccessNs) }},
-	{"orrery_job_next_due_timestamp_seconds", "Next due time of a job; in the past while there is no leader.", false,
-		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.NextNs) }},
+	{"orrery_job_next_due_timestamp_seconds", "Next due time of a job, or the end of the pause that holds it; in the past while there is no leader.", false,
+		func(s *orrerypb.JobState) (float64, bool) { return timestamp(max(s.NextNs, s.PausedUntilNs)) }},
 	{"orrery_job_running", "Executions of a job in progress, excluding those that wait for an earlier one.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.Open - min(s.Open, s.Waiting)), true }},
 }
 
-// timestamp converts a time to Prometheus's format. 0 means none.
-func timestamp(ns int64) (seconds float64, has bool) { return float64(ns) / 1e9, ns != 0 }
+// timestamp converts a time to Prometheus's format. 0 means none, and the maximum never.
+func timestamp(ns int64) (seconds float64, has bool) {
+	return float64(ns) / 1e9, ns != 0 && ns != math.MaxInt64
+}
 
 // Flag returns 1 for true and 0 for false.
 func Flag(yes bool) float64 {

@@ -124,6 +124,8 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		o.log.Info(logMessages[e.GetKind()], job, "version", e.GetVersion())
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised:
 		o.log.Info(logMessages[e.GetKind()], "version", e.GetVersion())
+	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted:
+		o.log.Info(logMessages[e.GetKind()], "name", e.GetName(), "version", e.GetVersion())
 	case store.EventClockSet:
 		o.log.Warn(logMessages[e.GetKind()], "by", time.Duration(e.GetForNs()))
 	case store.EventDueMoved:
@@ -151,6 +153,10 @@ var logMessages = map[string]string{
 	store.EventJobEnabled:      "job enabled",
 	store.EventJobDisabled:     "job disabled",
 	store.EventHistoryCleared:  "history cleared",
+	store.EventCalendarPut:     "calendar written",
+	store.EventCalendarDeleted: "calendar deleted",
+	store.EventPausePut:        "pause written",
+	store.EventPauseDeleted:    "pause deleted",
 	store.EventPaused:          "scheduling paused",
 	store.EventUnpaused:        "scheduling resumed",
 	store.EventWritesPaused:    "creating and changing jobs paused",
@@ -158,7 +164,7 @@ var logMessages = map[string]string{
 	store.EventConfigSet:       "cluster configured",
 	store.EventVersionRaised:   "state upgraded to the newest version that all servers support: they can no longer be downgraded to a release without it",
 	store.EventClockSet:        "cluster time adjusted: it differed from the clocks of most members",
-	store.EventDueMoved:        "next due time moved: the time zone or its rules changed, or the cluster's time had been ahead",
+	store.EventDueMoved:        "next due time moved: a calendar, the time zone or its rules changed, or the cluster's time had been ahead",
 	store.EventSkipped:         "execution skipped",
 	store.EventAttemptLost:     "attempt lost",
 	store.EventExecutionClosed: "execution ended",
