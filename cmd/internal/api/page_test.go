@@ -85,6 +85,12 @@ func TestDocExamplesAreValid(t *testing.T) {
 			t.Error(err)
 		}
 		for _, d := range jobs {
+			if d.Named != nil {
+				for _, err := range d.Problems(orrery.ClusterConfig{}) {
+					t.Errorf("%s: %v", d.Name(), err)
+				}
+				continue
+			}
 			job, err := d.Job.ToDomain(orrery.ClusterConfig{})
 			if err != nil {
 				t.Errorf("%s: %v", d.Job.Name, err)
@@ -117,6 +123,14 @@ func (p *page) table(kind string, args []string) string {
 		return p.schedules(args)
 	case "fields":
 		return p.fields(args)
+	case "named":
+		table := "| field | meaning | default |\n|---|---|---|\n"
+		for _, f := range reflect.VisibleFields(reflect.TypeFor[api.Named]()) {
+			if kind := f.Tag.Get("kind"); kind == "" || kind == args[0] {
+				table += p.field(f, "", nil)
+			}
+		}
+		return table
 	case "notice":
 		var names []string
 		for _, f := range reflect.VisibleFields(reflect.TypeFor[orrery.Notice]()) {
@@ -233,7 +247,7 @@ func defaultCell(f reflect.StructField, values []string, value any) string {
 			return "`" + regexp.MustCompile(`([hm])0[ms](0s)?$`).ReplaceAllString(d.String(), "$1") + "`"
 		}
 	}
-	if len(values) > 0 && f.Type.Kind() == reflect.String && f.Tag.Get("readOnly") == "" {
+	if len(values) > 0 && f.Type.Kind() == reflect.String && f.Tag.Get("readOnly") == "" && f.Tag.Get("enum")[0] != ',' {
 		return "`" + values[0] + "`"
 	}
 	return ""
