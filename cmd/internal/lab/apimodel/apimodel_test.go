@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -68,6 +69,31 @@ func (r *run) check() error {
 				return fmt.Errorf("the versions of %s are %v, want the latest twenty up to %d", name, versions, latest)
 			}
 		}
+	}
+	return r.checkNamed()
+}
+
+// checkNamed compares the calendars and pauses with the model.
+func (r *run) checkNamed() error {
+	got := map[string]int{}
+	for _, list := range []string{"/v1/calendars", "/v1/pauses"} {
+		var all []struct {
+			Name    string
+			Version int
+			Users   []string
+		}
+		if err := r.read(list, &all); err != nil {
+			return err
+		}
+		for _, n := range all {
+			path := list + "/" + n.Name
+			if got[path] = n.Version; path == calendarPath && !slices.Equal(slices.Sorted(slices.Values(n.Users)), r.model.users()) {
+				return fmt.Errorf("the calendar is used by %q, want %q", n.Users, r.model.users())
+			}
+		}
+	}
+	if !maps.Equal(got, r.model.named) {
+		return fmt.Errorf("the calendars and pauses have the versions %v, want %v", got, r.model.named)
 	}
 	return nil
 }

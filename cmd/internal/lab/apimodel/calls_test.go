@@ -23,7 +23,7 @@ type step struct {
 	Def  definition
 	List map[string]definition // of apply and restore
 	Yes  bool                  // prune; force; the process succeeds
-	Nth  int                   // an execution, counted from the latest open one
+	Nth  int                   // an execution, counted from the latest open one; a variant of a calendar or pause, 0 for none
 }
 
 // names are few, so that steps often hit the same job.
@@ -45,6 +45,12 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 	if len(def.Needs) == 0 && !def.Ephemeral && rapid.IntRange(0, 2).Draw(t, "due") == 2 {
 		def.Every, def.Overlap = 10*time.Minute, "allow"
 	}
+	if len(def.Needs) == 0 && !def.Ephemeral && def.Every == 0 {
+		def.Calendar = rapid.IntRange(0, 3).Draw(t, "calendar") == 3
+		if rapid.IntRange(0, 3).Draw(t, "waits") == 3 {
+			def.WaitFor = []need{{rapid.SampledFrom(names).Draw(t, "awaited"), "success"}}
+		}
+	}
 	def.Disabled = rapid.IntRange(0, 7).Draw(t, "disabled") == 7
 	return def
 })
@@ -54,6 +60,7 @@ var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 		Do: rapid.SampledFrom([]string{
 			"", "put", "put", "put", "run", "run", "run", "run", "delete", "cancel", "end", "end", "end", "end", "apply", "apply",
 			"enable", "disable", "toggle", "clear", "again", "restart", "pause", "unpause", "set secret", "remove secret", "wait", "wait", "restore", "pause schedule", "resume schedule",
+			"put calendar", "delete calendar", "put pause", "delete pause",
 		}).Draw(t, "do"),
 		Name: rapid.SampledFrom(names).Draw(t, "name"),
 	}
@@ -63,6 +70,9 @@ var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 	case "apply":
 		s.List = rapid.MapOfN(rapid.SampledFrom(names), definitions, 1, 3).Draw(t, "list")
 		s.Yes = rapid.Bool().Draw(t, "prune")
+		s.Nth = rapid.IntRange(0, 2).Draw(t, "calendar")
+	case "put calendar", "put pause":
+		s.Nth = rapid.IntRange(1, 2).Draw(t, "variant")
 	case "end", "remove secret":
 		s.Yes = rapid.Bool().Draw(t, "yes")
 		s.Nth = rapid.IntRange(0, 2).Draw(t, "nth")
@@ -155,6 +165,15 @@ func (d definition) body(name string) map[string]any {
 	if d.Every > 0 {
 		job["schedule"] = "@every " + d.Every.String()
 	}
+	if d.Calendar || d.WaitFor != nil {
+		job["schedule"], job["for_date"], job["finish_by"] = "0 0 0 1 6 * 2150", "previous", "07:00"
+	}
+	if d.Calendar {
+		job["days"] = map[string]any{"except": "holidays", "instead": "next"}
+	}
+	for _, n := range d.WaitFor {
+		job["wait_for"] = []any{map[string]string{"job": n.Job}}
+	}
 	if len(d.Needs) > 0 {
 		var needs []any
 		for _, n := range d.Needs {
@@ -167,6 +186,11 @@ func (d definition) body(name string) map[string]any {
 		}
 	}
 	return job
+}
+
+// calendarBody is a variant of the calendar as JSON.
+func calendarBody(variant int) map[string]any {
+	return map[string]any{"calendar": "holidays", "dates": []string{fmt.Sprintf("12-2%d", variant)}}
 }
 
 func text(v any) string {
@@ -188,7 +212,7 @@ func (r *run) do(s step) error {
 	case "put":
 		defs, want := m.defs(), 0
 		switch {
-		case slices.ContainsFunc(s.Def.Needs, func(n need) bool { return n.Job == s.Name }):
+		case slices.ContainsFunc(s.Def.edges(), func(n need) bool { return n.Job == s.Name }), m.lacksCalendar(s.Def):
 			want = 400
 		case m.paused:
 			want = 503
@@ -200,7 +224,7 @@ func (r *run) do(s step) error {
 		_, err := r.write("PUT", path, text(s.Def.body(s.Name)), want)
 		return err
 	case "delete":
-		done := j != nil && len(m.dependents(s.Name)) == 0
+		done := j != nil && !m.isNeeded(s.Name)
 		if done {
 			m.remove(s.Name)
 			m.sweep()
@@ -263,9 +287,26 @@ func (r *run) do(s step) error {
 			r.calls = append(r.calls, "wait for 15 seconds")
 			r.pass(15 * time.Second)
 		}
-		m.resume()
+		m.stopped = false
+		m.catchUp()
 		_, err := r.write("POST", "/v1/schedule/resume", "", 200)
 		return err
+	case "put calendar", "put pause":
+		path, body := calendarPath, text(calendarBody(s.Nth))
+		if s.Do == "put pause" {
+			path, body = pausePath(s.Name), text(map[string]any{"jobs": s.Name, "description": strconv.Itoa(s.Nth)})
+		}
+		m.putNamed(path, body)
+		_, err := r.write("PUT", path, body, 200)
+		return err
+	case "delete calendar":
+		return r.deleteNamed(calendarPath, len(m.users()) > 0)
+	case "delete pause":
+		for m.latest > 0 && m.now-m.latest <= 10*time.Second { // as for the schedule
+			r.calls = append(r.calls, "wait for 15 seconds")
+			r.pass(15 * time.Second)
+		}
+		return r.deleteNamed(pausePath(s.Name), false)
 	case "set secret":
 		m.secrets["s"] = true
 		_, err := r.write("PUT", "/v1/secrets/s", `{"value":"x"}`, 200)
@@ -286,6 +327,19 @@ func (r *run) do(s step) error {
 		return err
 	}
 	panic("apimodel: " + s.Do)
+}
+
+// deleteNamed deletes a calendar or pause. What a pause held then follows the job's misfire policy.
+func (r *run) deleteNamed(path string, inUse bool) error {
+	m := r.model
+	want := status(m.named[path] > 0, status(inUse, 409, 200), 404)
+	if want == 200 {
+		delete(m.named, path)
+		delete(m.texts, path)
+		m.catchUp()
+	}
+	_, err := r.write("DELETE", path, "", want)
+	return err
 }
 
 // restore uploads a file with one job.
@@ -314,7 +368,7 @@ func (r *run) restore(s step) error {
 }
 
 func missing(defs map[string]definition, def definition) bool {
-	return slices.ContainsFunc(def.Needs, func(n need) bool { _, there := defs[n.Job]; return !there })
+	return slices.ContainsFunc(def.edges(), func(n need) bool { _, there := defs[n.Job]; return !there })
 }
 
 // finish cancels an open execution, or ends its process.
@@ -366,7 +420,13 @@ func (r *run) apply(s step) error {
 			changes = append(changes, "delete "+name)
 		}
 	}
-	want := status(fits(defs), 200, 400)
+	want := status(fits(defs) && (s.Nth > 0 || !slices.ContainsFunc(slices.Collect(maps.Values(s.List)), m.lacksCalendar)), 200, 400)
+	if calendar := calendarBody(s.Nth); s.Nth > 0 {
+		list = append(list, calendar) // after the jobs that use it
+		if m.texts[calendarPath] != text(calendar) {
+			changes = append(changes, map[bool]string{true: "create", false: "update"}[m.named[calendarPath] == 0]+" holidays")
+		}
+	}
 	body := text(map[string]any{"jobs": list, "prune": s.Yes})
 	plan := r.ask("POST", "/v1/jobs:plan", body, "")
 	if plan.Code != want {
@@ -376,6 +436,9 @@ func (r *run) apply(s step) error {
 		want = 503
 	}
 	if want == 200 {
+		if s.Nth > 0 {
+			m.putNamed(calendarPath, text(calendarBody(s.Nth)))
+		}
 		for _, name := range slices.Sorted(maps.Keys(s.List)) {
 			if slices.Contains(changes, "create "+name) || slices.Contains(changes, "update "+name) {
 				m.write(name, s.List[name])

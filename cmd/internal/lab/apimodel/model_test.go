@@ -12,12 +12,14 @@ import (
 type model struct {
 	jobs    map[string]*job
 	secrets map[string]bool
-	paused  bool          // writes of jobs are refused
-	stopped bool          // no due time is fired
-	latest  time.Duration // due time that was missed
-	begun   map[*job]bool // chained jobs that were to run in this step
-	unsure  bool          // one was to run twice at the same time, so its overlap policy's effect depends on a race
-	last    int           // execution
+	named   map[string]int    // versions of calendars and pauses, by path
+	texts   map[string]string // their definitions
+	paused  bool              // writes of jobs are refused
+	stopped bool              // no due time is fired
+	latest  time.Duration     // due time that was missed
+	begun   map[*job]bool     // chained jobs that were to run in this step
+	unsure  bool              // one was to run twice at the same time, so its overlap policy's effect depends on a race
+	last    int               // execution
 	now     time.Duration
 }
 
@@ -32,6 +34,10 @@ type definition struct {
 	Disabled  bool
 	Secret    string
 	Every     time.Duration // between due times; 0 if there are none
+
+	// A job with these is due in the distant future, so they only affect what may be written and deleted.
+	Calendar bool // days names the calendar
+	WaitFor  []need
 }
 
 type need struct{ Job, On string }
@@ -69,7 +75,9 @@ type tree struct {
 	decided map[*job]bool
 }
 
-func newModel() *model { return &model{jobs: map[string]*job{}, secrets: map[string]bool{}} }
+func newModel() *model {
+	return &model{jobs: map[string]*job{}, secrets: map[string]bool{}, named: map[string]int{}, texts: map[string]string{}}
+}
 
 func (m *model) names() []string { return slices.Sorted(maps.Keys(m.jobs)) }
 
@@ -82,19 +90,51 @@ func (m *model) dependents(name string) (all []string) {
 	return all
 }
 
+// isNeeded reports whether another job needs a job or waits for it.
+func (m *model) isNeeded(name string) bool {
+	return slices.ContainsFunc(m.names(), func(other string) bool {
+		return slices.ContainsFunc(m.jobs[other].def.edges(), func(n need) bool { return n.Job == name })
+	})
+}
+
+func (d definition) edges() []need   { return slices.Concat(d.Needs, d.WaitFor) }
+func (d definition) parents() []need { return d.Needs }
+
+const calendarPath = "/v1/calendars/holidays"
+
+// pausePath is the path of the pause of a job. It has no end.
+func pausePath(job string) string { return "/v1/pauses/of-" + job }
+
+// putNamed writes a calendar or pause, unless it is unchanged.
+func (m *model) putNamed(path, text string) {
+	if m.texts[path] != text {
+		m.named[path], m.texts[path] = m.named[path]+1, text
+	}
+}
+
+// users returns the jobs that use the calendar.
+func (m *model) users() []string {
+	return slices.DeleteFunc(m.names(), func(name string) bool { return !m.jobs[name].def.Calendar })
+}
+
+// lacksCalendar reports whether a definition names a calendar that does not exist.
+func (m *model) lacksCalendar(def definition) bool { return def.Calendar && m.named[calendarPath] == 0 }
+
+// holds reports whether the due times of a job are paused.
+func (m *model) holds(job string) bool { return m.stopped || m.named[pausePath(job)] > 0 }
+
 // fits reports whether the definitions are valid together: parents exist, there is no cycle, and the parents of a
 // join have a common root.
 func fits(defs map[string]definition) bool {
 	for name, def := range defs {
+		for _, n := range def.edges() {
+			if _, there := defs[n.Job]; !there || ancestors(defs, n.Job, definition.edges)[name] {
+				return false
+			}
+		}
 		var common map[string]bool
 		for _, n := range def.Needs {
-			if _, there := defs[n.Job]; !there {
-				return false
-			}
-			above := ancestors(defs, n.Job)
-			if above[name] {
-				return false
-			}
+			above := ancestors(defs, n.Job, definition.parents)
 			if common == nil {
 				common = above
 			}
@@ -107,12 +147,12 @@ func fits(defs map[string]definition) bool {
 	return true
 }
 
-func ancestors(defs map[string]definition, name string) map[string]bool {
+func ancestors(defs map[string]definition, name string, edges func(definition) []need) map[string]bool {
 	all := map[string]bool{name: true}
 	for grown := true; grown; {
 		grown = false
 		for job := range maps.Clone(all) {
-			for _, n := range defs[job].Needs {
+			for _, n := range edges(defs[job]) {
 				grown = grown || !all[n.Job]
 				all[n.Job] = true
 			}
@@ -133,7 +173,7 @@ func (m *model) defs() map[string]definition {
 func (m *model) put(name string, def definition) bool {
 	defs := m.defs()
 	defs[name] = def
-	if !fits(defs) {
+	if !fits(defs) || m.lacksCalendar(def) {
 		return false
 	}
 	m.write(name, def)
@@ -147,7 +187,7 @@ func (m *model) write(name string, def definition) {
 		j = &job{name: name, created: m.now}
 		m.jobs[name] = j
 	}
-	if j.missed > 0 {
+	if keeps := m.named[pausePath(name)] > 0 && def.Every == j.def.Every && !def.Disabled; j.missed > 0 && !keeps {
 		j.missed = 0
 		m.skip(j)
 		j.kept() // by the history that the job had
@@ -181,7 +221,7 @@ func (m *model) pass(until time.Duration) {
 		for _, name := range due {
 			switch j := m.jobs[name]; {
 			case j == nil:
-			case m.stopped:
+			case m.holds(name):
 				j.missed, m.latest = j.missed+1, m.now
 			default:
 				m.run(j, "scheduled", nil)
@@ -190,10 +230,9 @@ func (m *model) pass(until time.Duration) {
 	}
 }
 
-// resume resumes the schedule. Each job catches up on its latest missed due time.
-func (m *model) resume() {
-	m.stopped = false
-	for _, name := range m.names() {
+// catchUp runs the latest missed due time of each job that is no longer paused.
+func (m *model) catchUp() {
+	for _, name := range slices.DeleteFunc(m.names(), m.holds) {
 		j := m.jobs[name]
 		if j.missed > 1 {
 			m.skip(j)
@@ -225,7 +264,7 @@ func (m *model) sweep() {
 	for again := true; again; {
 		again = false
 		for _, name := range m.names() {
-			if m.jobs[name].over && len(m.dependents(name)) == 0 {
+			if m.jobs[name].over && !m.isNeeded(name) {
 				m.remove(name)
 				again = true
 			}
@@ -325,7 +364,7 @@ func (m *model) end(x *execution, outcome string) {
 }
 
 func (m *model) retire(j *job) {
-	if len(m.dependents(j.name)) == 0 {
+	if !m.isNeeded(j.name) {
 		m.remove(j.name)
 		m.sweep()
 		return
