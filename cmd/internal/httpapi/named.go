@@ -193,8 +193,7 @@ func (c *call) writeNamedIf(w *orrerypb.WriteNamed) error {
 }
 
 func (c *call) writeNamed(w *orrerypb.WriteNamed) error {
-	answer, err := c.write("/"+w.Named.Kind+"/"+w.Named.Name, &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: w}})
-	c.setResultHeaders(answer)
+	_, err := c.write("/"+w.Named.Kind+"/"+w.Named.Name, &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: w}})
 	return err
 }
 
