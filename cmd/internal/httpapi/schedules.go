@@ -22,13 +22,13 @@ import (
 
 // scheduleParams describe a schedule that has not been saved yet.
 type scheduleParams struct {
-	Schedule string `query:"schedule" doc:"as in a job"`
-	Timezone string `query:"timezone" doc:"as in a job"`
-	Name     string `query:"name" doc:"name of the job: it determines ~, @every counts from the job's creation, and a crowd does not include the job"`
-	Only []string `query:"only" doc:"an entry of days.only. Repeatable"`
-	Except []string `query:"except" doc:"an entry of days.except. Repeatable"`
-	Instead  string `query:"instead" enum:"skip,next,previous" doc:"days.instead"`
-	ForDate  string `query:"for_date" enum:"same,previous,next" doc:"as in a job"`
+	Schedule string   `query:"schedule" doc:"as in a job"`
+	Timezone string   `query:"timezone" doc:"as in a job"`
+	Name     string   `query:"name" doc:"name of the job: it determines ~, @every counts from the job's creation, and a crowd does not include the job"`
+	Only     []string `query:"only" doc:"an entry of days.only. Repeatable"`
+	Except   []string `query:"except" doc:"an entry of days.except. Repeatable"`
+	Instead  string   `query:"instead" enum:"skip,next,previous" doc:"days.instead"`
+	ForDate  string   `query:"for_date" enum:"same,previous,next" doc:"as in a job"`
 }
 
 type checkScheduleParams struct {
