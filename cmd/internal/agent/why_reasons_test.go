@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -32,11 +33,18 @@ const (
 
 var unmatched = map[string]string{"x": "y"}
 
-// reasonCases has, for each reason, steps that make an execution of the job a end for it, and the explanation.
-var reasonCases = map[orrery.Reason]struct {
+// reasonCase has steps that make something happen to the job a, and the explanation.
+type reasonCase struct {
 	provoke func(*reasonAgent)
 	want    string
-}{
+}
+
+// reasonCases has, for each reason, steps that make an execution end for it.
+var reasonCases = map[orrery.Reason]reasonCase{
+	orrery.ReasonUnmet: {
+		func(a *reasonAgent) { a.waitForImport(fields{"start_deadline": "1s"}) },
+		"It was skipped because it waited in vain for import.\nThe job sets start_deadline: 1s.",
+	},
 	orrery.ReasonExit: {
 		func(a *reasonAgent) { a.putAndRun("exit 3", nil) },
 		"Attempt 1 of 1 failed on n1 with exit code 3." + noRetries,
@@ -178,6 +186,7 @@ var varying = []struct {
 	with    string
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`), "TIME"},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\d\b`), "DATE"},
 	{regexp.MustCompile(`execution \d+`), "execution N"},
 	{regexp.MustCompile(`retried \S+ after`), "retried because"},
 	{regexp.MustCompile(`sets deadline: \w+`), "sets deadline: DURATION"},
@@ -199,24 +208,84 @@ func TestWhyKnowsEveryReason(t *testing.T) {
 			t.Errorf("reasonCases has no case for the reason %s", name)
 			continue
 		}
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a := &reasonAgent{cfg: persistentConfig(t)}
-			a.running = start(t, a.cfg)
-			a.until("the newest version of the state", func() bool { return strings.Contains(a.log.String(), "state upgraded") })
-			if c.provoke(a); a.execution == "" {
-				a.execution = a.awaitReason(reason).ID
-			}
-			var why api.Why
-			a.get("/v1/executions/"+a.execution+"/why", &why)
-			got := strings.Join(explain.Lines(why), "\n")
-			for _, v := range varying {
-				got = v.pattern.ReplaceAllString(got, v.with)
-			}
-			if got != c.want {
-				t.Errorf("got\n%s\nwant\n%s", got, c.want)
-			}
-		})
+		t.Run(name, func(t *testing.T) { c.run(t, reason) })
+	}
+}
+
+// Calendars, pauses, wait_for and backfills hold a run back on a real agent, and orrery why names them.
+func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]reasonCase{
+		"calendar": {
+			func(a *reasonAgent) {
+				a.must("PUT", "/v1/calendars/holidays", fields{"calendar": "holidays", "dates": []string{"2100-05-06 Ascension"}})
+				a.put("a", "true", fields{"schedule": "0 8 * * THU", "days": fields{"except": "holidays", "instead": "next"}})
+				a.question = "/v1/jobs/a/why?due=2100-05-06T08:00"
+			},
+			"It is not due at TIME because DATE (Ascension) is excluded by holidays; moved to DATE.",
+		},
+		"pause of jobs": {
+			func(a *reasonAgent) {
+				a.must("PUT", "/v1/pauses/p", fields{"pause": "p", "jobs": "a", "missed": "skip"})
+				a.put("a", "true", fields{"schedule": "@every 1s"})
+				a.until("a due time in the pause", func() bool {
+					var why api.Why
+					a.get("/v1/jobs/a/why", &why)
+					return strings.HasSuffix(why.Text, "because the job is paused. The pause p covers the job until it is resumed.")
+				})
+				a.must("POST", "/v1/pauses/p/end", nil)
+				a.execution = a.awaitReason(orrery.ReasonPaused).ID
+			},
+			"It was skipped because it was due in the pause p. The pause p covers the job until TIME.",
+		},
+		"pause of members": {
+			func(a *reasonAgent) {
+				a.must("PUT", "/v1/pauses/p", fields{"pause": "p", "members": fields{"server": "true"}})
+				a.putAndRun("true", nil)
+				a.execution = "1"
+			},
+			"It is waiting for a member: every matching member is paused or draining: n1.\nn1 is in the pause p until it is resumed.",
+		},
+		"wait_for": {
+			func(a *reasonAgent) {
+				a.waitForImport(fields{})
+				x := a.await("a run that waits", func(api.Execution) bool { return true })
+				a.execution = x.ID
+				a.must("POST", "/v1/jobs/import/run?date="+x.Date, nil)
+				a.until("the import to fail", func() bool { return strings.Contains(a.must("GET", "/v1/executions?job=import", nil), `"failed"`) })
+			},
+			"It is waiting for import. The latest run of import for DATE ended as failed: run it again.",
+		},
+		"backfill": {
+			func(a *reasonAgent) {
+				a.put("a", "sleep 1000", fields{"schedule": "0 0 1 1 *"})
+				a.must("POST", "/v1/backfills", fields{"jobs": []string{"a"}, "from": "2020-01-01", "to": "2021-01-01"})
+				a.execution = "2"
+			},
+			"It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill. It is the run for DATE in backfill 1.",
+		},
+	} {
+		t.Run(name, func(t *testing.T) { c.run(t, orrery.ReasonNone) })
+	}
+}
+
+// run provokes the case on a new agent. Unless that chooses what to explain, it is an execution that ends for reason.
+func (c reasonCase) run(t *testing.T, reason orrery.Reason) {
+	t.Parallel()
+	a := &reasonAgent{cfg: persistentConfig(t)}
+	a.running = start(t, a.cfg)
+	a.until("the newest version of the state", func() bool { return strings.Contains(a.log.String(), "state upgraded") })
+	if c.provoke(a); a.execution+a.question == "" {
+		a.execution = a.awaitReason(reason).ID
+	}
+	var why api.Why
+	a.get(cmp.Or(a.question, "/v1/executions/"+a.execution+"/why"), &why)
+	got := strings.Join(explain.Lines(why), "\n")
+	for _, v := range varying {
+		got = v.pattern.ReplaceAllString(got, v.with)
+	}
+	if got != c.want {
+		t.Errorf("got\n%s\nwant\n%s", got, c.want)
 	}
 }
 
@@ -227,6 +296,7 @@ type reasonAgent struct {
 	*running
 	cfg       config.Config
 	execution string // the one to explain; "": one of the job a that ends for the reason
+	question  string // the route to ask instead
 }
 
 func (a *reasonAgent) restart() { a.running = start(a.t, a.cfg) }
@@ -261,6 +331,13 @@ func (a *reasonAgent) runParent(child fields) {
 	child["schedule"], child["parent_job"] = "", "parent"
 	a.put("a", "true", child)
 	a.run("parent")
+}
+
+// waitForImport makes a due once, and wait for a job that fails if it is run.
+func (a *reasonAgent) waitForImport(more fields) {
+	a.put("import", "false", nil)
+	more["schedule"], more["wait_for"] = "@after "+time.Now().Add(2*time.Second).UTC().Format(time.RFC3339)+" <PT1H", []fields{{"job": "import"}}
+	a.put("a", "true", more)
 }
 
 // startProcess runs a and waits for its process, which runs until it is killed.
@@ -316,12 +393,18 @@ func (a *reasonAgent) endRetriesByDeadline() {
 }
 
 // awaitReason waits until the list of executions has one of a that has ended for a reason.
-func (a *reasonAgent) awaitReason(reason orrery.Reason) (found api.Execution) {
+func (a *reasonAgent) awaitReason(reason orrery.Reason) api.Execution {
 	a.t.Helper()
-	a.until(fmt.Sprintf("an execution with the reason %s", reason), func() bool {
+	return a.await(fmt.Sprintf("an execution with the reason %s", reason), func(x api.Execution) bool { return x.Closed() && x.Reason == string(reason) })
+}
+
+// await waits until the list of executions has one of a that matches.
+func (a *reasonAgent) await(what string, matches func(api.Execution) bool) (found api.Execution) {
+	a.t.Helper()
+	a.until(what, func() bool {
 		var all []api.Execution
 		a.get("/v1/executions?job=a&_order=ASC", &all)
-		i := slices.IndexFunc(all, func(x api.Execution) bool { return x.Closed() && x.Reason == string(reason) })
+		i := slices.IndexFunc(all, matches)
 		if i >= 0 {
 			found = all[i]
 		}
