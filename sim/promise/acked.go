@@ -157,7 +157,8 @@ func isWrite(r *orrerypb.Request) bool {
 	switch r.GetBody().(type) {
 	case *orrerypb.Request_PutJob, *orrerypb.Request_DeleteJob, *orrerypb.Request_Toggle, *orrerypb.Request_Run,
 		*orrerypb.Request_Cancel, *orrerypb.Request_Pause, *orrerypb.Request_Config, *orrerypb.Request_Backfill,
-		*orrerypb.Request_ClearHistory:
+		*orrerypb.Request_ClearHistory, *orrerypb.Request_WriteNamed, *orrerypb.Request_RunForDate, *orrerypb.Request_StartBackfill,
+		*orrerypb.Request_CancelBackfill:
 		return true
 	}
 	return false
@@ -184,6 +185,9 @@ func requestText(r *orrerypb.Request) string {
 		return "clear " + b.ClearHistory.GetName()
 	case *orrerypb.Request_Backfill:
 		return "backfill " + b.Backfill.GetName()
+	}
+	if isWrite(r) {
+		return string(r.ProtoReflect().WhichOneof(r.ProtoReflect().Descriptor().Oneofs().Get(0)).Name())
 	}
 	return "read"
 }

@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -36,6 +37,9 @@ type oracleKey struct {
 	drawn          hashSource
 	dst            orrery.DST
 	from, until    int64
+	created        int64  // only for @every, which counts from then
+	days           string // with for_date
+	calendars      *calendars
 }
 
 func (w *calendarWalk) walk() {
@@ -58,7 +62,7 @@ func (w *calendarWalk) written(v *version) {
 	fired := w.version != nil && !w.version.def.Disabled
 	same := w.version != nil && w.version.def.SameSchedule(v.def)
 	w.version = v
-	if !same {
+	if !same || v.revised {
 		w.read(v)
 	}
 	if w.oracle == nil || v.def.Disabled || fired && same {
@@ -95,20 +99,29 @@ func (w *calendarWalk) read(v *version) {
 
 // oracleOf returns the oracle of a version. An oracle lists whole days, so all promises share them.
 func (l *ledger) oracleOf(v *version) (*oracle, error) {
-	key := oracleKey{v.def.Schedule, cmp.Or(v.def.Timezone, v.config.Zone), hashSource{}, v.def.DST, unixNanos(v.def.StartsAt), unixNanos(v.def.ExpiresAt)}
+	key := oracleKey{schedule: v.def.Schedule, zone: cmp.Or(v.def.Timezone, v.config.Zone), dst: v.def.DST, from: unixNanos(v.def.StartsAt), until: unixNanos(v.def.ExpiresAt)}
+	if !v.def.Days.IsZero() || v.def.ForDate != orrery.ForSame {
+		key.days, key.calendars = fmt.Sprint(v.def.Days, v.def.ForDate), v.calendars
+	}
 	if strings.Contains(key.schedule, "~") {
 		key.drawn = hashSourceOf(v.def, v.config)
+	}
+	if strings.Contains(key.schedule, "@every") {
+		key.created = v.job.created
 	}
 	if o := l.oracles[key]; o != nil {
 		return o, nil
 	}
-	o, err := newOracle(v.def, v.config, wire.Time(v.job.created))
+	o, err := newOracle(v.def, v.config, key.calendars, wire.Time(v.job.created))
 	if err != nil {
 		return nil, err
 	}
-	if o.every == 0 { // @every follows from when its job was created
-		l.oracles[key] = o
+	if c := key.calendars; c != nil && c.former != nil {
+		former := *v
+		former.calendars, o.edited = c.former, c.edited
+		o.former, _ = l.oracleOf(&former)
 	}
+	l.oracles[key] = o
 	return o, nil
 }
 

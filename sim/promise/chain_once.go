@@ -92,6 +92,9 @@ func (w *chainWalk) dependents(name string) (found []*version) {
 // closed adds the decisions that must follow a closed execution.
 func (w *chainWalk) closed(x *execution) {
 	dependents := w.dependents(x.job.name)
+	if x.outcome == orrery.OutcomeCancelled && x.backfill != nil && x.backfill.cancelled.before(x.closed) {
+		dependents = nil
+	}
 	tr := w.trees[x.root]
 	if tr == nil {
 		if len(dependents) == 0 {

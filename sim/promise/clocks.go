@@ -18,6 +18,21 @@ const (
 // late unless a fault other than a wrong clock explains it. Times when more than half of the members have wrong
 // clocks are excluded, because the true time is then unknowable.
 func clocksDoNoHarm(t *checker) {
+	w := newTimekeeping(t)
+	for _, j := range t.ledger().jobs {
+		if t.covers(j.name) {
+			w.checkJob(j)
+			w.walkJob(j, false)
+		}
+	}
+	for _, x := range t.ledger().executions {
+		if t.covers(x.job.name) {
+			w.checkDeadline(x)
+		}
+	}
+}
+
+func newTimekeeping(t *checker) *timekeeping {
 	w := &timekeeping{checker: t, skew: t.Config.WithDefaults().MaxClockSkew, unknowable: t.mostlyWrong()}
 	for _, fail := range w.unknowable {
 		for _, d := range join(t.disturbed()) { // short-lived leaders have no time to correct it
@@ -32,16 +47,7 @@ func clocksDoNoHarm(t *checker) {
 	w.unknowable = join(w.unknowable)
 	w.late = w.skew + 5*t.Config.WithDefaults().HeartbeatEvery
 	w.excused = join(append(t.disturbed(), w.unknowable...))
-	for _, j := range t.ledger().jobs {
-		if t.covers(j.name) {
-			w.checkJob(j)
-		}
-	}
-	for _, x := range t.ledger().executions {
-		if t.covers(x.job.name) {
-			w.checkDeadline(x)
-		}
-	}
+	return w
 }
 
 // isClockFault reports whether a fault only affects clocks.
@@ -179,8 +185,13 @@ func (w *timekeeping) checkJob(j *job) {
 			w.early(j, d, max(e.due, e.to))
 		}
 	}
+}
+
+// walkJob checks that a job's due times were decided in time: those that a pause held, or the others.
+func (w *timekeeping) walkJob(j *job, paused bool) {
+	held := w.held(j)
 	for i, v := range j.versions {
-		end := w.decisionsRequiredUntil()
+		end := w.decisionsRequiredUntil(held)
 		if i+1 < len(j.versions) {
 			end = min(end, j.versions[i+1].at)
 		}
@@ -188,7 +199,7 @@ func (w *timekeeping) checkJob(j *job) {
 			end = min(end, j.deleted.at)
 		}
 		if !v.def.Disabled {
-			w.walk(j, v, end)
+			w.walk(v, end, held, paused)
 		}
 	}
 }
@@ -209,13 +220,13 @@ func (w *timekeeping) early(j *job, d *decision, last int64) {
 	}
 }
 
-// walk checks that each due time of a version was decided when it came.
-func (w *timekeeping) walk(j *job, v *version, end time.Duration) {
+// walk checks that each due time of a version was decided when it came, or when its pause ended.
+func (w *timekeeping) walk(v *version, end time.Duration, held spans, paused bool) {
 	o, err := w.ledger().oracleOf(v)
 	if err != nil {
 		return // the calendar reports it
 	}
-	decisions := j.decisions
+	decisions := v.job.decisions
 	due := o.next(w.stamp(v.at + w.late))
 	for range maxWalked {
 		at := w.wall(due)
@@ -225,34 +236,31 @@ func (w *timekeeping) walk(j *job, v *version, end time.Duration) {
 		for len(decisions) > 0 && decisions[0].at < at-w.skew {
 			decisions = decisions[1:]
 		}
-		if !w.excused.touch(at, at+w.late) && !w.paused(at) {
+		by := held.calm(at, w.late)
+		if paused == (by > at+w.late) && by < w.requiredUntil() && !w.excused.touch(by-w.late, by) && !w.unknowable.touch(at, by) {
 			w.checks++
-			w.decided(j, due, decisions)
+			w.decided(v.job, due, by, decisions)
 		}
 		due = o.next(due)
 	}
 }
 
-// decided checks that a due time was decided soon after it came.
-func (w *timekeeping) decided(j *job, due int64, decisions []*decision) {
-	at := w.wall(due)
+// decided checks that a due time was decided by a given time.
+func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*decision) {
+	at, although := w.wall(due), "only clocks were faulty"
+	if by > at+w.late {
+		although = "its pause ended at " + Moment(by-w.late)
+	}
 	for _, d := range decisions {
 		if !slices.ContainsFunc(d.elements, func(e element) bool { return e.due <= due && due <= max(e.due, e.to) }) {
 			continue
 		}
-		if d.at > at+w.late {
-			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although only clocks were faulty", j.name, moment(at), moment(d.at), d.at-at)
+		if d.at > by {
+			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although %s", j.name, moment(at), moment(d.at), d.at-at, although)
 		}
 		return
 	}
-	w.violation(at, "%s was due at %s and was never decided, although only clocks were faulty", j.name, moment(at))
-}
-
-// paused reports whether the scheduler was paused when a due time came.
-func (w *timekeeping) paused(at time.Duration) bool {
-	return slices.ContainsFunc(w.ledger().pauses, func(p pause) bool {
-		return p.from.at <= at+w.late && (!p.to.happened() || p.to.at >= at)
-	})
+	w.violation(at, "%s was due at %s and was never decided, although %s", j.name, moment(at), although)
 }
 
 // checkDeadline checks that an execution was ended by its deadline when that had passed, neither earlier nor
@@ -265,9 +273,13 @@ func (w *timekeeping) checkDeadline(x *execution) {
 	if !end.happened() {
 		end = x.closed
 	}
-	created := x.created.wrote
+	start := later(x.created, later(x.freed, x.released)) // waiting for other jobs, or in a backfill, does not count
+	if x.waitsAt(end) || x.backfill != nil && !x.released.happened() {
+		return
+	}
+	created := start.wrote
 	limit := created + x.version.def.Deadline
-	stamped := w.wall(x.created.stamp) + x.version.def.Deadline // it may have waited before it was written
+	stamped := w.wall(start.stamp) + x.version.def.Deadline // it may have waited before it was written
 	if end.happened() && x.reason == "deadline" && end.at < min(limit, stamped)-w.skew && !w.unknowable.touch(created, end.at) {
 		w.checks++
 		w.violation(end.at, "execution %d of %s was ended by its deadline of %v at %s, %v after its creation, although most clocks were correct",

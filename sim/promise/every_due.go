@@ -40,6 +40,7 @@ type dueWalk struct {
 	job      *job
 	version  *version         // in force; nil: none
 	schedule *orrery.Schedule // nil: nothing is due
+	oracle   *oracle          // replaces the schedule for a job with days
 	cursor   int64            // stamp up to which due times were checked
 	latest   int64            // the latest decided due time
 	missed   []missed
@@ -71,7 +72,7 @@ func (w *dueWalk) walk() {
 		w.end(w.job.deleted, "the job was deleted")
 		return
 	}
-	if horizon := w.decisionsRequiredUntil(); horizon > 0 {
+	if horizon := w.decisionsRequiredUntil(w.held(w.job)); horizon > 0 {
 		w.requireUntil(w.stamp(horizon), w.End, "the run ended")
 	}
 }
@@ -82,20 +83,23 @@ func (w *dueWalk) end(p point, what string) {
 	w.version, w.schedule = nil, nil
 }
 
-// written starts a new version. An unchanged schedule continues. Any other schedule
+// written starts a new version. An unchanged schedule continues, in a pause with what it is owed. Any other schedule
 // starts after the write and after everything decided, except that the only due time of a
 // schedule is still required if it has just passed.
 func (w *dueWalk) written(v *version) {
 	former := w.version
-	if former != nil {
+	same := former != nil && !former.def.Disabled && !v.def.Disabled && former.def.SameSchedule(v.def)
+	if former != nil && !v.revised && !(same && w.ledger().pausedAt(former, v.point)) {
 		w.requireUntil(v.stamp, v.at, "the job was written")
 	}
-	w.version = v
+	if w.version, w.oracle = v, nil; !v.def.Days.IsZero() {
+		w.oracle, _ = w.ledger().oracleOf(v)
+	}
 	if v.def.Disabled {
 		w.schedule = nil
 		return
 	}
-	if former != nil && !former.def.Disabled && former.def.SameSchedule(v.def) {
+	if same {
 		return
 	}
 	w.schedule = w.parse(v)
@@ -110,7 +114,9 @@ func (w *dueWalk) written(v *version) {
 // parse returns the schedule of a version, or nil if it cannot be read; such a write
 // should have been refused.
 func (w *dueWalk) parse(v *version) *orrery.Schedule {
-	schedule, err := orrery.ParseSchedule(v.def.ScheduleSpec(v.config, wire.Time(w.job.created)))
+	def := v.def
+	def.Days = orrery.Days{}
+	schedule, err := orrery.ParseSchedule(def.ScheduleSpec(v.config, wire.Time(w.job.created)))
 	if err != nil {
 		w.violation(v.at, "%s was written with a schedule that cannot be read: %v", w.job.name, err)
 		return nil
@@ -135,6 +141,9 @@ func (w *dueWalk) onlyDue() int64 {
 func (w *dueWalk) next(after int64) int64 {
 	if w.schedule == nil {
 		return 0
+	}
+	if w.oracle != nil {
+		return w.oracle.next(after)
 	}
 	return wire.Nanos(w.schedule.Next(time.Unix(0, after)))
 }
@@ -164,7 +173,7 @@ func (w *dueWalk) decided(d *decision) {
 		w.latest = max(w.latest, e.due, e.to)
 	}
 	w.latest = max(w.latest, d.due)
-	if w.version != nil {
+	if _, paused := w.pausedDecision(d); w.version != nil && !paused { // else the promise paused checks it
 		w.checkPolicy(d)
 	}
 }
@@ -229,13 +238,12 @@ func (w *dueWalk) report() {
 }
 
 // decisionsRequiredUntil returns the time up to which all due times must be decided at the end of the
-// run. Due times are not required during a pause of the scheduler, nor right after it.
-func (h *History) decisionsRequiredUntil() time.Duration {
+// run. Due times are not required while their job is held, nor right after that.
+func (h *History) decisionsRequiredUntil(held spans) time.Duration {
 	until := h.requiredUntil()
-	pauses := h.ledger().pauses
-	for i := len(pauses) - 1; i >= 0; i-- {
-		if to := pauses[i].to; !to.happened() || to.at > until {
-			until = min(until, h.decidedUntil(pauses[i].from.at)-inProgressMargin(h.Config))
+	for _, s := range slices.Backward(held) {
+		if s.to > until {
+			until = min(until, h.decidedUntil(s.from)-inProgressMargin(h.Config))
 		}
 	}
 	return until
@@ -372,20 +380,24 @@ func (t *checker) checkSkip(x *execution) {
 		case orrery.ReasonOverlap:
 			allowed = v.def.Overlap == orrery.OverlapSkip
 		case orrery.ReasonReplaced:
-			allowed = v.def.Overlap == orrery.OverlapReplace
+			allowed = v.def.Overlap == orrery.OverlapReplace || x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+				return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened()
+			})
+		case orrery.ReasonUnmet:
+			allowed = x.waitsAt(x.closed) && (t.tooLate(x, x.closed, x.version.def.WaitLimit()) || x.backfill != nil && x.backfill.stuck(x.closed))
 		case orrery.ReasonQueueFull:
 			allowed = v.def.Overlap == orrery.OverlapQueue || v.def.Overlap == orrery.OverlapAllow && v.def.MaxParallel > 0
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		case orrery.ReasonStartDeadline:
-			allowed = x.version != nil && t.tooLate(x, x.closed)
+			allowed = x.version != nil && t.tooLate(x, x.closed, x.version.def.StartDeadline)
 		}
 	}
 	switch {
 	case !allowed:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
-	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline:
+	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonUnmet:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}

@@ -53,10 +53,9 @@ func (t *checker) mayHaveForgotten(a *attempt) bool {
 
 // The checks below cover start_deadline: an execution that does not start in time is skipped, and none starts later.
 
-// tooLate reports whether the start_deadline of an execution had passed at a point in the log.
-func (t *checker) tooLate(x *execution, p point) bool {
-	limit := x.version.def.StartDeadline
-	return limit > 0 && time.Duration(p.stamp-startsFrom(x)) >= limit-t.Config.WithDefaults().MaxClockSkew
+// tooLate reports whether a limit for the start of an execution had passed at a point in the log. Backfills have none.
+func (t *checker) tooLate(x *execution, p point, limit time.Duration) bool {
+	return limit > 0 && x.backfill == nil && time.Duration(p.stamp-startsFrom(x)) >= limit-t.Config.WithDefaults().MaxClockSkew
 }
 
 // startsFrom returns the stamp from which the start_deadline of an execution counts.
@@ -77,7 +76,7 @@ func (t *checker) checkLate() {
 	for i := range t.Processes {
 		p := &t.Processes[i]
 		x := l.byID[p.Attempt.Execution]
-		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 || p.Attempt.N > 1 || x.created.at < from || !t.covers(p.Job) {
+		if x == nil || x.version == nil || x.version.def.StartDeadline == 0 || x.backfill != nil || p.Attempt.N > 1 || x.created.at < from || !t.covers(p.Job) {
 			continue
 		}
 		t.checks++
@@ -127,7 +126,7 @@ func (t *checker) checkUnplaced() {
 	patience := t.Config.WithDefaults().MisfireAfter
 	for _, x := range t.ledger().executions {
 		at, ok := reported[x.id]
-		if !ok || !t.covers(x.job.name) || !x.permitted.happened() {
+		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at { // a backfill stepped back
 			continue
 		}
 		t.checks++
@@ -204,7 +203,7 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	}
 	t.checks++
 	matches := v.def.Placement(v.config).Matches(m.Tags)
-	late := from + 2*CalmBound(t.Config, Params{})
+	late := join(t.pausedBetween(m.coveredBy, from, to)).calm(from, 2*CalmBound(t.Config, Params{}))
 	owed := matches && v.at < from && late < min(to, t.requiredUntil()) && v.def.Overlap == orrery.OverlapAllow && t.InCore(m.Name)
 	switch {
 	case ran > 1, fired > 0 && !matches:

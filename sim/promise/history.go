@@ -310,10 +310,15 @@ func (h *History) EndFaults(now time.Duration, healed func(member string) bool) 
 // than a few heartbeats.
 func (h *History) FillSample(replica *store.State, s *Sample) {
 	wall := h.Start.Add(s.At)
-	if due, _ := replica.Due(wall, 1); len(due) > 0 && !replica.Paused() {
-		s.Undecided = wall.Sub(due[0].Head)
-	}
 	const page = 512
+	due, _ := replica.Due(wall, page)
+	for _, d := range due {
+		pauses := replica.Catalog().Pauses().OfJob(d.Job.Name, d.Job.Scope()) // the promise paused checks what they hold
+		_, paused := pauses.At(wall)
+		if _, just := pauses.At(wall.Add(-time.Second)); !paused && !just && !replica.Paused() {
+			s.Undecided = max(s.Undecided, wall.Sub(d.Head))
+		}
+	}
 	grace := 5 * h.Config.HeartbeatEvery
 	processes := h.processesAt(s.At, grace)
 	for after, more := orrery.ExecutionID(0), true; more; {

@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,8 +18,11 @@ import (
 type ledger struct {
 	jobs        []*job // in the order of their creation
 	executions  []*execution
-	facts       []fact // for checkers that walk the log
-	pauses      []pause
+	facts       []fact  // for checkers that walk the log
+	pauses      []pause // of the scheduler
+	backfills   []*backfill
+	commits     []point    // after the last event of each
+	catalogs    []*catalog // in order; the first one is empty
 	fencedTwice []*attempt // with a fence that another attempt has
 	revived     []revival
 	unasked     []*job       // deleted without a request
@@ -74,14 +78,16 @@ type chainKey struct {
 
 // job has everything written and decided for one uid.
 type job struct {
-	uid       orrery.UID
-	name      string
-	created   int64      // stamp of the first write
-	versions  []*version // in order
-	deleted   point
-	decisions []*decision
-	open      int   // executions, so far
-	over      point // it is ephemeral, has succeeded, and was not written since
+	uid        orrery.UID
+	name       string
+	created    int64      // stamp of the first write
+	versions   []*version // in order
+	deleted    point
+	decisions  []*decision
+	executions []*execution
+	warnings   []warning
+	open       int   // executions, so far
+	over       point // it is ephemeral, has succeeded, and was not written since
 
 	ended   orrery.Outcome // outcome of the last execution
 	trouble orrery.News    // problems since the last success
@@ -105,6 +111,9 @@ type version struct {
 	config orrery.ClusterConfig // current at the write
 	toggle bool                 // it only enabled or disabled the job
 	next   int64                // the head it set or kept; 0: none
+
+	calendars *calendars // current at the write
+	revised   bool       // it was not written, but continues the previous version with other calendars
 }
 
 // decision moves a job's head.
@@ -113,6 +122,7 @@ type decision struct {
 	due      int64 // the head before it
 	next     int64 // the head after it; 0: none
 	elements []element
+	version  *version // current then; nil: none
 	config   orrery.ClusterConfig
 	paused   bool
 	undone   bool // it makes future due times undecided again: the cluster's time was ahead
@@ -148,8 +158,13 @@ type execution struct {
 	due           int64
 	root          orrery.ExecutionID
 	created       point
-	permitted     point    // when overlap allowed it to start
-	policy        *version // current then
+	date          orrery.Date
+	backfill      *backfill // that it belongs to; nil: none
+	waiting       point     // when it began to wait for other jobs
+	freed         point     // when they had ended as required
+	released      point     // when its turn in a backfill last came
+	permitted     point     // when overlap allowed it to start
+	policy        *version  // current then
 	closed        point
 	cancelled     point // when further attempts were ruled out
 	outcome       orrery.Outcome
@@ -260,6 +275,7 @@ func readLog(h *History) *ledger {
 		processes: make(map[orrery.ExecutionID][]*Process, len(h.Processes)),
 	}
 	l.oracles = map[oracleKey]*oracle{}
+	l.catalogs = []*catalog{{calendars: &calendars{dates: map[string][]string{}}, pauses: map[string]orrery.Pause{}}}
 	r := reader{ledger: l, config: orrery.ClusterConfig{}.WithDefaults(), wrote: make(map[uint64]*Logged, len(h.Logged))}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed
@@ -303,6 +319,8 @@ type Opening struct {
 	At   time.Duration
 	Meta *orrerypb.StateMeta
 	Jobs []*orrerypb.JobView
+
+	Named []*orrerypb.NamedRecord // all versions of the calendars and pauses
 }
 
 // start returns when the log of the history begins.
@@ -326,6 +344,11 @@ func (r *reader) begin(h *History) {
 	if r.paused {
 		r.pauses = append(r.pauses, pause{from: r.point})
 	}
+	for _, n := range slices.SortedFunc(slices.Values(o.Named), func(a, b *orrerypb.NamedRecord) int { return cmp.Compare(a.GetRevision(), b.GetRevision()) }) {
+		r.revise(func(c *catalog) {
+			c.put(namedWrite{WriteNamed: &orrerypb.WriteNamed{Named: n.GetNamed()}, latest: n.GetUpdatedNs()})
+		})
+	}
 	for _, view := range o.Jobs {
 		r.addExisting(view)
 	}
@@ -340,7 +363,7 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 		trouble: orrery.News(state.GetTrouble()), missed: state.GetMissedNs(),
 	}
 	v := &version{point: r.point, job: j, number: record.GetVersion(), def: withCompat(wire.ToJob(record.GetJob()), r.config), config: r.config, toggle: true, next: state.GetNextNs()}
-	if v.next != 0 {
+	if v.calendars = r.catalogAt(r.point).calendars; v.next != 0 {
 		v.stamp = v.next - 1
 	}
 	v.def.Disabled = state.GetDisabled() || state.GetOver()

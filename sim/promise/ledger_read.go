@@ -19,10 +19,13 @@ type reader struct {
 	raised uint64 // version of Apply; 0: the first
 	open   int    // executions, so far
 	alive  int    // jobs, so far
+	latest int64  // of all stamps since the cluster's time was set
 
 	// Of the current commit.
 	puts     map[jobVersion]*orrerypb.Job
 	configs  []*orrerypb.ClusterConfig
+	named    []namedWrite
+	stops    []bool // for each cancellation of a backfill, whether it includes what runs
 	finishes []*orrerypb.FinishItem
 	wrote    map[uint64]*Logged  // entries by index
 	deletes  map[orrery.UID]bool // requested by clients
@@ -48,6 +51,7 @@ func (r *reader) read(c *Commit) {
 		r.event(e)
 	}
 	r.seq++ // for reports that cause no event
+	r.commits = append(r.commits, r.point)
 	for _, item := range r.finishes {
 		if a := r.attempt(wire.ToAttempt(item.GetAttempt())); a != nil && !a.reported.happened() {
 			a.reported = r.point
@@ -57,9 +61,26 @@ func (r *reader) read(c *Commit) {
 
 // commands collects the commands behind the events of a commit.
 func (r *reader) commands(c *Commit) {
-	r.puts, r.configs, r.finishes, r.deletes = nil, nil, nil, nil
+	r.puts, r.configs, r.named, r.stops, r.finishes, r.deletes = nil, nil, nil, nil, nil, nil
 	for i, command := range c.Entry.GetCommands() {
+		r.latest = max(r.latest, command.GetAtNs())
 		switch body := command.GetBody().(type) {
+		case *orrerypb.Command_SetClock:
+			if effective(c, i) {
+				r.latest = command.GetAtNs() + body.SetClock.GetByNs()
+			}
+		case *orrerypb.Command_StartBackfill:
+			if effective(c, i) {
+				r.backfill(c.Answers[i].GetExecution()).request = body.StartBackfill.GetRequest()
+			}
+		case *orrerypb.Command_CancelBackfill:
+			if effective(c, i) {
+				r.stops = append(r.stops, body.CancelBackfill.GetRunning())
+			}
+		case *orrerypb.Command_WriteNamed:
+			if effective(c, i) && !body.WriteNamed.GetDelete() {
+				r.named = append(r.named, namedWrite{body.WriteNamed, c.Answers[i].GetVersion(), r.latest})
+			}
 		case *orrerypb.Command_Finish:
 			r.finishes = append(r.finishes, body.Finish.GetItems()...)
 		case *orrerypb.Command_PutJob:
@@ -126,16 +147,36 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventDecided:
 		j := r.job(e)
 		r.revive(j)
-		j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), config: r.config, paused: r.paused})
+		j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), version: j.current(), config: r.config, paused: r.paused})
 	case store.EventDueMoved:
 		j := r.job(e)
-		if n := len(j.decisions); n > 0 && e.GetNextNs() <= j.decisions[n-1].last() {
+		if n := len(j.decisions); n > 0 && e.GetNextNs() != 0 && e.GetNextNs() <= j.decisions[n-1].last() {
 			j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: e.GetNextNs(), undone: true})
 		}
 	case store.EventClockSet:
-		r.set++
+		if r.set++; len(r.catalogs) > 1 {
+			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
+		}
+	case store.EventCalendarPut, store.EventPausePut:
+		for _, w := range r.named {
+			if w.GetNamed().GetKind()+"_put" == e.GetKind() && w.GetNamed().GetName() == e.GetName() && w.version == e.GetVersion() {
+				r.revise(func(c *catalog) { c.put(w) })
+			}
+		}
+	case store.EventPauseDeleted:
+		r.revise(func(c *catalog) { delete(c.pauses, e.GetName()) })
 	case store.EventExecutionCreated:
 		r.created(e)
+	case store.EventWaiting:
+		r.execution(e).waiting = r.point
+	case store.EventReleased:
+		r.released(r.execution(e))
+	case store.EventBackfillStarted:
+		r.backfill(e.GetBackfill()).point = r.point
+	case store.EventBackfillCancelled:
+		r.cancelled(r.backfill(e.GetBackfill()))
+	case store.EventLate:
+		r.warned(r.job(e), e)
 	case store.EventExecutionReady:
 		r.permit(r.execution(e))
 	case store.EventExecutionClosed, store.EventSkipped:
@@ -273,7 +314,7 @@ func (r *reader) fulfilled(x *execution) bool {
 func (r *reader) written(e *orrerypb.Event) {
 	j := r.job(e)
 	j.over = point{}
-	v := &version{point: r.point, job: j, number: e.GetVersion(), config: r.config, next: e.GetNextNs()}
+	v := &version{point: r.point, job: j, number: e.GetVersion(), config: r.config, next: e.GetNextNs(), calendars: r.catalogAt(r.point).calendars}
 	if e.GetKind() == store.EventJobPut {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
 	} else if former := j.current(); former != nil {
@@ -298,14 +339,18 @@ func (r *reader) execution(e *orrerypb.Event) *execution {
 		r.open++
 		r.mostOpen = max(r.mostOpen, r.open)
 		r.byID[id] = x
-		r.executions = append(r.executions, x)
+		r.executions, x.job.executions = append(r.executions, x), append(x.job.executions, x)
 	}
 	return x
 }
 
 func (r *reader) created(e *orrerypb.Event) {
 	x := r.execution(e)
-	x.cause, x.due = orrery.CauseKind(e.GetCause()), e.GetDueNs()
+	x.cause, x.due, x.date = orrery.CauseKind(e.GetCause()), e.GetDueNs(), orrery.Date(e.GetDate())
+	if e.GetBackfill() != 0 {
+		x.backfill = r.backfill(e.GetBackfill())
+		x.backfill.executions = append(x.backfill.executions, x)
+	}
 	if x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp {
 		r.decided(x.job, element{due: x.due, catchUp: x.cause == orrery.CauseCatchUp, execution: x})
 	}
@@ -318,6 +363,16 @@ func (r *reader) decided(j *job, e element) {
 	}
 	last := j.decisions[len(j.decisions)-1]
 	last.elements = append(last.elements, e)
+}
+
+// released ends a wait. A run of a backfill that has stepped back is permitted again.
+func (r *reader) released(x *execution) {
+	if x.released = r.point; x.waiting.happened() && !x.freed.happened() {
+		x.freed, x.released = r.point, point{}
+	}
+	if len(x.attempts) == 0 {
+		x.permitted = point{}
+	}
 }
 
 func (r *reader) permit(x *execution) {

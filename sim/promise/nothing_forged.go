@@ -96,6 +96,10 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 		return "pause of the scheduler"
 	case *orrerypb.Command_SetClusterConfig:
 		return "change of the settings"
+	case *orrerypb.Command_WriteNamed:
+		return "write of " + b.WriteNamed.GetNamed().GetName()
+	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill:
+		return "command about a backfill"
 	case *orrerypb.Command_Trigger:
 		switch cause := b.Trigger.GetCause().(type) {
 		case *orrerypb.Trigger_Manual:
@@ -127,6 +131,19 @@ func matchesRequest(r *orrerypb.Request, command *orrerypb.Command) bool {
 	case *orrerypb.Request_Run:
 		manual := command.GetTrigger().GetManual()
 		return manual != nil && manual.GetJob() == b.Run.GetName()
+	case *orrerypb.Request_RunForDate:
+		manual := command.GetTrigger().GetManual()
+		return manual.GetJob() == b.RunForDate.GetName() && manual.GetDate() == b.RunForDate.GetDate()
+	case *orrerypb.Request_WriteNamed:
+		w, named := command.GetWriteNamed(), b.WriteNamed.GetNamed()
+		if b.WriteNamed.GetDelete() {
+			named = &orrerypb.Named{Kind: named.GetKind(), Name: named.GetName()}
+		}
+		return proto.Equal(w.GetNamed(), named) && w.GetDelete() == b.WriteNamed.GetDelete() && w.GetResume() == b.WriteNamed.GetResume()
+	case *orrerypb.Request_StartBackfill:
+		return proto.Equal(command.GetStartBackfill().GetRequest(), b.StartBackfill)
+	case *orrerypb.Request_CancelBackfill:
+		return proto.Equal(command.GetCancelBackfill(), b.CancelBackfill)
 	case *orrerypb.Request_Backfill:
 		fill := command.GetTrigger().GetBackfill()
 		return fill != nil && fill.GetJob() == b.Backfill.GetName() && within(fill.GetDueNs(), b.Backfill.GetFromNs(), b.Backfill.GetToNs())

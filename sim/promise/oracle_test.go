@@ -56,7 +56,7 @@ func TestOracleOnKnownTimes(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			o, err := newOracle(orrery.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, orrery.ClusterConfig{}, epoch)
+			o, err := newOracle(orrery.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, orrery.ClusterConfig{}, nil, epoch)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -85,7 +85,7 @@ func TestOracleRefuses(t *testing.T) {
 		"*/0 * * * *": "step", "CRON_TZ=Nowhere/Land 0 0 * * *": "zone", "20~10 * * * *": "backwards", "@sometimes": "1 fields",
 		"0 0 L-x * *": "days before the last", "0 0 * * MON#6": "count of weeks",
 	} {
-		if _, err := newOracle(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, epoch); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newOracle(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, nil, epoch); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", schedule, err, want)
 		}
 	}
@@ -205,7 +205,7 @@ func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
 	if err != nil {
 		return 0 // never due
 	}
-	o, err := newOracle(job, orrery.ClusterConfig{}, created)
+	o, err := newOracle(job, orrery.ClusterConfig{}, nil, created)
 	if err != nil {
 		t.Fatalf("%q: %v", job.Schedule, err)
 	}
@@ -225,4 +225,68 @@ func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
 		at = want.In(at.Location())
 	}
 	return compared
+}
+
+func drawEntry(t *rapid.T) string {
+	day := func(layout string) string {
+		return epoch.AddDate(0, 0, rapid.IntRange(-20, 120).Draw(t, "day")).Format(layout)
+	}
+	switch a, b := day(time.DateOnly), day(time.DateOnly); rapid.IntRange(0, 5).Draw(t, "form") {
+	case 0:
+		return a + " Some feast"
+	case 1:
+		return min(a, b) + ".." + max(a, b)
+	case 2:
+		return day("01-02")
+	case 3:
+		return day("01-02") + ".." + day("01-02")
+	}
+	return rapid.SampledFrom([]string{"SAT,SUN", "MON-FRI", "fri-sun", "MON#2", "FRIL", "TUE,THU#1", "02-THU#4 Thanks", "03-MONL"}).Draw(t, "weekdays")
+}
+
+// TestDaysAgainstTheScheduler compares due times and their dates under calendars, instead, for_date and W.
+func TestDaysAgainstTheScheduler(t *testing.T) {
+	compared := 0
+	rapid.Check(t, func(t *rapid.T) {
+		entries := rapid.SliceOfN(rapid.Custom(drawEntry), 1, 4).Draw(t, "calendar")
+		names := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"holidays", "SAT,SUN", "WED", "01-20..02-10"}), 0, 2, rapid.ID)
+		job := orrery.Job{
+			Name: "a", Timezone: rapid.SampledFrom([]string{"UTC", "Africa/Cairo", "Pacific/Chatham", "America/Nuuk"}).Draw(t, "zone"),
+			Schedule: rapid.SampledFrom([]string{
+				"30 23 * * *", "0 0 * * MON", "0 8 6 * *", "0 8 L * *", "0 8 LW * *", "0 8 LW-2 * *", "0 8 W#3 * *", "0 8 15W * *", "0 8 1W,31W * *",
+				"0 8 1 * FRI", "0 8 * * SUN; 0 9 W#1 * *", "@every 3d from 2026-01-10T08:00", "@every 2w",
+			}).Draw(t, "schedule"),
+			Days:    orrery.Days{Only: names.Draw(t, "only"), Except: names.Draw(t, "except")},
+			ForDate: orrery.ForDate(rapid.IntRange(0, 2).Draw(t, "for")),
+		}
+		if !job.Days.IsZero() {
+			job.Days.Instead = orrery.Instead(rapid.IntRange(0, 2).Draw(t, "instead"))
+		}
+		cfg := orrery.ClusterConfig{Calendars: orrery.NewCalendars(orrery.Calendar{Name: "holidays", Dates: entries})}
+		s, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, epoch))
+		if err != nil {
+			t.Fatal(err)
+		}
+		job.ExpiresAt = epoch.AddDate(2, 0, 0)
+		o, err := newOracle(job, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for at := epoch; at.Before(epoch.AddDate(0, 4, 0)); compared++ {
+			want := s.Next(at)
+			if !want.Before(job.ExpiresAt) {
+				want = time.Time{}
+			}
+			got := o.next(at.UnixNano())
+			if got != unixNanos(want) || got != 0 && o.dateFor(got) != s.DateOf(want) {
+				t.Fatalf("after %v:\noracle    %v for %s\nscheduler %v for %s", at, time.Unix(0, got).UTC(), o.dateFor(got), want.UTC(), s.DateOf(want))
+			}
+			if at = want; got == 0 {
+				break
+			}
+		}
+	})
+	if compared < 300 {
+		t.Errorf("only %d due times were compared", compared)
+	}
 }

@@ -233,7 +233,7 @@ func (t *checker) checkQueue(x *execution) {
 	t.checks++
 	limit, others, older := max(1, x.skippedBy.def.QueueLimit), 0, 0
 	for _, y := range t.ledger().executions {
-		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill ||
+		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill || y.backfill != nil || y.waitsAt(x.closed) ||
 			y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed)
 		if y == x || y.job != x.job || serial || !y.created.before(x.closed) || y.permitted.before(x.closed) || y.closed.before(x.closed) {
 			continue
@@ -296,7 +296,7 @@ func (t *checker) checkCount(x *execution, tags map[string]map[string]string) {
 	for _, m := range t.Members {
 		if where.Matches(tags[m.Name]) {
 			matching++
-			if t.InCore(m.Name) {
+			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at) == nil {
 				there++
 			}
 		}

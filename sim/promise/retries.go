@@ -196,6 +196,6 @@ func (w stallCheck) free(x *execution, from, to time.Duration) bool {
 	where := x.placement
 	return slices.ContainsFunc(w.Members, func(m Member) bool {
 		hits := w.excusedPeriods(func(f *Fault) bool { return len(f.Members) == 0 || slices.Contains(f.Members, m.Name) })
-		return m.Slots == 0 && where.Matches(m.Tags) && !hits.touch(from, to)
+		return m.Slots == 0 && where.Matches(m.Tags) && !hits.touch(from, to) && w.pausedBetween(m.coveredBy, from, to) == nil
 	})
 }

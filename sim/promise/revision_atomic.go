@@ -110,7 +110,7 @@ func (w *revisions) event(c *Commit, e *orrerypb.Event) {
 	case store.EventDueMoved:
 		if j := w.jobs[orrery.UID(e.GetUid())]; j != nil {
 			j.head = e.GetNextNs()
-			if j.head <= j.latest { // decided by a clock that was ahead
+			if j.head != 0 && j.head <= j.latest { // decided by a clock that was ahead
 				j.latest = e.GetAtNs()
 			}
 		}
@@ -133,6 +133,7 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 	case j.gone:
 		w.violation(c.At, "%s was written at %s; it was deleted at %s", e.GetJob(), moment(c.At), moment(j.deleted))
 	case e.GetReason() == string(orrery.ReasonOver): // it is no longer due once it has succeeded
+	case j.head == e.GetNextNs() && len(w.ledger().catalogs) > 1: // every-due-decided-once checks that it is in a pause
 	case j.head != 0 && j.head <= e.GetAtNs():
 		w.violation(c.At, "%s was %s at %s, when the due time at %s of version %d was not decided",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), j.version)

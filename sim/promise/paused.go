@@ -1,0 +1,138 @@
+package promise
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// paused checks named pauses against their logged definitions: a job in a pause is not fired, and a member in a
+// pause gets no attempt. After a pause, its due times are decided promptly, each as the pause's missed says.
+func paused(t *checker) {
+	l, w := t.ledger(), newTimekeeping(t)
+	if len(l.catalogs) == 1 {
+		return
+	}
+	for _, j := range l.jobs {
+		if !t.covers(j.name) {
+			continue
+		}
+		for _, d := range j.decisions {
+			if p, ok := t.pausedDecision(d); ok {
+				p.check()
+			}
+		}
+		w.walkJob(j, true)
+		for _, x := range j.executions {
+			for _, a := range slices.Concat(x.attempts, x.withdrawn) {
+				t.checks++
+				if in := l.windows(l.catalogAt(a.assigned), t.member(a.member).coveredBy, a.assigned.stamp, a.assigned.stamp); in != nil {
+					t.violation(a.assigned.at, "attempt %v of %s was assigned to %s at %s, during the pause %s", a.id, j.name, a.member, moment(a.assigned.at), in[0].pause)
+				}
+			}
+		}
+	}
+}
+
+// member returns the member of that name, or one without tags.
+func (h *History) member(name string) Member {
+	if i := slices.IndexFunc(h.Members, func(m Member) bool { return m.Name == name }); i >= 0 {
+		return h.Members[i]
+	}
+	return Member{}
+}
+
+// pausedDecision is a decision with the windows between its first due time and its stamp.
+type pausedDecision struct {
+	*decision
+	t       *checker
+	oracle  *oracle
+	windows []window
+}
+
+// pausedDecision returns false if no named pause affects a decision.
+func (t *checker) pausedDecision(d *decision) (p pausedDecision, ok bool) {
+	l := t.ledger()
+	if d.version == nil || d.paused || len(l.catalogs) == 1 {
+		return p, false
+	}
+	o, err := l.oracleOf(d.version)
+	p = pausedDecision{d, t, o, l.windows(l.catalogAt(d.point), d.version.coveredBy, d.due, d.stamp)}
+	return p, err == nil && p.windows != nil
+}
+
+// windowAt returns the strictest window in force at a stamp, or the zero window.
+func (p pausedDecision) windowAt(stamp int64) (strictest window) {
+	for _, w := range p.windows {
+		if w.first <= stamp && stamp <= w.last && w.missed >= strictest.missed {
+			strictest = w
+		}
+	}
+	return strictest
+}
+
+// policyFor returns the policy for a due time, and whether it was missed: in a pause, or for too long.
+func (p pausedDecision) policyFor(due int64) (policy orrery.MisfirePolicy, missed bool) {
+	policy, w := p.version.def.MisfirePolicy(p.config), p.windowAt(due)
+	policy.Policy = map[orrery.Missed]orrery.Misfire{
+		orrery.MissedDefault: policy.Policy, orrery.MissedSkip: orrery.MisfireSkip, orrery.MissedOnce: orrery.MisfireOnce, orrery.MissedAll: orrery.MisfireAll,
+	}[w.missed]
+	return policy, w.pause != "" || time.Duration(p.stamp-due) >= policy.After
+}
+
+// owed reports whether a due time must run. With once, any later one that is missed with once replaces it. With all,
+// the latest misfire_max of those in a row run.
+func (p pausedDecision) owed(due int64) bool {
+	policy, missed := p.policyFor(due)
+	w, left := p.windowAt(due), policy.Waiting()
+	for later := p.oracle.next(due); left > 0 && later != 0 && later <= p.stamp; later = p.oracle.next(later) {
+		if then := p.windowAt(later); policy.Policy == orrery.MisfireAll && (then.missed != w.missed || (then.pause == "") != (w.pause == "")) {
+			break
+		}
+		if then, missed := p.policyFor(later); missed && then.Policy == policy.Policy {
+			left--
+		}
+	}
+	return !missed || left > 0 && time.Duration(p.stamp-due) <= policy.Window
+}
+
+func (p pausedDecision) check() {
+	now := p.windowAt(p.stamp).pause
+	for _, e := range p.elements {
+		if now != "" && e.reason == orrery.ReasonPaused && p.endsSchedule() {
+			continue
+		}
+		for due, n := e.due, 0; due != 0 && due <= max(e.due, e.to) && n < maxMissed; due, n = p.oracle.next(due), n+1 {
+			p.t.checks++
+			if fault := p.fault(e, due, now); fault != "" {
+				p.t.violation(p.at, "%s at %s: its due time %s %s", p.version.job.name, moment(p.at), moment(p.t.wall(due)), fault)
+				break
+			}
+		}
+	}
+}
+
+// fault says what is wrong with the decision about one due time, or returns "". now is the pause in force.
+func (p pausedDecision) fault(e element, due int64, now string) string {
+	policy, missed := p.policyFor(due)
+	switch fired := e.to == 0; {
+	case now != "" && missed:
+		return "was decided during the pause " + now
+	case fired && !p.owed(due):
+		return "was caught up, which the policy " + policy.Policy.String() + " does not allow"
+	case !fired && p.owed(due):
+		return "was skipped, but it is owed under the policy " + policy.Policy.String()
+	case fired && e.catchUp != missed, !fired && (e.reason == orrery.ReasonPaused) != (p.windowAt(due).pause != ""):
+		return "was decided for the wrong reason"
+	}
+	return ""
+}
+
+// endsSchedule reports whether the decision belongs to a write that deletes or disables its job, or changes the schedule.
+func (p pausedDecision) endsSchedule() bool {
+	j := p.version.job
+	return j.deleted.happened() && j.deleted.at == p.at || slices.ContainsFunc(j.versions, func(v *version) bool {
+		return v.seq > p.seq && v.at == p.at && (v.def.Disabled || !v.def.SameSchedule(p.version.def))
+	})
+}

@@ -1,0 +1,163 @@
+package promise
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// waits checks the date of each execution, and that one with wait_for waits exactly until its jobs have ended as
+// required on that date.
+func waits(t *checker) {
+	l, w, from := t.ledger(), newTimekeeping(t), t.raised(version6)
+	requested, log := map[orrery.ExecutionID]orrery.Date{}, readRequests(t.History)
+	for _, r := range t.Requests {
+		for _, e := range log.effects[r.Request.GetRequestId()] {
+			if run := r.Request.GetRunForDate(); run != nil {
+				requested[orrery.ExecutionID(e.answer.GetExecution())] = orrery.Date(run.GetDate())
+			}
+		}
+	}
+	for _, x := range l.executions {
+		if x.version == nil || x.created.at <= from || !t.covers(x.job.name) {
+			continue
+		}
+		t.checks++
+		t.checkDate(x, requested[x.id])
+		if x.waiting.happened() || len(x.version.def.WaitFor) > 0 {
+			w.checkWait(x)
+			t.checkBlocker(x, "waited for other jobs", func(y *execution) bool { return y.waitsAt(x.closed) })
+		}
+	}
+}
+
+func (t *checker) checkDate(x *execution, want orrery.Date) {
+	l := t.ledger()
+	switch o, err := l.oracleOf(x.version); {
+	case x.cause == orrery.CauseChain && x.date == 0 && x.closed.at == x.created.at: // it was refused
+	case x.cause == orrery.CauseChain && l.byID[x.root] != nil:
+		want = l.byID[x.root].date
+	case want != 0:
+	case x.cause == orrery.CauseChain, err != nil, x.cause == orrery.CauseManual && len(t.Requests) == 0:
+		want = x.date // the history does not show it
+	case x.due != 0:
+		want = o.dateFor(x.due)
+	default:
+		want = o.dateFor(x.created.stamp)
+	}
+	if x.date != want {
+		t.violation(x.created.at, "execution %d of %s was created at %s for the date %q instead of %q", x.id, x.job.name, moment(x.created.at), x.date, want)
+	}
+	for _, p := range l.processes[x.id] {
+		if p.Date != x.date && !t.Upgrade { // the previous release passes none on
+			t.violation(p.Started, "attempt %v of %s was given the date %q; its execution is for %q", p.Attempt, p.Job, p.Date, x.date)
+		}
+	}
+}
+
+// waitsAt reports whether an execution waited for other jobs just before a point.
+func (x *execution) waitsAt(p point) bool {
+	return x.waiting.before(p) && !x.freed.before(p) && !x.closed.before(p)
+}
+
+// openAt reports whether an execution was open just before a point.
+func (x *execution) openAt(p point) bool { return x.created.before(p) && !x.closed.before(p) }
+
+// versionAt returns the version in force just before a point, or nil.
+func (j *job) versionAt(p point) *version {
+	for _, v := range slices.Backward(j.versions) {
+		if v.before(p) && !j.deleted.before(p) {
+			return v
+		}
+	}
+	return nil
+}
+
+// named returns the version of the job that had a name just before a point, or nil.
+func (l *ledger) named(name string, p point) *version {
+	for _, j := range l.jobs {
+		if j.name == name && j.versionAt(p) != nil {
+			return j.versionAt(p)
+		}
+	}
+	return nil
+}
+
+// endOn returns the execution of a job that last ended on a date before a point, or nil. Skips do not count. With a
+// backfill, only its executions do.
+func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
+	for _, x := range j.executions {
+		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
+			last = x
+		}
+	}
+	return last
+}
+
+// awaited returns a job that an execution had to wait for just before a point. If there is none, since is when that began.
+func (t *checker) awaited(x *execution, p point) (name string, since point) {
+	v := x.job.versionAt(p)
+	if v == nil || x.date == 0 || x.cause == orrery.CauseManual || x.cause == orrery.CauseBoot {
+		return "", p
+	}
+	since = later(v.point, x.created)
+	for _, need := range v.def.WaitFor {
+		other := t.ledger().named(need.Job, p)
+		if other == nil || x.backfill != nil && !t.includes(x.backfill, need.Job) {
+			continue
+		}
+		end := other.job.endOn(x.date, p, x.backfill)
+		if end == nil && t.Opening != nil {
+			return "", p // it may have ended before the history
+		}
+		if end == nil || !satisfies(need.On, end.outcome) {
+			return need.Job, p
+		}
+		since = later(since, end.closed)
+	}
+	return "", since
+}
+
+func later(p, q point) point {
+	if p.seq > q.seq {
+		return p
+	}
+	return q
+}
+
+// checkWait checks the end of an execution's wait: not too early, not too late, and never beside a later one for the same date.
+func (w *timekeeping) checkWait(x *execution) {
+	end := w.orEnd(x.freed, x.permitted, x.closed)
+	if !x.waiting.happened() {
+		end = x.created
+	}
+	fail := func(format string, args ...any) {
+		w.violation(end.at, "execution %d of %s, for %s, "+format, append([]any{x.id, x.job.name, x.date}, args...)...)
+	}
+	name, since := w.awaited(x, end)
+	replaced := x.backfill == nil && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+		return y.date == x.date && y.backfill == nil && y.waiting.happened() && x.waitsAt(y.waiting) && y != x
+	})
+	limit := w.wall(startsFrom(x)) + x.version.def.WaitLimit()
+	switch {
+	case name != "" && x.permitted.happened():
+		fail("was let go at %s, before %s had ended as required on that date", moment(end.at), name)
+	case !x.waiting.happened():
+	case name == "" && since.at < end.at:
+		fail("waited until %s, although its jobs had ended as required at %s", moment(end.at), moment(since.at))
+	case replaced:
+		fail("kept waiting beside a later one for that date")
+	case x.backfill == nil && end.at > w.excused.calm(max(limit, x.created.at), w.late) && !w.unknowable.touch(x.created.at, end.at):
+		fail("waited until %s; it may wait until %s", moment(end.at), moment(limit))
+	}
+}
+
+// checkBlocker checks that an execution was not skipped only because of some that overlap must ignore.
+func (t *checker) checkBlocker(x *execution, what string, ignored func(*execution) bool) {
+	if x.reason != orrery.ReasonOverlap && x.reason != orrery.ReasonQueueFull {
+		return
+	}
+	if !slices.ContainsFunc(x.job.executions, func(y *execution) bool { return y != x && y.openAt(x.closed) && !ignored(y) }) {
+		t.violation(x.closed.at, "execution %d of %s was skipped at %s (%s), although all other open ones %s", x.id, x.job.name, moment(x.closed.at), x.reason, what)
+	}
+}
