@@ -23,17 +23,20 @@ type job struct {
 	valid     spans    // when it existed like this, and was enabled
 	dues      []time.Duration
 	processes []*promise.Process
+	pausing
 
 	occupied spans         // when it could not start another execution
+	today    spans         // likewise, without backfills
+	past     spans         // when a run of a backfill was open
 	doubtful time.Duration // until when an execution may be open of which nobody saw a process
 }
 
-func jobsOf(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) (jobs []*job) {
+func jobsOf(s *scenario.Scenario, h *promise.History, es editions, zone func(string) *time.Location) (jobs []*job) {
 	byName := map[string]*job{}
 	for _, text := range s.Jobs {
 		text = withCompat(text, s.Cluster)
 		for _, name := range text.Names() {
-			j := &job{Job: text, name: name, zone: zone(cmp.Or(text.Zone, s.Zone))}
+			j := &job{Job: text, name: name, zone: zone(text.Zone)}
 			for _, m := range h.Members {
 				if j.matches(m) {
 					j.on = append(j.on, m.Name)
@@ -58,7 +61,7 @@ func jobsOf(s *scenario.Scenario, h *promise.History, zone func(string) *time.Lo
 	for _, j := range jobs {
 		j.valid = j.validity(writes[j.name])
 		j.off = j.Disabled && len(writes[j.name]) == 1
-		j.dues = j.calendar(h)
+		j.dues, j.pausing = j.calendar(h, es), es.pausing(h, zone, j.coveredBy)
 	}
 	return jobs
 }
@@ -244,22 +247,27 @@ func (c *cron) add(field int, part string) bool {
 
 func (c *cron) has(field, value int) bool { return c[field]>>value&1 == 1 }
 
-// between lists the due times from one time to another, the first of which is included. It leaves out the hours
-// around a change of clocks, for which each job has its own rules.
-func (c *cron) between(from, to time.Time, zone *time.Location) (all []time.Time) {
+// on reports whether the expression names a day.
+func (c *cron) on(day time.Time) bool {
+	return c.has(3, day.Day()) && c.has(4, int(day.Month())) && c.has(5, int(day.Weekday()))
+}
+
+// between lists the due times from one time to another, the first of which is included, on the days that runs accepts.
+// Without anyHour, it leaves out the hours around a change of clocks, for which each job has its own rules.
+func (c *cron) between(from, to time.Time, zone *time.Location, anyHour bool, runs func(time.Time) bool) (all []time.Time) {
 	for minute := from.Truncate(time.Minute); minute.Before(to); minute = minute.Add(time.Minute) {
 		t := minute.In(zone)
-		if !c.has(1, t.Minute()) || !c.has(2, t.Hour()) || !c.has(3, t.Day()) || !c.has(4, int(t.Month())) || !c.has(5, int(t.Weekday())) {
+		if !c.has(1, t.Minute()) || !c.has(2, t.Hour()) {
 			continue
 		}
 		_, before := t.Add(-3 * time.Hour).Zone()
 		_, after := t.Add(3 * time.Hour).Zone()
-		if before != after {
+		if before != after && !anyHour {
 			continue
 		}
 		for seconds := c[0]; seconds != 0; seconds &= seconds - 1 {
 			due := t.Add(time.Duration(bits.TrailingZeros64(seconds)) * time.Second)
-			if !due.Before(from) && due.Before(to) {
+			if !due.Before(from) && due.Before(to) && runs(due) {
 				all = append(all, due)
 			}
 		}

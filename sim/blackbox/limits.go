@@ -64,7 +64,7 @@ func (j *judge) timeWrong(from, to time.Duration) bool {
 // created returns the earliest time at which the execution of a process can have been created.
 func (j *judge) created(p *promise.Process) time.Duration {
 	for _, r := range j.history.Requests {
-		if r.Request.GetRun() != nil && r.Response.GetAnswer().GetExecution() == uint64(p.Attempt.Execution) {
+		if manual(&r) != nil && r.Response.GetAnswer().GetExecution() == uint64(p.Attempt.Execution) {
 			return r.Sent
 		}
 	}
@@ -74,25 +74,25 @@ func (j *judge) created(p *promise.Process) time.Duration {
 // tooLate judges the first process of a scheduled execution. It must not start after start_deadline. A missed due
 // time is caught up only if few enough later ones were missed too; then it waits for a member like any other.
 func (j *judge) tooLate(job *job, p *promise.Process) {
-	if p.Due == 0 || p.Attempt.N > 1 || j.absence(job.on, p.Due, p.Started) > 0 || j.timeWrong(p.Due, p.Started) {
+	if p.Due == 0 || p.Backfill || p.Attempt.N > 1 || j.absence(job.on, p.Due, p.Started) > 0 || j.timeWrong(p.Due, p.Started) {
 		return // the order may have been on its way to a member that was away, or nobody knew the time
 	}
 	if job.StartDeadline > 0 && p.Started-p.Due > job.StartDeadline+slack {
 		j.breach(p.Started, "%s: attempt %v began %v after it was due, but its start deadline is %v", job.name, p.Attempt, p.Started-p.Due, job.StartDeadline)
 	}
-	if job.Everywhere && j.full[p.Member].touch(p.Due, p.Started) {
-		return // it was fired in time, and waited for a slot of its member
+	if job.Everywhere && j.full[p.Member].touch(p.Due, p.Started) || len(job.WaitsFor) > 0 {
+		return // it may have been fired in time, and waited for a slot of its member or for other jobs
 	}
 	made := 1
-	switch job.Misfire {
-	case scenario.MisfireSkip:
-		made = 0
-	case scenario.MisfireAll:
+	switch {
+	case job.Misfire == scenario.MisfireAll, job.all.touch(p.Due, p.Started):
 		made = cmp.Or(job.MisfireMax, 100)
+	case job.Misfire == scenario.MisfireSkip && !job.held.touch(p.Due, p.Due):
+		made = 0
 	}
 	missed := 0
 	for _, due := range job.dues {
-		if late := due + 2*j.misfireAfter() + 3*time.Second; due >= p.Due && p.Started > late && !job.begunBy(due, late) {
+		if late := due + 2*j.misfireAfter() + 3*time.Second; due >= p.Due && p.Started > late && !job.begunBy(due, late) && !job.dropped.touch(due, due) {
 			missed++
 		}
 	}
@@ -115,10 +115,13 @@ func (j *judge) turns(high, low *job) {
 	}
 	for _, w := range high.processes {
 		from, to := w.Due+slack, w.Started-spare
-		if w.Due == 0 || w.Attempt.N > 1 || from >= to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
+		for _, need := range high.WaitsFor {
+			from = max(from, j.satisfied(need, j.named(need.Job), work{date: w.Date.String()}).clock(w.Due, slack))
+		}
+		if w.Due == 0 || w.Backfill || w.Attempt.N > 1 || from >= to || !j.works.cover(w.Due, w.Started) || j.absence(high.on, w.Due, w.Started) > 0 {
 			continue
 		}
-		waited := spans{{from, to}}.without(j.paused).without(j.catchingUp(high, w.Due))
+		waited := spans{{from, to}}.without(j.paused).without(high.held).without(j.catchingUp(high, w.Due))
 		for _, p := range low.processes {
 			if p.Attempt.N == 1 && waited.touch(p.Started, p.Started) && slices.Contains(high.on, p.Member) {
 				j.breach(p.Started, "%s: attempt %v, with priority %d, began on %s while %s, with priority %d, waited for a member from %s to %s",
@@ -149,9 +152,10 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return false
 		}
 		if job.RetryOn == scenario.RetryOnSame {
-			return o.Member != p.Member && !j.divided && j.absence([]string{o.Member}, o.Started, p.Started) == 0
+			return o.Member != p.Member && !j.divided && j.absence([]string{o.Member}, o.Started, p.Started) == 0 && !j.off[o.Member].touch(o.Started, p.Started)
 		}
-		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0
+		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0 ||
+			slices.ContainsFunc(job.on, func(m string) bool { return j.off[m].touch(o.Started, p.Started) })
 		return job.RetryOn == scenario.RetryOnDifferent && o.Member == p.Member && !alone
 	})
 }

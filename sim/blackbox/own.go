@@ -115,7 +115,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		if r == nil {
 			r = &run{id: id, job: p.Job, since: -1}
 			byID[r.id], runs = r, append(runs, r)
-			if p.Due > 0 {
+			if p.Due > 0 && !p.Backfill {
 				r.since = p.Due
 			}
 			for _, parent := range p.Parents {
@@ -127,7 +127,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 		r.processes = append(r.processes, p)
 	}
 	for _, r := range h.Requests {
-		if run := byID[r.Response.GetAnswer().GetExecution()]; run != nil && r.Request.GetRun() != nil && done(&r) {
+		if run := byID[r.Response.GetAnswer().GetExecution()]; run != nil && manual(&r) != nil && done(&r) {
 			run.since = r.Answered
 		}
 	}
@@ -285,12 +285,11 @@ func (o *owner) together(some, others jobNames, most int) {
 
 // expect finds out what has to start, by the text of the scenario.
 func (o *owner) expect(s *scenario.Scenario, zone func(string) *time.Location) {
-	j := newJudge(s, o.history, 0)
-	jobs := jobsOf(s, o.history, zone)
+	j := newJudge(s, o.history, 0, zone)
 	o.expected = map[string][]work{}
-	for _, job := range jobs {
-		for _, w := range slices.Concat(job.scheduled(), job.requested(o.history), j.chained(job, jobs)) {
-			if !w.scheduled || !j.paused.touch(w.at, w.at) {
+	for _, job := range j.jobs {
+		for _, w := range j.workOf(job) {
+			if !w.backfill && (!w.scheduled || !j.paused.touch(w.at, w.at) && !job.held.touch(w.at, w.at)) {
 				o.expected[job.name] = append(o.expected[job.name], w)
 			}
 		}

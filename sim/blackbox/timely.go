@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -26,29 +27,37 @@ const usual = 5 * time.Second
 // matching member has a free slot, and the job's own rules let it start. When the clock shows the limit, there must
 // be a process. A lasting fault does not excuse a delay.
 func Timely(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) promise.Verdict {
-	j := newJudge(s, h, limit)
+	j := newJudge(s, h, limit, zone)
 	if h.Stopped {
 		return promise.Conclude(string(scenario.Timely), 0, nil)
 	}
 	j.elections()
-	jobs := jobsOf(s, h, zone)
-	for _, job := range jobs {
-		job.occupied = j.occupied(job)
+	for _, job := range j.jobs {
+		job.occupied = j.occupied(job, func(*promise.Process) bool { return true })
+		job.today = j.occupied(job, func(p *promise.Process) bool { return !j.ofBackfill(p) })
+		job.past = join(j.executions(job, j.ofBackfill))
 		j.limits(job)
-		for _, other := range jobs {
+		for _, other := range j.jobs {
 			j.turns(job, other)
 		}
-		for _, w := range slices.Concat(job.scheduled(), job.requested(h), j.retried(job), j.chained(job, jobs)) {
+		for _, w := range append(j.workOf(job), j.retried(job)...) {
 			j.expect(job, w)
 		}
 	}
 	return promise.Conclude(string(scenario.Timely), j.judged, j.found)
 }
 
-func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration) *judge {
+func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) *judge {
 	j := &judge{cluster: watch(h), history: h, settings: s.Cluster, limit: cmp.Or(limit, usual), paused: pauses(h), cancels: cancels(h)}
 	j.former = h.Upgrade || slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Upgrade })
 	j.divided = slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Rekey })
+	local := func(name string) *time.Location { return zone(cmp.Or(name, s.Zone)) }
+	j.editions, j.past, j.off = editionsOf(h), pastExecutions(h), map[string]spans{}
+	j.jobs = jobsOf(s, h, j.editions, local)
+	for _, m := range h.Members {
+		j.off[m.Name] = j.editions.pausing(h, local, coversMember(m)).held
+		j.available[m.Name] = j.available[m.Name].without(j.off[m.Name])
+	}
 	return j
 }
 
@@ -61,6 +70,10 @@ type judge struct {
 	divided  bool  // members with the new secret do not hear those with the old one
 	paused   spans // the scheduler, by its users
 	cancels  []cancel
+	jobs     []*job
+	editions editions
+	off      map[string]spans            // by member: it may be in a pause
+	past     map[orrery.ExecutionID]bool // see pastExecutions
 
 	judged int
 	found  []promise.Evidence
@@ -73,12 +86,15 @@ type work struct {
 	since     time.Duration // since when it may have been given to a member; 0: at
 	on        []string      // the members that may run it
 	scheduled bool          // by the calendar: it can be paused, and missed
+	backfill  bool          // it takes turns with the other runs of backfills
+	date      string        // that it is for; "": it waits for no other job
+	ready     spans         // when the jobs that it waits for had ended; nil: there are none
 	is        func(*promise.Process) bool
 }
 
 // expect judges whether some work started in time.
 func (j *judge) expect(job *job, w work) {
-	if job.Everywhere && w.scheduled && !j.reachable[w.on[0]].after(settle).touch(w.at, w.at) {
+	if job.Everywhere && w.scheduled && (!j.reachable[w.on[0]].after(settle).touch(w.at, w.at) || j.off[w.on[0]].touch(w.at-spare, w.at+spare)) {
 		return // it runs on the members that are there
 	}
 	if job.Everywhere && w.scheduled && j.lossy.touch(w.at-fresh, w.at) && job.leftOutOnce(w.on[0], w.at) {
@@ -89,21 +105,28 @@ func (j *judge) expect(job *job, w work) {
 	}
 	open := j.free(w.on, job.places()).without(job.occupied)
 	if w.scheduled {
-		open = open.without(j.paused)
+		open = open.without(j.paused).without(job.held)
+	}
+	if w.backfill {
+		open = open.without(job.past)
 	}
 	late, another := open.clock(w.at, j.limit), job.atOnce() > 0 // another: a later process of the job will do
 	if job.began(w, another, late) {
 		j.judged++
 		return
 	}
-	if job.atOnce() > 0 && w.at < job.doubtful || job.skips() && job.occupied.touch(w.at-spare, w.at-1) {
+	since, entered := cmp.Or(w.since, w.at), w.at
+	if w.ready != nil {
+		entered = since // or at any time after that
+	}
+	if (job.atOnce() > 0 || w.backfill) && w.at < job.doubtful || job.skips() && !w.backfill && job.today.touch(entered-spare, w.at-1) {
 		return // an earlier execution was open
 	}
-	if w.scheduled && late-w.at >= j.misfireAfter() {
+	missed := func() bool { return w.scheduled && (late-w.at >= j.misfireAfter() || job.held.touch(w.at, w.at)) }
+	if missed() {
 		open = open.without(j.catchingUp(job, w.at))
 		late = open.clock(w.at, j.limit)
 	}
-	since := cmp.Or(w.since, w.at)
 	away := j.absence(w.on, since, late)
 	if away > 0 {
 		job.doubtful = j.works.clock(w.at, j.limit+j.lostAfter()+settle)
@@ -121,14 +144,18 @@ func (j *judge) expect(job *job, w work) {
 			return // it may have started there
 		}
 	}
-	if w.scheduled && late-w.at >= j.misfireAfter() { // it may count as missed
+	if w.scheduled && job.dropped.touch(w.at, w.at) {
+		return // a pause may skip it
+	}
+	if missed() {
 		another = true
-		if job.Misfire == scenario.MisfireSkip || late-w.at > cmp.Or(job.MisfireWindow, forever) {
+		if job.Misfire == scenario.MisfireSkip && !job.kept.touch(w.at, w.at) || late-w.at > cmp.Or(job.MisfireWindow, forever) {
 			return
 		}
 	}
 	switch {
-	case late >= j.history.End, !job.valid.cover(since, late):
+	case late >= j.history.End, !job.valid.cover(since, late), w.ready != nil && !w.ready.cover(w.at, late):
+	case w.backfill && slices.ContainsFunc(j.history.Requests, func(r promise.Request) bool { return r.Request.GetCancelBackfill() != nil && r.Sent <= late }):
 	case late-w.at >= min(cmp.Or(job.StartDeadline, forever), cmp.Or(job.Deadline, forever)): // too late to begin
 	case slices.ContainsFunc(j.cancels, func(c cancel) bool {
 		return w.at-slack <= c.at && c.at <= late && (!c.seen || job.Everywhere || job.places() > 1) // the leader's clock may be ahead
@@ -164,18 +191,18 @@ func (j *judge) reported(p *promise.Process) time.Duration {
 	return min(j.works.within(j.reachable[p.Member].after(settle)).clock(p.Ended, time.Second), j.works.clock(p.Ended, j.lostAfter()+settle))
 }
 
-// occupied returns when a job had as many open executions as it may.
-func (j *judge) occupied(job *job) spans {
+// occupied returns when a job had as many open executions as it may, among those that count.
+func (j *judge) occupied(job *job, counts func(*promise.Process) bool) spans {
 	if job.atOnce() == 0 {
 		return nil
 	}
-	return overlapping(j.executions(job, func(*promise.Process) bool { return true }), job.atOnce())
+	return overlapping(j.executions(job, counts), job.atOnce())
 }
 
 // catchingUp returns when catch-up runs for due times before a given one were open. They run one at a time.
 func (j *judge) catchingUp(job *job, due time.Duration) spans {
 	return join(j.executions(job, func(p *promise.Process) bool {
-		return 0 < p.Due && p.Due < due && job.first(p).Started-p.Due >= j.misfireAfter()
+		return 0 < p.Due && p.Due < due && !p.Backfill && (job.first(p).Started-p.Due >= j.misfireAfter() || job.held.touch(p.Due, p.Due))
 	}))
 }
 
@@ -212,7 +239,7 @@ func (j *judge) executions(job *job, counts func(*promise.Process) bool) (all []
 
 // awaited returns how long an execution waited for the members that had to run it, given its first process.
 func (j *judge) awaited(job *job, first *promise.Process) []span {
-	from := cmp.Or(j.created(first), first.Started)
+	from := j.freed(job, first)
 	waited := []span{{from, first.Started}}
 	if !job.Everywhere {
 		return waited
@@ -269,6 +296,9 @@ func cancels(h *promise.History) (all []cancel) {
 	for _, r := range h.Requests {
 		if c := r.Request.GetCancel(); c != nil {
 			all = append(all, cancel{r.Sent, seen[c.GetExecution()]})
+		}
+		if r.Request.GetCancelBackfill() != nil {
+			all = append(all, cancel{r.Sent, true}) // it cancels nothing else
 		}
 	}
 	return all

@@ -6,21 +6,25 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // scheduled lists what the job's schedule makes due.
-func (j *job) scheduled() (all []work) {
+func (j *job) scheduled(h *promise.History) (all []work) {
 	for _, due := range j.dues {
-		w := work{what: "due at " + promise.Moment(due), at: due, on: j.on, scheduled: true, is: func(p *promise.Process) bool { return p.Due == due }}
+		w := work{what: "due at " + promise.Moment(due), at: due, on: j.on, scheduled: true, is: func(p *promise.Process) bool { return p.Due == due && !p.Backfill }}
+		if len(j.WaitsFor) > 0 {
+			w.date = j.dateOf(h.Start.Add(due))
+		}
 		if !j.Everywhere {
 			all = append(all, w)
 			continue
 		}
 		for _, m := range j.on {
 			w.what, w.on = "due at "+promise.Moment(due)+" on "+m, []string{m}
-			w.is = func(p *promise.Process) bool { return p.Due == due && p.Member == m }
+			w.is = func(p *promise.Process) bool { return p.Due == due && !p.Backfill && p.Member == m }
 			all = append(all, w)
 		}
 	}
@@ -28,7 +32,7 @@ func (j *job) scheduled() (all []work) {
 }
 
 // calendar returns the due times of the job's schedule.
-func (j *job) calendar(h *promise.History) (all []time.Duration) {
+func (j *job) calendar(h *promise.History, es editions) (all []time.Duration) {
 	end := h.End
 	if j.Expires > 0 {
 		end = min(end, j.Expires)
@@ -42,7 +46,10 @@ func (j *job) calendar(h *promise.History) (all []time.Duration) {
 		}
 	case scenario.Cron:
 		if c, ok := readCron(j.Schedule.Cron); ok {
-			for _, due := range c.between(h.Start.Add(j.StartsAt), h.Start.Add(end), j.zone) {
+			for _, due := range c.between(h.Start.Add(j.StartsAt), h.Start.Add(end), j.zone, false, func(t time.Time) bool {
+				runs, known := es.runs(&c, j.Days, j.ForDate, t, t.Sub(h.Start))
+				return runs && known
+			}) {
 				all = append(all, due.Sub(h.Start))
 			}
 		}
@@ -62,6 +69,9 @@ func (j *job) anchor(h *promise.History) time.Duration {
 	created := j.valid[0].from
 	unknown := slices.ContainsFunc(h.Clocks, func(c promise.Clock) bool { return c.At <= created && wrongClocks(h, c.At) })
 	for _, p := range j.processes {
+		if p.Backfill {
+			continue
+		}
 		if p.Due > 0 && unknown {
 			return p.Due
 		}
@@ -76,11 +86,16 @@ func (j *job) anchor(h *promise.History) time.Duration {
 	return created + j.Schedule.Every
 }
 
+// manual returns the request of a run by hand, or nil.
+func manual(r *promise.Request) *orrerypb.RunRequest {
+	return cmp.Or(r.Request.GetRun(), r.Request.GetRunForDate())
+}
+
 // requested lists what clients ran by hand.
 func (j *job) requested(h *promise.History) (all []work) {
 	for i := range h.Requests {
 		r := &h.Requests[i]
-		if r.Request.GetRun().GetName() != j.name || !done(r) || j.Everywhere {
+		if manual(r).GetName() != j.name || !done(r) || j.Everywhere {
 			continue
 		}
 		id := r.Response.GetAnswer().GetExecution()
@@ -108,7 +123,7 @@ func (j *judge) retried(job *job) (all []work) {
 		if job.Deadline > 0 && j.reported(p)+job.backoff(p.Attempt.N)+j.limit >= cmp.Or(j.created(p), job.first(p).Started)+job.Deadline {
 			continue // the execution ends before
 		}
-		w := work{what: fmt.Sprintf("the attempt after %v", p.Attempt), at: j.reported(p) + job.backoff(p.Attempt.N), since: p.Ended, on: job.on}
+		w := work{what: fmt.Sprintf("the attempt after %v", p.Attempt), at: j.reported(p) + job.backoff(p.Attempt.N), since: p.Ended, on: job.on, backfill: j.ofBackfill(p)}
 		others := slices.DeleteFunc(slices.Clone(job.on), func(m string) bool { return m == p.Member })
 		if job.Everywhere || job.places() > 1 || job.RetryOn == scenario.RetryOnSame || job.RetryOn == scenario.RetryOnDifferent && len(others) == 0 {
 			w.on = []string{p.Member}
@@ -125,29 +140,22 @@ func (j *judge) retried(job *job) (all []work) {
 
 // chained lists what follows after the ends of a parent. Of jobs with several parents, and of parents that run on
 // several members, it knows nothing.
-func (j *judge) chained(child *job, jobs []*job) (all []work) {
+func (j *judge) chained(child *job) (all []work) {
 	if len(child.Schedule.Needs) != 1 || child.Everywhere {
 		return nil
 	}
 	need := child.Schedule.Needs[0]
-	parent := jobs[slices.IndexFunc(jobs, func(o *job) bool { return o.name == need.Job })]
-	if parent.Everywhere || parent.places() > 1 {
-		return nil
-	}
+	parent := j.named(need.Job)
 	for _, p := range parent.processes {
-		how := scenario.OnFailure
-		if p.Result.Succeeded {
-			how = scenario.OnSuccess
-		}
 		if parent.Compat == scenario.CompatDkron && need.On == scenario.OnSuccess && p.Attempt.N > 1 {
 			continue // for Dkron, a success after a retry is a partial failure
 		}
-		final := p.Result.Succeeded || p.Result.Reason == "exit" && !parent.retries(p)
-		if !final || p.Ended < child.StartsAt+settle || child.Expires > 0 && p.Ended >= child.Expires-settle || need.On != how && need.On != scenario.OnAlways || !j.reachable[p.Member].cover(p.Ended, p.Ended+settle) {
+		if !j.endsAs(parent, p, need.On) || p.Ended < child.StartsAt+settle || child.Expires > 0 && p.Ended >= child.Expires-settle {
 			continue
 		}
 		all = append(all, work{
 			what: fmt.Sprintf("what follows after %s %v", parent.name, p.Attempt), at: j.reported(p), since: p.Ended, on: child.on,
+			date: p.Date.String(), backfill: j.ofBackfill(p),
 			is: func(next *promise.Process) bool {
 				unsaid := len(next.Parents) == 0 && next.Started > p.Ended // the ledger of a real cluster does not have them
 				return unsaid || slices.Contains(next.Parents, p.Attempt.Execution)
@@ -155,4 +163,20 @@ func (j *judge) chained(child *job, jobs []*job) (all []work) {
 		})
 	}
 	return all
+}
+
+// endsAs reports whether a process certainly ends its execution as a need requires.
+func (j *judge) endsAs(job *job, p *promise.Process, on scenario.Condition) bool {
+	how := scenario.OnFailure
+	if p.Result.Succeeded {
+		how = scenario.OnSuccess
+	}
+	final := p.Result.Succeeded || p.Result.Reason == "exit" && !job.retries(p)
+	return final && !job.Everywhere && job.places() <= 1 && (on == how || on == scenario.OnAlways) && j.reachable[p.Member].cover(p.Ended, p.Ended+settle)
+}
+
+// workOf lists everything that a job has to start, apart from retries.
+func (j *judge) workOf(job *job) []work {
+	all := slices.Concat(job.scheduled(j.history), job.requested(j.history), j.backfills(job), j.chained(job))
+	return j.afterWaits(job, all)
 }

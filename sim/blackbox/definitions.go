@@ -1,0 +1,190 @@
+package blackbox
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// edition is a calendar or a pause as one request wrote it. While requests are under way, several may be in force.
+type edition struct {
+	*orrerypb.Named
+	may, sure span               // when it may have been in force, and when it certainly was
+	resumes   []*promise.Request // that came after it
+}
+
+// editions are in the order of their requests.
+type editions []edition
+
+func editionsOf(h *promise.History) (all editions) {
+	for i := range h.Requests {
+		r, w := &h.Requests[i], h.Requests[i].Request.GetWriteNamed()
+		if w == nil || r.Answered >= 0 && !r.Doubtful && !done(r) {
+			continue
+		}
+		e := edition{Named: w.GetNamed(), may: span{r.Sent, forever}, sure: span{confirmed(r), forever}}
+		for k := range all {
+			switch former := &all[k]; {
+			case former.GetKind() != e.GetKind() || former.GetName() != e.GetName() || former.may.to <= r.Sent:
+			case w.GetResume():
+				former.resumes = append(former.resumes, r)
+			case former.sure.from <= r.Sent:
+				former.sure.to, former.may.to = min(former.sure.to, r.Sent), min(former.may.to, confirmed(r))
+			default: // either may be the later one
+				former.sure, e.sure = span{forever, forever}, span{forever, forever}
+			}
+		}
+		if !w.GetDelete() && !w.GetResume() {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// confirmed returns when a client learned that its request was carried out, or forever.
+func confirmed(r *promise.Request) time.Duration {
+	if r.Answered < 0 || r.Response.GetAnswer().GetCode() != "" {
+		return forever
+	}
+	return r.Answered
+}
+
+// entries replaces the names of calendars by their dates at a time. known is false if one may have been edited then.
+func (es editions) entries(names []string, at time.Duration) (all []string, known bool) {
+	for _, name := range names {
+		named := func(e edition) bool { return e.GetKind() == string(scenario.KindCalendar) && e.GetName() == name }
+		if i := slices.IndexFunc(es, func(e edition) bool { return named(e) && e.sure.from <= at && at+spare < e.sure.to }); i >= 0 {
+			all = append(all, es[i].GetDates()...)
+		} else if slices.ContainsFunc(es, named) {
+			return nil, false
+		} else {
+			all = append(all, name)
+		}
+	}
+	return all, true
+}
+
+// shifts are the days by which a date moves.
+var shifts = map[scenario.Shift]int{scenario.Previous: -1, scenario.Next: 1}
+
+// runs reports whether a cron expression is due on a day, given its days and the calendars at a time.
+func (es editions) runs(c *cron, days scenario.Days, forDate scenario.Shift, day time.Time, at time.Duration) (runs, known bool) {
+	only, knowsOnly := es.entries(days.Only, at)
+	except, knowsExcept := es.entries(days.Except, at)
+	open := func(after int) bool {
+		has := func(entry string) bool { return lists(entry, day.AddDate(0, 0, after+shifts[forDate])) }
+		return (only == nil || slices.ContainsFunc(only, has)) && !slices.ContainsFunc(except, has)
+	}
+	runs = c.on(day)
+	for step, n := -shifts[days.Instead], 1; n <= 366 && !runs && !open(n*step) && open(0); n++ {
+		runs = c.on(day.AddDate(0, 0, n*step))
+	}
+	return runs && open(0), knowsOnly && knowsExcept
+}
+
+// lists reports whether an entry of a calendar has a day. It compares the ways in which the day can be written.
+func lists(entry string, day time.Time) bool {
+	entry, _, _ = strings.Cut(strings.ToUpper(entry), " ")
+	if from, to, ranged := strings.Cut(entry, ".."); ranged {
+		text := day.Format(time.DateOnly)[len(time.DateOnly)-len(from):]
+		return from <= text && text <= to || to < from && (from <= text || text <= to)
+	}
+	const week = "SUNMONTUEWEDTHUFRISAT"
+	name := week[3*day.Weekday():][:3]
+	ways := []string{day.Format(time.DateOnly), day.Format("01-02"), name, fmt.Sprint(name, "#", (day.Day()+6)/7)}
+	if day.AddDate(0, 0, 7).Month() != day.Month() {
+		ways = append(ways, name+"L")
+	}
+	return slices.Contains(ways, entry) || slices.ContainsFunc(strings.Split(strings.TrimPrefix(entry, day.Format("01-")), ","), func(item string) bool {
+		from, to, ranged := strings.Cut(item, "-")
+		_, rest, _ := strings.Cut(week+week, from)
+		between, _, found := strings.Cut(rest, to)
+		return slices.Contains(ways[2:], item) || ranged && found && strings.Contains(from+between+to, name)
+	})
+}
+
+// windows returns the windows of a pause, as far as no resume has certainly ended them.
+func (es editions) windows(e edition, h *promise.History, zone *time.Location) (all spans) {
+	p := e.GetPause()
+	whole := span{max(0, time.Unix(0, p.GetFromNs()).Sub(h.Start)), forever}
+	if p.GetUntilNs() != 0 {
+		whole.to = time.Unix(0, p.GetUntilNs()).Sub(h.Start)
+	}
+	windows, lasts := []span{{0, forever}}, time.Duration(p.GetForNs())
+	if c, ok := readCron(p.GetSchedule()); ok {
+		days := scenario.Days{Only: p.GetDays().GetOnly(), Except: p.GetDays().GetExcept(), Instead: []scenario.Shift{"", scenario.Next, scenario.Previous}[p.GetDays().GetInstead()]}
+		windows = nil
+		for _, start := range c.between(h.Start.Add(-lasts), h.Start.Add(h.End), zone, true, func(t time.Time) bool {
+			at := max(t.Sub(h.Start), e.sure.from)
+			runs, known := es.runs(&c, days, "", t, at)
+			then, knownThen := es.runs(&c, days, "", t, min(at, h.End)+lasts+time.Minute)
+			return runs || then || !known || !knownThen
+		}) {
+			windows = append(windows, span{start.Sub(h.Start), start.Sub(h.Start) + lasts})
+		}
+	}
+	for i, w := range windows {
+		for _, r := range e.resumes {
+			if e.sure.from <= r.Sent && w.from < r.Sent && (lasts == 0 || w.to < forever) {
+				windows[i].to = min(windows[i].to, confirmed(r))
+			}
+		}
+	}
+	return join(windows).within(spans{whole})
+}
+
+// pausing is what pauses may do to a job or a member.
+type pausing struct {
+	held    spans // it may be in a pause
+	dropped spans // what is due then may be skipped, by missed
+	kept    spans // it certainly is caught up, by missed
+	all     spans // each due time may be caught up
+}
+
+// pausing returns the effects of the pauses that covers selects.
+func (es editions) pausing(h *promise.History, zone func(string) *time.Location, covers func(*orrerypb.Pause) bool) (p pausing) {
+	const all, once, skip = 1, 2, 3 // values of missed
+	for _, e := range es {
+		if e.GetPause() == nil || !covers(e.GetPause()) {
+			continue
+		}
+		windows, missed := es.windows(e, h, zone(e.GetPause().GetTimezone())), []uint32{e.GetPause().GetMissed()}
+		for _, r := range e.resumes {
+			missed = append(missed, r.Request.GetWriteNamed().GetNamed().GetPause().GetMissed())
+		}
+		p.held = join(append(p.held, windows.within(spans{e.may})...))
+		if slices.Contains(missed, skip) {
+			p.dropped = join(append(p.dropped, windows...))
+		}
+		if slices.Contains(missed, all) {
+			p.all = join(append(p.all, windows...))
+		}
+		if (missed[0] == all || missed[0] == once) && e.sure.to == forever {
+			p.kept = join(append(p.kept, windows.within(spans{e.sure})...))
+		}
+	}
+	return p
+}
+
+func (j *job) coveredBy(p *orrerypb.Pause) bool {
+	named := slices.ContainsFunc(p.GetJobs(), func(pattern string) bool { ok, _ := path.Match(pattern, j.name); return ok })
+	return len(p.GetMembers()) == 0 && (len(p.GetJobs()) == 0 || named) && cmp.Or(p.GetScope(), j.Scope) == j.Scope
+}
+
+// coversMember selects the pauses of a member.
+func coversMember(m promise.Member) func(*orrerypb.Pause) bool {
+	return func(p *orrerypb.Pause) bool {
+		var wanted job
+		for key, value := range p.GetMembers() {
+			wanted.On = append(wanted.On, scenario.Place{Key: key, Value: value})
+		}
+		return len(wanted.On) > 0 && wanted.matches(m)
+	}
+}
