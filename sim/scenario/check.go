@@ -284,8 +284,19 @@ func (c *checker) steps() {
 			for _, name := range st.Backfill.Jobs {
 				c.job(st.Line, name)
 			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill:
+		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepCancelBackfill, StepCancelBooking, StepRepair:
 			c.job(st.Line, st.Job)
+		}
+		for _, name := range st.On {
+			c.member(st.Line, name)
+		}
+		switch {
+		case st.Date != "" && (st.Key != "" || st.Due > 0):
+			c.failf(st.Line, "a booking has the date on which it is due; leave out date, or key and due")
+		case st.Verb == StepCancelBooking && st.Key == "":
+			c.failf(st.Line, "the key is missing, such as: cancel booking %s key customer-42", st.Job)
+		case (st.Verb == StepPutFile || st.Verb == StepDeleteFile) && len(st.On) == 0:
+			c.failf(st.Line, "the members that have the file are missing, such as: %s on m1", st)
 		}
 	}
 }

@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// Definition is a calendar or a named pause. Its dates, patterns, zone and cron expression are not validated here.
+// Definition is a calendar, a named pause or a resource. Its dates, patterns, zone and cron expression are not validated here.
 type Definition struct {
 	Kind DefinitionKind
 	Name string
 
-	Dates []string // of a calendar; at least one
+	Dates    []string // of a calendar; at least one
+	Capacity int      // of a resource
 
 	// When a pause is in force: from From to Until, or for For from each time of Cron.
 
@@ -41,6 +42,7 @@ type DefinitionKind string
 const (
 	KindCalendar DefinitionKind = "calendar"
 	KindPause    DefinitionKind = "pause"
+	KindResource DefinitionKind = "resource"
 )
 
 // Days restricts a schedule to some days. Each entry is the name of a calendar, or dates as in a calendar.
@@ -73,7 +75,7 @@ func (j Job) UsesDates() bool {
 	return len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor) > 0 || j.ForDate != "" || j.FinishBy != ""
 }
 
-// define returns the reader of a line that begins with calendar or pause.
+// define returns the reader of a line that begins with a kind of definition.
 func define(kind DefinitionKind) func(*parser, *line) {
 	return func(p *parser, l *line) { p.s.Definitions = append(p.s.Definitions, readDefinition(l, kind)) }
 }
@@ -83,6 +85,11 @@ func readDefinition(l *line, kind DefinitionKind) Definition {
 	d := Definition{Kind: kind, Name: l.definitionName(kind), Line: l.no}
 	if kind == KindCalendar {
 		d.Dates = l.entries("a date (such as 2026-01-06)")
+		return d
+	}
+	if kind == KindResource {
+		l.expect("capacity")
+		d.Capacity = l.count("a capacity", 0)
 		return d
 	}
 	if d.Name == scheduler || targets.has(d.Name) || memberNumber(d.Name) > 0 {
@@ -128,11 +135,7 @@ func showEntries(entries []string) string {
 
 // entryList is an option whose value is a list of words or strings.
 func entryList[T any](word, what string, at func(*T) *[]string) option[T] {
-	return option[T]{
-		word:   word,
-		read:   func(l *line, t *T) { *at(t) = l.entries(what) },
-		format: func(t *T) (string, bool) { return showEntries(*at(t)), len(*at(t)) > 0 },
-	}
+	return several(word, at, func(l *line) []string { return l.entries(what) }, showEntries)
 }
 
 var dayOptions = []option[Days]{
@@ -174,7 +177,9 @@ func (d Definition) String() string { return strings.Join(d.row(), " ") }
 
 func (d Definition) row() row {
 	rest := showEntries(d.Dates) + showOptions(pauseOptions, &d)
-	if rest == "" {
+	if d.Kind == KindResource {
+		rest = fmt.Sprint("capacity ", d.Capacity)
+	} else if rest == "" {
 		rest = "from 0s"
 	}
 	return row{string(d.Kind) + " " + d.Name, rest}
@@ -201,7 +206,7 @@ func readBackfill(l *line) Backfill {
 }
 
 func (b Backfill) what() string {
-	return fmt.Sprintf("%s dates %s..%s %s", join(b.Jobs), b.From, b.To, showOptions(backfillOptions, &b))
+	return strings.TrimSpace(fmt.Sprintf("%s dates %s..%s %s", join(b.Jobs), b.From, b.To, showOptions(backfillOptions, &b)))
 }
 
 // checkDate returns text, and fails unless it is a date.
@@ -211,6 +216,9 @@ func (l *line) checkDate(text string) string {
 	}
 	return text
 }
+
+// Defines reports whether s writes its Definition.
+func (s Step) Defines() bool { return s.Verb == StepPut+" "+StepVerb(s.Definition.Kind) }
 
 // definitions checks that no definition is on two lines, and that steps refer only to definitions that exist at some time.
 func (c *checker) definitions() {
@@ -222,7 +230,7 @@ func (c *checker) definitions() {
 		lines[d.row()[0]] = d.Line
 	}
 	for _, st := range c.s.Steps {
-		if st.Verb == StepPutCalendar || st.Verb == StepPutPause {
+		if st.Defines() {
 			lines[st.Definition.row()[0]] = st.Line
 		}
 	}

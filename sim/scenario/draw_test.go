@@ -30,7 +30,7 @@ func drawScenario(t *rapid.T) *Scenario {
 	drawEquipment(t, s)
 	s.Jobs = rapid.SliceOfNDistinct(rapid.Custom(drawJob), 1, 6, func(j Job) string { return j.Name }).Draw(t, "jobs")
 	drawChains(t, s)
-	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause)}
+	s.Definitions = []Definition{drawDefinition(t, KindCalendar), drawDefinition(t, KindPause), drawDefinition(t, KindResource)}
 	s.Clients = drawSome(t, "clients", drawClients)
 	s.Steps = drawSome(t, "steps", func(t *rapid.T) Step { return drawStep(t, s) })
 	s.Faults = slices.Concat(
@@ -91,7 +91,7 @@ func drawEquipment(t *rapid.T, s *Scenario) {
 			s.Tags = append(s.Tags, Tag{Member: m, Key: "role", Value: drawName(t)}, Tag{Member: m, Key: "disk", Value: "ssd"})
 		}
 		if rapid.Bool().Draw(t, "slotted") {
-			s.Slots = append(s.Slots, Slots{Member: m, N: rapid.IntRange(1, 9).Draw(t, "slots")})
+			s.Slots = append(s.Slots, Slots{Member: m, N: rapid.IntRange(1, 9).Draw(t, "slots"), Resources: drawPairs(t)})
 		}
 	}
 	s.Cluster = Cluster{
@@ -121,6 +121,8 @@ func drawJob(t *rapid.T) Job {
 		NotifyOn: drawMaybe(t, notifyOns), NotifyBefore: yes("notify-before"),
 		Scope: rapid.SampledFrom([]string{"", "shop"}).Draw(t, "scope"), Days: drawDays(t), ForDate: drawMaybe(t, shifts),
 		FinishBy: rapid.SampledFrom([]string{"", "07:00"}).Draw(t, "finish by"),
+		Params:   []Param{{Name: "from"}, {Name: "n", Default: "1", From: "import.rows"}}[:count("params")%3], Results: drawEntries(t, 0),
+		Uses: drawPairs(t), PauseAfter: count("pause after"), Watches: drawText(t, "/in/*.csv"), Listens: drawText(t, "orders"),
 	}
 	if yes("fails by chance") {
 		j.Fails = chance("fails")
@@ -154,13 +156,26 @@ func drawDays(t *rapid.T) Days {
 	return d
 }
 
+// drawText draws the text or none.
+func drawText(t *rapid.T, text string) string {
+	return rapid.SampledFrom([]string{"", text}).Draw(t, text)
+}
+
+func drawPairs(t *rapid.T) []Pair {
+	return []Pair{{"db1", "1"}, {"slots", "4"}}[:rapid.IntRange(0, 2).Draw(t, "pairs")]
+}
+
 func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 	d := Definition{Kind: kind, Name: rapid.SampledFrom([]string{"holidays", "calendar", "pause", "missed", "7"}).Draw(t, "name")}
 	if kind == KindCalendar {
 		d.Dates = drawEntries(t, 1)
 		return d
 	}
-	maybe := func(text string) string { return rapid.SampledFrom([]string{"", text}).Draw(t, text) }
+	if kind == KindResource {
+		d.Capacity = rapid.IntRange(0, 9).Draw(t, "capacity")
+		return d
+	}
+	maybe := func(text string) string { return drawText(t, text) }
 	d.From, d.Until, d.Cron, d.For, d.Zone = drawOptional(t), drawOptional(t), maybe("0 1 * * SUN"), drawOptional(t), maybe("UTC")
 	d.Days, d.Jobs, d.Scope, d.Missed = drawDays(t), drawEntries(t, 0), maybe("shop"), drawMaybe(t, misfires)
 	if rapid.Bool().Draw(t, "of members") {
@@ -271,12 +286,19 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		st.Put = drawJob(t)
 		st.Put.Times = 0
 		st.Job = st.Put.Name
-	case StepPutCalendar, StepPutPause:
+	case StepPutCalendar, StepPutPause, StepPutResource:
 		st.Definition = drawDefinition(t, st.Verb.kind())
-	case StepDeleteCalendar, StepDeletePause, StepResumePause:
+	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource:
 		i := slices.IndexFunc(s.Definitions, func(d Definition) bool { return d.Kind == st.Verb.kind() })
 		st.Definition = Definition{Kind: st.Verb.kind(), Name: s.Definitions[i].Name}
+	case StepPutFile:
+		st.Source, st.On, st.Takes = "/in/a-*.csv", []string{"m1", "m3"}, drawOptional(t)
+	case StepDeleteFile:
+		st.Source, st.On = "/in/a.csv", []string{"m2"}
+	case StepPutMessage:
+		st.Source, st.Values = "orders", drawPairs(t)
 	case StepBackfill:
+		st.Values = drawPairs(t)
 		st.Backfill = Backfill{
 			Jobs: []string{drawExisting(t, s.Jobs)}, From: "2026-01-01", To: rapid.SampledFrom([]string{"2026-01-01", "2026-02-28"}).Draw(t, "to"),
 			Parallel: rapid.IntRange(0, 3).Draw(t, "parallel"), LatestFirst: rapid.Bool().Draw(t, "latest first"),
@@ -292,6 +314,13 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		}
 	case StepRun:
 		st.Date = rapid.SampledFrom([]string{"", "2026-01-04"}).Draw(t, "date")
+		if st.Values = drawPairs(t); st.Date == "" {
+			st.Key, st.Due = drawText(t, "c-*"), drawOptional(t)
+		}
+	case StepCancelBooking:
+		st.Key = "c-1"
+	case StepRepair:
+		st.Done, st.Values = rapid.Bool().Draw(t, "done"), drawPairs(t)
 	case StepResumePause:
 		st.Definition.Missed = drawMaybe(t, misfires)
 	case StepCancelBackfill:

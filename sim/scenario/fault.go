@@ -122,15 +122,23 @@ type Step struct {
 	Line int
 
 	Date       string     // for StepRun, such as 2026-01-05; "": today
-	Definition Definition // for the verbs of calendars and pauses; to delete or resume, only Kind and Name, and Missed to resume
+	Definition Definition // for the verbs of definitions; to delete or resume, only Kind and Name, and Missed to resume
 	Backfill   Backfill   // for StepBackfill
 	Running    bool       // for StepCancelBackfill: it also cancels what runs
+
+	Values []Pair        // the parameters of a run or backfill, the results of a repair that is Done, or a message
+	Key    string        // for StepRun, which is a booking if it has Key or Due; for StepCancelBooking
+	Due    time.Duration // for StepRun, after the start of the run; 0: now
+	Done   bool          // for StepRepair: it succeeds without running
+	Source string        // the path of a file, or the topic of a message
+	On     []string      // the members that have the file
+	Takes  time.Duration // how long the file grows
 }
 
 // StepVerb is the kind of request of a step.
 type StepVerb string
 
-// The verbs of steps. StepCancel cancels the job's running execution.
+// The verbs of steps. StepCancel cancels the job's running execution, and StepRepair repairs its latest closed one.
 const (
 	StepRun             StepVerb = "run"
 	StepToggle          StepVerb = "toggle"
@@ -147,6 +155,13 @@ const (
 	StepResumePause     StepVerb = "resume pause"
 	StepBackfill        StepVerb = "backfill"
 	StepCancelBackfill  StepVerb = "cancel backfill"
+	StepPutResource     StepVerb = "put resource"
+	StepDeleteResource  StepVerb = "delete resource"
+	StepCancelBooking   StepVerb = "cancel booking"
+	StepRepair          StepVerb = "repair"
+	StepPutFile         StepVerb = "put file"
+	StepDeleteFile      StepVerb = "delete file"
+	StepPutMessage      StepVerb = "put message"
 )
 
 // scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
@@ -157,6 +172,7 @@ var stepVerbs = vocabulary[StepVerb]{
 	words: []StepVerb{
 		StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler,
 		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause, StepResumePause, StepBackfill, StepCancelBackfill,
+		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair, StepPutFile, StepDeleteFile, StepPutMessage,
 	},
 }
 

@@ -15,12 +15,13 @@ type Job struct {
 
 	// The behavior of the process.
 
-	Takes       Range  // drawn for each attempt
-	Fails       Chance // for each attempt not covered by FailsFirst
-	FailsFirst  int    // how many attempts of each execution always fail; excludes Fails
-	Hangs       Chance // the probability that an attempt does not end by itself
-	IgnoresTerm bool   // only KILL ends it
-	Output      int    // bytes
+	Takes       Range    // drawn for each attempt
+	Fails       Chance   // for each attempt not covered by FailsFirst
+	FailsFirst  int      // how many attempts of each execution always fail; excludes Fails
+	Hangs       Chance   // the probability that an attempt does not end by itself
+	IgnoresTerm bool     // only KILL ends it
+	Output      int      // bytes
+	Results     []string // the names of those that it writes
 
 	// The options of the product.
 
@@ -61,6 +62,11 @@ type Job struct {
 	ForDate       Shift  // "": the day on which it is due
 	WaitsFor      []Need // all of them
 	FinishBy      string // a time of day; not validated here
+	Params        []Param
+	Uses          []Pair // amounts of resources
+	PauseAfter    int
+	Watches       string // a pattern of files; not validated here
+	Listens       string // a topic
 
 	Line int
 }

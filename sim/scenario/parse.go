@@ -71,6 +71,7 @@ var statements = []statement{
 	{"network", true, (*parser).network},
 	{"calendar", false, define(KindCalendar)},
 	{"pause", false, define(KindPause)},
+	{"resource", false, define(KindResource)},
 	{"job", false, (*parser).job},
 	{"clients", false, (*parser).clients},
 	{"at", false, (*parser).at},
@@ -112,7 +113,7 @@ func (p *parser) dispatch(l *line) {
 
 // unknownStart returns the error for a line that begins with an unknown word. Often only the time is missing.
 func unknownStart(word string) string {
-	if isVerb(word) || word == string(StepBackfill) {
+	if isVerb(word) || isSoftVerb(word) {
 		return needsTime(word)
 	}
 	words := make([]string, len(statements))
@@ -248,8 +249,12 @@ func (l *line) tagPair() Place {
 func (p *parser) slots(l *line) {
 	members := unique(l, list(l, l.member))
 	n := l.count("a number of slots", 1)
+	var resources []Pair
+	if strings.Contains(l.ahead(0), "=") {
+		resources = readPairs(l, parseAmount)
+	}
 	for _, m := range members {
-		p.s.Slots = append(p.s.Slots, Slots{Member: m, N: n, Line: l.no})
+		p.s.Slots = append(p.s.Slots, Slots{Member: m, N: n, Resources: resources, Line: l.no})
 	}
 }
 

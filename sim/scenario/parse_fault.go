@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // at reads a line that begins with at: a time, a window or an event, and what happens then.
@@ -61,16 +62,19 @@ func namesJob(l *line) bool {
 		return false
 	}
 	_, almost := nearest(word, faultVerbs.words)
-	if word == string(StepBackfill) {
+	if isSoftVerb(word) {
 		return isVerb(l.ahead(1))
 	}
-	return isVerb(l.ahead(1)) || l.ahead(1) == string(StepBackfill) || !almost
+	return isVerb(l.ahead(1)) || isSoftVerb(l.ahead(1)) || !almost
 }
 
-// isVerb reports whether word is a verb of a fault or a step that no job can be named like. That is each except backfill.
+// isVerb reports whether word is a verb of a fault or a step that no job can be named like.
 func isVerb(word string) bool {
-	return faultVerbs.has(word) || stepVerbs.has(word) && word != string(StepBackfill)
+	return faultVerbs.has(word) || stepVerbs.has(word) && !isSoftVerb(word)
 }
+
+// isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
+func isSoftVerb(word string) bool { return word == string(StepBackfill) || word == string(StepRepair) }
 
 // aboutEvery reads a line that begins with about.
 func (p *parser) aboutEvery(l *line) {
@@ -115,8 +119,16 @@ func (v StepVerb) kind() DefinitionKind {
 
 // stepOptions are the options that can follow the name in a step.
 var stepOptions = map[StepVerb][]option[Step]{
-	StepRun: {scalar("date", func(s *Step) *string { return &s.Date },
-		func(l *line) string { return l.checkDate(l.word("a date")) }, func(date string) string { return date })},
+	StepRun: {
+		scalar("date", func(s *Step) *string { return &s.Date }, func(l *line) string { return l.checkDate(l.word("a date")) }, func(date string) string { return date }),
+		keyOption, duration("due", func(s *Step) *time.Duration { return &s.Due }), withOption,
+	},
+	StepBackfill:       {withOption},
+	StepCancelBooking:  {keyOption},
+	StepRepair:         {bare("done", func(s *Step) *bool { return &s.Done }), withOption},
+	StepPutFile:        {onOption, duration("takes", func(s *Step) *time.Duration { return &s.Takes })},
+	StepDeleteFile:     {onOption},
+	StepPutMessage:     {withOption},
 	StepResumePause:    {choice("missed", misfires, func(s *Step) *Misfire { return &s.Definition.Missed })},
 	StepCancelBackfill: {bare("running", func(s *Step) *bool { return &s.Running })},
 }
@@ -131,10 +143,12 @@ func (p *parser) step(l *line, w When, verb StepVerb) {
 		if l.ok() && s.Put.Times > 0 {
 			l.failf("put writes a single job; times works only on lines that begin with job")
 		}
-	case StepPutCalendar, StepPutPause:
+	case StepPutCalendar, StepPutPause, StepPutResource:
 		s.Definition = readDefinition(l, verb.kind())
-	case StepDeleteCalendar, StepDeletePause, StepResumePause:
+	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource:
 		s.Definition = Definition{Kind: verb.kind(), Name: l.definitionName(verb.kind())}
+	case StepPutFile, StepDeleteFile, StepPutMessage:
+		s.Source = l.word("a path or a topic")
 	case StepBackfill:
 		s.Backfill = readBackfill(l)
 	default:

@@ -200,6 +200,7 @@ var jobOptions = []option[Job]{
 	scalar("ignores", func(j *Job) *bool { return &j.IgnoresTerm },
 		func(l *line) bool { l.expect("term"); return true }, func(bool) string { return "term" }),
 	number("output", "a number of bytes", func(j *Job) *int { return &j.Output }),
+	entryList("results", "the name of a result", func(j *Job) *[]string { return &j.Results }),
 	scalar("retries", func(j *Job) *int { return &j.Retries },
 		func(l *line) int { return l.count("a number of retries", 0) }, strconv.Itoa),
 	{word: "backoff", read: readBackoff, format: showBackoff},
@@ -238,6 +239,11 @@ var jobOptions = []option[Job]{
 	choice("for-date", shifts, func(j *Job) *Shift { return &j.ForDate }),
 	{word: "waits", read: readWaits, format: showWaits},
 	plain("finish-by", "a time of day (such as 07:00)", func(j *Job) *string { return &j.FinishBy }),
+	several("params", func(j *Job) *[]Param { return &j.Params }, readParams, showParams),
+	pairs("uses", parseAmount, func(j *Job) *[]Pair { return &j.Uses }),
+	number("pause-after", "a number of failures", func(j *Job) *int { return &j.PauseAfter }),
+	plain("watches", "a pattern (such as /in/*.csv)", func(j *Job) *string { return &j.Watches }),
+	plain("listens", "a topic", func(j *Job) *string { return &j.Listens }),
 	scalar("times", func(j *Job) *int { return &j.Times }, readTimes, strconv.Itoa),
 }
 

@@ -108,7 +108,7 @@ func (s *Scenario) memberRows() []row {
 		rows = append(rows, row{"tag", t.Member + " " + t.Key + "=" + t.Value})
 	}
 	for _, sl := range s.Slots {
-		rows = append(rows, row{"slots", fmt.Sprintf("%s %d", sl.Member, sl.N)})
+		rows = append(rows, row{"slots", fmt.Sprintf("%s %d %s", sl.Member, sl.N, showPairs(sl.Resources))})
 	}
 	if s.Cluster != (Cluster{}) {
 		rows = append(rows, row{"cluster", showOptions(clusterOptions, &s.Cluster)})
@@ -226,20 +226,20 @@ func (w When) clauses(lasts Range) []string {
 
 // String returns the request of s, without its time: run report.
 func (s Step) String() string {
-	rest := s.Job + s.Definition.Name + " " + showOptions(stepOptions[s.Verb], &s)
+	rest := s.Job + s.Definition.Name + s.Source
 	switch s.Verb {
-	case StepPutCalendar, StepPutPause:
+	case StepPutCalendar, StepPutPause, StepPutResource:
 		return "put " + s.Definition.String()
 	case StepPut:
 		rest = s.Job + " " + s.Put.Schedule.String() + " " + showOptions(jobOptions, &s.Put)
 	case StepBackfill:
 		rest = s.Backfill.what()
-	case StepCancelBackfill:
+	case StepCancelBackfill, StepCancelBooking:
 		if followsJob(s.Job) {
-			rest = quoteString(s.Job) + strings.TrimPrefix(rest, s.Job)
+			rest = quoteString(s.Job)
 		}
 	}
-	return strings.TrimRight(string(s.Verb)+" "+rest, " ")
+	return strings.TrimRight(string(s.Verb)+" "+rest+" "+showOptions(stepOptions[s.Verb], &s), " ")
 }
 
 // Line returns f as a line of a scenario, which Parse reads as f.

@@ -71,6 +71,11 @@ const (
 	Waits               PromiseName = "waits"
 	Foretold            PromiseName = "foretold"
 	Backfilled          PromiseName = "backfilled"
+	Booked              PromiseName = "booked"
+	Handed              PromiseName = "handed"
+	Mended              PromiseName = "mended"
+	WithinCapacity      PromiseName = "within"
+	InTurn              PromiseName = "in-turn"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -80,7 +85,8 @@ var promises = vocabulary[PromiseName]{
 	words: []PromiseName{
 		EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 		JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
-		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled, Calm, OwnPromises,
+		ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
+		Booked, Handed, Mended, WithinCapacity, InTurn, Calm, OwnPromises,
 	},
 }
 

@@ -32,7 +32,7 @@ type Scenario struct {
 	Cluster Cluster
 	Network Network
 
-	Definitions []Definition // calendars and named pauses
+	Definitions []Definition // calendars, named pauses and resources
 
 	Jobs    []Job
 	Clients []Clients
@@ -73,9 +73,10 @@ type Tag struct {
 
 // Slots is how many attempts a member runs concurrently, like the key slots of its configuration. Members without an entry use the agent's default.
 type Slots struct {
-	Member string
-	N      int // at least 1
-	Line   int
+	Member    string
+	N         int    // at least 1
+	Resources []Pair // what else the member has
+	Line      int
 }
 
 // Cluster has the cluster settings that a scenario can change. Zero means the product's default.
