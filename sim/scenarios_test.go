@@ -175,6 +175,9 @@ func TestCheckNamesFileAndLine(t *testing.T) {
 		"an unknown knob":        {"knob fire-withut-check\nmust-break calm", "test.scenario:3: unknown knob"},
 		"a grace beyond lost":    {"job a every 10s kill-grace 25s", "test.scenario:3: job a: kill_grace"},
 		"an unknown probe":       {"expect probe fire-withut-check", "test.scenario:3: unknown probe"},
+		"an unknown calendar":    {`job a cron "0 0 2 * * *" days except holidays`, "test.scenario:3: job a: "},
+		"an impossible date":     {"calendar holidays 02-30", "test.scenario:3: calendar holidays: "},
+		"a pause without length": {`at 5s put pause move cron "0 0 2 * * *"`, "test.scenario:3: pause move: "},
 		"a bad put":              {`at 10s put a cron "61 * * * * *"`, "test.scenario:3: job a: "},
 	}
 	for name, c := range cases {

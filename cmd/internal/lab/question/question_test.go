@@ -174,3 +174,40 @@ func TestSlotsMergeIntoOneExecution(t *testing.T) {
 		t.Errorf("the newest open execution is %v", x)
 	}
 }
+
+func TestStepsWithDates(t *testing.T) {
+	const head = "members 1 server\nlasts 1m\njob a manually\ncalendar off 12-25\npause move from 1s\nat 1s "
+	for step, want := range map[string]string{
+		"put calendar off 01-06, SAT":            `PUT /v1/calendars/off {"calendar":"off","dates":["01-06","SAT"]}`,
+		"delete calendar off":                    "DELETE /v1/calendars/off ",
+		"put pause move jobs a missed once":      `PUT /v1/pauses/move {"pause":"move","jobs":["a"],"missed":"once"}`,
+		"resume pause move missed skip":          "POST /v1/pauses/move/end?missed=skip ",
+		"run a date 2026-01-04":                  "POST /v1/jobs/a/run?date=2026-01-04 ",
+		"backfill a dates 2026-01-01 parallel 2": `POST /v1/backfills {"jobs":["a"],"from":"2026-01-01","to":"2026-01-01","parallel":2}`,
+	} {
+		s, err := scenario.Parse("x", []byte(head+step))
+		if err != nil {
+			t.Fatal(err)
+		}
+		q := of(t, script.RequestFrom(s.Steps[0], s.Starts), "")
+		if got := q.Method + " " + q.Path + " " + string(q.Body); got != want {
+			t.Errorf("%s:\ngot  %s\nwant %s", step, got, want)
+		}
+	}
+}
+
+func TestCancelTheLatestBackfill(t *testing.T) {
+	latest := of(t, script.LatestBackfill("a"), "")
+	none, err := latest.Answer(http.StatusOK, nil, []byte(`{"job":"a","total":0}`))
+	if err != nil || script.CancelBackfill(none, true) != nil {
+		t.Errorf("a job without a backfill: got %v, %v", none, err)
+	}
+	one, err := latest.Answer(http.StatusOK, nil, []byte(`{"job":"a","id":"7","total":3}`))
+	cancel := script.CancelBackfill(one, true)
+	if err != nil || cancel.GetCancelBackfill().GetId() != 7 {
+		t.Fatalf("got %v, %v; want backfill 7", cancel, err)
+	}
+	if q := of(t, cancel, "a"); q.Method != "DELETE" || q.Path != "/v1/jobs/a/backfill?running=true" {
+		t.Errorf("asked as %s %s", q.Method, q.Path)
+	}
+}

@@ -1,0 +1,60 @@
+package sim
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// firstDates returns the date of the first process of each job.
+func firstDates(r *Result) map[string]string {
+	dates := map[string]string{}
+	for _, p := range r.History.Processes {
+		if dates[p.Job] == "" {
+			dates[p.Job] = p.Date.String()
+		}
+	}
+	return dates
+}
+
+func TestProcessesRecordTheirDates(t *testing.T) {
+	r := run(t, load(t, `members 3 servers
+lasts 1m
+starts 2026-01-05T23:59:30Z
+job evening cron "55 59 23 * * *" takes 10s
+job child   after evening
+job night   cron "10 0 0 * * *"
+job ledger  cron "10 0 0 * * *" for-date previous
+job again   manually
+job past    cron "0 0 12 * * *"
+at 10s run again date 2025-12-24
+at 10s backfill past dates 2026-01-02`), 1, Options{})
+	want := map[string]string{
+		"evening": "2026-01-05", "child": "2026-01-05", "night": "2026-01-06", "ledger": "2026-01-05", "again": "2025-12-24", "past": "2026-01-02",
+	}
+	if diff := cmp.Diff(want, firstDates(r)); diff != "" || !r.Kept {
+		t.Errorf("kept: %v; dates (-want +got):\n%s", r.Kept, diff)
+	}
+}
+
+// TestDatesAreSetUpAfterTheUpgrade checks that only the jobs that need the new release wait for it.
+func TestDatesAreSetUpAfterTheUpgrade(t *testing.T) {
+	r := run(t, load(t, `members 3 servers
+lasts 1m
+calendar holidays 12-25
+job dated cron "*/5 * * * * *" days except holidays
+job child after dated
+job plain every 5s
+at 30s upgrade all`), 1, Options{})
+	late := map[string]bool{}
+	for _, p := range r.History.Processes {
+		if _, seen := late[p.Job]; !seen {
+			late[p.Job] = p.Started > 30*time.Second
+		}
+	}
+	if want := map[string]bool{"dated": true, "child": true, "plain": false}; !maps.Equal(late, want) || !r.Kept {
+		t.Errorf("kept: %v; started after the upgrade: %v, want %v", r.Kept, late, want)
+	}
+}
