@@ -37,10 +37,33 @@ export interface AuditRow {
   version?: number;
   /** execution that was started or cancelled */
   execution?: string;
-  /** affected secret, member or server */
+  /** affected calendar, pause, secret, member or server */
   about?: string;
   /** log index of the change, as in the response to the write */
   index: number;
+}
+
+export interface BackfillJob {
+  job: string;
+  /** the same for all jobs of a backfill; absent in a dry run */
+  id?: string;
+  /** first date */
+  from?: string;
+  /** last date */
+  to?: string;
+  /** 0 if the job has no backfill */
+  total: number;
+  /** earliest due time; only in the response to a start */
+  first?: string;
+  /** latest due time, likewise */
+  last?: string;
+  waiting: number;
+  running: number;
+  succeeded: number;
+  /** failed or lost */
+  failed: number;
+  /** cancelled or skipped */
+  cancelled: number;
 }
 
 export interface Backoff {
@@ -90,6 +113,8 @@ export interface Chain {
   join: Record<string, string>;
   /** more distant jobs are omitted */
   cut: boolean;
+  /** absent unless the job, or one that follows it, has finish_by */
+  finish?: Finish | null;
 }
 
 export interface ChainCell {
@@ -107,6 +132,8 @@ export interface ChainEdge {
   to: string;
   /** required outcome of the first job */
   on: "success" | "failure" | "lost" | "always";
+  /** the edge is from wait_for: the first job releases the second, but does not start it */
+  waits?: boolean;
 }
 
 export interface ChainNode {
@@ -121,6 +148,10 @@ export interface ChainNode {
   /** when the latest run ended or, while it runs, when it started */
   at?: string;
   schedule_text: string;
+  /** when the job must start for finish to hold */
+  latest_start?: string;
+  /** the job is on the critical path */
+  critical?: boolean;
 }
 
 export interface ChainRow {
@@ -150,6 +181,8 @@ export interface ChainRuns {
 }
 
 export interface Change {
+  /** absent for a job */
+  kind?: "calendar" | "pause";
   name: string;
   action: "create" | "update" | "delete" | "none";
   /** fields that an update changes */
@@ -166,6 +199,12 @@ export interface Change {
   schedule_text?: string;
   /** next due times, if requested */
   next?: Array<Occurrence>;
+  /** of a calendar: the first 200 jobs whose due times it moves */
+  moves?: Array<DueMove>;
+  /** total number of such jobs */
+  all_moves?: number;
+  /** of a pause: what it will hold in its current or next window */
+  held?: Held | null;
 }
 
 export interface Child {
@@ -190,8 +229,8 @@ export interface ClusterConfig {
   notify_before?: boolean;
   /** call the members' webhooks after no, failed or all executions */
   notify_after?: "none" | "failure" | "all";
-  /** notifications for jobs that do not set notify.when; default failure and recovery */
-  notify_when?: ("failure" | "recovery" | "missed" | "slow")[];
+  /** notifications for jobs that do not set notify.when; default failure, recovery and late */
+  notify_when?: ("failure" | "recovery" | "missed" | "slow" | "late")[];
 }
 
 export interface Crowd {
@@ -217,6 +256,15 @@ export interface DayCount {
   date: string;
   success_count: number;
   failed_count: number;
+}
+
+export interface Days {
+  /** run only on these dates: names of calendars, or dates as in a calendar */
+  only?: Array<string>;
+  /** do not run on these dates */
+  except?: Array<string>;
+  /** if a day of the schedule is not allowed: skip it, or run on the next or previous allowed day */
+  instead?: "skip" | "next" | "previous";
 }
 
 export interface Digest {
@@ -252,6 +300,16 @@ export interface Due {
   jobs: Array<string>;
 }
 
+export interface DueMove {
+  job: string;
+  /** absent if the job was never due */
+  before?: string;
+  /** absent if the job is never due again */
+  after?: string;
+  /** a new due time that has already passed, and does not run */
+  past?: string;
+}
+
 export interface EndEvent {
   /** part of the output was not kept */
   truncated: boolean;
@@ -278,6 +336,8 @@ export interface Event {
   at: string;
   kind: string;
   job_name?: string;
+  /** calendar or pause */
+  name?: string;
   version?: number;
   execution?: string;
   slot?: number;
@@ -287,6 +347,8 @@ export interface Event {
   reason?: string;
   cause?: string;
   due?: string;
+  date?: string;
+  backfill?: string;
   next?: string;
   skipped_to?: string;
   parent?: string;
@@ -320,6 +382,10 @@ export interface Execution {
   reason?: string;
   created_at: string;
   due?: string;
+  /** the date that the run is for, such as 2027-05-06 */
+  date?: string;
+  /** backfill that the run belongs to */
+  backfill?: string;
   /** end of a skipped span that starts at due */
   skipped_to?: string;
   /** number of skipped due times that this record covers */
@@ -382,6 +448,21 @@ export interface FieldChange {
   after: unknown;
 }
 
+export interface Finish {
+  job: string;
+  by: string;
+  /** expected end, from median run times; absent if a job must be run again first */
+  expected?: string;
+  /** a job has missed its latest start */
+  late: boolean;
+  /** with late: that job */
+  culprit?: string;
+  /** the critical path, which ends with job */
+  path: Array<string>;
+  /** jobs with fewer than five successes, whose run time counts as 0 */
+  unknown?: Array<string>;
+}
+
 export interface Health {
   status: "healthy" | "unhealthy";
   /** whether this member is the leader */
@@ -389,6 +470,36 @@ export interface Health {
   reason?: string;
   /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
+}
+
+export interface Held {
+  /** the first 200 jobs, those that lose runs first */
+  jobs: Array<HeldJob>;
+  /** total number of jobs with such due times */
+  all_jobs: number;
+  due: number;
+  runs: number;
+  lost: number;
+}
+
+export interface HeldJob {
+  job: string;
+  /** number of due times; the count stops at 10,000 */
+  due: number;
+  first: string;
+  last: string;
+  /** the policy that applies */
+  missed: "skip" | "once" | "all";
+  /** number of due times that run when the pause ends */
+  runs: number;
+  /** number of due times that will be older than the job's misfire_window */
+  lost: number;
+}
+
+export interface Holiday {
+  date: string;
+  calendar: string;
+  name?: string;
 }
 
 export interface Job {
@@ -450,6 +561,10 @@ export interface Job {
   labels?: Record<string, string>;
   /** how fixed times are handled at DST transitions */
   dst?: DST | null;
+  /** days on which the schedule applies */
+  days?: Days | null;
+  /** the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it */
+  for_date?: "same" | "previous" | "next";
   /** run on one matching member or on all of them */
   targets?: "one" | "all";
   /** if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it */
@@ -474,7 +589,7 @@ export interface Job {
   timeout?: string;
   /** time between SIGTERM and SIGKILL; 0 kills immediately */
   kill_grace?: string;
-  /** skip an execution that could not start within this time after it was due; 0 is unlimited */
+  /** skip an execution that could not start within this time after it was due; 0 is unlimited, or 24 hours with wait_for */
   start_deadline?: string;
   /** end the execution, retries included, this long after its creation; 0 is unlimited */
   deadline?: string;
@@ -486,6 +601,10 @@ export interface Job {
   needs?: Array<Need>;
   /** run after all of the needed jobs or after any of them */
   join?: "all" | "any";
+  /** jobs that must have ended for the same date before a due run starts */
+  wait_for?: Array<Need>;
+  /** time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that */
+  finish_by?: string;
   /** number of ended executions to keep, in addition to the latest failure */
   history?: number;
   /** webhooks of the job, and when to send notifications */
@@ -573,6 +692,8 @@ export interface MissedJob {
 }
 
 export interface Mistake {
+  /** set if job is the name of a calendar or pause */
+  kind?: "calendar" | "pause";
   /** name of the job; absent if it has none or the error concerns the whole text */
   job?: string;
   /** path of the field, such as retry.backoff.max */
@@ -609,18 +730,70 @@ export interface Moved {
   applied: boolean;
 }
 
+export interface Named {
+  /** name of the calendar */
+  calendar?: string;
+  /** name of the pause */
+  pause?: string;
+  /** what it is for */
+  description?: string;
+  /** '2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2' */
+  dates?: Array<string>;
+  /** when a recurring pause begins */
+  schedule?: string;
+  /** with schedule or from: how long it lasts, in elapsed time */
+  for?: string;
+  /** when the pause begins; with schedule, no window begins earlier */
+  from?: string | null;
+  /** when the pause ends; with schedule, no window ends later */
+  until?: string | null;
+  /** time zone of schedule, and of times without an offset. Default: the cluster's */
+  timezone?: string;
+  /** with schedule: as for a job */
+  days?: Days | null;
+  /** pause the jobs with these names; '*' and '?' are wildcards. Without jobs, scope and members: all jobs */
+  jobs?: Array<string>;
+  /** pause the jobs of this scope */
+  scope?: string;
+  /** instead of jobs: start nothing on members with all of these tags */
+  members?: Record<string, string>;
+  /** which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire */
+  missed?: "" | "skip" | "once" | "all";
+}
+
+export interface NamedView {
+  kind: "calendar" | "pause";
+  name: string;
+  definition: Named;
+  /** also in the ETag; use it with If-Match */
+  version: number;
+  written_at: string;
+  /** name of the API token that wrote it */
+  by?: string;
+  /** human-readable description */
+  text: string;
+  /** valid but probably unintended settings */
+  warnings?: Array<string>;
+  /** of a calendar: the first jobs and pauses that use it */
+  users?: Array<string>;
+  /** total number of users */
+  all_users?: number;
+  /** of a pause: the current or next window; absent if none is left */
+  window?: Window | null;
+}
+
 export interface Need {
   /** name of the job */
   job: string;
-  /** outcome after which to run */
+  /** outcome that the job must have */
   on?: "success" | "failure" | "lost" | "always";
 }
 
 export interface Notify {
   /** predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings */
   on?: "default" | "always" | "failure" | "never";
-  /** instead of on: notify only when an execution fails, the job recovers, an execution is missed, or one is slow */
-  when?: ("failure" | "recovery" | "missed" | "slow")[];
+  /** instead of on: notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met */
+  when?: ("failure" | "recovery" | "missed" | "slow" | "late")[];
   /** an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes */
   slow_after?: string;
   /** called when an execution starts */
@@ -633,6 +806,19 @@ export interface Occurrence {
   due: string;
   /** how a DST transition affects this time */
   touched?: "shifted" | "repeated";
+  /** the date that the run is for */
+  date?: string;
+  /** how calendars, pauses, wait_for and finish_by affect the run, such as: instead of Thu (Ascension) */
+  notes?: Array<string>;
+}
+
+export interface Outlook {
+  /** such as a calendar that runs out of dates */
+  warnings: Array<string>;
+  /** the current or next window of each pause that covers the job */
+  pauses: Array<Window>;
+  /** absent unless a backfill is in progress */
+  backfill?: BackfillJob | null;
 }
 
 export interface OutputEvent {
@@ -651,6 +837,8 @@ export interface Overview {
   problems: Array<string>;
   /** source of this status: the leader, if reachable */
   member: string;
+  /** what each problem is about, in the same order; older releases send none */
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar")[];
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -671,6 +859,8 @@ export interface Overview {
   schedule_paused: boolean;
   /** jobs cannot be created or changed */
   writes_paused: boolean;
+  /** pauses in force */
+  pauses?: Array<Window>;
   jobs: number;
   /** number of running or waiting executions */
   open: number;
@@ -736,7 +926,7 @@ export interface Problem {
   status: number;
   detail: string;
   code: string;
-  /** jobs that need this one and prevent its deletion */
+  /** jobs that need this job or use this calendar, and so prevent its deletion */
   dependents?: Array<string>;
   /** all errors in the submitted jobs, with their positions */
   errors?: Array<Mistake>;
@@ -782,6 +972,10 @@ export interface Rehearsal {
   lost: number;
   /** runs that are still waiting 2 hours after the end */
   waiting: number;
+  /** runs that miss finish_by */
+  overdue?: number;
+  /** due times that a pause skips, as planned; not counted in skipped */
+  paused?: number;
   /** the 12 fullest groups of members that can run the same jobs */
   groups: Array<RehearsedGroup>;
   /** the same day without the changes, if there are any */
@@ -873,6 +1067,10 @@ export interface RehearsedDay {
   lost: number;
   /** runs that are still waiting 2 hours after the end */
   waiting: number;
+  /** runs that miss finish_by */
+  overdue?: number;
+  /** due times that a pause skips, as planned; not counted in skipped */
+  paused?: number;
   /** the 12 fullest groups of members that can run the same jobs */
   groups: Array<RehearsedGroup>;
 }
@@ -905,6 +1103,10 @@ export interface RehearsedJob {
   lost: number;
   /** runs that are still waiting 2 hours after the end */
   waiting: number;
+  /** runs that miss finish_by */
+  overdue?: number;
+  /** due times that a pause skips, as planned; not counted in skipped */
+  paused?: number;
   /** without the changes, if there are any */
   before?: RehearsedRuns | null;
   /** number of missed, skipped and lost runs by reason */
@@ -947,6 +1149,10 @@ export interface RehearsedRuns {
   lost: number;
   /** runs that are still waiting 2 hours after the end */
   waiting: number;
+  /** runs that miss finish_by */
+  overdue?: number;
+  /** due times that a pause skips, as planned; not counted in skipped */
+  paused?: number;
 }
 
 export interface RehearsedSpan {
@@ -1049,6 +1255,8 @@ export interface Status {
   problems: Array<string>;
   /** source of this status: the leader, if reachable */
   member: string;
+  /** what each problem is about, in the same order; older releases send none */
+  problem_kinds: ("cluster" | "job" | "pause" | "calendar")[];
   /** empty if this member knows no leader */
   leader: string;
   /** when this member learned of the leader */
@@ -1069,6 +1277,8 @@ export interface Status {
   schedule_paused: boolean;
   /** jobs cannot be created or changed */
   writes_paused: boolean;
+  /** pauses in force */
+  pauses?: Array<Window>;
   jobs: number;
   /** number of running or waiting executions */
   open: number;
@@ -1161,6 +1371,10 @@ export interface Upcoming {
   cut: boolean;
   /** with fold: number of frequent jobs that are omitted */
   folded?: number;
+  /** dates of calendars in the period, except weekdays */
+  holidays?: Array<Holiday>;
+  /** windows of pauses in the period; the due times that they hold are not counted */
+  pauses?: Array<Window>;
 }
 
 export interface UpcomingStart {
@@ -1214,4 +1428,18 @@ export interface Why {
   output?: string;
   /** alive members, for an execution that waits for one */
   members?: Array<MemberWhy>;
+}
+
+export interface Window {
+  pause: string;
+  /** absent if the pause names no beginning */
+  from?: string;
+  /** absent if it has no end */
+  until?: string;
+  /** it is in force now */
+  active: boolean;
+  /** human-readable description of the jobs or members that it pauses */
+  whom: string;
+  /** name of the API token that wrote the pause */
+  by?: string;
 }

@@ -1,10 +1,10 @@
-// Actions that several pages offer: running a job by hand, and resuming a paused cluster.
+// Actions that several pages offer: running a job by hand, and ending pauses.
 
 import { get, jobPath, post, request } from "./api.js";
 import { confirm, toast } from "./dialog.js";
 import { h } from "./dom.js";
 import { subscribe } from "./live.js";
-import { action, executionAddress, isBad, isOpen, reasonText, undoable } from "./parts.js";
+import { action, editAddress, executionAddress, isBad, isOpen, period, reasonText, undoable } from "./parts.js";
 import { loadOverview } from "./state.js";
 import { plural } from "./time.js";
 
@@ -16,11 +16,14 @@ const named = 5;
 /**
  * run asks for confirmation, since a started command cannot be undone, then starts a job and shows its progress.
  * @param {string} job
+ * @param {string} [date] that the run is for, unless the user changes it; default: today's
  * @returns {Promise<string>} the execution; "" if the user declined or the answer does not name it
  */
-export async function run(job) {
-  if (!(await confirmed(job))) return "";
-  const { headers } = await request("POST", jobPath(job, "/run"));
+export async function run(job, date = "") {
+  const field = h("input", { type: "date", value: date });
+  if (!(await confirmed(job, field))) return "";
+  if (field.validity.badInput) throw new Error("Not started: the date is incomplete.");
+  const { headers } = await request("POST", jobPath(job, "/run"), { query: { date: field.value } });
   const id = headers.get("X-Orrery-Execution") ?? "";
   if (id) follow(job, id);
   else toast(`Started ${job}.`);
@@ -30,8 +33,9 @@ export async function run(job) {
 /**
  * confirmed describes what running a job does, and asks for confirmation.
  * @param {string} job
+ * @param {HTMLInputElement} date
  */
-async function confirmed(job) {
+async function confirmed(job, date) {
   /** @type {{command: string, running: number, disabled: boolean, dependent_jobs: string[] | null}} */
   const now = await get(jobPath(job), { fields: "command,running,disabled,dependent_jobs" });
   const after = now.dependent_jobs ?? [];
@@ -40,6 +44,7 @@ async function confirmed(job) {
     now.running > 0 && h("p", null, h("b", null, "It is already running.")),
     now.disabled && h("p", null, "It is disabled, and stays so."),
     after.length > 0 && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "), after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
+    h("p", null, h("label", { class: "field" }, h("span", null, "For another date than today’s"), date)),
   ], "Run");
 }
 
@@ -68,12 +73,22 @@ function follow(job, id) {
   update();
 }
 
-/** resumeSchedule asks first, since it may start many jobs at once. */
-export async function resumeSchedule() {
-  if (!(await confirm("Resume the schedule?", "Jobs start again when they are due. Each job’s misfire rule decides which missed runs start now.", "Resume"))) return;
-  await post("v1/schedule/resume");
-  await loadOverview();
-}
+/**
+ * resumeButton ends a pause. It asks first, since that may start many jobs at once.
+ * @param {string} pause empty: the pause of the whole schedule
+ */
+export const resumeButton = (pause) => action({
+  label: "Resume", name: pause ? `Resume ${pause}` : undefined, scope: "write", class: "small", act: async () => (await import("./resume.js")).resume(pause),
+});
+
+/**
+ * pauseNotice says whom a pause holds and when, and offers to end it if it is in force.
+ * @param {import("../api").Window} window
+ */
+export const pauseNotice = (window) => [
+  h("b", null, window.active ? "Paused " : "Will be paused ", period(window), ": "), window.whom,
+  " (", h("a", { href: editAddress("pause", window.pause) }, window.pause), window.by && window.by !== "anonymous" && `, by ${window.by}`, "). ", window.active && resumeButton(window.pause),
+];
 
 /** resumeChanges allows changes of jobs again. */
 export async function resumeChanges() {

@@ -147,8 +147,16 @@ export function address(path, query) {
 }
 
 /**
+ * pathOf returns the API path of a definition, or of a resource below it.
+ * @param {string} kind job, calendar or pause
+ * @param {string} name
+ * @param {string} [below]
+ */
+export const pathOf = (kind, name, below = "") => `v1/${kind}s/${encodeURIComponent(name)}${below}`;
+
+/**
  * jobPath returns the API path of a job, or of a resource below it.
  * @param {string} job
  * @param {string} [below]
  */
-export const jobPath = (job, below = "") => `v1/jobs/${encodeURIComponent(job)}${below}`;
+export const jobPath = (job, below = "") => pathOf("job", job, below);

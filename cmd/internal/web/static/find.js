@@ -6,7 +6,10 @@ import { h, show } from "./dom.js";
 import { go } from "./navigation.js";
 import { badge, jobAddress } from "./parts.js";
 
-const pages = [["Now", "#/"], ["Jobs", "#/jobs"], ["New job", "#/new"], ["Executions", "#/executions"], ["Failed executions", "#/executions?state=failed,lost"], ["Calendar", "#/calendar"], ["Rehearse a day", "#/rehearse"], ["Cluster", "#/cluster"]];
+const pages = [
+  ["Now", "#/"], ["Jobs", "#/jobs"], ["New job", "#/new"], ["Executions", "#/executions"], ["Failed executions", "#/executions?state=failed,lost"],
+  ["Calendar", "#/calendar"], ["New calendar", "#/calendar/new?template=calendar"], ["New pause", "#/calendar/new?template=pause"], ["Rehearse a day", "#/rehearse"], ["Cluster", "#/cluster"],
+];
 
 /** typed is the debounce time for typing, in milliseconds. */
 const typed = 120;

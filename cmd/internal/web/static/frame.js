@@ -1,6 +1,6 @@
 // The frame around all pages: navigation, banners, account, keyboard shortcuts, and reloading after an upgrade.
 
-import { resumeChanges, resumeSchedule } from "./actions.js";
+import { pauseNotice, resumeButton, resumeChanges } from "./actions.js";
 import { openDialog } from "./dialog.js";
 import { h, s, show } from "./dom.js";
 import { find } from "./find.js";
@@ -68,9 +68,10 @@ function drawBanners() {
     all.push(h("p", { class: "banner bad", role: "alert" }, h("b", null, "There is no leader, so no job starts. "), `Nothing can be changed until the servers elect one. This is the last state known to ${overview.member}.`));
   }
   if (overview?.schedule_paused) {
-    all.push(h("p", { class: "banner amber" }, h("b", null, "The schedule is paused. "), "Jobs do not start when they are due. ",
-      action({ label: "Resume", scope: "write", class: "small", act: resumeSchedule })));
+    all.push(h("p", { class: "banner amber" }, h("b", null, "The schedule is paused. "), "Jobs do not start when they are due. ", resumeButton("")));
   }
+  const [widest, ...more] = overview?.pauses ?? [];
+  if (widest) all.push(h("p", { class: "banner amber" }, pauseNotice(widest), " ", more.length > 0 && h("a", { href: "#/calendar" }, plural(more.length, "more pause"))));
   if (overview?.writes_paused) {
     all.push(h("p", { class: "banner amber" }, h("b", null, "Jobs cannot be changed. "), "Changes are paused. ",
       action({ label: "Resume", scope: "write", class: "small", act: resumeChanges })));

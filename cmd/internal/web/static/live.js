@@ -10,7 +10,7 @@ import { address } from "./api.js";
  * @property {{execution: string, job_name: string, state: string, node_name?: string}[]} executions by their latest state
  * @property {Record<string, number>} [counts]
  * @property {boolean} more the lists are incomplete: anything may have changed
- * @property {boolean} cluster members, the leader, pauses or settings may have changed
+ * @property {boolean} cluster members, the leader, calendars, pauses or settings may have changed
  */
 
 /** @type {Set<(digest: Digest) => void>} */
@@ -20,8 +20,11 @@ let source = null;
 let refused = 0;
 let allowed = false; // the user may read
 
-/** @param {Digest} digest */
-function publish(digest) {
+/**
+ * publish passes a digest to all subscribers.
+ * @param {Digest} digest
+ */
+export function publish(digest) {
   for (const fn of [...subscribers]) fn(digest);
 }
 

@@ -25,6 +25,9 @@ const routes = /** @type {[string, string, () => Promise<Module>][]} */ ([
   ["executions", "executions", () => import("./pages/executions.js")],
   ["executions/:id", "executions", () => import("./pages/execution.js")],
   ["calendar", "calendar", () => import("./pages/calendar.js")],
+  ["calendar/new", "calendar", () => import("./pages/edit.js")],
+  ["calendars/:calendar/edit", "calendar", () => import("./pages/edit.js")],
+  ["pauses/:pause/edit", "calendar", () => import("./pages/edit.js")],
   ["rehearse", "rehearse", () => import("./pages/rehearse.js")],
   ["cluster", "cluster", () => import("./pages/cluster.js")],
 ]);

@@ -6,7 +6,7 @@ import { h } from "./dom.js";
 
 /** triggers are the values of notify.when, with their descriptions. */
 export const triggers = /** @type {[string, string][]} */ ([
-  ["failure", "it fails"], ["recovery", "it recovers"], ["missed", "it does not start"], ["slow", "it takes too long"],
+  ["failure", "it fails"], ["recovery", "it recovers"], ["missed", "it does not start"], ["slow", "it takes too long"], ["late", "it will miss finish_by"],
 ]);
 
 /**

@@ -60,10 +60,10 @@ export const stateLabel = (state) => words[state] ?? ["·", state];
 
 const reasons = /** @type {Record<string, string>} */ ({
   timeout: "timed out", deadline: "past its deadline", start_deadline: "too late to start", user: "cancelled by hand", replaced: "replaced by a newer run",
-  overlap: "an earlier run had not ended", queue_full: "the queue was full", misfire: "missed its due time", paused: "the schedule was paused",
+  overlap: "an earlier run had not ended", queue_full: "the queue was full", misfire: "missed its due time", paused: "it was due in a pause",
   disabled: "the job was disabled", deleted: "the job was deleted", cut_off: "its member lost the leader", silent: "its member stopped responding",
   restarted: "its member was restarted", refused: "its member refused it", shutdown: "its member was stopped", start_failed: "it could not be started", unplaced: "no matching member",
-  early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored",
+  early: "before its starts_at", over: "the job had expired or was done", restored: "a backup was restored", unmet: "it waited too long for other jobs",
 });
 
 /**
@@ -135,6 +135,34 @@ export const jobAddress = (job, below = "") => `#/jobs/${encodeURIComponent(job)
  * @param {string} id
  */
 export const executionAddress = (job, id) => jobAddress(job, `/executions/${encodeURIComponent(id)}`);
+
+/**
+ * editAddress is the editor's page for a definition.
+ * @param {string} kind job, calendar or pause
+ * @param {string} name
+ */
+export const editAddress = (kind, name) => `#/${kind}s/${encodeURIComponent(name)}/edit`;
+
+/**
+ * jobTable renders rows that each begin with a job.
+ * @param {string[]} heads
+ * @param {[job: string, ...cells: Child[]][]} rows
+ * @param {number} all how many jobs there are, listed or not
+ */
+export const jobTable = (heads, rows, all) => [
+  h("div", { class: "moved", tabindex: -1 }, h("table", null, h("thead", null, h("tr", null, heads.map((head) => h("th", null, head)))),
+    h("tbody", null, rows.map(([job, ...cells]) => h("tr", null, h("td", null, h("a", { href: jobAddress(job) }, job)), cells.map((cell) => h("td", null, cell))))))),
+  all > rows.length && h("p", { class: "soft" }, `These are the first ${rows.length} of ${digits(all)} jobs.`),
+];
+
+/**
+ * period says when a pause's window holds; of one in force, only its end.
+ * @param {import("../api").Window} window
+ * @returns {Child}
+ */
+export const period = ({ active, from, until }) => [
+  !active && ["from ", time(from, { seconds: false }), " "], instant(until) ? ["until ", time(until, { seconds: false })] : "without an end",
+];
 
 /**
  * time renders an instant, with the details in a tooltip.

@@ -1,7 +1,7 @@
 // State that all pages share: the user, their rights, and the cluster's overview.
 
 import { get, Problem, request } from "./api.js";
-import { restart, subscribe } from "./live.js";
+import { publish, restart, subscribe } from "./live.js";
 import { schedule, zone } from "./time.js";
 
 /** @typedef {"read" | "run" | "write" | "admin"} Scope */
@@ -92,9 +92,13 @@ export function hindrance(scope) {
 
 /**
  * others are the problems that concern neither jobs nor pauses, which have their own places on the page.
+ * A leader of an older release names no kinds, so all of its problems count.
  * @param {Overview} o
  */
-export const others = (o) => o.problems.filter((problem) => !/^(job |execution |\d+ more (jobs )?(failed|found no member)|the schedule is paused|creating and changing jobs is paused)/.test(problem));
+export const others = (o) => o.problems.filter((_, i) => !["job", "pause"].includes(o.problem_kinds?.[i] ?? ""));
+
+/** @param {Overview} o */
+const pausesOf = (o) => o.pauses?.map((window) => window.pause).join() ?? "";
 
 let asking = false;
 let again = false;
@@ -110,6 +114,7 @@ export async function loadOverview() {
   try {
     /** @type {Overview} */
     const overview = await get("v1/overview");
+    if (cluster.overview && pausesOf(cluster.overview) !== pausesOf(overview)) publish({ jobs: [], executions: [], more: false, cluster: true }); // no event says that a pause begins or ends
     if (me.scope || !me.known) Object.assign(cluster, { overview, at: new Date(), error: null }); // else the session has ended meanwhile
     schedule.held = !overview.leader ? "there is no leader" : overview.schedule_paused ? "the schedule is paused" : "";
   } catch (error) {

@@ -1,9 +1,9 @@
-// The calendar's views: a heat map of due times by hour, the busiest minutes, and the free periods.
+// The calendar's views: a heat map of due times by hour with holidays and pauses, the busiest minutes, and the free periods.
 
 import { density, scale } from "../density.js";
 import { h } from "../dom.js";
-import { action, empty, jobAddress } from "../parts.js";
-import { addDays, clock, day, fields, hour, midnight, plural, span, zone } from "../time.js";
+import { action, editAddress, empty, grouped, jobAddress, period } from "../parts.js";
+import { addDays, clock, day, fields, hour, instant, midnight, plural, span, zone } from "../time.js";
 
 /** @typedef {import("../../api").Due} Bucket */
 /** @typedef {import("../../api").Upcoming} Upcoming */
@@ -44,7 +44,7 @@ export function levels(buckets) {
 }
 
 /**
- * map draws the hours of each day; busier hours are darker.
+ * map draws the hours of each day; busier hours are darker. Holidays and hours with a pause are marked.
  * @param {Upcoming} answer
  * @param {{first: string, inZone: string, query: URLSearchParams, address: (changes: Record<string, string | null>) => string}} o
  */
@@ -59,20 +59,23 @@ export function map(answer, { first, inZone, query, address }) {
     counts.set(key, (counts.get(key) ?? 0) + count);
     names.set(key, `${jobs.join(", ")}${count > jobs.length ? " …" : ""}`);
   }
+  const paused = pausedHours(answer, inZone);
+  const holidays = new Set(answer.holidays?.map((holiday) => holiday.date));
   const level = levels(answer.buckets.slice(1)); // the first hour may be partly over
   const now = fields(Date.now(), inZone);
   const days = Array.from({ length: shown }, (_, i) => addDays(first, i));
   return h("div", { class: "heat" },
     Array.from({ length: 24 }, (_, i) => h("span", { class: "at", style: { "--hour": i + 2, "--day": 1 } }, String(i).padStart(2, "0"))),
     days.map((date, d) => [
-      h("a", { class: "of", href: address({ day: date, hour: null }), "data-row": true, "aria-current": query.get("day") === date ? "date" : null, style: { "--hour": 1, "--day": d + 2 } }, weekday(midnight(date, inZone), inZone)),
+      h("a", { class: `of ${holidays.has(date) ? "holiday" : ""}`, href: address({ day: date, hour: null }), "data-row": true, "aria-current": query.get("day") === date ? "date" : null, style: { "--hour": 1, "--day": d + 2 } }, weekday(midnight(date, inZone), inZone)),
       Array.from({ length: 24 }, (_, i) => {
         const count = counts.get(`${date} ${i}`) ?? 0;
         const past = date < now.date || (date === now.date && i < now.hour);
         const open = query.get("day") === date && query.get("hour") === String(i);
-        const text = `${day(midnight(date, inZone), inZone)}, ${String(i).padStart(2, "0")}:00: ${past ? "past" : plural(count, "start")}`;
+        const pauses = paused.get(`${date} ${i}`);
+        const text = `${day(midnight(date, inZone), inZone)}, ${String(i).padStart(2, "0")}:00: ${past ? "past" : plural(count, "start")}${pauses ? `, paused by ${pauses}` : ""}`;
         return past ? h("span", { class: "cell past", title: text, style: { "--hour": i + 2, "--day": d + 2 } }) : h("a", {
-          class: `cell level-${level(count)}`, href: address({ day: date, hour: String(i) }), tabindex: -1, title: [text, names.get(`${date} ${i}`)].filter(Boolean).join("\n"), "aria-label": text,
+          class: `cell level-${level(count)} ${pauses ? "paused" : ""}`, href: address({ day: date, hour: String(i) }), tabindex: -1, title: [text, names.get(`${date} ${i}`)].filter(Boolean).join("\n"), "aria-label": text,
           "aria-current": open ? "time" : null, style: { "--hour": i + 2, "--day": d + 2 },
         }, count > 0 && short(count));
       }),
@@ -80,13 +83,40 @@ export function map(answer, { first, inZone, query, address }) {
 }
 
 /**
+ * pausedHours names the pauses that touch each hour, by date and hour.
+ * @param {Upcoming} answer
+ * @param {string} inZone
+ */
+function pausedHours(answer, inZone) {
+  const windows = (answer.pauses ?? []).map(({ pause, from, until }) => ({ pause, from: instant(from)?.getTime() ?? 0, until: instant(until)?.getTime() ?? Infinity }));
+  /** @type {Map<string, string>} */
+  const hours = new Map();
+  for (let at = Date.parse(answer.from); at < Date.parse(answer.to); at += hour) {
+    const names = new Set(windows.filter(({ from, until }) => from < at + hour && until > at).map(({ pause }) => pause));
+    const is = fields(at, inZone);
+    if (names.size) hours.set(`${is.date} ${is.hour}`, [...names].join(", "));
+  }
+  return hours;
+}
+
+/**
+ * offTimes is the map's legend: it names the holidays and the pauses.
+ * @param {Upcoming} answer
+ * @param {string} inZone
+ */
+export const offTimes = ({ holidays = [], pauses = [] }, inZone) => h("ul", { class: "off-times" },
+  holidays.map(({ date, calendar, name }) => h("li", null, h("i", { class: "holiday" }), h("b", null, day(midnight(date, inZone), inZone)), ` ${name ?? ""} `, h("a", { href: editAddress("calendar", calendar) }, calendar))),
+  [...grouped(pauses, (window) => window.pause)].map(([name, [first, ...more]]) => h("li", null, h("i", { class: "paused" }),
+    h("a", { href: editAddress("pause", name) }, name), " ", period(first), more.length > 0 && `, and ${plural(more.length, "more time")}`)));
+
+/**
  * weekday renders a date whose month narrow screens hide.
  * @param {Date} at
  * @param {string} inZone
  */
 function weekday(at, inZone) {
-  const [name, number, ...month] = day(at, inZone).split(" ");
-  return [h("span", null, `${name} ${number}`), h("span", { class: "month" }, month.join(" "))];
+  const [name, number, month] = day(at, inZone).split(" ");
+  return [h("span", null, `${name} ${number}`), h("span", { class: "month" }, month)];
 }
 
 /** @param {number} n */

@@ -3,6 +3,7 @@
 import { get, post, request } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h, show } from "../dom.js";
+import { labelled } from "../form.js";
 import { action, undoable } from "../parts.js";
 import { clock, plural, zone } from "../time.js";
 
@@ -129,7 +130,7 @@ export async function moveMinute(at, filter, changed) {
     close = done;
     return [h("h2", null, title),
       h("p", { class: "soft" }, "They are spread evenly between these times. Their days stay the same.", names.length === most && ` These are the first ${plural(most, "job")}.`),
-      h("div", { class: "bar" }, h("label", { class: "field" }, h("span", null, "First start"), first), h("label", { class: "field" }, h("span", null, "Last start"), last)),
+      h("div", { class: "bar" }, labelled("First start", first), labelled("Last start", last)),
       list, notes, footer];
   }, "moving");
 }

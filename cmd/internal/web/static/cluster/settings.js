@@ -26,7 +26,7 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["dkron_placement", "Dkron’s placement", "yes", "jobs whose tags have no count run on every matching member"],
   ["notify_before", "Webhooks at start", "yes", "the webhooks in the members’ configuration"],
   ["notify_after", "Webhooks at end", "ends", "the same webhooks"],
-  ["notify_when", "Notify people of", "list", "for jobs that do not set it: failure, recovery, missed, slow"],
+  ["notify_when", "Notify people of", "list", "for jobs that do not set it: failure, recovery, missed, slow, late"],
 ]);
 
 const ends = { none: "never", failure: "after failures", all: "always" };

@@ -1,11 +1,12 @@
-// The editor's live preview: what saving would change, and how many other jobs start at the same time.
+// The editor's live preview: what saving would change, move and hold back, and how many other jobs start at the same time.
 
 import { get, Problem, request } from "../api.js";
 import { changes } from "../diff.js";
 import { h, show } from "../dom.js";
 import { dueTimes, zoneOf } from "../job/due.js";
-import { jobAddress } from "../parts.js";
-import { clock, plural } from "../time.js";
+import { editAddress, jobTable, time } from "../parts.js";
+import { heldRuns } from "../resume.js";
+import { clock, instant, plural } from "../time.js";
 
 /** @typedef {import("../../api").Change} Change */
 /** @typedef {{line?: number, column?: number, field?: string, message: string}} Mistake */
@@ -17,7 +18,7 @@ const pause = 350;
  * preview creates the panel.
  * @param {object} o
  * @param {AbortSignal} o.signal
- * @param {string} o.job the job being edited; empty for a new one
+ * @param {{kind: string, name: string}} o.subject what is edited; a new one has no name
  * @param {(line: number, column?: number) => void} o.go moves the caret
  * @param {(marks: Map<number, string>) => void} o.mark
  * @param {(change: (text: string) => string) => void} o.write changes the text
@@ -78,8 +79,8 @@ export function preview(o) {
     const warnings = all.flatMap((change) => (change.warnings ?? []).map(placed));
     o.mark(new Map(warnings.flatMap((warning) => (warning.line ? [[warning.line, "odd"]] : []))));
     show(body,
-      all.length === 0 && h("h2", null, "No job found"),
-      all.length > 1 && h("h2", null, `These are ${plural(all.length, "job")}`),
+      all.length === 0 && h("h2", null, "No definition found"),
+      all.length > 1 && h("h2", null, `These are ${plural(all.length, all.some((change) => change.kind) ? "definition" : "job")}`),
       warnings.length > 0 && h("ul", { class: "mistakes odd" }, warnings.map(row)),
       all.map((change) => one(change, all.length === 1, text)));
     if (all.length === 1 && all[0].next?.length) {
@@ -94,14 +95,17 @@ export function preview(o) {
    * @param {string} text
    */
   function one(change, alone, text) {
-    const { name, action } = change;
+    const { name, action, held } = change;
+    const kind = change.kind || "job";
     const count = change.changes?.length ?? change.fields?.length ?? 0;
-    return h("section", { "data-key": name },
+    return h("section", { "data-key": `${kind} ${name}` },
       h("h2", null, action === "create" ? `Creates ${name}` : action === "update" ? `Changes ${plural(count, "field")} of ${name}` : `No changes to ${name}`),
-      alone && o.job && name !== o.job && h("p", { class: "amber" }, `The name has changed: this creates a copy, and ${o.job} stays unchanged.`),
-      alone && !o.job && action !== "create" && h("p", { class: "amber" }, "A job with this name already exists. ", h("a", { href: jobAddress(name, "/edit") }, "Edit it"), ", or choose another name."),
-      action === "update" && change.changes?.length && changes(change.changes.map((c) => ({ field: c.field, before: c.before, after: c.after }))),
-      change.schedule_text && h("h3", null, "Runs ", change.schedule_text),
+      alone && o.subject.name && name !== o.subject.name && h("p", { class: "amber" }, `The name has changed: this creates a copy, and ${o.subject.name} stays unchanged.`),
+      alone && !o.subject.name && action !== "create" && h("p", { class: "amber" }, `A ${kind} with this name already exists. `, h("a", { href: editAddress(kind, name) }, "Edit it"), ", or choose another name."),
+      action === "update" && change.changes?.length && changes(change.changes.map((c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
+      change.schedule_text && h("h3", null, kind === "job" && "Runs ", change.schedule_text),
+      kind === "calendar" && action === "update" && moves(change),
+      held && held.due > 0 && [h("h3", null, `Holds back ${plural(held.due, "due time")} of ${plural(held.all_jobs, "job")}`), heldRuns(held)],
       alone && change.next?.length && dueTimes(change.next, zoneOf(scheduleOf(text))));
   }
 
@@ -116,6 +120,25 @@ export function preview(o) {
     /** @param {Error} error */
     refuse: (error, text = "") => refuse(error, text),
   };
+}
+
+/**
+ * byLine puts a calendar's dates on separate lines, so that they are compared one by one.
+ * @param {string} field
+ * @param {unknown} value
+ */
+const byLine = (field, value) => (field === "dates" && Array.isArray(value) ? `${value.join("\n")}\n` : value);
+
+/**
+ * moves lists the jobs whose due times an edit of a calendar changes, each with the first that differs.
+ * @param {Change} change
+ */
+function moves({ moves: listed = [], all_moves: all = 0 }) {
+  if (all === 0) return h("p", { class: "soft" }, "No due time moves within a year.");
+  const at = (/** @type {string | undefined} */ due) => time(due, { seconds: false, none: "never" });
+  return [h("h3", null, `Moves due times of ${plural(all, "job")}`), jobTable(["Job", "Was due", "Will be due"], listed.map(({ job, before, after, past }) => [
+    job, at(before), [at(after), instant(past) && h("p", { class: "amber" }, at(past), " has passed, and does not run")],
+  ]), all)];
 }
 
 /**

@@ -4,12 +4,12 @@ import { get, jobPath } from "../api.js";
 import { list, picture } from "../chain/graph.js";
 import { h } from "../dom.js";
 import { panel } from "../panel.js";
-import { empty, executionAddress, jobAddress, reasonText, stateLabel } from "../parts.js";
+import { empty, executionAddress, jobAddress, reasonText, stateLabel, time } from "../parts.js";
 import { clock, day, plural, span, when, zone } from "../time.js";
 import { zoneOf } from "./due.js";
 
 /**
- * chain shows the jobs before and after a job. It is hidden if there are none.
+ * chain shows the jobs before and after a job. It is hidden if there are none, and no finish_by.
  * @param {import("../navigation.js").Page} page
  * @param {string} name
  */
@@ -31,11 +31,12 @@ export function chain(page, name) {
       h("button", { class: "small", "aria-pressed": String(asList), onclick: () => { asList = !asList; part.redraw(); } }, "List")],
     view: (/** @type {import("../chain/graph.js").Chain} */ all) => {
       names = new Set(all.nodes.map((node) => node.name));
-      part.node.hidden = all.nodes.length < 2;
-      if (!part.node.hidden) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
-      if (runs) runs.hidden = part.node.hidden;
+      part.node.hidden = all.nodes.length < 2 && !all.finish;
+      const triggers = all.edges.some((edge) => !edge.waits); // wait_for starts nothing, so it makes no runs of a chain
+      if (triggers) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
+      if (runs) runs.hidden = !triggers;
       if (!centred) requestAnimationFrame(centre);
-      return [asList ? list(all, name) : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
+      return [all.finish && forecast(all.finish), asList ? list(all, name) : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
         all.cut && h("p", { class: "soft" }, `These are the nearest ${plural(all.nodes.length, "job")}; there are more.`)];
     },
   });
@@ -59,6 +60,18 @@ export function chain(page, name) {
   }
   narrow.addEventListener("change", part.redraw, { signal: page.signal });
   return { node };
+}
+
+/**
+ * forecast says whether a chain will finish in time, and what that depends on.
+ * @param {import("../../api").Finish} finish
+ */
+function forecast({ job, by, expected, late, culprit, path = [], unknown = [] }) {
+  return h("div", { class: "forecast" },
+    h("p", null, h("b", { class: late ? "bad" : null }, job, late ? " will not finish by " : " must finish by ", time(by, { seconds: false }), "."),
+      " Expected end: ", time(expected, { seconds: false }), late && culprit && [", held up by ", h("a", { href: jobAddress(culprit) }, culprit)], "."),
+    path.length > 1 && h("p", { class: "soft" }, `Critical path: ${path.join(" → ")}`),
+    unknown.length > 0 && h("p", { class: "soft" }, `Counted as taking no time until they have succeeded five times: ${unknown.join(", ")}`));
 }
 
 /**

@@ -16,25 +16,27 @@ import { clock, day, zone } from "../time.js";
 export const zoneOf = (job) => job.timezone || /^(?:CRON_)?TZ=(\S+)/.exec(job.schedule ?? "")?.[1] || zone.cluster;
 
 /**
- * dueTimes lists due times, and marks those that DST affects.
+ * dueTimes lists due times, with notes on DST, calendars, pauses and other jobs.
  * @param {readonly Occurrence[]} all
  * @param {string} inZone
  */
 export function dueTimes(all, inZone) {
   const mine = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const dues = all.map((one) => ({ at: new Date(one.due), touched: one.touched }));
+  const common = (all.length > 1 && all[0].notes?.filter((note) => all.every((one) => one.notes?.includes(note)))) || [];
+  const dues = all.map((one) => ({ at: new Date(one.due), touched: one.touched, notes: one.notes?.filter((note) => !common.includes(note)).join("; ") }));
   const seconds = dues.some(({ at }) => at.getUTCSeconds() !== 0);
   const other = dues.some(({ at }) => clock(at, mine) !== clock(at, inZone));
   const usual = new Set(dues.filter((due) => !due.touched).map(({ at }) => clock(at, inZone, seconds)));
   return h("table", { class: "dues" },
     other && h("thead", null, h("tr", null, h("th", null, inZone.replaceAll("_", " ")), h("th", null, "Your time"), h("th", null))),
-    h("tbody", null, dues.map(({ at, touched }, i) => [
+    h("tbody", null, dues.map(({ at, touched, notes }, i) => [
       h("tr", { "data-key": at.toISOString(), class: touched ? "touched" : null },
         h("td", null, h("span", { class: i && day(at, inZone) === day(dues[i - 1].at, inZone) ? "same" : null }, day(at, inZone)), " ", h("b", null, clock(at, inZone, seconds))),
         other && h("td", { class: "soft" }, day(at, mine) !== day(at, inZone) && `${day(at, mine).split(" ")[0]} `, clock(at, mine, seconds)),
         h("td", { class: "right soft" }, dueIn(at))),
+      notes && h("tr", { "data-key": `${at.toISOString()} notes`, class: "turned" }, h("td", { colspan: 3 }, notes)),
       touched && !(touched === "repeated" && dues[i + 1]?.touched === touched && day(dues[i + 1].at, inZone) === day(at, inZone)) && h("tr", { "data-key": `${at.toISOString()} turned`, class: "turned" }, h("td", { colspan: 3 }, dstNote(touched, clock(at, inZone, seconds), usual))),
-    ])));
+    ]), common.length > 0 && h("tr", { class: "turned" }, h("td", { colspan: 3 }, `Each of these: ${common.join("; ")}`))));
 }
 
 /**

@@ -140,7 +140,7 @@ function row(x, job) {
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
     h("span", null, badge(x.state)),
     h("span", { class: "why" }, x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : open ? x.waits_for ?? reasonText(x) : reasonText(x)),
-    h("span", { class: "soft" }, causes[x.cause] ?? x.cause),
+    h("span", { class: "soft" }, causes[x.cause] ?? x.cause, x.date && h("span", { class: "for-date" }, ` for ${x.date}`)),
     h("span", { class: "soft" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
 }

@@ -1,7 +1,8 @@
-// The calendar page: when are many jobs due?
+// The calendar page: when are many jobs due, and which days and hours are off?
 
 import { get } from "../api.js";
-import { chart, free, map, minutes, sentence, shown } from "../calendar/heatmap.js";
+import { definitions } from "../calendar/definitions.js";
+import { chart, free, map, minutes, offTimes, sentence, shown } from "../calendar/heatmap.js";
 import { moveMinute } from "../calendar/move.js";
 import { h, show } from "../dom.js";
 import { subscribe } from "../live.js";
@@ -89,7 +90,7 @@ export function open(page) {
       folded = answer.folded ?? 0;
       drawHead();
       show(said, sentence(answer, inZone));
-      return map(answer, { first: first(), inZone, query, address });
+      return [map(answer, { first: first(), inZone, query, address }), offTimes(answer, inZone)];
     },
   });
   const detail = panel({
@@ -148,7 +149,7 @@ export function open(page) {
   /** @type {number | undefined} */
   let changed;
   subscribe((digest) => {
-    if (digest.jobs.length > 0) changed ??= setTimeout(() => { changed = undefined; refresh(); }, calm);
+    if (digest.jobs.length > 0 || (digest.cluster && !digest.more)) changed ??= setTimeout(() => { changed = undefined; refresh(); }, calm);
   }, page.signal);
   page.signal.addEventListener("abort", () => {
     clearInterval(next);
@@ -156,7 +157,8 @@ export function open(page) {
   });
   drawHead();
   return {
-    node: h("div", { class: "calendar" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Calendar"), said), turns), bar, heat.node, detail.node),
+    node: h("div", { class: "calendar" }, h("header", { class: "head" }, h("div", null, h("h1", null, "Calendar"), said), turns), bar, heat.node,
+      h("div", { class: "columns definitions" }, definitions("calendar", page.signal).node, definitions("pause", page.signal).node), detail.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       const days = (/** @type {URLSearchParams} */ of) => ["from", "search", "job", "frequent"].map((name) => of.get(name) ?? "").join("\n");
       const same = days(now) === days(query);

@@ -1,6 +1,6 @@
 // The cluster page: members, quorum, pauses, settings and the audit log.
 
-import { resumeChanges, resumeSchedule } from "../actions.js";
+import { resumeChanges } from "../actions.js";
 import { address, get, post, request } from "../api.js";
 import { quorum, table, verdict, versions } from "../cluster/members.js";
 import { change, settings } from "../cluster/settings.js";
@@ -8,6 +8,7 @@ import { confirm } from "../dialog.js";
 import { h, show } from "../dom.js";
 import { panel } from "../panel.js";
 import { action, empty, executionAddress, jobAddress, time } from "../parts.js";
+import { resume as resumeSchedule } from "../resume.js";
 import { cluster, identified, loadOverview, me, watch } from "../state.js";
 import { plural } from "../time.js";
 
@@ -117,7 +118,7 @@ function drawPauses(node) {
       },
     })));
   show(node, o && h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Pauses")), h("div", { class: "body" }, h("ul", { class: "rows" },
-    one("Schedule", o.schedule_paused, o.schedule_paused ? "paused: no job starts when it is due" : "active", "No job in the cluster starts on schedule until you resume it. Running jobs continue. Each job’s misfire rule then decides which missed runs to make up for.", "v1/schedule/pause", resumeSchedule),
+    one("Schedule", o.schedule_paused, o.schedule_paused ? "paused: no job starts when it is due" : "active", "No job in the cluster starts on schedule until you resume it. Running jobs continue. Each job’s misfire rule then decides which missed runs to make up for.", "v1/schedule/pause", () => resumeSchedule("")),
     one("Job changes", o.writes_paused, o.writes_paused ? "paused" : "allowed", "Jobs cannot be created or changed until you resume this. The schedule continues; jobs can still be run, disabled and deleted.", "v1/pause", resumeChanges)))));
 }
 

@@ -1,12 +1,13 @@
-// The editor page: templates for new jobs, saving, and resolving conflicts.
+// The editor of jobs, calendars and pauses: saving, deleting, and resolving conflicts.
 
 import { run } from "../actions.js";
-import { get, jobPath, Problem, request } from "../api.js";
-import { openDialog, toast } from "../dialog.js";
+import { get, pathOf, Problem, request } from "../api.js";
+import { confirm, openDialog, toast } from "../dialog.js";
 import { difference } from "../diff.js";
 import { h, show } from "../dom.js";
 import { editor } from "../edit/editor.js";
 import { preview } from "../edit/preview.js";
+import { templates } from "../edit/templates.js";
 import { testRun } from "../edit/test.js";
 import { subscribe } from "../live.js";
 import { go } from "../navigation.js";
@@ -14,93 +15,71 @@ import { notifyBoxes } from "../notifications.js";
 import { action, empty, jobAddress, time } from "../parts.js";
 import { rehearse } from "../rehearse/form.js";
 
-const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
-
-const head = `name: my-job
-schedule: "30 2 * * *"  # minute hour day month weekday, @daily, @every 10m
-timezone: ${here && here !== "Etc/Unknown" ? here : "UTC"}
-owner: ""
-`;
-
-/** templates maps a name in the URL to a label and a text. JOB stands for the parent job. */
-export const templates = /** @type {Record<string, [name: string, text: string]>} */ ({
-  "": ["A shell command", `${head}executor: shell
-executor_config:
-  shell: true           # for pipes, variables and several lines
-  command: |
-    set -e
-    echo "hello from $(hostname)"
-retries: 1              # further attempts after one that failed
-timeout: 30m            # of one attempt
-overlap: skip           # while it still runs: allow, skip, queue, replace
-`],
-  http: ["An HTTP call", `${head}executor: http
-executor_config:
-  method: POST
-  url: https://example.com/hook
-  headers: {Content-Type: application/json}
-  body: '{"hello": "world"}'
-  timeout: 30s
-  expectCode: 200-299   # answers that are a success
-retries: 2              # further attempts after one that failed
-`],
-  after: ["After another job", `name: my-job
-needs:                  # it runs after all of these
-- job: JOB
-  on: success           # or failure, lost, always
-join: all               # any: after the first of them
-owner: ""
-executor: shell
-executor_config:
-  shell: true
-  command: echo "$ORRERY_PARENT_JOB is done"
-`],
-  each: ["On each member", `${head}targets: all            # every member that is alive and has the tags
-tags: {}                # such as {role: web}
-executor: shell
-executor_config:
-  shell: true
-  command: df -h /
-`],
-});
-
 /** @typedef {{text: string, began: Definition}} Draft */
+/** @typedef {{kind: string, name: string}} Subject what is edited; a new one has no name */
+
+const kinds = ["job", "calendar", "pause"];
 
 /** @param {import("../navigation.js").Page} page */
 export async function open(page) {
-  const job = page.params.job ?? "";
-  page.title(job ? `Edit ${job}` : "New job");
+  const kind = kinds.find((one) => page.params[one]) ?? subjectOf(templates[page.query.get("template") ?? ""]?.[1] ?? "").kind;
+  const subject = { kind, name: page.params[kind] ?? "" };
+  page.title(subject.name ? `Edit ${subject.name}` : `New ${kind}`);
   let began;
   try {
-    began = await initialText(job, page.query, page.signal);
+    began = await initialText(subject, page.query, page.signal);
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== 404) throw error;
-    return { node: h("div", null, h("h1", null, job || page.query.get("copy")), empty("There is no job with this name.", h("a", { href: "#/new" }, "Create one"))) };
+    return { node: h("div", null, h("h1", null, subject.name || page.query.get("copy")), empty(`There is no ${kind} with this name.`, h("a", { href: newAddress(kind, kind === "job" ? "" : kind) }, "Create one"))) };
   }
-  return { node: form(page, job, began) };
+  return { node: form(page, subject, began) };
+}
+
+/**
+ * @param {string} kind
+ * @param {string} template
+ */
+const newAddress = (kind, template) => `#/${kind === "job" ? "" : "calendar/"}new${template && `?template=${template}`}`;
+
+/** home is the page that shows a definition, or lists those of its kind. */
+const home = (/** @type {Subject} */ { kind, name }) => (kind !== "job" ? "#/calendar" : name ? jobAddress(name) : "#/jobs");
+
+/**
+ * subjectOf reads what a text defines. Without a name, it is taken for a job.
+ * @param {string} text
+ * @returns {Subject}
+ */
+function subjectOf(text) {
+  for (const kind of kinds) {
+    const key = kind === "job" ? "name" : kind;
+    const name = new RegExp(String.raw`^(?:${key}|[\s{,]*"${key}"):\s*["']?([^\s"',#]+)`, "m").exec(text)?.[1];
+    if (name) return { kind, name };
+  }
+  return { kind: "job", name: "" };
 }
 
 /**
  * initialText returns the text that the editor opens with.
- * @param {string} job
+ * @param {Subject} subject
  * @param {URLSearchParams} query
  * @param {AbortSignal} signal
  * @returns {Promise<Definition>}
  */
-async function initialText(job, query, signal) {
-  if (job) return definitionOf(job, signal);
+async function initialText(subject, query, signal) {
+  if (subject.name) return definitionOf(subject, signal);
   const copied = query.get("copy");
-  if (copied) return { text: (await definitionOf(copied, signal)).text.replace(/^name:.*$/m, `name: ${copied}-copy`), version: "" };
+  if (copied) return { text: (await definitionOf({ kind: "job", name: copied }, signal)).text.replace(/^name:.*$/m, `name: ${copied}-copy`), version: "" };
   const [, text] = templates[query.get("template") ?? ""] ?? templates[""];
   return { text: query.get("yaml") ?? text.replace("JOB", query.get("job") ?? "JOB"), version: "" };
 }
 
 /**
  * @param {import("../navigation.js").Page} page
- * @param {string} job
+ * @param {Subject} subject
  * @param {Definition} began the loaded definition, whose version a save must match
  */
-function form(page, job, began) {
+function form(page, subject, began) {
+  const isJob = subject.kind === "job";
   const address = location.hash;
   const drafts = `orrery.draft.${address}`;
   const kept = draftOf(drafts);
@@ -119,7 +98,7 @@ function form(page, job, began) {
   const write = (change) => field.replace(change(field.text()));
   const news = notifyBoxes(write);
   news.read(field.text(), !isList(field.text()));
-  const result = preview({ signal: page.signal, job, go: field.show, mark: field.mark, write });
+  const result = preview({ signal: page.signal, subject, go: field.show, mark: field.mark, write });
   const test = testRun({ signal: page.signal, mistakes: result.refuse });
   const dirty = () => !saved && field.text() !== began.text;
 
@@ -135,40 +114,53 @@ function form(page, job, began) {
     if (dirty()) toast(["You have unsaved changes. They are kept while this tab is open. ", h("a", { href: address }, "Continue editing")]);
   });
 
-  /** save writes the job; over is the version that it may replace. */
+  /** save writes the text. It replaces only the version that was loaded. */
   async function save() {
     const text = field.text();
-    const name = /^(?:name|[\s{,]*"name"):\s*["']?([^\s"',#]+)/m.exec(text)?.[1] ?? "";
+    const { kind, name } = subjectOf(text);
+    const replaces = kind === subject.kind && name === subject.name && began.version;
     try {
       if (isList(text)) await request("POST", "v1/jobs:apply", { body: text, headers: { "Content-Type": "text/yaml" } });
-      else if (name === job && began.version) await request("PUT", jobPath(job), { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
-      else await request("POST", "v1/jobs", { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
+      else if (replaces) await request("PUT", pathOf(kind, name), { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
+      else await request(name ? "PUT" : "POST", name ? pathOf(kind, name) : "v1/jobs", { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
-      if (error.status === 412 && name === job && began.version) return resolveConflict();
-      if (error.status === 412) throw new Error(`Job ${name} already exists. Choose another name.`);
+      if (error.status === 412 && replaces) return resolveConflict();
+      if (error.status === 412) throw new Error(`A ${kind} named ${name} already exists. Choose another name.`);
       if (error.status !== 400) throw error;
       result.refuse(error, text);
       throw new Error("Not saved: there are mistakes in the text.");
     }
+    if (isList(text) || !name) return leave("Saved.", { kind, name: "" });
+    leave([`${name} saved. `, kind === "job" && action({ label: "Run it now", class: "small", scope: "run", act: () => run(name) })], { kind, name });
+  }
+
+  async function remove() {
+    if (!(await confirm(`Delete ${subject.name}?`, ["All its versions are deleted too.", subject.kind === "pause" && " To choose what becomes of missed runs, resume it first."], "Delete", { danger: true }))) return;
+    await request("DELETE", pathOf(subject.kind, subject.name));
+    leave(`${subject.name} deleted.`, subject);
+  }
+
+  /**
+   * leave drops the draft, reports what was done, and opens the page that shows it.
+   * @param {import("../dom.js").Child} message
+   * @param {Subject} changed
+   */
+  function leave(message, changed) {
     saved = true;
     sessionStorage.removeItem(drafts);
-    if (isList(text) || !name) {
-      toast("Jobs saved.");
-      return go("#/jobs");
-    }
-    toast([`${name} saved. `, action({ label: "Run it now", class: "small", scope: "run", act: () => run(name) })]);
-    go(jobAddress(name));
+    toast(message);
+    go(home(changed));
   }
 
   /** resolveConflict handles a change that was saved meanwhile. */
   async function resolveConflict() {
-    const theirs = await definitionOf(job).catch((error) => {
+    const theirs = await definitionOf(subject).catch((error) => {
       if (error.status !== 404) throw error;
       began = { text: "", version: "" };
-      throw new Error(`${job} has been deleted. Save again to recreate it.`);
+      throw new Error(`${subject.name} has been deleted. Save again to recreate it.`);
     });
-    const choice = await askWhichVersion(job, began, theirs, field.text());
+    const choice = await askWhichVersion(subject, began, theirs, field.text());
     if (page.signal.aborted) return;
     if (choice === "theirs") field.replace(theirs.text); // the browser can undo it
     began = theirs;
@@ -180,11 +172,11 @@ function form(page, job, began) {
   }
 
   subscribe(async (digest) => {
-    if (!job || saved || !(digest.more || digest.jobs.includes(job))) return;
-    const now = await definitionOf(job).catch(() => null);
+    if (!subject.name || saved || !(digest.more || (isJob ? digest.jobs.includes(subject.name) : digest.cluster))) return;
+    const now = await definitionOf(subject).catch(() => null);
     if (!now || page.signal.aborted || saved || now.version === began.version) return;
     if (now.text === began.text) began = now; // it was disabled or enabled, or written as it was
-    else show(notes, h("p", { class: "banner amber", role: "status" }, `${job} has changed since you opened it. `, action({ label: "Show", class: "small", scope: "read", act: resolveConflict })));
+    else show(notes, h("p", { class: "banner amber", role: "status" }, `${subject.name} has changed since you opened it. `, action({ label: "Show", class: "small", scope: "read", act: resolveConflict })));
   }, page.signal);
 
   const saving = action({ label: "Save", class: "primary", scope: "write", act: save });
@@ -195,7 +187,7 @@ function form(page, job, began) {
   } });
   testing.title ||= "Run this text once, without saving it (Ctrl Enter)";
   document.addEventListener("keydown", (event) => {
-    const button = event.key === "s" ? saving : event.key === "Enter" ? testing : null;
+    const button = event.key === "s" ? saving : event.key === "Enter" && isJob ? testing : null;
     if (!(event.ctrlKey || event.metaKey) || !button) return;
     event.preventDefault();
     if (!document.querySelector("dialog[open]")) button.click();
@@ -211,18 +203,19 @@ function form(page, job, began) {
   result.validate(field.text());
   const chosen = page.query.get("template") ?? "";
   return h("div", { class: "edit" },
-    h("div", { class: "head" }, h("div", null, h("h1", null, job ? ["Edit ", h("a", { href: jobAddress(job) }, job)] : "New job")),
-      h("div", { class: "actions" }, h("a", { class: "button", href: job ? jobAddress(job) : "#/jobs" }, "Cancel"),
-        h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"), testing, saving)),
-    !job && !page.query.has("copy") && !page.query.has("yaml") && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" }, Object.entries(templates).map(([key, [name]]) => h("a", {
-      class: "button small", href: `#/new${key && `?template=${key}`}`, "aria-current": key === chosen ? "true" : null }, name))),
+    h("div", { class: "head" }, h("div", null, h("h1", null, subject.name ? ["Edit ", h("a", { href: home(subject) }, subject.name)] : `New ${subject.kind}`)),
+      h("div", { class: "actions" }, h("a", { class: "button", href: home(subject) }, "Cancel"),
+        h("button", { type: "button", title: "Compare tomorrow with and without this change; nothing is started", onclick: () => rehearse(field.text()) }, "Rehearse it"),
+        isJob ? testing : subject.name && action({ label: "Delete", class: "danger", scope: "write", act: remove }), saving)),
+    !subject.name && !page.query.has("copy") && !page.query.has("yaml") && h("div", { class: "templates", role: "navigation", "aria-label": "Templates" },
+      Object.entries(templates).map(([key, [name, text]]) => (subjectOf(text).kind === "job") === isJob && h("a", { class: "button small", href: newAddress(subject.kind, key), "aria-current": key === chosen ? "true" : null }, name))),
     notes,
-    h("div", { class: "halves" }, h("div", null, field.node, h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl S"), " saves, ", h("kbd", null, "Ctrl Enter"), " tests, ", h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"), news.node),
+    h("div", { class: "halves" }, h("div", null, field.node, h("p", { class: "soft keys-line", id: "editor-keys" }, h("kbd", null, "Ctrl S"), " saves, ", isJob && [h("kbd", null, "Ctrl Enter"), " tests, "], h("kbd", null, "Tab"), " indents, ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the editor"), isJob && news.node),
       h("div", { class: "aside" }, test.node, result.node)));
 }
 
 /**
- * isList says whether a text holds several jobs: as a list, as a map of them, or with --- between.
+ * isList says whether a text holds several definitions: as a list, as a map of them, or with --- between.
  * @param {string} text
  */
 function isList(text) {
@@ -247,29 +240,29 @@ function draftOf(key) {
 /** @typedef {{text: string, version: string}} Definition version: the ETag */
 
 /**
- * definitionOf loads a job in its editable form.
- * @param {string} job
+ * definitionOf loads a definition in its editable form.
+ * @param {Subject} subject
  * @param {AbortSignal} [signal]
  * @returns {Promise<Definition>}
  */
-export async function definitionOf(job, signal) {
-  const { data, headers } = await request("GET", jobPath(job, "/definition"), { signal });
+async function definitionOf({ kind, name }, signal) {
+  const { data, headers } = await request("GET", pathOf(kind, name, "/definition"), { signal });
   return { text: data ?? "", version: headers.get("ETag") ?? "" };
 }
 
 /**
  * askWhichVersion shows both versions, and asks which to keep.
- * @param {string} job
+ * @param {Subject} subject
  * @param {Definition} began what was edited
  * @param {Definition} theirs
  * @param {string} mine
  * @returns {Promise<"theirs" | "mine" | undefined>} undefined: the user merges them by hand
  */
-export async function askWhichVersion(job, began, theirs, mine) {
-  const [latest] = await get(jobPath(job, "/versions")).catch(() => []);
+async function askWhichVersion({ kind, name }, began, theirs, mine) {
+  const [latest] = await get(pathOf(kind, name, "/versions")).catch(() => []);
   const who = latest?.by && latest.by !== "anonymous" ? latest.by : "Somebody";
   return /** @type {Promise<"theirs" | "mine" | undefined>} */ (openDialog("Conflicting changes", (close) => [
-    h("h2", null, who, " has changed ", job, latest && [" ", time(latest.written_at, { ago: true })]),
+    h("h2", null, who, " has changed ", name, latest && [" ", time(latest.written_at, { ago: true })]),
     h("p", { class: "text" }, "Your changes are not lost. These are both versions:"),
     h("div", { class: "both" },
       h("section", null, h("h3", null, who === "Somebody" ? "Other changes" : who), difference(began.text, theirs.text)),

@@ -148,7 +148,7 @@ function head(loaded, id, around) {
           toast("Cancelling.");
         },
       }),
-      action({ label: open ? "Run another" : "Run again", scope: "run", act: async () => { const next = await run(job); if (next) go(executionAddress(job, next)); } })));
+      action({ label: open ? "Run another" : "Run again", scope: "run", act: async () => { const next = await run(job, part.date); if (next) go(executionAddress(job, next)); } })));
 }
 
 /**
@@ -169,6 +169,8 @@ function facts({ part, parts }, around) {
   /** @type {[string, Child][]} */
   const loaded = [
     ["Cause", causes[part.cause] ?? part.cause],
+    ["For date", part.date],
+    ["Waits for", isOpen(part) && part.waits_for],
     ["After", part.parents?.length && links(part.parents)],
     ["Chain started by", part.root && part.root !== String(part.group) && !part.parents?.some((x) => x.execution === part.root) && h("a", { href: `#/executions/${part.root}` }, `execution ${part.root}`)],
     ["Triggered", part.children?.length && links(part.children)],

@@ -139,7 +139,7 @@ async function cancel(runs) {
 function row(run, chosen, redraw) {
   const { part, job, id } = run;
   const why = !isLive(run) ? reasonText(part) : part.retry_at ? ["retries ", time(part.retry_at, { ago: true })] : part.waits_for ?? "";
-  const cause = part.cause !== "scheduled" && causes[part.cause];
+  const cause = part.cause !== "scheduled" && [causes[part.cause], part.date && ` for ${part.date}`];
   return h("li", { "data-key": id, "data-row": true },
     isLive(run) ? h("input", {
       type: "checkbox", checked: chosen.has(id), "aria-label": `Select ${job} ${id}`,

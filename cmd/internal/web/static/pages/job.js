@@ -6,6 +6,7 @@ import { chain } from "../job/chain.js";
 import { dueTimes, why, zoneOf } from "../job/due.js";
 import { head } from "../job/head.js";
 import { history } from "../job/history.js";
+import { dueActions, outlook } from "../job/outlook.js";
 import { chart, ran, runsOf } from "../job/runs.js";
 import { versions } from "../job/versions.js";
 import { touches } from "../live.js";
@@ -57,11 +58,12 @@ export function open(page) {
 
   const chartBody = h("div", { class: "body" });
   const due = panel({
-    title: "Due next", signal: page.signal, tools: () => h("a", { href: "#/rehearse" }, "What happens tomorrow?"), when: (digest) => touches(digest, name),
+    title: "Due next", signal: page.signal, tools: () => h("a", { href: "#/rehearse" }, "What happens tomorrow?"), when: (digest) => digest.cluster || touches(digest, name),
     load: (signal) => Promise.all([get(jobPath(name), null, signal), get(jobPath(name, "/next"), { count: 10 }, signal)]),
-    view: ([job, next]) => (next.length ? dueTimes(next, zoneOf(job)) : notDue(job)),
+    view: ([job, next]) => [next.length ? dueTimes(next, zoneOf(job)) : notDue(job), job.schedule && dueActions(job, next.length > 0)],
   });
-  rest.append(h("div", { class: "columns" }, h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody), due.node), chain(page, name).node);
+  const notices = outlook(page, name);
+  rest.append(notices.node, h("div", { class: "columns" }, h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody), due.node), chain(page, name).node);
 
   const strip = h("div", { class: "tabs", role: "navigation", "aria-label": "About this job" });
   const holder = h("div", { class: "body" });
@@ -81,7 +83,7 @@ export function open(page) {
     if (holder.firstChild !== opened[tab].node) holder.replaceChildren(opened[tab].node);
   }
   queryChanged(page.query);
-  watch(() => page.signal.aborted || [top, due].forEach((part) => part.redraw()), page.signal); // the leader, the pause and the cluster's zone show here
+  watch(() => page.signal.aborted || [top, due, notices].forEach((part) => part.redraw()), page.signal); // the leader, the pause and the cluster's zone show here
   return { node: h("div", { class: "job" }, top.node, rest), queryChanged };
 }
 

@@ -4,6 +4,7 @@ import { get, jobPath } from "../api.js";
 import { toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { editor } from "../edit/editor.js";
+import { labelled } from "../form.js";
 import { addDays, fields, hour, hourOf, midnight, zone } from "../time.js";
 
 /** @typedef {import("../../api").Member} Member */
@@ -74,15 +75,13 @@ export function form({ query, members, setQuery, submit }) {
     files.value = "";
   } });
 
-  /** @param {string} label @param {import("../dom.js").Child} control */
-  const field = (label, control) => h("label", { class: "field" }, h("span", null, label), control);
   const button = h("button", { class: "primary" }, "Run the rehearsal");
   const node = h("form", { class: "panel framed wish", onsubmit: (/** @type {Event} */ event) => {
     event.preventDefault();
     setQuery({ day: day.value, from: from.value, hours: hours.value, takes: takes.value, without: [...without].join(","), fails: fails.value, kind: fails.value && kind.value, at: fails.value && at.value, lasts: fails.value && lasts.value });
     submit();
   } }, h("div", { class: "body" },
-    h("div", { class: "bar" }, field("Day", day), field("From", from), field("Hours", hours), field("Jobs that never ran take (min)", takes), button),
+    h("div", { class: "bar" }, labelled("Day", day), labelled("From", from), labelled("Hours", hours), labelled("Jobs that never ran take (min)", takes), button),
     h("details", { open: without.size > 0 || Boolean(fails.value) }, h("summary", null, "What if members fail or are taken away?"),
       h("fieldset", null, h("legend", null, "Without these members"), names.map((name) => h("label", null, h("input", {
         type: "checkbox", checked: without.has(name), onchange: (/** @type {Event} */ event) => {
@@ -90,11 +89,11 @@ export function form({ query, members, setQuery, submit }) {
           else without.delete(name);
         },
       }), name))),
-      h("div", { class: "bar" }, field("Which member", fails), field("What happens", kind), field("At", at), field("For minutes", lasts))),
+      h("div", { class: "bar" }, labelled("Which member", fails), labelled("What happens", kind), labelled("At", at), labelled("For minutes", lasts))),
     h("details", { open: kept.trim() !== "" }, h("summary", null, "What if jobs change?"),
-      h("p", { class: "soft", id: "editor-keys" }, "Changed or new jobs as YAML. The day is compared with the one without them. ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the text."),
+      h("p", { class: "soft", id: "editor-keys" }, "Changed or new jobs, calendars and pauses as YAML. The day is compared with the one without them. ", h("kbd", null, "Esc"), " ", h("kbd", null, "Tab"), " leaves the text."),
       text.node,
-      h("div", { class: "bar" }, field("Add a job, then Enter", add), field("Add files", files)))));
+      h("div", { class: "bar" }, labelled("Add a job, then Enter", add), labelled("Add files", files)))));
 
   const begin = begins;
   begins = false;

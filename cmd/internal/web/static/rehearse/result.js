@@ -12,13 +12,13 @@ import { clock, day, plural, span, when } from "../time.js";
 /** @typedef {import("../../api").RehearsedJob} Job */
 /** @typedef {import("../../api").RehearsedGroup} Group */
 
-const kinds = /** @type {[keyof Runs, string][]} */ ([["late", "late"], ["missed", "missed"], ["skipped", "skipped"], ["lost", "lost"], ["waiting", "waiting"]]);
+const kinds = /** @type {[keyof Runs, string][]} */ ([["late", "late"], ["missed", "missed"], ["skipped", "skipped"], ["lost", "lost"], ["waiting", "waiting"], ["overdue", "past finish_by"]]);
 
 /**
- * trouble counts the runs that do not start in time.
+ * trouble counts the runs that do not start or finish in time.
  * @param {Runs} runs
  */
-export const trouble = (runs) => runs.late + runs.missed + runs.skipped + runs.lost + runs.waiting;
+export const trouble = (runs) => runs.late + runs.missed + runs.skipped + runs.lost + runs.waiting + (runs.overdue ?? 0);
 
 /** @param {Runs} runs */
 const count = (runs) => kinds.flatMap(([kind, word]) => (runs[kind] ? [`${runs[kind]} ${word}`] : [])).join(", ");
@@ -38,6 +38,7 @@ export function result(answer, what, advice) {
       before && h("p", { class: "soft" }, `With the ${what}:`),
       h("h2", { class: trouble(answer) ? "bad" : "good" }, first), more.length > 0 && h("p", null, more.join(" ")),
       before && h("p", null, h("b", null, worse > 0 ? `That is worse than without the ${what}: ` : worse < 0 ? `That is better than without the ${what}: ` : `Without the ${what} as many are in time: `), before.sentence),
+      Boolean(answer.paused) && h("p", { class: "soft" }, `Pauses skip ${plural(answer.paused ?? 0, "due time")}, as planned.`),
       answer.assumed_jobs > 0 && h("p", { class: "soft" }, `${plural(answer.assumed_jobs, "job")} of ${answer.all_jobs} never ran: how long they take is assumed.`)),
     advice,
     before && compared(answer, before, what),
@@ -64,7 +65,7 @@ function compared(after, before, what) {
   const line = (text, without, now) => h("tr", null, h("td", null, text), h("td", { class: "right" }, without), h("td", { class: "right" }, now));
   return h("section", { class: "panel framed beside" }, h("div", { class: "body" }, h("table", null,
     h("thead", null, h("tr", null, h("th", null, "Runs"), h("th", { class: "right" }, `without the ${what}`), h("th", { class: "right" }, `with the ${what}`))),
-    h("tbody", null, line("all", before.runs, after.runs), kinds.map(([kind, word]) => (before[kind] || after[kind]) > 0 && line(word, before[kind], after[kind]))))));
+    h("tbody", null, line("all", before.runs, after.runs), kinds.map(([kind, word]) => Boolean(before[kind] || after[kind]) && line(word, before[kind] ?? 0, after[kind] ?? 0))))));
 }
 
 /**

@@ -1,0 +1,86 @@
+// The texts that new definitions start from.
+
+import { addDays, fields } from "../time.js";
+
+const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+const timezone = `timezone: ${here && here !== "Etc/Unknown" ? here : "UTC"}`;
+const today = fields(Date.now(), "UTC").date;
+
+const head = `name: my-job
+schedule: "30 2 * * *"  # minute hour day month weekday, @daily, @every 10m
+${timezone}
+owner: ""
+`;
+
+/** templates maps a name in the URL to a label and a text. JOB stands for the parent job. */
+export const templates = /** @type {Record<string, [name: string, text: string]>} */ ({
+  "": ["A shell command", `${head}executor: shell
+executor_config:
+  shell: true           # for pipes, variables and several lines
+  command: |
+    set -e
+    echo "hello from $(hostname)"
+retries: 1              # further attempts after one that failed
+timeout: 30m            # of one attempt
+overlap: skip           # while it still runs: allow, skip, queue, replace
+`],
+  http: ["An HTTP call", `${head}executor: http
+executor_config:
+  method: POST
+  url: https://example.com/hook
+  headers: {Content-Type: application/json}
+  body: '{"hello": "world"}'
+  timeout: 30s
+  expectCode: 200-299   # answers that are a success
+retries: 2              # further attempts after one that failed
+`],
+  after: ["After another job", `name: my-job
+needs:                  # it runs after all of these
+- job: JOB
+  on: success           # or failure, lost, always
+join: all               # any: after the first of them
+owner: ""
+executor: shell
+executor_config:
+  shell: true
+  command: echo "$ORRERY_PARENT_JOB is done"
+`],
+  each: ["On each member", `${head}targets: all            # every member that is alive and has the tags
+tags: {}                # such as {role: web}
+executor: shell
+executor_config:
+  shell: true
+  command: df -h /
+`],
+  days: ["On working days", `${head}days:
+  except: ["SAT,SUN", 12-25]  # weekdays, dates, or names of calendars
+  instead: next         # or previous, skip
+for_date: same          # previous: each run is for the day before
+command: echo "the run for $ORRERY_DATE"
+`],
+  waits: ["Once others are done", `${head}wait_for:               # it starts once these have succeeded for the same date
+- job: JOB
+start_deadline: 3h      # it waits no longer
+finish_by: "07:00"      # notifies as soon as this cannot hold
+command: echo "the run for $ORRERY_DATE"
+`],
+  calendar: ["A calendar", `calendar: holidays
+dates:                  # a date or a range, then its name
+- 01-01 New Year        # without a year: every year
+- 12-25..12-26 Christmas
+- ${addDays(today, 30)} Company outing
+`],
+  pause: ["A pause", `pause: maintenance
+from: ${addDays(today, 1)}T22:00:00Z
+until: ${addDays(today, 2)}T02:00:00Z
+jobs: ["*"]             # names or patterns; or scope: shop
+missed: once            # due times in the pause: skip, run once, or all
+`],
+  weekly: ["A weekly pause of members", `pause: patch-night
+schedule: "0 1 * * SUN"
+for: 4h
+${timezone}
+members: {role: db}     # nothing starts on members with these tags
+`],
+});

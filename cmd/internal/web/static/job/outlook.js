@@ -1,0 +1,100 @@
+// What changes a job's runs for a while: pauses and backfills, and the actions that make them.
+
+import { pauseNotice } from "../actions.js";
+import { get, jobPath, pathOf, post, request } from "../api.js";
+import { h } from "../dom.js";
+import { ask, choice, labelled } from "../form.js";
+import { touches } from "../live.js";
+import { panel } from "../panel.js";
+import { action, jobAddress, time, undoable } from "../parts.js";
+import { cluster } from "../state.js";
+import { addDays, fields, plural } from "../time.js";
+import { zoneOf } from "./due.js";
+
+/** @typedef {import("../../api").Job} Job */
+/** @typedef {import("../../api").BackfillJob} Backfill */
+
+/**
+ * outlook shows a job's warnings, its pauses and its backfill. The pause in the frame's bar is not repeated.
+ * @param {import("../navigation.js").Page} page
+ * @param {string} name
+ */
+export const outlook = (page, name) => panel({
+  signal: page.signal, class: "outlook", when: (digest) => digest.cluster || touches(digest, name),
+  load: (signal) => get(jobPath(name, "/outlook"), null, signal),
+  view: (/** @type {import("../../api").Outlook} */ { warnings, pauses, backfill }) => [
+    warnings.map((warning) => h("p", { class: "banner amber" }, warning, " ", h("a", { href: "#/calendar" }, "See the calendars"))),
+    pauses.map((window) => window.pause !== cluster.overview?.pauses?.[0]?.pause && h("p", { class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause }, pauseNotice(window))),
+    backfill && backfill.waiting + backfill.running > 0 && progress(backfill),
+  ],
+});
+
+/**
+ * dueActions are the buttons below a job's due times.
+ * @param {Job} job
+ * @param {boolean} due it has due times ahead
+ */
+export function dueActions(job, due) {
+  const not = due ? "" : "The job is not due.";
+  return h("div", { class: "due-actions" },
+    action({ label: "Skip next", scope: "write", class: "small", not, act: () => pause(job.name, "/skip") }),
+    action({ label: "Disable until…", scope: "write", class: "small", not, act: () => disableUntil(job) }),
+    action({ label: "Backfill…", scope: "run", class: "small", act: () => backfill(job) }));
+}
+
+/**
+ * pause writes a pause of one job, and offers to undo that.
+ * @param {string} name
+ * @param {"/skip" | "/pause"} route
+ * @param {string} [until] in the job's zone
+ */
+async function pause(name, route, until) {
+  /** @type {import("../../api").NamedView} */
+  const made = await post(jobPath(name, route), undefined, { until });
+  undoable([`${name} skips its due times until `, time(made.definition.until), "."], async () => {
+    await request("DELETE", pathOf("pause", made.name));
+    return `The pause “${made.name}” is deleted.`;
+  });
+}
+
+/** @param {Job} job */
+function disableUntil(job) {
+  const until = h("input", { type: "datetime-local", required: true, value: `${addDays(fields(Date.now(), zoneOf(job)).date, 1)}T00:00` });
+  ask(`Disable ${job.name} for a while`, [
+    h("p", null, "Due times until then are skipped. The job can still be run by hand."), h("div", { class: "bar" }, labelled(`Until, in ${zoneOf(job)}`, until)),
+  ], { does: "Disable", act: () => pause(job.name, "/pause", until.value) });
+}
+
+/** @param {Job} job */
+function backfill(job) {
+  const today = fields(Date.now(), zoneOf(job)).date;
+  const [from, to] = [-7, -1].map((days) => h("input", { type: "date", required: true, value: addDays(today, days) }));
+  const parallel = h("input", { type: "number", required: true, min: 1, max: 512, value: "1" });
+  const latestFirst = h("input", { type: "checkbox" });
+  const others = (job.wait_for ?? []).map((need) => h("input", { type: "checkbox", name: need.job }));
+  /** @returns {Promise<Backfill[]>} */
+  const send = (/** @type {boolean} */ dry) => post("v1/backfills", {
+    jobs: [...others.filter((box) => box.checked).map((box) => box.name), job.name], from: from.value, to: to.value, parallel: Number(parallel.value), latest_first: latestFirst.checked,
+  }, { dry_run: dry });
+  ask(`Backfill ${job.name}`, [
+    h("p", null, "Runs the due times of past dates, with today’s definition. Regular runs go first."),
+    h("div", { class: "bar" }, labelled("First date", from), labelled("Last date", to), labelled("At once", parallel)),
+    h("fieldset", { "aria-label": "Options" }, choice(latestFirst, "Latest first"), others.map((box) => choice(box, `Also ${box.name}, and wait for it`))),
+  ], {
+    does: "Backfill", act: () => send(false),
+    preview: async () => (await send(true)).map((one) => h("p", null, h("b", null, `${plural(one.total, "run")} of ${one.job}`), ", due ", time(one.first, { seconds: false }), one.total > 1 && [" to ", time(one.last, { seconds: false })])),
+  });
+}
+
+/** @param {Backfill} backfill */
+function progress({ job, total, waiting, running, failed }) {
+  const ended = total - waiting - running;
+  function cancel() {
+    const also = h("input", { type: "checkbox" });
+    ask(`Cancel the backfill of ${job}?`, [h("p", null, "Runs that wait will not start."), h("fieldset", { "aria-label": "Options" }, choice(also, "Also stop those that run"))],
+      { does: "Cancel the backfill", stay: "Go back", act: () => request("DELETE", jobPath(job, "/backfill"), { query: { running: also.checked } }) });
+  }
+  return h("p", { class: "banner backfill", "data-key": "backfill" },
+    h("span", null, h("a", { href: jobAddress(job, "?cause=backfill") }, "Backfill"), `: ${ended} of ${total} ended`, failed > 0 && h("b", { class: "bad" }, `, ${failed} failed`), `, ${running} running`),
+    h("progress", { max: total, value: ended, "aria-label": "Backfill" }), action({ label: "Cancel…", name: "Cancel the backfill…", scope: "run", class: "small", act: cancel }));
+}

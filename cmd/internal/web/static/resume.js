@@ -1,0 +1,39 @@
+// Ending a pause: what it has held back, and whether that runs.
+
+import { get, pathOf, post } from "./api.js";
+import { toast } from "./dialog.js";
+import { h } from "./dom.js";
+import { ask, choice } from "./form.js";
+import { jobTable, time } from "./parts.js";
+import { loadOverview } from "./state.js";
+import { digits, plural } from "./time.js";
+
+/** @typedef {import("../api").Held} Held */
+
+/**
+ * heldRuns lists the due times in a pause by job, and warns of those that are too old to run.
+ * @param {Held} held
+ */
+export const heldRuns = (held) => [
+  jobTable(["Job", "First due", "Due", "Runs"], held.jobs.map((one) => [one.job, time(one.first), digits(one.due), digits(one.runs)]), held.all_jobs),
+  held.lost > 0 && h("ul", { class: "mistakes odd" }, h("li", null, `${plural(held.lost, "due time")} will be skipped for being older than misfire_window.`)),
+];
+
+/**
+ * resume shows what was missed, asks whether it runs, and ends the pause's current window.
+ * @param {string} pause empty: the pause of the whole schedule
+ */
+export async function resume(pause) {
+  /** @type {Held} */
+  const held = await get(pause ? pathOf("pause", pause, "/held") : "v1/schedule/held");
+  let missed = "";
+  const choices = [["", `As configured: ${plural(held.runs, "run")}`], ["skip", "Skip them"], ["once", "Run each job once"], ["all", "Run them all"]];
+  await ask(pause ? `End the pause “${pause}”?` : "Resume the schedule?", held.due === 0 ? h("p", null, "No due time was missed.") : [
+    h("p", null, `${plural(held.all_jobs, "job")} missed ${plural(held.due, "due time")}.`), heldRuns(held),
+    h("fieldset", { "aria-label": "Missed due times" }, choices.map(([value, label]) => choice(h("input", { type: "radio", name: "missed", checked: !value, onchange: () => { missed = value; } }), label))),
+  ], { does: "Resume", async act() {
+    await post(pause ? pathOf("pause", pause, "/end") : "v1/schedule/resume", undefined, { missed });
+    if (pause) toast(`The pause “${pause}” has ended.`);
+    await loadOverview();
+  } });
+}
