@@ -162,7 +162,7 @@ type Recording struct {
 
 // Mistake is an error in a job's definition, with its position in the submitted text.
 type Mistake struct {
-	Kind    string `json:"kind,omitempty" enum:"calendar,pause" doc:"set if job is the name of a calendar or pause"`
+	Kind    string `json:"kind,omitempty" enum:"calendar,pause,resource" doc:"set if job is the name of one of these"`
 	Job     string `json:"job,omitempty" doc:"name of the job; absent if it has none or the error concerns the whole text"`
 	Field   string `json:"field,omitempty" doc:"path of the field, such as retry.backoff.max"`
 	Line    int    `json:"line,omitempty" doc:"line, from 1; absent if unknown"`
@@ -181,7 +181,7 @@ type AuditRow struct {
 	Job       string `json:"job,omitempty" doc:"affected job"`
 	Version   uint64 `json:"version,omitempty" doc:"version of the job after the action"`
 	Execution string `json:"execution,omitempty" doc:"execution that was started or cancelled"`
-	About     string `json:"about,omitempty" doc:"affected calendar, pause, secret, member or server"`
+	About     string `json:"about,omitempty" doc:"affected calendar, pause, resource, booking, secret, member or server"`
 	Index     uint64 `json:"index" doc:"log index of the change, as in the response to the write"`
 }
 

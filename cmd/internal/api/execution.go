@@ -26,7 +26,7 @@ type Execution struct {
 	Attempt         int       `json:"attempt" doc:"latest attempt, from 1; 0 if there is none"`
 	OutputTruncated bool      `json:"output_truncated"`
 
-	Cause     string    `json:"cause" enum:"scheduled,catch_up,manual,chain,backfill,boot"`
+	Cause     string    `json:"cause" enum:"scheduled,catch_up,manual,chain,backfill,boot,booking,repair"`
 	State     string    `json:"state" enum:"queued,running,backoff,cancelling,succeeded,failed,lost,cancelled,skipped"`
 	Reason    string    `json:"reason,omitempty" doc:"why it ended or did not run"`
 	CreatedAt time.Time `json:"created_at"`
@@ -48,6 +48,16 @@ type Execution struct {
 	WaitsFor   string    `json:"waits_for,omitempty" doc:"why the execution is waiting"`
 	RetryAt    time.Time `json:"retry_at,omitzero" doc:"time of the next attempt, in state backoff"`
 	Children   []Child   `json:"children,omitempty" doc:"executions that this one triggered; only when a single execution is requested"`
+
+	Values     []Value           `json:"values,omitempty" doc:"its parameters; only when a single execution is requested"`
+	Results    map[string]string `json:"results,omitempty" doc:"what its last attempt hands to the jobs that need it"`
+	Booking    string            `json:"booking,omitempty" doc:"key of its booking"`
+	Source     string            `json:"source,omitempty" doc:"the call, file or topic that booked it"`
+	Repairs    string            `json:"repairs,omitempty" doc:"execution that this one replaces"`
+	RepairedBy string            `json:"repaired_by,omitempty"`
+	Marked     bool              `json:"marked,omitempty" doc:"it was marked as done, and did not run"`
+	By         string            `json:"by,omitempty" doc:"name of the API token that booked, retried or marked it"`
+	Pause      string            `json:"pause,omitempty" doc:"pause that skipped it, or that its failure began"`
 }
 
 // Child is an execution that this one triggered.
@@ -112,7 +122,8 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		JobName: r.GetJobName(), Group: int64(r.GetId()), Cause: orrery.CauseKind(r.GetCause()).String(),
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
 		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
-		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()),
+		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()), Pause: r.GetPause(), By: r.GetAuthor().GetWho(),
+		Repairs: FormatID(r.GetRepairs()), RepairedBy: FormatID(r.GetRepairedBy()), Marked: r.GetMarked(), Results: r.GetResults(),
 	}
 	if r.GetRoot() != r.GetId() {
 		base.Root = FormatID(r.GetRoot())
@@ -123,6 +134,7 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 	slots := r.GetSlots()
 	if len(slots) == 0 {
 		base.ID, base.State = FormatID(r.GetId()), StateOf(r)
+		base.Success = orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSucceeded
 		base.FinishedAt = wire.Time(r.GetClosedNs())
 		switch {
 		case base.State != "queued":
@@ -154,7 +166,9 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord)
 	x.NodeName, x.Fence, x.Attempt = s.GetMember(), s.GetFence(), int(s.GetN())
 	x.State = slotState(r, s)
 	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
-	if x.State == "backoff" {
+	if x.State == "backoff" && x.Attempt == 0 { // a slot of a given member begins like this
+		x.State, x.WaitsFor = "queued", "it waits for "+x.NodeName
+	} else if x.State == "backoff" {
 		x.WaitsFor = fmt.Sprintf("attempt %d failed; the next one is scheduled", x.Attempt)
 		x.RetryAt = wire.Time(s.GetBackoffSetNs() + s.GetBackoffForNs())
 	}
@@ -171,6 +185,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord)
 	result := last.GetResult()
 	x.StartedAt = wire.Time(cmp.Or(result.GetStartedNs(), last.GetAssignedNs()))
 	x.Output, x.OutputTruncated, x.ExitCode = string(result.GetOutput()), result.GetTruncated(), int(result.GetExitCode())
+	x.Results = result.GetResults()
 	x.Reason = cmp.Or(last.GetReason(), r.GetReason())
 	if x.Closed() && len(r.GetSlots()) == 1 { // a deadline or a user may have ended it after that attempt
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
@@ -196,6 +211,8 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonMisfire:       "there was no leader to start it in time",
 	orrery.ReasonUnplaced:      "no matching member was available in time",
 	orrery.ReasonPaused:        "the schedule was paused",
+	orrery.ReasonParameters:    "a parameter was missing or wrong",
+	orrery.ReasonResults:       "its results could not be read",
 	orrery.ReasonUnmet:         "the jobs that it waits for did not end as required in time",
 	orrery.ReasonDisabled:      "its job was disabled",
 	orrery.ReasonEarly:         "its job had not reached its starts_at",

@@ -25,7 +25,7 @@ type Job struct {
 	Name           string            `json:"name" doc:"letters and digits of any script, '_', '-' and '.'; at most 128 bytes"`
 	DisplayName    string            `json:"displayname" doc:"display name"`
 	Timezone       string            `json:"timezone" doc:"time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's"`
-	Schedule       string            `json:"schedule" doc:"when the job runs. Required unless parent_job or needs is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs"`
+	Schedule       string            `json:"schedule" doc:"when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs"`
 	Owner          string            `json:"owner" doc:"person or team responsible"`
 	OwnerEmail     string            `json:"owner_email" doc:"email addresses of the owner, comma-separated"`
 	SuccessCount   uint64            `json:"success_count" readOnly:"true" doc:"number of executions that succeeded"`
@@ -73,6 +73,10 @@ type Job struct {
 	Join          string            `json:"join,omitempty" enum:"all,any" doc:"run after all of the needed jobs or after any of them"`
 	WaitFor       []Need            `json:"wait_for,omitempty" doc:"jobs that must have ended for the same date before a due run starts"`
 	FinishBy      string            `json:"finish_by,omitempty" doc:"time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that"`
+	Params        map[string]Param  `json:"params,omitempty" doc:"parameters of a run, by name"`
+	Triggers      []Trigger         `json:"triggers,omitempty" doc:"calls, files and messages that start the job"`
+	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
+	PauseAfter    int               `json:"pause_after,omitempty" minimum:"0" doc:"pause the job after this many failures in a row; 0 is never"`
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of ended executions to keep, in addition to the latest failure"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
@@ -195,11 +199,14 @@ var unknownCluster = orrery.ClusterConfig{Zone: unnamedZone}
 // parsed. created is the job's creation time, from which @every counts.
 func DescribeSchedule(w orrery.Job, cfg orrery.ClusterConfig, created time.Time) string {
 	var all []string
-	if w.Schedule != "" || len(w.Needs) == 0 {
+	if w.Schedule != "" || len(w.Needs)+len(w.Triggers) == 0 {
 		all = append(all, descriptions.describe(w, cfg, created))
 	}
 	if len(w.Needs) > 0 {
 		all = append(all, "after "+DescribeNeeds(w))
+	}
+	for _, t := range w.Triggers {
+		all = append(all, "on "+t.String())
 	}
 	if len(w.WaitFor) > 0 {
 		all = append(all, "waits for "+DescribeNeeds(orrery.Job{Needs: w.WaitFor}))

@@ -111,6 +111,8 @@ type Backfill struct {
 	To          string   `json:"to" doc:"last date"`
 	Parallel    int      `json:"parallel,omitempty" doc:"number of concurrent runs of each job; more than 1 needs overlap allow"`
 	LatestFirst bool     `json:"latest_first,omitempty"`
+
+	Params map[string]Scalar `json:"params,omitempty" doc:"values; each job gets those that it declares"`
 }
 
 // BackfillJob counts the runs of one job in a backfill.
@@ -227,9 +229,9 @@ type Plan struct {
 	Applied bool     `json:"applied" doc:"all changes were made"`
 }
 
-// Change is the change to one job, calendar or pause.
+// Change is the change to one job, calendar, pause or resource.
 type Change struct {
-	Kind   string   `json:"kind,omitempty" enum:"calendar,pause" doc:"absent for a job"`
+	Kind   string   `json:"kind,omitempty" enum:"calendar,pause,resource" doc:"absent for a job"`
 	Name   string   `json:"name"`
 	Action string   `json:"action" enum:"create,update,delete,none"`
 	Fields []string `json:"fields,omitempty" doc:"fields that an update changes"`

@@ -15,13 +15,18 @@ const (
 	KindJob      = "job"
 	KindCalendar = wire.KindCalendar
 	KindPause    = wire.KindPause
+	KindResource = "resource"
 )
 
+// NamedKinds are the kinds of Named, in the order in which a list writes them.
+var NamedKinds = []string{KindCalendar, KindPause, KindResource}
+
 // Named is a definition beside jobs, as users write it. The key that holds its name is its kind: exactly one of
-// Calendar and Pause is set. The tag kind marks the keys that only one kind has.
+// Calendar, Pause and Resource is set. The tag kind marks the keys that only one kind has.
 type Named struct {
 	Calendar    string `json:"calendar,omitempty" kind:"calendar" doc:"name of the calendar"`
 	Pause       string `json:"pause,omitempty" kind:"pause" doc:"name of the pause"`
+	Resource    string `json:"resource,omitempty" kind:"resource" doc:"name of the resource"`
 	Description string `json:"description,omitempty" doc:"what it is for"`
 
 	Dates Words `json:"dates,omitempty" kind:"calendar" doc:"'2027-05-06', '2027-12-24..2027-12-31' or yearly '12-25', each optionally followed by a name; or weekdays, such as 'SAT,SUN' or 'MON#2'"`
@@ -36,20 +41,31 @@ type Named struct {
 	Scope    string            `json:"scope,omitempty" kind:"pause" doc:"pause the jobs of this scope"`
 	Members  map[string]string `json:"members,omitempty" kind:"pause" doc:"instead of jobs: start nothing on members with all of these tags"`
 	Missed   string            `json:"missed,omitempty" kind:"pause" enum:",skip,once,all" doc:"which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire"`
+
+	Capacity Amount `json:"capacity,omitempty" kind:"resource" doc:"how much of it the cluster has; 0 stops all jobs that use it"`
+}
+
+// NamedOf returns a definition that has only its kind and name.
+func NamedOf(kind, name string) Named {
+	of := map[string]string{kind: name}
+	return Named{Calendar: of[KindCalendar], Pause: of[KindPause], Resource: of[KindResource]}
 }
 
 var namedColumns = columnsOf(reflect.TypeFor[Named]())
 
-// Kind returns KindCalendar or KindPause.
+// Kind returns one of NamedKinds.
 func (n Named) Kind() string {
-	if n.Calendar != "" {
+	switch {
+	case n.Calendar != "":
 		return KindCalendar
+	case n.Resource != "":
+		return KindResource
 	}
 	return KindPause
 }
 
 // Name returns the name, which is unique within its kind.
-func (n Named) Name() string { return cmp.Or(n.Calendar, n.Pause) }
+func (n Named) Name() string { return cmp.Or(n.Calendar, n.Resource, n.Pause) }
 
 // Problems returns all validation errors. It accepts the names of calendars that cfg lacks.
 func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
@@ -59,8 +75,15 @@ func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 			all = append(all, orrery.Invalidf("%s: only a %s has this field; separate definitions with a line ---", c.name, kind))
 		}
 	}
-	if n.Kind() == KindCalendar {
+	switch n.Kind() {
+	case KindCalendar:
 		return append(all, n.ToCalendar().Problems()...)
+	case KindResource:
+		resource, err := n.ToResource()
+		if err != nil {
+			all = append(all, err)
+		}
+		return append(all, resource.Problems()...)
 	}
 	pause, err := n.ToPause(cfg)
 	if err != nil {
@@ -71,8 +94,11 @@ func (n Named) Problems(cfg orrery.ClusterConfig) (all []error) {
 
 // Warnings reports valid but probably unintended settings.
 func (n Named) Warnings(cfg orrery.ClusterConfig, now time.Time) []string {
-	if n.Kind() == KindCalendar {
+	switch n.Kind() {
+	case KindCalendar:
 		return n.ToCalendar().Warnings(orrery.DateOf(now, zoneOf(orrery.Job{}, cfg)))
+	case KindResource:
+		return nil
 	}
 	pause, _ := n.ToPause(cfg)
 	return pause.Warnings(cfg, now)
@@ -96,6 +122,16 @@ func (n Named) ToPause(cfg orrery.ClusterConfig) (orrery.Pause, error) {
 	}
 	c.enum(&p.Missed, n.Missed)
 	return p, cmp.Or(c.errs...)
+}
+
+// ToResource is like ToPause, for a resource.
+func (n Named) ToResource() (orrery.Resource, error) {
+	c := conversion{}
+	if n.Capacity == "" {
+		c.fail(orrery.Invalidf("capacity: missing: expected how much of it there is, such as 1 for a lock"))
+	}
+	r := orrery.Resource{Name: n.Resource, Description: n.Description, Capacity: c.amount("capacity", n.Capacity)}
+	return r, cmp.Or(c.errs...)
 }
 
 // FromCalendar is the inverse of [Named.ToCalendar].
@@ -138,9 +174,9 @@ func WithNamed(cfg orrery.ClusterConfig, all []Named) orrery.ClusterConfig {
 	return cfg
 }
 
-// NamedView is a version of a calendar or pause, and what it means now.
+// NamedView is a version of a calendar, pause or resource, and what it means now.
 type NamedView struct {
-	Kind       string    `json:"kind" enum:"calendar,pause"`
+	Kind       string    `json:"kind" enum:"calendar,pause,resource"`
 	Name       string    `json:"name"`
 	Definition Named     `json:"definition"`
 	Version    uint64    `json:"version" doc:"also in the ETag; use it with If-Match"`
@@ -148,9 +184,10 @@ type NamedView struct {
 	By         string    `json:"by,omitempty" doc:"name of the API token that wrote it"`
 	Text       string    `json:"text" doc:"human-readable description"`
 	Warnings   []string  `json:"warnings,omitempty" doc:"valid but probably unintended settings"`
-	Users      []string  `json:"users,omitempty" doc:"of a calendar: the first jobs and pauses that use it"`
+	Users      []string  `json:"users,omitempty" doc:"of a calendar or resource: the first jobs and pauses that use it"`
 	AllUsers   int       `json:"all_users,omitempty" doc:"total number of users"`
 	Window     *Window   `json:"window,omitempty" doc:"of a pause: the current or next window; absent if none is left"`
+	Usage      *Usage    `json:"usage,omitempty" doc:"of the current version of a resource"`
 }
 
 // Window is a period in which a pause is in force.
@@ -203,4 +240,5 @@ type Outlook struct {
 	Warnings []string     `json:"warnings" nullable:"false" doc:"such as a calendar that runs out of dates"`
 	Pauses   []Window     `json:"pauses" nullable:"false" doc:"the current or next window of each pause that covers the job"`
 	Backfill *BackfillJob `json:"backfill,omitempty" doc:"absent unless a backfill is in progress"`
+	Bookings int          `json:"bookings,omitempty" doc:"number of bookings that wait"`
 }

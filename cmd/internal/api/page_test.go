@@ -137,6 +137,8 @@ func (p *page) table(kind string, args []string) string {
 			names = append(names, "`{{."+f.Name+"}}`")
 		}
 		return strings.Join(names, " ") + ".\n"
+	case "triggers":
+		return options(orrery.TriggerSets())
 	case "executors":
 		return options(orrery.ExecutorSets())
 	case "processors":
@@ -209,7 +211,7 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 		p.t.Errorf("field %s has no doc tag", path)
 	}
 	t := f.Type
-	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
 	if t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[api.Job]().PkgPath() && t != reflect.TypeFor[api.Time]() {
@@ -217,6 +219,8 @@ func (p *page) field(f reflect.StructField, path string, defaults map[string]any
 		rows := ""
 		if t.NumField() > 0 && f.Type.Kind() == reflect.Slice {
 			path += "[]"
+		} else if f.Type.Kind() == reflect.Map {
+			path += ".NAME"
 		}
 		for i := range t.NumField() {
 			rows += p.field(t.Field(i), path+".", inner)

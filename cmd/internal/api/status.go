@@ -16,7 +16,7 @@ type Status struct {
 	Problems []string `json:"problems" doc:"problems that need attention, one sentence each, worst first"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
-	ProblemKinds []string `json:"problem_kinds" enum:"cluster,job,pause,calendar" doc:"what each problem is about, in the same order; older releases send none"`
+	ProblemKinds []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource" doc:"what each problem is about, in the same order; older releases send none"`
 
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
 	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
@@ -197,7 +197,7 @@ type Event struct {
 	At           time.Time  `json:"at" doc:"time by the leader's clock"`
 	Kind         string     `json:"kind"`
 	JobName      string     `json:"job_name,omitempty"`
-	Name         string     `json:"name,omitempty" doc:"calendar or pause"`
+	Name         string     `json:"name,omitempty" doc:"calendar, pause, resource, or key of a booking"`
 	Version      uint64     `json:"version,omitempty"`
 	Execution    string     `json:"execution,omitempty"`
 	Slot         int        `json:"slot,omitempty"`

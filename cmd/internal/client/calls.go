@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"mime/multipart"
 	"net/http"
 	"net/url"
@@ -135,7 +136,14 @@ func (c *Client) Run(ctx context.Context, name string) (execution string, err er
 
 // RunFor is Run for a date such as 2027-05-06; "" is today.
 func (c *Client) RunFor(ctx context.Context, name, date string) (execution string, err error) {
-	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: jobPath(name, "run"), query: query("date", date)}, nil, nil)
+	return c.RunWith(ctx, name, date, nil)
+}
+
+// RunWith is RunFor with values for the job's parameters.
+func (c *Client) RunWith(ctx context.Context, name, date string, values map[string]string) (execution string, err error) {
+	v := query("date", date)
+	maps.Copy(v, flag("strict", len(values) > 0))
+	header, err := c.roundTrip(ctx, call{method: http.MethodPost, path: jobPath(name, "run"), query: v}, valuesBody(values), nil)
 	if err != nil {
 		return "", err
 	}

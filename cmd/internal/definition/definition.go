@@ -1,4 +1,4 @@
-// Package definition reads jobs, calendars and pauses from YAML and JSON; package crontab below it converts crontabs. It
+// Package definition reads jobs, calendars, pauses and resources from YAML and JSON; package crontab below it converts crontabs. It
 // reports every error with its line and column. It does no I/O.
 //
 // Both formats go through one decoder, that of package yaml, whose values know their positions. Valid JSON
@@ -23,7 +23,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
-// Definition is a job, calendar or pause as read from a text.
+// Definition is a job or an [api.Named] as read from a text.
 type Definition struct {
 	Job   api.Job
 	Named *api.Named // set instead of Job for a calendar or pause
@@ -36,7 +36,7 @@ type Definition struct {
 	file string
 }
 
-// Kind returns [api.KindJob], [api.KindCalendar] or [api.KindPause].
+// Kind returns [api.KindJob] or one of [api.NamedKinds].
 func (d *Definition) Kind() string { return cmp.Or(kindOf(d.value), api.KindJob) }
 
 // Name returns the name, or "" if it is missing.
@@ -250,7 +250,7 @@ func jobsOf(document *yaml.Value) (jobs []*yaml.Value, err error) {
 // kindOf returns the kind of a calendar or pause, or "" for any other value. With the key name it is a job, in which
 // calendar and pause are unknown fields.
 func kindOf(v *yaml.Value) string {
-	for _, kind := range []string{api.KindCalendar, api.KindPause} {
+	for _, kind := range api.NamedKinds {
 		if v != nil && v.Kind == yaml.Map && child(v, kind) != nil && child(v, "name") == nil {
 			return kind
 		}
@@ -268,11 +268,7 @@ func DecodeNamed(data []byte, kind, name string) (*Definition, error) {
 	if len(documents) != 1 {
 		return nil, errorAt(startOfText, "expected one %s; send several to /v1/jobs:apply", kind)
 	}
-	n := api.Named{Pause: name}
-	if kind == api.KindCalendar {
-		n = api.Named{Calendar: name}
-	}
-	return namedFromYAML(&documents[0], n), nil
+	return namedFromYAML(&documents[0], api.NamedOf(kind, name)), nil
 }
 
 // namedFromYAML decodes as much of a calendar or pause as is valid, on top of n. Unknown fields are always errors:
@@ -292,7 +288,7 @@ func namedFromYAML(v *yaml.Value, n api.Named) *Definition {
 }
 
 // namedSynonyms is like synonyms, for calendars and pauses.
-var namedSynonyms = map[string]string{"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates"}
+var namedSynonyms = map[string]string{"start": "from", "end": "until", "to": "until", "duration": "for", "tags": "members", "misfire": "missed", "holidays": "dates", "limit": "capacity", "size": "capacity"}
 
 // fromYAML decodes as much of a definition as is valid.
 func fromYAML(v *yaml.Value) *Definition {
@@ -326,16 +322,16 @@ func joinSchedules(job *yaml.Value, strict bool) {
 	}
 }
 
-// setErrors stores the decoder's report. For an unknown field without a similar name, it suggests the field or
-// executor option that has the same meaning.
+// setErrors stores the decoder's report. For an unknown field, it suggests the field or executor option that has the
+// same meaning, rather than one with a similar name.
 func (d *Definition) setErrors(r yaml.Report) {
 	d.Errors = r.Errors
 	for _, field := range r.Unknown {
 		name := strings.ToLower(field.Name)
-		field.Suggestion = cmp.Or(field.Suggestion, synonyms[name])
-		if option := optionName(d.Job.Executor, name); field.Suggestion == "" && option != "" {
+		if option := optionName(d.Job.Executor, name); option != "" && field.Name == field.Path {
 			field.Suggestion = "executor_config." + option
 		}
+		field.Suggestion = cmp.Or(synonyms[name], field.Suggestion)
 		if !strings.HasPrefix(field.Name, "x-") {
 			d.Unknown = append(d.Unknown, field.Err())
 		}
@@ -349,6 +345,7 @@ var synonyms = map[string]string{
 	"retry_delay": "retry.backoff.initial", "retry_interval": "retry.backoff.initial", "max_retries": "retries",
 	"email": "owner_email", "mailto": "owner_email", "on_failure": "notify", "webhook": "notify.after.url",
 	"calendar": "days.only", "holidays": "days.except", "pause": "disabled", "sla": "finish_by",
+	"parameters": "params", "inputs": "params", "resource": "uses", "resources": "uses", "lock": "uses", "pool": "uses",
 }
 
 // optionName returns the canonical name of an executor's option, given that name or a synonym, or "" if the executor
@@ -369,7 +366,7 @@ var typicalFields = []string{"schedule", "executor", "executor_config", "command
 
 // typicalField matches such a field in a text that cannot be parsed. Other tools nest command and needs, so these
 // count only at the top level.
-var typicalField = regexp.MustCompile(`(?m)^[\s{-]*["']?(?:schedule|executor|executor_config|parent_job|cron)["']?\s*:|^(?:- )?(?:command|needs|calendar|pause)\s*:`)
+var typicalField = regexp.MustCompile(`(?m)^[\s{-]*["']?(?:schedule|executor|executor_config|parent_job|cron)["']?\s*:|^(?:- )?(?:command|needs|calendar|pause|resource)\s*:`)
 
 // LooksLikeJobs reports whether a file that [ParseFile] rejected was meant to define jobs; found is what ParseFile
 // returned. It is false for the configuration of another tool, such as .gitlab-ci.yml, and true for a job with every
