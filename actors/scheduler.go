@@ -490,12 +490,11 @@ func (s *Scheduler) dueItem(due store.DueJob, pauses orrery.Pauses, config orrer
 	if takingOver && s.env.Knob(KnobDkron541) {
 		head = schedule.Prev(head.Add(-1))
 	}
-	decision, window := s.decideIn(pauses.OfJob(job.Name, job.Scope()), schedule, job.MisfirePolicy(config), head, now)
+	pauses = pauses.OfJob(job.Name, job.Scope())
+	decision, window := s.decideIn(pauses, schedule, job.MisfirePolicy(config), head, now)
 	if window.Pause != "" {
 		s.env.Emit(ProbeJobHeld)
-		hold := movedTo(due.Definition, head, head)
-		hold.PausedBy, hold.PausedUntilNs = window.Pause, endOf(window)
-		return DueItem{}, hold, nil
+		return DueItem{}, heldBy(pauses, now, movedTo(due.Definition, head, head)), nil
 	}
 	s.emitDecisionProbes(schedule, decision)
 	if s.env.Knob(KnobForgetDue) {

@@ -77,6 +77,17 @@ func (s *Scheduler) allPausedFor(config orrery.ClusterConfig) time.Duration {
 	return 0
 }
 
+// heldBy makes an item hold its job for the pause in force that ends last. A window that follows is not
+// included: the job must be released when this one changes, and only its own pause does that.
+func heldBy(pauses orrery.Pauses, now time.Time, item *orrerypb.MovedDue) *orrerypb.MovedDue {
+	for _, pause := range pauses {
+		if window, ok := pause.Window(now); ok && window.Contains(now) && endOf(window) > item.PausedUntilNs {
+			item.PausedBy, item.PausedUntilNs = window.Pause, endOf(window)
+		}
+	}
+	return item
+}
+
 // endOf returns the end of a window as the state stores it.
 func endOf(window orrery.PauseWindow) int64 {
 	if window.Until.IsZero() {

@@ -392,6 +392,16 @@ func TestAChangeOfAPauseReleasesItsJobs(t *testing.T) {
 	}
 }
 
+func TestEndingAPauseBetweenTwoWindowsReleasesItsJobs(t *testing.T) {
+	w := newWeek(t)
+	second := orrery.Pause{Name: "second", Schedule: "0,20 14 * * *", For: 5 * time.Minute, Jobs: []string{"a"}}
+	first := orrery.Pause{Name: "first", Until: march("2 14:20"), Jobs: []string{"a"}}
+	w.do(putJob(shell("a", "0 14 * * *")), putPause(first), putPause(second))
+	w.until("2 14:10")
+	w.do(resumePause("first", orrery.MissedDefault))
+	w.want("a 2 14:00 at 2 14:10")
+}
+
 func TestEditingAPausedJob(t *testing.T) {
 	described, skipped := shell("a", "0 14,15 * * *"), []string{"a 2 14:00..2 15:00 paused p"}
 	described.Description = "edited"
