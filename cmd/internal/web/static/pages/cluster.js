@@ -131,6 +131,7 @@ const pageSize = 15;
 const words = /** @type {Record<string, string>} */ ({
   create_job: "created", update_job: "changed", delete_job: "deleted", enable_job: "enabled", disable_job: "disabled", run_job: "ran", test_job: "started a test run of", backfill_job: "backfilled", clear_history: "cleared the history of", cancel_execution: "cancelled",
   pause_schedule: "paused the schedule", resume_schedule: "resumed the schedule", pause_writes: "paused job changes", resume_writes: "resumed job changes", set_config: "changed the settings",
+  put_calendar: "saved the calendar", delete_calendar: "deleted the calendar", put_pause: "saved the pause", delete_pause: "deleted the pause", resume_pause: "ended the pause", cancel_backfill: "cancelled the backfill of",
   set_secret: "set the secret", remove_secret: "removed the secret", leave: "made a member leave", join: "made a member rejoin", drain_member: "drained", undrain_member: "undrained", remove_member: "removed the member", remove_server: "removed the raft server",
   transfer_leadership: "transferred leadership", take_snapshot: "took a snapshot", save_recording: "saved the recording of", restore_snapshot: "restored a snapshot",
 });
