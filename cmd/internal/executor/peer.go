@@ -489,17 +489,30 @@ var errReplaced = errors.New("a newer agent has taken over the supervisor")
 // supervisor through their socket. The supervisor keeps them in memory until the attempt has
 // ended; on disk they stay encrypted.
 
-// openSecrets decrypts the secrets in an attempt's options. An error ends the attempt and says
-// how to fix it. Secrets that are not set are reported later, when they are filled in.
+// openSecrets decrypts the secrets in an attempt's options, and its secret parameters. An error ends
+// the attempt and says how to fix it. Secrets that are not set are reported later, when they are
+// filled in.
 func (c *Client) openSecrets(start *supervisorpb.Start, conn *connection) error {
 	run := start.GetRun()
 	open := c.cfg.Options.OpenSecret
 	names := orrery.Job{Executor: run.GetExecutor(), ExecutorConfig: run.GetExecutorConfig()}.SecretNames()
+	const old = "this member's supervisor is from an older release without %s: it is replaced when its attempts have ended"
 	if len(names) > 0 && conn.protocol < supervisor.ProtocolUsers {
-		return orrery.Invalidf("this member's supervisor is from an older release without secrets: it is replaced when its attempts have ended")
+		return orrery.Invalidf(old, "secrets")
+	}
+	if run.GetParams() != nil && conn.protocol < supervisor.ProtocolParams {
+		return orrery.Invalidf(old, "parameters")
+	}
+	all := run.GetSecrets()
+	if params := run.GetParams().GetSealed(); len(params) > 0 {
+		all = map[string][]byte{}
+		maps.Copy(all, run.GetSecrets())
+		for _, param := range slices.Sorted(maps.Keys(params)) {
+			all[orrery.SealedName(param)], names = params[param], append(names, orrery.SealedName(param))
+		}
 	}
 	for _, name := range names {
-		sealed, set := run.GetSecrets()[name]
+		sealed, set := all[name]
 		switch {
 		case !set:
 			continue

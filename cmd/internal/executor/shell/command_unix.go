@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,9 +38,10 @@ type command struct {
 	su       string // user, or user:group; "": the supervisor's
 	payload  []byte // standard input; nil: none
 	timeout  time.Duration
-	memLimit int64 // bytes for all its processes; 0: none
-	keep     bool  // keep processes that it leaves running
-	detached bool  // runs outside the attempt's cgroup, and may outlive it
+	memLimit int64       // bytes for all its processes; 0: none
+	keep     bool        // keep processes that it leaves running
+	detached bool        // runs outside the attempt's cgroup, and may outlive it
+	results  resultsFile // "": it hands nothing on
 }
 
 var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)
@@ -56,20 +58,20 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 		env: o.Variables("env"), cwd: o.Text("cwd"), su: o.Text("su"), payload: o.Bytes("payload"),
 		timeout: o.Duration("timeout"), memLimit: o.Size("mem_limit"), keep: o.Switch("keep_children"),
 	}
-	if err := c.parse(o.Text("command"), o.Shell("shell"), o.Has("shell")); err != nil {
+	if err := c.parse(o.Text("command"), o.Shell("shell"), o.Has("shell"), slices.Collect(maps.Keys(run.GetParams().GetPlain()))); err != nil {
 		return c, err
 	}
 	return c, o.Err()
 }
 
 // parse converts the command to arguments: a call of its shell, or its split words.
-func (c *command) parse(text, shell string, explicit bool) error {
+func (c *command) parse(text, shell string, explicit bool, params []string) error {
 	text = strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), "\r")
 	if strings.TrimSpace(text) == "" {
 		return orrery.Invalidf("command: missing")
 	}
 	if !explicit {
-		if operator, ok := orrery.NeedsShell(text); ok {
+		if operator, ok := orrery.NeedsShellWith(text, params); ok {
 			shell, c.operator = orrery.DefaultShell, operator
 		}
 	}
@@ -96,6 +98,9 @@ func newCmd(c command, u platform.User, run *orrerypb.RunAttempt, s *supervisorp
 	}
 	for _, v := range c.env {
 		env.define(v)
+	}
+	if c.results != "" {
+		env.set(orrery.ResultsVariable, string(c.results))
 	}
 	dir := u.DefaultDir()
 	if c.cwd != "" {

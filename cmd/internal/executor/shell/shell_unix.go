@@ -51,7 +51,7 @@ type Executor struct {
 type Config struct {
 	Dir     string // identifies the supervisor; its cgroup is named after this path
 	System  platform.System
-	Sockets Sockets // for its plugins
+	Sockets Sockets // for its plugins, and the files of results
 	Log     *slog.Logger
 
 	// RecordGroup stores an attempt's process group, so that the next supervisor can kill it.
@@ -102,6 +102,9 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 	if err != nil {
 		return task.Plan{}, err
 	}
+	if !c.detached {
+		c.results = resultsFile(sh.Sockets.next() + ".results")
+	}
 	cmd, err := newCmd(c, u, run, s)
 	if err != nil {
 		return task.Plan{}, err
@@ -148,9 +151,11 @@ func (j *job) Kill() {
 func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c command, out *task.Output, ended func(task.Exit)) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
+	results := c.results.create(u)
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
+			_, _ = results.take(u, nil)
 		}
 	}()
 	if err := pipes.open(cmd, c.payload != nil); err != nil {
@@ -199,6 +204,7 @@ func (sh *Executor) run(fence orrery.Fence, cmd *exec.Cmd, u platform.User, c co
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
 		j.remove(left)
+		e.Results, e.BadResults = results.take(u, out.Masks)
 		ended(e)
 	}()
 	return j, nil
@@ -407,13 +413,13 @@ func (sh *Executor) PlanPlugin(kind plugin.Kind, path string, call plugin.Call, 
 	}}, nil
 }
 
-// Sockets is the path prefix of the directories for one supervisor's plugin sockets. They are
-// temporary, so the jobs' users can access them and paths are short.
+// Sockets is the path prefix of the directories for one supervisor's plugin sockets, and of its
+// files of results. They are temporary, so the jobs' users can access them and paths are short.
 type Sockets string
 
 // NewSockets returns a random prefix.
 func NewSockets() Sockets {
-	return Sockets(filepath.Join(os.TempDir(), "orrery-plugin-"+strconv.FormatUint(rand.Uint64(), 36)+"-"))
+	return Sockets(filepath.Join(os.TempDir(), "orrery-"+strconv.FormatUint(rand.Uint64(), 36)+"-"))
 }
 
 // next returns an unused directory name.

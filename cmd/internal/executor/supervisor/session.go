@@ -18,11 +18,12 @@ import (
 // older side would do something wrong with a message, not with each new field. Each side
 // accepts versions from OldestProtocol to its own.
 const (
-	Protocol       = 3
+	Protocol       = 4
 	OldestProtocol = 1
 
-	ProtocolUsers = 2 // the first with users and secrets of attempts
-	ProtocolPings = 3 // the first that answers Ping
+	ProtocolUsers  = 2 // the first with users and secrets of attempts
+	ProtocolPings  = 3 // the first that answers Ping
+	ProtocolParams = 4 // the first with parameters and results
 )
 
 // helloTimeout is the timeout for an agent's Hello, its first message.

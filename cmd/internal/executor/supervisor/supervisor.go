@@ -269,8 +269,8 @@ func (s *Supervisor) launch(p *process) {
 	s.enforceLease(p)
 }
 
-// plan parses p's options. Only the plan contains the values of secrets: run is reported and
-// recorded without them.
+// plan parses p's options. Only the plan contains the values of secrets and of secret
+// parameters: run is reported and recorded without them.
 func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	kind := s.executors[p.run.GetExecutor()]
 	if kind == nil {
@@ -279,12 +279,19 @@ func (s *Supervisor) plan(p *process) (task.Plan, error) {
 	if _, err := processor.Parse(p.run.GetProcessors(), p.settings); err != nil {
 		return task.Plan{}, err
 	}
-	config, err := orrery.FillSecrets(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets)
+	params := map[string]string{}
+	maps.Copy(params, p.run.GetParams().GetPlain())
+	for name := range p.run.GetParams().GetSealed() {
+		params[name] = p.secrets[orrery.SealedName(name)]
+	}
+	withDate := maps.Clone(params)
+	withDate["date"] = orrery.Date(p.run.GetDate()).String()
+	config, err := orrery.FillOptions(p.run.GetExecutor(), p.run.GetExecutorConfig(), p.secrets, withDate)
 	if err != nil {
 		return task.Plan{}, err
 	}
 	run := proto.CloneOf(p.run)
-	run.ExecutorConfig = config
+	run.ExecutorConfig, run.Params = config, &orrerypb.Values{Plain: params}
 	return kind(run, p.settings)
 }
 
@@ -391,6 +398,8 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	case p.reason != "":
 		e.Code = cmp.Or(e.Code, exitForced)
 		s.end(p, p.reason, e)
+	case e.Code == 0 && e.BadResults != nil:
+		s.end(p, orrery.ReasonResults, task.Exit{Message: e.BadResults.Error()})
 	case e.Code == 0:
 		s.end(p, orrery.ReasonNone, e)
 	default:
@@ -404,7 +413,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 		t.Stop()
 	}
 	p.step = recording
-	p.result.Reason, p.result.ExitCode = reason, e.Code
+	p.result.Reason, p.result.ExitCode, p.result.Results = reason, e.Code, e.Results
 	p.result.Succeeded = reason == orrery.ReasonNone
 	p.result.Finished = time.Now().Round(0)
 	p.failure = p.failureLine(reason, e)
@@ -544,7 +553,7 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	switch reason {
 	case orrery.ReasonNone:
 		return ""
-	case orrery.ReasonExit, orrery.ReasonStartFailed:
+	case orrery.ReasonExit, orrery.ReasonStartFailed, orrery.ReasonResults:
 		line = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
 	case orrery.ReasonTimeout:
 		line = end + " after its timeout of " + text.FormatDuration(p.timeout)

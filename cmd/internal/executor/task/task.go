@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,6 +49,9 @@ type Exit struct {
 	Message string // why it failed; "": the code says it all
 
 	Step string // what it was doing when it ended; "": unknown
+
+	Results    map[string]string // for the jobs after it
+	BadResults error             // why they cannot be read, which fails a task that has succeeded
 
 	Survived bool // it continues, as it belongs to another user and may not be signalled
 }
@@ -112,8 +116,8 @@ func (i Identity) Headers() map[string]string {
 	return all
 }
 
-// Environment returns the identity as environment variables, and the results of its parents in
-// a chain: ORRERY_PARENT_… is the one that ended last, ORRERY_PARENT_1_… and so on are all of
+// Environment returns the identity and the plain parameters as environment variables, and the ends of
+// its parents in a chain: ORRERY_PARENT_… is the one that ended last, ORRERY_PARENT_1_… and so on are all of
 // them, in the order in which they ended. ENV_JOB_NAME is Dkron's.
 func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 	i := IdentityOf(run)
@@ -130,6 +134,10 @@ func Environment(run *orrerypb.RunAttempt) []orrery.Pair {
 	}
 	if i.trace != "" {
 		env = append(env, orrery.Pair{Name: "TRACEPARENT", Value: i.trace})
+	}
+	params := run.GetParams().GetPlain()
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		env = append(env, orrery.Pair{Name: name, Value: params[name]})
 	}
 	parents := run.GetParents()
 	for n, p := range parents {
