@@ -23,7 +23,7 @@ type notificationKey struct {
 func notified(t *checker) {
 	n := deliveries{
 		checker: t, delivered: map[uint64]*Effect{}, tries: map[notificationKey][]*Effect{},
-		former: map[notificationKey]notificationKey{}, followed: map[notificationKey]time.Duration{},
+		former: map[notificationKey]notificationKey{}, followed: map[notificationKey]time.Duration{}, displaced: map[uint64]bool{},
 	}
 	of := map[uint64]notificationKey{} // by the row in the outbox
 	for i := range t.Effects {
@@ -61,6 +61,7 @@ type deliveries struct {
 	tries     map[notificationKey][]*Effect
 	former    map[notificationKey]notificationKey // the one that the same receiver must get before it
 	followed  map[notificationKey]time.Duration   // since when the next one to the same receiver is required
+	displaced map[uint64]bool                     // rows that a full outbox has dropped
 }
 
 // order determines the order of an execution's notifications.
@@ -90,10 +91,15 @@ func (n deliveries) givenUp(former notificationKey, by time.Duration) bool {
 
 // checkDrained checks that a notification removed from the outbox had been received by then.
 func (n deliveries) checkDrained(c *Commit, of map[uint64]notificationKey) {
+	for _, e := range c.Events {
+		if e.GetKind() == store.EventNotificationDropped {
+			n.displaced[e.GetNotification()] = true
+		}
+	}
 	for _, command := range c.Entry.GetCommands() {
 		for _, id := range command.GetDrained().GetNotification() {
 			n.checks++
-			if e := n.delivered[id]; (e == nil || e.At > c.At) && !n.givenUp(of[id], c.At) {
+			if e := n.delivered[id]; (e == nil || e.At > c.At) && !n.displaced[id] && !n.givenUp(of[id], c.At) {
 				n.violation(c.At, "notification %d left the outbox at %s, before it was received", id, moment(c.At))
 			}
 		}
