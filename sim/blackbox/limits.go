@@ -152,7 +152,7 @@ func (j *judge) moved(job *job, p *promise.Process) bool {
 			return false
 		}
 		if job.RetryOn == scenario.RetryOnSame {
-			return o.Member != p.Member && !j.divided && j.absence([]string{o.Member}, o.Started, p.Started) == 0 && !j.off[o.Member].touch(o.Started, p.Started)
+			return o.Member != p.Member && !j.divided && j.reachable[o.Member].without(j.off[o.Member]).cover(o.Started, p.Started) && j.absence([]string{o.Member}, o.Started, p.Started) == 0
 		}
 		alone := len(job.on) < 2 || job.Everywhere || job.places() > 1 || j.absence(job.on, o.Started, p.Started) > 0 ||
 			slices.ContainsFunc(job.on, func(m string) bool { return j.off[m].touch(o.Started, p.Started) })
