@@ -38,12 +38,14 @@ type History struct {
 	Crashes   []Crash
 	Samples   []Sample // taken at Healed and after it
 	Panics    []Panic
-	Faults    []Fault              // injected faults, by start
-	Clocks    []Clock              // every change of a machine's clock; the first for each member is at 0
-	Forged    []Forgery            // altered or foreign frames that arrived
-	Logged    []Logged             // entries as written by servers, each variant once
-	Peaks     []Peak               // the maximum of everything that has a bound
-	Effects   []Effect             // notifications that were sent
+	Faults    []Fault   // injected faults, by start
+	Clocks    []Clock   // every change of a machine's clock; the first for each member is at 0
+	Forged    []Forgery // altered or foreign frames that arrived
+	Logged    []Logged  // entries as written by servers, each variant once
+	Peaks     []Peak    // the maximum of everything that has a bound
+	Effects   []Effect  // notifications that were sent
+	Files     []File
+	Messages  []Message
 	Counters  []Counter            // of the jobs that existed at the end
 	Retained  []orrery.ExecutionID // in the state at the end, if the history may exceed its limits
 	Core      []string             // members repaired by the last heal, including the links among them; empty: all
@@ -61,6 +63,27 @@ type Member struct {
 	Server bool
 	Tags   map[string]string
 	Slots  int // concurrent attempts; 0: no limit
+
+	Resources map[string]int64 // that it has besides slots
+}
+
+// File is a file in a folder that jobs may watch. Writing it again deletes it, and begins a new File.
+type File struct {
+	Members  []string // that see it
+	Path     string
+	Size     int64 // once it is complete
+	Begun    time.Duration
+	Complete time.Duration // < 0: never
+	Deleted  time.Duration // < 0: never
+}
+
+// Message is a message in a broker.
+type Message struct {
+	Topic     string
+	Key       string // of its bookings
+	Values    map[string]string
+	Published time.Duration
+	Acked     map[string]time.Duration // by job: the first acknowledgement that the broker got
 }
 
 // Commit is one entry of the log, with its effects on a replica that no fault affects.
@@ -86,6 +109,7 @@ type Process struct {
 	Due         time.Duration        // the due time that it was given; 0: none
 	Parents     []orrery.ExecutionID // likewise
 	Date        orrery.Date          // likewise
+	Params      map[string]string    // likewise
 	Backfill    bool                 // the cause that it was given is a backfill
 	Exclusive   bool
 	Started     time.Duration
