@@ -36,7 +36,8 @@ type desk struct {
 	decided []*orrerypb.Command // applied
 	seqs    map[string]uint64   // of heartbeats
 	session map[string]uint64
-	machine map[string]string // boot ids, by member
+	has     map[string]map[string]int64 // resources, by member
+	machine map[string]string           // boot ids, by member
 }
 
 func (k *desk) Propose(uint64, uint64, []byte)             { panic("the dispatcher proposes through the Proposer") }
@@ -208,7 +209,7 @@ func (k *desk) heartbeat(name string) *orrerypb.Heartbeat {
 	k.seqs[name]++
 	h := &orrerypb.Heartbeat{
 		Member: name, Incarnation: k.incarnationOf(name), Term: k.term, Session: k.session[name], Seq: k.seqs[name],
-		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name],
+		SentNs: int64(k.boot) - 5, WallNs: wire.Nanos(k.wall), Slots: 2, Boot: k.machine[name], KnowsParams: true, Resources: k.has[name],
 	}
 	h.Inventory = h.GetSession() == 0
 	return h

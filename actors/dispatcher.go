@@ -94,6 +94,8 @@ type Dispatcher struct {
 	retries       []*retry // by execution and slot
 	capacityFreed bool     // capacity may have become free in this Receive
 	edits         edits
+	lines         lines
+	watches       watches
 }
 
 type dispatcherPhase uint8
@@ -161,6 +163,8 @@ func (d *Dispatcher) Receive(msg any) {
 		d.secretsRead(m)
 	case StartsRead:
 		d.startsRead(m)
+	case WatchesRead:
+		d.watchesRead(m)
 	case JobRead:
 		d.jobRead(m)
 	case Happened:
@@ -211,6 +215,8 @@ func (d *Dispatcher) stale(msg any) bool {
 		return m.Ref != d.readRef
 	case ReadyRead:
 		return m.Ref != d.ready.ref && m.Ref != d.unplaced.ref
+	case WatchesRead:
+		return m.Ref != d.watches.ref
 	case StartsRead:
 		return m.Ref != d.bootsRef
 	case JobRead:
@@ -238,6 +244,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 		d.oldLeasesEnd = m.Boot + m.Silence
 	}
 	d.env.Send(Address{Actor: RosterName}, RosterWanted{ReplyTo: DispatcherName})
+	d.lines.unread, d.watches.stale = m.Lined, m.Watches
 	d.readOpen(0)
 	d.armTick()
 	d.stopCollect = d.env.After(d.config.HeartbeatEvery, collected{d.term})
@@ -266,6 +273,9 @@ func (d *Dispatcher) reset() {
 		ready:      readySweep{placed: make(map[orrery.ExecutionID]bool)},
 		unplaced:   unplaced{checkAt: make(map[orrery.ExecutionID]time.Duration)},
 		edits:      edits{jobs: make(map[string]bool)},
+		lines: lines{
+			byShape: make(map[string]*line), waiting: make(map[orrery.ExecutionID]inLine), grants: make(map[orrery.ExecutionID][]*grant),
+		},
 	}
 }
 
@@ -323,6 +333,8 @@ func (d *Dispatcher) tick() {
 	d.checkRetries()
 	d.checkUnplaced()
 	d.checkBoots()
+	d.checkLines()
+	d.checkWatches()
 	if d.ready.firstWaiting != 0 {
 		d.sweep(d.ready.firstWaiting)
 	}

@@ -44,18 +44,25 @@ const pageSize = 512
 
 func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
 	d.openRef = d.query(func(ref uint64) any {
-		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize}
+		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize, Lined: d.lines.reading}
 	})
 }
 
-// openRead mirrors a page of the attempts assigned before this leadership.
+// openRead mirrors a page of the attempts assigned before this leadership, or after them
+// one of the executions that wait for resources.
 func (d *Dispatcher) openRead(m OpenRead) {
 	d.openRef = 0
 	for _, je := range m.Executions {
 		d.mirror(je)
+		d.lineRead(orrery.ExecutionID(je.Execution.GetId()), je)
 	}
 	if len(m.Executions) == pageSize {
 		d.readOpen(orrery.ExecutionID(m.Executions[pageSize-1].Execution.GetId()))
+		return
+	}
+	if d.lines.unread {
+		d.lines.unread, d.lines.reading = false, true
+		d.readOpen(0)
 		return
 	}
 	d.mirrored = true
@@ -80,7 +87,7 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 			continue
 		}
 		a.execution, a.record, a.job = x, je.Record, &je.Definition.Job
-		d.setCost(a, costOf(a.job.Executor))
+		d.setCost(a, costOfJob(a.job))
 		a.restartable = restartable(*a.job, a.id.N)
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
@@ -156,6 +163,9 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			delete(d.unplaced.checkAt, execution)
 			d.wanted[id.Execution] = true
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
+			if a := d.attempts[fence]; a != nil && a.job != nil && len(a.job.Uses) > 0 && e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
+				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
+			}
 			d.drop(fence)
 			if e.GetKind() == store.EventAttemptLost && d.env.Knob(KnobKeepLostSlot) {
 				d.member(e.GetMember()).load += processCost
@@ -164,10 +174,17 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			d.cancelling(execution, orrery.Reason(e.GetReason()))
 		case store.EventExecutionReady:
 			d.awaitMember(execution)
-			d.sweep(store.TurnOf(e.GetRank(), execution))
+			if e.GetLined() {
+				d.wanted[execution] = true
+			} else {
+				d.sweep(store.TurnOf(e.GetRank(), execution))
+			}
 		case store.EventExecutionClosed:
 			delete(d.unplaced.checkAt, execution)
 			d.forgetRetries(execution)
+			d.leaveLine(execution)
+		case store.EventWatchesChanged:
+			d.watches.stale = true
 		case store.EventJobPut:
 			d.jobEdited(e.GetJob(), orrery.UID(e.GetUid()))
 		case store.EventVersionRaised:
@@ -203,6 +220,7 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 		je := read[id]
 		d.resolveStrays(id, je)
 		d.retryRead(id, je)
+		d.lineRead(id, je)
 		d.unplacedRead(id, je)
 		if je.Execution != nil {
 			d.mirror(je)
@@ -256,7 +274,7 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		return
 	case a.sent:
 		d.env.Emit(ProbeAttemptRepeated)
-	case m.full():
+	case m.full() || d.exceeds(m, a):
 		return
 	default:
 		a.sent = true
@@ -324,7 +342,7 @@ func (d *Dispatcher) startBy(a *attempt, m *member) int64 {
 	}
 	from := wire.Time(a.execution.GetCreatedNs())
 	switch orrery.CauseKind(a.execution.GetCause()) {
-	case orrery.CauseScheduled, orrery.CauseCatchUp:
+	case orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseBooking:
 		from = wire.Time(a.execution.GetDueNs())
 	}
 	left := from.Add(limit).Sub(d.clock.now())

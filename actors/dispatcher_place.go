@@ -66,13 +66,19 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 	pauses := d.memberPauses(stamp)
 	for _, m := range d.membersByName() {
 		if d.eligible(m) {
-			all = append(all, orrery.Candidate{
-				Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-				Slots: m.capacity, Executors: m.executors, Drains: d.paused(m, pauses),
-			})
+			c := m.candidate()
+			c.Drains = d.paused(m, pauses)
+			all = append(all, c)
 		}
 	}
 	return all
+}
+
+func (m *member) candidate() orrery.Candidate {
+	return orrery.Candidate{
+		Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
+		Slots: m.capacity, Executors: m.executors, Has: m.resources, NoParams: !m.knowsParams,
+	}
 }
 
 // memberPauses returns the pauses of members that were in force at some time since a stamp; zero is now.
@@ -168,12 +174,13 @@ func (d *Dispatcher) fireDue(m FireDue) {
 	if d.phase != dispatcherPlacing {
 		d.env.Emit(ProbeFireHeldBack)
 	}
-	command := &orrerypb.Fire{}
+	command, round := &orrerypb.Fire{}, d.newRound(candidates)
 	var places []reservation
 	slices.SortStableFunc(m.Items, func(a, b DueItem) int { return b.Priority - a.Priority })
 	for _, due := range m.Items {
 		item := due.Item
 		if due.Start && !d.ready.backlogged && len(places) < maxPlaces {
+			round.serve(store.LastTurn(due.Priority))
 			if chosen := d.choose(due.Placement, candidates, due.Key); chosen != nil {
 				item = &orrerypb.FireItem{Uid: item.GetUid(), Version: item.GetVersion(), Decision: item.GetDecision(), Members: placesOf(chosen)}
 				places = append(places, chosen...)
@@ -225,8 +232,10 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 	r := &d.ready
 	r.ref = 0
 	candidates := d.candidates()
+	round := d.newRound(candidates)
 	for _, je := range m.Executions {
 		r.after = turnOf(je.Execution)
+		round.serve(r.after)
 		if !r.placed[r.after.Execution()] && !d.placeReady(je, candidates) {
 			r.firstUnplaced = earlier(r.firstUnplaced, r.after)
 		}
@@ -237,6 +246,7 @@ func (d *Dispatcher) readyRead(m ReadyRead) {
 		d.readReady()
 		return
 	}
+	round.serve(lastTurn)
 	if more {
 		r.firstUnplaced, r.memberFull = earlier(r.firstUnplaced, r.after+1), true
 	}
@@ -263,18 +273,24 @@ func (d *Dispatcher) endSweep() {
 func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candidate) bool {
 	x := je.Execution
 	p := je.Definition.Job.Placement(d.config)
+	candidates = preferred(candidates, p, x.GetPrefers())
 	places := d.choose(p, candidates, x.GetId())
 	if places == nil {
 		d.ready.memberFull = d.ready.memberFull || p.Choose(idle(candidates), x.GetId()) != nil
 		return false
 	}
-	item := &orrerypb.AssignItem{Execution: x.GetId()}
+	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
+	d.assigns = append(d.assigns, assignment{turn: turnOf(x), item: firstAttempts(x.GetId(), places), places: places})
+	return true
+}
+
+// firstAttempts returns the item that starts an execution on its members.
+func firstAttempts(execution uint64, places []reservation) *orrerypb.AssignItem {
+	item := &orrerypb.AssignItem{Execution: execution}
 	for i, p := range places {
 		item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(i), N: 1, Place: p.place})
 	}
-	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
-	d.assigns = append(d.assigns, assignment{turnOf(x), item, places})
-	return true
+	return item
 }
 
 // assignment is an item to propose, with its reservations.
@@ -282,6 +298,7 @@ type assignment struct {
 	turn   store.Turn // if the execution waited for its first members
 	item   *orrerypb.AssignItem
 	places []reservation
+	grant  *grant // instead of places, if the execution uses resources
 }
 
 // proposeAssigns proposes the placements made in this Receive.
@@ -314,6 +331,11 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 		for _, s := range a.item.GetSlots() {
 			d.retryProposed(id, int(s.GetSlot()), int(s.GetN())-1, again || s.GetPlace() == nil)
 		}
+		if a.grant != nil {
+			if a.grant.settled = true; !again {
+				d.wanted[id] = true
+			}
+		}
 		if d.ready.placed[id] {
 			delete(d.ready.placed, id)
 			if again {
@@ -325,16 +347,19 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 
 // placeWaiting offers free capacity to retries and waiting executions.
 func (d *Dispatcher) placeWaiting() {
-	if d.ready.firstWaiting == 0 && len(d.retries) == 0 {
+	if d.ready.firstWaiting == 0 && len(d.retries) == 0 && len(d.lines.waiting) == 0 {
 		return
 	}
 	candidates := d.candidates()
-	if !hasCapacity(candidates) {
-		return
+	round := d.newRound(candidates)
+	if hasCapacity(candidates) {
+		d.placeRetries(candidates, round, retryBatch)
+		if d.ready.firstWaiting != 0 && d.ready.ref == 0 {
+			d.sweep(d.ready.firstWaiting)
+		}
 	}
-	d.placeRetries(candidates, retryBatch)
-	if d.ready.firstWaiting != 0 && d.ready.ref == 0 {
-		d.sweep(d.ready.firstWaiting)
+	if d.ready.ref == 0 { // otherwise the sweep serves the lines, in turn with the others
+		round.serve(lastTurn)
 	}
 }
 
@@ -411,8 +436,9 @@ func (d *Dispatcher) checkUnplaced() {
 	now := d.env.Boot()
 	for id, at := range d.unplaced.checkAt {
 		if at <= now {
-			d.wanted[id] = true
-			d.awaitMember(id)
+			if d.awaitMember(id); !d.excused(id) {
+				d.wanted[id] = true
+			}
 		}
 	}
 }
@@ -421,7 +447,7 @@ func (d *Dispatcher) checkUnplaced() {
 // for a missed due time.
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
-	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] {
+	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] || d.excused(id) {
 		return
 	}
 	if !x.GetReady() {

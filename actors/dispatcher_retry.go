@@ -97,17 +97,19 @@ func (d *Dispatcher) checkRetries() {
 	if d.phase == dispatcherPlacing && len(d.retries) > 0 {
 		candidates := d.candidates()
 		d.awaitMembers(candidates)
-		d.placeRetries(candidates, len(d.retries))
+		d.placeRetries(candidates, d.newRound(candidates), len(d.retries))
 		d.reportStranded()
 	}
 }
 
-// placeRetries chooses members for waiting retries, oldest executions first.
-func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, limit int) {
+// placeRetries chooses members for waiting retries, oldest executions first. Those that use resources
+// are left to the round.
+func (d *Dispatcher) placeRetries(candidates []orrery.Candidate, round *round, limit int) {
 	for _, r := range d.retries {
-		if r.read == nil || r.placed {
+		if r.read == nil || r.placed || len(r.read.Definition.Job.Uses) > 0 {
 			continue
 		}
+		round.serve(turnOf(r.read.Execution))
 		if limit--; limit < 0 {
 			return
 		}
@@ -147,7 +149,7 @@ func (d *Dispatcher) chooseRetry(r *retry, candidates []orrery.Candidate) []stri
 	matching := slices.DeleteFunc(slices.Clone(candidates), func(c orrery.Candidate) bool {
 		return !p.Matches(c.Tags) && !d.env.Knob(KnobIgnoreTags)
 	})
-	one := orrery.Placement{Executor: p.Executor} // a tag's count is for all slots together
+	one := orrery.Placement{Executor: p.Executor, Params: p.Params} // a tag's count is for all slots together
 	switch {
 	case d.stays(r):
 		matching = slices.DeleteFunc(matching, func(c orrery.Candidate) bool { return c.Member != before })
@@ -191,7 +193,7 @@ func (d *Dispatcher) awaitMembers(candidates []orrery.Candidate) {
 			continue
 		}
 		c, ok := present[r.read.Execution.GetSlots()[r.slot].GetMember()]
-		if ok && r.read.Definition.Job.Placement(d.config).Suits(c) {
+		if ok && d.placement(&r.read.Definition.Job).Suits(c) {
 			r.since = 0
 		} else {
 			r.since = cmp.Or(r.since, d.env.Boot())

@@ -33,8 +33,13 @@ type member struct {
 
 	capacity     int // 0: no limit
 	executors    []string
+	resources    map[string]int64
+	knowsParams  bool
 	applyVersion uint32 // version of Apply, for servers
 	clock        memberClock
+
+	watches  *orrerypb.Watches // nil: none were handed out to it yet
+	problems map[string]string // of its Watcher
 
 	bootID         string // its machine's boot id; "": not reported
 	recordedBootID string // the boot id recorded in the state
@@ -199,6 +204,7 @@ func (d *Dispatcher) heartbeat(h *orrerypb.Heartbeat) {
 	m.deadline = max(m.deadline, now+d.lostAfter())
 	m.capacity, m.executors = int(h.GetSlots())*processCost, h.GetExecutors()
 	m.applyVersion, m.bootID = h.GetApplyVersion(), h.GetBoot()
+	d.reported(m, h)
 	m.clock.observe(h, now)
 	d.adoptTime(h)
 	if h.GetSession() != 0 {
@@ -516,8 +522,7 @@ func (d *Dispatcher) inForce(job *orrery.Job) bool {
 func (d *Dispatcher) recordBoot(m *member, start string, due []*store.Definition) {
 	boot := &orrerypb.Boot{Place: &orrerypb.Place{Member: m.name, Incarnation: m.incarnation}, Boot: start}
 	for _, def := range due {
-		p := def.Job.Placement(d.config)
-		if p.Matches(m.roster.Tags) && (m.executors == nil || slices.Contains(m.executors, p.Executor)) {
+		if d.placement(&def.Job).Suits(m.candidate()) {
 			boot.Jobs, boot.Dates = append(boot.Jobs, def.Base()), append(boot.Dates, int32(def.Job.DateAt(d.config, d.clock.now())))
 		}
 	}

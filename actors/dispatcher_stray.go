@@ -65,10 +65,16 @@ func strayMayFinish(je store.JobExecution, ref *orrerypb.AttemptRef) bool {
 }
 
 // restartable reports whether another start could follow if a slot's n-th attempt is lost: by a
-// retry, or because the overlap policy allows the job's next execution.
+// retry, because the overlap policy allows the job's next execution, or because another job gets its
+// resources.
 func restartable(job orrery.Job, n int) bool {
 	if job.OnLost == orrery.OnLostWait {
 		return false
+	}
+	for name := range job.Uses {
+		if name != orrery.ResourceSlots && name != orrery.ResourceCPU && name != orrery.ResourceMemory {
+			return true
+		}
 	}
 	return job.Overlap != orrery.OverlapAllow || job.OnLost == orrery.OnLostRetry && job.Retry.Again(n, orrery.OutcomeLost)
 }

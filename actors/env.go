@@ -44,6 +44,7 @@ const (
 	ExecutorName   = "executor"
 	RosterName     = "roster"
 	JanitorName    = "janitor"
+	WatcherName    = "watcher"
 	NotifierName   = "notifier"
 )
 

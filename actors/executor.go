@@ -58,6 +58,10 @@ type ExecutorBoot struct {
 	ApplyVersion uint32 // the newest version of Apply that a server supports
 	Drains       bool   // start as after a Drain
 	Start        string // the machine's boot id, unique per boot; "": unknown
+
+	Resources map[string]int64 // that the member has, besides slots
+	NoParams  bool             // it behaves like a release without parameters and watches
+	Watcher   bool             // the member has a Watcher
 }
 
 // overload is how many times its slots an Executor accepts before it refuses. The Dispatcher
@@ -109,7 +113,10 @@ type Executor struct {
 	clockSet    uint64        // see ClockSet.Index
 	clockOffset time.Duration // the wall clock's offset, as last reported
 
-	beats    uint64 // number of the current timer
+	beats    uint64            // number of the current timer
+	watching uint64            // hash of the watches
+	problems map[string]string // of the Watcher
+
 	draining bool
 	drained  uint64 // the first heartbeat that reported the drain; 0: none, or it was received
 	stopBeat func()
@@ -177,6 +184,13 @@ func (x *Executor) Receive(msg any) {
 	case MemberChanged: // only the Dispatcher uses tags
 	case *orrerypb.HeartbeatGranted:
 		x.granted(m)
+	case *orrerypb.Watches:
+		if m.GetHash() != x.watching && x.boot.Watcher {
+			x.env.Send(Address{Actor: WatcherName}, WatchesHeard{m.GetWatches()})
+		}
+		x.watching = m.GetHash()
+	case WatchProblems:
+		x.problems = m.ByJob
 	case *orrerypb.RunAttempt:
 		x.runAttempt(m)
 	case *orrerypb.CancelAttempt:
@@ -273,21 +287,25 @@ func (x *Executor) beatIn(d time.Duration) {
 func (x *Executor) heartbeat() {
 	x.seq++
 	h := &orrerypb.Heartbeat{
-		Member:       x.env.Self(),
-		Incarnation:  x.env.Incarnation(),
-		Term:         x.term,
-		Session:      x.session,
-		Seq:          x.seq,
-		SentNs:       int64(x.leaseClock()),
-		GrantedNs:    int64(x.sent),
-		WallNs:       wire.Nanos(x.env.Now()),
-		Server:       x.boot.Server,
-		Slots:        uint32(x.boot.Slots),
-		Executors:    x.boot.Executors,
-		ApplyVersion: x.boot.ApplyVersion,
-		Boot:         x.boot.Start,
-		TimeNs:       wire.Nanos(x.clock.At(x.env.Boot())),
-		ClockSet:     x.clockSet,
+		Member:        x.env.Self(),
+		Incarnation:   x.env.Incarnation(),
+		Term:          x.term,
+		Session:       x.session,
+		Seq:           x.seq,
+		SentNs:        int64(x.leaseClock()),
+		GrantedNs:     int64(x.sent),
+		WallNs:        wire.Nanos(x.env.Now()),
+		Server:        x.boot.Server,
+		Slots:         uint32(x.boot.Slots),
+		Executors:     x.boot.Executors,
+		ApplyVersion:  x.boot.ApplyVersion,
+		Boot:          x.boot.Start,
+		TimeNs:        wire.Nanos(x.clock.At(x.env.Boot())),
+		ClockSet:      x.clockSet,
+		Resources:     x.boot.Resources,
+		KnowsParams:   !x.boot.NoParams,
+		Watching:      x.watching,
+		WatchProblems: x.problems,
 	}
 	if x.draining {
 		h.Executors = noExecutor

@@ -461,6 +461,10 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.Status.GetConsistent())
 	case *orrerypb.Request_ListSecrets:
 		return readKind(b.ListSecrets.GetConsistent())
+	case *orrerypb.Request_ListBookings:
+		return readKind(b.ListBookings.GetConsistent())
+	case *orrerypb.Request_ResourceUse:
+		return readKind(b.ResourceUse.GetConsistent())
 	case *orrerypb.Request_ListNamed:
 		return readKind(b.ListNamed.GetConsistent())
 	case *orrerypb.Request_ListAudit:

@@ -95,6 +95,8 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 		return b.Backfill.GetName(), true
 	case *orrerypb.Request_ClearHistory:
 		return b.ClearHistory.GetName(), true
+	case *orrerypb.Request_Book:
+		return b.Book.GetName(), true
 	case *orrerypb.Request_WriteNamed:
 		return configName, true
 	}
@@ -144,6 +146,8 @@ func (g *Gateway) jobRead(m JobRead) {
 		command.Body, err = edit.toggle(b.Toggle)
 	case *orrerypb.Request_Backfill:
 		command.Body, err = edit.backfill(b.Backfill)
+	case *orrerypb.Request_Book:
+		command.Body, err = edit.book(b.Book, r.body.GetRequestId(), g.env)
 	case *orrerypb.Request_WriteNamed:
 		command.Body, err = writeNamed(b.WriteNamed, m.Config)
 	case *orrerypb.Request_ClearHistory:
@@ -228,7 +232,7 @@ func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrery
 	}
 	put, isPut := r.body.GetBody().(*orrerypb.Request_PutJob)
 	switch {
-	case answer.GetWritesPaused():
+	case answer.GetWritesPaused(), answer.GetNoRoom():
 		g.refusedByPause(r, answer)
 	case orrery.Code(answer.GetCode()) == orrery.Unavailable:
 		g.recompute(r, answer)
@@ -296,7 +300,8 @@ func versionWanted(r *orrerypb.Request) bool {
 		return b.Pause.GetWrites()
 	case *orrerypb.Request_WriteJobs:
 		return len(b.WriteJobs.GetPuts())+len(b.WriteJobs.GetDeletes()) == 0 // only to remember its memo
-	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_Repair, *orrerypb.Request_Note:
+	case *orrerypb.Request_PutSecret, *orrerypb.Request_RemoveSecret, *orrerypb.Request_CancelBackfill, *orrerypb.Request_CancelBooking,
+		*orrerypb.Request_Repair, *orrerypb.Request_Note:
 		return true
 	}
 	return false
@@ -324,6 +329,9 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_WriteJobs:
 		command.Body = &orrerypb.Command_WriteJobs{WriteJobs: &orrerypb.WriteJobs{Memo: b.WriteJobs.GetMemo()}}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_CancelBooking:
+		command.Body = &orrerypb.Command_CancelBooking{CancelBooking: b.CancelBooking}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_Repair:
 		command.Body = &orrerypb.Command_Repair{Repair: b.Repair}
@@ -354,10 +362,10 @@ func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 	return store.CheckRaised(c, max(version, firstVersion))
 }
 
-// waitsForVersion reports whether a write of a job, a secret or a named definition must wait until the state can
+// waitsForVersion reports whether a write of a job, a secret, a named definition or a booking must wait until the state can
 // store all of it. In a new cluster, that takes less than a second.
 func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version uint32) bool {
-	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil {
+	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil && c.GetBook() == nil {
 		return false
 	}
 	err := g.checkRaised(c, version)

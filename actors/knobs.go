@@ -4,29 +4,35 @@ import "github.com/orrery-scheduler/orrery"
 
 // The knobs of this package, by actor.
 const (
-	KnobIgnoreFence          = "ignore-fence"
-	KnobIgnoreLease          = "ignore-lease"
-	KnobIgnoreIncarnation    = "ignore-incarnation"
-	KnobDropResult           = "drop-result"
-	KnobLostAtOnce           = "lost-at-once"
-	KnobAckBeforeCommit      = "ack-before-commit"
-	KnobIgnoreTags           = "ignore-tags"
-	KnobNeverRedeliver       = "never-redeliver"
-	KnobAssignWithoutSession = "assign-without-session"
-	KnobGrantWithoutQuorum   = "grant-without-quorum"
-	KnobLeaseByWallClock     = "lease-by-wall-clock"
-	KnobRaiseFloorEarly      = "raise-floor-early"
-	KnobBelieveOld           = "believe-old-incarnation"
-	KnobWaitForEver          = "wait-for-ever"
-	KnobMissAtOnce           = "miss-at-once"
-	KnobIgnoreStarts         = "ignore-starts"
-	KnobKeepLostSlot         = "keep-lost-slot"
-	KnobPlaceOnPausedMember  = "place-on-paused-member"
+	KnobIgnoreFence           = "ignore-fence"
+	KnobIgnoreLease           = "ignore-lease"
+	KnobIgnoreIncarnation     = "ignore-incarnation"
+	KnobDropResult            = "drop-result"
+	KnobLostAtOnce            = "lost-at-once"
+	KnobAckBeforeCommit       = "ack-before-commit"
+	KnobIgnoreTags            = "ignore-tags"
+	KnobNeverRedeliver        = "never-redeliver"
+	KnobAssignWithoutSession  = "assign-without-session"
+	KnobGrantWithoutQuorum    = "grant-without-quorum"
+	KnobLeaseByWallClock      = "lease-by-wall-clock"
+	KnobRaiseFloorEarly       = "raise-floor-early"
+	KnobBelieveOld            = "believe-old-incarnation"
+	KnobWaitForEver           = "wait-for-ever"
+	KnobMissAtOnce            = "miss-at-once"
+	KnobIgnoreStarts          = "ignore-starts"
+	KnobKeepLostSlot          = "keep-lost-slot"
+	KnobIgnoreCapacity        = "ignore-capacity"
+	KnobIgnoreMemberResources = "ignore-member-resources"
+	KnobHoldInBackoff         = "hold-in-backoff"
+	KnobOvertakeInLine        = "overtake-in-line"
+	KnobServeLatestFirst      = "serve-latest-first"
+	KnobPlaceOnPausedMember   = "place-on-paused-member"
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
 	KnobFireEarly                   = "fire-early"
 	KnobIgnoreCalendarEdit          = "ignore-calendar-edit"
+	KnobBookInPause                 = "book-in-pause"
 	KnobFireInPause                 = "fire-in-pause"
 	KnobPauseRunsAll                = "pause-runs-all"
 	KnobForgetOwedAfterPause        = "forget-owed-after-pause"
@@ -64,6 +70,11 @@ var Knobs = orrery.Knobs{
 	{Name: KnobMissAtOnce, Component: "Dispatcher", Breaks: "the dispatcher counts a due time as missed if no member is found by the next tick"},
 	{Name: KnobKeepLostSlot, Component: "Dispatcher", Breaks: "the slot of a lost attempt is never freed"},
 	{Name: KnobPlaceOnPausedMember, Component: "Dispatcher", Breaks: "the dispatcher places attempts on members in a pause"},
+	{Name: KnobIgnoreCapacity, Component: "Dispatcher", Breaks: "the dispatcher ignores the capacities of the cluster's resources"},
+	{Name: KnobIgnoreMemberResources, Component: "Dispatcher", Breaks: "the dispatcher ignores how much of a member's resources is in use"},
+	{Name: KnobHoldInBackoff, Component: "Dispatcher", Breaks: "the resources of an attempt that did not succeed are never freed"},
+	{Name: KnobOvertakeInLine, Component: "Dispatcher", Breaks: "nothing is kept for a run that waits, so smaller ones overtake it"},
+	{Name: KnobServeLatestFirst, Component: "Dispatcher", Breaks: "of the runs that wait for the same resources, the latest gets them"},
 	{Name: KnobIgnoreStarts, Component: "Dispatcher", Breaks: "the dispatcher ignores machines that have booted"},
 	{Name: KnobLeaseByWallClock, Component: "lease", Breaks: "the executor measures its lease by the wall clock, which may be set back"},
 	{Name: KnobRaiseFloorEarly, Component: "Dispatcher", Breaks: "the dispatcher declares fences outdated before their member has heard of them"},
@@ -74,6 +85,7 @@ var Knobs = orrery.Knobs{
 	{Name: KnobFireEarly, Component: "Scheduler", Breaks: "the scheduler fires a due time a minute before it comes"},
 	{Name: KnobIgnoreCalendarEdit, Component: "Scheduler", Breaks: "jobs keep their next due time when a calendar is edited"},
 	{Name: KnobFireInPause, Component: "Scheduler", Breaks: "the scheduler ignores pauses of jobs"},
+	{Name: KnobBookInPause, Component: "Scheduler", Breaks: "bookings start while their job is paused"},
 	{Name: KnobPauseRunsAll, Component: "Scheduler", Breaks: "all due times of a pause are caught up after it, whatever the policy"},
 	{Name: KnobForgetOwedAfterPause, Component: "Scheduler", Breaks: "all due times of a pause are skipped after it, whatever the policy"},
 	{Name: KnobNeverRetryProposal, Component: "Scheduler", Breaks: "the scheduler never repeats a decision whose proposal failed"},

@@ -28,6 +28,8 @@ type LeadershipGained struct {
 	// Silence is how long after the gain a silent member's attempts have certainly ended:
 	// LostAfter, or its larger value when the member's lease was granted.
 	Silence time.Duration
+
+	Lined, Watches bool // see [store.State.Pending]
 }
 
 // LeadershipLost makes them discard everything they know. From the Store.
@@ -137,6 +139,12 @@ type LeaderHeard struct {
 	Term   uint64
 	Leader string
 }
+
+// WatchesHeard gives the Watcher all that its member is to watch. From the Executor, when it changes.
+type WatchesHeard struct{ Watches []*orrerypb.WatchedTrigger }
+
+// WatchProblems tells the Executor what the Watcher cannot do, for its heartbeats. The map must not be modified.
+type WatchProblems struct{ ByJob map[string]string }
 
 // MemberStatus is the status of a member according to gossip.
 type MemberStatus uint8
@@ -270,6 +278,8 @@ type DueRead struct {
 	ZoneSet    uint64 // index of the entry that set the cluster's zone
 
 	Walk *store.Walk // jobs to examine because a calendar or pause has changed; nil: none
+
+	Booked []store.BookedJob // NextDue includes the next of these
 }
 
 // ReadNextDues requests the next due times of a page of jobs, by uid, after a given one. The
@@ -309,6 +319,7 @@ type ReadOpen struct {
 	Ref     uint64
 	After   orrery.ExecutionID
 	Limit   int
+	Lined   bool // instead, those that wait for resources
 }
 
 type OpenRead struct {
@@ -357,6 +368,17 @@ type StartsRead struct {
 	Jobs   []*store.Definition // boot jobs; none without new boot ids or while the schedule is paused
 	Noted  []string            // members with a recorded boot id
 	Paused bool                // boot jobs wait until scheduling resumes
+}
+
+// ReadWatches requests all triggers on files and brokers. The answer is WatchesRead.
+type ReadWatches struct {
+	ReplyTo string
+	Ref     uint64
+}
+
+type WatchesRead struct {
+	Ref     uint64
+	Watches []store.Watched
 }
 
 // ReadOutbox requests due chain decisions, in order. The answer is OutboxRead.
@@ -461,7 +483,7 @@ func Kinds() []any {
 		ReadDue{}, DueRead{}, ReadNextDues{}, NextDuesRead{}, ReadReady{}, ReadyRead{}, ReadOpen{}, OpenRead{},
 		ReadExecutions{}, ExecutionsRead{}, ReadSecrets{}, SecretsRead{}, ReadStarts{}, StartsRead{}, ReadOutbox{}, OutboxRead{},
 		ReadNotifications{}, NotificationsRead{}, ReadRetention{}, RetentionRead{}, ReadJob{}, JobRead{}, ReadVersion{}, VersionRead{},
-		Read{}, ReadDone{}, CatalogChanged{},
+		Read{}, ReadDone{}, CatalogChanged{}, ReadWatches{}, WatchesRead{}, WatchesHeard{}, WatchProblems{},
 
 		// Their timers.
 		beat{}, chainWake{}, collected{}, dispatcherTick{}, finishTurn{}, gatewayAgain{}, gatewayOverdue{}, janitorWake{}, notifierWake{},
@@ -475,11 +497,11 @@ func Kinds() []any {
 		(*orrerypb.Heartbeat)(nil), (*orrerypb.HeartbeatGranted)(nil), (*orrerypb.NotLeader)(nil), (*orrerypb.LeaderKnown)(nil),
 		(*orrerypb.AskLeader)(nil), (*orrerypb.RunAttempt)(nil), (*orrerypb.AttemptStarted)(nil), (*orrerypb.AttemptRefused)(nil),
 		(*orrerypb.CancelAttempt)(nil), (*orrerypb.UpdateAttempt)(nil), (*orrerypb.AttemptDone)(nil), (*orrerypb.AttemptDoneAck)(nil),
-		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil),
+		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil), (*orrerypb.Watches)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{},
-		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, NotificationDropped{},
+		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, NotificationDropped{},
 
 		// Handlers of proposals.
 		assignsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{},

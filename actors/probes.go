@@ -16,6 +16,7 @@ const (
 	ProbePausedWithDues    Probe = "scheduler-paused-with-dues"
 	ProbeWalked            Probe = "scheduler-walked"
 	ProbeDueBeforeWalk     Probe = "scheduler-due-before-walk"
+	ProbeBookingWaited     Probe = "scheduler-booking-waited"
 	ProbeJobHeld           Probe = "scheduler-job-held"
 	ProbeOwedAfterPause    Probe = "scheduler-owed-after-pause"
 	ProbeClockBarredDues   Probe = "scheduler-clock-barred-dues"
@@ -27,6 +28,9 @@ const (
 	ProbeAcrossClockChange Probe = "scheduler-across-clock-change"
 
 	ProbeFireHeldBack     Probe = "dispatcher-fire-held-back"
+	ProbeKeptResource     Probe = "dispatcher-kept-resource"
+	ProbeKeptMember       Probe = "dispatcher-kept-member"
+	ProbeKeptSeveral      Probe = "dispatcher-kept-several"
 	ProbeMemberPaused     Probe = "dispatcher-member-paused"
 	ProbeMemberSilent     Probe = "dispatcher-member-silent"
 	ProbeMemberDeaf       Probe = "dispatcher-member-deaf"
@@ -127,6 +131,7 @@ var Probes = orrery.Probes{
 	{Name: string(ProbePausedWithDues), Component: "Scheduler", Marks: "jobs are due while the scheduler is paused"},
 	{Name: string(ProbeWalked), Component: "Scheduler", Marks: "jobs are examined because their calendar or pause has changed"},
 	{Name: string(ProbeDueBeforeWalk), Component: "Scheduler", Marks: "a job came due before an edit of its calendar had reached it"},
+	{Name: string(ProbeBookingWaited), Component: "Scheduler", Marks: "bookings start that had to wait for their time or for room"},
 	{Name: string(ProbeJobHeld), Component: "Scheduler", Marks: "a job came due in a pause"},
 	{Name: string(ProbeOwedAfterPause), Component: "Scheduler", Marks: "due times of a pause are decided after its end"},
 	{Name: string(ProbeClockBarredDues), Component: "Scheduler", Marks: "due times were decided by a clock that was ahead, and are undecided again"},
@@ -138,6 +143,9 @@ var Probes = orrery.Probes{
 	{Name: string(ProbeAcrossClockChange), Component: "Scheduler", Marks: "a DST change lies between a due time and the next"},
 
 	{Name: string(ProbeFireHeldBack), Component: "Dispatcher", Marks: "a due time was fired before the sessions were collected"},
+	{Name: string(ProbeKeptResource), Component: "Dispatcher", Marks: "what is free of a resource is kept for a run that needs more"},
+	{Name: string(ProbeKeptMember), Component: "Dispatcher", Marks: "a member's room is kept for a run that needs more"},
+	{Name: string(ProbeKeptSeveral), Component: "Dispatcher", Marks: "several things are kept for a run that has waited an hour"},
 	{Name: string(ProbeMemberPaused), Component: "Dispatcher", Marks: "a member gets no work because it is in a pause"},
 	{Name: string(ProbeMemberSilent), Component: "Dispatcher", Marks: "a member was silent for lost_after, and one of its attempts is declared lost"},
 	{Name: string(ProbeMemberDeaf), Component: "Dispatcher", Marks: "a member sends heartbeats but receives no grants"},

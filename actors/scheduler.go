@@ -280,6 +280,8 @@ func (s *Scheduler) decide(m DueRead) {
 	var moves []*orrerypb.MovedDue
 	if firing {
 		items, moves = s.due(m)
+		booked, holds := s.booked(m.Booked)
+		items, moves = append(items, booked...), append(moves, holds...)
 	}
 	switch move := s.moveCommand(moves, m.Walk); {
 	case len(items) > 0:
@@ -506,7 +508,7 @@ func (s *Scheduler) dueItem(due store.DueJob, pauses orrery.Pauses, config orrer
 		},
 		Placement: job.Placement(config),
 		Priority:  job.Priority,
-		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open),
+		Start:     len(decision.Fires) > 0 && mayStart(job, due.Open) && len(job.Uses) == 0,
 		Key:       record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head)), // any bits will do: Choose mixes them
 	}, nil, nil
 }

@@ -230,6 +230,7 @@ func (s *Store) activate(names []string) {
 		Config:   s.state.Config(),
 		Version:  meta.GetVersion(),
 	}
+	gained.Lined, gained.Watches = s.state.Pending()
 	gained.Silence = s.state.Silence(later(gained.Wall, gained.LastAt))
 	for _, name := range names {
 		s.env.Send(Address{Actor: name}, gained)
@@ -306,6 +307,8 @@ var interests = map[string][]string{
 	store.EventLate:                {NotifierName},
 	store.EventMissed:              {NotifierName},
 	store.EventSlow:                {NotifierName},
+	store.EventBookingsDue:         {SchedulerName},
+	store.EventWatchesChanged:      {DispatcherName},
 	store.EventOutboxAdded:         {ChainName},
 	store.EventNotificationDropped: {NotifierName},
 }
@@ -378,9 +381,14 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 	case ReadReady:
 		return m.ReplyTo, ReadyRead{Ref: m.Ref, Executions: s.state.Waiting(store.TurnOf(m.Rank, m.After), m.Limit)}
 	case ReadOpen:
+		if m.Lined {
+			return m.ReplyTo, OpenRead{Ref: m.Ref, Executions: s.state.Lined(m.After, m.Limit)}
+		}
 		return m.ReplyTo, OpenRead{Ref: m.Ref, Executions: s.state.Assigned(m.After, m.Limit)}
 	case ReadExecutions:
 		return m.ReplyTo, ExecutionsRead{Ref: m.Ref, Executions: s.state.Executions(m.IDs)}
+	case ReadWatches:
+		return m.ReplyTo, WatchesRead{Ref: m.Ref, Watches: s.state.Watches()}
 	case ReadOutbox:
 		return m.ReplyTo, OutboxRead{Ref: m.Ref, Rows: s.state.Outbox(m.Limit)}
 	case ReadNotifications:
@@ -406,9 +414,13 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 
 func (s *Store) readDue(m ReadDue) DueRead {
 	jobs, nextDue := s.state.Due(m.Now, m.Limit)
+	booked, nextBooked := s.state.Booked(m.Now, m.Limit)
+	if !nextBooked.IsZero() && (nextDue.IsZero() || nextBooked.Before(nextDue)) {
+		nextDue = nextBooked
+	}
 	timers, nextTimer := s.state.Timers(m.Timers, m.Limit)
 	return DueRead{
-		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer, Walk: s.state.Walk(walkPage),
+		Ref: m.Ref, Jobs: jobs, Timers: timers, NextDue: nextDue, NextTimer: nextTimer, Walk: s.state.Walk(walkPage), Booked: booked,
 		Paused: s.state.Paused(), Config: s.state.Config(), OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()), ZoneSet: s.state.Meta().GetZoneSet(),
 	}
 }

@@ -159,6 +159,7 @@ var kinds = []kind{
 	{number: 12, message: (*orrerypb.AttemptDoneAck)(nil), actors: []string{"executor"}},
 	{number: 13, message: (*orrerypb.ClientRequest)(nil), actors: []string{"gateway"}},
 	{number: 14, message: (*orrerypb.ClientReply)(nil), actors: []string{"gateway", "client"}},
+	{number: 15, message: (*orrerypb.Watches)(nil), actors: []string{"executor"}},
 }
 
 var kindOf, kindByNumber = indexKinds()

@@ -11,6 +11,7 @@ import (
 const (
 	KindCalendar = "calendar"
 	KindPause    = "pause"
+	KindResource = "resource"
 )
 
 // FromCalendar converts a calendar to the wire.
@@ -21,6 +22,16 @@ func FromCalendar(c orrery.Calendar) *orrerypb.Named {
 // ToCalendar is the inverse of FromCalendar. nil is the zero value.
 func ToCalendar(w *orrerypb.Named) orrery.Calendar {
 	return orrery.Calendar{Name: w.GetName(), Description: w.GetDescription(), Dates: w.GetDates()}
+}
+
+// FromResource converts a resource to the wire.
+func FromResource(r orrery.Resource) *orrerypb.Named {
+	return &orrerypb.Named{Kind: KindResource, Name: r.Name, Description: r.Description, Capacity: r.Capacity}
+}
+
+// ToResource is the inverse of FromResource. nil is the zero value.
+func ToResource(w *orrerypb.Named) orrery.Resource {
+	return orrery.Resource{Name: w.GetName(), Description: w.GetDescription(), Capacity: w.GetCapacity()}
 }
 
 // FromPause converts a pause to the wire.

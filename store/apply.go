@@ -91,6 +91,10 @@ func (c *transaction) run(command *orrerypb.Command) *orrerypb.Answer {
 		answer = c.startBackfill(body.StartBackfill, command.RequestId)
 	case *orrerypb.Command_CancelBackfill:
 		answer = c.cancelBackfill(body.CancelBackfill)
+	case *orrerypb.Command_Book:
+		answer = c.book(body.Book)
+	case *orrerypb.Command_CancelBooking:
+		answer = c.cancelBooking(body.CancelBooking)
 	case *orrerypb.Command_Repair:
 		answer = c.repair(body.Repair, command.RequestId)
 	case *orrerypb.Command_CheckFinish:
@@ -322,7 +326,7 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	e := &orrerypb.Event{
 		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
 		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
-			c.GetClearHistory().GetJob(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
+			c.GetClearHistory().GetJob(), c.GetBook().GetRequest().GetName(), run.GetManual().GetJob(), run.GetBackfill().GetJob()),
 		Uid: cmp.Or(first(c.GetFire().GetItems()).GetUid(), run.GetChain().GetChild(), c.GetCheckFinish().GetUid()),
 		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(), c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
 			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(), first(c.GetLost().GetItems()).GetAttempt().GetExecution()),

@@ -100,7 +100,7 @@ func (c *transaction) start(x *execution, members []*orrerypb.Place) bool {
 	}
 	c.save(x)
 	if len(members) == 0 {
-		c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Cause: x.Cause, Rank: x.Rank})
+		c.emitReady(x)
 	}
 	return len(members) > 0
 }

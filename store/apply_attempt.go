@@ -42,6 +42,9 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 			c.skipLate(x)
 			return true
 		}
+		if !c.fits(x) {
+			return false
+		}
 		c.createSlots(x, places)
 		c.save(x)
 		return true
@@ -52,7 +55,7 @@ func (c *transaction) assignExecution(x *execution, slots []*orrerypb.SlotAssign
 			continue
 		}
 		slot := x.Slots[s.Slot]
-		if slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1 {
+		if slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1 && c.fits(x) {
 			c.beginAttempt(x, int(s.Slot), s.Place)
 			changed = true
 		}
@@ -422,11 +425,11 @@ func (c *transaction) requeue(x *execution) {
 		return
 	}
 	c.save(x)
-	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && late >= int64(c.s.Config().MisfireAfter) {
+	if late := c.at - max(x.DueNs, x.ReleasedNs); hasDueTime(x) && x.def.Job.StartDeadline == 0 && len(x.def.Job.Uses) == 0 && late >= int64(c.s.Config().MisfireAfter) {
 		c.miss(c.job(x.Uid), x, 0)
 		return
 	}
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Cause: x.Cause, Rank: x.Rank})
+	c.emitReady(x)
 }
 
 // An execution that does not start within its job's start_deadline is skipped. It only triggers
@@ -436,7 +439,7 @@ func (c *transaction) requeue(x *execution) {
 // tooLate reports whether a due time has passed for so long that its execution may not start.
 func (c *transaction) tooLate(x *execution) bool {
 	limit := int64(x.def.Job.StartDeadline)
-	return c.raisedTo(versionStartDeadline) && limit > 0 && hasDueTime(x) && c.at > after(x.DueNs, limit)
+	return c.raisedTo(versionStartDeadline) && limit > 0 && (hasDueTime(x) || x.Booking != "") && c.at > after(x.DueNs, limit)
 }
 
 // skipLate closes an execution that did not start in time.

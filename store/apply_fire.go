@@ -19,6 +19,11 @@ func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 	answer := outdated("no due time was decided: the jobs changed meanwhile")
 	for _, item := range command.Items {
 		j := c.job(item.Uid)
+		if j != nil && item.Bookings > 0 && c.current(j, item) && c.startBookings(j, item.Bookings) {
+			c.hold(j, "", 0) // its pause is over
+			c.saveJob(j)
+			answer = &orrerypb.Answer{Changed: true}
+		}
 		if j == nil || !decides(item.Decision) || !c.current(j, item) {
 			continue
 		}
@@ -244,6 +249,9 @@ func (c *transaction) runOnBoot(j *job, place *orrerypb.Place, date int32) {
 	c.endEarlierBoot(j, place.Member)
 	c.makeWay(j, laneCurrent)
 	if c.mayStartAnother(j, laneCurrent) {
+		if len(j.def.Job.Uses) > 0 {
+			x.Members = []string{place.Member} // it waits there for its resources
+		}
 		c.start(x, []*orrerypb.Place{place})
 		return
 	}

@@ -27,7 +27,7 @@ func (c *transaction) putJob(command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := c.checkSecrets(command); refused != nil {
 		return refused
 	}
-	if refused := c.checkDues(j, command); refused != nil {
+	if refused := cmp.Or(c.checkDues(j, command), c.checkUses(j, command.Job), c.checkWatches(command)); refused != nil {
 		return refused
 	}
 	return changedJob(c.write(command))
@@ -96,6 +96,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 		record.CreatedNs = former.Record.CreatedNs
 	}
 	j.def, j.Version = define(record, c.s.compat()), record.Version
+	record.TriggersSinceNs = c.triggersSince(j.def, former)
 	j.Disabled = record.Job.Disabled
 	c.setHead(j, next)
 	j.Over = j.Over && staysOver(former, j.def)
@@ -114,9 +115,10 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	}
 }
 
-// setEdges updates the indices of a job's needs, secrets and calendars from its former version to the
+// setEdges updates the indices of a job's needs, secrets, named definitions and watches from its former version to the
 // current one.
 func (c *transaction) setEdges(j *job, former *Definition) {
+	c.setWatches(j, former)
 	if former != nil {
 		for _, edge := range edgesOf(former) {
 			c.t.del(edge.key)
@@ -124,8 +126,8 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 		for _, secret := range former.Record.Secrets {
 			c.t.del(usesKey(secret, j.Uid))
 		}
-		for _, name := range former.calendars {
-			c.setUser(refOf(wire.KindCalendar, name), j.Uid, false)
+		for _, ref := range former.refs {
+			c.setUser(ref, j.Uid, false)
 		}
 	}
 	if j.Deleted {
@@ -137,8 +139,8 @@ func (c *transaction) setEdges(j *job, former *Definition) {
 	for _, secret := range j.def.Record.Secrets {
 		c.t.put(usesKey(secret, j.Uid), "")
 	}
-	for _, name := range j.def.calendars {
-		c.setUser(refOf(wire.KindCalendar, name), j.Uid, true)
+	for _, ref := range j.def.refs {
+		c.setUser(ref, j.Uid, true)
 	}
 }
 
@@ -343,7 +345,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 		if refused := c.checkSecrets(put); refused != nil {
 			return inList(put.Job.GetName(), refused)
 		}
-		if refused := c.checkDues(j, put); refused != nil {
+		if refused := cmp.Or(c.checkDues(j, put), c.checkUses(j, put.Job)); refused != nil {
 			return inList(put.Job.GetName(), refused)
 		}
 	}
@@ -359,7 +361,7 @@ func (c *transaction) checkList(command *orrerypb.WriteJobs) *orrerypb.Answer {
 			return refused
 		}
 	}
-	return c.checkChains(command)
+	return cmp.Or(c.checkWatches(command.Puts...), c.checkChains(command))
 }
 
 func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {

@@ -12,15 +12,15 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Calendars and pauses are named definitions: they are stored beside jobs, with versions. Each has
-// an index of its jobs: those that name a calendar, and those that a pause holds.
+// Calendars, pauses and resources are named definitions: they are stored beside jobs, with versions.
+// Each has an index of its jobs: those that name it, or those that a pause holds.
 //
 // A change raises the state's revision, which makes pending commands outdated if they depend on
 // it, and begins a walk over the definition's jobs. Apply computes no times: the leader examines
 // these jobs in pages, and MoveDue records how far it has come.
 
 // namedKept is the maximum number of definitions of each kind.
-var namedKept = map[string]int{wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses}
+var namedKept = map[string]int{wire.KindCalendar: orrery.MaxCalendars, wire.KindPause: orrery.MaxPauses, wire.KindResource: orrery.MaxResources}
 
 // writeNamed writes or deletes a named definition. Writing what is stored changes nothing.
 func (c *transaction) writeNamed(command *orrerypb.WriteNamed) *orrerypb.Answer {
@@ -86,16 +86,17 @@ func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedReco
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
-// deleteNamed deletes a definition with all its versions, unless it is a calendar in use.
+// deleteNamed deletes a definition with all its versions, unless jobs or pauses name it.
 func (c *transaction) deleteNamed(record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
 	named := record.Named
-	if named.Kind == wire.KindCalendar {
+	if named.Kind != wire.KindPause {
 		view := query{c.s, c.t}.namedView(refOf(named.Kind, named.Name))
 		for _, pause := range view.Pauses {
 			view.Jobs = append(view.Jobs, "pause "+pause)
 		}
 		if len(view.Jobs) > 0 {
-			return refuse(orrery.Conflict, "calendar %q is used by %s; remove it from their days first", named.Name, listed(view.Jobs))
+			return refuse(orrery.Conflict, "%s %q is used by %s; remove it from their %s first",
+				named.Kind, named.Name, listed(view.Jobs), either(named.Kind == wire.KindCalendar, "days", "uses"))
 		}
 	}
 	c.revise(named, nil)
@@ -119,7 +120,7 @@ func (c *transaction) revise(named *orrerypb.Named, versions []namedVersion) {
 	c.meta.Revision = c.nextRevision()
 	c.s.catalog = c.s.catalog.with(c.meta, named.Kind, named.Name, versions)
 	for _, affected := range before.affectedBy(ref) {
-		if countUsers(c.t, affected) > 0 && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
+		if countUsers(c.t, affected) > 0 && named.Kind != wire.KindResource && !(named.Kind == wire.KindPause && c.s.knobs["hold-after-pause"]) {
 			c.t.put(walkKey(affected), number(0))
 		}
 		if len(named.Pause.GetMembers()) > 0 || len(before.current(affected).GetNamed().GetPause().GetMembers()) > 0 {
@@ -171,7 +172,7 @@ func (c *transaction) checkCalendars(days *orrerypb.Days) *orrerypb.Answer {
 }
 
 func revised() *orrerypb.Answer {
-	return outdated("a calendar or pause changed while the command was computed")
+	return outdated("a calendar, pause or resource changed while the command was computed")
 }
 
 // checkRevision rejects a leader's command that was computed from other definitions. Writes of jobs

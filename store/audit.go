@@ -41,6 +41,9 @@ const (
 	ActionDeleteCalendar  = "delete_calendar"
 	ActionPutPause        = "put_pause"
 	ActionDeletePause     = "delete_pause"
+	ActionPutResource     = "put_resource"
+	ActionDeleteResource  = "delete_resource"
+	ActionCancelBooking   = "cancel_booking"
 	ActionResumePause     = "resume_pause"
 
 	// Those of notes, recorded before the action.
@@ -114,6 +117,8 @@ func (c *transaction) actionOf(command *orrerypb.Command, answer *orrerypb.Answe
 	case *orrerypb.Command_Cancel:
 		x := c.executions[body.Cancel.Execution] // it may have left the history already
 		return &orrerypb.AuditRecord{Action: ActionCancelExecution, Job: x.JobName, Execution: x.Id}
+	case *orrerypb.Command_CancelBooking:
+		return &orrerypb.AuditRecord{Action: ActionCancelBooking, Job: body.CancelBooking.Job, About: body.CancelBooking.Key}
 	case *orrerypb.Command_Repair:
 		x := c.executions[body.Repair.Execution] // likewise
 		return &orrerypb.AuditRecord{Action: either(body.Repair.Done, ActionMarkDone, ActionRetryExecution), Job: x.JobName, Execution: x.Id}

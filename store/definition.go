@@ -22,6 +22,7 @@ type Definition struct {
 	Compat orrery.Compat // the cluster's setting that Job's defaults came from
 
 	calendars []string // that the job names
+	refs      []string // of these, and of the resources that it uses
 }
 
 // versionsCached is how many decoded versions are cached: enough for all jobs due in the same
@@ -96,7 +97,14 @@ func define(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	zone := job.Timezone
 	job = job.WithDefaults(orrery.ClusterConfig{Compat: compat})
 	job.Timezone = zone
-	return &Definition{Record: record, Job: job, Compat: compat, calendars: calendarsOf(record.Job.GetDays())}
+	def := &Definition{Record: record, Job: job, Compat: compat, calendars: calendarsOf(record.Job.GetDays())}
+	for _, name := range def.calendars {
+		def.refs = append(def.refs, refOf(wire.KindCalendar, name))
+	}
+	for name := range job.Uses {
+		def.refs = append(def.refs, refOf(wire.KindResource, name))
+	}
+	return def
 }
 
 // Define returns the version in a record, with its schedule under the given settings.

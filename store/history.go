@@ -66,6 +66,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	x.Outcome, x.Reason = uint32(outcome), string(reason)
 	x.ClosedNs, x.ClosedIndex, x.Ready = c.at, c.s.index, false
 	c.countFailures(j, x)
+	c.endBooking(j, x)
 	switch {
 	case c.s.noHistory:
 		c.drop(x)
@@ -342,6 +343,17 @@ func (c *transaction) forget(command *orrerypb.Forget) *orrerypb.Answer {
 		}
 		c.t.del(key)
 	}
+	for ; ; records++ {
+		uid, ok := surplusBookings(c.t, command)
+		if !ok {
+			break
+		}
+		if records >= limit {
+			more++
+			break
+		}
+		c.dropBooking(c.job(uid))
+	}
 	if dropped > 0 {
 		c.emit(&orrerypb.Event{Kind: EventHistoryForgotten, Count: uint64(dropped)})
 	}
@@ -418,14 +430,18 @@ func (s *State) Retention(now time.Time) *orrerypb.Forget {
 		EndedPauses:      s.catalog.endedPauses(now),
 		Revision:         s.meta.Revision,
 	}
-	var history, requests, audit bool
+	if s.kv.count(forgetSpace) > 0 {
+		f.BookingsBeforeNs = now.Add(-orrery.BookingKept).UnixNano()
+	}
+	var history, requests, audit, bookings bool
 	s.kv.view(func(t *tx) {
 		_, history = surplusHistory(t, s.meta, f)
 		_, requests = surplusRequest(t, s.meta, f)
 		_, audit = surplusAudit(t, f)
+		_, bookings = surplusBookings(t, f)
 		f.Expired = s.expired(t, now.UnixNano())
 	})
-	if !history && !requests && !audit && len(f.Expired)+len(f.EndedPauses) == 0 {
+	if !history && !requests && !audit && !bookings && len(f.Expired)+len(f.EndedPauses) == 0 {
 		return nil
 	}
 	return f

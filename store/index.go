@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -34,12 +33,14 @@ func indexKeysOf(x *orrerypb.ExecutionRecord, def *Definition) []indexKey {
 		keys = append(keys, indexKey{key: awaitPrefix(x.Uid, x.Date) + number(x.Id)})
 	case waits(x):
 		keys = append(keys, indexKey{key: queueKey(x.Uid, laneOf(x), x.Id)})
+	case len(x.Slots) == 0 && len(def.Job.Uses) > 0:
+		keys = append(keys, indexKey{key: linedSpace + number(x.Id)})
 	case len(x.Slots) == 0:
 		keys = append(keys, indexKey{key: readyKey(TurnOf(x.Rank, orrery.ExecutionID(x.Id)))})
 	case runs(x):
 		keys = append(keys, indexKey{key: assignedKey(x.Id)})
 	}
-	return appendTimers(keys, x, def)
+	return appendTimers(appendUses(keys, x, def), x, def)
 }
 
 // appendTimers adds the timers of an open execution.
@@ -72,7 +73,7 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 // counts from the due time, or from the creation if there is no due time or it was
 // intentionally in the past.
 func startWithin(x *orrerypb.ExecutionRecord, limit int64) int64 {
-	if orrery.CauseKind(x.Cause) != orrery.CauseScheduled {
+	if orrery.CauseKind(x.Cause) != orrery.CauseScheduled && x.Booking == "" {
 		return limit
 	}
 	return max(0, after(x.DueNs, limit)-x.CreatedNs)
@@ -106,7 +107,7 @@ func after(at, span int64) int64 {
 }
 
 // share is an execution's contribution to the counters of its job.
-type share struct{ open, waiting, awaiting, serial, serialWaiting, backfills, backfillsWaiting, kept, skips uint64 }
+type share struct{ open, waiting, awaiting, serial, serialWaiting, backfills, backfillsWaiting, bookedAhead, kept, skips uint64 }
 
 func shareOf(x *orrerypb.ExecutionRecord) share {
 	if x.Outcome != uint32(orrery.OutcomeNone) {
@@ -115,6 +116,9 @@ func shareOf(x *orrerypb.ExecutionRecord) share {
 	s := share{open: 1}
 	if waits(x) {
 		s.waiting = 1
+	}
+	if x.Booking != "" && !slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 }) {
+		s.bookedAhead = 1
 	}
 	switch laneOf(x) {
 	case laneAwaiting:
@@ -136,6 +140,7 @@ func (s share) apply(j *orrerypb.JobState, before share) {
 	j.BackfillsWaiting += s.backfillsWaiting - before.backfillsWaiting
 	j.Serial += s.serial - before.serial
 	j.SerialWaiting += s.serialWaiting - before.serialWaiting
+	j.BookedAhead += s.bookedAhead - before.bookedAhead
 	j.Kept += s.kept - before.kept
 	j.SkipsKept += s.skips - before.skips
 }
@@ -190,7 +195,12 @@ func dueOf(j *orrerypb.JobState) int64 {
 
 // wakeOf returns when the scheduler must examine a job: at its next due time, or at the end of the
 // pause that holds it; 0 is never.
-func wakeOf(j *orrerypb.JobState) int64 { return cmp.Or(j.PausedUntilNs, dueOf(j)) }
+func wakeOf(j *orrerypb.JobState) int64 {
+	if dueOf(j) == 0 {
+		return 0 // it may be held for its bookings
+	}
+	return max(j.NextNs, j.PausedUntilNs)
+}
 
 // enabled reports whether a job may have due times.
 func enabled(j *orrerypb.JobState) bool { return !j.Disabled && !j.Deleted && !j.Over }
@@ -265,7 +275,7 @@ func (s *State) NextDues(after orrery.UID, limit int) (found []NextDue, last orr
 		t.scan(jobSpace, jobKey(uint64(after)+1), func(key, value string) bool {
 			j := new(orrerypb.JobState)
 			decode(value, j)
-			if dueOf(j) != 0 || j.LastDecidedNs > s.meta.LastAtNs && enabled(j) {
+			if dueOf(j) != 0 || j.PausedBy != "" || j.LastDecidedNs > s.meta.LastAtNs && enabled(j) {
 				found = append(found, s.nextDue(t, j))
 			}
 			examined, last = examined+1, orrery.UID(j.Uid)

@@ -60,6 +60,7 @@ type checker struct {
 	finishChecks    uint64
 	notifications   uint64
 	days            int
+	bookingBytes    uint64
 	auditRows       int
 	secrets         int
 	historyBytes    int64
@@ -123,6 +124,9 @@ func (a *checker) read() {
 			a.secrets++
 		case namedSpace:
 			readRecord(a, key, value, new(orrerypb.NamedRecord), func(r *orrerypb.NamedRecord) string { return namedKey(refOf(r.Named.Kind, r.Named.Name), r.Version) })
+		case bookingSpace:
+			a.bookingBytes += bookingSize(key[len(bookingSpace)+17:], value)
+			a.must(loadJob(a.t, parseNumber(key[len(bookingSpace):][:16])) != nil, "the booking %s has no job", key)
 		case walkSpace:
 			a.must(a.s.catalog != nil, "%s exists although there never was a named definition", key)
 		case auditSpace:
@@ -237,6 +241,8 @@ func (a *checker) checkCauses() {
 		switch orrery.CauseKind(x.Cause) {
 		case orrery.CauseChain:
 			cause = fmt.Sprintf("parent %d", x.Parent)
+		case orrery.CauseBooking:
+			a.must(x.Outcome != 0 || loadBooking(a.t, x.Uid, x.Booking).GetExecution() == x.Id, "execution %d is not that of its booking", x.Id)
 		case orrery.CauseRepair:
 			cause = fmt.Sprintf("repair of %d", x.Repairs)
 		case orrery.CauseManual:
@@ -296,7 +302,7 @@ func (a *checker) checkBackfills() {
 func (a *checker) checkJob(j *orrerypb.JobState) {
 	counted := share{
 		open: j.Open, waiting: j.Waiting, awaiting: j.Awaiting, serial: j.Serial, serialWaiting: j.SerialWaiting,
-		backfills: j.Backfills, backfillsWaiting: j.BackfillsWaiting, kept: j.Kept, skips: j.SkipsKept,
+		backfills: j.Backfills, backfillsWaiting: j.BackfillsWaiting, bookedAhead: j.BookedAhead, kept: j.Kept, skips: j.SkipsKept,
 	}
 	a.must(counted == a.shares[j.Uid], "job %q counts %+v, and has %+v", j.Name, counted, a.shares[j.Uid])
 	a.must(j.Outbox == a.rows[j.Uid], "job %q counts %d chain decisions, and has %d", j.Name, j.Outbox, a.rows[j.Uid])
@@ -304,8 +310,9 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 	delete(a.rows, j.Uid)
 	a.must(j.CountsSinceNs == 0 || a.s.meta.Version >= versionClearHistory, "job %q has counts_since in a state of version %d", j.Name, a.s.meta.Version)
 	a.must(j.Uid <= a.s.meta.LastUid, "job %q: uid %d was never issued", j.Name, j.Uid)
+	a.checkBookings(j)
 	if j.Deleted {
-		a.must(j.Open+j.Kept+j.Outbox > 0, "job %q is deleted and unreferenced but still has a record", j.Name)
+		a.must(j.Open+j.Kept+j.Outbox+j.Bookings+j.BookingsDone > 0, "job %q is deleted and unreferenced but still has a record", j.Name)
 		a.must(j.Waiting == 0, "job %q is deleted but has waiting executions", j.Name)
 		return
 	}
@@ -411,9 +418,42 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *Definition) {
 		a.must(a.s.catalog.current(ref) != nil, "job %q names the calendar %q, which does not exist", j.Name, name)
 		uses(ref, !enabled(j) || j.Revision >= a.s.catalog.current(ref).GetRevision())
 	}
+	for name := range def.Job.Uses {
+		uses(refOf(wire.KindResource, name), true)
+	}
+	for _, key := range watchKeys(j.Uid, def.Record.Job) {
+		a.want[key] = ""
+	}
 	if ref := refOf(wire.KindPause, j.PausedBy); j.PausedBy != "" || j.PausedUntilNs != 0 {
-		a.must(dueOf(j) != 0 && j.PausedUntilNs > j.NextNs, "job %q is held without a due time before the end of the pause", j.Name)
+		a.must(enabled(j) && (j.NextNs != 0 || j.Bookings > 0), "job %q is held without a due time or a booking", j.Name)
 		uses(ref, a.s.catalog.current(ref) != nil)
+	}
+}
+
+// checkBookings compares a job with its bookings.
+func (a *checker) checkBookings(j *orrerypb.JobState) {
+	var waiting, done uint64
+	prefix := bookingKey(j.Uid, "")
+	a.t.scan(prefix, "", func(row, _ string) bool {
+		b := loadBooking(a.t, j.Uid, row[len(prefix):])
+		if key := bookingIndexKey(j.Uid, row[len(prefix):], b); key == "" {
+			x := loadExecution(a.t, b.Execution)
+			a.must(x != nil && x.Outcome == 0, "the booking %s is not done, but its execution is not open", row)
+		} else if a.want[key] = ""; isWaiting(b) {
+			waiting++
+		} else {
+			done++
+		}
+		return true
+	})
+	first, _ := firstBooking(a.t, bookedSpace, j.Uid)
+	a.must(j.Bookings == waiting && j.BookingsDone == done && j.BookedNs == first, "job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
+	m := storedMarks(j)
+	a.must(m == marksOf(a.t, j, a.s.definition(a.t, j.Uid, j.Version)), "job %q has the wrong positions for its bookings: %+v", j.Name, m)
+	for key, at := range map[string]int64{wakeKey(m.wake, j.Uid): m.wake, forgetKey(m.forget, j.Uid): m.forget, mostKey(m.done, j.Uid): m.done} {
+		if at != 0 {
+			a.want[key] = ""
+		}
 	}
 }
 
@@ -470,6 +510,7 @@ func (a *checker) checkMeta() {
 	m := a.s.meta
 	a.must(m.HistoryBytes == a.historyBytes, "the history counts %d bytes, and has %d", m.HistoryBytes, a.historyBytes)
 	a.must(m.FinishChecks == a.finishChecks, "%d checks of finish_by are counted, and %d kept", m.FinishChecks, a.finishChecks)
+	a.must(m.BookingBytes == a.bookingBytes, "the bookings count %d bytes, and have %d", m.BookingBytes, a.bookingBytes)
 	a.must(m.Requests == uint64(len(a.requests)), "%d requests are counted, and %d kept", m.Requests, len(a.requests))
 	a.must(m.Notifications == a.notifications, "%d notifications are counted, and %d wait", m.Notifications, a.notifications)
 	a.must(m.Notifications <= notificationsKept, "%d notifications wait", m.Notifications)
@@ -503,6 +544,6 @@ func (s share) plus(o share) share {
 	return share{
 		open: s.open + o.open, waiting: s.waiting + o.waiting, awaiting: s.awaiting + o.awaiting,
 		backfills: s.backfills + o.backfills, backfillsWaiting: s.backfillsWaiting + o.backfillsWaiting,
-		serial: s.serial + o.serial, serialWaiting: s.serialWaiting + o.serialWaiting, kept: s.kept + o.kept, skips: s.skips + o.skips,
+		serial: s.serial + o.serial, serialWaiting: s.serialWaiting + o.serialWaiting, bookedAhead: s.bookedAhead + o.bookedAhead, kept: s.kept + o.kept, skips: s.skips + o.skips,
 	}
 }

@@ -47,6 +47,11 @@ var Knobs = orrery.Knobs{
 	{Name: "repair-forgets-tree", Component: "Store", Breaks: "a repair does not know the earlier ends of its tree, so joins never follow"},
 	{Name: "repair-runs-twice", Component: "Store", Breaks: "jobs that already ran after an execution run again after its repair"},
 	{Name: "never-pause-after", Component: "Store", Breaks: "a job that keeps failing is not paused"},
+	{Name: "forget-booking-key", Component: "Store", Breaks: "a booking with a known key runs again"},
+	{Name: "lose-booking", Component: "Store", Breaks: "a booking that cannot start at once is acknowledged but not stored"},
+	{Name: "book-early", Component: "Store", Breaks: "bookings start before their time"},
+	{Name: "book-without-room", Component: "Store", Breaks: "bookings become executions although their job has no room"},
+	{Name: "ignore-capacity", Component: "Store", Breaks: "attempts are assigned beyond the capacity of the cluster's resources"},
 	{Name: "apply-panics", Component: "Store", Breaks: "each command that runs a job whose name begins with faulty panics in the middle of its changes"},
 	{Name: "diverge", Component: "Store", Breaks: "fences depend on how many commands this server has applied since it started"},
 	{Name: "apply-new-early", Component: "Store", Breaks: "what a later version of Apply does is done before the state was raised to it"},
@@ -94,7 +99,7 @@ func (p *Snapshot) mutate(knobs map[string]bool) {
 func keepOldRows(former, restored *kv) {
 	former.view(func(old *tx) {
 		restored.update(func(t *tx) {
-			for _, space := range []string{jobSpace, defSpace, execSpace, outboxSpace, treeSpace, requestSpace, noteSpace, daySpace, bootSpace, secretSpace, namedSpace, auditSpace} {
+			for _, space := range []string{jobSpace, defSpace, execSpace, outboxSpace, treeSpace, requestSpace, noteSpace, daySpace, bootSpace, secretSpace, bookingSpace, namedSpace, auditSpace} {
 				old.scan(space, "", func(key, value string) bool {
 					if _, ok := t.get(key); !ok {
 						t.put(key, value)

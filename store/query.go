@@ -65,6 +65,10 @@ func (q query) answer(req *orrerypb.Request, r *orrerypb.Response) error {
 	case *orrerypb.Request_ListSecrets:
 		q.secrets(body.ListSecrets, r)
 		return nil
+	case *orrerypb.Request_ListBookings:
+		return q.bookings(body.ListBookings, r)
+	case *orrerypb.Request_ResourceUse:
+		return q.resourceUse(body.ResourceUse, r)
 	case *orrerypb.Request_ListNamed:
 		return q.named(body.ListNamed, r)
 	case *orrerypb.Request_ListAudit:
@@ -106,7 +110,7 @@ func (q query) count(req *orrerypb.CountRequest) *orrerypb.Count {
 	count := func(space string) uint64 { return uint64(q.s.kv.count(space)) }
 	c := &orrerypb.Count{
 		Jobs: count(nameSpace), Disabled: uint64(q.s.jobIndex.disabled.Len()),
-		Running: count(assignedSpace), Held: count(queueSpace), Ready: count(readySpace),
+		Running: count(assignedSpace), Held: count(queueSpace), Ready: count(readySpace) + count(linedSpace), Bookings: count(bookingSpace),
 	}
 	c.Retrying = count(openSpace) - c.Running - c.Held - c.Ready
 	c.Awaiting, c.Backfills = q.s.meta.Awaiting, q.s.meta.BackfillsWaiting

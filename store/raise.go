@@ -168,8 +168,9 @@ type Missed struct {
 // Work records which executions a state has run. The zero value is empty.
 type Work struct {
 	executions map[uint64]progress
-	lastRun    map[string]int64  // by job name: the latest due time that has an execution
-	starts     map[string]string // the records of machine starts, by key
+	lastRun    map[string]int64     // by job name: the latest due time that has an execution
+	starts     map[string]string    // the records of machine starts, by key
+	bookings   map[[2]string]string // see startedBookings
 }
 
 // progress identifies an execution across states, and how far it has come.
@@ -203,6 +204,7 @@ func (s *State) work() Work {
 			}
 			return true
 		})
+		w.bookings = startedBookings(t)
 		t.scan(bootSpace, "", func(key, value string) bool {
 			w.starts[key] = value
 			return true
@@ -245,6 +247,7 @@ func (s *State) settleMissed(as Raised) []Missed {
 		notified, owed := c.meta.LastNotification, c.outbox()
 		c.settleOpen()
 		c.settleOutbox(owed)
+		c.settleBookings()
 		for _, due := range heads {
 			c.settleDue(due, config)
 		}

@@ -173,14 +173,21 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	R secret/<name>                    SecretRecord
 //	R named/<ref>/<version>            NamedRecord; a ref is <kind>/<name>
 //	R walk/<ref>                       the last uid that was examined since the definition changed
+//	R book/<uid>/<key>                 Booking
 //	R audit/<time>/<id>                AuditRecord
 //	R backfill/<id>                    BackfillRecord
 //	  name/<name>                      uid of the job that currently has the name
 //	  edge/<parent name>/<child uid>   jobs that run after one or wait for it, while they exist
 //	  uses/<secret>/<uid>              jobs that refer to a secret, set or not, while they exist
-//	  user/<ref>/<uid>                 jobs that name a calendar, or are held by a pause
+//	  user/<ref>/<uid>                 jobs that name a calendar or a resource, or are held by a pause
 //	  users/<ref>                      their number, unless it is 0
 //	  due/<next>/<uid>                 heads of the due times, or ends of their pauses: the scheduler's heap
+//	  booked/<uid>/<time><key>         bookings that wait
+//	  spent/<uid>/<time><key>          bookings that are done
+//	  wake/<time>/<uid>                jobs by when a booking can start
+//	  forget/<time>/<uid>              jobs by their oldest done booking
+//	  most/<count>/<uid>               jobs by their number of done bookings
+//	  watch/<uid>/<n>                  triggers on files and brokers
 //	  expiry/<time>/<uid>              jobs to delete from then on; none from version 3 on
 //	  open/<uid>/<version>/<id>        executions not closed; in the order of their ids, since versions grow
 //	  past/<uid>/<id>                  closed executions of a job, except skips
@@ -188,6 +195,9 @@ func dependentIDs(t *tx, name string) []uint64 { return linkedIDs(t, name, edgeN
 //	  closed/<time>/<id>               closed executions of all jobs, by end
 //	  queue/<uid>/<lane>/<id>          executions that wait for their turn; in the lane w, by date
 //	  ready/<turn>                     executions that wait for members
+//	  lined/<id>                       those of them that use resources; they are not in ready
+//	  wants/<resource>/<turn>          the same, for each resource: the amount
+//	  holds/<resource>/<id>            likewise, executions with a running attempt
 //	  assigned/<id>                    executions with a running attempt
 //	  timer/<time>/<id>/<kind>/<slot>  timers of executions, and of jobs by uid: set, for, n
 //	  asked/<issued>/<request id>      requests by age
@@ -209,6 +219,16 @@ const (
 	userSpace     = "user/"
 	usersSpace    = "users/"
 	backfillSpace = "backfill/"
+	bookingSpace  = "book/"
+	bookedSpace   = "booked/"
+	spentSpace    = "spent/"
+	wakeSpace     = "wake/"
+	forgetSpace   = "forget/"
+	mostSpace     = "most/"
+	watchSpace    = "watch/"
+	linedSpace    = "lined/"
+	wantsSpace    = "wants/"
+	holdsSpace    = "holds/"
 	nameSpace     = "name/"
 	edgeSpace     = "edge/"
 	usesSpace     = "uses/"
@@ -294,6 +314,13 @@ func walkKey(ref string) string                  { return walkSpace + ref }
 func usersKey(ref string) string                 { return usersSpace + ref }
 func userPrefix(ref string) string               { return userSpace + ref + "/" }
 func userKey(ref string, uid uint64) string      { return userPrefix(ref) + number(uid) }
+
+func bookingKey(uid uint64, key string) string { return bookingSpace + number(uid) + "/" + key }
+func wakeKey(at int64, uid uint64) string      { return wakeSpace + instant(at) + "/" + number(uid) }
+func forgetKey(at int64, uid uint64) string    { return forgetSpace + instant(at) + "/" + number(uid) }
+func mostKey(n int64, uid uint64) string       { return mostSpace + instant(n) + "/" + number(uid) }
+func wantsPrefix(resource string) string       { return wantsSpace + resource + "/" }
+func holdsPrefix(resource string) string       { return holdsSpace + resource + "/" }
 
 func expiryKey(at int64, uid uint64) string {
 	return expirySpace + instant(at) + "/" + number(uid)

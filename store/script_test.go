@@ -301,6 +301,18 @@ func (s *script) command(verb string, o options) *orrerypb.Command {
 			p.Members = map[string]string{"role": o.at["members"]}
 		}
 		return writeNamed(o, wire.FromPause(p), &orrerypb.WriteNamed{Resume: verb == "resume"})
+	case "resource": // a name and its capacity
+		return writeNamed(o, wire.FromResource(orrery.Resource{Name: o.rest[0], Capacity: int64(parseUint(o.rest[1]))}), &orrerypb.WriteNamed{})
+	case "book": // a job and a key
+		return &orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{Base: s.base(o), Paused: o.flag("paused"), Request: &orrerypb.BookRequest{
+			Name: o.rest[0], Key: o.rest[1], AtNs: o.instant("at"), Source: o.text("source", ""), Member: o.text("on", ""), NeedsRoom: o.flag("needs-room"),
+		}}}}
+	case "start": // the due bookings of a job
+		return &orrerypb.Command{Body: &orrerypb.Command_Fire{Fire: &orrerypb.Fire{Items: []*orrerypb.FireItem{{
+			Uid: s.uid(o.rest[0]), Version: s.version(o.rest[0]), Bookings: uint32(o.number("limit", 1000)),
+		}}}}}
+	case "unbook":
+		return &orrerypb.Command{Body: &orrerypb.Command_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: o.rest[0], Key: o.rest[1]}}}
 	case "drop": // a kind and a name
 		return writeNamed(o, &orrerypb.Named{Kind: o.rest[0], Name: o.rest[1]}, &orrerypb.WriteNamed{Delete: true})
 	case "set-secret":
@@ -407,6 +419,12 @@ func jobOf(name string, o options) *orrerypb.Job {
 		Notify: orrery.Notify{Before: orrery.Webhook{URL: o.text("before", "")}, After: orrery.Webhook{URL: o.text("after", "")}},
 	}
 	j.Days.Except = splitList(o.text("except", ""))
+	if name, amount, ok := strings.Cut(o.text("uses", ""), ":"); ok {
+		j.Uses = map[string]int64{name: int64(parseUint(amount))}
+	}
+	for _, pattern := range splitList(o.text("files", "")) {
+		j.Triggers = append(j.Triggers, orrery.Trigger{Kind: orrery.TriggerFile, Options: map[string]string{"file": pattern}})
+	}
 	if o.flag("as-dkron") {
 		j.Compat = orrery.CompatDkron
 	}
@@ -590,8 +608,8 @@ func (s *script) forgetOf(o options) *orrerypb.Forget {
 	f := &orrerypb.Forget{
 		ClosedBeforeNs: o.instant("before"), HistoryMaxBytes: int64(o.number("bytes", 0)),
 		RequestsBeforeNs: o.instant("requests-before"), RequestsKept: int64(o.number("requests", 0)),
-		AuditBeforeNs: o.instant("audit-before"),
-		Limit:         uint32(o.number("limit", 0)),
+		AuditBeforeNs: o.instant("audit-before"), BookingsBeforeNs: o.instant("bookings-before"),
+		Limit: uint32(o.number("limit", 0)),
 	}
 	for _, name := range splitList(o.text("expired", "")) {
 		f.Expired = append(f.Expired, &orrerypb.ExpiredJob{Uid: s.uid(name), Version: o.number("version", s.version(name))})
@@ -647,6 +665,22 @@ func (s *script) inspect(verb string, o options) string {
 		for _, v := range listNamed(s.state, &orrerypb.ListNamedRequest{Kind: strings.Join(o.rest, ""), Former: true}).Named {
 			r := v.Record
 			fmt.Fprintf(&b, "%s %s v%d %v at %s, %d former, %d jobs %v\n", r.Named.Kind, r.Named.Name, r.Version, r.Named.Dates, since(r.UpdatedNs), len(v.Former), v.Uses, v.Jobs)
+		}
+	case "bookings": // a job, and "done"
+		r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: &orrerypb.ListBookingsRequest{
+			Job: o.rest[0], Done: o.flag("done"), Limit: o.number("limit", 0), AfterNs: o.instant("after"), AfterKey: o.text("key", ""),
+		}}})
+		for _, booking := range r.Bookings {
+			fmt.Fprintf(&b, "%s at %s, execution %d %s\n", booking.Key, since(booking.AtNs), booking.Execution, orrery.Outcome(booking.Outcome))
+		}
+		fmt.Fprintf(&b, "%d in all, cut: %t\n", r.Total, r.Cut)
+	case "use": // of a resource
+		u := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ResourceUse{ResourceUse: &orrerypb.ResourceUseRequest{Names: o.rest, Execution: o.number("of", 0)}}}).Resources[0]
+		ids := func(u *orrerypb.ResourceUser) uint64 { return u.Execution }
+		fmt.Fprintf(&b, "%d of %d used by %v; %v wait, position %d\n", u.Used, u.Capacity, mapped(u.Holders, ids), mapped(u.Waiters, ids), u.Position)
+	case "watches":
+		for _, w := range s.state.Watches() {
+			fmt.Fprintf(&b, "%s watches %s since %s\n", w.Watch.Job, w.Watch.Trigger.Options["file"], since(w.Watch.SinceNs))
 		}
 	case "walk":
 		if page := s.state.Walk(int(o.number("limit", 10))); page != nil {

@@ -28,6 +28,7 @@ func (c *transaction) putSecret(command *orrerypb.PutSecret) *orrerypb.Answer {
 		Name: command.Name, Sealed: command.Sealed, Admin: command.Admin, SetNs: c.at, Author: c.author,
 	}))
 	c.emit(&orrerypb.Event{Kind: EventSecretSet})
+	c.renewWatches()
 	return &orrerypb.Answer{Changed: true}
 }
 
@@ -50,6 +51,7 @@ func (c *transaction) removeSecret(command *orrerypb.RemoveSecret) *orrerypb.Ans
 	}
 	c.t.del(secretKey(command.Name))
 	c.emit(&orrerypb.Event{Kind: EventSecretRemoved})
+	c.renewWatches()
 	return &orrerypb.Answer{Changed: true}
 }
 

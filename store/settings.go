@@ -181,6 +181,7 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	if c.meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
 		c.meta.Zones = "" // make the leader search for decided due times that are now in the future
 	}
+	c.redateBookings(now, c.meta.LastAtNs)
 	c.meta.LastAtNs, c.meta.ClockSet = now, c.s.index
 	c.redateNamed(now)
 	c.emit(&orrerypb.Event{Kind: EventClockSet, ForNs: by})

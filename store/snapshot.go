@@ -477,7 +477,7 @@ var recordTypes = map[string]proto.Message{
 	metaKey: (*orrerypb.StateMeta)(nil), jobSpace: (*orrerypb.JobState)(nil), defSpace: (*orrerypb.JobRecord)(nil),
 	execSpace: (*orrerypb.ExecutionRecord)(nil), outboxSpace: (*orrerypb.OutboxRow)(nil), treeSpace: (*orrerypb.TreeRecord)(nil),
 	requestSpace: (*orrerypb.RequestRecord)(nil), noteSpace: (*orrerypb.Notification)(nil), secretSpace: (*orrerypb.SecretRecord)(nil),
-	auditSpace: (*orrerypb.AuditRecord)(nil), namedSpace: (*orrerypb.NamedRecord)(nil), backfillSpace: (*orrerypb.BackfillRecord)(nil),
+	auditSpace: (*orrerypb.AuditRecord)(nil), namedSpace: (*orrerypb.NamedRecord)(nil), bookingSpace: (*orrerypb.Booking)(nil), backfillSpace: (*orrerypb.BackfillRecord)(nil),
 }
 
 // Rewrite copies a snapshot. change receives each record with its message type, and may modify its

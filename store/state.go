@@ -24,18 +24,19 @@ import (
 // State is the replicated state of one server. Only Apply and Restore change it. It belongs to
 // one actor and is not safe for concurrent use.
 type State struct {
-	kv        *kv
-	offers    uint32 // newest version of Apply that it can be raised to
-	noHistory bool   // keeps no history, see OpenBare
-	index     uint64 // of the last applied entry
-	term      uint64
-	meta      *orrerypb.StateMeta
-	versions  versions
-	catalog   *Catalog
-	knobs     map[string]bool       // rules that are broken on purpose
-	applied   uint64                // commands since Open; only for the knob "diverge"
-	bug       func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
-	faults    []string              // panics of commands; only for CheckInvariants
+	kv          *kv
+	offers      uint32 // newest version of Apply that it can be raised to
+	noHistory   bool   // keeps no history, see OpenBare
+	index       uint64 // of the last applied entry
+	term        uint64
+	meta        *orrerypb.StateMeta
+	versions    versions
+	catalog     *Catalog
+	maxBookings int                   // MaxBookings, except in tests
+	knobs       map[string]bool       // rules that are broken on purpose
+	applied     uint64                // commands since Open; only for the knob "diverge"
+	bug         func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
+	faults      []string              // panics of commands; only for CheckInvariants
 
 	// unsuccessful contains the closed executions that neither succeeded nor were skipped. It
 	// is an index, as these are rare but often searched for. It is derived from the records.
@@ -60,7 +61,7 @@ func OpenBare() *State {
 
 // adopt makes records the content of the state, as of the given entry.
 func (s *State) adopt(records *kv, index, term uint64) {
-	s.kv, s.index, s.term = records, index, term
+	s.kv, s.index, s.term, s.maxBookings = records, index, term, MaxBookings
 	s.versions.clear()
 	s.unsuccessful, s.jobIndex, s.ends = btree.Set[uint64]{}, jobIndex{}, ends{}
 	records.view(func(t *tx) {

@@ -33,8 +33,9 @@ type transaction struct {
 // job is a job within a transaction.
 type job struct {
 	*orrerypb.JobState
-	def         *Definition // current version; nil once deleted and no longer kept
-	due, expiry int64       // its positions in these indices; 0: none
+	def         *Definition  // current version; nil once deleted and no longer kept
+	due, expiry int64        // its positions in these indices; 0: none
+	marks       bookingMarks // likewise
 	dirty, gone bool
 	blocked     bool // no waiting execution may start
 	noMember    bool // its catch-ups find no member
@@ -69,7 +70,7 @@ func (c *transaction) job(uid uint64) *job {
 	if state == nil {
 		return nil
 	}
-	j := &job{JobState: state, def: c.s.definition(c.t, uid, state.Version)}
+	j := &job{JobState: state, def: c.s.definition(c.t, uid, state.Version), marks: storedMarks(state)}
 	j.due, j.expiry = wakeOf(state), expiryOf(state, j.def, c.keepsExpired())
 	c.jobs[uid] = j
 	if c.s.knobs["old-record-drops-field"] && c.raisedTo(versionSkips) && !j.SkipsApart {
@@ -113,7 +114,7 @@ func (c *transaction) execution(id uint64) *execution {
 
 // saveJob updates the indices of a job and schedules its record for writing.
 func (c *transaction) saveJob(j *job) {
-	if j.PausedBy != "" && dueOf(j.JobState) == 0 {
+	if j.PausedBy != "" && (!enabled(j.JobState) || j.NextNs == 0 && j.Bookings == 0) {
 		c.hold(j, "", 0)
 	}
 	if due := wakeOf(j.JobState); due != j.due {
@@ -249,6 +250,9 @@ func (c *transaction) flush() {
 	}
 	for _, j := range c.unsaved {
 		j.dirty = false
+		if j.Bookings+j.BookingsDone > 0 || j.marks != (bookingMarks{}) {
+			c.markBookings(j)
+		}
 		if !j.gone {
 			c.t.put(jobKey(j.Uid), encode(j.JobState))
 		}
@@ -261,7 +265,7 @@ func (c *transaction) flush() {
 
 // releaseJob removes the record of a deleted job once nothing refers to it.
 func (c *transaction) releaseJob(j *job) {
-	if j.Deleted && j.Open == 0 && j.Kept == 0 && j.Outbox == 0 {
+	if j.Deleted && j.Open == 0 && j.Kept == 0 && j.Outbox == 0 && j.Bookings+j.BookingsDone == 0 {
 		c.t.del(jobKey(j.Uid))
 		j.gone = true
 	}
@@ -300,9 +304,16 @@ const (
 	EventCalendarDeleted = "calendar_deleted" // name, version
 	EventPausePut        = "pause_put"        // or resumed: name, version
 	EventPauseDeleted    = "pause_deleted"    // name, version; reason: over, if no client requested it
+	EventResourcePut     = "resource_put"     // name, version
+	EventResourceDeleted = "resource_deleted" // name, version
+	EventWatchesChanged  = "watches_changed"  // triggers on files or brokers, or secrets that they may use
+
+	EventBooked           = "booked"            // name: the key, due; reason: replaced
+	EventBookingCancelled = "booking_cancelled" // name: the key
+	EventBookingsDue      = "bookings_due"      // a booking of the job can start at next, which is earlier than before
 
 	EventExecutionCreated = "execution_created" // execution, due, date, parent, root
-	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank
+	EventExecutionReady   = "execution_ready"   // it may start and waits for members: rank, lined
 	EventExecutionClosed  = "execution_closed"  // outcome, reason, due
 	EventSkipped          = "skipped"           // closed by policy without starting: reason, due, skipped_to, parent: the blocker, name of the pause
 	EventCancelling       = "cancelling"        // no further attempts: reason
@@ -371,7 +382,11 @@ func (c *transaction) emitExecution(x *execution, e *orrerypb.Event) {
 }
 
 func (c *transaction) emitCreated(x *execution) {
-	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs})
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionCreated, DueNs: x.DueNs, Date: x.Date, Parent: x.Parent, Root: x.Root, Repairs: x.Repairs, Name: x.Booking})
+}
+
+func (c *transaction) emitReady(x *execution) {
+	c.emitExecution(x, &orrerypb.Event{Kind: EventExecutionReady, Rank: x.Rank, Lined: len(x.def.Job.Uses) > 0})
 }
 
 // emitAttempt adds an event about the current or an earlier attempt of a slot.

@@ -76,7 +76,8 @@ const (
 	versionCompat        = 6 // jobs can follow Dkron's rules
 	versionEarly         = 6 // a job does not run after others before its starts_at
 	versionNoHistory     = 6 // jobs can keep no history
-	versionNamed         = 6 // calendars and pauses
+	versionNamed         = 6 // calendars, pauses and resources
+	versionBookings      = 6 // bookings
 	versionDates         = 6 // runs have dates; wait_for, finish_by; backfills have a record and a lane
 	versionValues        = 6 // parameters, results, repairs, pause_after
 	versionNoticeSlots   = 6 // notifications contain the outcome of each slot
@@ -123,6 +124,8 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 		return versionNews
 	case *orrerypb.Command_WriteJobs:
 		return versionLists
+	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking:
+		return versionBookings
 	case *orrerypb.Command_WriteNamed:
 		return versionNamed
 	case *orrerypb.Command_StartBackfill, *orrerypb.Command_CancelBackfill, *orrerypb.Command_CheckFinish:

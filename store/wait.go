@@ -135,7 +135,7 @@ func (c *transaction) missing(j *job, x *execution) (names []string) {
 
 // byHand reports whether a user asked for this very execution.
 func byHand(x *execution) bool {
-	return orrery.CauseKind(x.Cause) == orrery.CauseManual || orrery.CauseKind(x.Cause) == orrery.CauseRepair
+	return orrery.CauseKind(x.Cause) == orrery.CauseManual || x.Booking != "" || orrery.CauseKind(x.Cause) == orrery.CauseRepair
 }
 
 // await makes a new execution wait if its jobs have not ended, and reports whether it does. It

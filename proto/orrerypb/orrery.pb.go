@@ -1110,8 +1110,8 @@ func (x *Processor) GetConfig() map[string]string {
 	return nil
 }
 
-// Named is a definition that is stored beside jobs: a calendar or a pause. Each kind has its own
-// names. Version 6.
+// Named is a definition that is stored beside jobs: a calendar, a pause or a resource. Each kind has
+// its own names. Version 6.
 type Named struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // one of the Kind constants of package proto
@@ -1119,6 +1119,7 @@ type Named struct {
 	Description   string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
 	Dates         []string               `protobuf:"bytes,4,rep,name=dates,proto3" json:"dates,omitempty"` // of a calendar
 	Pause         *Pause                 `protobuf:"bytes,5,opt,name=pause,proto3" json:"pause,omitempty"`
+	Capacity      int64                  `protobuf:"varint,6,opt,name=capacity,proto3" json:"capacity,omitempty"` // of a resource
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1186,6 +1187,13 @@ func (x *Named) GetPause() *Pause {
 		return x.Pause
 	}
 	return nil
+}
+
+func (x *Named) GetCapacity() int64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
 }
 
 // Pause mirrors orrery.Pause.
@@ -1958,6 +1966,8 @@ type Command struct {
 	//	*Command_StartBackfill
 	//	*Command_CancelBackfill
 	//	*Command_CheckFinish
+	//	*Command_Book
+	//	*Command_CancelBooking
 	//	*Command_Repair
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -2270,6 +2280,24 @@ func (x *Command) GetCheckFinish() *CheckFinish {
 	return nil
 }
 
+func (x *Command) GetBook() *Book {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Book); ok {
+			return x.Book
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetCancelBooking() *CancelBooking {
+	if x != nil {
+		if x, ok := x.Body.(*Command_CancelBooking); ok {
+			return x.CancelBooking
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetRepair() *Repair {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Repair); ok {
@@ -2387,6 +2415,14 @@ type Command_CheckFinish struct {
 	CheckFinish *CheckFinish `protobuf:"bytes,39,opt,name=check_finish,json=checkFinish,proto3,oneof"`
 }
 
+type Command_Book struct {
+	Book *Book `protobuf:"bytes,40,opt,name=book,proto3,oneof"`
+}
+
+type Command_CancelBooking struct {
+	CancelBooking *CancelBooking `protobuf:"bytes,41,opt,name=cancel_booking,json=cancelBooking,proto3,oneof"`
+}
+
 type Command_Repair struct {
 	Repair *Repair `protobuf:"bytes,45,opt,name=repair,proto3,oneof"`
 }
@@ -2442,6 +2478,10 @@ func (*Command_StartBackfill) isCommand_Body() {}
 func (*Command_CancelBackfill) isCommand_Body() {}
 
 func (*Command_CheckFinish) isCommand_Body() {}
+
+func (*Command_Book) isCommand_Body() {}
+
+func (*Command_CancelBooking) isCommand_Body() {}
 
 func (*Command_Repair) isCommand_Body() {}
 
@@ -3073,6 +3113,7 @@ type FireItem struct {
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Decision      *Decision              `protobuf:"bytes,3,opt,name=decision,proto3" json:"decision,omitempty"`
 	Members       []*Place               `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
+	Bookings      uint32                 `protobuf:"varint,5,opt,name=bookings,proto3" json:"bookings,omitempty"` // version 6: instead of a decision, starts up to this many due bookings
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3133,6 +3174,13 @@ func (x *FireItem) GetMembers() []*Place {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *FireItem) GetBookings() uint32 {
+	if x != nil {
+		return x.Bookings
+	}
+	return 0
 }
 
 // Place is where an attempt runs: a member under one incarnation.
@@ -3738,6 +3786,128 @@ func (x *CheckFinish) GetNext() *FinishCheck {
 	return nil
 }
 
+// Book stores a booking, and starts it if its time has come and its job has room.
+type Book struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       *BookRequest           `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"` // with a key
+	Base          *JobBase               `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
+	Date          int32                  `protobuf:"varint,3,opt,name=date,proto3" json:"date,omitempty"`     // that the run is for
+	Paused        bool                   `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"` // a pause of the job is in force
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Book) Reset() {
+	*x = Book{}
+	mi := &file_orrery_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Book) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Book) ProtoMessage() {}
+
+func (x *Book) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Book.ProtoReflect.Descriptor instead.
+func (*Book) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *Book) GetRequest() *BookRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *Book) GetBase() *JobBase {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *Book) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Book) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+// CancelBooking removes a booking that waits.
+type CancelBooking struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelBooking) Reset() {
+	*x = CancelBooking{}
+	mi := &file_orrery_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelBooking) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelBooking) ProtoMessage() {}
+
+func (x *CancelBooking) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
+func (*CancelBooking) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *CancelBooking) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *CancelBooking) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 // OutboxKey names a row of the chain outbox: for a join of one need, parent is the
 // execution that ended; for several it is the root execution.
 type OutboxKey struct {
@@ -3750,7 +3920,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3762,7 +3932,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3775,7 +3945,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -3803,7 +3973,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +3985,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +3998,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -3848,7 +4018,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3860,7 +4030,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3873,7 +4043,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -3901,7 +4071,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3913,7 +4083,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3926,7 +4096,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -3959,7 +4129,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3971,7 +4141,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3984,7 +4154,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -4004,7 +4174,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4016,7 +4186,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4029,7 +4199,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -4055,7 +4225,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4067,7 +4237,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4080,7 +4250,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -4101,7 +4271,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4113,7 +4283,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4126,7 +4296,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -4161,7 +4331,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4343,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4356,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -4215,13 +4385,14 @@ type Forget struct {
 	AuditBeforeNs    int64                  `protobuf:"varint,7,opt,name=audit_before_ns,json=auditBeforeNs,proto3" json:"audit_before_ns,omitempty"` // version 3: audit rows older than this
 	EndedPauses      []string               `protobuf:"bytes,8,rep,name=ended_pauses,json=endedPauses,proto3" json:"ended_pauses,omitempty"`          // version 6: to delete, if the following is current
 	Revision         uint64                 `protobuf:"varint,9,opt,name=revision,proto3" json:"revision,omitempty"`
+	BookingsBeforeNs int64                  `protobuf:"varint,10,opt,name=bookings_before_ns,json=bookingsBeforeNs,proto3" json:"bookings_before_ns,omitempty"` // version 6: bookings that were done before this
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4233,7 +4404,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4246,7 +4417,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -4312,6 +4483,13 @@ func (x *Forget) GetRevision() uint64 {
 	return 0
 }
 
+func (x *Forget) GetBookingsBeforeNs() int64 {
+	if x != nil {
+		return x.BookingsBeforeNs
+	}
+	return 0
+}
+
 type ExpiredJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
@@ -4322,7 +4500,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4334,7 +4512,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4347,7 +4525,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -4374,7 +4552,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4386,7 +4564,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4399,7 +4577,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -4418,7 +4596,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4430,7 +4608,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4443,7 +4621,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -4464,7 +4642,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4476,7 +4654,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4489,7 +4667,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -4522,7 +4700,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4534,7 +4712,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +4725,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -4568,7 +4746,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4580,7 +4758,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4593,7 +4771,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -4615,7 +4793,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4627,7 +4805,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4640,7 +4818,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PutSecret) GetName() string {
@@ -4674,7 +4852,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4686,7 +4864,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4699,7 +4877,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -4727,7 +4905,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4739,7 +4917,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4752,7 +4930,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Note) GetAction() string {
@@ -4784,7 +4962,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4796,7 +4974,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4809,7 +4987,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -4862,7 +5040,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4874,7 +5052,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4887,7 +5065,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -4945,7 +5123,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5135,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5148,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -4997,7 +5175,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5009,7 +5187,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5022,7 +5200,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -5045,13 +5223,15 @@ type Answer struct {
 	More          uint32                 `protobuf:"varint,8,opt,name=more,proto3" json:"more,omitempty"`                                     // Forget: 0 when nothing is left to drop
 	WritesPaused  bool                   `protobuf:"varint,9,opt,name=writes_paused,json=writesPaused,proto3" json:"writes_paused,omitempty"` // version 3: the write was refused because writes of jobs are paused
 	Memo          []byte                 `protobuf:"bytes,10,opt,name=memo,proto3" json:"memo,omitempty"`                                     // WriteJobs
+	Key           string                 `protobuf:"bytes,11,opt,name=key,proto3" json:"key,omitempty"`                                       // Book: of the booking
+	NoRoom        bool                   `protobuf:"varint,12,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                  // Book: it was refused because it could not start at once
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5063,7 +5243,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5076,7 +5256,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Answer) GetCode() string {
@@ -5149,6 +5329,20 @@ func (x *Answer) GetMemo() []byte {
 	return nil
 }
 
+func (x *Answer) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Answer) GetNoRoom() bool {
+	if x != nil {
+		return x.NoRoom
+	}
+	return false
+}
+
 type StateMeta struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Version           uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of Apply, raised by RaiseVersion
@@ -5173,6 +5367,7 @@ type StateMeta struct {
 	ClockSet          uint64                 `protobuf:"varint,20,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`                                // version 6: index of the last entry with a SetClock; 0: none
 	Revision          uint64                 `protobuf:"varint,21,opt,name=revision,proto3" json:"revision,omitempty"`                                                // version 6: grows when named definitions or their meaning change; 0: there never was one
 	MembersRevision   uint64                 `protobuf:"varint,22,opt,name=members_revision,json=membersRevision,proto3" json:"members_revision,omitempty"`           // version 6: the last revision that affected a pause of members
+	BookingBytes      uint64                 `protobuf:"varint,23,opt,name=booking_bytes,json=bookingBytes,proto3" json:"booking_bytes,omitempty"`                    // version 6: the estimated memory of all bookings
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
@@ -5182,7 +5377,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5194,7 +5389,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5207,7 +5402,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -5364,6 +5559,13 @@ func (x *StateMeta) GetMembersRevision() uint64 {
 	return 0
 }
 
+func (x *StateMeta) GetBookingBytes() uint64 {
+	if x != nil {
+		return x.BookingBytes
+	}
+	return 0
+}
+
 func (x *StateMeta) GetFinishChecks() uint64 {
 	if x != nil {
 		return x.FinishChecks
@@ -5387,23 +5589,24 @@ func (x *StateMeta) GetBackfillsWaiting() uint64 {
 
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
-	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	Job           *Job                   `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`
-	CreatedNs     int64                  `protobuf:"varint,4,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"` // of the job, not of the version
-	UpdatedNs     int64                  `protobuf:"varint,5,opt,name=updated_ns,json=updatedNs,proto3" json:"updated_ns,omitempty"`
-	Index         uint64                 `protobuf:"varint,6,opt,name=index,proto3" json:"index,omitempty"`
-	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"` // version 3: the secrets that it refers to, sorted by name
-	Admin         bool                   `protobuf:"varint,8,opt,name=admin,proto3" json:"admin,omitempty"`    // version 3: an admin wrote it, so it may use admin-only secrets
-	Author        *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`   // version 4; absent: unknown
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Uid             uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Version         uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Job             *Job                   `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`
+	CreatedNs       int64                  `protobuf:"varint,4,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"` // of the job, not of the version
+	UpdatedNs       int64                  `protobuf:"varint,5,opt,name=updated_ns,json=updatedNs,proto3" json:"updated_ns,omitempty"`
+	Index           uint64                 `protobuf:"varint,6,opt,name=index,proto3" json:"index,omitempty"`
+	Secrets         []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`                                                   // version 3: the secrets that it refers to, sorted by name
+	Admin           bool                   `protobuf:"varint,8,opt,name=admin,proto3" json:"admin,omitempty"`                                                      // version 3: an admin wrote it, so it may use admin-only secrets
+	Author          *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`                                                     // version 4; absent: unknown
+	TriggersSinceNs []int64                `protobuf:"varint,10,rep,packed,name=triggers_since_ns,json=triggersSinceNs,proto3" json:"triggers_since_ns,omitempty"` // version 6: since when the job has had each of its triggers
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5415,7 +5618,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5428,7 +5631,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -5494,6 +5697,13 @@ func (x *JobRecord) GetAuthor() *Author {
 	return nil
 }
 
+func (x *JobRecord) GetTriggersSinceNs() []int64 {
+	if x != nil {
+		return x.TriggersSinceNs
+	}
+	return nil
+}
+
 // JobState is the part of a job that changes while its definition does not.
 type JobState struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -5541,13 +5751,19 @@ type JobState struct {
 	Late             *Forecast              `protobuf:"bytes,44,opt,name=late,proto3" json:"late,omitempty"`                                                  // as last reported; absent: it has succeeded since
 	Failures         uint64                 `protobuf:"varint,50,opt,name=failures,proto3" json:"failures,omitempty"`                                         // in a row, as pause_after counts them
 	PausedAfter      bool                   `protobuf:"varint,51,opt,name=paused_after,json=pausedAfter,proto3" json:"paused_after,omitempty"`                // pause_after has begun a pause, and the job has not succeeded since
+	Bookings         uint64                 `protobuf:"varint,52,opt,name=bookings,proto3" json:"bookings,omitempty"`                                         // that wait
+	BookingsDone     uint64                 `protobuf:"varint,53,opt,name=bookings_done,json=bookingsDone,proto3" json:"bookings_done,omitempty"`
+	BookedAhead      uint64                 `protobuf:"varint,54,opt,name=booked_ahead,json=bookedAhead,proto3" json:"booked_ahead,omitempty"`      // executions of bookings that wait for members
+	BookedNs         int64                  `protobuf:"varint,55,opt,name=booked_ns,json=bookedNs,proto3" json:"booked_ns,omitempty"`               // the time of the first booking that waits; 0: none
+	BookedWakeNs     int64                  `protobuf:"varint,56,opt,name=booked_wake_ns,json=bookedWakeNs,proto3" json:"booked_wake_ns,omitempty"` // when that can start or be skipped; 0: not until something changes
+	SpentNs          int64                  `protobuf:"varint,57,opt,name=spent_ns,json=spentNs,proto3" json:"spent_ns,omitempty"`                  // since when the oldest done booking has been done; 1: the job is deleted and has bookings
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5559,7 +5775,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +5788,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -5883,6 +6099,48 @@ func (x *JobState) GetPausedAfter() bool {
 	return false
 }
 
+func (x *JobState) GetBookings() uint64 {
+	if x != nil {
+		return x.Bookings
+	}
+	return 0
+}
+
+func (x *JobState) GetBookingsDone() uint64 {
+	if x != nil {
+		return x.BookingsDone
+	}
+	return 0
+}
+
+func (x *JobState) GetBookedAhead() uint64 {
+	if x != nil {
+		return x.BookedAhead
+	}
+	return 0
+}
+
+func (x *JobState) GetBookedNs() int64 {
+	if x != nil {
+		return x.BookedNs
+	}
+	return 0
+}
+
+func (x *JobState) GetBookedWakeNs() int64 {
+	if x != nil {
+		return x.BookedWakeNs
+	}
+	return 0
+}
+
+func (x *JobState) GetSpentNs() int64 {
+	if x != nil {
+		return x.SpentNs
+	}
+	return 0
+}
+
 // FinishCheck is the promise that a job's finish_by makes next, and when to check it. Version 6.
 type FinishCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5898,7 +6156,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5910,7 +6168,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5923,7 +6181,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -5986,7 +6244,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5998,7 +6256,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6011,7 +6269,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Forecast) GetJob() string {
@@ -6090,7 +6348,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6102,7 +6360,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6115,7 +6373,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -6171,7 +6429,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6183,7 +6441,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6196,7 +6454,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -6279,7 +6537,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6291,7 +6549,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6304,7 +6562,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -6374,7 +6632,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6386,7 +6644,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6399,7 +6657,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -6454,13 +6712,16 @@ type ExecutionRecord struct {
 	ReleasedTerm  uint64                 `protobuf:"varint,38,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"` // of the leader that stamped released_ns
 	Backfill      uint64                 `protobuf:"varint,39,opt,name=backfill,proto3" json:"backfill,omitempty"`                             // that it belongs to; 0: none
 	Parallel      uint32                 `protobuf:"varint,40,opt,name=parallel,proto3" json:"parallel,omitempty"`                             // of that backfill
+	Booking       string                 `protobuf:"bytes,41,opt,name=booking,proto3" json:"booking,omitempty"`                                // the key of the booking that it was created for
+	Source        string                 `protobuf:"bytes,42,opt,name=source,proto3" json:"source,omitempty"`                                  // of that booking
+	Prefers       string                 `protobuf:"bytes,43,opt,name=prefers,proto3" json:"prefers,omitempty"`                                // the member that it is placed on while that is present and suits
 	Given         *Values                `protobuf:"bytes,46,opt,name=given,proto3" json:"given,omitempty"`                                    // for this run
 	Inherited     *Values                `protobuf:"bytes,47,opt,name=inherited,proto3" json:"inherited,omitempty"`                            // the parameters of its root
 	Members       []string               `protobuf:"bytes,48,rep,name=members,proto3" json:"members,omitempty"`                                // it runs on exactly these; none: where its job's placement says
 	ByMember      bool                   `protobuf:"varint,49,opt,name=by_member,json=byMember,proto3" json:"by_member,omitempty"`             // its results are objects by member
 	Repairs       uint64                 `protobuf:"varint,50,opt,name=repairs,proto3" json:"repairs,omitempty"`                               // the execution that it replaces; 0: none
 	RepairedBy    uint64                 `protobuf:"varint,51,opt,name=repaired_by,json=repairedBy,proto3" json:"repaired_by,omitempty"`
-	Author        *Author                `protobuf:"bytes,52,opt,name=author,proto3" json:"author,omitempty"`                                                                             // of a repair
+	Author        *Author                `protobuf:"bytes,52,opt,name=author,proto3" json:"author,omitempty"`                                                                             // of a repair or a booking
 	Carried       map[string]*Values     `protobuf:"bytes,53,rep,name=carried,proto3" json:"carried,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of a repair: the results of the members that had succeeded
 	Marked        bool                   `protobuf:"varint,54,opt,name=marked,proto3" json:"marked,omitempty"`                                                                            // a repair that was marked as done, and did not run
 	Results       map[string]string      `protobuf:"bytes,55,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with marked
@@ -6470,7 +6731,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6482,7 +6743,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6495,7 +6756,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -6750,6 +7011,27 @@ func (x *ExecutionRecord) GetParallel() uint32 {
 	return 0
 }
 
+func (x *ExecutionRecord) GetBooking() string {
+	if x != nil {
+		return x.Booking
+	}
+	return ""
+}
+
+func (x *ExecutionRecord) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ExecutionRecord) GetPrefers() string {
+	if x != nil {
+		return x.Prefers
+	}
+	return ""
+}
+
 func (x *ExecutionRecord) GetGiven() *Values {
 	if x != nil {
 		return x.Given
@@ -6834,7 +7116,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6846,7 +7128,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6859,7 +7141,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -6913,7 +7195,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6925,7 +7207,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6938,7 +7220,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Parent) GetJob() string {
@@ -7008,7 +7290,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7020,7 +7302,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7033,7 +7315,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -7123,7 +7405,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7135,7 +7417,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7148,7 +7430,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -7230,7 +7512,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7242,7 +7524,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7255,7 +7537,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -7324,7 +7606,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +7618,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +7631,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -7414,7 +7696,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7426,7 +7708,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7439,7 +7721,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -7503,7 +7785,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +7797,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +7810,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -7648,7 +7930,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7660,7 +7942,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7673,7 +7955,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -7711,7 +7993,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7723,7 +8005,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7736,7 +8018,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -7774,6 +8056,131 @@ func (x *SecretRecord) GetAuthor() *Author {
 	return nil
 }
 
+// Booking asks for one run of a job. Version 6.
+type Booking struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                // only in answers
+	AtNs          int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // when it may start; once it is done, when it ended
+	Dated         bool                   `protobuf:"varint,3,opt,name=dated,proto3" json:"dated,omitempty"`           // the request gave that time
+	Date          int32                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
+	Values        *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"` // only while it waits
+	Source        string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
+	Member        string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`
+	Author        *Author                `protobuf:"bytes,8,opt,name=author,proto3" json:"author,omitempty"`
+	Execution     uint64                 `protobuf:"varint,9,opt,name=execution,proto3" json:"execution,omitempty"` // 0: it waits, or was cancelled
+	Outcome       uint32                 `protobuf:"varint,10,opt,name=outcome,proto3" json:"outcome,omitempty"`    // OutcomeNone until it is done
+	Reason        string                 `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Booking) Reset() {
+	*x = Booking{}
+	mi := &file_orrery_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Booking) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Booking) ProtoMessage() {}
+
+func (x *Booking) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Booking.ProtoReflect.Descriptor instead.
+func (*Booking) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *Booking) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Booking) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *Booking) GetDated() bool {
+	if x != nil {
+		return x.Dated
+	}
+	return false
+}
+
+func (x *Booking) GetDate() int32 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Booking) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Booking) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Booking) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *Booking) GetAuthor() *Author {
+	if x != nil {
+		return x.Author
+	}
+	return nil
+}
+
+func (x *Booking) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Booking) GetOutcome() uint32 {
+	if x != nil {
+		return x.Outcome
+	}
+	return 0
+}
+
+func (x *Booking) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // NamedRecord is one version of a named definition. Version 6.
 type NamedRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7788,7 +8195,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7800,7 +8207,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7813,7 +8220,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -7864,7 +8271,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7876,7 +8283,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7889,7 +8296,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -7939,7 +8346,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7951,7 +8358,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7964,7 +8371,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -8044,7 +8451,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8056,7 +8463,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8069,7 +8476,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -8105,7 +8512,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8117,7 +8524,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8130,7 +8537,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -8157,7 +8564,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8169,7 +8576,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8182,7 +8589,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -8227,7 +8634,8 @@ type Event struct {
 	Notification  uint64                 `protobuf:"varint,22,opt,name=notification,proto3" json:"notification,omitempty"`
 	Rank          uint32                 `protobuf:"varint,23,opt,name=rank,proto3" json:"rank,omitempty"`         // execution_ready
 	Nth           uint32                 `protobuf:"varint,24,opt,name=nth,proto3" json:"nth,omitempty"`           // among the events of its entry, from 0
-	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`          // version 6: of the calendar or pause
+	Name          string                 `protobuf:"bytes,25,opt,name=name,proto3" json:"name,omitempty"`          // version 6: of the named definition, or the key of the booking
+	Lined         bool                   `protobuf:"varint,26,opt,name=lined,proto3" json:"lined,omitempty"`       // execution_ready: it uses resources
 	Date          int32                  `protobuf:"varint,30,opt,name=date,proto3" json:"date,omitempty"`         // version 6: of the execution or promise
 	Backfill      uint64                 `protobuf:"varint,31,opt,name=backfill,proto3" json:"backfill,omitempty"` // version 6
 	Repairs       uint64                 `protobuf:"varint,37,opt,name=repairs,proto3" json:"repairs,omitempty"`   // execution_created
@@ -8237,7 +8645,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8249,7 +8657,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8262,7 +8670,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -8440,6 +8848,13 @@ func (x *Event) GetName() string {
 	return ""
 }
 
+func (x *Event) GetLined() bool {
+	if x != nil {
+		return x.Lined
+	}
+	return false
+}
+
 func (x *Event) GetDate() int32 {
 	if x != nil {
 		return x.Date
@@ -8477,7 +8892,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8489,7 +8904,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8502,7 +8917,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -8571,18 +8986,22 @@ type Heartbeat struct {
 	Held          []*HeldAttempt         `protobuf:"bytes,10,rep,name=held,proto3" json:"held,omitempty"`
 	Slots         uint32                 `protobuf:"varint,11,opt,name=slots,proto3" json:"slots,omitempty"`
 	Executors     []string               `protobuf:"bytes,12,rep,name=executors,proto3" json:"executors,omitempty"`
-	ApplyVersion  uint32                 `protobuf:"varint,13,opt,name=apply_version,json=applyVersion,proto3" json:"apply_version,omitempty"` // that a server offers
-	Boot          string                 `protobuf:"bytes,14,opt,name=boot,proto3" json:"boot,omitempty"`                                      // the boot id of the member's machine; "": not reported
-	TimeNs        int64                  `protobuf:"varint,15,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`                   // the cluster's time, from the member's last grant; 0: unknown
-	ClockSet      uint64                 `protobuf:"varint,16,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`             // from the state of the leader that sent that grant
-	GrantedNs     int64                  `protobuf:"varint,17,opt,name=granted_ns,json=grantedNs,proto3" json:"granted_ns,omitempty"`          // sent_ns of the latest heartbeat that was granted; 0: not reported by older members
+	ApplyVersion  uint32                 `protobuf:"varint,13,opt,name=apply_version,json=applyVersion,proto3" json:"apply_version,omitempty"`                                                                             // that a server offers
+	Boot          string                 `protobuf:"bytes,14,opt,name=boot,proto3" json:"boot,omitempty"`                                                                                                                  // the boot id of the member's machine; "": not reported
+	TimeNs        int64                  `protobuf:"varint,15,opt,name=time_ns,json=timeNs,proto3" json:"time_ns,omitempty"`                                                                                               // the cluster's time, from the member's last grant; 0: unknown
+	ClockSet      uint64                 `protobuf:"varint,16,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`                                                                                         // from the state of the leader that sent that grant
+	GrantedNs     int64                  `protobuf:"varint,17,opt,name=granted_ns,json=grantedNs,proto3" json:"granted_ns,omitempty"`                                                                                      // sent_ns of the latest heartbeat that was granted; 0: not reported by older members
+	Resources     map[string]int64       `protobuf:"bytes,18,rep,name=resources,proto3" json:"resources,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`                             // that the member has, besides slots
+	KnowsParams   bool                   `protobuf:"varint,19,opt,name=knows_params,json=knowsParams,proto3" json:"knows_params,omitempty"`                                                                                // it passes parameters to attempts, and can watch
+	Watching      uint64                 `protobuf:"varint,20,opt,name=watching,proto3" json:"watching,omitempty"`                                                                                                         // hash of its Watches
+	WatchProblems map[string]string      `protobuf:"bytes,21,rep,name=watch_problems,json=watchProblems,proto3" json:"watch_problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8594,7 +9013,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8607,7 +9026,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -8729,6 +9148,34 @@ func (x *Heartbeat) GetGrantedNs() int64 {
 	return 0
 }
 
+func (x *Heartbeat) GetResources() map[string]int64 {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetKnowsParams() bool {
+	if x != nil {
+		return x.KnowsParams
+	}
+	return false
+}
+
+func (x *Heartbeat) GetWatching() uint64 {
+	if x != nil {
+		return x.Watching
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetWatchProblems() map[string]string {
+	if x != nil {
+		return x.WatchProblems
+	}
+	return nil
+}
+
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
 // acknowledged.
 type HeldAttempt struct {
@@ -8741,7 +9188,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8753,7 +9200,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8766,7 +9213,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -8804,7 +9251,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8816,7 +9263,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8829,7 +9276,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -8902,6 +9349,153 @@ func (x *HeartbeatGranted) GetClockSet() uint64 {
 	return 0
 }
 
+// Watches: Dispatcher to Executor, for each heartbeat with another hash. Lost or late: the next
+// heartbeat shows it.
+type Watches struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          uint64                 `protobuf:"varint,1,opt,name=hash,proto3" json:"hash,omitempty"` // 0: the list is empty
+	Watches       []*WatchedTrigger      `protobuf:"bytes,2,rep,name=watches,proto3" json:"watches,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Watches) Reset() {
+	*x = Watches{}
+	mi := &file_orrery_proto_msgTypes[98]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Watches) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Watches) ProtoMessage() {}
+
+func (x *Watches) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[98]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Watches.ProtoReflect.Descriptor instead.
+func (*Watches) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{98}
+}
+
+func (x *Watches) GetHash() uint64 {
+	if x != nil {
+		return x.Hash
+	}
+	return 0
+}
+
+func (x *Watches) GetWatches() []*WatchedTrigger {
+	if x != nil {
+		return x.Watches
+	}
+	return nil
+}
+
+// WatchedTrigger is a trigger of a job on files or on a broker, with all that is needed to book its runs.
+type WatchedTrigger struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Trigger       *JobTrigger            `protobuf:"bytes,3,opt,name=trigger,proto3" json:"trigger,omitempty"`
+	Params        map[string]*Param      `protobuf:"bytes,4,rep,name=params,proto3" json:"params,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Secrets       map[string][]byte      `protobuf:"bytes,5,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the trigger, as in RunAttempt
+	SinceNs       int64                  `protobuf:"varint,6,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`                                                           // since when the job has had it
+	EachMember    bool                   `protobuf:"varint,7,opt,name=each_member,json=eachMember,proto3" json:"each_member,omitempty"`                                                  // the job runs on all members, so each has its own files
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchedTrigger) Reset() {
+	*x = WatchedTrigger{}
+	mi := &file_orrery_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchedTrigger) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchedTrigger) ProtoMessage() {}
+
+func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
+func (*WatchedTrigger) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{99}
+}
+
+func (x *WatchedTrigger) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *WatchedTrigger) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *WatchedTrigger) GetTrigger() *JobTrigger {
+	if x != nil {
+		return x.Trigger
+	}
+	return nil
+}
+
+func (x *WatchedTrigger) GetParams() map[string]*Param {
+	if x != nil {
+		return x.Params
+	}
+	return nil
+}
+
+func (x *WatchedTrigger) GetSecrets() map[string][]byte {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+func (x *WatchedTrigger) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *WatchedTrigger) GetEachMember() bool {
+	if x != nil {
+		return x.EachMember
+	}
+	return false
+}
+
 // NotLeader: the reply of a member that got a message for the leader. leader may be "".
 type NotLeader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8913,7 +9507,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8925,7 +9519,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8938,7 +9532,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -8967,7 +9561,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8979,7 +9573,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8992,7 +9586,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -9020,7 +9614,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9032,7 +9626,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9045,7 +9639,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -9096,7 +9690,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9108,7 +9702,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9121,7 +9715,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -9291,7 +9885,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9303,7 +9897,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9316,7 +9910,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -9362,7 +9956,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9374,7 +9968,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9387,7 +9981,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -9438,7 +10032,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9450,7 +10044,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9463,7 +10057,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -9507,7 +10101,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9519,7 +10113,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9532,7 +10126,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -9569,7 +10163,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9581,7 +10175,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9594,7 +10188,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -9635,7 +10229,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9647,7 +10241,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9660,7 +10254,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -9687,7 +10281,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9699,7 +10293,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9712,7 +10306,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -9768,7 +10362,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9780,7 +10374,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9793,7 +10387,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -9858,6 +10452,10 @@ type Request struct {
 	//	*Request_CancelBackfill
 	//	*Request_ListBackfills
 	//	*Request_Forecast
+	//	*Request_Book
+	//	*Request_CancelBooking
+	//	*Request_ListBookings
+	//	*Request_ResourceUse
 	//	*Request_Repair
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -9866,7 +10464,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9878,7 +10476,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9891,7 +10489,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Request) GetRequestId() string {
@@ -10219,6 +10817,42 @@ func (x *Request) GetForecast() *ForecastRequest {
 	return nil
 }
 
+func (x *Request) GetBook() *BookRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Book); ok {
+			return x.Book
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetCancelBooking() *CancelBooking {
+	if x != nil {
+		if x, ok := x.Body.(*Request_CancelBooking); ok {
+			return x.CancelBooking
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetListBookings() *ListBookingsRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ListBookings); ok {
+			return x.ListBookings
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetResourceUse() *ResourceUseRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ResourceUse); ok {
+			return x.ResourceUse
+		}
+	}
+	return nil
+}
+
 func (x *Request) GetRepair() *Repair {
 	if x != nil {
 		if x, ok := x.Body.(*Request_Repair); ok {
@@ -10366,6 +11000,22 @@ type Request_Forecast struct {
 	Forecast *ForecastRequest `protobuf:"bytes,39,opt,name=forecast,proto3,oneof"`
 }
 
+type Request_Book struct {
+	Book *BookRequest `protobuf:"bytes,40,opt,name=book,proto3,oneof"`
+}
+
+type Request_CancelBooking struct {
+	CancelBooking *CancelBooking `protobuf:"bytes,41,opt,name=cancel_booking,json=cancelBooking,proto3,oneof"`
+}
+
+type Request_ListBookings struct {
+	ListBookings *ListBookingsRequest `protobuf:"bytes,42,opt,name=list_bookings,json=listBookings,proto3,oneof"`
+}
+
+type Request_ResourceUse struct {
+	ResourceUse *ResourceUseRequest `protobuf:"bytes,43,opt,name=resource_use,json=resourceUse,proto3,oneof"`
+}
+
 type Request_Repair struct {
 	Repair *Repair `protobuf:"bytes,45,opt,name=repair,proto3,oneof"`
 }
@@ -10436,6 +11086,14 @@ func (*Request_ListBackfills) isRequest_Body() {}
 
 func (*Request_Forecast) isRequest_Body() {}
 
+func (*Request_Book) isRequest_Body() {}
+
+func (*Request_CancelBooking) isRequest_Body() {}
+
+func (*Request_ListBookings) isRequest_Body() {}
+
+func (*Request_ResourceUse) isRequest_Body() {}
+
 func (*Request_Repair) isRequest_Body() {}
 
 // WriteJobsRequest has the fields of WriteJobs.
@@ -10450,7 +11108,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10462,7 +11120,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10475,7 +11133,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -10511,7 +11169,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10523,7 +11181,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10536,7 +11194,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -10565,7 +11223,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10577,7 +11235,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10590,7 +11248,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -10631,7 +11289,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10643,7 +11301,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10656,7 +11314,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *JobRequest) GetName() string {
@@ -10687,7 +11345,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10699,7 +11357,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10712,7 +11370,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -10754,7 +11412,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10766,7 +11424,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10779,7 +11437,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RunRequest) GetName() string {
@@ -10812,7 +11470,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10824,7 +11482,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10837,7 +11495,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -10858,7 +11516,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10870,7 +11528,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10883,7 +11541,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -10922,7 +11580,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10934,7 +11592,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10947,7 +11605,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -11004,7 +11662,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11016,7 +11674,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11029,7 +11687,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -11066,7 +11724,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11078,7 +11736,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11091,7 +11749,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -11124,7 +11782,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11136,7 +11794,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11149,7 +11807,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -11170,7 +11828,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11182,7 +11840,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11195,7 +11853,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -11223,7 +11881,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11235,7 +11893,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11248,7 +11906,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -11281,7 +11939,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11293,7 +11951,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11306,7 +11964,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -11327,7 +11985,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11339,7 +11997,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11352,7 +12010,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -11395,7 +12053,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11407,7 +12065,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11420,7 +12078,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -11555,7 +12213,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11567,7 +12225,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11580,7 +12238,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -11615,7 +12273,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11627,7 +12285,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11640,7 +12298,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -11669,7 +12327,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11681,7 +12339,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11694,7 +12352,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -11743,7 +12401,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11755,7 +12413,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11768,7 +12426,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -11901,7 +12559,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11913,7 +12571,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11926,7 +12584,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -11964,7 +12622,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11976,7 +12634,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11989,7 +12647,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -12027,6 +12685,269 @@ func (x *ListNamedRequest) GetAfter() string {
 	return ""
 }
 
+// BookRequest asks for one run of a job, once for each key.
+type BookRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`               // that the job must have; 0: any
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                // "": the request id
+	AtNs          int64                  `protobuf:"varint,4,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // 0: now
+	Values        *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"`
+	Source        string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`                         // what asks for it, such as a path or a topic; "": a user
+	Member        string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`                         // where it runs; "": anywhere
+	Unchecked     bool                   `protobuf:"varint,8,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                  // nobody can be told that the values do not fit, so the run fails instead
+	NeedsRoom     bool                   `protobuf:"varint,9,opt,name=needs_room,json=needsRoom,proto3" json:"needs_room,omitempty"` // store nothing unless it starts at once
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BookRequest) Reset() {
+	*x = BookRequest{}
+	mi := &file_orrery_proto_msgTypes[136]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BookRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BookRequest) ProtoMessage() {}
+
+func (x *BookRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[136]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
+func (*BookRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{136}
+}
+
+func (x *BookRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *BookRequest) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *BookRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *BookRequest) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *BookRequest) GetValues() *Values {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *BookRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *BookRequest) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *BookRequest) GetUnchecked() bool {
+	if x != nil {
+		return x.Unchecked
+	}
+	return false
+}
+
+func (x *BookRequest) GetNeedsRoom() bool {
+	if x != nil {
+		return x.NeedsRoom
+	}
+	return false
+}
+
+// ListBookingsRequest asks for the waiting bookings of a job, by time and key.
+type ListBookingsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                         // only this one, in any state; it must exist
+	Done          bool                   `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`                      // those that are done instead
+	AfterNs       int64                  `protobuf:"varint,5,opt,name=after_ns,json=afterNs,proto3" json:"after_ns,omitempty"` // of the last one in an answer that was cut, as is the following
+	AfterKey      string                 `protobuf:"bytes,6,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
+	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"` // 0: as many as fit
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBookingsRequest) Reset() {
+	*x = ListBookingsRequest{}
+	mi := &file_orrery_proto_msgTypes[137]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBookingsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBookingsRequest) ProtoMessage() {}
+
+func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[137]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
+func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{137}
+}
+
+func (x *ListBookingsRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *ListBookingsRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ListBookingsRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ListBookingsRequest) GetDone() bool {
+	if x != nil {
+		return x.Done
+	}
+	return false
+}
+
+func (x *ListBookingsRequest) GetAfterNs() int64 {
+	if x != nil {
+		return x.AfterNs
+	}
+	return 0
+}
+
+func (x *ListBookingsRequest) GetAfterKey() string {
+	if x != nil {
+		return x.AfterKey
+	}
+	return ""
+}
+
+func (x *ListBookingsRequest) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// ResourceUseRequest asks who holds and who waits for resources, of the cluster or of members.
+type ResourceUseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	Execution     uint64                 `protobuf:"varint,3,opt,name=execution,proto3" json:"execution,omitempty"` // whose position is wanted; 0: none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResourceUseRequest) Reset() {
+	*x = ResourceUseRequest{}
+	mi := &file_orrery_proto_msgTypes[138]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResourceUseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResourceUseRequest) ProtoMessage() {}
+
+func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[138]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
+func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{138}
+}
+
+func (x *ResourceUseRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *ResourceUseRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *ResourceUseRequest) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
 // ListAuditRequest asks for rows of the audit log, newest first.
 type ListAuditRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12044,7 +12965,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12056,7 +12977,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12069,7 +12990,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -12138,7 +13059,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12150,7 +13071,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12163,7 +13084,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -12199,19 +13120,21 @@ type Response struct {
 	More          uint64                 `protobuf:"varint,15,opt,name=more,proto3" json:"more,omitempty"`                   // executions with looks: the value of before for the next request; 0: there are no more
 	Runs          []*JobRuns             `protobuf:"bytes,16,rep,name=runs,proto3" json:"runs,omitempty"`                    // in the order of the request
 	Count         *Count                 `protobuf:"bytes,17,opt,name=count,proto3" json:"count,omitempty"`
-	Cut           bool                   `protobuf:"varint,18,opt,name=cut,proto3" json:"cut,omitempty"` // chain: there are more jobs than were asked for; list_named: more follow
+	Cut           bool                   `protobuf:"varint,18,opt,name=cut,proto3" json:"cut,omitempty"` // chain: there are more jobs than were asked for; list_named, list_bookings: more follow
 	Named         []*NamedView           `protobuf:"bytes,19,rep,name=named,proto3" json:"named,omitempty"`
 	Revision      uint64                 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"` // with status and list_named: as in StateMeta
 	Backfills     []*BackfillRecord      `protobuf:"bytes,24,rep,name=backfills,proto3" json:"backfills,omitempty"`
 	Forecasts     []*Forecast            `protobuf:"bytes,25,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
-	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"` // get_execution
+	Bookings      []*Booking             `protobuf:"bytes,26,rep,name=bookings,proto3" json:"bookings,omitempty"`
+	Resources     []*ResourceUse         `protobuf:"bytes,27,rep,name=resources,proto3" json:"resources,omitempty"` // in the order of the request
+	Values        []*Value               `protobuf:"bytes,31,rep,name=values,proto3" json:"values,omitempty"`       // get_execution
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12223,7 +13146,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12236,7 +13159,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -12393,6 +13316,20 @@ func (x *Response) GetForecasts() []*Forecast {
 	return nil
 }
 
+func (x *Response) GetBookings() []*Booking {
+	if x != nil {
+		return x.Bookings
+	}
+	return nil
+}
+
+func (x *Response) GetResources() []*ResourceUse {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
 func (x *Response) GetValues() []*Value {
 	if x != nil {
 		return x.Values
@@ -12414,7 +13351,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12426,7 +13363,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12439,7 +13376,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -12489,7 +13426,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12501,7 +13438,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12514,7 +13451,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -12553,7 +13490,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12565,7 +13502,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12578,7 +13515,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Run) GetId() uint64 {
@@ -12637,13 +13574,14 @@ type Count struct {
 	Failures      []uint64               `protobuf:"varint,10,rep,packed,name=failures,proto3" json:"failures,omitempty"`           // ends in the hour that failed or were lost, by minute, the current one first
 	Awaiting      uint64                 `protobuf:"varint,11,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                  // that wait for other jobs
 	Backfills     uint64                 `protobuf:"varint,12,opt,name=backfills,proto3" json:"backfills,omitempty"`                // that wait for their turn in a backfill
+	Bookings      uint64                 `protobuf:"varint,20,opt,name=bookings,proto3" json:"bookings,omitempty"`                  // waiting, running or done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12655,7 +13593,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12668,7 +13606,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -12755,6 +13693,13 @@ func (x *Count) GetBackfills() uint64 {
 	return 0
 }
 
+func (x *Count) GetBookings() uint64 {
+	if x != nil {
+		return x.Bookings
+	}
+	return 0
+}
+
 // ReadyJob is a job with executions that wait for members.
 type ReadyJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12766,7 +13711,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12778,7 +13723,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12791,7 +13736,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -12824,7 +13769,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12836,7 +13781,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12849,7 +13794,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *SecretView) GetName() string {
@@ -12901,12 +13846,189 @@ func (x *SecretView) GetSealed() []byte {
 	return nil
 }
 
+// ResourceUse says who holds and who waits for a resource. Retries that wait are not included.
+type ResourceUse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Cluster       bool                   `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // it is one of the cluster's
+	Capacity      int64                  `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	Used          int64                  `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"`       // each execution counts once
+	Holders       []*ResourceUser        `protobuf:"bytes,5,rep,name=holders,proto3" json:"holders,omitempty"`  // the first hundred
+	Holding       uint64                 `protobuf:"varint,6,opt,name=holding,proto3" json:"holding,omitempty"` // how many there are
+	Waiters       []*ResourceUser        `protobuf:"bytes,7,rep,name=waiters,proto3" json:"waiters,omitempty"`  // likewise, in turn
+	Waiting       uint64                 `protobuf:"varint,8,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Position      uint64                 `protobuf:"varint,9,opt,name=position,proto3" json:"position,omitempty"` // of the requested execution among them, from 1; 0: it does not wait
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResourceUse) Reset() {
+	*x = ResourceUse{}
+	mi := &file_orrery_proto_msgTypes[148]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResourceUse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResourceUse) ProtoMessage() {}
+
+func (x *ResourceUse) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[148]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
+func (*ResourceUse) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{148}
+}
+
+func (x *ResourceUse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ResourceUse) GetCluster() bool {
+	if x != nil {
+		return x.Cluster
+	}
+	return false
+}
+
+func (x *ResourceUse) GetCapacity() int64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *ResourceUse) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *ResourceUse) GetHolders() []*ResourceUser {
+	if x != nil {
+		return x.Holders
+	}
+	return nil
+}
+
+func (x *ResourceUse) GetHolding() uint64 {
+	if x != nil {
+		return x.Holding
+	}
+	return 0
+}
+
+func (x *ResourceUse) GetWaiters() []*ResourceUser {
+	if x != nil {
+		return x.Waiters
+	}
+	return nil
+}
+
+func (x *ResourceUse) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *ResourceUse) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+type ResourceUser struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Amount        int64                  `protobuf:"varint,3,opt,name=amount,proto3" json:"amount,omitempty"`
+	Members       []string               `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"` // where it runs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResourceUser) Reset() {
+	*x = ResourceUser{}
+	mi := &file_orrery_proto_msgTypes[149]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResourceUser) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResourceUser) ProtoMessage() {}
+
+func (x *ResourceUser) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[149]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
+func (*ResourceUser) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{149}
+}
+
+func (x *ResourceUser) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *ResourceUser) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ResourceUser) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+func (x *ResourceUser) GetMembers() []string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
 // NamedView is a named definition with its users.
 type NamedView struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Record        *NamedRecord           `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
 	Former        []*NamedRecord         `protobuf:"bytes,2,rep,name=former,proto3" json:"former,omitempty"` // the latest first
-	Jobs          []string               `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`     // that name the calendar, or are held by the pause; the first hundred
+	Jobs          []string               `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`     // that name the calendar or resource, or are held by the pause; the first hundred
 	Uses          uint64                 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"`    // how many of them there are
 	Pauses        []string               `protobuf:"bytes,5,rep,name=pauses,proto3" json:"pauses,omitempty"` // that name the calendar
 	unknownFields protoimpl.UnknownFields
@@ -12915,7 +14037,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12927,7 +14049,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12940,7 +14062,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -12991,7 +14113,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13003,7 +14125,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13016,7 +14138,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -13059,7 +14181,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13071,7 +14193,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13084,7 +14206,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -13253,13 +14375,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06config\x18\x01 \x03(\v2 .orrery.v1.Processor.ConfigEntryR\x06config\x1a9\n" +
 	"\vConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x01\n" +
 	"\x05Named\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x14\n" +
 	"\x05dates\x18\x04 \x03(\tR\x05dates\x12&\n" +
-	"\x05pause\x18\x05 \x01(\v2\x10.orrery.v1.PauseR\x05pause\"\xac\x03\n" +
+	"\x05pause\x18\x05 \x01(\v2\x10.orrery.v1.PauseR\x05pause\x12\x1a\n" +
+	"\bcapacity\x18\x06 \x01(\x03R\bcapacity\"\xac\x03\n" +
 	"\x05Pause\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x15\n" +
 	"\x06for_ns\x18\x02 \x01(\x03R\x05forNs\x12\x1a\n" +
@@ -13335,7 +14458,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xbc\f\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xa6\r\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -13375,7 +14498,9 @@ const file_orrery_proto_rawDesc = "" +
 	"writeNamed\x12A\n" +
 	"\x0estart_backfill\x18% \x01(\v2\x18.orrery.v1.StartBackfillH\x00R\rstartBackfill\x12D\n" +
 	"\x0fcancel_backfill\x18& \x01(\v2\x19.orrery.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12;\n" +
-	"\fcheck_finish\x18' \x01(\v2\x16.orrery.v1.CheckFinishH\x00R\vcheckFinish\x12+\n" +
+	"\fcheck_finish\x18' \x01(\v2\x16.orrery.v1.CheckFinishH\x00R\vcheckFinish\x12%\n" +
+	"\x04book\x18( \x01(\v2\x0f.orrery.v1.BookH\x00R\x04book\x12A\n" +
+	"\x0ecancel_booking\x18) \x01(\v2\x18.orrery.v1.CancelBookingH\x00R\rcancelBooking\x12+\n" +
 	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repairB\x06\n" +
 	"\x04body\"\\\n" +
 	"\x06Author\x12\x10\n" +
@@ -13424,12 +14549,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06settle\x18\x05 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\x12\x17\n" +
 	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\"1\n" +
 	"\x04Fire\x12)\n" +
-	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.FireItemR\x05items\"\x93\x01\n" +
+	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.FireItemR\x05items\"\xaf\x01\n" +
 	"\bFireItem\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12/\n" +
 	"\bdecision\x18\x03 \x01(\v2\x13.orrery.v1.DecisionR\bdecision\x12*\n" +
-	"\amembers\x18\x04 \x03(\v2\x10.orrery.v1.PlaceR\amembers\"A\n" +
+	"\amembers\x18\x04 \x03(\v2\x10.orrery.v1.PlaceR\amembers\x12\x1a\n" +
+	"\bbookings\x18\x05 \x01(\rR\bbookings\"A\n" +
 	"\x05Place\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\"\xc7\x01\n" +
@@ -13470,7 +14596,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12'\n" +
 	"\x04late\x18\x03 \x01(\v2\x13.orrery.v1.ForecastR\x04late\x12*\n" +
-	"\x04next\x18\x04 \x01(\v2\x16.orrery.v1.FinishCheckR\x04next\"9\n" +
+	"\x04next\x18\x04 \x01(\v2\x16.orrery.v1.FinishCheckR\x04next\"\x8c\x01\n" +
+	"\x04Book\x120\n" +
+	"\arequest\x18\x01 \x01(\v2\x16.orrery.v1.BookRequestR\arequest\x12&\n" +
+	"\x04base\x18\x02 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x12\n" +
+	"\x04date\x18\x03 \x01(\x05R\x04date\x12\x16\n" +
+	"\x06paused\x18\x04 \x01(\bR\x06paused\"3\n" +
+	"\rCancelBooking\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"9\n" +
 	"\tOutboxKey\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x14\n" +
 	"\x05child\x18\x02 \x01(\x04R\x05child\"5\n" +
@@ -13498,7 +14632,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tunstarted\x18\x03 \x01(\bR\tunstarted\">\n" +
 	"\x06Cancel\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xdf\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x8d\x03\n" +
 	"\x06Forget\x12(\n" +
 	"\x10closed_before_ns\x18\x01 \x01(\x03R\x0eclosedBeforeNs\x12*\n" +
 	"\x11history_max_bytes\x18\x02 \x01(\x03R\x0fhistoryMaxBytes\x12,\n" +
@@ -13508,7 +14642,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\aexpired\x18\x06 \x03(\v2\x15.orrery.v1.ExpiredJobR\aexpired\x12&\n" +
 	"\x0faudit_before_ns\x18\a \x01(\x03R\rauditBeforeNs\x12!\n" +
 	"\fended_pauses\x18\b \x03(\tR\vendedPauses\x12\x1a\n" +
-	"\brevision\x18\t \x01(\x04R\brevision\"8\n" +
+	"\brevision\x18\t \x01(\x04R\brevision\x12,\n" +
+	"\x12bookings_before_ns\x18\n" +
+	" \x01(\x03R\x10bookingsBeforeNs\"8\n" +
 	"\n" +
 	"ExpiredJob\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
@@ -13553,7 +14689,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xf7\x01\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xa2\x02\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -13565,7 +14701,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04more\x18\b \x01(\rR\x04more\x12#\n" +
 	"\rwrites_paused\x18\t \x01(\bR\fwritesPaused\x12\x12\n" +
 	"\x04memo\x18\n" +
-	" \x01(\fR\x04memo\"\xe9\x06\n" +
+	" \x01(\fR\x04memo\x12\x10\n" +
+	"\x03key\x18\v \x01(\tR\x03key\x12\x17\n" +
+	"\ano_room\x18\f \x01(\bR\x06noRoom\"\x8e\a\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -13593,9 +14731,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\tclock_set\x18\x14 \x01(\x04R\bclockSet\x12\x1a\n" +
 	"\brevision\x18\x15 \x01(\x04R\brevision\x12)\n" +
 	"\x10members_revision\x18\x16 \x01(\x04R\x0fmembersRevision\x12#\n" +
+	"\rbooking_bytes\x18\x17 \x01(\x04R\fbookingBytes\x12#\n" +
 	"\rfinish_checks\x18\x1a \x01(\x04R\ffinishChecks\x12\x1a\n" +
 	"\bawaiting\x18\x1b \x01(\x04R\bawaiting\x12+\n" +
-	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\"\x88\x02\n" +
+	"\x11backfills_waiting\x18\x1c \x01(\x04R\x10backfillsWaiting\"\xb4\x02\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -13607,8 +14746,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x18\n" +
 	"\asecrets\x18\a \x03(\tR\asecrets\x12\x14\n" +
 	"\x05admin\x18\b \x01(\bR\x05admin\x12)\n" +
-	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xdc\n" +
-	"\n" +
+	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12*\n" +
+	"\x11triggers_since_ns\x18\n" +
+	" \x03(\x03R\x0ftriggersSinceNs\"\x9e\f\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -13659,7 +14799,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06finish\x18+ \x01(\v2\x16.orrery.v1.FinishCheckR\x06finish\x12'\n" +
 	"\x04late\x18, \x01(\v2\x13.orrery.v1.ForecastR\x04late\x12\x1a\n" +
 	"\bfailures\x182 \x01(\x04R\bfailures\x12!\n" +
-	"\fpaused_after\x183 \x01(\bR\vpausedAfter\"\x8d\x01\n" +
+	"\fpaused_after\x183 \x01(\bR\vpausedAfter\x12\x1a\n" +
+	"\bbookings\x184 \x01(\x04R\bbookings\x12#\n" +
+	"\rbookings_done\x185 \x01(\x04R\fbookingsDone\x12!\n" +
+	"\fbooked_ahead\x186 \x01(\x04R\vbookedAhead\x12\x1b\n" +
+	"\tbooked_ns\x187 \x01(\x03R\bbookedNs\x12$\n" +
+	"\x0ebooked_wake_ns\x188 \x01(\x03R\fbookedWakeNs\x12\x19\n" +
+	"\bspent_ns\x189 \x01(\x03R\aspentNs\"\x8d\x01\n" +
 	"\vFinishCheck\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12\x19\n" +
@@ -13708,7 +14854,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04ends\x18\b \x03(\rR\x04ends\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\f\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xed\f\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -13753,7 +14899,10 @@ const file_orrery_proto_rawDesc = "" +
 	"releasedNs\x12#\n" +
 	"\rreleased_term\x18& \x01(\x04R\freleasedTerm\x12\x1a\n" +
 	"\bbackfill\x18' \x01(\x04R\bbackfill\x12\x1a\n" +
-	"\bparallel\x18( \x01(\rR\bparallel\x12'\n" +
+	"\bparallel\x18( \x01(\rR\bparallel\x12\x18\n" +
+	"\abooking\x18) \x01(\tR\abooking\x12\x16\n" +
+	"\x06source\x18* \x01(\tR\x06source\x12\x18\n" +
+	"\aprefers\x18+ \x01(\tR\aprefers\x12'\n" +
 	"\x05given\x18. \x01(\v2\x11.orrery.v1.ValuesR\x05given\x12/\n" +
 	"\tinherited\x18/ \x01(\v2\x11.orrery.v1.ValuesR\tinherited\x12\x18\n" +
 	"\amembers\x180 \x03(\tR\amembers\x12\x1b\n" +
@@ -13866,7 +15015,20 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x15\n" +
 	"\x06set_ns\x18\x04 \x01(\x03R\x05setNs\x12)\n" +
-	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xb5\x01\n" +
+	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\"\xb0\x02\n" +
+	"\aBooking\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
+	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
+	"\x05dated\x18\x03 \x01(\bR\x05dated\x12\x12\n" +
+	"\x04date\x18\x04 \x01(\x05R\x04date\x12)\n" +
+	"\x06values\x18\x05 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x16\n" +
+	"\x06source\x18\x06 \x01(\tR\x06source\x12\x16\n" +
+	"\x06member\x18\a \x01(\tR\x06member\x12)\n" +
+	"\x06author\x18\b \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x1c\n" +
+	"\texecution\x18\t \x01(\x04R\texecution\x12\x18\n" +
+	"\aoutcome\x18\n" +
+	" \x01(\rR\aoutcome\x12\x16\n" +
+	"\x06reason\x18\v \x01(\tR\x06reason\"\xb5\x01\n" +
 	"\vNamedRecord\x12&\n" +
 	"\x05named\x18\x01 \x01(\v2\x10.orrery.v1.NamedR\x05named\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1d\n" +
@@ -13898,7 +15060,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x02 \x03(\fR\x06values\"?\n" +
 	"\x0fSnapshotTrailer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xbe\x05\n" +
+	"\x04hash\x18\x02 \x01(\x04R\x04hash\"\xd4\x05\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x12\n" +
@@ -13925,7 +15087,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\fnotification\x18\x16 \x01(\x04R\fnotification\x12\x12\n" +
 	"\x04rank\x18\x17 \x01(\rR\x04rank\x12\x10\n" +
 	"\x03nth\x18\x18 \x01(\rR\x03nth\x12\x12\n" +
-	"\x04name\x18\x19 \x01(\tR\x04name\x12\x12\n" +
+	"\x04name\x18\x19 \x01(\tR\x04name\x12\x14\n" +
+	"\x05lined\x18\x1a \x01(\bR\x05lined\x12\x12\n" +
 	"\x04date\x18\x1e \x01(\x05R\x04date\x12\x1a\n" +
 	"\bbackfill\x18\x1f \x01(\x04R\bbackfill\x12\x18\n" +
 	"\arepairs\x18% \x01(\x04R\arepairs\"\xd5\x01\n" +
@@ -13938,7 +15101,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xdb\x03\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\xad\x06\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -13958,7 +15121,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\atime_ns\x18\x0f \x01(\x03R\x06timeNs\x12\x1b\n" +
 	"\tclock_set\x18\x10 \x01(\x04R\bclockSet\x12\x1d\n" +
 	"\n" +
-	"granted_ns\x18\x11 \x01(\x03R\tgrantedNs\"T\n" +
+	"granted_ns\x18\x11 \x01(\x03R\tgrantedNs\x12A\n" +
+	"\tresources\x18\x12 \x03(\v2#.orrery.v1.Heartbeat.ResourcesEntryR\tresources\x12!\n" +
+	"\fknows_params\x18\x13 \x01(\bR\vknowsParams\x12\x1a\n" +
+	"\bwatching\x18\x14 \x01(\x04R\bwatching\x12N\n" +
+	"\x0ewatch_problems\x18\x15 \x03(\v2'.orrery.v1.Heartbeat.WatchProblemsEntryR\rwatchProblems\x1a<\n" +
+	"\x0eResourcesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
+	"\x12WatchProblemsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +
 	"\vHeldAttempt\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\bR\x05ended\"\xb6\x02\n" +
@@ -13974,7 +15147,25 @@ const file_orrery_proto_rawDesc = "" +
 	"fenceFloor\x12\x17\n" +
 	"\atime_ns\x18\t \x01(\x03R\x06timeNs\x12\x1b\n" +
 	"\tclock_set\x18\n" +
-	" \x01(\x04R\bclockSet\"7\n" +
+	" \x01(\x04R\bclockSet\"R\n" +
+	"\aWatches\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\x04R\x04hash\x123\n" +
+	"\awatches\x18\x02 \x03(\v2\x19.orrery.v1.WatchedTriggerR\awatches\"\xab\x03\n" +
+	"\x0eWatchedTrigger\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12/\n" +
+	"\atrigger\x18\x03 \x01(\v2\x15.orrery.v1.JobTriggerR\atrigger\x12=\n" +
+	"\x06params\x18\x04 \x03(\v2%.orrery.v1.WatchedTrigger.ParamsEntryR\x06params\x12@\n" +
+	"\asecrets\x18\x05 \x03(\v2&.orrery.v1.WatchedTrigger.SecretsEntryR\asecrets\x12\x19\n" +
+	"\bsince_ns\x18\x06 \x01(\x03R\asinceNs\x12\x1f\n" +
+	"\veach_member\x18\a \x01(\bR\n" +
+	"eachMember\x1aK\n" +
+	"\vParamsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.orrery.v1.ParamR\x05value:\x028\x01\x1a:\n" +
+	"\fSecretsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"7\n" +
 	"\tNotLeader\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"9\n" +
@@ -14058,7 +15249,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xa8\x10\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xa4\x12\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -14104,7 +15295,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0estart_backfill\x18$ \x01(\v2\x1f.orrery.v1.StartBackfillRequestH\x00R\rstartBackfill\x12D\n" +
 	"\x0fcancel_backfill\x18% \x01(\v2\x19.orrery.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12H\n" +
 	"\x0elist_backfills\x18& \x01(\v2\x1f.orrery.v1.ListBackfillsRequestH\x00R\rlistBackfills\x128\n" +
-	"\bforecast\x18' \x01(\v2\x1a.orrery.v1.ForecastRequestH\x00R\bforecast\x12+\n" +
+	"\bforecast\x18' \x01(\v2\x1a.orrery.v1.ForecastRequestH\x00R\bforecast\x12,\n" +
+	"\x04book\x18( \x01(\v2\x16.orrery.v1.BookRequestH\x00R\x04book\x12A\n" +
+	"\x0ecancel_booking\x18) \x01(\v2\x18.orrery.v1.CancelBookingH\x00R\rcancelBooking\x12E\n" +
+	"\rlist_bookings\x18* \x01(\v2\x1e.orrery.v1.ListBookingsRequestH\x00R\flistBookings\x12B\n" +
+	"\fresource_use\x18+ \x01(\v2\x1d.orrery.v1.ResourceUseRequestH\x00R\vresourceUse\x12+\n" +
 	"\x06repair\x18- \x01(\v2\x11.orrery.v1.RepairH\x00R\x06repairB\x06\n" +
 	"\x04body\"\x85\x01\n" +
 	"\x10WriteJobsRequest\x12,\n" +
@@ -14261,7 +15456,34 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06former\x18\x04 \x01(\bR\x06former\x12\x14\n" +
-	"\x05after\x18\x05 \x01(\tR\x05after\"\xce\x01\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\"\xf2\x01\n" +
+	"\vBookRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x13\n" +
+	"\x05at_ns\x18\x04 \x01(\x03R\x04atNs\x12)\n" +
+	"\x06values\x18\x05 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x16\n" +
+	"\x06source\x18\x06 \x01(\tR\x06source\x12\x16\n" +
+	"\x06member\x18\a \x01(\tR\x06member\x12\x1c\n" +
+	"\tunchecked\x18\b \x01(\bR\tunchecked\x12\x1d\n" +
+	"\n" +
+	"needs_room\x18\t \x01(\bR\tneedsRoom\"\xbb\x01\n" +
+	"\x13ListBookingsRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x12\n" +
+	"\x04done\x18\x04 \x01(\bR\x04done\x12\x19\n" +
+	"\bafter_ns\x18\x05 \x01(\x03R\aafterNs\x12\x1b\n" +
+	"\tafter_key\x18\x06 \x01(\tR\bafterKey\x12\x14\n" +
+	"\x05limit\x18\a \x01(\x04R\x05limit\"h\n" +
+	"\x12ResourceUseRequest\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x01 \x01(\bR\n" +
+	"consistent\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\x12\x1c\n" +
+	"\texecution\x18\x03 \x01(\x04R\texecution\"\xce\x01\n" +
 	"\x10ListAuditRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -14277,7 +15499,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xe8\x06\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xce\a\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -14303,7 +15525,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05named\x18\x13 \x03(\v2\x14.orrery.v1.NamedViewR\x05named\x12\x1a\n" +
 	"\brevision\x18\x14 \x01(\x04R\brevision\x127\n" +
 	"\tbackfills\x18\x18 \x03(\v2\x19.orrery.v1.BackfillRecordR\tbackfills\x121\n" +
-	"\tforecasts\x18\x19 \x03(\v2\x13.orrery.v1.ForecastR\tforecasts\x12(\n" +
+	"\tforecasts\x18\x19 \x03(\v2\x13.orrery.v1.ForecastR\tforecasts\x12.\n" +
+	"\bbookings\x18\x1a \x03(\v2\x12.orrery.v1.BookingR\bbookings\x124\n" +
+	"\tresources\x18\x1b \x03(\v2\x16.orrery.v1.ResourceUseR\tresources\x12(\n" +
 	"\x06values\x18\x1f \x03(\v2\x10.orrery.v1.ValueR\x06values\"\x9e\x01\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
@@ -14322,7 +15546,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
 	"started_ns\x18\x05 \x01(\x03R\tstartedNs\x12\x1b\n" +
-	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\xc7\x02\n" +
+	"\tclosed_ns\x18\x06 \x01(\x03R\bclosedNs\"\xe3\x02\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04jobs\x18\x01 \x01(\x04R\x04jobs\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\x04R\bdisabled\x12\x18\n" +
@@ -14337,7 +15561,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\bfailures\x18\n" +
 	" \x03(\x04R\bfailures\x12\x1a\n" +
 	"\bawaiting\x18\v \x01(\x04R\bawaiting\x12\x1c\n" +
-	"\tbackfills\x18\f \x01(\x04R\tbackfills\"4\n" +
+	"\tbackfills\x18\f \x01(\x04R\tbackfills\x12\x1a\n" +
+	"\bbookings\x18\x14 \x01(\x04R\bbookings\"4\n" +
 	"\bReadyJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"\xb8\x01\n" +
@@ -14349,7 +15574,22 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\x04 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x12\n" +
 	"\x04jobs\x18\x05 \x03(\tR\x04jobs\x12\x12\n" +
 	"\x04uses\x18\x06 \x01(\x04R\x04uses\x12\x16\n" +
-	"\x06sealed\x18\a \x01(\fR\x06sealed\"\xab\x01\n" +
+	"\x06sealed\x18\a \x01(\fR\x06sealed\"\xa1\x02\n" +
+	"\vResourceUse\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\acluster\x18\x02 \x01(\bR\acluster\x12\x1a\n" +
+	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x12\n" +
+	"\x04used\x18\x04 \x01(\x03R\x04used\x121\n" +
+	"\aholders\x18\x05 \x03(\v2\x17.orrery.v1.ResourceUserR\aholders\x12\x18\n" +
+	"\aholding\x18\x06 \x01(\x04R\aholding\x121\n" +
+	"\awaiters\x18\a \x03(\v2\x17.orrery.v1.ResourceUserR\awaiters\x12\x18\n" +
+	"\awaiting\x18\b \x01(\x04R\awaiting\x12\x1a\n" +
+	"\bposition\x18\t \x01(\x04R\bposition\"p\n" +
+	"\fResourceUser\x12\x1c\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
+	"\x06amount\x18\x03 \x01(\x03R\x06amount\x12\x18\n" +
+	"\amembers\x18\x04 \x03(\tR\amembers\"\xab\x01\n" +
 	"\tNamedView\x12.\n" +
 	"\x06record\x18\x01 \x01(\v2\x16.orrery.v1.NamedRecordR\x06record\x12.\n" +
 	"\x06former\x18\x02 \x03(\v2\x16.orrery.v1.NamedRecordR\x06former\x12\x12\n" +
@@ -14379,7 +15619,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 181)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                   // 0: orrery.v1.Job
 	(*Param)(nil),                 // 1: orrery.v1.Param
@@ -14421,160 +15661,174 @@ var file_orrery_proto_goTypes = []any{
 	(*CancelBackfill)(nil),        // 37: orrery.v1.CancelBackfill
 	(*Repair)(nil),                // 38: orrery.v1.Repair
 	(*CheckFinish)(nil),           // 39: orrery.v1.CheckFinish
-	(*OutboxKey)(nil),             // 40: orrery.v1.OutboxKey
-	(*Assign)(nil),                // 41: orrery.v1.Assign
-	(*AssignItem)(nil),            // 42: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),        // 43: orrery.v1.SlotAssignment
-	(*Finish)(nil),                // 44: orrery.v1.Finish
-	(*FinishItem)(nil),            // 45: orrery.v1.FinishItem
-	(*Lost)(nil),                  // 46: orrery.v1.Lost
-	(*LostItem)(nil),              // 47: orrery.v1.LostItem
-	(*Cancel)(nil),                // 48: orrery.v1.Cancel
-	(*Forget)(nil),                // 49: orrery.v1.Forget
-	(*ExpiredJob)(nil),            // 50: orrery.v1.ExpiredJob
-	(*Slow)(nil),                  // 51: orrery.v1.Slow
-	(*SetClusterConfig)(nil),      // 52: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),             // 53: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),          // 54: orrery.v1.RaiseVersion
-	(*ClearHistory)(nil),          // 55: orrery.v1.ClearHistory
-	(*PutSecret)(nil),             // 56: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),          // 57: orrery.v1.RemoveSecret
-	(*Note)(nil),                  // 58: orrery.v1.Note
-	(*MoveDue)(nil),               // 59: orrery.v1.MoveDue
-	(*MovedDue)(nil),              // 60: orrery.v1.MovedDue
-	(*SetClock)(nil),              // 61: orrery.v1.SetClock
-	(*Drained)(nil),               // 62: orrery.v1.Drained
-	(*Answer)(nil),                // 63: orrery.v1.Answer
-	(*StateMeta)(nil),             // 64: orrery.v1.StateMeta
-	(*JobRecord)(nil),             // 65: orrery.v1.JobRecord
-	(*JobState)(nil),              // 66: orrery.v1.JobState
-	(*FinishCheck)(nil),           // 67: orrery.v1.FinishCheck
-	(*Forecast)(nil),              // 68: orrery.v1.Forecast
-	(*ForecastStep)(nil),          // 69: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),        // 70: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),           // 71: orrery.v1.BackfillJob
-	(*Spans)(nil),                 // 72: orrery.v1.Spans
-	(*ExecutionRecord)(nil),       // 73: orrery.v1.ExecutionRecord
-	(*Watch)(nil),                 // 74: orrery.v1.Watch
-	(*Parent)(nil),                // 75: orrery.v1.Parent
-	(*SlotRecord)(nil),            // 76: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),         // 77: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),             // 78: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),            // 79: orrery.v1.TreeRecord
-	(*RequestRecord)(nil),         // 80: orrery.v1.RequestRecord
-	(*Notification)(nil),          // 81: orrery.v1.Notification
-	(*DayCount)(nil),              // 82: orrery.v1.DayCount
-	(*SecretRecord)(nil),          // 83: orrery.v1.SecretRecord
-	(*NamedRecord)(nil),           // 84: orrery.v1.NamedRecord
-	(*Catalog)(nil),               // 85: orrery.v1.Catalog
-	(*AuditRecord)(nil),           // 86: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),        // 87: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),         // 88: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),       // 89: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                 // 90: orrery.v1.Event
-	(*Envelope)(nil),              // 91: orrery.v1.Envelope
-	(*Heartbeat)(nil),             // 92: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),           // 93: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),      // 94: orrery.v1.HeartbeatGranted
-	(*NotLeader)(nil),             // 95: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),           // 96: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),             // 97: orrery.v1.AskLeader
-	(*RunAttempt)(nil),            // 98: orrery.v1.RunAttempt
-	(*AttemptStarted)(nil),        // 99: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),        // 100: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),         // 101: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),         // 102: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),           // 103: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),        // 104: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),         // 105: orrery.v1.ClientRequest
-	(*ClientReply)(nil),           // 106: orrery.v1.ClientReply
-	(*Request)(nil),               // 107: orrery.v1.Request
-	(*WriteJobsRequest)(nil),      // 108: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),         // 109: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),         // 110: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),            // 111: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),         // 112: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),            // 113: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),   // 114: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),       // 115: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),  // 116: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),  // 117: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),       // 118: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),         // 119: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),          // 120: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),         // 121: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),         // 122: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),          // 123: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),       // 124: orrery.v1.ListJobsRequest
-	(*ListRunsRequest)(nil),       // 125: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),          // 126: orrery.v1.CountRequest
-	(*ChainRequest)(nil),          // 127: orrery.v1.ChainRequest
-	(*ListExecutionsRequest)(nil), // 128: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),    // 129: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),      // 130: orrery.v1.ListNamedRequest
-	(*ListAuditRequest)(nil),      // 131: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),   // 132: orrery.v1.GetExecutionRequest
-	(*Response)(nil),              // 133: orrery.v1.Response
-	(*JobRuns)(nil),               // 134: orrery.v1.JobRuns
-	(*Streak)(nil),                // 135: orrery.v1.Streak
-	(*Run)(nil),                   // 136: orrery.v1.Run
-	(*Count)(nil),                 // 137: orrery.v1.Count
-	(*ReadyJob)(nil),              // 138: orrery.v1.ReadyJob
-	(*SecretView)(nil),            // 139: orrery.v1.SecretView
-	(*NamedView)(nil),             // 140: orrery.v1.NamedView
-	(*JobView)(nil),               // 141: orrery.v1.JobView
-	(*NotedAttempt)(nil),          // 142: orrery.v1.NotedAttempt
-	nil,                           // 143: orrery.v1.Job.TagsEntry
-	nil,                           // 144: orrery.v1.Job.MetadataEntry
-	nil,                           // 145: orrery.v1.Job.LabelsEntry
-	nil,                           // 146: orrery.v1.Job.ExecutorConfigEntry
-	nil,                           // 147: orrery.v1.Job.ProcessorsEntry
-	nil,                           // 148: orrery.v1.Job.ParamsEntry
-	nil,                           // 149: orrery.v1.Job.UsesEntry
-	nil,                           // 150: orrery.v1.JobTrigger.OptionsEntry
-	nil,                           // 151: orrery.v1.Values.PlainEntry
-	nil,                           // 152: orrery.v1.Values.SealedEntry
-	nil,                           // 153: orrery.v1.Webhook.HeadersEntry
-	nil,                           // 154: orrery.v1.Processor.ConfigEntry
-	nil,                           // 155: orrery.v1.Pause.MembersEntry
-	nil,                           // 156: orrery.v1.Result.ResultsEntry
-	nil,                           // 157: orrery.v1.Repair.ResultsEntry
-	nil,                           // 158: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                           // 159: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                           // 160: orrery.v1.Parent.ResultsEntry
-	nil,                           // 161: orrery.v1.Notification.SecretsEntry
-	nil,                           // 162: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                           // 163: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                           // 164: orrery.v1.RunAttempt.SecretsEntry
-	nil,                           // 165: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                           // 166: orrery.v1.ListJobsRequest.LabelsEntry
+	(*Book)(nil),                  // 40: orrery.v1.Book
+	(*CancelBooking)(nil),         // 41: orrery.v1.CancelBooking
+	(*OutboxKey)(nil),             // 42: orrery.v1.OutboxKey
+	(*Assign)(nil),                // 43: orrery.v1.Assign
+	(*AssignItem)(nil),            // 44: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),        // 45: orrery.v1.SlotAssignment
+	(*Finish)(nil),                // 46: orrery.v1.Finish
+	(*FinishItem)(nil),            // 47: orrery.v1.FinishItem
+	(*Lost)(nil),                  // 48: orrery.v1.Lost
+	(*LostItem)(nil),              // 49: orrery.v1.LostItem
+	(*Cancel)(nil),                // 50: orrery.v1.Cancel
+	(*Forget)(nil),                // 51: orrery.v1.Forget
+	(*ExpiredJob)(nil),            // 52: orrery.v1.ExpiredJob
+	(*Slow)(nil),                  // 53: orrery.v1.Slow
+	(*SetClusterConfig)(nil),      // 54: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),             // 55: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),          // 56: orrery.v1.RaiseVersion
+	(*ClearHistory)(nil),          // 57: orrery.v1.ClearHistory
+	(*PutSecret)(nil),             // 58: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),          // 59: orrery.v1.RemoveSecret
+	(*Note)(nil),                  // 60: orrery.v1.Note
+	(*MoveDue)(nil),               // 61: orrery.v1.MoveDue
+	(*MovedDue)(nil),              // 62: orrery.v1.MovedDue
+	(*SetClock)(nil),              // 63: orrery.v1.SetClock
+	(*Drained)(nil),               // 64: orrery.v1.Drained
+	(*Answer)(nil),                // 65: orrery.v1.Answer
+	(*StateMeta)(nil),             // 66: orrery.v1.StateMeta
+	(*JobRecord)(nil),             // 67: orrery.v1.JobRecord
+	(*JobState)(nil),              // 68: orrery.v1.JobState
+	(*FinishCheck)(nil),           // 69: orrery.v1.FinishCheck
+	(*Forecast)(nil),              // 70: orrery.v1.Forecast
+	(*ForecastStep)(nil),          // 71: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),        // 72: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),           // 73: orrery.v1.BackfillJob
+	(*Spans)(nil),                 // 74: orrery.v1.Spans
+	(*ExecutionRecord)(nil),       // 75: orrery.v1.ExecutionRecord
+	(*Watch)(nil),                 // 76: orrery.v1.Watch
+	(*Parent)(nil),                // 77: orrery.v1.Parent
+	(*SlotRecord)(nil),            // 78: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),         // 79: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),             // 80: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),            // 81: orrery.v1.TreeRecord
+	(*RequestRecord)(nil),         // 82: orrery.v1.RequestRecord
+	(*Notification)(nil),          // 83: orrery.v1.Notification
+	(*DayCount)(nil),              // 84: orrery.v1.DayCount
+	(*SecretRecord)(nil),          // 85: orrery.v1.SecretRecord
+	(*Booking)(nil),               // 86: orrery.v1.Booking
+	(*NamedRecord)(nil),           // 87: orrery.v1.NamedRecord
+	(*Catalog)(nil),               // 88: orrery.v1.Catalog
+	(*AuditRecord)(nil),           // 89: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),        // 90: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),         // 91: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),       // 92: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                 // 93: orrery.v1.Event
+	(*Envelope)(nil),              // 94: orrery.v1.Envelope
+	(*Heartbeat)(nil),             // 95: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),           // 96: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),      // 97: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),               // 98: orrery.v1.Watches
+	(*WatchedTrigger)(nil),        // 99: orrery.v1.WatchedTrigger
+	(*NotLeader)(nil),             // 100: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),           // 101: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),             // 102: orrery.v1.AskLeader
+	(*RunAttempt)(nil),            // 103: orrery.v1.RunAttempt
+	(*AttemptStarted)(nil),        // 104: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),        // 105: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),         // 106: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),         // 107: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),           // 108: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),        // 109: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),         // 110: orrery.v1.ClientRequest
+	(*ClientReply)(nil),           // 111: orrery.v1.ClientReply
+	(*Request)(nil),               // 112: orrery.v1.Request
+	(*WriteJobsRequest)(nil),      // 113: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),         // 114: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),         // 115: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),            // 116: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),         // 117: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),            // 118: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),   // 119: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),       // 120: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),  // 121: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),  // 122: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),       // 123: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),         // 124: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),          // 125: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),         // 126: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),         // 127: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),          // 128: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),       // 129: orrery.v1.ListJobsRequest
+	(*ListRunsRequest)(nil),       // 130: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),          // 131: orrery.v1.CountRequest
+	(*ChainRequest)(nil),          // 132: orrery.v1.ChainRequest
+	(*ListExecutionsRequest)(nil), // 133: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),    // 134: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),      // 135: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),           // 136: orrery.v1.BookRequest
+	(*ListBookingsRequest)(nil),   // 137: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),    // 138: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),      // 139: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),   // 140: orrery.v1.GetExecutionRequest
+	(*Response)(nil),              // 141: orrery.v1.Response
+	(*JobRuns)(nil),               // 142: orrery.v1.JobRuns
+	(*Streak)(nil),                // 143: orrery.v1.Streak
+	(*Run)(nil),                   // 144: orrery.v1.Run
+	(*Count)(nil),                 // 145: orrery.v1.Count
+	(*ReadyJob)(nil),              // 146: orrery.v1.ReadyJob
+	(*SecretView)(nil),            // 147: orrery.v1.SecretView
+	(*ResourceUse)(nil),           // 148: orrery.v1.ResourceUse
+	(*ResourceUser)(nil),          // 149: orrery.v1.ResourceUser
+	(*NamedView)(nil),             // 150: orrery.v1.NamedView
+	(*JobView)(nil),               // 151: orrery.v1.JobView
+	(*NotedAttempt)(nil),          // 152: orrery.v1.NotedAttempt
+	nil,                           // 153: orrery.v1.Job.TagsEntry
+	nil,                           // 154: orrery.v1.Job.MetadataEntry
+	nil,                           // 155: orrery.v1.Job.LabelsEntry
+	nil,                           // 156: orrery.v1.Job.ExecutorConfigEntry
+	nil,                           // 157: orrery.v1.Job.ProcessorsEntry
+	nil,                           // 158: orrery.v1.Job.ParamsEntry
+	nil,                           // 159: orrery.v1.Job.UsesEntry
+	nil,                           // 160: orrery.v1.JobTrigger.OptionsEntry
+	nil,                           // 161: orrery.v1.Values.PlainEntry
+	nil,                           // 162: orrery.v1.Values.SealedEntry
+	nil,                           // 163: orrery.v1.Webhook.HeadersEntry
+	nil,                           // 164: orrery.v1.Processor.ConfigEntry
+	nil,                           // 165: orrery.v1.Pause.MembersEntry
+	nil,                           // 166: orrery.v1.Result.ResultsEntry
+	nil,                           // 167: orrery.v1.Repair.ResultsEntry
+	nil,                           // 168: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                           // 169: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                           // 170: orrery.v1.Parent.ResultsEntry
+	nil,                           // 171: orrery.v1.Notification.SecretsEntry
+	nil,                           // 172: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                           // 173: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                           // 174: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                           // 175: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                           // 176: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                           // 177: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                           // 178: orrery.v1.RunAttempt.SecretsEntry
+	nil,                           // 179: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                           // 180: orrery.v1.ListJobsRequest.LabelsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	143, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	144, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	145, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	153, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	154, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	155, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	6,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	7,   // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	146, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	147, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	156, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	157, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	8,   // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	5,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	7,   // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	148, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	158, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	2,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	149, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
-	150, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	151, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	152, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	159, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	160, // 13: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	161, // 14: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	162, // 15: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	9,   // 16: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	9,   // 17: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	153, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	154, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	163, // 18: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	164, // 19: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	12,  // 20: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	5,   // 21: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	155, // 22: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	165, // 22: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	15,  // 23: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	156, // 24: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	166, // 24: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	19,  // 25: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	20,  // 26: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	21,  // 27: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -14583,198 +15837,220 @@ var file_orrery_proto_depIdxs = []int32{
 	28,  // 30: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
 	29,  // 31: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
 	32,  // 32: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	41,  // 33: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	44,  // 34: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	46,  // 35: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	48,  // 36: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	49,  // 37: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	52,  // 38: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	53,  // 39: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	54,  // 40: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	62,  // 41: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	55,  // 42: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	56,  // 43: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	57,  // 44: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	58,  // 45: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	59,  // 46: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	51,  // 47: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	43,  // 33: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	46,  // 34: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	48,  // 35: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	50,  // 36: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	51,  // 37: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	54,  // 38: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	55,  // 39: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	56,  // 40: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	64,  // 41: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	57,  // 42: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	58,  // 43: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	59,  // 44: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	60,  // 45: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	61,  // 46: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	53,  // 47: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	25,  // 48: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	61,  // 49: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	63,  // 49: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	24,  // 50: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	36,  // 51: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	37,  // 52: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
 	39,  // 53: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	38,  // 54: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	0,   // 55: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	22,  // 56: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	14,  // 57: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	26,  // 58: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	11,  // 59: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	23,  // 60: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	27,  // 61: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	22,  // 62: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	14,  // 63: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	22,  // 64: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	14,  // 65: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	30,  // 66: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	14,  // 67: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	31,  // 68: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	34,  // 69: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	40,  // 70: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	35,  // 71: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	33,  // 72: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	31,  // 73: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	22,  // 74: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	3,   // 75: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	3,   // 76: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	35,  // 77: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	116, // 78: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	157, // 79: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	68,  // 80: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	67,  // 81: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	42,  // 82: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	43,  // 83: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	31,  // 84: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	45,  // 85: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	17,  // 86: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	16,  // 87: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	47,  // 88: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	17,  // 89: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	50,  // 90: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	13,  // 91: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	60,  // 92: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	13,  // 93: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	0,   // 94: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	21,  // 95: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	72,  // 96: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	72,  // 97: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	67,  // 98: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	68,  // 99: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	69,  // 100: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	116, // 101: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	71,  // 102: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	37,  // 103: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	21,  // 104: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	75,  // 105: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	76,  // 106: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	74,  // 107: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	3,   // 108: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	3,   // 109: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	21,  // 110: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	158, // 111: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	159, // 112: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	160, // 113: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	77,  // 114: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	16,  // 115: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	40,  // 116: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	75,  // 117: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	3,   // 118: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	75,  // 119: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	3,   // 120: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	63,  // 121: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	9,   // 122: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	73,  // 123: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	161, // 124: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	68,  // 125: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	21,  // 126: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	11,  // 127: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	21,  // 128: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	84,  // 129: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	13,  // 130: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	21,  // 131: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	17,  // 132: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	93,  // 133: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	17,  // 134: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 135: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	162, // 136: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	163, // 137: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	75,  // 138: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	164, // 139: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	3,   // 140: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	17,  // 141: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 142: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 143: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 144: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	17,  // 145: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	16,  // 146: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	107, // 147: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	133, // 148: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	21,  // 149: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	110, // 150: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	111, // 151: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	112, // 152: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	113, // 153: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	119, // 154: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	120, // 155: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	52,  // 156: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	121, // 157: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	124, // 158: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	128, // 159: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	132, // 160: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	115, // 161: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	122, // 162: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	114, // 163: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	123, // 164: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	56,  // 165: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	57,  // 166: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	129, // 167: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	58,  // 168: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	131, // 169: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	124, // 170: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	125, // 171: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	126, // 172: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	127, // 173: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	108, // 174: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	109, // 175: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	24,  // 176: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	130, // 177: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	113, // 178: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	116, // 179: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	37,  // 180: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	117, // 181: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	118, // 182: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	38,  // 183: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	110, // 184: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	111, // 185: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 186: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	26,  // 187: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	3,   // 188: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	3,   // 189: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	165, // 190: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	166, // 191: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	63,  // 192: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	141, // 193: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	73,  // 194: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	13,  // 195: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	82,  // 196: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	139, // 197: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	86,  // 198: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	134, // 199: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	137, // 200: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	140, // 201: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	70,  // 202: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	68,  // 203: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	4,   // 204: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	136, // 205: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	135, // 206: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	138, // 207: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	21,  // 208: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	84,  // 209: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	84,  // 210: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	65,  // 211: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	66,  // 212: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	65,  // 213: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	98,  // 214: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	16,  // 215: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	10,  // 216: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	1,   // 217: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	3,   // 218: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	10,  // 219: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	220, // [220:220] is the sub-list for method output_type
-	220, // [220:220] is the sub-list for method input_type
-	220, // [220:220] is the sub-list for extension type_name
-	220, // [220:220] is the sub-list for extension extendee
-	0,   // [0:220] is the sub-list for field type_name
+	40,  // 54: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	41,  // 55: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	38,  // 56: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	0,   // 57: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	22,  // 58: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	14,  // 59: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	26,  // 60: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	11,  // 61: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	23,  // 62: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	27,  // 63: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	22,  // 64: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	14,  // 65: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	22,  // 66: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	14,  // 67: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	30,  // 68: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	14,  // 69: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	31,  // 70: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	34,  // 71: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	42,  // 72: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	35,  // 73: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	33,  // 74: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	31,  // 75: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	22,  // 76: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	3,   // 77: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	3,   // 78: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	35,  // 79: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	121, // 80: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	167, // 81: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	70,  // 82: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	69,  // 83: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	136, // 84: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	22,  // 85: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	44,  // 86: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	45,  // 87: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	31,  // 88: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	47,  // 89: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	17,  // 90: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	16,  // 91: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	49,  // 92: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	17,  // 93: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	52,  // 94: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	13,  // 95: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	62,  // 96: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	13,  // 97: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	0,   // 98: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	21,  // 99: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	74,  // 100: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	74,  // 101: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	69,  // 102: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	70,  // 103: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	71,  // 104: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	121, // 105: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	73,  // 106: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	37,  // 107: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	21,  // 108: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	77,  // 109: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	78,  // 110: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	76,  // 111: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	3,   // 112: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	3,   // 113: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	21,  // 114: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	168, // 115: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	169, // 116: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	170, // 117: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	79,  // 118: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	16,  // 119: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	42,  // 120: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	77,  // 121: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	3,   // 122: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	77,  // 123: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	3,   // 124: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	65,  // 125: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	9,   // 126: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	75,  // 127: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	171, // 128: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	70,  // 129: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	21,  // 130: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	3,   // 131: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	21,  // 132: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	11,  // 133: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	21,  // 134: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	87,  // 135: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	13,  // 136: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	21,  // 137: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	17,  // 138: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	96,  // 139: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	172, // 140: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	173, // 141: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	17,  // 142: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	99,  // 143: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	2,   // 144: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	174, // 145: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	175, // 146: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	17,  // 147: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	176, // 148: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	177, // 149: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	77,  // 150: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	178, // 151: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	3,   // 152: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	17,  // 153: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 154: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 155: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 156: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	17,  // 157: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	16,  // 158: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	112, // 159: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	141, // 160: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	21,  // 161: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	115, // 162: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	116, // 163: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	117, // 164: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	118, // 165: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	124, // 166: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	125, // 167: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	54,  // 168: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	126, // 169: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	129, // 170: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	133, // 171: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	140, // 172: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	120, // 173: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	127, // 174: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	119, // 175: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	128, // 176: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	58,  // 177: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	59,  // 178: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	134, // 179: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	60,  // 180: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	139, // 181: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	129, // 182: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	130, // 183: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	131, // 184: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	132, // 185: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	113, // 186: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	114, // 187: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	24,  // 188: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	135, // 189: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	118, // 190: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	121, // 191: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	37,  // 192: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	122, // 193: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	123, // 194: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	136, // 195: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	41,  // 196: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	137, // 197: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	138, // 198: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	38,  // 199: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	115, // 200: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	116, // 201: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 202: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	26,  // 203: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	3,   // 204: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	3,   // 205: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	179, // 206: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	180, // 207: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	3,   // 208: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	65,  // 209: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	151, // 210: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	75,  // 211: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	13,  // 212: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	84,  // 213: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	147, // 214: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	89,  // 215: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	142, // 216: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	145, // 217: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	150, // 218: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	72,  // 219: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	70,  // 220: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	86,  // 221: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	148, // 222: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	4,   // 223: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	144, // 224: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	143, // 225: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	146, // 226: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	21,  // 227: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	149, // 228: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	149, // 229: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	87,  // 230: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	87,  // 231: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	67,  // 232: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	68,  // 233: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	67,  // 234: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	103, // 235: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	16,  // 236: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	10,  // 237: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	1,   // 238: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	3,   // 239: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	1,   // 240: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	10,  // 241: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	242, // [242:242] is the sub-list for method output_type
+	242, // [242:242] is the sub-list for method input_type
+	242, // [242:242] is the sub-list for extension type_name
+	242, // [242:242] is the sub-list for extension extendee
+	0,   // [0:242] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -14810,6 +16086,8 @@ func file_orrery_proto_init() {
 		(*Command_StartBackfill)(nil),
 		(*Command_CancelBackfill)(nil),
 		(*Command_CheckFinish)(nil),
+		(*Command_Book)(nil),
+		(*Command_CancelBooking)(nil),
 		(*Command_Repair)(nil),
 	}
 	file_orrery_proto_msgTypes[32].OneofWrappers = []any{
@@ -14818,7 +16096,7 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[107].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[112].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -14852,6 +16130,10 @@ func file_orrery_proto_init() {
 		(*Request_CancelBackfill)(nil),
 		(*Request_ListBackfills)(nil),
 		(*Request_Forecast)(nil),
+		(*Request_Book)(nil),
+		(*Request_CancelBooking)(nil),
+		(*Request_ListBookings)(nil),
+		(*Request_ResourceUse)(nil),
 		(*Request_Repair)(nil),
 	}
 	type x struct{}
@@ -14860,7 +16142,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   167,
+			NumMessages:   181,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -25,13 +25,15 @@ var hidden = map[protoreflect.FullName]bool{
 	"orrery.v1.Webhook.url": true, "orrery.v1.Webhook.headers": true, "orrery.v1.Webhook.payload": true,
 	"orrery.v1.Result.output": true, "orrery.v1.Parent.output": true,
 	"orrery.v1.RunAttempt.secrets": true, "orrery.v1.Notification.secrets": true, "orrery.v1.PutSecret.sealed": true, "orrery.v1.SecretRecord.sealed": true,
-	"orrery.v1.SecretView.sealed": true,
+	"orrery.v1.SecretView.sealed": true, "orrery.v1.Values.sealed": true, "orrery.v1.JobTrigger.options": true, "orrery.v1.WatchedTrigger.secrets": true,
 }
 
 // notes lists the message fields whose values are masked only if they look like secrets.
 var notes = map[protoreflect.FullName]bool{
 	"orrery.v1.Job.metadata": true, "orrery.v1.Job.labels": true,
 	"orrery.v1.ListJobsRequest.metadata": true, "orrery.v1.ListJobsRequest.labels": true,
+	"orrery.v1.Values.plain": true, "orrery.v1.Result.results": true, "orrery.v1.Parent.results": true, // they decide whether a run starts
+	"orrery.v1.Repair.results": true, "orrery.v1.ExecutionRecord.results": true,
 }
 
 // publicOptions control how a job runs, not what it does. Masking would make them invalid.
@@ -39,7 +41,7 @@ var publicOptions = listPublicOptions()
 
 func listPublicOptions() map[string]bool {
 	all := map[string]bool{"cwd": true, "su": true, "mem_limit_kb": true}
-	for _, set := range slices.Concat(orrery.ExecutorSets(), orrery.ProcessorSets()) {
+	for _, set := range slices.Concat(orrery.ExecutorSets(), orrery.ProcessorSets(), orrery.TriggerSets()) {
 		for _, o := range set.Options {
 			switch o.Kind {
 			case orrery.OptionSwitch, orrery.OptionShell, orrery.OptionDuration, orrery.OptionSize, orrery.OptionNumber,
@@ -78,10 +80,22 @@ func maskerOf(in, name string) masker {
 		case "Metadata", "Labels":
 			return maskNote
 		}
+	case "orrery.Trigger":
+		if name == "Options" {
+			return maskOption
+		}
 	case "orrery.Result":
 		if name == "Output" {
 			return maskOption
 		}
+		if name == "Results" {
+			return maskNote
+		}
+	case "orrery.Given":
+		if name == "Sealed" {
+			return maskOption
+		}
+		return maskNote
 	case "actors.SecretsRead":
 		if name == "Sealed" {
 			return maskOption

@@ -1,0 +1,73 @@
+package actors
+
+import (
+	"cmp"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// The leader's part in bookings is to say whether a pause holds them back: the Gateway for a new one, the
+// Scheduler for those that have waited.
+
+// maxSource is the maximum length of what a booking says about its source: a path.
+const maxSource = 4096
+
+// book returns the command that books a run. Without a key, that of the request is used.
+func (e jobEdit) book(request *orrerypb.BookRequest, id string, env Env) (*orrerypb.Command_Book, error) {
+	request = proto.CloneOf(request)
+	request.Key = cmp.Or(request.Key, id)
+	if err := orrery.CheckBookingKey(request.Key); err != nil {
+		return nil, err
+	}
+	at := cmp.Or(wire.Time(request.AtNs), e.at)
+	switch {
+	case request.AtNs < 0 || at.Year() >= 2200:
+		return nil, orrery.Invalidf("at %s: expected a time from 1970 to 2199", at.Format(time.RFC3339))
+	case len(request.Source)+len(request.Member) > maxSource:
+		return nil, orrery.Invalidf("source: %d bytes: expected at most %d", len(request.Source)+len(request.Member), maxSource)
+	}
+	command := &orrerypb.Book{Request: request, Base: e.Base()}
+	if e.Definition == nil {
+		return &orrerypb.Command_Book{Book: command}, nil // Apply reports what happened to the job
+	}
+	if err := store.CheckValues(e.Definition, request.Values); err != nil && !request.Unchecked {
+		return nil, err
+	}
+	command.Paused = holding(env, e.Catalog.JobPauses(e.at, e.at), &e.Job) != nil
+	command.Date = int32(e.Job.DateAt(e.Config, at))
+	return &orrerypb.Command_Book{Book: command}, nil
+}
+
+// holding returns those of the pauses in force that hold back the bookings of a job, or nil.
+func holding(env Env, inForce orrery.Pauses, job *orrery.Job) orrery.Pauses {
+	if inForce == nil || env.Knob(KnobBookInPause) {
+		return nil
+	}
+	return inForce.OfJob(job.Name, job.Scope())
+}
+
+// booked returns the items that start the due bookings of jobs, and the moves that hold paused ones.
+func (s *Scheduler) booked(jobs []store.BookedJob) (items []DueItem, holds []*orrerypb.MovedDue) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	now := s.now()
+	inForce := s.catalog.JobPauses(now, now)
+	for _, job := range jobs {
+		switch pauses := holding(s.env, inForce, &job.Job); {
+		case pauses == nil:
+			s.env.Emit(ProbeBookingWaited)
+			items = append(items, DueItem{Item: &orrerypb.FireItem{Uid: job.Record.GetUid(), Version: job.Record.GetVersion(), Bookings: uint32(job.Due)}})
+		case job.Head.IsZero() || job.Head.After(now): // otherwise it is held for its due time, unless that may still fire
+			_, next := s.timeline(job.Definition, job.Head, job.State)
+			holds = append(holds, heldBy(pauses, now, movedTo(job.Definition, job.Head, next)))
+		}
+	}
+	return items, holds
+}

@@ -1,0 +1,414 @@
+package actors
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Executions that use resources wait in lines, one for all that ask for the same. Only the head of a
+// line can be next, so a round costs as much as there are lines, however long they are.
+//
+// A round serves them in turn, between the other executions. A run gets members and resources at once,
+// or nothing, so there is no deadlock. If it lacks one thing, be it a resource of the cluster or room
+// on members, that counts as used for all behind it. One that lacks several may be overtaken for
+// overtakenFor; then all that it needs is kept, for one such run at a time.
+//
+// Nothing is counted from round to round: what is in use follows from the attempts.
+
+// overtakenFor is long enough that keeping several things idle for one run is rare.
+const overtakenFor = time.Hour
+
+// lines holds the executions that wait for resources, and those that are about to get them.
+type lines struct {
+	byShape map[string]*line
+	waiting map[orrery.ExecutionID]inLine
+	grants  map[orrery.ExecutionID][]*grant
+	elder   orrery.ExecutionID // that was overtaken long enough; 0: none
+	unread  bool               // some predate this leadership and have not been read
+	reading bool               // they are being read, or have been
+	leaked  []map[string]int64 // only for KnobHoldInBackoff
+}
+
+// line is the executions that ask for the same members and amounts.
+type line struct {
+	shape    string
+	def      *store.Definition // of any of them
+	prefers  string
+	waiters  []waiter      // by turn
+	lackedAt time.Duration // by Boot; when its head last lacked a resource of the cluster
+}
+
+type waiter struct {
+	turn  store.Turn
+	since time.Time
+}
+
+type inLine struct {
+	line *line
+	turn store.Turn
+}
+
+// grant is what a pending Assign gives to an execution. It counts as used until the execution was read
+// after the proposal's outcome: only then are its attempts known with their amounts.
+type grant struct {
+	def     *store.Definition
+	places  []reservation
+	settled bool
+}
+
+func waiterOf(x *orrerypb.ExecutionRecord) waiter {
+	return waiter{turnOf(x), wire.Time(max(x.GetCreatedNs(), x.GetReleasedNs()))}
+}
+
+func (l *line) find(turn store.Turn) int {
+	i, _ := slices.BinarySearchFunc(l.waiters, turn, func(w waiter, turn store.Turn) int { return cmp.Compare(w.turn, turn) })
+	return i
+}
+
+// lineRead updates the lines with the current state of an execution.
+func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
+	l := &d.lines
+	if grants := l.grants[id]; grants != nil {
+		d.capacityFreed = true
+		if l.grants[id] = slices.DeleteFunc(grants, d.releaseSettled); len(l.grants[id]) > 0 {
+			return
+		}
+		delete(l.grants, id)
+	}
+	x := je.Execution
+	if !x.GetReady() || len(je.Job.GetJob().GetUses()) == 0 {
+		d.leaveLine(id)
+		return
+	}
+	if _, waits := l.waiting[id]; waits {
+		return
+	}
+	job := &je.Definition.Job
+	shape := fmt.Sprintf("%v %q %q %q %d %d %t", job.Uses, job.Tags, job.Executor, x.GetPrefers(), job.Targets, job.Compat, job.TakesParams())
+	if l.byShape[shape] == nil {
+		l.byShape[shape] = &line{shape: shape, def: je.Definition, prefers: x.GetPrefers(), lackedAt: math.MinInt64}
+	}
+	line := l.byShape[shape]
+	line.waiters = slices.Insert(line.waiters, line.find(turnOf(x)), waiterOf(x))
+	l.waiting[id], d.capacityFreed = inLine{line, turnOf(x)}, true
+	if _, timed := d.unplaced.checkAt[id]; !timed {
+		d.awaitMember(id)
+	}
+}
+
+func (d *Dispatcher) releaseSettled(g *grant) bool {
+	if g.settled {
+		d.release(g.places)
+	}
+	return g.settled
+}
+
+// leaveLine removes an execution from its line, if it is in one.
+func (d *Dispatcher) leaveLine(id orrery.ExecutionID) {
+	at, waits := d.lines.waiting[id]
+	if !waits {
+		return
+	}
+	delete(d.lines.waiting, id)
+	if i := at.line.find(at.turn); i == 0 {
+		at.line.waiters = at.line.waiters[1:]
+	} else {
+		at.line.waiters = slices.Delete(at.line.waiters, i, i+1)
+	}
+	if len(at.line.waiters) == 0 {
+		delete(d.lines.byShape, at.line.shape)
+	}
+	d.capacityFreed = true // what was kept for it
+}
+
+// checkLines starts a round, and reads the executions whose Assign was not applied.
+func (d *Dispatcher) checkLines() {
+	for id := range d.lines.grants {
+		d.wanted[id] = true
+	}
+	d.capacityFreed = d.capacityFreed || len(d.lines.waiting) > 0
+}
+
+// excused reports whether an execution has been waiting for the cluster's resources rather than for members.
+func (d *Dispatcher) excused(id orrery.ExecutionID) bool {
+	at, waits := d.lines.waiting[id]
+	return d.lines.grants[id] != nil || waits && at.line.lackedAt+d.config.MisfireAfter+d.config.HeartbeatEvery > d.env.Boot()
+}
+
+// placement returns where a job runs, with what it uses of each member. Slots are in units of cost.
+func (d *Dispatcher) placement(job *orrery.Job) orrery.Placement {
+	p := job.Placement(d.config)
+	if len(job.Uses) > 0 {
+		p.Uses = maps.Clone(job.Uses)
+		maps.DeleteFunc(p.Uses, func(name string, _ int64) bool {
+			_, ofCluster := d.catalog.Capacity(name)
+			return ofCluster
+		})
+		p.Uses[orrery.ResourceSlots] = int64(costOfJob(job))
+	}
+	return p
+}
+
+// costOfJob returns the cost of an attempt of a job.
+func costOfJob(job *orrery.Job) int {
+	return cmp.Or(int(min(job.Uses[orrery.ResourceSlots], math.MaxInt32/processCost))*processCost, costOf(job.Executor))
+}
+
+// exceeds reports whether a member would have too little of something if it were sent an attempt now. That
+// only happens after an Assign was applied that had been given up, or behind jobs that run on all members.
+func (d *Dispatcher) exceeds(m *member, a *attempt) bool {
+	if len(a.job.Uses) == 0 || d.env.Knob(KnobIgnoreMemberResources) {
+		return false
+	}
+	c := m.candidate()
+	c.Running, c.Used = m.busy, map[string]int64{}
+	for _, other := range m.attempts {
+		if other.job != nil && (other.sent || other.held) {
+			addTo(c.Used, other.job.Uses)
+		}
+	}
+	return m.busy > 0 && d.placement(a.job).Lacks(c) != nil
+}
+
+func addTo(sum, amounts map[string]int64) {
+	for name, n := range amounts {
+		sum[name] += n
+	}
+}
+
+// A round hands out what is free at one moment. nil is a round in which nobody waits.
+type round struct {
+	d          *Dispatcher
+	candidates []orrery.Candidate // shared with the caller; what is kept counts as running
+	used       map[string]int64   // in the whole cluster
+	holding    map[orrery.ExecutionID]bool
+	kept       map[string]bool // members
+	heads      []head          // by turn
+}
+
+// head is the next of a line, or a retry, which is a line of its own.
+type head struct {
+	waiter
+	line  *line
+	retry *retry
+}
+
+// newRound returns a round over the candidates, or nil.
+func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
+	var heads []head
+	for _, l := range d.lines.byShape {
+		heads = append(heads, head{waiter: l.waiters[0], line: l})
+	}
+	for _, r := range d.retries {
+		if r.read != nil && !r.placed && len(r.read.Definition.Job.Uses) > 0 {
+			heads = append(heads, head{waiterOf(r.read.Execution), &line{def: r.read.Definition}, r})
+		}
+	}
+	if heads == nil || d.phase != dispatcherPlacing {
+		return nil
+	}
+	slices.SortStableFunc(heads, compareHeads)
+	if !slices.ContainsFunc(heads, func(h head) bool { return h.turn.Execution() == d.lines.elder }) {
+		d.lines.elder = 0
+	}
+	r := &round{d: d, candidates: candidates, used: map[string]int64{}, holding: map[orrery.ExecutionID]bool{}, kept: map[string]bool{}, heads: heads}
+	r.countUsed()
+	return r
+}
+
+func compareHeads(a, b head) int { return cmp.Compare(a.turn, b.turn) }
+
+// countUsed adds up what attempts and grants use. The cluster's resources count once for an execution.
+func (r *round) countUsed() {
+	byMember := map[string]map[string]int64{}
+	for i := range r.candidates {
+		r.candidates[i].Used = map[string]int64{}
+		byMember[r.candidates[i].Member] = r.candidates[i].Used
+	}
+	count := func(id orrery.ExecutionID, member string, uses map[string]int64) {
+		r.hold(id, uses)
+		if used := byMember[member]; used != nil && !r.d.env.Knob(KnobIgnoreMemberResources) {
+			addTo(used, uses)
+		}
+	}
+	for _, a := range r.d.attempts {
+		if a.job != nil && len(a.job.Uses) > 0 {
+			count(a.id.Execution, a.member, a.job.Uses)
+		}
+	}
+	for id, grants := range r.d.lines.grants {
+		for _, g := range grants {
+			for _, p := range g.places {
+				count(id, p.place.GetMember(), g.def.Job.Uses)
+			}
+		}
+	}
+	for _, uses := range r.d.lines.leaked {
+		addTo(r.used, uses)
+	}
+}
+
+func (r *round) hold(id orrery.ExecutionID, uses map[string]int64) {
+	if !r.holding[id] {
+		r.holding[id] = true
+		addTo(r.used, uses)
+	}
+}
+
+// lastTurn is after all others.
+const lastTurn = store.Turn(math.MaxUint64)
+
+// serve serves all that come before a turn.
+func (r *round) serve(before store.Turn) {
+	for r != nil && len(r.heads) > 0 && r.heads[0].turn < before {
+		h := r.heads[0]
+		if r.heads = r.heads[1:]; r.d.env.Knob(KnobServeLatestFirst) && h.retry == nil {
+			h.waiter = h.line.waiters[len(h.line.waiters)-1]
+		}
+		if !r.offer(h) {
+			continue
+		}
+		if i := h.line.find(h.turn + 1); i < len(h.line.waiters) {
+			h.waiter = h.line.waiters[i]
+			at, _ := slices.BinarySearchFunc(r.heads, h, compareHeads)
+			r.heads = slices.Insert(r.heads, at, h)
+		}
+	}
+}
+
+// offer places a run, or keeps for it what it lacks. It reports whether the next in its line has a chance.
+func (r *round) offer(h head) bool {
+	d, id, uses := r.d, h.turn.Execution(), h.line.def.Job.Uses
+	lacks, ofCluster, possible := r.lacks(id, uses)
+	if len(lacks) > 0 {
+		h.line.lackedAt = d.env.Boot()
+	}
+	elder := d.lines.elder == id
+	old := elder || d.lines.elder == 0 && d.clock.now().Sub(h.since) >= overtakenFor
+	var members []string
+	fits := false
+	if possible && (old || len(lacks) == 0 || len(lacks) == 1 && r.someFree(lacks[0])) { // otherwise there is nothing to keep
+		members, fits = r.choose(h)
+	}
+	if elder {
+		d.lines.elder = 0
+	}
+	switch {
+	case members == nil:
+	case fits && len(lacks) == 0:
+		r.place(h, members)
+		return true
+	case d.env.Knob(KnobOvertakeInLine):
+	case elder || old && (len(lacks) > 1 || len(lacks) == 1 && !fits):
+		d.env.Emit(ProbeKeptSeveral)
+		d.lines.elder = id
+		r.hold(id, uses)
+		r.take(h, members)
+	case fits && len(lacks) == 1:
+		d.env.Emit(ProbeKeptResource)
+		r.used[lacks[0]] += uses[lacks[0]]
+	case len(lacks) == 0 && !r.kept[members[0]]:
+		d.env.Emit(ProbeKeptMember)
+		r.kept[members[0]] = true
+		r.take(h, members)
+		return !ofCluster // the next may keep another member, unless only one could start anyway
+	}
+	return false
+}
+
+// lacks returns the cluster's resources of which too little is free for a run, whether it uses any,
+// and whether their capacities could ever suffice.
+func (r *round) lacks(id orrery.ExecutionID, uses map[string]int64) (names []string, ofCluster, possible bool) {
+	possible = true
+	for name, n := range uses {
+		capacity, ok := r.d.catalog.Capacity(name)
+		if ofCluster = ofCluster || ok; ok && !r.holding[id] && r.used[name]+n > capacity && !r.d.env.Knob(KnobIgnoreCapacity) {
+			names, possible = append(names, name), possible && n <= capacity
+		}
+	}
+	return names, ofCluster, possible
+}
+
+func (r *round) someFree(name string) bool {
+	capacity, _ := r.d.catalog.Capacity(name)
+	return r.used[name] < capacity
+}
+
+// choose returns the members with room for a run or, if there are too few, those that lack least, so that
+// the choice stays while they empty. It returns nil if no member could ever run it.
+func (r *round) choose(h head) (members []string, fits bool) {
+	const short = math.MaxInt32 // more than any load
+	p := r.d.placement(&h.line.def.Job)
+	var ranked []orrery.Candidate
+	for _, c := range preferred(r.candidates, p, h.line.prefers) {
+		if p.Suits(c) {
+			if lack := shortage(p, c); lack > 0 {
+				c.Running = short + lack
+			}
+			c.Slots, c.Used = 0, nil
+			ranked = append(ranked, c)
+		}
+	}
+	if h.retry != nil {
+		members = r.d.chooseRetry(h.retry, ranked)
+	} else {
+		members = p.Choose(ranked, uint64(h.turn.Execution()))
+	}
+	return members, !slices.ContainsFunc(ranked, func(c orrery.Candidate) bool { return c.Running >= short && slices.Contains(members, c.Member) })
+}
+
+// shortage sums up what a member lacks for a run, in thousandths of each amount.
+func shortage(p orrery.Placement, c orrery.Candidate) (sum int) {
+	for _, name := range p.Lacks(c) {
+		free := c.Has[name] - c.Used[name]
+		if name == orrery.ResourceSlots {
+			free = int64(c.Slots - c.Running)
+		}
+		sum += 1 + int((p.Uses[name]-max(free, -p.Uses[name]))*1000/p.Uses[name])
+	}
+	return sum
+}
+
+// take counts a run as running on members, for the rest of the round.
+func (r *round) take(h head, members []string) {
+	for i := range r.candidates {
+		if c := &r.candidates[i]; slices.Contains(members, c.Member) {
+			c.Running += costOfJob(&h.line.def.Job)
+			addTo(c.Used, h.line.def.Job.Uses)
+		}
+	}
+}
+
+// place assigns a run to its members.
+func (r *round) place(h head, members []string) {
+	d, id, job := r.d, h.turn.Execution(), &h.line.def.Job
+	g := &grant{def: h.line.def, places: d.reserve(slices.Clone(r.candidates), members, costOfJob(job))}
+	r.hold(id, job.Uses)
+	r.take(h, members)
+	item := firstAttempts(uint64(id), g.places)
+	if h.retry != nil {
+		h.retry.placed, item.Slots[0].Slot, item.Slots[0].N = true, uint32(h.retry.slot), uint32(h.retry.n+1)
+	}
+	d.leaveLine(id)
+	d.lines.grants[id] = append(d.lines.grants[id], g)
+	d.assigns = append(d.assigns, assignment{item: item, grant: g})
+}
+
+// preferred returns only the given member if it suits, and otherwise all candidates.
+func preferred(candidates []orrery.Candidate, p orrery.Placement, member string) []orrery.Candidate {
+	for i := 0; member != "" && i < len(candidates); i++ {
+		if candidates[i].Member == member && p.Suits(candidates[i]) {
+			return candidates[i : i+1]
+		}
+	}
+	return candidates
+}

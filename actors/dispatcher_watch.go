@@ -1,0 +1,87 @@
+package actors
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// watches is what the Dispatcher knows about triggers on files and brokers. Each member reports the
+// hash of its list in its heartbeats, and is sent the list when that differs.
+type watches struct {
+	all   []store.Watched
+	stale bool   // they must be read again
+	ref   uint64 // of the pending query
+	among string // the members that they were last handed out to
+}
+
+// listeners is how many members listen to a broker, so that messages still arrive when one fails.
+const listeners = 2
+
+// MemberReported is emitted by the leader when a member's heartbeats report other resources or problems
+// than before. The maps must not be modified.
+type MemberReported struct {
+	Member        string
+	Resources     map[string]int64
+	WatchProblems map[string]string // by job
+}
+
+// checkWatches reads the watches if they have changed, or hands them out again if the members have.
+func (d *Dispatcher) checkWatches() {
+	switch w := &d.watches; {
+	case w.ref != 0:
+	case w.stale:
+		w.stale, w.ref = false, d.query(func(ref uint64) any { return ReadWatches{ReplyTo: DispatcherName, Ref: ref} })
+	case len(w.all) > 0:
+		d.handOutWatches()
+	}
+}
+
+func (d *Dispatcher) watchesRead(m WatchesRead) {
+	d.watches.all, d.watches.ref, d.watches.among = m.Watches, 0, ""
+	d.handOutWatches()
+}
+
+// handOutWatches computes the list of each present member. Load plays no part, so that the lists are stable.
+func (d *Dispatcher) handOutWatches() {
+	candidates := idle(d.candidates())
+	among := fmt.Sprint(candidates)
+	if among == d.watches.among {
+		return
+	}
+	d.watches.among = among
+	for _, c := range candidates {
+		d.members[c.Member].watches = &orrerypb.Watches{}
+	}
+	for _, w := range d.watches.all {
+		p := d.placement(&w.Job)
+		p.Targets, p.Params = orrery.TargetsAll, true // older members have no Watcher
+		names := p.Choose(candidates, 0)
+		if w.Watch.GetTrigger().GetKind() != orrery.TriggerFile && len(names) > listeners {
+			first := int(w.Watch.GetUid() % uint64(len(names)))
+			names = append(names, names...)[first : first+listeners]
+		}
+		for _, name := range names {
+			list := d.members[name].watches
+			list.Watches, list.Hash = append(list.Watches, w.Watch), list.Hash+w.Hash
+		}
+	}
+}
+
+// reported handles what a heartbeat says about a member's resources and watches.
+func (d *Dispatcher) reported(m *member, h *orrerypb.Heartbeat) {
+	if m.knowsParams = h.GetKnowsParams(); !maps.Equal(m.resources, h.GetResources()) || !maps.Equal(m.problems, h.GetWatchProblems()) {
+		m.resources, m.problems = h.GetResources(), h.GetWatchProblems()
+		d.env.Emit(MemberReported{m.name, m.resources, m.problems})
+	}
+	list := m.watches
+	if w := d.watches; len(w.all) == 0 && !w.stale && w.ref == 0 {
+		list = &orrerypb.Watches{}
+	}
+	if list != nil && list.Hash != h.GetWatching() {
+		d.send(m, list)
+	}
+}

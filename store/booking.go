@@ -1,0 +1,409 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A booking asks for one run of a job, under a key. It waits until its time has come and the job has
+// room, becomes an execution, and is then kept as done, so that the same key never runs twice.
+//
+//	waits ──time, room──▶ has an execution ──closed──▶ done ──a week──▶ forgotten
+//
+// Only the leader knows whether a pause is in force, so bookings start by its commands alone: Book
+// itself, or Fire.
+
+const (
+	// MaxBookings is the maximum number of bookings in a cluster, including those that are done.
+	MaxBookings = 1_000_000
+
+	// bookingBytesKept bounds their memory if they have long keys or many values.
+	bookingBytesKept = 400 << 20
+
+	// bookingOverhead is the memory of a booking's two rows, without its key and record.
+	bookingOverhead = 220
+
+	// bookedAhead is how many booked runs of a job may wait for members: enough to keep a cluster
+	// busy, and few enough not to crowd out other jobs.
+	bookedAhead = 100
+
+	// bookingsListed is the maximum number of bookings in an answer: with their values, it fits a message.
+	bookingsListed = 500
+)
+
+// book stores a booking and starts it if it can, unless its key is known.
+func (c *transaction) book(command *orrerypb.Book) *orrerypb.Answer {
+	request := command.Request
+	j := c.jobNamed(request.GetName())
+	if j == nil || request.Uid != 0 && request.Uid != j.Uid {
+		return refuse(orrery.NotFound, "no job %q", request.GetName())
+	}
+	key, former := request.Key, loadBooking(c.t, j.Uid, request.Key)
+	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Key: key, Execution: former.GetExecution()}
+	replaces := former.GetDated() && isWaiting(former) && former.AtNs > c.at
+	if former != nil && !replaces && !c.s.knobs["forget-booking-key"] {
+		return answer
+	}
+	if refused := c.check(j.Name, j, 0, command.Base); refused != nil {
+		return refused
+	}
+	b := &orrerypb.Booking{
+		AtNs: cmp.Or(request.AtNs, c.at), Dated: request.AtNs != 0, Date: command.Date,
+		Values: request.Values, Source: request.Source, Member: request.Member, Author: c.author,
+	}
+	mayStart := !command.Paused && !c.revised && !c.meta.Paused
+	startsNow := mayStart && enabled(j.JobState) && hasRoom(j.JobState, j.def) && b.AtNs <= c.at && !isDue(j.BookedNs, c.at)
+	switch {
+	case c.isOver(j):
+		return refuse(orrery.Conflict, "job %q has expired or is over, and runs no more", j.Name)
+	case request.NeedsRoom && !startsNow:
+		return &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "the job cannot start another run now", NoRoom: true}
+	case former == nil && !c.makeSpaceForBooking():
+		return refuse(orrery.Conflict, "%d bookings have not run yet, which is the most the cluster keeps; cancel some, or wait", c.t.kv.count(bookingSpace))
+	case !startsNow && c.s.knobs["lose-booking"]:
+		return answer
+	}
+	c.setBooking(j, key, b)
+	c.emitJob(j, &orrerypb.Event{Kind: EventBooked, Name: key, DueNs: b.AtNs, Reason: either(replaces, string(orrery.ReasonReplaced), "")})
+	if startsNow {
+		c.startBookings(j, 1)
+	}
+	answer.Changed, answer.Execution = true, loadBooking(c.t, j.Uid, key).Execution
+	return answer
+}
+
+func isDue(at, now int64) bool { return at != 0 && at <= now }
+
+// isWaiting reports whether a booking exists and has not started.
+func isWaiting(b *orrerypb.Booking) bool { return b != nil && b.Execution == 0 && b.Outcome == 0 }
+
+// hasRoom reports whether a booking of a job could start now, without queuing or being skipped.
+func hasRoom(j *orrerypb.JobState, def *Definition) bool {
+	return j.BookedAhead < bookedAhead && mayStart(j, def, overlapOf(def, true), laneCurrent)
+}
+
+// startBookings turns up to limit due bookings of a job into executions, and reports whether there was one.
+// Those past the start deadline need no room, as they are skipped.
+func (c *transaction) startBookings(j *job, limit uint32) (some bool) {
+	for ; limit > 0 && enabled(j.JobState) && (isDue(j.BookedNs, c.at) || j.BookedNs != 0 && c.s.knobs["book-early"]); limit-- {
+		late := j.def.Job.StartDeadline > 0 && c.at > after(j.BookedNs, int64(j.def.Job.StartDeadline))
+		if !late && !hasRoom(j.JobState, j.def) && !c.s.knobs["book-without-room"] {
+			break
+		}
+		_, key := firstBooking(c.t, bookedSpace, j.Uid)
+		b, x := loadBooking(c.t, j.Uid, key), c.newExecution(j, orrery.CauseBooking)
+		x.Booking, x.DueNs, x.Date, x.Given, x.Source, x.Author = key, b.AtNs, b.Date, b.Values, b.Source, b.Author
+		if b.Member != "" && j.def.Job.Placement(c.s.Config()).Targets == orrery.TargetsAll {
+			x.Members = []string{b.Member} // each member has a folder of its own
+		} else {
+			x.Prefers = b.Member
+		}
+		b.Execution, b.Values, some = x.Id, nil, true
+		c.setBooking(j, key, b)
+		switch {
+		case late:
+			c.emitCreated(x)
+			c.skipLate(x)
+		case c.isOver(j):
+			c.emitCreated(x)
+			c.skip(x, orrery.ReasonOver, 0)
+		default:
+			c.admit(j, x, nil)
+		}
+	}
+	return some
+}
+
+// endBooking marks the booking of a closed execution as done.
+func (c *transaction) endBooking(j *job, x *execution) {
+	if x.Booking == "" {
+		return
+	}
+	if b := loadBooking(c.t, j.Uid, x.Booking); b.GetExecution() == x.Id {
+		b.AtNs, b.Outcome, b.Reason = c.at, x.Outcome, x.Reason
+		c.setBooking(j, x.Booking, b)
+	}
+}
+
+// cancelBooking removes a booking that waits. The key of a source is kept as done, or the source would
+// book it again.
+func (c *transaction) cancelBooking(command *orrerypb.CancelBooking) *orrerypb.Answer {
+	j := c.jobNamed(command.Job)
+	if j == nil {
+		return refuse(orrery.NotFound, "no job %q", command.Job)
+	}
+	b := loadBooking(c.t, j.Uid, command.Key)
+	switch {
+	case b == nil:
+		return refuse(orrery.NotFound, "job %q has no booking %q", j.Name, command.Key)
+	case b.Execution != 0:
+		return refuse(orrery.Conflict, "booking %q has become execution %d", command.Key, b.Execution)
+	case b.Outcome != 0:
+		return &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
+	case b.Source == "":
+		b = nil
+	default:
+		b.AtNs, b.Outcome, b.Reason, b.Values = c.at, uint32(orrery.OutcomeCancelled), string(orrery.ReasonUser), nil
+	}
+	c.setBooking(j, command.Key, b)
+	c.emitJob(j, &orrerypb.Event{Kind: EventBookingCancelled, Name: command.Key})
+	return changedJob(j)
+}
+
+// loadBooking returns a booking, without its key, or nil.
+func loadBooking(t *tx, uid uint64, key string) *orrerypb.Booking {
+	return load[orrerypb.Booking](t, bookingKey(uid, key))
+}
+
+// firstBooking returns the earliest booking of a job in the index of waiting or of done ones, or 0 and "".
+func firstBooking(t *tx, space string, uid uint64) (at int64, key string) {
+	prefix := space + number(uid) + "/"
+	if first := firstKey(t, prefix); first != "" {
+		return timeOf(prefix, first), first[len(prefix)+16:]
+	}
+	return 0, ""
+}
+
+// bookingIndexKey returns the index key of a booking, or "" while its execution is open.
+func bookingIndexKey(uid uint64, key string, b *orrerypb.Booking) string {
+	if b.Execution != 0 && b.Outcome == 0 {
+		return ""
+	}
+	return either(isWaiting(b), bookedSpace, spentSpace) + number(uid) + "/" + instant(b.AtNs) + key
+}
+
+// setBooking replaces a booking, with its index key and counters. nil deletes it.
+func (c *transaction) setBooking(j *job, key string, b *orrerypb.Booking) {
+	count := func(b *orrerypb.Booking, value string, by uint64) {
+		c.meta.BookingBytes += by * bookingSize(key, value)
+		if isWaiting(b) {
+			j.Bookings += by
+		} else if b.Outcome != 0 {
+			j.BookingsDone += by
+		}
+	}
+	row := bookingKey(j.Uid, key)
+	if value, had := c.t.get(row); had {
+		former := loadBooking(c.t, j.Uid, key)
+		c.t.del(bookingIndexKey(j.Uid, key, former))
+		c.t.del(row)
+		count(former, value, math.MaxUint64) // minus one
+	}
+	if b != nil {
+		value := encode(b)
+		if c.t.put(row, value); bookingIndexKey(j.Uid, key, b) != "" {
+			c.t.put(bookingIndexKey(j.Uid, key, b), "")
+		}
+		count(b, value, 1)
+	}
+	j.BookedNs, _ = firstBooking(c.t, bookedSpace, j.Uid)
+	c.saveJob(j)
+}
+
+func bookingSize(key, record string) uint64 {
+	return uint64(bookingOverhead + 2*len(key) + len(record))
+}
+
+// bookingMarks are the positions of a job in the indices of jobs with bookings; 0 is none.
+type bookingMarks struct {
+	wake   int64 // when the first one can start or be skipped
+	forget int64 // since when the oldest has been done; 1 if the job is deleted, so that all are dropped
+	done   int64 // how many are done
+}
+
+// storedMarks returns the positions that a stored job has.
+func storedMarks(j *orrerypb.JobState) bookingMarks {
+	return bookingMarks{j.BookedWakeNs, j.SpentNs, int64(j.BookingsDone)}
+}
+
+// marksOf returns the positions that a job should have.
+func marksOf(t *tx, j *orrerypb.JobState, def *Definition) (m bookingMarks) {
+	if m.done = int64(j.BookingsDone); j.Deleted && j.Bookings+j.BookingsDone > 0 {
+		m.forget = 1
+	} else if m.done > 0 {
+		m.forget, _ = firstBooking(t, spentSpace, j.Uid)
+	}
+	switch {
+	case j.BookedNs == 0 || !enabled(j):
+	case hasRoom(j, def):
+		m.wake = max(j.BookedNs, j.PausedUntilNs)
+	case def.Job.StartDeadline > 0:
+		m.wake = max(after(j.BookedNs, int64(def.Job.StartDeadline)+1), j.PausedUntilNs)
+	}
+	return m
+}
+
+// markBookings updates the positions of a job, and wakes the Scheduler if a booking can start earlier.
+func (c *transaction) markBookings(j *job) {
+	from, to := j.marks, marksOf(c.t, j.JobState, j.def)
+	if to.wake == 0 && j.BookedNs != 0 && c.s.knobs["book-without-room"] && enabled(j.JobState) {
+		to.wake = max(j.BookedNs, j.PausedUntilNs)
+	}
+	if to.wake > 1 && j.PausedBy == "" && c.s.knobs["book-early"] {
+		to.wake = 1
+	}
+	c.move(wakeKey, j.Uid, from.wake, to.wake)
+	c.move(forgetKey, j.Uid, from.forget, to.forget)
+	c.move(mostKey, j.Uid, from.done, to.done)
+	j.marks, j.BookedWakeNs, j.SpentNs = to, to.wake, to.forget
+	if to.wake != 0 && (from.wake == 0 || to.wake < from.wake) {
+		c.emitJob(j, &orrerypb.Event{Kind: EventBookingsDue, NextNs: to.wake})
+	}
+}
+
+// dropBooking forgets the booking of a job that has been done longest, or else one that waits.
+func (c *transaction) dropBooking(j *job) {
+	_, done := firstBooking(c.t, spentSpace, j.Uid)
+	_, waiting := firstBooking(c.t, bookedSpace, j.Uid)
+	c.setBooking(j, cmp.Or(done, waiting), nil)
+	c.markBookings(j)
+	c.releaseJob(j)
+}
+
+// makeSpaceForBooking drops done bookings of the jobs that have most, until another one fits.
+func (c *transaction) makeSpaceForBooking() bool {
+	for c.t.kv.count(bookingSpace) >= c.s.maxBookings || c.meta.BookingBytes >= bookingBytesKept {
+		uid, some := lastID(c.t, mostSpace)
+		if !some {
+			return false
+		}
+		if j := c.job(uid); j.BookingsDone > 0 {
+			c.dropBooking(j)
+		} else {
+			c.markBookings(j)
+		}
+	}
+	return true
+}
+
+// surplusBookings returns a job with bookings that are too old, or whose job is deleted.
+func surplusBookings(t *tx, f *orrerypb.Forget) (uid uint64, ok bool) {
+	if key := firstKey(t, forgetSpace); key != "" && timeOf(forgetSpace, key) < f.BookingsBeforeNs {
+		return lastNumber(key), true
+	}
+	return 0, false
+}
+
+// redateBookings keeps bookings without a time due after a step back of the clock.
+func (c *transaction) redateBookings(now, latest int64) {
+	var keys []string
+	c.t.scan(bookedSpace, "", func(key, _ string) bool {
+		if at := timeOf(key[:len(bookedSpace)+17], key); at > now && at <= latest {
+			keys = append(keys, key[len(bookedSpace):])
+		}
+		return true
+	})
+	for i, key := range keys {
+		j, key := c.job(parseNumber(key[:16])), key[17+16:]
+		if b := loadBooking(c.t, j.Uid, key); !b.Dated {
+			b.AtNs = now - int64(len(keys)-i) // in the same order
+			c.setBooking(j, key, b)
+		}
+	}
+}
+
+// startedBookings returns the stored bookings that no longer wait, by the name of their job and their key.
+func startedBookings(t *tx) map[[2]string]string {
+	started := map[[2]string]string{}
+	t.scan(bookingSpace, "", func(row, value string) bool {
+		if peekNumber(value, bookingExecution)+peekNumber(value, bookingOutcome) != 0 {
+			state, _ := t.get(jobSpace + row[len(bookingSpace):][:16])
+			if peekNumber(state, stateDeleted) == 0 {
+				started[[2]string{peekBytes(state, stateName), row[len(bookingSpace)+17:]}] = value
+			}
+		}
+		return true
+	})
+	return started
+}
+
+// settleBookings adds the keys that have run in the replaced state as done, unless the backup has run them too.
+func (c settling) settleBookings() {
+	started := c.as.Work.bookings
+	for _, id := range slices.SortedFunc(maps.Keys(started), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+		j := c.jobNamed(id[0])
+		if j == nil || !c.raisedTo(versionBookings) {
+			continue
+		}
+		if former := loadBooking(c.t, j.Uid, id[1]); former == nil || isWaiting(former) {
+			b := new(orrerypb.Booking)
+			if decode(started[id], b); b.Outcome == 0 {
+				b.AtNs, b.Outcome, b.Reason = c.at, uint32(orrery.OutcomeLost), string(orrery.ReasonRestored)
+			}
+			c.setBooking(j, id[1], b)
+		}
+	}
+}
+
+var (
+	bookingExecution = fieldOf((*orrerypb.Booking)(nil), "execution")
+	bookingOutcome   = fieldOf((*orrerypb.Booking)(nil), "outcome")
+)
+
+// BookedJob is a job with bookings that can start, or are too late to.
+type BookedJob struct {
+	NextDue
+	Due int // how many of them one command should start at most
+}
+
+// Booked returns jobs with up to about limit due bookings, earliest first, and when the next one has any, or zero.
+func (s *State) Booked(now time.Time, limit int) (jobs []BookedJob, next time.Time) {
+	if s.kv.count(wakeSpace) == 0 {
+		return nil, next
+	}
+	s.kv.view(func(t *tx) {
+		t.scan(wakeSpace, "", func(key, _ string) bool {
+			if wake := timeOf(wakeSpace, key); wake > now.UnixNano() || limit <= 0 {
+				next = wire.Time(wake)
+				return false
+			}
+			j := loadJob(t, lastNumber(key))
+			job, prefix := BookedJob{NextDue: s.nextDue(t, j)}, bookedSpace+number(j.Uid)+"/"
+			t.scan(prefix, "", func(key, _ string) bool {
+				job.Due++
+				return job.Due < bookedAhead && timeOf(prefix, key) <= now.UnixNano()
+			})
+			jobs, limit = append(jobs, job), limit-job.Due
+			return true
+		})
+	})
+	return jobs, next
+}
+
+// bookings lists the waiting or the done bookings of a job by time, or returns one by its key.
+func (q query) bookings(req *orrerypb.ListBookingsRequest, r *orrerypb.Response) error {
+	uid, ok := lookupName(q.t, req.Job)
+	if !ok {
+		return noJob(req.Job)
+	}
+	show := func(key string) {
+		b := loadBooking(q.t, uid, key)
+		b.Key, r.Bookings = key, append(r.Bookings, b)
+	}
+	if req.Key != "" {
+		if loadBooking(q.t, uid, req.Key) == nil {
+			return orrery.Errorf(orrery.NotFound, "job %q has no booking %q; done ones are kept for a week", req.Job, req.Key)
+		}
+		show(req.Key)
+		return nil
+	}
+	j, limit := loadJob(q.t, uid), int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed))
+	prefix := either(req.Done, spentSpace, bookedSpace) + number(uid) + "/"
+	q.t.scan(prefix, prefix+instant(req.AfterNs)+req.AfterKey+"\x00", func(key, _ string) bool {
+		if r.Cut = len(r.Bookings) == limit; !r.Cut {
+			show(key[len(prefix)+16:])
+		}
+		return !r.Cut
+	})
+	if r.Total = j.Bookings; req.Done {
+		r.Total = j.BookingsDone
+	}
+	return nil
+}
