@@ -70,9 +70,10 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 
 // startWithin returns the time from its creation within which an execution may start. The limit
 // counts from the due time, or from the creation if there is no due time or it was
-// intentionally in the past.
+// intentionally in the past. Catch-ups from before version 6, which have no date, also count from
+// their creation.
 func startWithin(x *orrerypb.ExecutionRecord, limit int64) int64 {
-	if orrery.CauseKind(x.Cause) != orrery.CauseScheduled {
+	if cause := orrery.CauseKind(x.Cause); cause != orrery.CauseScheduled && (cause != orrery.CauseCatchUp || x.Date == 0) {
 		return limit
 	}
 	return max(0, after(x.DueNs, limit)-x.CreatedNs)
