@@ -111,6 +111,7 @@ type Process struct {
 	Date        orrery.Date          // likewise
 	Params      map[string]string    // likewise
 	Backfill    bool                 // the cause that it was given is a backfill
+	Cause       orrery.CauseKind     // likewise
 	Exclusive   bool
 	Started     time.Duration
 	Ended       time.Duration // < 0: still running at the end of the run
