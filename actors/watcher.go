@@ -1,0 +1,293 @@
+package actors
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Sources is the interface to a member's folders and to brokers. Answers are messages to the
+// Watcher, with the ref of the call.
+//
+// It may:
+//   - take any time, fail a scan in part or as a whole, and end a subscription at any moment;
+//   - report a file that is still being written, or miss it in one scan and find it in the next;
+//   - lose an Ack, and deliver a message again, here or on another member, even at the same time;
+//   - answer after Close.
+//
+// It never:
+//   - delivers the next message of a subscription before Ack;
+//   - drops a message that was not acknowledged;
+//   - changes the key of a message, unless the broker has no name for it.
+type Sources interface {
+	// Scan lists the files that match a pattern. The answer is Scanned.
+	Scan(ref uint64, pattern string)
+	// Listen subscribes to a broker. The answers are Listening, any number of MessageArrived, and
+	// ListenEnded, which may also come first. The trigger must not be modified.
+	Listen(ref uint64, trigger *orrerypb.WatchedTrigger)
+	// Ack tells the broker that the last message is booked.
+	Ack(ref uint64)
+	// Close ends a subscription, or a series of scans. A message without Ack returns to the broker.
+	Close(ref uint64)
+}
+
+// Listening reports that a subscription works.
+type Listening struct{ Ref uint64 }
+
+// MessageArrived is a broker's message, with the values of its body.
+type MessageArrived struct {
+	Ref    uint64
+	Key    string // of its booking
+	Source string // names it for users
+	Given  orrery.Given
+}
+
+// ListenEnded reports why a subscription has failed.
+type ListenEnded struct {
+	Ref uint64
+	Err string
+}
+
+// watcherWake is the timer of a watch.
+type watcherWake struct{ turn uint64 }
+
+// The knobs of the Watcher.
+const (
+	KnobAckBeforeBooking     = "ack-before-booking"
+	KnobBookUnsettledFile    = "book-unsettled-file"
+	KnobFileKeyOfIncarnation = "file-key-of-incarnation"
+)
+
+var watcherKnobs = orrery.Knobs{
+	{Name: KnobAckBeforeBooking, Component: "Watcher", Breaks: "a message is acknowledged before its booking is committed"},
+	{Name: KnobBookUnsettledFile, Component: "Watcher", Breaks: "a file starts its job while it is still being written"},
+	{Name: KnobFileKeyOfIncarnation, Component: "Watcher", Breaks: "a file starts its job again after each restart of the agent"},
+}
+
+func watcherKinds() []any {
+	return []any{watcherWake{}, Scanned{}, Listening{}, MessageArrived{}, ListenEnded{}}
+}
+
+var (
+	// rebookDelay is short at first, as the run that leaves no room may be about to end.
+	rebookDelay = orrery.Retry{Backoff: orrery.Backoff{Initial: 50 * time.Millisecond, Max: 5 * time.Second}}
+
+	// relistenDelay spares a broker that is starting.
+	relistenDelay = orrery.Retry{Backoff: orrery.Backoff{Initial: 500 * time.Millisecond, Max: 30 * time.Second}}
+)
+
+// Watcher runs on every member and turns files and messages into bookings, through the Gateway like
+// any client. It stores nothing: after a crash it asks again, and the keys prevent second runs. Each
+// trigger has one booking in flight, which keeps their order. A trigger of a broker:
+//
+//	waiting ──wake──▶ listening ──MessageArrived──▶ booking ──refused──▶ holding
+//	   ▲                │    ▲                       │   ▲                  │
+//	   └──ListenEnded───┘    └──────booked, Ack──────┘   └───────wake───────┘
+//
+// A trigger of files:
+//
+//	waiting ──wake──▶ scanning ──Scanned──▶ booking, each complete file
+//	   ▲                                       │
+//	   └────────none is left, or refused───────┘
+type Watcher struct {
+	env     Env
+	sources Sources
+
+	watches  []*watch
+	byRef    map[uint64]*watch // by their refs and turns; all other answers and timers are stale
+	lastRef  uint64
+	reported map[string]string // see WatchProblems
+}
+
+// watch is the state of one trigger.
+type watch struct {
+	*orrerypb.WatchedTrigger
+	ref      uint64 // for Sources; 0: no subscription
+	turn     uint64 // of its timer or its request; 0: neither
+	stop     func() // the timer; nil: none
+	failures int    // in a row
+	problem  string
+
+	message *orrerypb.BookRequest // not yet acknowledged
+	folder  *folder               // nil: it is a broker's
+}
+
+// NewWatcher returns the Watcher of a member.
+func NewWatcher(env Env, sources Sources) *Watcher {
+	return &Watcher{env: env, sources: sources, byRef: map[uint64]*watch{}}
+}
+
+// Receive handles one message.
+func (a *Watcher) Receive(msg any) {
+	switch m := msg.(type) {
+	case Start:
+	case WatchesHeard:
+		a.follow(m.Watches)
+	case watcherWake:
+		a.with(m.turn, a.wake)
+	case Scanned:
+		a.with(m.Ref, func(w *watch) { a.scanned(w, m) })
+	case Listening:
+		a.with(m.Ref, func(w *watch) { w.problem = "" })
+	case MessageArrived:
+		a.with(m.Ref, func(w *watch) { a.arrived(w, m) })
+	case ListenEnded:
+		a.with(m.Ref, func(w *watch) { a.listenEnded(w, m.Err) })
+	case Answered:
+		a.with(m.Ref, func(w *watch) { a.answered(w, m.Response.GetAnswer()) })
+	default:
+		unexpected(WatcherName, msg)
+	}
+}
+
+// with continues the watch that awaits ref, if there is one.
+func (a *Watcher) with(ref uint64, step func(*watch)) {
+	w := a.byRef[ref]
+	if w == nil {
+		return
+	}
+	before := w.problem
+	if step(w); w.problem != before {
+		a.report()
+	}
+}
+
+// follow starts and ends watches. One that has changed starts over.
+func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
+	former := a.watches
+	a.watches = nil
+	var added []*watch
+	for _, t := range triggers {
+		i := slices.IndexFunc(former, func(w *watch) bool { return w.Uid == t.GetUid() && proto.Equal(w.WatchedTrigger, t) })
+		if i >= 0 {
+			a.watches = append(a.watches, former[i])
+			former = slices.Delete(former, i, i+1)
+		} else {
+			w := &watch{WatchedTrigger: t, folder: newFolder(t.GetTrigger())}
+			a.watches, added = append(a.watches, w), append(added, w)
+		}
+	}
+	for _, w := range former {
+		a.close(w)
+	}
+	for _, w := range added {
+		a.wake(w)
+	}
+	a.report()
+}
+
+// report sends the first problem of each job to the Executor, if they have changed.
+func (a *Watcher) report() {
+	problems := map[string]string{}
+	for _, w := range a.watches {
+		if w.problem != "" && problems[w.Job] == "" {
+			name := orrery.Trigger{Kind: w.Trigger.GetKind(), Options: w.Trigger.GetOptions()}.String()
+			problems[w.Job] = strings.ToValidUTF8(name+": "+w.problem, "?")
+		}
+	}
+	if !maps.Equal(problems, a.reported) {
+		a.reported = problems
+		a.env.Send(Address{Actor: ExecutorName}, WatchProblems{ByJob: problems})
+	}
+}
+
+func (a *Watcher) newRef(w *watch) uint64 {
+	a.lastRef++
+	a.byRef[a.lastRef] = w
+	return a.lastRef
+}
+
+// endTurn makes the watch's timer or request stale.
+func (a *Watcher) endTurn(w *watch) {
+	if w.stop != nil {
+		w.stop()
+	}
+	delete(a.byRef, w.turn)
+	w.turn, w.stop = 0, nil
+}
+
+func (a *Watcher) wait(w *watch, d time.Duration) {
+	a.endTurn(w)
+	w.turn = a.newRef(w)
+	w.stop = a.env.After(d, watcherWake{w.turn})
+}
+
+func (a *Watcher) backOff(w *watch, r orrery.Retry) {
+	w.failures++
+	a.wait(w, r.Delay(w.failures, w.Uid))
+}
+
+func (a *Watcher) close(w *watch) {
+	a.endTurn(w)
+	if w.ref != 0 {
+		a.sources.Close(w.ref)
+	}
+	delete(a.byRef, w.ref)
+	w.ref, w.message = 0, nil
+}
+
+func (a *Watcher) wake(w *watch) {
+	a.endTurn(w)
+	switch {
+	case w.folder != nil:
+		a.scan(w)
+	case w.message != nil:
+		a.book(w, w.message)
+	default:
+		w.ref = a.newRef(w)
+		a.sources.Listen(w.ref, w.WatchedTrigger)
+	}
+}
+
+func (a *Watcher) listenEnded(w *watch, problem string) {
+	a.close(w)
+	w.problem = problem
+	a.backOff(w, relistenDelay)
+}
+
+func (a *Watcher) arrived(w *watch, m MessageArrived) {
+	w.message, w.failures = w.request(m.Key, m.Source, m.Given), 0
+	w.message.NeedsRoom = true // the broker is the better queue
+	a.book(w, w.message)
+	if a.env.Knob(KnobAckBeforeBooking) {
+		a.sources.Ack(w.ref)
+	}
+}
+
+// request returns a booking that is never refused for its values: its run fails instead.
+func (w *watch) request(key, source string, given orrery.Given) *orrerypb.BookRequest {
+	return &orrerypb.BookRequest{Name: w.Job, Uid: w.Uid, Key: key, Source: source, Values: wire.FromGiven(given), Unchecked: true}
+}
+
+func (a *Watcher) book(w *watch, r *orrerypb.BookRequest) {
+	a.endTurn(w)
+	w.turn = a.newRef(w)
+	a.env.Send(Address{Actor: GatewayName}, Ask{ReplyTo: WatcherName, Ref: w.turn, Request: &orrerypb.Request{Body: &orrerypb.Request_Book{Book: r}}})
+}
+
+func (a *Watcher) answered(w *watch, answer *orrerypb.Answer) {
+	a.endTurn(w)
+	code, refusal := orrery.Code(answer.GetCode()), ""
+	if code != "" && code != orrery.Unavailable && code != orrery.Unknown { // those pass by themselves
+		refusal = answer.GetText()
+	}
+	if w.folder != nil {
+		a.fileAnswered(w, code == "", refusal)
+		return
+	}
+	if w.problem = refusal; code != "" {
+		a.backOff(w, rebookDelay)
+		return
+	}
+	w.message, w.failures = nil, 0
+	if !a.env.Knob(KnobAckBeforeBooking) {
+		a.sources.Ack(w.ref)
+	}
+}

@@ -1,0 +1,166 @@
+package actors
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+const (
+	// scanEvery is the pause between scans. Network drives announce no changes.
+	scanEvery = 5 * time.Second
+
+	// scanOverdue is when a scan without an answer is reported: its drive probably hangs.
+	scanOverdue = time.Minute
+
+	// MaxSourceAge is the age at which a file no longer starts a run, and where a new subscription
+	// begins at the earliest: the key of an older one may be forgotten. The hour allows for clocks
+	// that differ.
+	MaxSourceAge = orrery.BookingKept - time.Hour
+)
+
+// File is a regular file, as one scan found it.
+type File struct {
+	Path     string
+	Size     int64
+	Modified time.Time
+	Changed  time.Time // its ctime: copies and moves may keep Modified, but not this
+}
+
+// Scanned is the answer to a scan. With Err, Files has those that could be read.
+type Scanned struct {
+	Ref       uint64
+	Files     []File
+	Unchanged bool // the files are those of the last scan with this ref, and are left out
+	Err       string
+}
+
+// folder is what a watch knows of its files.
+type folder struct {
+	pattern string
+	settle  time.Duration
+	minSize int64
+
+	scanning bool
+	began    time.Duration // the last scan, by Boot
+	files    []seenFile    // the oldest first
+	next     int           // the file that is being booked
+	problem  string        // of the last scan
+}
+
+type seenFile struct {
+	File
+	since  time.Duration // by Boot: it has had this size and time at least since then
+	booked bool
+}
+
+// newFolder returns nil unless the trigger is one of files.
+func newFolder(t *orrerypb.JobTrigger) *folder {
+	if t.GetKind() != orrery.TriggerFile {
+		return nil
+	}
+	set, _ := orrery.TriggerOptions(orrery.TriggerFile)
+	o := set.Read(t.GetOptions())
+	return &folder{pattern: o.Text(orrery.TriggerFile), settle: o.Duration("settle"), minSize: o.Size("min_size")}
+}
+
+// scan begins a scan, or reports the one that is overdue.
+func (a *Watcher) scan(w *watch) {
+	f := w.folder
+	if f.scanning {
+		w.problem = "the folder has not answered for a minute; its drive may hang"
+		return
+	}
+	if w.ref == 0 {
+		w.ref = a.newRef(w)
+	}
+	f.scanning, f.began = true, a.env.Boot()
+	a.sources.Scan(w.ref, f.pattern)
+	a.wait(w, scanOverdue)
+}
+
+func (a *Watcher) scanned(w *watch, m Scanned) {
+	f := w.folder
+	if !m.Unchanged {
+		f.update(m.Files, a.env.Boot())
+	}
+	f.scanning, f.next, f.problem = false, 0, m.Err
+	a.bookNextFile(w)
+}
+
+// update replaces the list of files. Those with the same size and time keep their state.
+func (f *folder) update(files []File, now time.Duration) {
+	known := make(map[string]seenFile, len(f.files))
+	for _, s := range f.files {
+		known[s.Path] = s
+	}
+	f.files = make([]seenFile, len(files))
+	for i, file := range files {
+		s, found := known[file.Path]
+		if !found || s.Size != file.Size || !s.Modified.Equal(file.Modified) {
+			s = seenFile{since: now}
+		}
+		s.File = file
+		f.files[i] = s
+	}
+	slices.SortFunc(f.files, func(a, b seenFile) int { return cmp.Or(a.Modified.Compare(b.Modified), cmp.Compare(a.Path, b.Path)) })
+}
+
+// bookNextFile books the next complete file, or waits for the next scan.
+func (a *Watcher) bookNextFile(w *watch) {
+	f := w.folder
+	for ; f.next < len(f.files); f.next++ {
+		switch s := f.files[f.next]; {
+		case s.booked || s.Size < f.minSize || s.Changed.Before(wire.Time(w.SinceNs)):
+		case a.env.Now().Sub(s.Changed) > MaxSourceAge:
+			if f.problem == "" {
+				f.problem = "files over a week old, such as " + s.Path + ", start no run; remove them, or touch those that have not run"
+			}
+		case max(f.began-s.since, 0) >= f.settle || a.env.Knob(KnobBookUnsettledFile):
+			a.book(w, a.fileRequest(w, s.File))
+			return
+		}
+	}
+	w.problem = f.problem
+	a.wait(w, scanEvery)
+}
+
+// fileRequest returns the booking of a file. Its key has nothing that a restart or a remount changes.
+// Members that share a folder compute the same key, unless each runs the job.
+func (a *Watcher) fileRequest(w *watch, file File) *orrerypb.BookRequest {
+	identity := fmt.Appendf(nil, "%s\x00%d\x00%d", file.Path, file.Size, file.Modified.UnixNano())
+	if w.EachMember {
+		identity = fmt.Appendf(identity, "\x00%s", a.env.Self())
+	}
+	if a.env.Knob(KnobFileKeyOfIncarnation) {
+		identity = fmt.Appendf(identity, "\x00%d", a.env.Incarnation())
+	}
+	body, _ := json.Marshal(map[string]any{"path": file.Path, "size": file.Size}) // cannot fail
+	values, err := wire.ToParams(w.Params).Extract(body)
+	given := orrery.Given{Values: values}
+	if err != nil {
+		given = orrery.Unfit(err)
+	}
+	r := w.request(fmt.Sprintf("file-%.16x", sha256.Sum256(identity)), file.Path, given)
+	r.Member = a.env.Self()
+	return r
+}
+
+// fileAnswered continues with the next file. After a failure, the next scan finds this one again.
+func (a *Watcher) fileAnswered(w *watch, booked bool, refusal string) {
+	f := w.folder
+	if booked {
+		f.files[f.next].booked = true
+		a.bookNextFile(w)
+		return
+	}
+	w.problem = cmp.Or(refusal, f.problem)
+	a.wait(w, scanEvery)
+}

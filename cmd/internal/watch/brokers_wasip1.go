@@ -1,0 +1,4 @@
+package watch
+
+// The sandbox has no brokers.
+var brokers map[string]broker

@@ -1,0 +1,109 @@
+//go:build !wasip1
+
+package watch
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// listenToKafka consumes a topic in a consumer group. Only the offsets of booked records are committed.
+func listenToKafka(ctx context.Context, s *subscription, o *orrery.OptionValues) error {
+	options, err := kafkaOptions(s, o)
+	if err != nil {
+		return err
+	}
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	client, err := kgo.NewClient(append(options, kgo.WithContext(life))...)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		time.AfterFunc(time.Second, end) // to commit and to leave the group
+		client.Close()
+	}()
+	check := func() error { return checkTopic(ctx, client, o.Text("topic")) }
+	if err := check(); err != nil {
+		return err
+	}
+	s.listening()
+	for err == nil {
+		poll, cancel := context.WithTimeout(ctx, checkEvery)
+		fetches := client.PollRecords(poll, 1)
+		cancel()
+		for _, r := range fetches.Records() {
+			if err := s.book(ctx, message{
+				id:     fmt.Sprintf("%s:%d:%d:%d", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()), // a topic that is created again counts from 0
+				source: fmt.Sprintf("offset %d of %s, partition %d", r.Offset, r.Topic, r.Partition),
+				body:   r.Value,
+			}, check); err != nil {
+				return err
+			}
+			client.MarkCommitRecords(r)
+		}
+		if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) {
+			err = check()
+		}
+	}
+	return err
+}
+
+// checkTopic asks for a topic. The library would wait for it, and for a broker, in silence.
+func checkTopic(ctx context.Context, client *kgo.Client, topic string) error {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	answer, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}).RequestWith(ctx, client)
+	if err != nil || len(answer.Topics) == 0 {
+		return err
+	}
+	return kerr.ErrorForCode(answer.Topics[0].ErrorCode)
+}
+
+func kafkaOptions(s *subscription, o *orrery.OptionValues) ([]kgo.Opt, error) {
+	topic := o.Text("topic")
+	var secure *tls.Config
+	options := []kgo.Opt{
+		kgo.ClientID("orrery"), kgo.SeedBrokers(o.Servers("brokerAddress")...), kgo.RequestRetries(2),
+		kgo.ConsumeTopics(topic), kgo.ConsumerGroup(s.group(topic)), kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(s.start().UnixMilli())),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxBytes(1 << 20), // it books one at a time
+		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second), kgo.SessionTimeout(3 * checkEvery),
+		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+			defer cancel()
+			conn, err := s.Network.Dial(ctx, address)
+			if err != nil || secure == nil {
+				return conn, err
+			}
+			config := secure.Clone()
+			config.ServerName, _, _ = net.SplitHostPort(address)
+			return tls.Client(conn, config), nil
+		}),
+	}
+	switch login := (scram.Auth{User: o.Text("saslUsername"), Pass: o.Text("saslPassword")}); o.Word("saslMechanism") {
+	case "sha256":
+		options = append(options, kgo.SASL(login.AsSha256Mechanism()))
+	case "sha512":
+		options = append(options, kgo.SASL(login.AsSha512Mechanism()))
+	case "plain":
+		options = append(options, kgo.SASL(plain.Auth{User: login.User, Pass: login.Pass}.AsMechanism()))
+	}
+	files, enabled := s.readTLS(o, "tlsInsecureSkipVerify"), o.Switch("tlsEnable")
+	err := o.Err()
+	if err == nil && enabled {
+		secure, err = files.Load()
+	}
+	return options, err
+}

@@ -1,0 +1,215 @@
+// Package watch implements [actors.Sources]: it reads folders, and listens to NATS JetStream, Kafka
+// and RabbitMQ, one file each. It decides nothing: the Watcher says what is booked and acknowledged.
+package watch
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+const (
+	// brokerTimeout limits connecting, and each request to a broker.
+	brokerTimeout = 8 * time.Second
+
+	// checkEvery is how often a quiet subscription checks that its broker is still there, and
+	// how often the broker hears that a message is still being held.
+	checkEvery = 5 * time.Second
+)
+
+// Config configures the sources of a member.
+type Config struct {
+	Network network.Network
+	Vault   *vault.Vault  // opens the secrets of triggers, and seals those of messages
+	RunAs   string        // folders and certificates are read with this user's permissions; "": the agent's
+	Cluster func() string // its id, which keeps the subscriptions of clusters apart
+	Deliver func(msg any) // to the Watcher; must not block
+}
+
+// Sources implements [actors.Sources]. No method blocks, except Stop.
+type Sources struct {
+	cfg       Config
+	listeners sync.WaitGroup
+
+	mu            sync.Mutex
+	subscriptions map[uint64]*subscription
+	scanned       map[uint64][]actors.File // the last answer for each ref
+}
+
+// New returns sources that watch nothing yet.
+func New(cfg Config) *Sources {
+	return &Sources{cfg: cfg, subscriptions: map[uint64]*subscription{}, scanned: map[uint64][]actors.File{}}
+}
+
+// broker runs a subscription until it fails or ctx ends. It never returns nil.
+type broker func(ctx context.Context, s *subscription, o *orrery.OptionValues) error
+
+// subscription is one Listen.
+type subscription struct {
+	Config
+	ref     uint64
+	trigger *orrerypb.WatchedTrigger
+	acked   chan struct{}
+	cancel  context.CancelFunc
+}
+
+// Listen implements [actors.Sources].
+func (s *Sources) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
+	ctx, cancel := context.WithCancel(context.Background())
+	sub := &subscription{Config: s.cfg, ref: ref, trigger: trigger, acked: make(chan struct{}, 1), cancel: cancel}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.subscriptions[ref] = sub
+	s.listeners.Go(func() {
+		if err := sub.run(ctx); ctx.Err() == nil {
+			s.cfg.Deliver(actors.ListenEnded{Ref: ref, Err: err.Error()})
+		}
+	})
+}
+
+// Ack implements [actors.Sources].
+func (s *Sources) Ack(ref uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if sub := s.subscriptions[ref]; sub != nil && len(sub.acked) == 0 {
+		sub.acked <- struct{}{}
+	}
+}
+
+// Close implements [actors.Sources].
+func (s *Sources) Close(ref uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if sub := s.subscriptions[ref]; sub != nil {
+		sub.cancel()
+	}
+	delete(s.subscriptions, ref)
+	delete(s.scanned, ref)
+}
+
+// Stop ends all subscriptions and waits for them. It does not wait for scans, which may hang.
+func (s *Sources) Stop() {
+	s.mu.Lock()
+	for _, sub := range s.subscriptions {
+		sub.cancel()
+	}
+	s.mu.Unlock()
+	s.listeners.Wait()
+}
+
+// run returns an error without secrets.
+func (s *subscription) run(ctx context.Context) error {
+	t := orrery.Trigger{Kind: s.trigger.GetTrigger().GetKind(), Options: s.trigger.GetTrigger().GetOptions()}
+	set, known := orrery.TriggerOptions(t.Kind)
+	if !known || brokers[t.Kind] == nil {
+		return errors.New("this member cannot listen to such a broker; upgrade it")
+	}
+	secrets, masks := map[string]string{}, []string{}
+	for name, sealed := range s.trigger.GetSecrets() {
+		if len(sealed) == 0 {
+			return fmt.Errorf("secret %q is not available to this job", name)
+		}
+		value, err := s.Vault.Open(name, sealed)
+		if err != nil {
+			return err
+		}
+		if secrets[name] = value; value != "" {
+			masks = append(masks, value, orrery.Redacted)
+		}
+	}
+	options, err := orrery.FillSecrets(t.Kind, t.Options, secrets)
+	if err != nil {
+		return err
+	}
+	err = brokers[t.Kind](ctx, s, set.Read(options))
+	if malformed := (*url.Error)(nil); errors.As(err, &malformed) { // its text has the password
+		return errors.New("url: malformed")
+	}
+	return errors.New(strings.NewReplacer(masks...).Replace(err.Error()))
+}
+
+func (s *subscription) listening() { s.Deliver(actors.Listening{Ref: s.ref}) }
+
+// message is what a broker delivered.
+type message struct {
+	id     string // the same for each delivery, and for no other message
+	source string // names it for users
+	body   []byte
+}
+
+// book hands a message to the Watcher, and returns nil once it is booked. Meanwhile it calls hold
+// every checkEvery, and returns its error.
+func (s *subscription) book(ctx context.Context, m message, hold func() error) error {
+	params := wire.ToParams(s.trigger.GetParams())
+	values, err := params.Extract(m.body)
+	var given orrery.Given
+	if err != nil {
+		given = orrery.Unfit(err)
+	} else if given, err = params.Seal(values, s.Vault.Seal); err != nil {
+		return err
+	}
+	key := m.id
+	if orrery.CheckBookingKey(key) != nil {
+		key = fmt.Sprintf("message-%.16x", sha256.Sum256([]byte(key)))
+	}
+	s.Deliver(actors.MessageArrived{Ref: s.ref, Key: key, Source: strings.ToValidUTF8(m.source, "?"), Given: given})
+	tick := time.NewTicker(checkEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-s.acked:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+			if err := hold(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+var notInGroupName = regexp.MustCompile(`[^\w-]+`)
+
+// group returns the name under which members share the messages of a topic. Edits of the job keep it.
+func (s *subscription) group(topic string) string {
+	identity := sha256.Sum256(fmt.Appendf(nil, "%s %d %s", s.Cluster(), s.trigger.GetUid(), topic))
+	return fmt.Sprintf("orrery-%s-%.4x", notInGroupName.ReplaceAllString(s.trigger.GetJob(), "_"), identity)
+}
+
+// start returns where a group begins that the broker does not know, or has forgotten.
+func (s *subscription) start() time.Time {
+	return time.Unix(0, max(s.trigger.GetSinceNs(), time.Now().Add(-actors.MaxSourceAge).UnixNano()))
+}
+
+func (s *subscription) readTLS(o *orrery.OptionValues, noVerify string) task.TLS {
+	return task.ReadTLS(o, noVerify, &supervisorpb.Settings{RunAs: s.RunAs})
+}
+
+// dial opens a connection that closes a second after ctx ends, so that no library waits for a
+// silent broker, but each can take its leave.
+func (s *subscription) dial(ctx context.Context, address string) (net.Conn, error) {
+	limited, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	conn, err := s.Network.Dial(limited, address)
+	if err == nil {
+		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, func() { conn.Close() }) })
+	}
+	return conn, err
+}

@@ -1,0 +1,329 @@
+package watch
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	natsserver "github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/network/networktest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// within is generous, for a busy machine.
+const within = 3 * time.Minute
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func eventually(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for end := time.Now().Add(within); !done(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("timed out waiting for ", what)
+		}
+	}
+}
+
+// member stands in for a Watcher.
+type member struct {
+	*Sources
+	t       *testing.T
+	answers chan any
+	ref     uint64
+}
+
+func newMember(t *testing.T) *member {
+	m := &member{t: t, answers: make(chan any, 1000)}
+	m.Sources = New(Config{Network: network.System(), Vault: vault.New(make([]byte, 32)), Cluster: func() string { return "c" }, Deliver: func(msg any) { m.answers <- msg }})
+	t.Cleanup(m.Stop)
+	return m
+}
+
+// listen replaces the subscription.
+func (m *member) listen(trigger *orrerypb.WatchedTrigger) {
+	m.Close(m.ref)
+	m.listeners.Wait()
+	for len(m.answers) > 0 {
+		<-m.answers
+	}
+	m.ref++
+	m.Listen(m.ref, trigger)
+}
+
+func (m *member) next() any {
+	m.t.Helper()
+	select {
+	case answer := <-m.answers:
+		return answer
+	case <-time.After(within):
+		m.t.Fatal("no answer")
+		return nil
+	}
+}
+
+// message returns the next message, and subscribes again as often as it takes.
+func (m *member) message(trigger *orrerypb.WatchedTrigger) (arrived actors.MessageArrived) {
+	m.t.Helper()
+	eventually(m.t, "a message", func() (ok bool) {
+		answer := m.next()
+		if ended, is := answer.(actors.ListenEnded); is {
+			m.t.Log(ended.Err)
+			m.listen(trigger)
+		}
+		arrived, ok = answer.(actors.MessageArrived)
+		return ok
+	})
+	return arrived
+}
+
+func (m *member) trigger(kind string, options map[string]string) *orrerypb.WatchedTrigger {
+	return &orrerypb.WatchedTrigger{
+		Job: "load.é", Uid: 1, Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options}, SinceNs: time.Now().UnixNano(),
+		Params:  wire.FromParams(orrery.Params{"n": {Type: orrery.ParamNumber}, "pin": {Secret: true, Default: new("")}}),
+		Secrets: map[string][]byte{"password": must(m.cfg.Vault.Seal("password", "hidden"))},
+	}
+}
+
+// testBroker is a server on loopback that keeps its messages when it is restarted.
+type testBroker struct {
+	kind    string
+	options map[string]string
+	send    func(body string)
+	restart func()
+}
+
+func natsBroker(t *testing.T) testBroker {
+	o := &natsserver.Options{Host: "127.0.0.1", Port: must(strconv.Atoi(networktest.Port(t))), NoSigs: true, NoLog: true, JetStream: true, StoreDir: t.TempDir(), Username: "bob", Password: "hidden"}
+	var server *natsserver.Server
+	start := func() {
+		server = must(natsserver.NewServer(o.Clone()))
+		server.Start()
+		eventually(t, "NATS", func() bool { return server.ReadyForConnections(time.Second) })
+	}
+	stop := func() { server.Shutdown(); server.WaitForShutdown() }
+	start()
+	t.Cleanup(stop)
+	url := server.ClientURL()
+	return testBroker{orrery.ExecutorNATS, map[string]string{"url": url, "subject": "orders.*", "userName": "bob", "password": "secret://password"}, func(body string) {
+		conn := must(nats.Connect(url, nats.UserInfo("bob", "hidden")))
+		defer conn.Close()
+		js := must(jetstream.New(conn, jetstream.WithDefaultTimeout(within)))
+		must(js.CreateOrUpdateStream(t.Context(), jetstream.StreamConfig{Name: "shop", Subjects: []string{"orders.>"}}))
+		must(js.Publish(t.Context(), "orders.new", []byte(body)))
+	}, func() { stop(); start() }}
+}
+
+func kafkaBroker(t *testing.T) testBroker {
+	options := []kfake.Opt{kfake.Ports(must(strconv.Atoi(networktest.Port(t)))), kfake.DataDir(t.TempDir()), kfake.SeedTopics(1, "orders")}
+	cluster := must(kfake.NewCluster(options...))
+	t.Cleanup(func() { cluster.Close() })
+	at := cluster.ListenAddrs()[0]
+	return testBroker{orrery.ExecutorKafka, map[string]string{"brokerAddress": at, "topic": "orders"}, func(body string) {
+		client := must(kgo.NewClient(kgo.SeedBrokers(at)))
+		defer client.Close()
+		must(client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte(body)}).First())
+	}, func() { cluster.Close(); cluster = must(kfake.NewCluster(options...)) }}
+}
+
+// rabbitMQBroker starts Debian's RabbitMQ. It restarts by SIGKILL.
+func rabbitMQBroker(t *testing.T) testBroker {
+	longtest.Only(t)
+	const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
+	if _, err := os.Stat(program); err != nil {
+		t.Skip("RabbitMQ is not installed: apt-get install rabbitmq-server")
+	}
+	dir, port, names := t.TempDir(), networktest.Port(t), networktest.Port(t)
+	env := append(os.Environ(), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+names,
+		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", "RABBITMQ_NODE_PORT="+port, "RABBITMQ_DIST_PORT="+networktest.Port(t),
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
+		"RABBITMQ_MNESIA_BASE="+dir+"/data", "RABBITMQ_LOGS=-", "RABBITMQ_LOG_BASE="+dir+"/log", "RABBITMQ_PID_FILE="+dir+"/pid",
+		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_CONFIG_FILE="+dir+"/none", "RABBITMQ_CONF_ENV_FILE=/dev/null")
+	start := func(port string, args ...string) (kill func()) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+		cmd.Env, cmd.Dir, cmd.SysProcAttr = env, dir, &syscall.SysProcAttr{Setpgid: true}
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+		must(0, cmd.Start())
+		kill = func() {
+			cancel()
+			_ = cmd.Wait()
+			eventually(t, "the end of "+args[0], func() bool { return !accepts(port) })
+		}
+		t.Cleanup(kill)
+		eventually(t, args[0], func() bool { return accepts(port) })
+		return kill
+	}
+	start(names, "epmd", "-address", "127.0.0.1", "-port", names) // the server would start one that outlives it
+	kill, sent := start(port, program), 0
+	url := "amqp://guest:guest@127.0.0.1:" + port + "/"
+	return testBroker{orrery.ExecutorRabbitMQ, map[string]string{"url": url, "queue.name": "orders"}, func(body string) {
+		conn := must(amqp.Dial(url))
+		defer conn.Close()
+		channel := must(conn.Channel())
+		must(channel.QueueDeclare("orders", true, false, false, false, nil))
+		must(0, channel.Confirm(false))
+		sent++
+		must(channel.PublishWithDeferredConfirm("", "orders", true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, MessageId: strconv.Itoa(sent), Body: []byte(body)})).Wait()
+	}, func() { kill(); kill = start(port, program) }}
+}
+
+func accepts(port string) bool {
+	conn, err := net.Dial("tcp", "127.0.0.1:"+port)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// The member dies with the third message in its hands, and the broker with the sixth.
+func TestEachMessageHasOneKeyWhoeverDies(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T) testBroker{"nats": natsBroker, "kafka": kafkaBroker, "rabbitmq": rabbitMQBroker} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, m := start(t), newMember(t)
+			if b.kind != orrery.ExecutorRabbitMQ { // whose queues only hold what is not done
+				b.send(`{"n": 0}`)
+				sent := time.Now()
+				eventually(t, "a later millisecond", func() bool { return time.Since(sent) > time.Millisecond })
+			}
+			trigger := m.trigger(b.kind, b.options)
+			const total = 10
+			for n := range total {
+				b.send(fmt.Sprintf(`{"n": %d, "other": true}`, n+1))
+			}
+			m.listen(trigger)
+			keys, booked := map[string]string{}, map[string]bool{} // by n; by key
+			for len(booked) < total {
+				arrived := m.message(trigger)
+				n := arrived.Given.Values["n"]
+				known, again := keys[n]
+				if keys[n] = arrived.Key; n == "0" || again && known != arrived.Key || !again && booked[arrived.Key] || orrery.CheckBookingKey(arrived.Key) != nil {
+					t.Fatalf("message %s has the key %q; before: %q; booked: %v", n, arrived.Key, known, booked)
+				}
+				if n == "3" && !again {
+					m.listen(trigger)
+					continue
+				}
+				if n == "6" && !again {
+					b.restart()
+				}
+				booked[arrived.Key] = true
+				m.Ack(m.ref)
+			}
+
+			fresh := func(body string) actors.MessageArrived {
+				b.send(body)
+				for {
+					if arrived := m.message(trigger); !booked[arrived.Key] {
+						return arrived
+					}
+					m.Ack(m.ref)
+				}
+			}
+			secret := fresh(`{"n": 11, "pin": "1234"}`)
+			if pin, err := m.cfg.Vault.Open(orrery.SealedName("pin"), secret.Given.Sealed["pin"]); pin != "1234" || len(secret.Given.Values) != 1 {
+				t.Errorf("a secret value: got %+v, %v", secret, err)
+			}
+			m.Ack(m.ref)
+			unfit := fresh("not JSON")
+			if _, err := (orrery.Params{}).Resolve(unfit.Given, orrery.Given{}, nil); err == nil || !strings.Contains(err.Error(), "not JSON") {
+				t.Errorf("a message that does not fit: got %+v", unfit)
+			}
+			m.listen(trigger)
+			if first := m.message(trigger); first.Key != unfit.Key {
+				t.Errorf("the broker has not kept the acknowledgements: got %+v", first)
+			}
+		})
+	}
+}
+
+func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {
+	t.Parallel()
+	away, m := networktest.Address(t), newMember(t)
+	natsAt, kafkaAt := natsBroker(t).options["url"], kafkaBroker(t).options["brokerAddress"]
+	for _, c := range []struct {
+		kind    string
+		options map[string]string
+		want    string
+	}{
+		{"nats", map[string]string{"url": "nats://bob:hidden@" + away, "subject": "a"}, "connection refused"},
+		{"nats", map[string]string{"url": natsAt, "subject": "a"}, "Authorization Violation"},
+		{"nats", map[string]string{"url": natsAt, "subject": "a", "userName": "bob", "password": "secret://password"}, "no JetStream stream has this subject"},
+		{"nats", map[string]string{"url": natsAt, "subject": "a", "password": "secret://other"}, `secret "other" is not set`},
+		{"kafka", map[string]string{"brokerAddress": away, "topic": "a"}, "connection refused"},
+		{"kafka", map[string]string{"brokerAddress": kafkaAt, "topic": "a"}, "UNKNOWN_TOPIC_OR_PARTITION"},
+		{"rabbitmq", map[string]string{"url": "amqp://bob:hidden@" + away, "queue.name": "a"}, "connection refused"},
+		{"rabbitmq", map[string]string{"url": "secret://password", "queue.name": "a"}, "url"},
+		{"sqs", nil, "upgrade"},
+	} {
+		m.listen(m.trigger(c.kind, c.options))
+		if ended, _ := m.next().(actors.ListenEnded); !strings.Contains(ended.Err, c.want) || strings.Contains(ended.Err, "hidden") {
+			t.Errorf("%s %v: got %q, want %q", c.kind, c.options, ended.Err, c.want)
+		}
+	}
+}
+
+func TestAScanFindsRegularFiles(t *testing.T) {
+	t.Parallel()
+	m, dir, began := newMember(t), t.TempDir(), time.Now()
+	for _, name := range []string{"a.csv", ".upload.csv", "b.txt", "\xff.csv"} {
+		must(0, os.WriteFile(filepath.Join(dir, name), []byte("123"), 0o600))
+	}
+	must(0, os.Chtimes(dir+"/a.csv", time.Time{}, time.Unix(1e9, 0)))
+	must(0, os.Mkdir(dir+"/folder.csv", 0o700))
+	must(0, syscall.Mkfifo(dir+"/pipe.csv", 0o600))
+	must(0, os.Symlink("gone", dir+"/dangling.csv"))
+	scan := func(ref uint64, pattern string) actors.Scanned {
+		m.Scan(ref, dir+pattern)
+		return m.next().(actors.Scanned)
+	}
+	got := scan(1, "/*.csv")
+	if len(got.Files) != 1 || !strings.Contains(got.Err, "is not UTF-8") {
+		t.Fatalf("got %+v", got)
+	}
+	if f := got.Files[0]; f.Path != dir+"/a.csv" || f.Size != 3 || f.Modified.Unix() != 1e9 || f.Changed.Before(began.Add(-time.Second)) {
+		t.Errorf("got %+v", f)
+	}
+	if got := scan(1, "/*.csv"); !got.Unchanged || got.Files != nil {
+		t.Errorf("again: got %+v", got)
+	}
+	must(0, os.WriteFile(dir+"/a.csv", []byte("1234"), 0o600))
+	if got := scan(1, "/*.csv"); !slices.ContainsFunc(got.Files, func(f actors.File) bool { return f.Size == 4 }) {
+		t.Errorf("after a write: got %+v", got)
+	}
+	if got := scan(2, "/.*.csv"); len(got.Files) != 1 || got.Err != "" {
+		t.Errorf("with a dot: got %+v", got)
+	}
+	for pattern, want := range map[string]string{"/missing/*": "no such file or directory", "/pipe.csv/*": "not a directory"} {
+		if got := scan(3, pattern); !strings.Contains(got.Err, want) {
+			t.Errorf("%s: got %+v", pattern, got)
+		}
+	}
+}
