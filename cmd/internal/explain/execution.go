@@ -68,7 +68,12 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 	placement := job.Placement(c.Config)
 	paused := c.drainPaused()
 	var decided rule
+	lacking := c.aboutResources(r, job)
 	switch {
+	case r.GetMarked():
+		w.Text = "It was marked as done, and did not run."
+	case lacking != "":
+		w.Text = lacking
 	case orrery.Outcome(r.GetOutcome()) == orrery.OutcomeSkipped:
 		w.Text, decided = whySkipped(r, job)
 	case r.GetReady() && w.State == "queued":
@@ -95,6 +100,9 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		}
 	}
 	w.Rule, w.Unsaid = decided.text, decided.isDefault
+	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {
+		w.Text += " After this failure, pause_after began the pause " + r.GetPause() + ", which lasts until a run succeeds or it is resumed."
+	}
 	if late := c.whyLate(r, job); late != "" {
 		w.Text += " " + late
 	}
@@ -140,6 +148,8 @@ func whyQueued(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, de
 	case decided != overlapRule(job) || job.Overlap != orrery.OverlapAllow:
 	case kind == orrery.CauseCatchUp:
 		return sentence + ": missed due times run one at a time.", misfireRule(job)
+	case kind == orrery.CauseRepair:
+		return sentence + ": repairs run one at a time.", rule{}
 	case kind == orrery.CauseBackfill:
 		return sentence + ": the due times of a backfill run one at a time.", rule{}
 	}
@@ -154,7 +164,7 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 	due, created := wire.Time(r.GetDueNs()), wire.Time(r.GetCreatedNs())
 	started := wire.Time(r.GetStartedNs())
 	switch early := due.Sub(started); {
-	case due.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0:
+	case due.IsZero() || started.IsZero() || early.Abs() < minDelay || r.GetBackfill() != 0 || r.GetRepairs() != 0:
 		return ""
 	case early > 0:
 		return fmt.Sprintf("It started %s early according to its member's clock: that clock or the leader's was wrong.", text.FormatDuration(early.Round(time.Second/10)))
@@ -166,7 +176,9 @@ func (c Cluster) whyLate(r *orrerypb.ExecutionRecord, job orrery.Job) string {
 		}
 	}
 	first, released := "for a leader", wire.Time(max(r.GetReleasedNs(), r.GetCreatedNs()))
-	if _, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(due); paused {
+	if r.GetBooking() != "" {
+		first = "as a booking"
+	} else if _, paused := c.Pauses.OfJob(job.Name, job.Scope()).At(due); paused {
 		first = "for the end of a pause"
 	}
 	var held []string
@@ -387,6 +399,8 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 	case cancelReason != "" || outcome == orrery.OutcomeCancelled:
 		reason := cmp.Or(string(cancelReason), r.GetReason())
 		return fmt.Sprintf("It was stopped on %s%s.", s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
+	case orrery.Reason(last.GetReason()) == orrery.ReasonParameters:
+		return "It did not start" + because(last.GetReason(), "") + ". That is never retried.", rule{}
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
 		return ended + ".", ruleOf("on_lost", job.OnLost, false)
 	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
@@ -401,6 +415,9 @@ func (c Cluster) whySlot(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, jo
 
 // whyUnstarted explains a slot that was assigned to a member but never started.
 func whyUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
+	if orrery.State(s.GetState()) != orrery.StateClosed && len(r.GetMembers()) > 0 {
+		return "It is waiting for " + s.GetMember() + ", where it has to run.", rule{}
+	}
 	if orrery.State(s.GetState()) != orrery.StateClosed {
 		return "It is waiting for a member: " + s.GetMember() + " did not start it.", rule{}
 	}

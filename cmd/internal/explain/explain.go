@@ -1,8 +1,8 @@
 // Package explain answers why an execution is waiting, was skipped, ran late or failed, and what happened to a due
 // time that has no execution. It produces the sentences of orrery why and of notifications.
 //
-// execution.go explains executions, due.go due times without one, time.go calendars, pauses and dates, and this file
-// parents that did not start a job. The clause for each reason comes from
+// execution.go explains executions, due.go due times without one, time.go calendars, pauses and dates, run.go
+// bookings, values, repairs and resources, and this file parents that did not start a job. The clause for each reason comes from
 // [api.DescribeReason]. The package reads the cluster only through [State].
 package explain
 
@@ -41,6 +41,9 @@ type Cluster struct {
 	Pauses  orrery.Pauses        // all, including those that have ended
 	Paused  bool                 // the schedule is paused
 	Members []orrery.Candidate   // alive members; none: unknown
+
+	// Ask asks the state for the parameters of an execution and for the use of resources; nil: they are left out.
+	Ask func(*orrerypb.Request) (*orrerypb.Response, error)
 }
 
 // Execution explains an execution.
@@ -52,7 +55,7 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	}
 	job := JobThen(view, r)
 	why := c.describe(r, job)
-	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r)
+	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) + c.aboutAwaited(r) + aboutOrigin(r) + c.aboutValues(r)
 	if deleted {
 		why.Rule, why.Unsaid, why.Place = "", false, ""
 	}
@@ -62,7 +65,7 @@ func (c Cluster) Execution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	if orrery.Reason(r.GetReason()) == orrery.ReasonMisfire || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
 		why.Text += c.pausedAt(wire.Time(r.GetDueNs()))
 	}
-	if r.GetPause() != "" || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
+	if orrery.Reason(r.GetReason()) == orrery.ReasonPaused || orrery.CauseKind(r.GetCause()) == orrery.CauseCatchUp {
 		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
 	}
 	why.Output = LastLines(r)
@@ -79,6 +82,10 @@ func (c Cluster) Due(job, at string) (api.Why, error) {
 	why, err := c.due(job, view, at)
 	if err != nil || at != "" {
 		return why, err
+	}
+	if state := view.GetState(); state.GetBookings() > 0 {
+		why.Text += fmt.Sprintf(" Bookings that wait: %d, the first for %s.", state.GetBookings(), formatNanos(state.GetBookedNs()))
+		why.Text += c.aboutHeldBookings(view)
 	}
 	child, unmet := wire.ToJob(view.GetRecord().GetJob()), ""
 	for _, need := range child.Needs {
