@@ -100,7 +100,7 @@ func (r *sourceFlags) zone(day rehearse.Rehearsal) string {
 	return cmp.Or(r.timezone, day.Config.Zone, "UTC")
 }
 
-// withFiles returns the day with the jobs, calendars and pauses of some files.
+// withFiles returns the day with the jobs, calendars, pauses and resources of some files.
 func withFiles(day rehearse.Rehearsal, cmd *cobra.Command, files []string) (rehearse.Rehearsal, error) {
 	all, err := readDefinitions(cmd.InOrStdin(), files)
 	if err != nil {
@@ -146,8 +146,7 @@ func (r *sourceFlags) readSnapshot(day *rehearse.Rehearsal) error {
 		return fmt.Errorf("%s: %w", r.snapshot, err)
 	}
 	defer state.Close()
-	jobsOfState(day, state)
-	return nil
+	return jobsOfState(day, state)
 }
 
 func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) error {
@@ -173,8 +172,7 @@ func (r *sourceFlags) readCluster(day *rehearse.Rehearsal, cmd *cobra.Command) e
 		return nil
 	}
 	defer state.Close()
-	jobsOfState(day, state)
-	return nil
+	return jobsOfState(day, state)
 }
 
 // readPast reads the cluster's state, and the jobs of --snapshot if given.
@@ -252,22 +250,28 @@ func jobViews(state *store.State) []*orrerypb.JobView {
 	return jobs
 }
 
-// settingsOfState sets the settings, calendars and pauses of the day to those of a state.
+// settingsOfState sets the settings, calendars, pauses and resources of the day to those of a state.
 func settingsOfState(day *rehearse.Rehearsal, state *store.State) {
-	day.Config, day.Pauses = state.Config(), nil
+	day.Config, day.Pauses, day.Resources = state.Config(), nil, nil
+	resources := &orrerypb.ListNamedRequest{Kind: wire.KindResource}
+	for _, v := range state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListNamed{ListNamed: resources}}).GetNamed() {
+		day.Resources = append(day.Resources, wire.ToResource(v.GetRecord().GetNamed()))
+	}
 	for _, plan := range state.Catalog().Pauses() {
 		day.Pauses = append(day.Pauses, plan.Pause)
 	}
 }
 
 // jobsOfState sets the settings and the jobs of the day to those of a state.
-func jobsOfState(day *rehearse.Rehearsal, state *store.State) {
+func jobsOfState(day *rehearse.Rehearsal, state *store.State) error {
 	settingsOfState(day, state)
-	for _, j := range jobViews(state) {
+	views := jobViews(state)
+	for _, j := range views {
 		if !j.GetState().GetOver() {
 			day.Jobs = append(day.Jobs, rehearse.JobOf(j))
 		}
 	}
+	return day.ReadBookings(views, func(r *orrerypb.Request) (*orrerypb.Response, error) { return state.Answer(r), nil })
 }
 
 // maxMembersFile limits the size of a file of members, in bytes.

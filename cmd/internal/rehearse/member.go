@@ -1,6 +1,7 @@
 package rehearse
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -51,7 +52,9 @@ func (m *member) boot() {
 	}
 	boot := actors.ExecutorBoot{
 		Slots: m.Slots, Executors: m.Executors, Server: m.Server, ApplyVersion: store.Version,
+		Resources: map[string]int64{orrery.ResourceCPU: unlimited, orrery.ResourceMemory: unlimited},
 	}
+	maps.Copy(boot.Resources, m.Resources)
 	for _, p := range m.processes {
 		boot.Processes = append(boot.Processes, actors.ProcessFound{Run: p.run, Ended: p.ended})
 	}
@@ -91,6 +94,7 @@ func (m *member) Start(order actors.StartProcess) {
 	result := w.draw(m, order)
 	took := result.Finished.Sub(result.Started)
 	p := &process{run: order.Run, started: w.clock(), leased: order.Leased, parts: partsOf(order.Run.GetExecutor())}
+	p.parts = cmp.Or(int(w.jobs[orrery.UID(order.Run.GetUid())].Uses[orrery.ResourceSlots])*slotParts, p.parts)
 	p.stop = w.after(took, func() { m.end(fence, result) })
 	m.processes[fence] = p
 	m.world.stats.busy(m, p.parts)

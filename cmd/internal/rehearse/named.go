@@ -10,23 +10,31 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Define returns the rehearsal with calendars and pauses added, or replaced if their names exist.
-// The error is Invalid for a pause that cannot be read.
+// Define returns the rehearsal with calendars, pauses and resources added, or replaced if their
+// names exist. The error is Invalid for one that cannot be read.
 func (r Rehearsal) Define(all []api.Named) (Rehearsal, error) {
-	r.Config, r.Pauses = api.WithNamed(r.Config, all), slices.Clone(r.Pauses)
+	r.Config, r.Pauses, r.Resources = api.WithNamed(r.Config, all), slices.Clone(r.Pauses), slices.Clone(r.Resources)
 	for _, n := range all {
-		if n.Kind() == api.KindPause {
+		switch n.Kind() {
+		case api.KindPause:
 			pause, err := n.ToPause(r.Config)
 			if err != nil {
 				return r, err
 			}
 			r.Pauses = append(slices.DeleteFunc(r.Pauses, func(p orrery.Pause) bool { return p.Name == pause.Name }), pause)
+		case api.KindResource:
+			resource, err := n.ToResource()
+			if err != nil {
+				return r, err
+			}
+			r.Resources = append(slices.DeleteFunc(r.Resources, func(o orrery.Resource) bool { return o.Name == resource.Name }), resource)
 		}
 	}
 	return r, nil
 }
 
-// defineNamed writes the calendars and pauses to the state.
+// defineNamed writes the calendars, pauses and resources to the state. Capacities are lowered once the
+// jobs are written, which could not use more than there is.
 func (w *world) defineNamed() error {
 	var all []*orrerypb.Named
 	for _, c := range w.day.Config.Calendars.All() {
@@ -35,6 +43,16 @@ func (w *world) defineNamed() error {
 	for _, p := range w.day.Pauses {
 		all = append(all, wire.FromPause(p))
 	}
+	for _, r := range w.day.Resources {
+		all = append(all, wire.FromResource(orrery.Resource{Name: r.Name, Capacity: unlimited}))
+	}
+	return w.writeNamed(all...)
+}
+
+// unlimited is an amount that no job uses.
+const unlimited = 1 << 50
+
+func (w *world) writeNamed(all ...*orrerypb.Named) error {
 	for _, n := range all {
 		write := &orrerypb.WriteNamed{Named: n}
 		if answer := w.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}); answer.GetCode() != "" {

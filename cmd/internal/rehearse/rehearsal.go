@@ -26,6 +26,7 @@ import (
 type Rehearsal struct {
 	Config    orrery.ClusterConfig // with the calendars
 	Pauses    []orrery.Pause
+	Resources []orrery.Resource
 	Members   []Member
 	Jobs      []Job                            // in order of creation, which is the order of placement
 	Backfills []*orrerypb.StartBackfillRequest // they start at From
@@ -56,6 +57,8 @@ type Member struct {
 	Slots     int // concurrent attempts; 0: no limit
 	Server    bool
 	Executors []string // offered ones; nil: all
+
+	Resources map[string]int64 // besides slots; cpu and memory have no limit unless they are given
 }
 
 // Job is a definition, and how long its attempts take.
@@ -67,6 +70,8 @@ type Job struct {
 	// TakesMost, or just Takes.
 	Succeeded, Failed *orrerypb.Spans
 	Takes, TakesMost  time.Duration
+
+	Booked []time.Time // the times of its bookings that wait
 
 	Later time.Duration // the maximum delay for Suggest
 }
@@ -170,6 +175,10 @@ func Thin(j orrery.Job) orrery.Job {
 	j.Description, j.DisplayName, j.Owner, j.OwnerEmail = "", "", "", ""
 	j.ExecutorConfig, j.Processors, j.Metadata, j.Labels = nil, nil, nil, nil
 	j.Notify, j.History = orrery.Notify{}, 1
+	j.Params, j.Triggers = nil, nil // values are taken to fit, and nothing arrives
+	if j.Schedule == "" && len(j.Needs) == 0 {
+		j.Schedule = "@manually"
+	}
 	if scope != "" {
 		j.Metadata = map[string]string{orrery.ScopeKey: scope}
 	}
@@ -185,7 +194,7 @@ const (
 	maxTick       = time.Minute
 )
 
-// define writes the settings, calendars, pauses and jobs to the state, after the jobs that they need.
+// define writes the settings, named definitions and jobs to the state, after the jobs that they need.
 // Jobs are due after first, or from the start if they are linked to others.
 func (w *world) define(first time.Time) error {
 	config := w.day.Config
@@ -228,6 +237,11 @@ func (w *world) define(first time.Time) error {
 		}
 		waiting = refused
 	}
+	for _, r := range w.day.Resources {
+		if err := w.writeNamed(wire.FromResource(r)); err != nil {
+			return err
+		}
+	}
 	return w.planBackfills()
 }
 
@@ -250,7 +264,11 @@ func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
 		}
 		command.NextNs = wire.Nanos(schedule.Next(later(after, j.Created)))
 	}
-	return w.apply(&orrerypb.Command{AtNs: wire.Nanos(created), Body: &orrerypb.Command_PutJob{PutJob: command}}), nil
+	answer := w.apply(&orrerypb.Command{AtNs: wire.Nanos(created), Body: &orrerypb.Command_PutJob{PutJob: command}})
+	if answer.GetCode() != "" {
+		return answer, nil
+	}
+	return answer, w.book(j, after)
 }
 
 func (w *world) apply(c *orrerypb.Command) *orrerypb.Answer {

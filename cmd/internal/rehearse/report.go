@@ -24,6 +24,9 @@ type Report struct {
 
 	Backfill BackfillReport `json:"backfill,omitzero"`
 
+	// Resources has, for those of the cluster, how many runs that use them did not start in time.
+	Resources map[string]int `json:"resources,omitempty"`
+
 	Assumed int            `json:"assumed"` // jobs with unknown duration
 	Jobs    []JobReport    `json:"jobs"`    // most problems first
 	Groups  []GroupReport  `json:"groups"`  // the fullest first
@@ -113,7 +116,7 @@ type MemberReport struct {
 // report creates the report.
 func (s *stats) report() *Report {
 	w := s.world
-	r := &Report{From: w.day.From, To: w.day.To, LateAfter: w.day.Late, Backfill: s.backfill}
+	r := &Report{From: w.day.From, To: w.day.To, LateAfter: w.day.Late, Backfill: s.backfill, Resources: map[string]int{}}
 	if end := w.clock(); end.Before(r.To) {
 		r.To = later(end, r.From)
 	}
@@ -140,6 +143,9 @@ func (s *stats) report() *Report {
 		r.Waiting += j.Waiting
 		r.Overdue += j.Overdue
 		r.Paused += j.Paused
+		for _, name := range j.shared {
+			r.Resources[name] += j.Late + j.Missed + j.Waiting
+		}
 		if j.Assumed {
 			r.Assumed++
 		}

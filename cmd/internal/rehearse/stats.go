@@ -3,6 +3,7 @@ package rehearse
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -30,8 +31,9 @@ type stats struct {
 // jobStats accumulates the results of one job.
 type jobStats struct {
 	*Job
-	key   uint64 // from its name, for random numbers
-	group *groupStats
+	key    uint64 // from its name, for random numbers
+	group  *groupStats
+	shared []string // the resources of the cluster that it uses
 	JobReport
 	lastDue, lastStart time.Time
 	usual              time.Duration // the longest time between two due times
@@ -103,6 +105,11 @@ func newStats(w *world) *stats {
 			key = (key ^ uint64(b)) * 1099511628211
 		}
 		s.jobs[i] = jobStats{Job: job, key: key, group: groupOf(job.Placement(w.day.Config)), JobReport: JobReport{Name: job.Name, Reasons: map[string]int{}, Assumed: !job.known()}, doubted: map[int32]time.Time{}}
+		for name := range job.Uses {
+			if slices.ContainsFunc(w.day.Resources, func(r orrery.Resource) bool { return r.Name == name }) {
+				s.jobs[i].shared = append(s.jobs[i].shared, name)
+			}
+		}
 	}
 	return s
 }
@@ -173,9 +180,10 @@ func (s *stats) created(e *orrerypb.Event) {
 	}
 }
 
-// setWaiting records whether a run waits for a member.
+// setWaiting records whether a run waits for a member. One that uses resources of the cluster is taken
+// to wait for those.
 func (s *stats) setWaiting(r *run, waiting bool) {
-	if r == nil || r.waiting == waiting {
+	if r == nil || r.waiting == waiting || len(r.job.shared) > 0 {
 		return
 	}
 	g := r.job.group

@@ -3,6 +3,7 @@ package rehearse
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -36,6 +37,15 @@ func (r *Report) Sentence() string {
 	text := fmt.Sprintf("All %s runs start within %s.", Count(r.Runs-r.Paused), formatDuration(r.LateAfter))
 	if troubles != nil {
 		text = strings.Join(troubles, ", ") + "."
+	}
+	scarce := ""
+	for _, name := range slices.Sorted(maps.Keys(r.Resources)) {
+		if r.Resources[name] > r.Resources[scarce] {
+			scarce = name
+		}
+	}
+	if n := r.Resources[scarce]; n > 0 {
+		text += fmt.Sprintf(" %s of them %s %s.", Count(n), plural(n, "uses", "use"), scarce)
 	}
 	if r.Paused > 0 {
 		text += fmt.Sprintf(" Pauses skip %s due %s.", Count(r.Paused), plural(r.Paused, "time", "times"))
