@@ -55,10 +55,11 @@ func benchCommand() *cobra.Command {
 	f.StringVar(&o.Sink, "sink", "127.0.0.1:0", "host:port to listen on for the jobs' calls; members must reach it")
 	f.IntVar(&o.Clients, "clients", 32, "number of concurrent clients")
 	f.DurationVar(&o.Duration, "duration", time.Minute, "duration of each load")
-	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for calendar 1000)")
+	f.IntSliceVar(&o.Rates, "rate", nil, "executions due per second, one load after another (default: 100,1000,2000; for shell 100,200,400,800; for calendar and lock 1000; for bookings 200)")
 	f.IntVar(&o.Kills, "kills", 20, "number of leaders to kill or stop")
 	f.IntVar(&o.Idle, "idle", 0, "number of idle jobs in the cluster during failovers")
 	f.IntSliceVar(&o.Jobs, "jobs", []int{1_000, 10_000, 100_000}, "job counts for scale")
+	f.IntVar(&o.Bookings, "bookings", 100_000, "number of bookings that wait, for bookings; with those of the load, a cluster holds a million")
 	s.addFlags(cmd, false)
 	cmd.AddCommand(chaosCommand())
 	return cmd
@@ -132,8 +133,8 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	if o.Servers < 1 || o.Clients < 1 || o.Kills < 1 || o.Idle < 0 || o.Duration < time.Second {
 		return usagef("--servers, --clients, --kills, --idle and --duration: expected at least 1, 1, 1, 0 and 1s")
 	}
-	if slices.ContainsFunc(slices.Concat(o.Rates, o.Jobs), func(n int) bool { return n < 1 }) {
-		return usagef("--rate and --jobs: expected numbers from 1")
+	if slices.ContainsFunc(slices.Concat(o.Rates, o.Jobs, []int{o.Bookings}), func(n int) bool { return n < 1 }) {
+		return usagef("--rate, --jobs and --bookings: expected numbers from 1")
 	}
 	if o.Program, err = os.Executable(); err != nil {
 		return err

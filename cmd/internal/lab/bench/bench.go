@@ -43,6 +43,7 @@ type Options struct {
 	Kills    int           // number of leaders to kill
 	Idle     int           // jobs that never run, present while leaders are killed
 	Jobs     []int         // job counts for the scale measurement
+	Bookings int           // that wait during the measurement of bookings
 
 	Say func(format string, args ...any) // reports progress
 }
@@ -61,6 +62,8 @@ var Measurements = []Measurement{
 	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
 	{"burst", "1000 jobs due at the same time, every five seconds", false, (*Bench).burst},
 	{"calendar", "executions of cron jobs that are due every second, without and with a calendar", false, (*Bench).calendar},
+	{"bookings", "scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory", false, (*Bench).bookings},
+	{"lock", "executions without and with 1000 others that wait for one resource", false, (*Bench).lock},
 	{"recording", "CPU time of the agents with and without recording, alternating", false, (*Bench).recording},
 	{"failover", "leaders killed under load: time without executions, and executions lost or duplicated", false, (*Bench).failover},
 	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},

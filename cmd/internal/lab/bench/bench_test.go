@@ -29,13 +29,13 @@ func TestARealClusterIsMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*patient)
 	defer cancel()
 	b := New(Options{
-		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20},
+		Program: programs.Agent, Servers: 1, Dir: t.TempDir(), Sink: "127.0.0.1:0", Clients: 4, Duration: 2 * time.Second, Rates: []int{20}, Bookings: 100,
 		Say: t.Logf,
 	})
-	for name, rows := range map[string]int{"executions": 1, "calendar": 2} {
+	for name, rows := range map[string]int{"executions": 1, "calendar": 2, "bookings": 2, "lock": 2} {
 		r, err := b.Run(ctx, measurement(t, name))
 		if err != nil || len(r.Rows) != rows {
 			t.Fatalf("%s: %v, got %d rows: %v", name, err, len(r.Rows), r)

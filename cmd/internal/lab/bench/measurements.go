@@ -38,29 +38,6 @@ func (b *Bench) burst(ctx context.Context, r *Result) error {
 	return b.load(ctx, r, periodicLoad{jobs: 1_000, period: 5 * time.Second})
 }
 
-// calendar measures the same load twice: the second time, all jobs avoid the dates of one calendar.
-func (b *Bench) calendar(ctx context.Context, r *Result) error {
-	return b.eachRate([]int{1_000}, func(rate int) error {
-		t := periodicLoad{jobs: rate, period: time.Second, cron: true}
-		if err := b.load(ctx, r, t); err != nil {
-			return err
-		}
-		t.except = []string{"bench"}
-		return b.load(ctx, r, t)
-	})
-}
-
-// putCalendar writes a calendar with a date each month for ten years, starting next week.
-func (c *cluster) putCalendar(ctx context.Context, name string) error {
-	dates := make([]string, 120)
-	for i := range dates {
-		dates[i] = time.Now().AddDate(0, i, 7).Format(time.DateOnly)
-	}
-	return poll(ctx, func(ctx context.Context) error { // a new cluster refuses calendars until it has raised its version
-		return c.call(ctx, c.url(0), "PUT", "/v1/calendars/"+name, map[string]any{"calendar": name, "dates": dates}, nil)
-	})
-}
-
 // load measures one load on a new cluster.
 func (b *Bench) load(ctx context.Context, r *Result, t periodicLoad) error {
 	return b.withCluster(ctx, func(c *cluster) error {
@@ -79,14 +56,24 @@ func (c *cluster) underLoad(ctx context.Context, t *periodicLoad, do func() erro
 		return err
 	}
 	defer s.close()
-	for _, name := range t.except {
-		if err := c.putCalendar(ctx, name); err != nil {
+	if t.prepare != nil {
+		if err := t.prepare(c, ctx); err != nil {
 			return err
 		}
 	}
-	t.sink, t.anchor = s, firstDue(t.jobs)
+	bookings := 0
+	if t.booked {
+		bookings = t.jobs * int((warmup+c.bench.opts.Duration)/t.period+bookedBeyond)
+	}
+	t.sink, t.anchor = s, firstDue(t.jobs+bookings)
 	c.bench.opts.Say("writing %d jobs that are due every %v", t.jobs, t.period)
 	if _, _, err := c.put(ctx, 0, t.jobs, t.job); err != nil {
+		return err
+	}
+	err = c.clients(ctx, bookings, func(ctx context.Context, i int) error {
+		return c.book(ctx, jobName(i%t.jobs), i, t.anchor.Add(t.offset(i%t.jobs)+time.Duration(i/t.jobs)*t.period))
+	})
+	if err != nil {
 		return err
 	}
 	if err := sleep(ctx, time.Until(t.anchor.Add(warmup))); err != nil {
@@ -103,10 +90,10 @@ func firstDue(jobs int) time.Time {
 
 func (t periodicLoad) String() string {
 	switch {
+	case t.label != "":
+		return t.label
 	case t.spread:
 		return fmt.Sprintf("%.0f due a second", float64(t.jobs)/t.period.Seconds())
-	case t.except != nil:
-		return "the same with a calendar"
 	}
 	return fmt.Sprintf("%d due every %v", t.jobs, t.period)
 }

@@ -121,8 +121,12 @@ type periodicLoad struct {
 	spread bool
 	cron   bool     // a cron schedule, which days require, instead of @every; only for a period of 1s without spread
 	except []string // the calendars on whose dates the jobs do not run
+	booked bool     // the jobs have no schedule, but a booking for each due time
 	anchor time.Time
 	sink   *sink
+
+	label   string                                // of its row; "": its rate
+	prepare func(*cluster, context.Context) error // called before the jobs are written; may be nil
 }
 
 func (t periodicLoad) offset(i int) time.Duration {
@@ -140,6 +144,9 @@ func (t periodicLoad) job(i int) job {
 	}
 	if t.cron {
 		j["schedule"] = "* * * * * *"
+	}
+	if t.booked {
+		j["schedule"] = "@manually"
 	}
 	if t.except != nil {
 		j["days"] = map[string]any{"except": t.except}
