@@ -145,6 +145,9 @@ const stale = 250 * time.Millisecond
 // commit applies the recorded log to state.
 func (r *Run) commit(h *promise.History, state *store.State, start time.Duration) {
 	h.Opening = &promise.Opening{At: start, Meta: proto.Clone(state.Meta()).(*orrerypb.StateMeta)}
+	if catalog := state.Catalog(); catalog != nil {
+		h.Opening.Named = catalog.Source().Records
+	}
 	for _, view := range jobs(state) {
 		h.Opening.Jobs = append(h.Opening.Jobs, proto.Clone(view).(*orrerypb.JobView)) // Apply changes the records
 	}
