@@ -337,6 +337,9 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		command, err = list.command(r.body.GetWriteJobs(), func(read JobRead) jobEdit { return g.edit(read, at) })
 	}
 	if err == nil {
+		if g.waitsForVersion(r, command, m.Version) {
+			return
+		}
 		err = g.checkRaised(command, m.Version)
 	}
 	if err != nil {

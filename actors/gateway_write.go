@@ -362,10 +362,10 @@ func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 	return store.CheckRaised(c, max(version, firstVersion))
 }
 
-// waitsForVersion reports whether a write of a job, a secret, a named definition or a booking must wait until the state can
-// store all of it. In a new cluster, that takes less than a second.
+// waitsForVersion reports whether a write that creates something must wait until the state can store
+// all of it. In a new cluster, that takes less than a second.
 func (g *Gateway) waitsForVersion(r *clientRequest, c *orrerypb.Command, version uint32) bool {
-	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil && c.GetBook() == nil {
+	if c.GetPutJob() == nil && c.GetPutSecret() == nil && c.GetWriteNamed() == nil && c.GetBook() == nil && c.GetStartBackfill() == nil {
 		return false
 	}
 	err := g.checkRaised(c, version)
