@@ -366,7 +366,7 @@ func (p Placement) Against(c Candidate) string {
 	case c.Slots > 0 && c.Running >= c.Slots:
 		return "is full"
 	case p.full(&c):
-		return "has not enough free " + join(p.Lacks(c))
+		return "has too little free " + join(p.Lacks(c))
 	}
 	return ""
 }

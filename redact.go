@@ -166,7 +166,7 @@ func RedactNamed(name, value string) string {
 }
 
 const (
-	reference = `\{\{-?\s*(?:secret \\?"` + secretName + `\\?"|\.\w+)\s*-?\}\}`
+	reference = `\{\{-?\s*(?:(?:secret|param) \\?"` + secretName + `\\?"|\.\w+)\s*-?\}\}`
 	oneValue  = `("[^"]*"|'[^']*'|(?:` + reference + `|[^\s"'&;|])+)`
 )
 

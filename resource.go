@@ -50,21 +50,16 @@ func checkAmount(field string, n, least int64) error {
 	return nil
 }
 
-// CheckAmounts checks what a job uses or a member has. field names it in the error, which has code Invalid.
-func CheckAmounts(field string, amounts map[string]int64) error {
-	for _, name := range slices.Sorted(maps.Keys(amounts)) {
-		if err := cmp.Or(checkName(field, name), checkAmount(field+"."+name, amounts[name], 1)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (j Job) checkUses(ClusterConfig) error {
 	if len(j.Uses) > maxUses {
 		return Invalidf("uses: %d entries: must be at most %d", len(j.Uses), maxUses)
 	}
-	return CheckAmounts("uses", j.Uses)
+	for _, name := range slices.Sorted(maps.Keys(j.Uses)) {
+		if err := cmp.Or(checkName("uses", name), checkAmount("uses."+name, j.Uses[name], 1)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ParseAmount parses a whole number, or a size such as 2GB. The error has code Invalid.

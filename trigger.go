@@ -29,9 +29,6 @@ const (
 	// MaxBookingKey is the maximum length of a key in bytes: a million are held in memory.
 	MaxBookingKey = 200
 
-	// MaxWatches is the maximum number of patterns and subscriptions that one member watches.
-	MaxWatches = 1000
-
 	maxTriggers = 16 // of one job
 )
 
