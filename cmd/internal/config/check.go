@@ -277,8 +277,35 @@ func together(p *checks, c Config, keys ...string) {
 	}
 }
 
+// maxResources keeps heartbeats small.
+const maxResources = 64
+
+// Amounts returns the parsed Resources.
+func (c Config) Amounts() (map[string]int64, error) {
+	if len(c.Resources) > maxResources {
+		return nil, fmt.Errorf("%d entries: must be at most %d", len(c.Resources), maxResources)
+	}
+	amounts := map[string]int64{}
+	for _, name := range slices.Sorted(maps.Keys(c.Resources)) {
+		n, err := orrery.ParseAmount(c.Resources[name])
+		switch {
+		case name == orrery.ResourceSlots:
+			return nil, fmt.Errorf("%s: set it with the key slots", name)
+		case err != nil:
+			return nil, fmt.Errorf("%s %w", name, err)
+		case (orrery.Resource{Name: name}).Validate() != nil && name != orrery.ResourceCPU && name != orrery.ResourceMemory:
+			return nil, fmt.Errorf("%q: expected a name of letters, digits, '_', '-' and '.'", name)
+		}
+		amounts[name] = n
+	}
+	return amounts, nil
+}
+
 func (c Config) checkWork(p *checks) {
 	atLeast(p, "slots", c.Slots, 0)
+	if _, err := c.Amounts(); err != nil {
+		p.add("resources", "", "%v", err)
+	}
 	p.oneOf("stop", c.Stop, "leave", "wait", "end")
 	atLeast(p, "stop-timeout", c.StopTimeout, 0)
 	atLeast(p, "spool-max-bytes", c.SpoolMaxBytes, 1<<20)

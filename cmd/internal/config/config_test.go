@@ -66,6 +66,7 @@ var samples = map[string][2]string{
 	"notify": {"slack http://a", "ntfy https://b/c"}, "cronitor-endpoint": {"http://a", "https://b"}, "external-url": {"http://a", "https://b"}, "cluster-name": {"a", "b"},
 	"notify-when":     {"failure,missed", "slow"},
 	"mail-from":       {"a@b", "b@c"},
+	"resources":       {"gpu=1", "gpu=2"},
 	"raft-multiplier": {"2", "3"}, "rpc-port": {"1001", "1002"}, "http-max-body": {"64KiB", "2097152"}, "spool-max-bytes": {"10GB", "2000000"}, "recording": {"0", "8MB"},
 }
 

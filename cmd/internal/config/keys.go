@@ -116,6 +116,7 @@ var keys = []key{
 	{name: "metrics-jobs", kind: kindInt, preset: 10_000, help: "maximum number of jobs with per-job metrics, in name order; 0 disables them"},
 
 	{name: "slots", kind: kindInt, help: "number of jobs that run here concurrently; an HTTP call counts as 1/32; 0 is four per core"},
+	{name: "resources", kind: kindTags, help: "name=amount that jobs can ask of this member with uses, such as gpu=2; cpu and memory are measured unless given; repeatable"},
 	{name: "disable-shell", kind: kindBool, help: "do not run shell jobs"},
 	{name: "disable-su", kind: kindBool, help: "refuse shell jobs that run as another user"},
 	{name: "run-as", help: "user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them"},

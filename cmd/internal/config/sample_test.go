@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 var update = flag.Bool("update", false, "rewrite the sample configuration")
@@ -52,6 +53,8 @@ func sampleText() string {
 
 func sampleValue(k key) string {
 	switch {
+	case k.name == "resources":
+		return "{}"
 	case k.kind == kindTags:
 		return "{role: web}"
 	case k.name == "timezone":
@@ -99,7 +102,7 @@ func TestSampleConfigurationHoldsTheDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(preset, uncommented, cmp.FilterValues(func(a, b []string) bool { return len(a) == 0 && len(b) == 0 }, cmp.Ignore())); diff != "" {
+	if diff := cmp.Diff(preset, uncommented, cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("(-defaults +sample):\n%s", diff)
 	}
 }
