@@ -146,12 +146,12 @@ func printEffects(w io.Writer, c api.Change) {
 	}
 	fmt.Fprintf(w, "\n%s\n", printer.Plain(c.Kind+" "+c.Name+": "+c.ScheduleText))
 	if c.AllMoves > 0 {
-		t := printer.Table{Columns: []string{"JOB", "NEXT BEFORE", "NEXT AFTER", "PASSED, WILL NOT RUN"}}
+		t := printer.Table{Columns: []string{"JOB", "DUE BEFORE", "DUE AFTER", "PASSED, WILL NOT RUN"}}
 		for _, m := range c.Moves {
 			t.Add(m.Job, m.Before, m.After, m.Past)
 		}
 		_ = t.WithoutEmpty("PASSED, WILL NOT RUN").Print(w) // a failed write to stdout ends the command
-		fmt.Fprintln(w, "this changes the due times of", printer.Plural(c.AllMoves, "job"))
+		fmt.Fprintln(w, "this changes the due times of", printer.Plural(c.AllMoves, "job")+"; the table has the first change of each")
 	}
 	if c.Held != nil {
 		_ = heldTable(*c.Held).Print(w)

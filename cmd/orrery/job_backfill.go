@@ -73,7 +73,7 @@ func jobBackfillCommand() *cobra.Command {
 	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
 	f.BoolVar(&dryRun, "dry-run", false, "count the runs, and start nothing")
 	f.BoolVar(&wait, "wait", false, "show the progress until all runs have ended, and exit with 1 unless all succeeded")
-	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started")
+	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started, of all jobs in the same backfill")
 	f.BoolVar(&running, "running", false, "with --cancel: also cancel the runs in progress")
 	return cmd
 }
@@ -122,9 +122,9 @@ func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
 }
 
 func backfillTable(all []api.BackfillJob) printer.Table {
-	t := printer.Table{Columns: []string{"JOB", "RUNS", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING", "SUCCEEDED", "FAILED", "CANCELLED"}, Optional: []string{"FIRST DUE", "LAST DUE"}}
+	t := printer.Table{Columns: []string{"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING", "SUCCEEDED", "FAILED", "CANCELLED"}, Optional: []string{"FIRST DUE", "LAST DUE"}}
 	for _, b := range all {
-		t.Add(b.Job, b.Total, b.First, b.Last, orDash(b.Waiting), orDash(b.Running), orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled))
+		t.Add(b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running), orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled))
 	}
 	return t.WithoutEmpty(t.Columns[4:]...)
 }

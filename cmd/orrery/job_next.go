@@ -59,9 +59,13 @@ func jobNextCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			printSchedule(cmd, job.ScheduleText, storedSchedule(job))
+			zone, stored := time.UTC, storedSchedule(job)
+			if stored != nil {
+				zone = stored.Zone()
+			}
+			printSchedule(cmd, job.ScheduleText, stored)
 			printOutlook(cmd, c, names[0])
-			return show(cmd, s, func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) }, dueTable(time.UTC, job.Days != nil || job.ForDate != ""))
+			return show(cmd, s, func(ctx context.Context) ([]api.Occurrence, error) { return c.Next(ctx, names[0], count) }, dueTable(zone, job.Days != nil || job.ForDate != ""))
 		case spec.Text == "":
 			return usagef("expected the NAME of a job, or --schedule")
 		}

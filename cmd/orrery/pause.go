@@ -117,6 +117,9 @@ func pauseSetCommand() *cobra.Command {
 			change, err := c.PutNamed(ctx, p, dryRun)
 			return api.Plan{Changes: []api.Change{change}, Applied: !dryRun}, err
 		})
+		if dryRun {
+			return printOnSuccess(cmd, err, "dry run: nothing was changed")
+		}
 		return err
 	})
 	s.addFlags(cmd, false)
@@ -173,6 +176,8 @@ func resumeCommand() *cobra.Command {
 			return fmt.Errorf("%w; to resume a disabled job, use orrery job enable %s", err, name)
 		case err != nil && !plain: // a plain resume works without the list, which older agents lack
 			return err
+		case len(held.Jobs) > 0 && held.Jobs[0].First.After(time.Now()): // the pause has not begun, so nothing was missed
+			held = api.Held{Jobs: []api.HeldJob{}}
 		}
 		if err := show(cmd, s, func(context.Context) (api.Held, error) { return held, nil }, heldTable); err != nil {
 			return err
