@@ -196,7 +196,7 @@ func (p *player) assigned(e *orrerypb.Event) {
 	}
 	run := &orrerypb.RunAttempt{Attempt: e.GetAttempt(), Job: e.GetJob(), Uid: e.GetUid(), DueNs: e.GetDueNs(), Cause: e.GetCause()}
 	for _, x := range p.state.Executions([]orrery.ExecutionID{orrery.ExecutionID(e.GetExecution())}) {
-		run.Exclusive = x.Definition.Job.Delivery == orrery.DeliveryExclusive
+		run.Exclusive, run.Date = x.Definition.Job.Delivery == orrery.DeliveryExclusive, x.Execution.GetDate()
 	}
 	p.playback.runs[fence] = run
 }

@@ -140,10 +140,13 @@ func (l *Life) Replay(o Options) (out *Outcome, err error) {
 	return &p.out, nil
 }
 
-// Known returns the replicated state and the member list at the start of a complete part. The caller must close the state.
+// Known returns the replicated state and the member list at the start of a complete part. The state offers this
+// build's version, so that it can follow the log through an upgrade. The caller must close it.
 func (p *Part) Known() (state *store.State, members []actors.Member, err error) {
 	defer recoverCorrupt(&err)
-	pl, err := newPlayer(p, Options{})
+	upgraded := *p
+	upgraded.Header.Offers = store.Version
+	pl, err := newPlayer(&upgraded, Options{})
 	if err != nil {
 		return nil, nil, err
 	}

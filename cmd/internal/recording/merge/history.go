@@ -204,6 +204,7 @@ func clock(at time.Duration) string {
 
 // assigned is an attempt as the log shows it.
 type assigned struct {
+	date     int32 // of its execution
 	event    *orrerypb.Event
 	from, to time.Duration // assignment and first report of the end; to < 0 if there is none
 	result   *orrerypb.Result
@@ -262,12 +263,15 @@ func (r *Run) end() (last time.Duration) {
 }
 
 func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
-	log := map[orrery.Fence]*assigned{}
+	log, dates := map[orrery.Fence]*assigned{}, map[uint64]int32{}
 	for i := range h.Commits {
 		c := &h.Commits[i]
 		for _, e := range c.Events {
+			if e.GetKind() == store.EventExecutionCreated {
+				dates[e.GetExecution()] = e.GetDate()
+			}
 			if e.GetKind() == store.EventAttemptAssigned && e.GetExecution() > h.Opening.Meta.GetLastExecution() {
-				log[orrery.Fence(e.GetAttempt().GetFence())] = &assigned{event: e, from: c.At, to: -1}
+				log[orrery.Fence(e.GetAttempt().GetFence())] = &assigned{date: dates[e.GetExecution()], event: e, from: c.At, to: -1}
 			}
 		}
 		for _, command := range c.Entry.GetCommands() {
@@ -286,8 +290,9 @@ func (r *Run) reported(fence orrery.Fence, a *assigned) promise.Process {
 	id, _ := wire.ToAttempt(a.event.GetAttempt())
 	p := process{Process: promise.Process{
 		Member: a.event.GetMember(), Incarnation: a.event.GetIncarnation(), Attempt: id, Fence: fence,
-		Job: a.event.GetJob(), UID: orrery.UID(a.event.GetUid()), Exclusive: r.orders[uint64(fence)].GetExclusive(),
+		Job: a.event.GetJob(), UID: orrery.UID(a.event.GetUid()),
 	}}
+	p.ordered(cmp.Or(r.orders[uint64(fence)], &orrerypb.RunAttempt{Date: a.date, Cause: a.event.GetCause()}))
 	p.end(r, wire.ToResult(a.result))
 	return p.Process
 }

@@ -62,9 +62,11 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
 	}
-	for _, name := range []string{"leader-failover", "retry", "chain", "partition"} {
+	for _, name := range []string{"leader-failover", "retry", "chain", "partition", "holidays", "maintenance", "wait-for"} {
 		t.Run(name, func(t *testing.T) {
-			parts, run := record(t, load(t, name))
+			s := load(t, name)
+			s.Faults = slices.DeleteFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Skew || f.Verb == scenario.Jump }) // recordings only have the members' clocks
+			parts, run := record(t, s)
 			whole := read(t, parts).Judge()
 			if whole.History == nil {
 				t.Fatal("the result has no history")
@@ -90,6 +92,21 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The scenario of a recording has its calendars and pauses, so a bug in them recurs.
+func TestScenarioHasCalendarsAndPauses(t *testing.T) {
+	for _, name := range []string{"ignore-calendar-edit", "hold-after-pause"} {
+		parts, _ := record(t, load(t, "must-fail/"+name))
+		text := scenario.Print(read(t, parts).Scenario())
+		s, err := scenario.Parse("recorded", text)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		if again, err := sim.Run(s, 1, sim.Options{}); err != nil || again.Kept {
+			t.Errorf("the scenario breaks nothing: %v\n%s", err, text)
+		}
 	}
 }
 

@@ -264,9 +264,16 @@ func (r *Run) attemptBegun(l *Life, at time.Duration, e actors.AttemptBegun) {
 	order := r.orders[uint64(e.Fence)]
 	p := &process{life: l, Process: promise.Process{
 		Member: l.Member, Incarnation: l.Incarnation, Attempt: e.Attempt, Fence: e.Fence, Job: e.Job,
-		UID: orrery.UID(order.GetUid()), Exclusive: order.GetExclusive(), Started: at, Ended: -1,
+		UID: orrery.UID(order.GetUid()), Started: at, Ended: -1,
 	}}
+	p.ordered(order)
 	r.processes[processKey{l.Member, e.Fence}], r.started = p, append(r.started, p)
+}
+
+// ordered adds what a process was told. order is nil if no recording has it.
+func (p *process) ordered(order *orrerypb.RunAttempt) {
+	p.Exclusive, p.Date = order.GetExclusive(), orrery.Date(order.GetDate())
+	p.Backfill = orrery.CauseKind(order.GetCause()) == orrery.CauseBackfill
 }
 
 func (r *Run) attemptEnded(l *Life, e actors.AttemptEnded) {

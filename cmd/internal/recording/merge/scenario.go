@@ -45,6 +45,9 @@ func (r *Run) Scenario() *scenario.Scenario {
 	}
 	w.cluster()
 	w.observe()
+	for _, record := range h.Opening.Named {
+		w.define(record.GetNamed())
+	}
 	for _, view := range h.Opening.Jobs {
 		def := wire.ToJob(view.GetRecord().GetJob())
 		def.Disabled = view.GetState().GetDisabled() || view.GetState().GetOver()
@@ -125,19 +128,22 @@ func (w *writer) cluster() {
 	set(&w.s.Cluster.MaxClockSkew, c.MaxClockSkew, usual.MaxClockSkew)
 }
 
-// tags adds only the tags that jobs select on. Members have many others, such as their addresses.
+// tags adds only the tags that jobs and pauses select on. Members have many others, such as their addresses.
 func (w *writer) tags() {
 	asked := map[string]bool{}
-	ask := func(j scenario.Job) {
-		for _, place := range j.On {
+	ask := func(places []scenario.Place) {
+		for _, place := range places {
 			asked[place.Key] = true
 		}
 	}
 	for _, j := range w.s.Jobs {
-		ask(j)
+		ask(j.On)
+	}
+	for _, d := range w.s.Definitions {
+		ask(d.Members)
 	}
 	for _, step := range w.s.Steps {
-		ask(step.Put)
+		ask(slices.Concat(step.Put.On, step.Definition.Members))
 	}
 	for _, m := range w.history.Members {
 		for _, key := range slices.Sorted(maps.Keys(asked)) {
@@ -209,6 +215,9 @@ func (w *writer) commit(c *promise.Commit) {
 					w.s.Steps = append(w.s.Steps, gone)
 				}
 			}
+			continue
+		case *orrerypb.Command_WriteNamed:
+			w.writeNamed(step, body.WriteNamed)
 			continue
 		case *orrerypb.Command_DeleteJob:
 			step.Verb, step.Job = scenario.StepDelete, body.DeleteJob.GetName()
@@ -451,15 +460,35 @@ func places(def orrery.Job) (on []scenario.Place) {
 func (w *writer) applyAliases() {
 	jobs, keys, values := jobNames(), tagNames(), tagNames()
 	var names []string
+	defined := jobNames()
+	tags := func(places []scenario.Place) {
+		for i, p := range places {
+			places[i].Key, places[i].Value = keys.of(p.Key), values.of(normalize(p.Value))
+		}
+	}
 	job := func(j *scenario.Job) {
 		names = append(names, j.Name)
 		j.Name = jobs.of(j.Name)
-		for i := range j.Schedule.Needs {
-			j.Schedule.Needs[i].Job = jobs.of(j.Schedule.Needs[i].Job)
+		for _, needs := range [][]scenario.Need{j.Schedule.Needs, j.WaitsFor} {
+			for i := range needs {
+				needs[i].Job = jobs.of(needs[i].Job)
+			}
 		}
-		for i, p := range j.On {
-			j.On[i].Key, j.On[i].Value = keys.of(p.Key), values.of(normalize(p.Value))
+		tags(j.On)
+		aliasDays(&j.Days, defined)
+	}
+	definition := func(d *scenario.Definition) {
+		d.Name = defined.of(d.Name)
+		for i, pattern := range d.Jobs {
+			if !strings.ContainsAny(pattern, "*?") {
+				d.Jobs[i] = jobs.of(pattern)
+			}
 		}
+		tags(d.Members)
+		aliasDays(&d.Days, defined)
+	}
+	for i := range w.s.Definitions {
+		definition(&w.s.Definitions[i])
 	}
 	for i := range w.s.Jobs {
 		job(&w.s.Jobs[i])
@@ -468,6 +497,9 @@ func (w *writer) applyAliases() {
 		step := &w.s.Steps[i]
 		if step.Verb == scenario.StepPut {
 			job(&step.Put)
+		}
+		if step.Definition.Name != "" {
+			definition(&step.Definition)
 		}
 		if step.Job != "" {
 			step.Job = jobs.of(step.Job)
