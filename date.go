@@ -94,8 +94,15 @@ func (f ForDate) Shift() Date {
 
 // DateAt returns the date of a run that is started manually at t. For due times, see [Schedule.DateOf].
 func (j Job) DateAt(cfg ClusterConfig, t time.Time) Date {
+	return DateOf(t, j.dateZone(cfg)) + j.ForDate.Shift()
+}
+
+// dateZone returns the zone in which the job's days begin. It is that of its due times, which
+// under Dkron's rules may not be its Timezone.
+func (j Job) dateZone(cfg ClusterConfig) *time.Location {
+	j.Timezone = j.zoneName(cfg)
 	zone, _ := j.Location(cfg) // a valid job has one
-	return DateOf(t, cmp.Or(zone, time.UTC)) + j.ForDate.Shift()
+	return cmp.Or(zone, time.UTC)
 }
 
 // defaultWaitLimit ends a wait when the next day's run is due.

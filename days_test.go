@@ -402,3 +402,19 @@ func BenchmarkDays(b *testing.B) {
 		})
 	}
 }
+
+func TestAManualRunHasTheDateOfAScheduledOne(t *testing.T) {
+	due := time.Date(2027, 5, 6, 2, 0, 0, 0, time.UTC)
+	for _, compat := range []Compat{CompatNone, CompatDkron} {
+		for _, schedule := range []string{"@hourly", "0 0 * * * *", "CRON_TZ=America/New_York @hourly"} {
+			j := Job{Name: "beat", Schedule: schedule, Timezone: "America/New_York", Compat: compat}
+			s, err := ParseSchedule(j.ScheduleSpec(ClusterConfig{}, due))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := j.DateAt(ClusterConfig{}, due), s.DateOf(due); got != want {
+				t.Errorf("%s, compat %s: got %s, want %s", schedule, compat, got, want)
+			}
+		}
+	}
+}
