@@ -1,7 +1,6 @@
 package orrery
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -13,8 +12,7 @@ func (j Job) FinishAfter(due time.Time, cfg ClusterConfig) time.Time {
 	if err != nil {
 		return time.Time{}
 	}
-	zone, _ := j.Location(cfg) // a valid job has one
-	zone = cmp.Or(zone, time.UTC)
+	zone := j.dateZone(cfg)
 	for year, month, day := due.In(zone).Date(); ; day++ {
 		if by := time.Date(year, month, day, 0, 0, int(clock/time.Second), 0, zone); by.After(due) {
 			return by
