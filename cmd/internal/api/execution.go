@@ -123,7 +123,7 @@ func FromExecution(r *orrerypb.ExecutionRecord) []Execution {
 		Reason: r.GetReason(), CreatedAt: wire.Time(r.GetCreatedNs()), Due: wire.Time(r.GetDueNs()), SkippedTo: wire.Time(r.GetSkippedToNs()),
 		Blocker: FormatID(r.GetBlocker()), Skips: r.GetSkips(), JobVersion: r.GetJobVersion(),
 		Date: orrery.Date(r.GetDate()).String(), Backfill: FormatID(r.GetBackfill()), Pause: r.GetPause(), By: r.GetAuthor().GetWho(),
-		Repairs: FormatID(r.GetRepairs()), RepairedBy: FormatID(r.GetRepairedBy()), Marked: r.GetMarked(), Results: r.GetResults(),
+		Repairs: FormatID(r.GetRepairs()), RepairedBy: FormatID(r.GetRepairedBy()), Marked: r.GetMarked(), Results: r.GetResults(), Booking: r.GetBooking(), Source: r.GetSource(),
 	}
 	if r.GetRoot() != r.GetId() {
 		base.Root = FormatID(r.GetRoot())

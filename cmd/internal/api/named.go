@@ -15,7 +15,7 @@ const (
 	KindJob      = "job"
 	KindCalendar = wire.KindCalendar
 	KindPause    = wire.KindPause
-	KindResource = "resource"
+	KindResource = wire.KindResource
 )
 
 // NamedKinds are the kinds of Named, in the order in which a list writes them.
@@ -149,8 +149,12 @@ func FromPause(p orrery.Pause) Named {
 
 // ToWire converts a valid definition to its record.
 func (n Named) ToWire(cfg orrery.ClusterConfig) *orrerypb.Named {
-	if n.Kind() == KindCalendar {
+	switch n.Kind() {
+	case KindCalendar:
 		return wire.FromCalendar(n.ToCalendar())
+	case KindResource:
+		resource, _ := n.ToResource()
+		return wire.FromResource(resource)
 	}
 	pause, _ := n.ToPause(cfg)
 	return wire.FromPause(pause)
@@ -158,8 +162,11 @@ func (n Named) ToWire(cfg orrery.ClusterConfig) *orrerypb.Named {
 
 // FromNamed is the inverse of [Named.ToWire].
 func FromNamed(n *orrerypb.Named) Named {
-	if n.GetKind() == KindCalendar {
+	switch n.GetKind() {
+	case KindCalendar:
 		return FromCalendar(wire.ToCalendar(n))
+	case KindResource:
+		return Named{Resource: n.GetName(), Description: n.GetDescription(), Capacity: fromAmount(n.GetName(), n.GetCapacity())}
 	}
 	return FromPause(wire.ToPause(n))
 }

@@ -26,6 +26,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
@@ -71,6 +72,7 @@ type API struct {
 	requests    semaphore // limits concurrent requests
 	longLists   semaphore // limits long lists of jobs
 	yamlParsers semaphore // limits YAML bodies being parsed
+	unverified  semaphore // limits calls whose key is not yet verified
 	agenda      *agenda
 	crossOrigin *http.CrossOriginProtection
 
@@ -108,7 +110,7 @@ func New(b Backend, o Options) *API {
 	a := &API{
 		backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(), crossOrigin: http.NewCrossOriginProtection(),
 		rates: newRates(o.Rate, 2*o.Rate), guesses: newGuesses(), sessions: newSessions(o.Key), requests: make(semaphore, maxRequests), longLists: make(semaphore, maxLists),
-		yamlParsers: make(semaphore, maxLists), agenda: newAgenda(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
+		yamlParsers: make(semaphore, maxLists), unverified: make(semaphore, maxUnverified), agenda: newAgenda(), rehearsals: newRehearsals(), testRuns: make(semaphore, maxTestRuns),
 		ownOverview: newCached[api.Overview](), leadersOverview: newCached[api.Overview](),
 		active: activeCalls{calls: map[*call]context.CancelFunc{}}, hostWarnings: rate.NewLimiter(rate.Every(time.Minute), 5),
 	}
@@ -234,7 +236,11 @@ func (c *call) isLongRunning() bool {
 
 // admit authenticates a request and applies the limits on rate and size.
 func (a *API) admit(c *call) error {
-	if err := a.identify(c); err != nil {
+	identify := a.identify
+	if c.op.takesCalls {
+		identify = a.identifyCaller
+	}
+	if err := identify(c); err != nil {
 		return err
 	}
 	if err := a.rates.admit(c); err != nil {
@@ -384,6 +390,9 @@ type Standing struct {
 
 	// ClockAhead is how far the member's clock is ahead of the cluster's time; negative if it is behind.
 	ClockAhead time.Duration
+
+	// Reports has, on the leader, what each member last reported about its resources and triggers.
+	Reports map[string]actors.MemberReported
 }
 
 // OutOfMajority marks the health reason of a server that does not count towards the quorum. Other members look for

@@ -104,7 +104,7 @@ func (a *API) applyJobs(c *call, q applyParams) error {
 		all.Memo = own
 		first, err := c.writeAll(all)
 		if reason, refused := strings.CutPrefix(fmt.Sprint(err), nothingChanged); refused && written > 0 {
-			return orrery.Errorf(orrery.CodeOf(err), "the calendars and pauses were written, but no job: %s", reason)
+			return orrery.Errorf(orrery.CodeOf(err), "the other definitions were written, but no job: %s", reason)
 		} else if err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ func (c *call) writeAllNamed(changes []namedChange) (written int, err error) {
 			continue
 		}
 		if err := c.writeNamed(&orrerypb.WriteNamed{Named: n.named, CheckVersion: cmp.Or(n.Version, wire.NoJob)}); err != nil {
-			return written, orrery.Errorf(orrery.CodeOf(err), "%s %s %q: %v; only the %d calendars and pauses before it were written", n.Action, n.Kind, n.Name, err, written)
+			return written, orrery.Errorf(orrery.CodeOf(err), "%s %s %q: %v; only the %d definitions before it were written", n.Action, n.Kind, n.Name, err, written)
 		}
 		written++
 	}

@@ -134,6 +134,12 @@ func actionOf(r *orrerypb.Request) (action, on string) {
 		return store.ActionBackfillJob, strings.Join(b.StartBackfill.GetNames(), ",")
 	case *orrerypb.Request_CancelBackfill:
 		return store.ActionCancelBackfill, api.FormatID(b.CancelBackfill.GetId())
+	case *orrerypb.Request_Book:
+		return "book_job", b.Book.GetName()
+	case *orrerypb.Request_CancelBooking:
+		return store.ActionCancelBooking, b.CancelBooking.GetJob()
+	case *orrerypb.Request_Repair:
+		return "repair_execution", api.FormatID(b.Repair.GetExecution())
 	case *orrerypb.Request_WriteNamed:
 		return "write_" + b.WriteNamed.GetNamed().GetKind(), b.WriteNamed.GetNamed().GetName()
 	case *orrerypb.Request_ClearHistory:

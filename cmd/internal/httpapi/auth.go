@@ -399,7 +399,7 @@ func (c *call) revoke(cancel context.CancelFunc) {
 // stillAuthorized reports whether the caller still has all the rights that it started with.
 func (c *call) stillAuthorized(tokens []Token) bool {
 	switch {
-	case c.op.scope == ScopeNone || c.who.forwarded:
+	case c.op.scope == ScopeNone || c.who.forwarded || c.delivery != nil:
 		return true
 	case c.who.token == tokenHash{}:
 		return len(tokens) == 0

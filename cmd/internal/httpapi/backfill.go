@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -43,12 +44,27 @@ func (a *API) startBackfill(c *call, q dryRunParams) error {
 	}
 	request := &orrerypb.StartBackfillRequest{Names: b.Jobs, FromDate: from, ToDate: to, Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst}
 	var definitions []*store.Definition
+	all, values := orrery.Params{}, map[string]string{}
+	for name, value := range b.Params {
+		values[name] = string(value)
+	}
 	for _, name := range b.Jobs {
 		view, err := c.job(name)
 		if err != nil {
 			return err
 		}
-		definitions = append(definitions, store.Define(view.GetRecord(), k.cfg))
+		def, own := store.Define(view.GetRecord(), k.cfg), maps.Clone(values)
+		maps.DeleteFunc(own, func(name, _ string) bool { _, declared := def.Job.Params[name]; return !declared })
+		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil { // once sealed, they cannot be checked
+			return orrery.Invalidf("job %q: %v", name, err)
+		}
+		for name, p := range def.Job.Params {
+			all[name] = orrery.Param{Secret: p.Secret || all[name].Secret, Default: new("")}
+		}
+		definitions = append(definitions, def)
+	}
+	if request.Values, err = a.seal(all, values); err != nil {
+		return err
 	}
 	plan, err := store.PlanBackfill(definitions, request, time.Now())
 	var started *orrerypb.Answer
@@ -58,14 +74,14 @@ func (a *API) startBackfill(c *call, q dryRunParams) error {
 	if err != nil {
 		return err
 	}
-	var all []api.BackfillJob
+	var jobs []api.BackfillJob
 	for _, j := range plan.GetJobs() {
-		all = append(all, api.BackfillJob{
+		jobs = append(jobs, api.BackfillJob{
 			Job: j.GetJob(), ID: api.FormatID(started.GetExecution()), From: b.From, To: b.To, Total: len(j.DueNs), Waiting: len(j.DueNs),
 			First: wire.Time(slices.Min(j.DueNs)), Last: wire.Time(slices.Max(j.DueNs)),
 		})
 	}
-	return c.json(http.StatusOK, all)
+	return c.json(http.StatusOK, jobs)
 }
 
 // backfillsOf returns the backfills of a job that are in progress, oldest first, or else its latest one.

@@ -44,7 +44,8 @@ type call struct {
 	w   *responseWriter
 	r   *http.Request
 
-	who caller
+	who      caller
+	delivery *delivery // set if the caller has the key of the job instead of a token
 
 	query  url.Values
 	params commonParams
@@ -129,18 +130,22 @@ func (c *call) decodeBody(into any) error {
 
 // body reads the body and converts it to UTF-8, since users upload files in various encodings.
 func (c *call) body() ([]byte, error) {
-	body, err := io.ReadAll(c.r.Body)
-	var long *http.MaxBytesError
-	switch {
-	case errors.As(err, &long):
+	body, err := c.rawBody()
+	if err != nil {
 		return nil, err
-	case err != nil:
-		return nil, statusError(http.StatusBadRequest, "the body could not be read: %v", err)
 	}
 	if body, err = text.Decode(body); err != nil {
 		return nil, orrery.Invalidf("Unable to parse payload: %v", err)
 	}
 	return body, nil
+}
+
+func (c *call) rawBody() ([]byte, error) {
+	body, err := io.ReadAll(c.r.Body)
+	if long := new(http.MaxBytesError); err != nil && !errors.As(err, &long) {
+		return nil, statusError(http.StatusBadRequest, "the body could not be read: %v", err)
+	}
+	return body, err
 }
 
 // maxWarning limits the length of a warning header.

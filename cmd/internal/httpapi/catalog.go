@@ -15,13 +15,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// catalog is all that due times depend on apart from jobs: the settings, the calendars and the pauses. Requests share
-// its parts, which must not be modified.
+// catalog is the settings of the cluster with its calendars, pauses and resources. Requests share its
+// parts, which must not be modified.
 type catalog struct {
 	status  *orrerypb.Response
 	cfg     orrery.ClusterConfig // with the calendars
 	pauses  orrery.Pauses        // by name, including those that have ended
 	records map[namedKey]*orrerypb.NamedRecord
+
+	capacities map[string]int64 // of the resources
 }
 
 type namedKey struct{ kind, name string }
@@ -45,16 +47,19 @@ func (a *API) catalogFrom(ctx context.Context, read func(context.Context) (*orre
 		return k, nil
 	}
 	if last != nil && last.status.GetRevision() == k.status.GetRevision() && last.cfg.Zone == k.cfg.Zone {
-		k.cfg.Calendars, k.pauses, k.records = last.cfg.Calendars, last.pauses, last.records
+		k.cfg.Calendars, k.pauses, k.records, k.capacities = last.cfg.Calendars, last.pauses, last.records, last.capacities
 		return k, nil
 	}
 	views, err := a.namedViews(ctx, &orrerypb.ListNamedRequest{})
 	if err != nil {
 		return k, err
 	}
-	k.records = map[namedKey]*orrerypb.NamedRecord{}
+	k.records, k.capacities = map[namedKey]*orrerypb.NamedRecord{}, map[string]int64{}
 	for _, v := range views {
-		k.records[namedKey{v.GetRecord().GetNamed().GetKind(), v.GetRecord().GetNamed().GetName()}] = v.GetRecord()
+		n := v.GetRecord().GetNamed()
+		if k.records[namedKey{n.GetKind(), n.GetName()}] = v.GetRecord(); n.GetKind() == api.KindResource {
+			k.capacities[n.GetName()] = n.GetCapacity()
+		}
 	}
 	parsed := store.NewCatalog(&orrerypb.Catalog{Records: slices.Collect(maps.Values(k.records)), Config: k.status.GetConfig()})
 	k.cfg.Calendars, k.pauses = parsed.Calendars(), parsed.Pauses()
@@ -147,14 +152,20 @@ func (a *API) runningOut(ctx context.Context, k catalog) (all []api.NamedView, e
 	return all, nil
 }
 
-// Measure reports the metrics of calendars and pauses, or none if the state is unavailable. set is an observe.Set.
+// Measure reports the metrics of calendars, pauses and resources, or none if the state is unavailable. set is an observe.Set.
 func (a *API) Measure(set func(name, help string, counter bool, value float64, labels ...string)) {
 	ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
 	defer cancel()
 	k, err := a.catalog(ctx)
 	ending, errEnding := a.runningOut(ctx, k)
-	if err != nil || errEnding != nil {
+	usages, errUsages := a.usages(ctx, k, sortedKeys(k.capacities))
+	if cmp.Or(err, errEnding, errUsages) != nil {
 		return
+	}
+	for name, u := range usages {
+		set("orrery_resource_capacity", "Capacity of a resource of the cluster.", false, float64(u.Capacity), "resource", name)
+		set("orrery_resource_used", "Amount of a resource that executions hold.", false, float64(u.Used), "resource", name)
+		set("orrery_resource_waiting", "Executions that wait for a resource.", false, float64(u.AllWaiting), "resource", name)
 	}
 	ofAll := slices.DeleteFunc(k.windows(k.pauses, time.Now(), time.Now(), 1), func(w api.Window) bool { return !k.pause(w.Pause).CoversAllJobs() })
 	set("orrery_calendars_running_out", "Calendars in use that have no dates in this year, or in the next if it begins within 60 days.", false, float64(len(ending)))
@@ -163,7 +174,7 @@ func (a *API) Measure(set func(name, help string, counter bool, value float64, l
 
 // shortfall returns why none of the members can run a job now, regardless of their load, or "" if one can.
 func (k catalog) shortfall(job orrery.Job, members []orrery.Candidate) string {
-	p, pause := job.Placement(k.cfg), ""
+	p, pause := k.placement(job, members), ""
 	for _, m := range members {
 		w, paused := k.pauses.OfMember(m.Tags).At(time.Now())
 		if p.Against(m) == "" && !paused {

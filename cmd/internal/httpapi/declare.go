@@ -241,8 +241,8 @@ func (d *planner) add(read *definition.Definition) error {
 	switch d.listed++; {
 	case d.listed > maxJobs:
 		return tooManyJobs()
-	case read.Named != nil && len(d.definitions) == orrery.MaxCalendars+orrery.MaxPauses:
-		return orrery.Invalidf("more than %d calendars and pauses, the maximum of a cluster", len(d.definitions))
+	case read.Named != nil && len(d.definitions) == orrery.MaxCalendars+orrery.MaxPauses+orrery.MaxResources:
+		return orrery.Invalidf("more than %d calendars, pauses and resources, the maximum of a cluster", len(d.definitions))
 	case read.Named != nil:
 		d.definitions = append(d.definitions, read)
 	case read.Job.Days != nil:
@@ -256,7 +256,7 @@ func (d *planner) add(read *definition.Definition) error {
 // addDeferred validates the calendars and pauses of the list, and then the jobs that may use them.
 func (d *planner) addDeferred() (err error) {
 	var invalid []api.Mistake
-	d.cfg, invalid = d.with(d.definitions)
+	d.catalog, invalid = d.with(d.definitions)
 	d.invalid = append(invalid, d.invalid...)
 	for _, l := range d.deferred {
 		if err := cmp.Or(d.ctx.Err(), d.addJob(l.source.Read(), int(l.position))); err != nil {
@@ -376,7 +376,7 @@ func (d *planner) describe(l *listedJob) jobChange {
 		job, _ = read.Job.ToDomain(d.cfg)
 	}
 	wanted := d.compare(read, job)
-	wanted.warnings = slices.Concat(textWarnings(read), warnings, wanted.warnings, job.WaitWarnings(d.cfg, d.now, d.jobAfter))
+	wanted.warnings = slices.Concat(textWarnings(read), warnings, wanted.warnings, d.useWarnings(job), job.WaitWarnings(d.cfg, d.now, d.jobAfter))
 	d.addSchedule(&wanted)
 	return wanted
 }

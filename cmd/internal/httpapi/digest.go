@@ -268,10 +268,12 @@ func (c *changes) event(e *orrerypb.Event) {
 	c.index = max(c.index, e.GetIndex())
 	state := ""
 	switch e.GetKind() {
-	case store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventHistoryCleared, store.EventJobHeld:
+	case store.EventJobPut, store.EventJobDeleted, store.EventJobOver, store.EventJobEnabled, store.EventJobDisabled, store.EventDueMoved, store.EventHistoryCleared, store.EventJobHeld,
+		store.EventBooked, store.EventBookingCancelled:
 		c.write(e.GetJob())
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised,
-		store.EventSecretSet, store.EventSecretRemoved, store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted:
+		store.EventSecretSet, store.EventSecretRemoved, store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted,
+		store.EventResourcePut, store.EventResourceDeleted:
 		c.cluster = true
 	case store.EventExecutionCreated:
 		c.job(e.GetJob()).counts.Created++

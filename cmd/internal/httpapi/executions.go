@@ -202,8 +202,10 @@ func (a *API) getExecution(c *call, q executionParams) error {
 	limit := q.OutputLimit
 	parts := api.FromExecution(record)
 	a.explainWaits(c.r.Context(), []*orrerypb.ExecutionRecord{record}, parts)
+	if err := c.addDetails(record, parts); err != nil {
+		return err
+	}
 	x := parts[slot]
-	x.Children = c.childrenOf(record)
 	if x.OutputTruncated {
 		if text, ok := a.outputOf(c, &x, limit); ok {
 			fillOutput(&x, text, limit)
@@ -233,11 +235,23 @@ func (a *API) getParts(c *call, q executionParams) error {
 	}
 	a.explainWaits(c.r.Context(), []*orrerypb.ExecutionRecord{record}, parts)
 	a.fillOutputs(parts, q.OutputLimit)
-	children := c.childrenOf(record)
-	for i := range parts {
-		parts[i].Children = children
+	if err := c.addDetails(record, parts); err != nil {
+		return err
 	}
 	return c.json(http.StatusOK, parts)
+}
+
+// addDetails adds to the parts of an execution what lists omit.
+func (c *call) addDetails(record *orrerypb.ExecutionRecord, parts []api.Execution) error {
+	response, err := c.ask(&orrerypb.Request{Body: &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: record.GetId()}}})
+	if err != nil {
+		return err
+	}
+	children, values := c.childrenOf(record), api.FromValues(response.GetValues())
+	for i := range parts {
+		parts[i].Children, parts[i].Values = children, values
+	}
+	return nil
 }
 
 const (
@@ -494,7 +508,7 @@ var reasons = func() string {
 
 // causes lists the causes of executions, in the order of CauseKind.
 var causes = func() (names []string) {
-	for kind := orrery.CauseScheduled; kind <= orrery.CauseBoot; kind++ {
+	for kind := orrery.CauseScheduled; kind <= orrery.CauseRepair; kind++ {
 		names = append(names, kind.String())
 	}
 	return names

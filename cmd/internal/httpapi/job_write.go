@@ -32,7 +32,7 @@ func (a *API) writeJob(c *call, q writeJobParams) error {
 	if legacyPause(k.status) {
 		return errWritesPaused
 	}
-	job, tally, source, err := c.jobOfBody(k.cfg)
+	job, tally, source, err := c.jobOfBody(k)
 	if err != nil {
 		return err
 	}
@@ -77,8 +77,8 @@ func importedTally(j *api.Job) *orrerypb.Tally {
 }
 
 // jobOfBody decodes and validates the job in the body, and returns it with its counters and its source. If the job
-// is invalid under cfg, which may be cached, it tries again with the current settings.
-func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrerypb.Tally, source definition.Source, err error) {
+// is invalid under k, which may be cached, it tries again with the current settings.
+func (c *call) jobOfBody(k catalog) (job orrery.Job, tally *orrerypb.Tally, source definition.Source, err error) {
 	body, err := c.body()
 	if err != nil {
 		return job, nil, source, err
@@ -100,18 +100,16 @@ func (c *call) jobOfBody(cfg orrery.ClusterConfig) (job orrery.Job, tally *orrer
 			c.warnAboutJob(j.Name, text)
 		}
 	}
-	if job, err = c.api.validateAndWarn(c, j, cfg); err != nil {
-		k, failed := c.api.catalog(c.r.Context())
-		if failed != nil {
-			return job, nil, source, failed
+	if job, err = c.api.validateAndWarn(c, j, k.cfg); err != nil {
+		if k, err = c.api.catalog(c.r.Context()); err != nil {
+			return job, nil, source, err
 		}
-		cfg = k.cfg
-		job, err = c.api.validateAndWarn(c, j, cfg)
+		job, err = c.api.validateAndWarn(c, j, k.cfg)
 	}
 	if err != nil {
-		return job, nil, source, invalidJob(err, mistakesOf(read, c.api.problemsOf(j, cfg, err)))
+		return job, nil, source, invalidJob(err, mistakesOf(read, c.api.problemsOf(j, k.cfg, err)))
 	}
-	for _, text := range c.api.waitWarnings(c, job, cfg) {
+	for _, text := range append(k.useWarnings(job), c.api.waitWarnings(c, job, k.cfg)...) {
 		c.warnAboutJob(job.Name, text)
 	}
 	if path != "" && path != job.Name {

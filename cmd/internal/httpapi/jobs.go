@@ -288,6 +288,7 @@ func (a *API) shortfall(job orrery.Job, cfg orrery.ClusterConfig) string {
 		return ""
 	}
 	p, members := job.Placement(cfg), a.candidates()
+	p.Uses = nil // see useWarnings
 	if !slices.ContainsFunc(members, func(m orrery.Candidate) bool { return slices.Contains(m.Executors, p.Executor) }) {
 		p.Executor = ""
 	}
@@ -387,24 +388,32 @@ func runRequest(job string) *orrerypb.Request {
 }
 
 type runParams struct {
-	Wait time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
-	Date string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
+	Wait   time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
+	Date   string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
+	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body"`
+	At     string        `query:"at" doc:"-"`
+	Key    string        `query:"key" doc:"-"`
 }
 
 // runJob starts an execution. With the parameter wait, it responds when the execution has ended or the time
 // is up.
 func (a *API) runJob(c *call, q runParams) error {
 	name, wait := c.r.PathValue("job"), q.Wait
-	request := runRequest(name)
-	if q.Date != "" {
-		date, err := parseDate("date", q.Date)
-		if err != nil {
-			return err
-		}
-		request.Body = &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: name, Date: date}}
+	read := c.jobForWrite
+	switch {
+	case c.delivery != nil:
+		return a.bookCall(c)
+	case q.At != "" || q.Key != "":
+		return orrery.Invalidf("at and key: this route runs the job now: expected POST /v1/jobs/%s/bookings", name)
+	case c.r.ContentLength != 0:
+		read = c.latestJob
 	}
-	before, err := c.jobForWrite(name) // an ephemeral job may be gone after its run
+	before, err := read(name) // an ephemeral job may be gone after its run
 	if err != nil && !c.mayBeRetry(err) {
+		return err
+	}
+	request, err := c.runWith(name, before, q)
+	if err != nil {
 		return err
 	}
 	done, err := c.submit("", request)
@@ -429,6 +438,22 @@ func (a *API) runJob(c *call, q runParams) error {
 		view = before
 	}
 	return c.showJob(http.StatusOK, view)
+}
+
+// runWith returns the request to run a job with the date and values of the call. job is nil if it is gone. Without either
+// it is the request that older releases know.
+func (c *call) runWith(name string, job *orrerypb.JobView, q runParams) (request *orrerypb.Request, err error) {
+	run := &orrerypb.RunRequest{Name: name}
+	if q.Date != "" {
+		run.Date, err = parseDate("date", q.Date)
+	}
+	if params := wire.ToParams(job.GetRecord().GetJob().GetParams()); err == nil && job != nil && c.r.ContentLength != 0 && (len(params) > 0 || q.Strict) {
+		run.Values, err = c.sealBody(params)
+	}
+	if run.Date == 0 && run.Values == nil {
+		return runRequest(name), err
+	}
+	return &orrerypb.Request{Body: &orrerypb.Request_RunForDate{RunForDate: run}}, err
 }
 
 // setResultHeaders sets the headers for the version and the execution that a write created.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,7 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// namedOperations returns the routes that calendars and pauses have in common.
+// namedOperations returns the routes that all kinds of [api.Named] have in common.
 func namedOperations(kind string) []operation {
 	list, one, id := "/v1/"+kind+"s", "/v1/"+kind+"s/{name}", strings.ToUpper(kind[:1])+kind[1:]
 	all := []operation{
@@ -35,17 +36,21 @@ func namedOperations(kind string) []operation {
 	return all
 }
 
-// view describes a calendar or pause.
+// view describes a calendar, pause or resource.
 func (k catalog) view(v *orrerypb.NamedView) api.NamedView {
 	record, named, now := v.GetRecord(), v.GetRecord().GetNamed(), time.Now()
 	view := api.NamedView{
 		Kind: named.GetKind(), Name: named.GetName(), Definition: api.FromNamed(named),
 		Version: record.GetVersion(), Written: wire.Time(record.GetUpdatedNs()), By: record.GetAuthor().GetWho(),
 	}
-	if view.Kind == api.KindCalendar {
+	if view.Kind != api.KindPause {
+		view.Users, view.AllUsers = slices.Clone(v.GetJobs()), int(v.GetUses())+len(v.GetPauses())
+	}
+	if view.Kind == api.KindResource {
+		view.Text = "capacity " + string(view.Definition.Capacity)
+	} else if view.Kind == api.KindCalendar {
 		calendar := wire.ToCalendar(named)
 		view.Text, view.Warnings = orrery.NewCalendars(calendar).Describe(view.Name, k.today()), calendar.Warnings(k.today())
-		view.Users, view.AllUsers = slices.Clone(v.GetJobs()), int(v.GetUses())+len(v.GetPauses())
 		for _, pause := range v.GetPauses() {
 			view.Users = append(view.Users, "pause "+pause)
 		}
@@ -69,10 +74,18 @@ func (c *call) named(r *orrerypb.ListNamedRequest) ([]api.NamedView, error) {
 	if k.records != nil || r.Name != "" { // servers of an older release have none, and do not know the request
 		views, err = c.api.namedViews(c.r.Context(), r)
 	}
+	var usages map[string]*api.Usage
+	if err == nil && r.Kind == api.KindResource {
+		usages, err = c.api.usages(c.r.Context(), k, slices.DeleteFunc(sortedKeys(k.capacities), func(name string) bool { return r.Name != "" && name != r.Name }))
+	}
 	c.setIndex(freshnessOf(c.r.Context()).minIndex.Load())
 	all := []api.NamedView{}
 	for _, v := range views {
-		all = append(all, k.view(v))
+		view := k.view(v)
+		if view.Usage = usages[view.Name]; view.Usage != nil {
+			view.Text = describeUsage(view.Usage)
+		}
+		all = append(all, view)
 		for _, former := range v.GetFormer() {
 			all = append(all, k.view(&orrerypb.NamedView{Record: former}))
 		}
@@ -151,7 +164,7 @@ func (a *API) putNamed(c *call, q dryRunParams) error {
 	if invalid != nil {
 		return &httpError{cause: orrery.Invalidf("%s", joinErrors(mistakeLines(invalid))), status: http.StatusBadRequest, mistakes: invalid}
 	}
-	changes, err := c.planNamed(k, after, []*definition.Definition{read})
+	changes, err := c.planNamed(k, after.cfg, []*definition.Definition{read})
 	if err != nil {
 		return err
 	}
@@ -197,15 +210,19 @@ func (c *call) writeNamed(w *orrerypb.WriteNamed) error {
 	return err
 }
 
-// with validates calendars and pauses, and returns the settings with these calendars.
-func (k catalog) with(all []*definition.Definition) (cfg orrery.ClusterConfig, invalid []api.Mistake) {
-	cfg = api.WithNamed(k.cfg, definitionsOf(all))
+// with validates definitions, and returns the catalog with their calendars and capacities.
+func (k catalog) with(all []*definition.Definition) (after catalog, invalid []api.Mistake) {
+	cfg, capacities := api.WithNamed(k.cfg, definitionsOf(all)), map[string]int64{}
+	maps.Copy(capacities, k.capacities)
 	seen := map[namedKey]bool{}
 	for _, read := range all {
 		key, problems := namedKey{read.Named.Kind(), read.Name()}, read.Problems(cfg)
 		pause, _ := read.Named.ToPause(cfg)
 		if err := cfg.Calendars.Check(pause.Days); err != nil {
 			problems = append(problems, err)
+		}
+		if resource, _ := read.Named.ToResource(); key.kind == api.KindResource {
+			capacities[key.name] = resource.Capacity
 		}
 		if seen[key] {
 			problems = append(problems, errors.New("is in the list twice"))
@@ -216,7 +233,8 @@ func (k catalog) with(all []*definition.Definition) (cfg orrery.ClusterConfig, i
 		}
 		seen[key] = true
 	}
-	return cfg, invalid
+	k.cfg, k.capacities = cfg, capacities
+	return k, invalid
 }
 
 func definitionsOf(all []*definition.Definition) (named []api.Named) {
@@ -232,8 +250,8 @@ type namedChange struct {
 	named *orrerypb.Named
 }
 
-// planNamed compares valid calendars and pauses with the catalog, and returns their changes, calendars first. after is
-// the result of [catalog.with].
+// planNamed compares valid calendars and pauses with the catalog, and returns their changes, calendars first. after has
+// their calendars.
 func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definition.Definition) (changes []namedChange, err error) {
 	var jobs []scheduledJob
 	for _, read := range all {
@@ -251,7 +269,7 @@ func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definitio
 		}
 		if change.Action == api.ActionNone { // unlike the list, the catalog knows whether a pause was resumed
 			change.ScheduleText = k.view(&orrerypb.NamedView{Record: current}).Text
-		} else if jobs == nil {
+		} else if jobs == nil && view.Kind != api.KindResource {
 			if jobs, err = c.scheduledJobs(k); err != nil {
 				return nil, err
 			}

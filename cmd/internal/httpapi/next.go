@@ -158,6 +158,7 @@ func (a *API) outlook(c *call) error {
 	}
 	job := wire.ToJob(view.GetRecord().GetJob())
 	o := api.Outlook{Warnings: a.waitWarnings(c, job, k.cfg), Pauses: emptyNotNull(k.windows(k.pauses.OfJob(job.Name, job.Scope()), time.Now(), time.Time{}, 1))}
+	o.Bookings = int(view.GetState().GetBookings())
 	for _, name := range job.Days.Calendars() {
 		o.Warnings = append(o.Warnings, k.cfg.Calendars.Warning(name, k.today()))
 	}

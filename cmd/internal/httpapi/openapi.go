@@ -39,6 +39,9 @@ func document(version string) *huma.OpenAPI {
 				}},
 			},
 		}
+		if op.takesCalls {
+			o.Responses["202"] = responseOf(operation{summary: "the call is booked", response: typeOf[api.Accepted]()}, schemas)
+		}
 		if op.scope > ScopeNone {
 			o.Security = []map[string][]string{{"token": {op.scope.String()}}, {"session": {op.scope.String()}}}
 		}
@@ -165,11 +168,13 @@ func bodyOf(kind bodyKind, schemas huma.Registry) *huma.RequestBody {
 		}
 	case bodyStream:
 		media, schema = octets, &huma.Schema{Type: huma.TypeString, Format: "binary"}
+	case bodyValues:
+		schema = &huma.Schema{Type: huma.TypeObject, Description: "values by name"}
 	case bodyJob:
 	default:
 		schema = schemas.Schema(bodyTypes[kind], true, "")
 	}
-	body := &huma.RequestBody{Required: kind != bodyOptionalJobs, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
+	body := &huma.RequestBody{Required: kind != bodyOptionalJobs && kind != bodyValues, Content: map[string]*huma.MediaType{media: {Schema: schema}}}
 	if kind == bodyJob || kind == bodyNamed || kind == bodyJobs || kind == bodyOptionalJobs {
 		body.Content["application/yaml"] = body.Content[media]
 	}

@@ -30,6 +30,7 @@ type operation struct {
 	media      string
 	handler    handler
 	kind       string // of the definitions that the handler serves; see namedOperations
+	takesCalls bool   // the key of a call trigger replaces a token
 	standalone bool   // also available on a member that is not part of a cluster
 
 	// auditAction is the action to record in the audit log before the operation runs. It is only set for operations
@@ -65,7 +66,8 @@ const (
 	bodyBulk                  // names of jobs
 	bodyOptionalJobs          // like bodyJobs, but optional
 	bodyMove                  // new schedules
-	bodyNamed                 // a calendar or pause
+	bodyNamed                 // a calendar, pause or resource
+	bodyValues                // parameters or results; optional
 	bodyBackfill              // jobs and dates
 )
 
@@ -147,8 +149,8 @@ var operations = slices.Concat([]operation{
 	{method: "GET", path: "/v1/jobs/{job}", id: "getJob", summary: "get a job", scope: ScopeRead, response: typeOf[api.Job](), common: prettyRead, handler: withParams((*API).getJob)},
 	{method: "PUT", path: "/v1/jobs/{job}", id: "replaceJob", summary: "create or replace a job; another name in the body creates a copy", scope: ScopeWrite, body: bodyJob, status: 201, response: typeOf[api.Job](), common: conditionalWrite, handler: withParams((*API).writeJob)},
 	{method: "DELETE", path: "/v1/jobs/{job}", id: "deleteJob", summary: "delete a job that no other job needs", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).deleteJob)},
-	{method: "POST", path: "/v1/jobs/{job}", id: "runJob", summary: "run a job", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
-	{method: "POST", path: "/v1/jobs/{job}/run", id: "runJobToo", summary: "run a job; the same as POST /v1/jobs/{job}", scope: ScopeRun, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
+	{method: "POST", path: "/v1/jobs/{job}", id: "runJob", summary: "run a job, with the values of its parameters in the body. A request that is signed with the key of a call trigger, or has it as its password, books a run and gets status 202", scope: ScopeRun, body: bodyValues, takesCalls: true, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
+	{method: "POST", path: "/v1/jobs/{job}/run", id: "runJobToo", summary: "run a job; the same as POST /v1/jobs/{job}", scope: ScopeRun, body: bodyValues, takesCalls: true, response: typeOf[api.Job](), common: prettyWrite, handler: withParams((*API).runJob)},
 	{method: "POST", path: "/v1/jobs/{job}/toggle", id: "toggleJob", summary: "enable a disabled job, disable an enabled one", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).toggleJob)},
 	{method: "POST", path: "/v1/jobs/{job}/enable", id: "enableJob", summary: "enable a job", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).enableJob)},
 	{method: "POST", path: "/v1/jobs/{job}/disable", id: "disableJob", summary: "disable a job; it can still be run manually", scope: ScopeWrite, response: typeOf[api.Job](), common: conditionalWrite, handler: plain((*API).disableJob)},
@@ -191,7 +193,14 @@ var operations = slices.Concat([]operation{
 	{method: "DELETE", path: "/v1/jobs/{job}/backfill", id: "cancelBackfill", summary: "cancel the backfills that a job is part of, for all their jobs", scope: ScopeRun, response: typeOf[api.BackfillJob](), common: prettyWrite, handler: withParams((*API).cancelBackfill)},
 	{method: "GET", path: "/v1/pauses/{name}/held", id: "heldByPause", summary: "the due times that a pause has held so far, or will hold in its next window, and which of them run afterwards", scope: ScopeRead, response: typeOf[api.Held](), common: prettyRead, handler: withParams((*API).showHeld)},
 	{method: "POST", path: "/v1/pauses/{name}/end", id: "endPause", summary: "end the current window of a pause; a recurring pause keeps its later ones", scope: ScopeWrite, response: typeOf[api.NamedView](), common: prettyWrite, handler: withParams((*API).endPause)},
-}, namedOperations(api.KindCalendar), namedOperations(api.KindPause))
+
+	{method: "POST", path: "/v1/jobs/{job}/bookings", id: "book", summary: "book one run, with the values of its parameters in the body", scope: ScopeRun, body: bodyValues, response: typeOf[api.Booking](), common: prettyWrite, handler: withParams((*API).book)},
+	{method: "GET", path: "/v1/jobs/{job}/bookings", id: "listBookings", summary: "the bookings of a job that wait, by time", scope: ScopeRead, response: typeOf[[]api.Booking](), common: prettyRead, handler: withParams((*API).listBookings)},
+	{method: "GET", path: "/v1/jobs/{job}/bookings/{key}", id: "getBooking", summary: "get a booking, until a week after its run", scope: ScopeRead, response: typeOf[api.Booking](), common: prettyRead, handler: plain((*API).getBooking)},
+	{method: "DELETE", path: "/v1/jobs/{job}/bookings/{key}", id: "cancelBooking", summary: "cancel a booking that waits", scope: ScopeRun, response: typeOf[api.Booking](), common: prettyWrite, handler: plain((*API).cancelBooking)},
+	{method: "POST", path: "/v1/executions/{id}/retry", id: "retryExecution", summary: "run again what did not succeed in an execution or, if it succeeded, after it; the response is the first new execution", scope: ScopeRun, response: typeOf[[]api.Execution](), common: prettyWrite, handler: plain((*API).retryExecution)},
+	{method: "POST", path: "/v1/executions/{id}/done", id: "markDone", summary: "replace an execution with a success that does not run, with the results in the body", scope: ScopeRun, body: bodyValues, response: typeOf[[]api.Execution](), common: prettyWrite, handler: plain((*API).markDone)},
+}, namedOperations(api.KindCalendar), namedOperations(api.KindPause), namedOperations(api.KindResource))
 
 // startPage is shown to browsers if the web interface is disabled.
 var startPage = template.Must(template.New("start").Parse(`<!doctype html>

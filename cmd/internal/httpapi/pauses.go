@@ -129,14 +129,8 @@ type pauseJobParams struct {
 // pauseJob skips the due times of a job until a time.
 func (a *API) pauseJob(c *call, q pauseJobParams) error {
 	return c.skipDueTimes("disable", func(s *orrery.Schedule, _ time.Time) (from, until time.Time, err error) {
-		var at api.Time
 		from = time.Now().UTC().Truncate(time.Second)
-		if d, err := orrery.ParseDuration(q.Until); err == nil {
-			until = from.Add(d)
-		} else if at.UnmarshalText([]byte(q.Until)) == nil {
-			until = at.In(s.Zone())
-		}
-		if !until.After(from) {
+		if until = parseWhen(q.Until, from, s.Zone()); !until.After(from) {
 			err = orrery.Invalidf("until %q: expected a future time such as %s, or a duration such as 2h", q.Until, from.In(s.Zone()).AddDate(0, 0, 1).Format("2006-01-02T15:04"))
 		}
 		return from, until, err

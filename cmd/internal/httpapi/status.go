@@ -94,7 +94,7 @@ func (a *API) buildStatus(c *call, detailed bool) api.Status {
 	}
 	a.addMembers(c, &s, standing.TooOld)
 	addFailed := func(c *call, s *api.Status) error { return a.addFailed(c, s, detailed) }
-	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addNext, addFailed, a.addUnplaced, a.addStuck} {
+	for _, part := range []func(*call, *api.Status) error{a.addCatalog, a.addResources, a.addNext, addFailed, a.addUnplaced, a.addStuck} {
 		if err := part(c, &s); err != nil {
 			s.JobsUnknown = true
 			if s.Leader != "" { // otherwise the reason was already reported
@@ -424,6 +424,9 @@ func (a *API) addStuck(c *call, s *api.Status) error {
 	}
 	a.explainWaits(c.r.Context(), records, all)
 	for _, x := range all {
+		if strings.HasPrefix(x.WaitsFor, waitsInLine) { // that is what resources are for
+			continue
+		}
 		run := api.StuckRun{Job: x.JobName, Execution: x.ID, Since: x.CreatedAt, Why: "an earlier execution of the job has not ended"}
 		if x.Reason != "" {
 			run.Why = strings.TrimPrefix(x.Reason, "waits: ")
@@ -436,9 +439,10 @@ func (a *API) addStuck(c *call, s *api.Status) error {
 
 // candidates returns all alive members, regardless of their load.
 func (a *API) candidates() (all []orrery.Candidate) {
+	reports := a.backend.Standing().Reports
 	for _, m := range a.backend.Members() {
 		if m.Status == api.MemberAlive {
-			all = append(all, orrery.Candidate{Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining})
+			all = append(all, orrery.Candidate{Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: reports[m.Name].Resources})
 		}
 	}
 	return all
@@ -487,5 +491,12 @@ func (a *API) waitReason(ctx context.Context, name string, k catalog, members []
 	if err != nil {
 		return ""
 	}
-	return cmp.Or(k.shortfall(wire.ToJob(view.GetRecord().GetJob()), members), "all matching members are full")
+	job := wire.ToJob(view.GetRecord().GetJob())
+	why := k.shortfall(job, members)
+	if shared := slices.DeleteFunc(sortedKeys(job.Uses), func(name string) bool { _, is := k.capacities[name]; return !is }); len(shared) > 0 {
+		why = cmp.Or(why, waitsInLine+strings.Join(shared, ", "))
+	}
+	return cmp.Or(why, "all matching members are full")
 }
+
+const waitsInLine = "it is in line for "

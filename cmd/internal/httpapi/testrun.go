@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -27,7 +28,8 @@ const (
 )
 
 type testJobParams struct {
-	Member string `query:"member" doc:"member to run it on; default any member that matches the job"`
+	Member string            `query:"member" doc:"member to run it on; default any member that matches the job"`
+	Params map[string]string `query:"params" doc:"value of a parameter"`
 }
 
 // testJob runs the job in the body. The member that receives the request validates the job and chooses a member,
@@ -47,7 +49,7 @@ func (a *API) testJob(c *call, q testJobParams) error {
 	rewind := func() { c.r.Body, c.r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body)) }
 	rewind()
 	cfg := k.cfg
-	job, _, _, err := c.jobOfBody(cfg)
+	job, _, _, err := c.jobOfBody(k)
 	if err != nil {
 		return err
 	}
@@ -56,7 +58,18 @@ func (a *API) testJob(c *call, q testJobParams) error {
 	if err != nil {
 		return err
 	}
-	if !c.who.forwarded {
+	values, err := job.Params.Resolve(orrery.Given{Values: q.Params}, orrery.Given{}, nil)
+	if err != nil {
+		return err
+	}
+	all := map[string]string{}
+	maps.Copy(all, q.Params) // seal rejects unknown ones
+	maps.Copy(all, values.Given().Values)
+	params, err := a.seal(job.Params, all)
+	if err != nil {
+		return err
+	}
+	if job.Uses = nil; !c.who.forwarded { // a test holds no resources
 		member, err := c.admitTest(job, cfg, q.Member)
 		if err != nil {
 			return err
@@ -68,7 +81,7 @@ func (a *API) testJob(c *call, q testJobParams) error {
 		}
 	}
 	return a.runTest(c, &orrerypb.RunAttempt{
-		Job: job.Name, Cause: uint32(orrery.CauseManual), Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets,
+		Job: job.Name, Cause: uint32(orrery.CauseManual), Executor: job.Executor, ExecutorConfig: job.ExecutorConfig, Secrets: secrets, Params: params, Date: int32(job.DateAt(cfg, time.Now())),
 		TimeoutNs: int64(min(cmp.Or(job.Timeout, maxTestRunTime), maxTestRunTime)), KillGraceNs: int64(job.KillGrace),
 	})
 }

@@ -86,7 +86,7 @@ func newStateMetrics() *stateMetrics {
 			Name: "orrery_state_index", Help: "Index of the latest log entry applied by this server.",
 		}),
 		fires: counter("orrery_state_fires_total", "Executions created, by cause.", "cause",
-			labelValues(orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill, orrery.CauseBoot)...),
+			labelValues(orrery.CauseScheduled, orrery.CauseCatchUp, orrery.CauseManual, orrery.CauseChain, orrery.CauseBackfill, orrery.CauseBoot, orrery.CauseBooking, orrery.CauseRepair)...),
 		skips: counter("orrery_state_skips_total", "Executions skipped, by reason.", "reason",
 			orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonMisfire, orrery.ReasonPaused,
 			orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonDeleted, orrery.ReasonUnplaced, orrery.ReasonStartDeadline, orrery.ReasonUnmet),
@@ -207,6 +207,8 @@ var eachJob = []series{
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.ErrorCount), true }},
 	{"dkron_job_executions_succeeded_total", "Executions of a job that succeeded.", true,
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.SuccessCount), true }},
+	{"orrery_job_bookings", "Bookings of a job that wait; absent if there are none.", false,
+		func(s *orrerypb.JobState) (float64, bool) { return float64(s.Bookings), s.Bookings > 0 }},
 	{"orrery_job_failing", "1 if the latest ended execution of a job failed or was lost and the job is enabled.", false,
 		func(s *orrerypb.JobState) (float64, bool) {
 			outcome := orrery.Outcome(s.LastOutcome)

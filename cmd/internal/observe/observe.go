@@ -3,9 +3,11 @@
 package observe
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +27,7 @@ type Observer struct {
 	past    func() (index uint64, known bool)
 	clock   atomic.Int64 // see ClockAhead
 	bugs    bugs
+	reports atomic.Pointer[map[string]actors.MemberReported]
 }
 
 // Server gives an observer access to the log and the state of a server.
@@ -46,6 +49,11 @@ func New(log *slog.Logger) *Observer {
 // ClockAhead returns how far this machine's clock is ahead of the cluster's time, as of the last heartbeat.
 // It is negative if the clock is behind.
 func (o *Observer) ClockAhead() time.Duration { return time.Duration(o.clock.Load()) }
+
+// Reports returns what each member last reported while this one was the leader. It must not be modified.
+func (o *Observer) Reports() map[string]actors.MemberReported {
+	return *cmp.Or(o.reports.Load(), new(map[string]actors.MemberReported))
+}
 
 // clockCompared logs when the machine's clock becomes wrong, and when it is correct again.
 func (o *Observer) clockCompared(ahead time.Duration) {
@@ -93,6 +101,11 @@ func (o *Observer) Emit(actor string, event any) {
 	case actors.Probe, orrery.Probe:
 	case actors.ClockCompared:
 		o.clockCompared(e.Ahead)
+	case actors.MemberReported:
+		all := map[string]actors.MemberReported{}
+		maps.Copy(all, o.Reports())
+		all[e.Member] = e
+		o.reports.Store(&all)
 	case actors.SessionOpened:
 		o.log.Info("member is ready to run jobs", "member", e.Member, "incarnation", e.Incarnation)
 	case actors.SessionClosed:
@@ -124,7 +137,7 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		o.log.Info(logMessages[e.GetKind()], job, "version", e.GetVersion())
 	case store.EventPaused, store.EventUnpaused, store.EventWritesPaused, store.EventWritesUnpaused, store.EventConfigSet, store.EventVersionRaised:
 		o.log.Info(logMessages[e.GetKind()], "version", e.GetVersion())
-	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted:
+	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
 		o.log.Info(logMessages[e.GetKind()], "name", e.GetName(), "version", e.GetVersion())
 	case store.EventClockSet:
 		o.log.Warn(logMessages[e.GetKind()], "by", time.Duration(e.GetForNs()))
@@ -157,6 +170,8 @@ var logMessages = map[string]string{
 	store.EventCalendarDeleted: "calendar deleted",
 	store.EventPausePut:        "pause written",
 	store.EventPauseDeleted:    "pause deleted",
+	store.EventResourcePut:     "resource written",
+	store.EventResourceDeleted: "resource deleted",
 	store.EventPaused:          "scheduling paused",
 	store.EventUnpaused:        "scheduling resumed",
 	store.EventWritesPaused:    "creating and changing jobs paused",

@@ -1,0 +1,42 @@
+package httpapi
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func (a *API) retryExecution(c *call) error { return c.repair(&orrerypb.Repair{}) }
+
+func (a *API) markDone(c *call) error {
+	results, err := c.values()
+	if err != nil {
+		return err
+	}
+	return c.repair(&orrerypb.Repair{Done: true, Results: results})
+}
+
+// repair repairs the execution in the path, and responds with the parts of the first new execution.
+func (c *call) repair(r *orrerypb.Repair) error {
+	id, _, err := api.ParseExecutionID(c.r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	if strings.Contains(c.r.PathValue("id"), ".") {
+		return orrery.Invalidf("execution %q: a repair covers all parts that did not succeed: expected %d", c.r.PathValue("id"), id)
+	}
+	r.Execution = uint64(id)
+	answer, err := c.write("", &orrerypb.Request{Body: &orrerypb.Request_Repair{Repair: r}})
+	if err != nil {
+		return err
+	}
+	c.setResultHeaders(answer)
+	record, err := c.api.readExecution(c.r.Context(), answer.GetExecution())
+	if err != nil {
+		return orrery.Errorf(orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v", answer.GetExecution(), err)
+	}
+	return c.json(http.StatusOK, api.FromExecution(record))
+}
