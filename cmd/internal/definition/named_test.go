@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/definition"
+	"github.com/orrery-scheduler/orrery/cmd/internal/text/yaml"
 )
 
 // YAML 1.1 would read these as timestamps, and 07:00 as the number 420.
@@ -47,16 +49,20 @@ func TestOnePauseIsNotADeclaration(t *testing.T) {
 
 func TestMistakesInCalendarsAndPauses(t *testing.T) {
 	for text, want := range map[string]string{
-		"calendar: c\ndates: [12-25, 06.05.2027]":                      `f.yml:2:16: dates "06.05.2027"`,
-		"calendar: c\ndates: 12-25\nschedule: '@daily'":                "f.yml:3:11: schedule: only a pause has this field",
-		"calendar:\n  name: c":                                         "f.yml:2:3: calendar: a map: expected a string",
-		"pause:\nscope: s":                                             "f.yml:1:1: pause: missing",
-		"pause: p\njob: a":                                             `f.yml:2:1: unknown field "job": did you mean jobs?`,
-		"pause: p\nend: 2027-01-01":                                    `f.yml:2:1: unknown field "end": did you mean until?`,
-		"pause: p\nuntil: 07:00":                                       `f.yml:2:8: until: "07:00": expected a time such as`,
-		"pause: p\nschedule: 0 1 * * SUN\nfor: 4h\nmissed: run":        `f.yml:4:9: missed "run": expected`,
-		"name: j\nschedule: '@daily'\ncommand: x\ncalendar: holidays":  `f.yml:4:1: unknown field "calendar": did you mean days.only?`,
-		"name: j\nschedule: '@daily'\ncommand: x\nfinish_by: 7 o'cloc": `f.yml:4:12: finish_by`,
+		"calendar: c\ndates: [12-25, 06.05.2027]":                                     `f.yml:2:16: dates "06.05.2027"`,
+		"calendar: c\ndates: 12-25\nschedule: '@daily'":                               "f.yml:3:11: schedule: only a pause has this field",
+		"calendar:\n  name: c":                                                        "f.yml:2:3: calendar: a map: expected a string",
+		"resource: r\ncapacity: many":                                                 `f.yml:2:11: capacity "many": expected`,
+		"name: j\ncommand: x\nparams: {n: {type: int}}":                               `f.yml:3:20: params.n.type "int": expected`,
+		"name: j\ncommand: x\nparams: {n: {}}\nuses: {db1: some}":                     `f.yml:4:13: uses.db1 "some": expected`,
+		"name: j\ncommand: x\nschedule: '@manually'\ntriggers: [{file: /a, call: b}]": `f.yml:4:11: triggers: expected one of`,
+		"pause:\nscope: s":                                                            "f.yml:1:1: pause: missing",
+		"pause: p\njob: a":                                                            `f.yml:2:1: unknown field "job": did you mean jobs?`,
+		"pause: p\nend: 2027-01-01":                                                   `f.yml:2:1: unknown field "end": did you mean until?`,
+		"pause: p\nuntil: 07:00":                                                      `f.yml:2:8: until: "07:00": expected a time such as`,
+		"pause: p\nschedule: 0 1 * * SUN\nfor: 4h\nmissed: run":                       `f.yml:4:9: missed "run": expected`,
+		"name: j\nschedule: '@daily'\ncommand: x\ncalendar: holidays":                 `f.yml:4:1: unknown field "calendar": did you mean days.only?`,
+		"name: j\nschedule: '@daily'\ncommand: x\nfinish_by: 7 o'cloc":                `f.yml:4:12: finish_by`,
 	} {
 		all, _ := definition.ParseFile("f.yml", []byte(text))
 		got := ""
@@ -76,5 +82,43 @@ func TestAnEndWithoutATimeOfDayGetsAWarning(t *testing.T) {
 		if err != nil || len(all[0].Warnings()) != want {
 			t.Errorf("%s: %v, warnings %q", until, err, all[0].Warnings())
 		}
+	}
+}
+
+func TestParamsTriggersAndUsesSurviveAnExport(t *testing.T) {
+	const text = `name: j
+executor: shell
+executor_config:
+  command: x
+params:
+  a:
+    choices:
+    - "007"
+    - "1.10"
+    default: "1.10"
+  b:
+    type: boolean
+    default: "true"
+  c:
+    default: ""
+  path: {}
+triggers:
+- file: /in/*.csv
+  min_size: "0"
+- kafka:
+    brokerAddress: k:9092
+    topic: orders
+uses:
+  db1: 1
+  memory: "2GB"
+`
+	typed := strings.NewReplacer(`"007"`, "007", `"1.10"`, "1.10", `"true"`, "true", `"0"`, "0", `"2GB"`, "2048MB", " {}", "").Replace(text)
+	all, err := definition.ParseFile("f.yml", []byte(typed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	job, err := all[0].Job.ToDomain(orrery.ClusterConfig{})
+	if got, _ := yaml.Marshal(api.FromDomain(job).Definition()); err != nil || string(got) != text {
+		t.Errorf("%v: exported as\n%s", err, got)
 	}
 }

@@ -215,6 +215,8 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"moveJobs": true, "runJob": true, "runJobToo": true, "bulk": true, "toggleJob": true, "enableJob": true, "disableJob": true, "clearHistory": true, "cancelExecution": true,
 		"pause": true, "unpause": true, "pauseSchedule": true, "resumeSchedule": true, "setSecret": true, "removeSecret": true,
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true, "pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
+		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryExecution": true, "markDone": true,
+		"book": true, // the booking has its author instead
 	}
 	reads := map[string]bool{"profile": true, "audit": true, "listSecrets": true, "recording": true, "planRestore": true} // privileged, but read-only
 	for id, noted := range httpapi.AuditActions() {

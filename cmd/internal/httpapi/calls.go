@@ -134,7 +134,8 @@ func verify(key string, h http.Header, password string, body []byte, now time.Ti
 	case password != "" && hashToken(password) == hashToken(key):
 		return cmp.Or(h.Get("X-GitHub-Delivery"), h.Get("Webhook-Id"), h.Get(headerKey)), true
 	case h.Get(headerGitHub) != "":
-		return h.Get("X-GitHub-Delivery"), among(h.Values(headerGitHub), "sha256="+hex.EncodeToString(sign([]byte(key), "")))
+		// With a key of Stripe, a signature that has expired would pass as GitHub's for the time and the body together.
+		return h.Get("X-GitHub-Delivery"), !strings.HasPrefix(key, "whsec_") && among(h.Values(headerGitHub), "sha256="+hex.EncodeToString(sign([]byte(key), "")))
 	case h.Get(headerStripe) != "": // t=TIME,v1=SIGNATURE,v1=…
 		fields, at := strings.Split(h.Get(headerStripe), ","), ""
 		for _, field := range fields {

@@ -72,6 +72,8 @@ func atWork(t *testing.T) *world {
 	w.a.ask("POST", "/v1/jobs", job("b", "true", `"schedule":"","needs":[{"job":"a"}]`)).want(201, "")
 	w.a.ask("PUT", "/v1/calendars/a", "dates: SUN").want(200, "")
 	w.a.ask("PUT", "/v1/pauses/a", "jobs: y\nuntil: 2150-01-01 00:00").want(200, "")
+	w.a.ask("PUT", "/v1/resources/a", "capacity: 1").want(200, "")
+	w.a.ask("POST", "/v1/jobs/a/bookings?key=k&at=2150-01-01", "").want(200, "")
 	w.a.ask("POST", "/v1/jobs/a/run", "").want(200, "")
 	eventually(t, "both have run", func() bool {
 		return strings.Contains(w.a.ask("GET", "/v1/jobs/b", "").body, `"success_count":1`)
@@ -88,6 +90,7 @@ var asks = map[string]struct{ path, body string }{
 	"GET /v1/schedules:crowd": {"/v1/schedules:crowd?schedule=@daily", ""}, "POST /v1/jobs:move": {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
 
 	"PUT /v1/calendars/{name}": {"", "dates: 12-25"}, "PUT /v1/pauses/{name}": {"", "jobs: x"}, "POST /v1/jobs/{job}/pause": {"/v1/jobs/a/pause?until=1h", ""},
+	"PUT /v1/resources/{name}": {"", "capacity: 2"}, "POST /v1/jobs/{job}/bookings": {"/v1/jobs/a/bookings?key=k&at=2150-01-01", ""},
 	"POST /v1/backfills": {"", `{"jobs":["a"],"from":"2021-03-01","to":"2021-03-01"}`},
 }
 
@@ -100,7 +103,7 @@ func (w *world) callAs(op httpapi.Operation, answers int, code orrery.Code) (ans
 	m, r := &failingBackend{member: w.a, answers: answers, code: code}, httptest.NewRecorder()
 	client := &patient{ResponseRecorder: r, began: time.Now()}
 	special := asks[op.Method+" "+op.Path]
-	path := cmp.Or(special.path, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a").Replace(op.Path))
+	path := cmp.Or(special.path, strings.NewReplacer("{job}", "a", "{id}", "1", "{name}", "a", "{key}", "k").Replace(op.Path))
 	rehearse := func(context.Context, worker.Order, func(float64)) (*api.Rehearsal, error) {
 		return &api.Rehearsal{}, nil
 	}

@@ -45,8 +45,8 @@ func mistakes(r reply) (all []string) {
 	return all
 }
 
-func TestCalendarsAndPausesHaveTheSameRoutes(t *testing.T) {
-	for kind, body := range map[string]string{"calendar": "dates: [12-25 Christmas]\n", "pause": "jobs: a\n"} {
+func TestAllKindsOfDefinitionsHaveTheSameRoutes(t *testing.T) {
+	for kind, body := range map[string]string{"calendar": "dates: [12-25 Christmas]\n", "pause": "jobs: a\n", "resource": "capacity: 2\n"} {
 		w, list := newWorld(t), "/v1/"+kind+"s"
 		one := list + "/x"
 		w.a.ask("GET", list, "").want(200, "[]")

@@ -162,7 +162,7 @@ func (c *call) skipDueTimes(verb string, window func(s *orrery.Schedule, skipped
 	if err != nil {
 		return err
 	}
-	if view.GetState().GetNextNs() == 0 {
+	if s := view.GetState(); s.GetNextNs() == 0 && s.GetBookings() == 0 && len(job.Triggers) == 0 {
 		return orrery.Errorf(orrery.Conflict, "job %q has no due time to skip: it is disabled, or runs only manually or after other jobs", job.Name)
 	}
 	p, earlier := orrery.Pause{Name: pauseName(verb, job.Name), Timezone: schedule.Zone().String(), Jobs: []string{job.Name}, Missed: orrery.MissedSkip}, orrery.PauseWindow{}

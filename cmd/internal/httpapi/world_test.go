@@ -44,6 +44,7 @@ type world struct {
 
 	mu      sync.Mutex
 	running map[orrery.Fence]*orrerypb.RunAttempt
+	started []*orrerypb.RunAttempt // only those with parameters
 	index   uint64
 	calls   []string // of Admin and Snapshots
 
@@ -198,6 +199,9 @@ func (s supervisor) Start(p actors.StartProcess) {
 	fence := orrery.Fence(p.Run.GetAttempt().GetFence())
 	s.w.mu.Lock()
 	s.w.running[fence] = p.Run
+	if p.Run.GetParams() != nil {
+		s.w.started = append(s.w.started, p.Run)
+	}
 	s.w.mu.Unlock()
 	s.w.host.Post(actors.ExecutorName, actors.ProcessStarted{Fence: fence})
 	verb, text, _ := strings.Cut(p.Run.GetExecutorConfig()["command"], " ")
