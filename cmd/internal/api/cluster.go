@@ -34,6 +34,8 @@ type Member struct {
 	Executors   []string `json:"executors,omitempty" doc:"executors that the member offers"`
 	Slots       int      `json:"slots,omitempty" doc:"number of jobs that can run here concurrently; an HTTP call counts as 1/32; 0 is unknown"`
 	Version     string   `json:"version,omitempty"`
+
+	Resources map[string]int64 `json:"resources,omitempty" doc:"what it has besides slots; only the leader knows"`
 }
 
 // The states of a member, as numbered by serf.

@@ -137,7 +137,7 @@ func fromBooking(job string, b *orrerypb.Booking) api.Booking {
 }
 
 type listBookingsParams struct {
-	Limit    int      `query:"limit" default:"100" max:"1000" doc:"number of bookings; default 100, at most 1000"`
+	Limit    int      `query:"limit" default:"100" max:"500" doc:"number of bookings; default 100, at most 500"`
 	Done     bool     `query:"done" doc:"those that have ended, instead of those that wait"`
 	After    api.Time `query:"after" doc:"for the next page: at of the last booking"`
 	AfterKey string   `query:"after_key" doc:"with after: key of the last booking"`

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	_ "net/http/pprof"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -48,8 +49,25 @@ func (a *API) clockAhead() time.Duration {
 }
 
 func (a *API) members(c *call) error {
-	members := emptyNotNull(a.backend.Members())
+	members := emptyNotNull(a.knownMembers())
 	return c.list(len(members), members)
+}
+
+// knownMembers returns all members, on the leader with their resources.
+func (a *API) knownMembers() []api.Member {
+	members, reports := slices.Clone(a.backend.Members()), a.backend.Standing().Reports
+	for i, m := range members {
+		members[i].Resources = reports[m.Name].Resources
+	}
+	return members
+}
+
+// membersWithResources returns the leader's list of members, or else this member's.
+func (c *call) membersWithResources() (members []api.Member) {
+	if leader := c.api.backend.Leader(); leader == "" || c.api.isLeader() || c.api.fetchJSON(c, leader, "/v1/members", &members) != nil {
+		return c.api.knownMembers()
+	}
+	return members
 }
 
 func (a *API) leader(c *call) error {

@@ -548,7 +548,7 @@ func (c *call) explain(question func(explain.Cluster) (api.Why, error)) error {
 		return err
 	}
 	why, err := question(explain.Cluster{
-		State: stateReader{c}, Now: time.Now(), Config: k.cfg, Pauses: k.pauses, Paused: k.status.GetPaused(), Members: c.api.candidates(),
+		State: stateReader{c}, Now: time.Now(), Config: k.cfg, Pauses: k.pauses, Paused: k.status.GetPaused(), Members: candidatesOf(c.membersWithResources()),
 	})
 	if err != nil {
 		return err

@@ -106,7 +106,7 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 	if err != nil {
 		return order, err
 	}
-	day := rehearse.Rehearsal{Config: k.cfg, Members: rehearse.MembersOf(a.backend.Members()), Late: time.Minute}
+	day := rehearse.Rehearsal{Config: k.cfg, Members: rehearse.MembersOf(c.membersWithResources()), Late: time.Minute}
 	for _, p := range k.pauses {
 		day.Pauses = append(day.Pauses, p.Pause)
 	}

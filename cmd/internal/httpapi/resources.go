@@ -24,7 +24,7 @@ func (a *API) usages(ctx context.Context, k catalog, names []string) (map[string
 	return all, err
 }
 
-func claims(of []*orrerypb.ResourceClaim) []api.Claim {
+func claims(of []*orrerypb.ResourceUser) []api.Claim {
 	all := make([]api.Claim, len(of))
 	for i, c := range of {
 		all[i] = api.Claim{Job: c.GetJob(), Execution: api.FormatID(c.GetExecution()), Amount: c.GetAmount()}

@@ -9,11 +9,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
-	"github.com/orrery-scheduler/orrery/cmd/internal/vault"
 )
-
-func withVault(o *httpapi.Options) { o.Vault = vault.New([]byte("the key of the cluster")) }
 
 // awaitRuns waits until a job has these states, oldest first, and returns its executions.
 func (m *member) awaitRuns(job, states string, headers ...string) (all []api.Execution) {

@@ -438,11 +438,12 @@ func (a *API) addStuck(c *call, s *api.Status) error {
 }
 
 // candidates returns all alive members, regardless of their load.
-func (a *API) candidates() (all []orrery.Candidate) {
-	reports := a.backend.Standing().Reports
-	for _, m := range a.backend.Members() {
+func (a *API) candidates() []orrery.Candidate { return candidatesOf(a.knownMembers()) }
+
+func candidatesOf(members []api.Member) (all []orrery.Candidate) {
+	for _, m := range members {
 		if m.Status == api.MemberAlive {
-			all = append(all, orrery.Candidate{Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: reports[m.Name].Resources})
+			all = append(all, orrery.Candidate{Member: m.Name, Tags: m.Tags, Executors: m.Executors, Drains: m.Draining, Has: m.Resources})
 		}
 	}
 	return all
