@@ -416,7 +416,7 @@ func (m *member) send(r *http.Request) reply {
 		m.t.Fatal(err)
 	}
 	answer := reply{m.t, response.StatusCode, response.Header, string(text)}
-	m.holdAgainstDocument(r.Method, r.URL.Path, answer)
+	m.holdAgainstDocument(r.Method, r.URL.EscapedPath(), answer)
 	return answer
 }
 

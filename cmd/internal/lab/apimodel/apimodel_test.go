@@ -60,6 +60,13 @@ func (r *run) check() error {
 		for i, x := range kept {
 			r.ids[x] = executions[i].Group
 		}
+		var bookings []struct{ Key string }
+		if err := r.read("/v1/jobs/"+name+"/bookings", &bookings); err != nil {
+			return err
+		}
+		if want := r.model.jobs[name].booked; len(bookings) != len(want) || slices.ContainsFunc(bookings, func(b struct{ Key string }) bool { return !want[b.Key] }) {
+			return fmt.Errorf("the bookings of %s are %v, want %v", name, bookings, want)
+		}
 		var versions []struct{ Version int }
 		if err := r.read("/v1/jobs/"+name+"/versions", &versions); err != nil {
 			return err
@@ -76,7 +83,7 @@ func (r *run) check() error {
 // checkNamed compares the calendars and pauses with the model.
 func (r *run) checkNamed() error {
 	got := map[string]int{}
-	for _, list := range []string{"/v1/calendars", "/v1/pauses"} {
+	for _, list := range []string{"/v1/calendars", "/v1/pauses", "/v1/resources"} {
 		var all []struct {
 			Name    string
 			Version int
@@ -87,8 +94,8 @@ func (r *run) checkNamed() error {
 		}
 		for _, n := range all {
 			path := list + "/" + n.Name
-			if got[path] = n.Version; path == calendarPath && !slices.Equal(slices.Sorted(slices.Values(n.Users)), r.model.users()) {
-				return fmt.Errorf("the calendar is used by %q, want %q", n.Users, r.model.users())
+			if got[path] = n.Version; !slices.Equal(slices.Sorted(slices.Values(n.Users)), r.model.users(path)) {
+				return fmt.Errorf("%s is used by %q, want %q", path, n.Users, r.model.users(path))
 			}
 		}
 	}

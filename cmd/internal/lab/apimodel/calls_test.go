@@ -51,6 +51,7 @@ var definitions = rapid.Custom(func(t *rapid.T) definition {
 			def.WaitFor = []need{{rapid.SampledFrom(names).Draw(t, "awaited"), "success"}}
 		}
 	}
+	def.Param = !def.Ephemeral && rapid.Bool().Draw(t, "param")
 	def.Disabled = rapid.IntRange(0, 7).Draw(t, "disabled") == 7
 	return def
 })
@@ -60,7 +61,7 @@ var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 		Do: rapid.SampledFrom([]string{
 			"", "put", "put", "put", "run", "run", "run", "run", "delete", "cancel", "end", "end", "end", "end", "apply", "apply",
 			"enable", "disable", "toggle", "clear", "again", "restart", "pause", "unpause", "set secret", "remove secret", "wait", "wait", "restore", "pause schedule", "resume schedule",
-			"put calendar", "delete calendar", "put pause", "delete pause",
+			"put calendar", "delete calendar", "put pause", "delete pause", "put resource", "delete resource", "book", "cancel booking", "run with a wrong value",
 		}).Draw(t, "do"),
 		Name: rapid.SampledFrom(names).Draw(t, "name"),
 	}
@@ -71,7 +72,7 @@ var steps = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 		s.List = rapid.MapOfN(rapid.SampledFrom(names), definitions, 1, 3).Draw(t, "list")
 		s.Yes = rapid.Bool().Draw(t, "prune")
 		s.Nth = rapid.IntRange(0, 2).Draw(t, "calendar")
-	case "put calendar", "put pause":
+	case "put calendar", "put pause", "put resource", "book", "cancel booking":
 		s.Nth = rapid.IntRange(1, 2).Draw(t, "variant")
 	case "end", "remove secret":
 		s.Yes = rapid.Bool().Draw(t, "yes")
@@ -168,6 +169,12 @@ func (d definition) body(name string) map[string]any {
 	if d.Calendar || d.WaitFor != nil {
 		job["schedule"], job["for_date"], job["finish_by"] = "0 0 0 1 6 * 2150", "previous", "07:00"
 	}
+	if d.Param {
+		job["params"] = map[string]any{"n": map[string]any{"type": "number", "default": 1}}
+	}
+	if d.Uses {
+		job["uses"] = map[string]int{"db": 1}
+	}
 	if d.Calendar {
 		job["days"] = map[string]any{"except": "holidays", "instead": "next"}
 	}
@@ -211,6 +218,7 @@ func (r *run) do(s step) error {
 		return nil // a step that shrinking removed
 	case "put":
 		defs, want := m.defs(), 0
+		s.Def.Uses = m.named[resourcePath] > 0 && s.Def.Command == "true" // it ends at once, so none holds a resource that is deleted
 		switch {
 		case slices.ContainsFunc(s.Def.edges(), func(n need) bool { return n.Job == s.Name }), m.lacksCalendar(s.Def):
 			want = 400
@@ -300,7 +308,24 @@ func (r *run) do(s step) error {
 		_, err := r.write("PUT", path, body, 200)
 		return err
 	case "delete calendar":
-		return r.deleteNamed(calendarPath, len(m.users()) > 0)
+		return r.deleteNamed(calendarPath, len(m.users(calendarPath)) > 0)
+	case "put resource":
+		body := text(map[string]int{"capacity": 1000 * s.Nth})
+		m.putNamed(resourcePath, body)
+		_, err := r.write("PUT", resourcePath, body, 200)
+		return err
+	case "delete resource":
+		return r.deleteNamed(resourcePath, len(m.users(resourcePath)) > 0)
+	case "run with a wrong value":
+		if j == nil || !j.def.Param {
+			return nil
+		}
+		if answer := r.ask("POST", path+"/run", `{"n":"x"}`, ""); answer.Code != 400 {
+			return fmt.Errorf("answered %d %s, want 400", answer.Code, answer.Body)
+		}
+		return nil
+	case "book", "cancel booking":
+		return r.book(j, s)
 	case "delete pause":
 		for m.latest > 0 && m.now-m.latest <= 10*time.Second { // as for the schedule
 			r.calls = append(r.calls, "wait for 15 seconds")
@@ -327,6 +352,23 @@ func (r *run) do(s step) error {
 		return err
 	}
 	panic("apimodel: " + s.Do)
+}
+
+// book books a run for the distant future, or cancels it. Nth is its key.
+func (r *run) book(j *job, s step) error {
+	if j == nil || j.def.Ephemeral {
+		return nil
+	}
+	key, path := strconv.Itoa(s.Nth), "/v1/jobs/"+s.Name+"/bookings"
+	method, query, want := "POST", "?at=2150-01-01&key="+key, 200
+	if s.Do == "book" {
+		j.booked[key] = true
+	} else {
+		method, query, want = "DELETE", "/"+key, status(j.booked[key], 200, 404)
+		delete(j.booked, key)
+	}
+	_, err := r.write(method, path+query, "", want)
+	return err
 }
 
 // deleteNamed deletes a calendar or pause. What a pause held then follows the job's misfire policy.

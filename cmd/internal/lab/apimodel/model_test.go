@@ -33,11 +33,13 @@ type definition struct {
 	Ephemeral bool
 	Disabled  bool
 	Secret    string
+	Param     bool          // n, a number with a default
 	Every     time.Duration // between due times; 0 if there are none
 
-	// A job with these is due in the distant future, so they only affect what may be written and deleted.
+	// A job with Calendar or WaitFor is due in the distant future, so they only affect what may be written and deleted.
 	Calendar bool // days names the calendar
 	WaitFor  []need
+	Uses     bool // the resource, of which there is enough
 }
 
 type need struct{ Job, On string }
@@ -56,6 +58,7 @@ type job struct {
 	skips    int
 	status   string
 	lastFail *execution
+	booked   map[string]bool // keys of bookings for the distant future
 }
 
 type execution struct {
@@ -100,7 +103,7 @@ func (m *model) isNeeded(name string) bool {
 func (d definition) edges() []need   { return slices.Concat(d.Needs, d.WaitFor) }
 func (d definition) parents() []need { return d.Needs }
 
-const calendarPath = "/v1/calendars/holidays"
+const calendarPath, resourcePath = "/v1/calendars/holidays", "/v1/resources/db"
 
 // pausePath is the path of the pause of a job. It has no end.
 func pausePath(job string) string { return "/v1/pauses/of-" + job }
@@ -112,9 +115,11 @@ func (m *model) putNamed(path, text string) {
 	}
 }
 
-// users returns the jobs that use the calendar.
-func (m *model) users() []string {
-	return slices.DeleteFunc(m.names(), func(name string) bool { return !m.jobs[name].def.Calendar })
+// users returns the jobs that use the calendar or the resource.
+func (m *model) users(path string) []string {
+	return slices.DeleteFunc(m.names(), func(name string) bool {
+		return !map[string]bool{calendarPath: m.jobs[name].def.Calendar, resourcePath: m.jobs[name].def.Uses}[path]
+	})
 }
 
 // lacksCalendar reports whether a definition names a calendar that does not exist.
@@ -184,7 +189,7 @@ func (m *model) put(name string, def definition) bool {
 func (m *model) write(name string, def definition) {
 	j := m.jobs[name]
 	if j == nil {
-		j = &job{name: name, created: m.now}
+		j = &job{name: name, created: m.now, booked: map[string]bool{}}
 		m.jobs[name] = j
 	}
 	if keeps := m.named[pausePath(name)] > 0 && def.Every == j.def.Every && !def.Disabled; j.missed > 0 && !keeps {
