@@ -84,6 +84,7 @@ type Job struct {
 
 	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`
 	LastSkip     Time   `json:"last_skip,omitzero" readOnly:"true" doc:"time of the last skip"`
+	PausedBy     string `json:"paused_by,omitempty" readOnly:"true" doc:"pause that holds the job now, or its next due time"`
 	ScheduleText string `json:"schedule_text,omitempty" readOnly:"true" doc:"human-readable description of the schedule"`
 
 	Version   uint64    `json:"version,omitempty" readOnly:"true" doc:"version of the definition, also in the ETag; use it with If-Match"`

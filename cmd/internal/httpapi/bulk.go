@@ -172,10 +172,7 @@ func (a *API) bulkOrder(c *call, action string, names []string) [][]jobChange {
 	wanted, needs := map[string]jobChange{}, map[string][]string{}
 	for i, d := range all {
 		d.job = wire.ToJob(views[i].GetRecord().GetJob())
-		for _, need := range d.job.Needs {
-			needs[d.name] = append(needs[d.name], need.Job)
-		}
-		wanted[d.name] = d
+		wanted[d.name], needs[d.name] = d, d.order().needs
 	}
 	return batches(inOrder(wanted, needs))
 }

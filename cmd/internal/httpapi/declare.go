@@ -173,11 +173,17 @@ func (a *API) readList(c *call, q planParams) (*planner, error) {
 	if d.changes, err = arrange(d.ctx, d.existing, d.wanted); err != nil {
 		return nil, err
 	}
+	var listed []scheduledJob
+	for name := range d.wanted {
+		if d.definitions != nil {
+			listed = append(listed, scheduledJob{name: name, dueJob: dueJob{scope: d.scope}})
+		}
+	}
+	if d.named, err = c.planNamed(k, d.cfg, d.definitions, listed); err != nil {
+		return nil, err
+	}
 	if !d.waits {
 		d.wanted = nil
-	}
-	if d.named, err = c.planNamed(k, d.cfg, d.definitions); err != nil {
-		return nil, err
 	}
 	for some := range slices.Chunk(d.withSecrets, maxBatch) {
 		if err := c.checkSecrets(d.decodeAll(some)); err != nil {

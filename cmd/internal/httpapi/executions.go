@@ -548,7 +548,7 @@ func (c *call) explain(question func(explain.Cluster) (api.Why, error)) error {
 		return err
 	}
 	why, err := question(explain.Cluster{
-		State: stateReader{c}, Now: time.Now(), Config: k.cfg, Pauses: k.pauses, Paused: k.status.GetPaused(), Members: candidatesOf(c.membersWithResources()),
+		State: stateReader{c}, Ask: c.ask, Now: time.Now(), Config: k.cfg, Pauses: k.pauses, Paused: k.status.GetPaused(), Members: candidatesOf(c.membersWithResources()),
 	})
 	if err != nil {
 		return err

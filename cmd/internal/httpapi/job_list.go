@@ -323,7 +323,16 @@ func (c *call) view() func(*orrerypb.JobView) api.Job {
 
 // encoder returns a function that encodes any of views: completely or, if names is set, only those fields.
 func (c *call) encoder(names *string, views []*orrerypb.JobView) (func(b []byte, v *orrerypb.JobView) []byte, error) {
-	view := c.view()
+	k, err := c.api.catalogFrom(c.r.Context(), c.api.recentStatus)
+	if err != nil {
+		return nil, err
+	}
+	convert, now := c.view(), time.Now()
+	view := func(v *orrerypb.JobView) api.Job {
+		j := convert(v)
+		j.PausedBy = k.pausedBy(j, now)
+		return j
+	}
 	if names == nil {
 		return func(b []byte, v *orrerypb.JobView) []byte { j := view(v); return j.AppendJSON(b) }, nil
 	}

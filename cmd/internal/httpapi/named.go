@@ -164,7 +164,7 @@ func (a *API) putNamed(c *call, q dryRunParams) error {
 	if invalid != nil {
 		return &httpError{cause: orrery.Invalidf("%s", joinErrors(mistakeLines(invalid))), status: http.StatusBadRequest, mistakes: invalid}
 	}
-	changes, err := c.planNamed(k, after.cfg, []*definition.Definition{read})
+	changes, err := c.planNamed(k, after.cfg, []*definition.Definition{read}, nil)
 	if err != nil {
 		return err
 	}
@@ -251,8 +251,8 @@ type namedChange struct {
 }
 
 // planNamed compares valid calendars and pauses with the catalog, and returns their changes, calendars first. after has
-// their calendars.
-func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definition.Definition) (changes []namedChange, err error) {
+// their calendars; listed has the names and scopes of the jobs that are written with them.
+func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definition.Definition, listed []scheduledJob) (changes []namedChange, err error) {
 	var jobs []scheduledJob
 	for _, read := range all {
 		named := read.Named.ToWire(after)
@@ -279,6 +279,7 @@ func (c *call) planNamed(k catalog, after orrery.ClusterConfig, all []*definitio
 		case view.Kind == api.KindCalendar:
 			change.Moves, change.AllMoves = moves(c.r.Context(), jobs, view.Name, after.Calendars)
 		case view.Window != nil:
+			change.Warnings = append(change.Warnings, c.api.coversNothing(wire.ToPause(named), slices.Concat(jobs, listed))...)
 			change.Held = held(c.r.Context(), jobs, wire.ToPause(named), view.Window.From, cmp.Or(view.Window.Until, time.Now()))
 		}
 		changes = append(changes, namedChange{change, named})

@@ -89,7 +89,47 @@ func (a *API) showHeld(c *call, q missedParams) error {
 
 // endPause ends the current window of a pause.
 func (a *API) endPause(c *call, q missedParams) error {
-	return c.writePause(orrery.Pause{Name: c.r.PathValue("name"), Missed: q.value()}, true)
+	k, err := a.latestCatalog(c.r.Context())
+	if err != nil {
+		return err
+	}
+	name, now := c.r.PathValue("name"), time.Now()
+	if p := k.pause(name); p != nil {
+		switch w, left := p.Window(now); {
+		case left && (w.Contains(now) || p.Schedule == ""): // ending a single window before it begins cancels it
+		case c.isRetry("/" + api.KindPause + "/" + name):
+		case left:
+			return orrery.Errorf(orrery.Conflict, "pause %q is not in force: its next window begins at %s; edit or delete it to prevent that", name, w.From.UTC().Format(time.RFC3339))
+		default:
+			return orrery.Errorf(orrery.Conflict, "pause %q has already ended", name)
+		}
+	}
+	return c.writePause(orrery.Pause{Name: name, Missed: q.value()}, true)
+}
+
+// isRetry reports whether the state has applied a part of this request before.
+func (c *call) isRetry(part string) bool {
+	_, err := c.recall(part)
+	return c.params.Key != "" && err == nil
+}
+
+// pausedBy returns the pause that holds a job now or at its next due time, or "".
+func (k catalog) pausedBy(j api.Job, now time.Time) string {
+	pauses := k.pauses.OfJob(j.Name, j.Metadata[api.ScopeKey])
+	w, paused := pauses.At(now)
+	if !paused && j.Next.After(now) {
+		w, _ = pauses.At(j.Next)
+	}
+	return w.Pause
+}
+
+// coversNothing returns a warning if a pause matches no member and none of the jobs, which is probably a typo.
+func (a *API) coversNothing(p orrery.Pause, jobs []scheduledJob) []string {
+	if p.CoversAllJobs() || slices.ContainsFunc(jobs, func(j scheduledJob) bool { return p.CoversJob(j.name, j.scope) }) ||
+		slices.ContainsFunc(a.backend.Members(), func(m api.Member) bool { return p.CoversMember(m.Tags) }) {
+		return nil
+	}
+	return []string{"pause: no enabled job or member matches: " + p.DescribeCovered()}
 }
 
 // writePause writes or resumes a pause, and responds with it.

@@ -83,6 +83,8 @@ func TestSkipAndDisableUntilArePauses(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", scheduled("a", schedule)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a/skip", "", "Idempotency-Key: k").want(200, `"name":"skip-a"`)
 	w.a.ask("POST", "/v1/jobs/a/skip", "", "Idempotency-Key: k").want(200, "")
+	w.a.ask("GET", "/v1/jobs", "").want(200, `"paused_by":"skip-a"`)
+	w.a.ask("GET", "/v1/status", "").want(200, `"next":[]`)
 	wantList(t, "once", skipped("a"), "skipped (skip-a)", "", "")
 	w.b.ask("POST", "/v1/jobs/a/skip", "").want(200, "")
 	wantList(t, "twice", skipped("a"), "skipped (skip-a)", "skipped (skip-a)", "")
@@ -119,4 +121,15 @@ func TestPausesWithoutEndAreProblems(t *testing.T) {
 			t.Errorf("%q: the problems are %q, of the kinds %q", body, s.Problems, s.ProblemKinds)
 		}
 	}
+}
+
+func TestOnlyAPauseInForceCanBeEnded(t *testing.T) {
+	w := newWorld(t)
+	w.a.ask("PUT", "/v1/pauses/later", "schedule: "+halfADayAway()+"\nfor: 1h\njobs: typo-*").want(200, "no enabled job or member matches: typo-*")
+	w.a.ask("POST", "/v1/pauses/later/end", "").want(409, "its next window begins")
+	w.a.ask("PUT", "/v1/pauses/now", "{}").want(200, "")
+	for range 2 {
+		w.a.ask("POST", "/v1/pauses/now/end", "", "Idempotency-Key: k").want(200, "")
+	}
+	w.a.ask("POST", "/v1/pauses/now/end", "", "Idempotency-Key: other").want(409, "already ended")
 }

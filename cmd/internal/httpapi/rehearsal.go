@@ -110,6 +110,9 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 	for _, p := range k.pauses {
 		day.Pauses = append(day.Pauses, p.Pause)
 	}
+	for _, name := range sortedKeys(k.capacities) {
+		day.Resources = append(day.Resources, orrery.Resource{Name: name, Capacity: k.capacities[name]})
+	}
 	order.Zone = cmp.Or(q.Timezone, day.Config.Zone, "UTC")
 	if day.From, day.To, err = q.period(order.Zone); err != nil {
 		return order, err
@@ -138,6 +141,9 @@ func (a *API) rehearsalOrder(c *call, q rehearsalParams) (order worker.Order, er
 		if !v.GetState().GetOver() {
 			day.Jobs = append(day.Jobs, rehearse.JobOf(v))
 		}
+	}
+	if err := day.ReadBookings(views, c.ask); err != nil {
+		return order, err
 	}
 	if order.Day, err = day.Define(named); err != nil {
 		return order, err

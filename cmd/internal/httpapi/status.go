@@ -316,9 +316,13 @@ func (a *API) addNext(c *call, s *api.Status) error {
 	if err != nil {
 		return err
 	}
+	k, err := a.catalog(c.r.Context())
+	if err != nil {
+		return err
+	}
 	s.Jobs = int(next.GetTotal())
 	for _, v := range next.GetJobs() {
-		if j := api.FromViewRedacted(v); !j.Next.IsZero() {
+		if j := api.FromViewRedacted(v); !j.Next.IsZero() && k.pausedBy(j, j.Next) == "" {
 			s.Next = append(s.Next, api.UpcomingStart{Job: j.Name, At: j.Next})
 		}
 	}
