@@ -55,7 +55,7 @@ const (
 )
 
 // Knobs lists all names that actors of this package pass to Env.Knob.
-var Knobs = orrery.Knobs{
+var Knobs = append(orrery.Knobs{
 	{Name: KnobIgnoreFence, Component: "Executor", Breaks: "the executor starts an attempt again when the order is repeated"},
 	{Name: KnobIgnoreLease, Component: "lease", Breaks: "a cut-off executor starts attempts, and keeps its processes, without a lease"},
 	{Name: KnobIgnoreIncarnation, Component: "Executor", Breaks: "the executor starts attempts that were assigned to the previous agent"},
@@ -103,7 +103,7 @@ var Knobs = orrery.Knobs{
 	{Name: KnobDkron541, Component: "Scheduler", Breaks: "a new leader starts one due time too early and fires again what its predecessor had fired"},
 	{Name: KnobDkron998, Component: "Scheduler", Breaks: "a new leader skips the jobs that came due while there was no leader"},
 	{Name: KnobChronos511, Component: "Scheduler", Breaks: "a scheduler that loses its leadership and regains it fires nothing"},
-}
+}, watcherKnobs...)
 
 // Probes and a knob of the first release, which recorded attempts on the member's disk. They remain
 // for compatibility; no actor uses them.

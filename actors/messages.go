@@ -476,7 +476,7 @@ type Letter struct {
 // Kinds returns a value of each type that actors receive or emit, and of each type behind an
 // interface in their fields, for serialization.
 func Kinds() []any {
-	return []any{
+	return append([]any{
 		// Between the actors of a member.
 		Start{}, LeadershipGained{}, LeadershipLost{}, Happened{}, Applied{}, Propose{}, Proposed{}, FireDue{}, BackoffElapsed{},
 		LeaderHeard{}, MemberChanged{}, RosterWanted{}, RosterRead{}, ClockHeard{}, SetClock{}, ClockSet{}, Ask{}, Answered{}, Drain{},
@@ -500,10 +500,10 @@ func Kinds() []any {
 		(*orrerypb.ClientRequest)(nil), (*orrerypb.ClientReply)(nil), (*orrerypb.Watches)(nil),
 
 		// Emitted events.
-		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{},
+		(*orrerypb.Event)(nil), Probe(""), StateHash{}, SnapshotRefused{}, Drained{}, AttemptBegun{}, AttemptEnded{}, ScheduleUnreadable{}, PauseUnreadable{},
 		DecisionIgnored{}, SessionOpened{}, SessionClosed{}, ClockCompared{}, MemberReported{}, NotificationDropped{},
 
 		// Handlers of proposals.
 		assignsProposed{}, finishProposed{}, fireProposed{}, lossesProposed{}, raiseProposed{}, startProposed{}, clockProposed{},
-	}
+	}, watcherKinds()...)
 }

@@ -1,6 +1,8 @@
 package actors
 
 import (
+	"slices"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/orrery-scheduler/orrery/store"
@@ -20,6 +22,7 @@ type Ports struct {
 	Disk       store.Disk
 	Supervisor Supervisor
 	Membership Membership
+	Sources    Sources // nil: the member watches nothing
 
 	Executor ExecutorBoot
 	Roster   RosterBoot
@@ -34,10 +37,14 @@ type Named struct {
 // Actors returns the actors of a member in the order to start them: receivers before their
 // senders. Each gets Start first.
 func (p Ports) Actors() []Named {
+	p.Executor.Watcher = p.Sources != nil
 	everywhere := []Named{
 		{GatewayName, func(env Env) Actor { return NewGateway(env, p.Server, p.Log) }},
 		{ExecutorName, func(env Env) Actor { return NewExecutor(env, p.Disk, p.Supervisor, p.Executor) }},
 		{RosterName, func(env Env) Actor { return NewRoster(env, p.Membership, p.Roster) }},
+	}
+	if p.Sources != nil {
+		everywhere = slices.Insert(everywhere, 1, Named{WatcherName, func(env Env) Actor { return NewWatcher(env, p.Sources) }})
 	}
 	if !p.Server {
 		return everywhere

@@ -161,9 +161,7 @@ func (s *Scheduler) Receive(msg any) {
 		s.clock.Clock = m.Clock
 		s.wake()
 	case CatalogChanged:
-		s.catalog = m.Catalog
-		clear(s.fired) // Apply refuses them if they are still pending
-		s.wake()
+		s.catalogChanged(m.Catalog)
 	case DueRead:
 		s.decide(m)
 	case NextDuesRead:

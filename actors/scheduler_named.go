@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -19,6 +20,21 @@ import (
 // walkPage is how many jobs are examined between two decisions: about a millisecond's work, so that
 // a due time is not delayed by 10 ms even while the garbage collector runs.
 const walkPage = 64
+
+// PauseUnreadable is emitted when this leader cannot read an accepted pause, because its zone data are
+// older. The pause has no effect until another member leads or it is edited.
+type PauseUnreadable struct{ Pause, Err string }
+
+func (s *Scheduler) catalogChanged(catalog *store.Catalog) {
+	for _, name := range slices.Sorted(maps.Keys(catalog.Unreadable())) {
+		if err := catalog.Unreadable()[name]; err != s.catalog.Unreadable()[name] {
+			s.env.Emit(PauseUnreadable{name, err})
+		}
+	}
+	s.catalog = catalog
+	clear(s.fired) // Apply refuses them if they are still pending
+	s.wake()
+}
 
 // timeline is [store.Catalog.Timeline] for a job that was read. state is nil if there is no catalog.
 func (s *Scheduler) timeline(def *store.Definition, head time.Time, state *orrerypb.JobState) (*orrery.Schedule, time.Time) {

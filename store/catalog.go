@@ -21,6 +21,7 @@ type Catalog struct {
 	calendars     *orrery.Calendars
 	plans         map[string]*orrery.PausePlan // by ref; without those that this server cannot read
 	jobs, members orrery.Pauses                // the same, by whom they affect
+	unreadable    map[string]string            // why the other pauses cannot be read, by name
 	pausesUsing   map[string][]string          // names of pauses, by the ref of a calendar
 }
 
@@ -110,6 +111,7 @@ func (c *Catalog) mergeCalendars() {
 // parsePauses parses the pauses, except those that are known.
 func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
 	c.plans, c.pausesUsing, c.jobs, c.members = map[string]*orrery.PausePlan{}, map[string][]string{}, nil, nil
+	c.unreadable = map[string]string{}
 	for _, ref := range c.refs(wire.KindPause) {
 		named := c.current(ref).Named
 		for _, name := range calendarsOf(named.Pause.GetDays()) {
@@ -120,7 +122,8 @@ func (c *Catalog) parsePauses(known map[string]*orrery.PausePlan) {
 		if plan == nil {
 			var err error
 			if plan, err = orrery.ParsePause(wire.ToPause(named), c.config(c.calendars)); err != nil {
-				continue // its zone is newer than this server's data
+				c.unreadable[named.Name] = err.Error()
+				continue
 			}
 		}
 		if c.plans[ref] = plan; len(plan.Members) > 0 {
@@ -186,6 +189,10 @@ func (c *Catalog) Calendars() *orrery.Calendars { return c.orEmpty().calendars }
 
 // Pauses returns all pauses, ended ones included: those of jobs, then those of members, by name.
 func (c *Catalog) Pauses() orrery.Pauses { return slices.Concat(c.orEmpty().jobs, c.orEmpty().members) }
+
+// Unreadable returns why this server cannot read some pauses, by name: their zone is newer than its data.
+// They have no effect. The map must not be modified.
+func (c *Catalog) Unreadable() map[string]string { return c.orEmpty().unreadable }
 
 // JobPauses returns the pauses of jobs that are in force at some time from one instant to another.
 func (c *Catalog) JobPauses(from, to time.Time) orrery.Pauses {

@@ -32,7 +32,8 @@ type Raised struct {
 	// Pauses are those of the replaced state. They are kept, and so are those of the backup.
 	Pauses Pauses
 
-	// Work is what has already run in the replaced state. It does not run again.
+	// Work is what has already run in the replaced state, which does not run again, and its named
+	// pauses, which are kept.
 	Work Work
 
 	// SkipMissed also drops work that may have run elsewhere: all due times up to Floor, and the
@@ -171,6 +172,7 @@ type Work struct {
 	lastRun    map[string]int64     // by job name: the latest due time that has an execution
 	starts     map[string]string    // the records of machine starts, by key
 	bookings   map[[2]string]string // see startedBookings
+	catalog    *Catalog             // for its pauses
 }
 
 // progress identifies an execution across states, and how far it has come.
@@ -193,7 +195,7 @@ func progressOf(x *orrerypb.ExecutionRecord) progress {
 
 // work returns the executions that this state has run.
 func (s *State) work() Work {
-	w := Work{executions: map[uint64]progress{}, lastRun: map[string]int64{}, starts: map[string]string{}}
+	w := Work{executions: map[uint64]progress{}, lastRun: map[string]int64{}, starts: map[string]string{}, catalog: s.catalog}
 	s.kv.view(func(t *tx) {
 		t.scan(execSpace, "", func(_, value string) bool {
 			x := new(orrerypb.ExecutionRecord)
@@ -248,6 +250,7 @@ func (s *State) settleMissed(as Raised) []Missed {
 		c.settleOpen()
 		c.settleOutbox(owed)
 		c.settleBookings()
+		c.keepPauses()
 		for _, due := range heads {
 			c.settleDue(due, config)
 		}
@@ -271,6 +274,31 @@ func (s *State) settleMissed(as Raised) []Missed {
 func (c settling) of(job string) *Missed {
 	c.missed[job] = cmp.Or(c.missed[job], &Missed{Job: job})
 	return c.missed[job]
+}
+
+// keepPauses writes the named pauses of the replaced state, with those of their calendars that the backup
+// lacks. A backup that is too old for them is paused as a whole if one is in force.
+func (c settling) keepPauses() {
+	replaced := c.as.Work.catalog
+	if !c.raisedTo(versionNamed) {
+		c.meta.Paused = c.meta.Paused || replaced.JobPauses(c.as.Floor, c.as.Floor) != nil
+		return
+	}
+	keep := func(ref string) {
+		record, former := replaced.current(ref), c.s.catalog.current(ref)
+		if !protobuf.Equal(record.Named, former.GetNamed()) {
+			c.author, c.meta.LastAtNs = record.Author, max(c.meta.LastAtNs, c.at)
+			c.putNamed(record.Named, former)
+		}
+	}
+	for _, ref := range replaced.refs(wire.KindPause) {
+		for _, name := range calendarsOf(replaced.current(ref).Named.Pause.GetDays()) {
+			if calendar := refOf(wire.KindCalendar, name); c.s.catalog.current(calendar) == nil {
+				keep(calendar)
+			}
+		}
+		keep(ref)
+	}
 }
 
 // settleOpen cancels open executions. Their attempts end immediately, as no member runs them.

@@ -164,6 +164,9 @@ func (w *interceptor) wrap(p actors.Ports) actors.Ports {
 	if p.Notify != nil {
 		p.Notify = notifyInterceptor{w, p.Notify}
 	}
+	if p.Sources != nil {
+		p.Sources = sourcesInterceptor{w, p.Sources}
+	}
 	p.Disk = diskInterceptor{w, p.Disk}
 	p.Supervisor = supervisorInterceptor{w, p.Supervisor}
 	p.Membership = membershipInterceptor{w, p.Membership}
@@ -299,6 +302,31 @@ func (n notifyInterceptor) Notify(notification *orrerypb.Notification) {
 	n.notify.Notify(notification)
 }
 
+type sourcesInterceptor struct {
+	*interceptor
+	sources actors.Sources
+}
+
+func (s sourcesInterceptor) Scan(ref uint64, pattern string) {
+	s.effects.act(actScan, ref)
+	s.sources.Scan(ref, pattern)
+}
+
+func (s sourcesInterceptor) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
+	s.effects.act(actListen, ref)
+	s.sources.Listen(ref, trigger)
+}
+
+func (s sourcesInterceptor) Ack(ref uint64) {
+	s.effects.act(actAck, ref)
+	s.sources.Ack(ref)
+}
+
+func (s sourcesInterceptor) Close(ref uint64) {
+	s.effects.act(actClose, ref)
+	s.sources.Close(ref)
+}
+
 // An act is an effect of an actor. A recording lists the acts of each step in order, with just enough of their
 // content to detect a different decision.
 type act uint8
@@ -329,6 +357,10 @@ const (
 	actLeave
 	actNotify      // actors.Notify
 	actUnknownKind // a message of an unlisted type
+	actScan        // actors.Sources
+	actListen
+	actAck
+	actClose
 )
 
 // acts holds the format of each act, with a verb for each field: %a is an actor, %k a message type, %d a number, %t a
@@ -360,6 +392,10 @@ var acts = [...]string{
 	actLeave:       "leave the cluster",
 	actNotify:      "send notification %d",
 	actUnknownKind: "something unknown: %s",
+	actScan:        "scan for watch %d",
+	actListen:      "listen for watch %d",
+	actAck:         "acknowledge the message of watch %d",
+	actClose:       "close watch %d",
 }
 
 // displayFormats overrides how acts are shown. Each has the same verbs as its format in acts, in the same order.
@@ -372,7 +408,7 @@ var displayFormats = map[act]string{
 // actorNames maps actor numbers in recordings to names.
 var actorNames = []string{
 	actors.GatewayName, actors.ProposerName, actors.StoreName, actors.SchedulerName, actors.DispatcherName,
-	actors.ChainName, actors.ExecutorName, actors.RosterName, actors.JanitorName, actors.NotifierName,
+	actors.ChainName, actors.ExecutorName, actors.RosterName, actors.JanitorName, actors.NotifierName, actors.WatcherName,
 }
 
 // indexOf returns the number of an actor; ok is false if there is none.

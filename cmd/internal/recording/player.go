@@ -282,11 +282,11 @@ func (p *player) restoreActor(body []byte) {
 	cut := r.number()
 	a := &replayed{player: p, interceptor: interceptor{effects: actBuffer{masked: p.header.Masked}}}
 	a.interceptor.env = a
-	ports := a.interceptor.wrap(actors.Ports{Log: replayedLog{a}, Disk: nopPort{}, Supervisor: nopPort{}, Membership: nopPort{}, Notify: nopPort{}})
+	ports := a.interceptor.wrap(actors.Ports{Log: replayedLog{a}, Disk: nopPort{}, Supervisor: nopPort{}, Membership: nopPort{}, Notify: nopPort{}, Sources: nopSources{}})
 	r.ports = map[reflect.Type]any{
 		reflect.TypeFor[actors.Env](): &a.interceptor, reflect.TypeFor[store.Log](): ports.Log, reflect.TypeFor[store.Disk](): ports.Disk,
 		reflect.TypeFor[actors.Supervisor](): ports.Supervisor, reflect.TypeFor[actors.Membership](): ports.Membership,
-		reflect.TypeFor[actors.Notify](): ports.Notify, reflect.TypeFor[*store.State](): p.state,
+		reflect.TypeFor[actors.Notify](): ports.Notify, reflect.TypeFor[actors.Sources](): ports.Sources, reflect.TypeFor[*store.State](): p.state,
 	}
 	index, actor := r.state()
 	if actor.IsValid() {
@@ -510,6 +510,14 @@ func (replayedLog) TransferLeadership()                        {}
 func (replayedLog) Applied(uint64)                             {}
 func (replayedLog) SnapshotChunk(uint64, uint64, []byte, bool) {}
 func (replayedLog) Restored(uint64, error)                     {}
+
+// nopSources is an [actors.Sources] that does nothing.
+type nopSources struct{}
+
+func (nopSources) Scan(uint64, string)                     {}
+func (nopSources) Listen(uint64, *orrerypb.WatchedTrigger) {}
+func (nopSources) Ack(uint64)                              {}
+func (nopSources) Close(uint64)                            {}
 
 // nopPort is a port that does nothing.
 type nopPort struct{}
