@@ -23,7 +23,8 @@ type catalog struct {
 	pauses  orrery.Pauses        // by name, including those that have ended
 	records map[namedKey]*orrerypb.NamedRecord
 
-	capacities map[string]int64 // of the resources
+	capacities map[string]int64  // of the resources
+	unreadable map[string]string // by pause; these have no effect
 }
 
 type namedKey struct{ kind, name string }
@@ -47,8 +48,10 @@ func (a *API) catalogFrom(ctx context.Context, read func(context.Context) (*orre
 		return k, nil
 	}
 	if last != nil && last.status.GetRevision() == k.status.GetRevision() && last.cfg.Zone == k.cfg.Zone {
-		k.cfg.Calendars, k.pauses, k.records, k.capacities = last.cfg.Calendars, last.pauses, last.records, last.capacities
-		return k, nil
+		known := *last
+		k.cfg.Calendars = known.cfg.Calendars
+		known.status, known.cfg = k.status, k.cfg
+		return known, nil
 	}
 	views, err := a.namedViews(ctx, &orrerypb.ListNamedRequest{})
 	if err != nil {
@@ -62,7 +65,7 @@ func (a *API) catalogFrom(ctx context.Context, read func(context.Context) (*orre
 		}
 	}
 	parsed := store.NewCatalog(&orrerypb.Catalog{Records: slices.Collect(maps.Values(k.records)), Config: k.status.GetConfig()})
-	k.cfg.Calendars, k.pauses = parsed.Calendars(), parsed.Pauses()
+	k.cfg.Calendars, k.pauses, k.unreadable = parsed.Calendars(), parsed.Pauses(), parsed.Unreadable()
 	if last != nil && last.cfg.Calendars.Equal(k.cfg.Calendars) {
 		k.cfg.Calendars = last.cfg.Calendars // keeps the cached schedules valid
 	}

@@ -298,6 +298,9 @@ func (a *API) addCatalog(c *call, s *api.Status) error {
 	for _, w := range endless[:min(len(endless), maxStatusItems)] {
 		s.ProblemOf(api.KindPause, "pause %s, written by %s, holds %s and has no end: run orrery resume %[1]s, or set until", w.Pause, cmp.Or(w.By, "an unknown user"), w.Whom)
 	}
+	for _, name := range sortedKeys(k.unreadable) {
+		s.ProblemOf(api.KindPause, "pause %s has no effect until it is edited: %v", name, k.unreadable[name])
+	}
 	ending, err := a.runningOut(c.r.Context(), k)
 	for _, v := range ending[:min(len(ending), maxStatusItems)] {
 		s.ProblemOf(api.KindCalendar, "%s: add them, since %s uses it", k.cfg.Calendars.Warning(v.Name, k.today()), v.Users[0])

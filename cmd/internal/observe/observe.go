@@ -118,6 +118,8 @@ func (o *Observer) Emit(actor string, event any) {
 	case actors.ScheduleUnreadable:
 		o.Metrics.state.unreadable.Inc()
 		o.log.Error("the schedule of a job can no longer be parsed: the job is suspended until it is edited", "job", e.Job, "error", e.Err)
+	case actors.PauseUnreadable:
+		o.log.Error("a pause can no longer be parsed: it has no effect until it is edited", "pause", e.Pause, "error", e.Err)
 	case actors.NotificationDropped:
 		o.Metrics.state.notificationsDropped.Inc()
 		o.log.Warn("notification dropped", "job", e.Notification.GetJob(), "execution", e.Notification.GetExecution(), "error", e.Err)
