@@ -18,7 +18,7 @@ import (
 // proposals and quorum checks.
 type desk struct {
 	*fakeEnv
-	t       *testing.T
+	t       testing.TB
 	d       *Dispatcher
 	state   *store.State
 	term    uint64
@@ -61,7 +61,7 @@ func (k *desk) Verify(seq, term uint64) {
 	k.checks = append(k.checks, seq)
 }
 
-func newDesk(t *testing.T, members ...string) *desk {
+func newDesk(t testing.TB, members ...string) *desk {
 	state, err := store.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -187,7 +187,9 @@ func (k *desk) trigger() orrery.ExecutionID {
 
 // lead gives the leadership, and the time of one heartbeat when wait is set.
 func (k *desk) lead() {
-	k.give(LeadershipGained{Term: k.term, Wall: k.wall, Boot: k.boot, Config: k.state.Config(), Version: k.state.Meta().GetVersion(), Silence: k.state.Silence(k.wall)})
+	gained := LeadershipGained{Term: k.term, Wall: k.wall, Boot: k.boot, Config: k.state.Config(), Version: k.state.Meta().GetVersion(), Silence: k.state.Silence(k.wall)}
+	gained.Lined, gained.Watches = k.state.Pending()
+	k.give(gained, CatalogChanged{k.state.Catalog()})
 	k.settle()
 }
 

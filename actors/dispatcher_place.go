@@ -436,7 +436,7 @@ func (d *Dispatcher) checkUnplaced() {
 	now := d.env.Boot()
 	for id, at := range d.unplaced.checkAt {
 		if at <= now {
-			if d.awaitMember(id); !d.excused(id) {
+			if d.awaitMember(id); d.markOverdue(id) {
 				d.wanted[id] = true
 			}
 		}
@@ -447,7 +447,7 @@ func (d *Dispatcher) checkUnplaced() {
 // for a missed due time.
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
-	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] || d.excused(id) {
+	if _, waits := d.unplaced.checkAt[id]; !waits || d.ready.placed[id] || !d.takeOverdue(id) {
 		return
 	}
 	if !x.GetReady() {

@@ -53,8 +53,9 @@ type waiter struct {
 }
 
 type inLine struct {
-	line *line
-	turn store.Turn
+	line    *line
+	turn    store.Turn
+	overdue bool // it is being read to report that it found no member
 }
 
 // grant is what a pending Assign gives to an execution. It counts as used until the execution was read
@@ -99,7 +100,7 @@ func (d *Dispatcher) lineRead(id orrery.ExecutionID, je store.JobExecution) {
 	}
 	line := l.byShape[shape]
 	line.waiters = slices.Insert(line.waiters, line.find(turnOf(x)), waiterOf(x))
-	l.waiting[id], d.capacityFreed = inLine{line, turnOf(x)}, true
+	l.waiting[id], d.capacityFreed = inLine{line: line, turn: turnOf(x)}, true
 	if _, timed := d.unplaced.checkAt[id]; !timed {
 		d.awaitMember(id)
 	}
@@ -138,10 +139,25 @@ func (d *Dispatcher) checkLines() {
 	d.capacityFreed = d.capacityFreed || len(d.lines.waiting) > 0
 }
 
-// excused reports whether an execution has been waiting for the cluster's resources rather than for members.
-func (d *Dispatcher) excused(id orrery.ExecutionID) bool {
+// markOverdue notes that an execution's wait for members has timed out, unless it has been waiting for the
+// cluster's resources instead. It reports whether it has.
+func (d *Dispatcher) markOverdue(id orrery.ExecutionID) bool {
 	at, waits := d.lines.waiting[id]
-	return d.lines.grants[id] != nil || waits && at.line.lackedAt+d.config.MisfireAfter+d.config.HeartbeatEvery > d.env.Boot()
+	if waits {
+		at.overdue = at.line.lackedAt+d.config.MisfireAfter+d.config.HeartbeatEvery <= d.env.Boot()
+		d.lines.waiting[id] = at
+	}
+	return !waits || at.overdue
+}
+
+// takeOverdue reports whether an execution was read because its wait has timed out. Those that use
+// resources are read for other reasons too.
+func (d *Dispatcher) takeOverdue(id orrery.ExecutionID) bool {
+	at, waits := d.lines.waiting[id]
+	if waits {
+		d.lines.waiting[id] = inLine{line: at.line, turn: at.turn}
+	}
+	return d.lines.grants[id] == nil && (!waits || at.overdue)
 }
 
 // placement returns where a job runs, with what it uses of each member. Slots are in units of cost.

@@ -591,3 +591,15 @@ func TestAWalkThatHitsABugDoesNotSpin(t *testing.T) {
 	env.pass(refusedPause)
 	asked[ReadDue](t, env)
 }
+
+func TestAnUnreadablePauseIsReportedOnce(t *testing.T) {
+	env := newTestScheduler()
+	for revision := range uint64(2) {
+		env.give(CatalogChanged{store.NewCatalog(&orrerypb.Catalog{Revision: revision, Records: []*orrerypb.NamedRecord{
+			{Named: wire.FromPause(orrery.Pause{Name: "p", Schedule: "@daily", For: time.Hour, Timezone: "Mars/Olympus"})},
+		}})})
+	}
+	if events := env.takenEvents(); len(events) != 1 || events[0].(PauseUnreadable).Pause != "p" {
+		t.Errorf("it reported %v", events)
+	}
+}

@@ -95,3 +95,18 @@ func TestARestoreDropsHeldDueTimesThatHaveRun(t *testing.T) {
 		t.Errorf("the job is %v", j)
 	}
 }
+
+func TestARestoreKeepsNamedPauses(t *testing.T) {
+	replaced := scripted(t, "calendar holidays 12-25", "calendar unused 12-26", "blackout both except=holidays by=ann", "blackout now").state.work()
+	s := scripted(t, "blackout both members=web", "blackout old")
+	s.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced})
+	both := s.state.catalog.current("pause/both")
+	if got := fmt.Sprint(s.state.catalog.refs("")); got != "[calendar/holidays pause/both pause/now pause/old]" || both.Author.GetWho() != "ann" {
+		t.Errorf("there are %s, and %v", got, both)
+	}
+	old := newScript()
+	defer old.state.Close()
+	if !old.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced}).Pauses.Schedule {
+		t.Error("a backup that cannot have named pauses is not paused")
+	}
+}

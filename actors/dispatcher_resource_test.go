@@ -1,0 +1,323 @@
+package actors
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+type amounts = map[string]int64
+
+// yard is a desk with the cluster's resources. Each member has two slots; m1 also has a gpu.
+func yard(t testing.TB, capacities amounts, members ...string) *desk {
+	k := newDesk(t, members...)
+	t.Cleanup(func() {
+		if err := k.state.CheckInvariants(); err != nil {
+			t.Error(err)
+		}
+		_ = k.state.Close()
+	})
+	k.has = map[string]amounts{"m1": {"gpu": 1}}
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}}})
+	k.lead()
+	for name, n := range capacities {
+		k.setCapacity(name, n)
+	}
+	for _, name := range members {
+		k.open(name)
+	}
+	return k
+}
+
+func (k *desk) setCapacity(name string, n int64) {
+	k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: &orrerypb.WriteNamed{Named: wire.FromResource(orrery.Resource{Name: name, Capacity: n})}}})
+	k.give(CatalogChanged{k.state.Catalog()})
+	k.settle()
+}
+
+// use runs a version of the job that uses these amounts.
+func (k *desk) use(uses amounts) orrery.ExecutionID {
+	k.put(orrery.Job{Uses: uses})
+	return k.trigger()
+}
+
+// end ends the running attempts of an execution.
+func (k *desk) end(id orrery.ExecutionID, succeeded bool) {
+	for i, slot := range k.execution(id).Slots {
+		ref := &orrerypb.AttemptRef{Execution: uint64(id), Slot: uint32(i), N: slot.N, Fence: slot.Fence}
+		k.apply(&orrerypb.Command{Body: &orrerypb.Command_Finish{Finish: &orrerypb.Finish{Items: []*orrerypb.FinishItem{{Attempt: ref, Result: &orrerypb.Result{Succeeded: succeeded}}}}}})
+	}
+	k.settle()
+}
+
+func (k *desk) running() (ids []orrery.ExecutionID) {
+	for _, x := range k.state.Assigned(0, 1000) {
+		ids = append(ids, orrery.ExecutionID(x.Execution.Id))
+	}
+	return ids
+}
+
+func (k *desk) wantRunning(ids ...orrery.ExecutionID) {
+	k.t.Helper()
+	if got := k.running(); !slices.Equal(got, ids) {
+		k.t.Errorf("%v run, want %v", got, ids)
+	}
+}
+
+func TestALockIsServedByPriorityAndAge(t *testing.T) {
+	k := yard(t, amounts{"db": 1}, "m1", "m2")
+	first, second := k.use(amounts{"db": 1}), k.use(amounts{"db": 1})
+	k.put(orrery.Job{Uses: amounts{"db": 1}, Priority: 5})
+	urgent, other := k.trigger(), k.use(nil)
+	k.wantRunning(first, other)
+	k.end(first, true)
+	k.wantRunning(urgent, other)
+	k.end(urgent, false)
+	k.wantRunning(second, other)
+}
+
+func TestSmallRunsDoNotStarveALargeOne(t *testing.T) {
+	for name, test := range map[string]struct{ small, large amounts }{
+		"of the cluster": {amounts{"db": 1}, amounts{"db": 2}},
+		"of slots":       {nil, amounts{"slots": 2}},
+	} {
+		for _, knob := range []string{"", KnobOvertakeInLine} {
+			t.Run(name+knob, func(t *testing.T) {
+				k := yard(t, amounts{"db": 2}, "m1")
+				k.knobs[knob] = true
+				before, large, behind := k.use(test.small), k.use(test.large), k.use(test.small)
+				if knob != "" {
+					k.wantRunning(before, behind)
+					return
+				}
+				k.wantRunning(before)
+				k.end(before, true)
+				k.wantRunning(large)
+				k.end(large, true)
+				k.wantRunning(behind)
+			})
+		}
+	}
+}
+
+func TestARunThatLacksSeveralThingsIsOvertakenForAnHour(t *testing.T) {
+	k := yard(t, amounts{"a": 1, "b": 1}, "m1", "m2")
+	a, b, both := k.use(amounts{"a": 1}), k.use(amounts{"b": 1}), k.use(amounts{"a": 1, "b": 1})
+	overtakes := k.use(amounts{"a": 1})
+	k.end(a, true)
+	k.wantRunning(b, overtakes)
+	waits := k.use(amounts{"a": 1})
+	k.passing(overtakenFor, "m1", "m2")
+	k.end(overtakes, true)
+	k.wantRunning(b)
+	k.end(b, true)
+	k.wantRunning(both)
+	k.end(both, true)
+	k.wantRunning(waits)
+}
+
+func TestWhatCanNeverRunHoldsUpNobody(t *testing.T) {
+	k := yard(t, amounts{"db": 3}, "m1")
+	holder, tooLarge := k.use(amounts{"db": 2}), k.use(amounts{"db": 3})
+	k.setCapacity("db", 2)
+	k.use(amounts{"db": 1, "tpu": 1})
+	k.use(amounts{"db": 1, "slots": 3})
+	small := k.use(amounts{"db": 1})
+	k.end(holder, true)
+	k.wantRunning(small)
+	k.end(small, true)
+	k.setCapacity("db", 3)
+	k.wantRunning(tooLarge)
+}
+
+func TestAMembersResourcesAreCounted(t *testing.T) {
+	k := yard(t, nil, "m1", "m2")
+	first, second := k.use(amounts{"gpu": 1}), k.use(amounts{"gpu": 1})
+	k.wantRunning(first)
+	k.end(first, true)
+	k.wantSlot(second, 0, orrery.StateRunning, 1, "m1")
+}
+
+func TestNothingIsHeldDuringABackOff(t *testing.T) {
+	k := yard(t, amounts{"db": 1}, "m1")
+	k.put(orrery.Job{Uses: amounts{"db": 1}, Retry: orrery.Retry{Max: 1}})
+	retried, second, third := k.trigger(), k.trigger(), k.trigger()
+	k.end(retried, false)
+	k.give(BackoffElapsed{Term: k.term, Execution: retried, N: 1})
+	k.settle()
+	k.wantRunning(second)
+	k.end(second, true)
+	k.wantRunning(retried)
+	k.end(retried, true)
+	k.wantRunning(third)
+}
+
+func TestANewLeaderKnowsWhoHoldsAndWhoWaits(t *testing.T) {
+	k := yard(t, amounts{"db": 1}, "m1")
+	holder, waiter := k.use(amounts{"db": 1}), k.use(amounts{"db": 1})
+	ref := k.theRun("m1").GetAttempt()
+	k.depose()
+	k.open("m1", &orrerypb.HeldAttempt{Attempt: ref})
+	k.wantRunning(holder)
+	k.end(holder, true)
+	k.wantRunning(waiter)
+}
+
+func TestWaitingForTheClusterIsNoMissedRun(t *testing.T) {
+	k := yard(t, amounts{"db": 1}, "m1")
+	k.use(amounts{"db": 1, "slots": 2})
+	excused, unplaced := k.use(amounts{"db": 1}), k.use(amounts{"tpu": 1})
+	if k.passing(5*time.Second, "m1"); k.execution(unplaced).GetMissed() {
+		t.Error("it was reported before misfire_after")
+	}
+	k.passing(time.Minute, "m1")
+	if k.execution(excused).GetMissed() || !k.execution(unplaced).GetMissed() {
+		t.Errorf("%v\n%v", k.execution(excused), k.execution(unplaced))
+	}
+}
+
+func TestAHolderIsLeased(t *testing.T) {
+	k := yard(t, amounts{"db": 1}, "m1")
+	if k.use(amounts{"db": 1}); !k.theRun("m1").GetRestartable() {
+		t.Error("a cut-off member would keep running it after another run got its resource")
+	}
+}
+
+// Whatever is run, ended, refused or committed late, no capacity is exceeded, and everything runs in the end.
+func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		draw, k := seeded(rapid.Uint64().Draw(r, "seed")), yard(t, amounts{"a": 2, "b": 1}, "m1", "m2")
+		shapes := []amounts{nil, {"a": 1}, {"a": 2}, {"b": 1}, {"a": 1, "b": 1}, {"gpu": 1}, {"gpu": 1, "a": 1}, {"slots": 2}, {"slots": 2, "b": 1}}
+		endOne := func() {
+			if ids := k.running(); len(ids) > 0 {
+				k.end(ids[draw(len(ids))], true)
+			}
+		}
+		commit := func(fate Fate) {
+			if len(k.waiting) > 0 {
+				m := k.waiting[0]
+				k.waiting = k.waiting[1:]
+				k.commit(m, fate)
+				k.settle()
+			}
+		}
+		k.held = true
+		for range 60 {
+			switch draw(8) {
+			case 0, 1:
+				k.put(orrery.Job{Uses: shapes[draw(len(shapes))], Priority: draw(2)})
+				k.trigger()
+			case 2, 3:
+				endOne()
+			case 4:
+				commit(FateRefused)
+			case 5:
+				k.passing(time.Second, "m1", "m2")
+			default:
+				commit(FateApplied)
+			}
+			used := amounts{}
+			for _, x := range k.state.Assigned(0, 100) {
+				addTo(used, x.Definition.Job.Uses)
+				used[x.Execution.Slots[0].Member] += max(1, x.Definition.Job.Uses["slots"])
+			}
+			if used["a"] > 2 || used["b"] > 1 || used["gpu"] > 1 || used["m1"] > 2 || used["m2"] > 2 {
+				r.Fatalf("in use: %v", used)
+			}
+		}
+		for k.held = false; len(k.waiting) > 0; {
+			commit(FateApplied)
+		}
+		for k.passing(time.Second, "m1", "m2"); len(k.running()) > 0; {
+			endOne()
+		}
+		if left := slices.Concat(k.state.Lined(0, 1), k.state.Ready(0, 1)); len(left) > 0 || len(k.d.lines.grants)+len(k.d.lines.byShape) > 0 {
+			r.Fatalf("nothing runs, and %v waits; the lines are %+v", left, k.d.lines)
+		}
+	})
+}
+
+func TestABookingRunsWhereItsFileWasSeen(t *testing.T) {
+	for targets, gone := range map[orrery.Targets]int{orrery.TargetsOne: 1, orrery.TargetsAll: 0} {
+		k := yard(t, nil, "m1", "m2")
+		k.put(orrery.Job{Targets: targets})
+		book := func(member string) *orrerypb.ExecutionRecord {
+			def, _ := k.state.InForce("job")
+			id := orrery.ExecutionID(k.apply(&orrerypb.Command{Body: &orrerypb.Command_Book{Book: &orrerypb.Book{
+				Base: def.Base(), Request: &orrerypb.BookRequest{Name: "job", Key: fmt.Sprint(k.state.Index()), Member: member},
+			}}}).GetExecution())
+			k.give(BackoffElapsed{Term: k.term, Execution: id})
+			k.settle()
+			return k.execution(id)
+		}
+		for range 2 {
+			k.wantSlot(orrery.ExecutionID(book("m2").Id), 0, orrery.StateRunning, 1, "m2")
+		}
+		if x := book("gone"); len(x.Slots[0].Attempts) != gone {
+			t.Errorf("targets %v, seen on a member that is gone: %v", targets, x)
+		}
+	}
+}
+
+func TestWatchesAreHandedOut(t *testing.T) {
+	members := []string{"m1", "m2", "m3"}
+	k := yard(t, nil, members...)
+	lists := func() string {
+		k.passing(2*time.Second, members...)
+		k.forget()
+		var all []string
+		for _, name := range members {
+			k.beat(name)
+			for _, list := range heardBy[*orrerypb.Watches](k, name) {
+				all = append(all, fmt.Sprint(name, ":", len(list.Watches)))
+			}
+		}
+		return strings.Join(all, " ")
+	}
+	triggers := []orrery.Trigger{{Kind: orrery.TriggerFile}, {Kind: orrery.ExecutorKafka}, {Kind: orrery.TriggerCall}}
+	k.put(orrery.Job{Triggers: triggers})
+	if got := lists(); got != "m1:1 m2:2 m3:2" {
+		t.Errorf("all watch the folder, and two the broker: %s", got)
+	}
+	k.depose()
+	members = []string{"m1", "m3"}
+	k.open("m1")
+	k.open("m3")
+	if got := lists(); got != "m1:2 m3:2" {
+		t.Errorf("under a new leader, without m2: %s", got)
+	}
+	k.put(orrery.Job{})
+	lists()
+	h := k.heartbeat("m1")
+	h.Watching = 7
+	if k.give(h); len(heardBy[*orrerypb.Watches](k, "m1")) != 1 {
+		t.Error("a member that still watches something is not told to stop")
+	}
+}
+
+// BenchmarkBesideALongLine measures a run that needs nothing while others wait for a lock.
+func BenchmarkBesideALongLine(b *testing.B) {
+	for _, waiting := range []int{0, 1000, 100_000} {
+		b.Run(fmt.Sprint(waiting), func(b *testing.B) {
+			k := yard(b, amounts{"db": 1}, "m1", "m2")
+			k.use(amounts{"db": 1})
+			for range waiting {
+				k.trigger()
+			}
+			k.put(orrery.Job{})
+			for b.Loop() {
+				k.end(k.trigger(), true)
+				k.forget()
+			}
+		})
+	}
+}
