@@ -50,6 +50,7 @@ func (l *modelAgent) start(model model) {
 		Supervisor: m.supervisor, Membership: nil, Notify: notifyPort{l},
 		Executor: actors.ExecutorBoot{
 			Processes: m.supervisor.Found(), Former: m.supervisor.Former(l.incarnation), Slots: m.slots, Executors: []string{"shell", "http"}, Server: m.server,
+			Resources: m.resources, NoParams: l.release < store.Version,
 			ApplyVersion: l.release, Start: fmt.Sprintf("%s/%d", m.name, m.powerOns),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
@@ -58,6 +59,9 @@ func (l *modelAgent) start(model model) {
 		Self: m.identity(), Incarnation: l.incarnation, Server: m.server, Tags: m.gossipTags(), Join: w.scenario.Members.Names(),
 	})
 	ports.Membership = l.gossip
+	if l.release == store.Version && w.scenario.UsesTriggers() {
+		ports.Sources = sourcesPort{l, map[uint64]*subscription{}}
+	}
 	if m.server {
 		l.openServer(&ports)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/netsim"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -156,17 +157,17 @@ func (w *World) setUp() {
 	c.askInTurn(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job { return script.Definition(name, j, w.scenario.Starts) }))
 }
 
-// askInTurn sends requests one after the other. The dated ones wait until the state is raised to a version that supports them,
+// askInTurn sends requests one after the other. The newer ones wait until the state is raised to a version that supports them,
 // and are dropped if the run has been healed by then.
-func (c *client) askInTurn(plain, dated []*orrerypb.Request) {
+func (c *client) askInTurn(plain, newer []*orrerypb.Request) {
 	switch w := c.world; {
 	case len(plain) > 0:
-		c.ask(plain[0], script.Patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], dated) })
-	case len(dated) == 0 || w.nemesis.Stopped():
+		c.ask(plain[0], script.Patience, func(*orrerypb.Response) { c.askInTurn(plain[1:], newer) })
+	case len(newer) == 0 || w.nemesis.Stopped():
 	case w.replica.Meta().GetVersion() >= store.NeedsVersion(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{}}):
-		c.askInTurn(dated, nil)
+		c.askInTurn(newer, nil)
 	default:
-		w.after(100*time.Millisecond, func() { c.askInTurn(nil, dated) })
+		w.after(100*time.Millisecond, func() { c.askInTurn(nil, newer) })
 	}
 }
 
@@ -179,10 +180,14 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 		c.ask(script.Put(script.Definition(s.Job, s.Put, w.scenario.Starts)), script.Patience, done)
 	case scenario.StepCancel:
 		c.cancel(s.Job, done)
-	case scenario.StepCancelBackfill:
-		c.ask(script.LatestBackfill(s.Job), script.Patience, func(r *orrerypb.Response) {
-			if cancel := script.CancelBackfill(r, s.Running); cancel != nil {
-				c.ask(cancel, script.Patience, done)
+	case scenario.StepPutFile, scenario.StepDeleteFile, scenario.StepPutMessage:
+		if w.changeSource(s); done != nil {
+			done(&orrerypb.Response{})
+		}
+	case scenario.StepCancelBackfill, scenario.StepRepair:
+		c.ask(script.Lookup(s), script.Patience, func(r *orrerypb.Response) {
+			if next := script.Found(s, r); next != nil {
+				c.ask(next, script.Patience, done)
 			} else if done != nil {
 				done(r)
 			}
@@ -239,7 +244,8 @@ func (w *World) processPlan(run *orrerypb.RunAttempt) process.Plan {
 	if fails := netsim.PPM(chance, uint32(j.Fails)); fails || int(a.GetN()) <= j.FailsFirst {
 		p.ExitCode = 1 + int(netsim.Below(chance, 100))
 	}
-	p.Output = output(run, j.Output)
+	id, _ := wire.ToAttempt(a)
+	p.Output, p.Results = output(run, j.Output), script.Results(j, id)
 	return p
 }
 

@@ -200,6 +200,9 @@ func (p *Place) Tags() map[string]string { return p.tags }
 // Slots returns how many attempts it runs concurrently, 0 for the default.
 func (p *Place) Slots() int { return p.slots }
 
+// Resources returns what it has besides slots. They must not be changed.
+func (p *Place) Resources() map[string]int64 { return p.resources }
+
 // Wall returns the machine's wall clock.
 func (p *Place) Wall() time.Time { return p.wall() }
 

@@ -115,8 +115,8 @@ func (w *World) processStarted(m *member, p *process.Process) {
 	note := promise.Process{
 		Member: m.name, Incarnation: p.Run.GetIncarnation(), Attempt: id, Fence: fence,
 		Job: p.Run.GetJob(), UID: orrery.UID(p.Run.GetUid()), Exclusive: p.Run.GetExclusive(),
-		Date: orrery.Date(p.Run.GetDate()), Backfill: orrery.CauseKind(p.Run.GetCause()) == orrery.CauseBackfill,
-		Started: w.now, Ended: -1,
+		Date: orrery.Date(p.Run.GetDate()), Cause: orrery.CauseKind(p.Run.GetCause()),
+		Params: p.Run.GetParams().GetPlain(), Started: w.now, Ended: -1,
 	}
 	if due := p.Run.GetDueNs(); due != 0 {
 		note.Due = wire.Time(due).Sub(w.scenario.Starts)

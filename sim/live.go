@@ -208,10 +208,13 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	if err := errors.Join(s.Check(), script.CheckJobs(s)); err != nil {
 		return fmt.Errorf("%s %s: %w", st.Verb, st.Job+st.Definition.Name, firstError(err))
 	}
+	if s.UsesTriggers() && !l.given.UsesTriggers() {
+		return fmt.Errorf("%s: members watch files and topics only if the scenario has such a job from the start", st)
+	}
 	l.sentNow = true
 	l.steps = append(l.steps, st)
 	w.current = 0
-	w.takeStep(w.nemesis.user, st, done)
+	w.takeStep(w.nemesis.user, st.Numbered(1), done)
 	return nil
 }
 

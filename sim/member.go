@@ -27,6 +27,7 @@ type member struct {
 	server     bool
 	tags       map[string]string
 	slots      int
+	resources  map[string]int64
 
 	release       uint32 // of its agent: the version of Apply that it supports
 	clock         machineClock
@@ -73,11 +74,11 @@ func (w *World) addMember(name string, server bool) error {
 	}
 	for _, s := range w.scenario.Slots {
 		if s.Member == name {
-			m.slots = s.N
+			m.slots, m.resources = s.N, script.Amounts(s.Resources)
 		}
 	}
 	w.members = append(w.members, m)
-	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossipTags(), Slots: m.slots})
+	w.history.Members = append(w.history.Members, promise.Member{Name: name, Server: server, Tags: m.gossipTags(), Slots: m.slots, Resources: m.resources})
 	m.recordClock()
 	return m.setUp()
 }

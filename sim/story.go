@@ -167,7 +167,7 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is paused")
 	case store.EventUnpaused:
 		s.printEvent(r.At, "pause of the scheduler", "  the scheduler is resumed")
-	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted:
+	case store.EventCalendarPut, store.EventCalendarDeleted, store.EventPausePut, store.EventPauseDeleted, store.EventResourcePut, store.EventResourceDeleted:
 		kind, verb, _ := strings.Cut(strings.Replace(e.GetKind(), "put", "written", 1), "_")
 		s.addToLine(storyEvent{r.At, kind + " " + verb, verb, kind + " " + e.GetName()}, mergeWindow, func(texts []string) string {
 			return fmt.Sprintf("  %s %s", shorten(texts), verb)
@@ -293,6 +293,7 @@ var counted = []struct{ kind, one, many string }{
 	{orrery.OutcomeFailed.String(), "failed", "failed"},
 	{orrery.OutcomeCancelled.String(), "cancelled", "cancelled"},
 	{orrery.OutcomeLost.String(), "lost", "lost"},
+	{store.EventBooked, "booked", "booked"},
 	{store.EventJobHeld, "held by a pause", "held by a pause"},
 	{store.EventWaiting, "waits for other jobs", "wait for other jobs"},
 	{store.EventBackoffSet, "retry", "retries"},

@@ -243,6 +243,7 @@ func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 	p.Result.Finished = s.host.Wall()
 	if p.ran {
 		p.Result.Output, p.Result.Truncated = tail(p.plan.Output)
+		p.Result.Results = p.plan.Results
 		s.host.Ended(p)
 	}
 	p.at(s.host, s.draw(recordLatency), func() {
@@ -397,6 +398,7 @@ type Plan struct {
 	StartFails  bool // cannot be started: no such command
 	ExitCode    int
 	Output      []byte // only its tail is kept, as in production
+	Results     map[string]string
 }
 
 // Process is one attempt under the supervisor.

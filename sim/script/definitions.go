@@ -26,6 +26,10 @@ func calendarOf(d scenario.Definition) orrery.Calendar {
 	return orrery.Calendar{Name: d.Name, Dates: d.Dates}
 }
 
+func resourceOf(d scenario.Definition) orrery.Resource {
+	return orrery.Resource{Name: d.Name, Capacity: int64(d.Capacity)}
+}
+
 func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
 	return orrery.Pause{
 		Name: d.Name, From: timeOf(d.From, start), Until: timeOf(d.Until, start), Schedule: d.Cron, For: d.For, Timezone: d.Zone, Days: daysOf(d.Days),
@@ -33,47 +37,51 @@ func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
 	}
 }
 
-// writeNamed returns the request that writes, deletes or resumes a calendar or pause, as the verb says; "" writes it.
+// writeNamed returns the request that writes, deletes or resumes a definition, as the verb says; "" writes it.
 func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) *orrerypb.Request {
 	write := &orrerypb.WriteNamed{
 		Named:  wire.FromCalendar(calendarOf(d)),
-		Delete: verb == scenario.StepDeleteCalendar || verb == scenario.StepDeletePause, Resume: verb == scenario.StepResumePause,
+		Delete: verb == scenario.StepDeleteCalendar || verb == scenario.StepDeletePause || verb == scenario.StepDeleteResource,
+		Resume: verb == scenario.StepResumePause,
 	}
-	if d.Kind == scenario.KindPause {
+	switch d.Kind {
+	case scenario.KindPause:
 		write.Named = wire.FromPause(pauseOf(d, start))
+	case scenario.KindResource:
+		write.Named = wire.FromResource(resourceOf(d))
 	}
 	return &orrerypb.Request{Body: &orrerypb.Request_WriteNamed{WriteNamed: write}}
 }
 
-// Setup returns the requests that create the settings, calendars, pauses and jobs of s, in order. Those in dated need a
-// state that knows dates, so after an upgrade they must wait until it is raised. define converts a job, as [Definition] does.
-func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job) (plain, dated []*orrerypb.Request) {
+// Setup returns the requests that create the settings, definitions and jobs of s, in order. Those in newer need the
+// latest version of the state, so after an upgrade they must wait until it is raised. define converts a job, as [Definition] does.
+func (b *Jobs) Setup(s *scenario.Scenario, define func(name string, j scenario.Job) orrery.Job) (plain, newer []*orrerypb.Request) {
 	plain = append(plain, Configure(Config(s)))
-	for _, kind := range []scenario.DefinitionKind{scenario.KindCalendar, scenario.KindPause} {
+	for _, kind := range []scenario.DefinitionKind{scenario.KindCalendar, scenario.KindPause, scenario.KindResource} {
 		for _, d := range s.Definitions {
 			if d.Kind == kind {
-				dated = append(dated, writeNamed("", d, s.Starts))
+				newer = append(newer, writeNamed("", d, s.Starts))
 			}
 		}
 	}
-	isDated := map[string]bool{}
+	isNewer := map[string]bool{}
 	for _, name := range b.Names {
 		j := b.Defs[name]
-		if j.UsesDates() || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isDated[n.Job] }) {
-			dated, isDated[name] = append(dated, Put(define(name, j))), true
+		if j.NeedsUpgrade() || slices.ContainsFunc(j.Upstream(), func(n scenario.Need) bool { return isNewer[n.Job] }) {
+			newer, isNewer[name] = append(newer, Put(define(name, j))), true
 		} else {
 			plain = append(plain, Put(define(name, j)))
 		}
 	}
-	return plain, dated
+	return plain, newer
 }
 
-// checkDefinitions checks the calendars and pauses of s against the product's rules. It returns the settings of the
+// checkDefinitions checks the definitions of s against the product's rules. It returns the settings of the
 // cluster with all calendars, each in its first version.
 func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 	all, cfg := slices.Clone(s.Definitions), Config(s)
 	for _, step := range s.Steps {
-		if step.Verb == scenario.StepPutCalendar || step.Verb == scenario.StepPutPause {
+		if step.Defines() {
 			all = append(all, step.Definition)
 		}
 	}
@@ -86,30 +94,21 @@ func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 		}
 	}
 	for _, d := range all {
-		if d.Kind == scenario.KindPause {
-			if err := cmp.Or(cfg.Calendars.Check(daysOf(d.Days)), pauseOf(d, s.Starts).Validate(cfg)); err != nil {
-				return cfg, fmt.Errorf("%s:%d: pause %s: %w", s.Name, d.Line, d.Name, err)
-			}
+		var err error
+		switch d.Kind {
+		case scenario.KindPause:
+			err = cmp.Or(cfg.Calendars.Check(daysOf(d.Days)), pauseOf(d, s.Starts).Validate(cfg))
+		case scenario.KindResource:
+			err = resourceOf(d).Validate()
+		}
+		if err != nil {
+			return cfg, fmt.Errorf("%s:%d: %s %s: %w", s.Name, d.Line, d.Kind, d.Name, err)
 		}
 	}
 	return cfg, nil
 }
 
-// LatestBackfill returns the request that lists the backfills of a job, newest first.
-func LatestBackfill(job string) *orrerypb.Request {
-	return &orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: &orrerypb.ListBackfillsRequest{Job: job, Consistent: true}}}
-}
-
-// CancelBackfill returns the request that cancels the first backfill in the response to [LatestBackfill], or nil if there is none.
-func CancelBackfill(latest *orrerypb.Response, running bool) *orrerypb.Request {
-	if len(latest.GetBackfills()) == 0 {
-		return nil
-	}
-	cancel := &orrerypb.CancelBackfill{Id: latest.GetBackfills()[0].GetId(), Running: running}
-	return &orrerypb.Request{Body: &orrerypb.Request_CancelBackfill{CancelBackfill: cancel}}
-}
-
-// dateOf converts a date that the parser has accepted.
+// dateOf converts a date that the parser has accepted; "" is 0.
 func dateOf(text string) int32 {
 	date, _ := orrery.ParseDate(text) // a year that the product refuses becomes 0, which the cluster refuses too
 	return int32(date)

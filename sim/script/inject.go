@@ -83,7 +83,11 @@ func (in *Injector) AddFault(f scenario.Fault, chance *rand.Rand) {
 
 // AddStep schedules take for the times of a step.
 func (in *Injector) AddStep(s scenario.Step, chance *rand.Rand, take func(scenario.Step)) {
-	in.schedule(s.When, chance, func() { take(s) })
+	taken := 0
+	in.schedule(s.When, chance, func() {
+		taken++
+		take(s.Numbered(taken))
+	})
 }
 
 func (in *Injector) schedule(when scenario.When, chance *rand.Rand, act func()) {

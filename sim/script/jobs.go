@@ -70,6 +70,7 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		Disabled: j.Disabled, Ephemeral: j.Ephemeral, History: j.History, Compat: compatWords[j.Compat],
 		StartsAt: timeOf(j.StartsAt, start), ExpiresAt: timeOf(j.Expires, start), Tags: tagsOf(j.On), Needs: needsOf(j.Schedule.Needs),
 		Days: daysOf(j.Days), ForDate: forDateWords[j.ForDate], WaitFor: needsOf(j.WaitsFor), FinishBy: j.FinishBy,
+		Params: paramsOf(j.Params), Triggers: triggersOf(j), Uses: Amounts(j.Uses), PauseAfter: j.PauseAfter,
 		DST:      orrery.DST{Gap: gapWords[j.Gap], Repeat: repeatWords[j.Repeat]},
 		Executor: "shell", ExecutorConfig: map[string]string{"command": name},
 		Retry: orrery.Retry{
@@ -110,14 +111,8 @@ func timeOf(d time.Duration, start time.Time) time.Time {
 	return start.Add(d)
 }
 
-func tagsOf(places []scenario.Place) (tags map[string]string) {
-	for _, place := range places {
-		if tags == nil {
-			tags = map[string]string{}
-		}
-		_, tags[place.Key], _ = strings.Cut(place.String(), "=")
-	}
-	return tags
+func tagsOf(places []scenario.Place) map[string]string {
+	return mapOf(places, func(p scenario.Place) (string, string) { return p.Key, strings.TrimPrefix(p.String(), p.Key+"=") })
 }
 
 func needsOf(needs []scenario.Need) (all []orrery.Need) {
@@ -168,7 +163,7 @@ var (
 	needWords       = map[scenario.Condition]orrery.NeedOn{scenario.OnFailure: orrery.NeedFailure, scenario.OnLoss: orrery.NeedLost, scenario.OnAlways: orrery.NeedAlways}
 )
 
-// CheckJobs checks the jobs, calendars and pauses of the scenario against the product's rules for schedules, zones and limits,
+// CheckJobs checks the jobs and definitions of the scenario against the product's rules for schedules, zones and limits,
 // which the parser does not know.
 func CheckJobs(s *scenario.Scenario) error {
 	if _, err := orrery.LoadZone(s.Zone); err != nil {
@@ -223,7 +218,7 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 }
 
 // JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
-// processes is up to the caller.
+// processes is up to the caller. Parameters and triggers are left out.
 func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{
@@ -233,7 +228,7 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 		Timeout: def.Timeout, Deadline: def.Deadline, StartDeadline: def.StartDeadline, KillGrace: def.KillGrace,
 		Delivery: wordOf(deliveryWords, full.Delivery), OnLost: wordOf(onLostWords, def.OnLost), Everywhere: where.Count() == 0,
 		Disabled: def.Disabled, Ephemeral: def.Ephemeral, History: def.History, Compat: wordOf(compatWords, cmp.Or(def.Compat, cfg.Compat)),
-		Scope: def.Scope(), ForDate: wordOf(forDateWords, def.ForDate), WaitsFor: needsLike(def.WaitFor), FinishBy: def.FinishBy,
+		Scope: def.Scope(), ForDate: wordOf(forDateWords, def.ForDate), WaitsFor: needsLike(def.WaitFor), FinishBy: def.FinishBy, PauseAfter: def.PauseAfter,
 		Days: scenario.Days{Only: def.Days.Only, Except: def.Days.Except, Instead: wordOf(insteadWords, def.Days.Instead)},
 		Gap:  wordOf(gapWords, def.DST.Gap), Repeat: wordOf(repeatWords, def.DST.Repeat),
 		Retries: def.Retry.Max, RetryOn: wordOf(retryNodeWords, def.Retry.Node), RetryAfter: wordOf(retryAfterWords, def.Retry.On),
@@ -249,6 +244,9 @@ func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenari
 		value, count, _ := strings.Cut(def.Tags[key], ":")
 		n, _ := strconv.Atoi(count)
 		j.On = append(j.On, scenario.Place{Key: key, Value: value, Count: n})
+	}
+	for _, name := range slices.Sorted(maps.Keys(def.Uses)) {
+		j.Uses = append(j.Uses, scenario.Pair{Name: name, Value: strconv.FormatInt(def.Uses[name], 10)})
 	}
 	return j
 }

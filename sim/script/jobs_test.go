@@ -34,6 +34,7 @@ func TestJobLikeRoundTrips(t *testing.T) {
 			again := Definition(j.Name, JobLike(def, cfg, s.Starts), s.Starts)
 			again.Delivery, def.Delivery = again.WithDefaults(cfg).Delivery, def.WithDefaults(cfg).Delivery
 			def.Notify = orrery.Notify{} // a scenario has its own receivers
+			def.Params, def.Triggers = nil, nil
 			if diff := cmp.Diff(def, again); diff != "" {
 				t.Errorf("%s, job %s (-want +got):\n%s", name, j.Name, diff)
 			}

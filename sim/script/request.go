@@ -38,22 +38,23 @@ func Cancel(execution uint64) *orrerypb.Request {
 // Request is [RequestFrom] for steps that contain no times.
 func Request(s scenario.Step) *orrerypb.Request { return RequestFrom(s, time.Time{}) }
 
-// RequestFrom returns the request of a step that neither writes a job nor cancels anything. Its times count from start.
+// RequestFrom returns the request of a step. Its times count from start. It panics for steps that write a job, a file or a
+// message, cancel an execution, or need a [Lookup].
 func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	r := &orrerypb.Request{}
 	switch s.Verb {
-	case scenario.StepPutCalendar, scenario.StepDeleteCalendar, scenario.StepPutPause, scenario.StepDeletePause, scenario.StepResumePause:
+	case scenario.StepPutCalendar, scenario.StepDeleteCalendar, scenario.StepPutPause, scenario.StepDeletePause, scenario.StepResumePause,
+		scenario.StepPutResource, scenario.StepDeleteResource:
 		return writeNamed(s.Verb, s.Definition, start)
 	case scenario.StepBackfill:
 		b := s.Backfill
 		r.Body = &orrerypb.Request_StartBackfill{StartBackfill: &orrerypb.StartBackfillRequest{
-			Names: b.Jobs, FromDate: dateOf(b.From), ToDate: dateOf(b.To), Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst,
+			Names: b.Jobs, FromDate: dateOf(b.From), ToDate: dateOf(b.To), Parallel: uint32(b.Parallel), LatestFirst: b.LatestFirst, Values: givenOf(s),
 		}}
 	case scenario.StepRun:
-		r.Body = &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: s.Job}}
-		if s.Date != "" {
-			r.Body = &orrerypb.Request_RunForDate{RunForDate: &orrerypb.RunRequest{Name: s.Job, Date: dateOf(s.Date)}}
-		}
+		return run(s, start)
+	case scenario.StepCancelBooking:
+		r.Body = &orrerypb.Request_CancelBooking{CancelBooking: &orrerypb.CancelBooking{Job: s.Job, Key: s.Key}}
 	case scenario.StepToggle:
 		r.Body = &orrerypb.Request_Toggle{Toggle: &orrerypb.ToggleRequest{Name: s.Job, Flip: true}}
 	case scenario.StepClear:

@@ -108,7 +108,7 @@ func (s *Script) Upon(e scenario.Event, job string) (faults []*Line, steps []sce
 	}
 	for i, step := range s.steps {
 		if s.triggered(-1-i, step.When, e, job) {
-			steps = append(steps, step)
+			steps = append(steps, step.Numbered(s.seen[-1-i]-max(step.When.Nth-1, 0)))
 		}
 	}
 	return faults, steps

@@ -86,7 +86,14 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 	case *orrerypb.Request_Run:
 		return Question{Method: "POST", Path: pathOf(b.Run.GetName()) + "/run", read: parseEmpty}, nil
 	case *orrerypb.Request_RunForDate:
-		return Question{Method: "POST", Path: pathOf(b.RunForDate.GetName()) + "/run?date=" + orrery.Date(b.RunForDate.GetDate()).String(), read: parseEmpty}, nil
+		return post(pathOf(b.RunForDate.GetName())+"/run?strict&date="+orrery.Date(b.RunForDate.GetDate()).String(), b.RunForDate.GetValues().GetPlain())
+	case *orrerypb.Request_Book:
+		return book(b.Book)
+	case *orrerypb.Request_CancelBooking:
+		return Question{Method: "DELETE", Path: pathOf(b.CancelBooking.GetJob()) + "/bookings/" + url.PathEscape(b.CancelBooking.GetKey()), read: parseEmpty}, nil
+	case *orrerypb.Request_Repair:
+		verb := map[bool]string{false: "retry", true: "done"}[b.Repair.GetDone()]
+		return post(fmt.Sprintf("/v1/executions/%d/%s", b.Repair.GetExecution(), verb), b.Repair.GetResults())
 	case *orrerypb.Request_WriteNamed:
 		return writeNamed(b.WriteNamed)
 	case *orrerypb.Request_StartBackfill:

@@ -175,14 +175,17 @@ func TestSlotsMergeIntoOneExecution(t *testing.T) {
 	}
 }
 
-func TestStepsWithDates(t *testing.T) {
-	const head = "members 1 server\nlasts 1m\njob a manually\ncalendar off 12-25\npause move from 1s\nat 1s "
+func TestSteps(t *testing.T) {
+	const head = "members 1 server\nlasts 1m\njob a manually\ncalendar off 12-25\npause move from 1s\nresource db capacity 1\nat 1s "
 	for step, want := range map[string]string{
 		"put calendar off 01-06, SAT":            `PUT /v1/calendars/off {"calendar":"off","dates":["01-06","SAT"]}`,
 		"delete calendar off":                    "DELETE /v1/calendars/off ",
 		"put pause move jobs a missed once":      `PUT /v1/pauses/move {"pause":"move","jobs":["a"],"missed":"once"}`,
 		"resume pause move missed skip":          "POST /v1/pauses/move/end?missed=skip ",
-		"run a date 2026-01-04":                  "POST /v1/jobs/a/run?date=2026-01-04 ",
+		"run a date 2026-01-04":                  "POST /v1/jobs/a/run?strict&date=2026-01-04 ",
+		"run a key c/1 due 1m with n=1":          `POST /v1/jobs/a/bookings?at=2026-01-05T00%3A01%3A00Z&key=c%2F1 {"n":"1"}`,
+		"cancel booking a key c/1":               "DELETE /v1/jobs/a/bookings/c%2F1 ",
+		"delete resource db":                     "DELETE /v1/resources/db ",
 		"backfill a dates 2026-01-01 parallel 2": `POST /v1/backfills {"jobs":["a"],"from":"2026-01-01","to":"2026-01-01","parallel":2}`,
 	} {
 		s, err := scenario.Parse("x", []byte(head+step))
@@ -197,13 +200,14 @@ func TestStepsWithDates(t *testing.T) {
 }
 
 func TestCancelTheLatestBackfill(t *testing.T) {
-	latest := of(t, script.LatestBackfill("a"), "")
+	step := scenario.Step{Verb: scenario.StepCancelBackfill, Job: "a", Running: true}
+	latest := of(t, script.Lookup(step), "")
 	none, err := latest.Answer(http.StatusOK, nil, []byte(`{"job":"a","total":0}`))
-	if err != nil || script.CancelBackfill(none, true) != nil {
+	if err != nil || script.Found(step, none) != nil {
 		t.Errorf("a job without a backfill: got %v, %v", none, err)
 	}
 	one, err := latest.Answer(http.StatusOK, nil, []byte(`{"job":"a","id":"7","total":3}`))
-	cancel := script.CancelBackfill(one, true)
+	cancel := script.Found(step, one)
 	if err != nil || cancel.GetCancelBackfill().GetId() != 7 {
 		t.Fatalf("got %v, %v; want backfill 7", cancel, err)
 	}

@@ -307,6 +307,9 @@ func (a *agent) args() []string {
 		"--slots", fmt.Sprint(cmp.Or(m.Slots(), manySlots)), "--timezone", s.Zone, "--retry-interval", (3 * time.Second).String(),
 		"--pre-webhook-endpoint", "http://" + receiverName + outside.MembersBefore, "--webhook-endpoint", "http://" + receiverName + outside.MembersAfter,
 	}
+	for _, name := range slices.Sorted(maps.Keys(m.Resources())) {
+		args = append(args, "--resources", fmt.Sprintf("%s=%d", name, m.Resources()[name]))
+	}
 	if secret := a.machine.cluster.secret(m.Secret()); secret != "" {
 		args = append(args, "--encrypt", secret, "--allow-anonymous")
 	} else {

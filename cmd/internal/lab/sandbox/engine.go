@@ -109,6 +109,9 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 	if s.UsesCompat() || s.Cluster.NotifyWhen != "" {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot set compat or notify-when: only the model can", s.Name))
 	}
+	if s.UsesTriggers() {
+		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have files or messages: only the model can", s.Name))
+	}
 	for _, k := range s.Knobs {
 		if !actors.Knobs.Has(k.Name) && !store.Knobs.Has(k.Name) && !ownKnobs[k.Name] {
 			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot break %s: it is a rule of the model; the sandbox only has the knobs of actors and state", s.Name, k.Line, k.Name))

@@ -45,6 +45,9 @@ func Check(s *scenario.Scenario) error {
 	if s.UsesCompat() || s.Cluster.NotifyWhen != "" {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot set compat or notify-when: only the model can", s.Name))
 	}
+	if s.UsesTriggers() {
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot have files or messages: only the model can", s.Name))
+	}
 	for _, k := range s.Knobs {
 		reject(k.Line, "break %s: agents have no knobs", k.Name)
 	}

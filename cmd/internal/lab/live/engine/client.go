@@ -80,15 +80,15 @@ func (c *client) try(m *live.Member, q question.Question) (*orrerypb.Response, e
 	return q.Answer(status, header, body)
 }
 
-// setUp writes the settings of the cluster and the definitions of the scenario. Those with dates are refused until all servers
+// setUp writes the settings of the cluster and the definitions of the scenario. The newer ones are refused until all servers
 // are upgraded, so it repeats them.
 func (w *world) setUp() {
 	c := w.newClient("setup", 2*time.Second)
-	plain, dated := w.jobs.Setup(w.scenario, w.definition)
+	plain, newer := w.jobs.Setup(w.scenario, w.definition)
 	for _, r := range plain {
 		c.ask(r, script.Patience)
 	}
-	for _, r := range dated {
+	for _, r := range newer {
 		for c.ask(proto.CloneOf(r), script.Patience).GetAnswer().GetCode() != "" && w.sleep(time.Second) && !w.isOver() {
 		}
 	}
@@ -102,8 +102,8 @@ func (c *client) step(s scenario.Step) {
 		c.ask(script.Put(c.world.definition(s.Job, s.Put)), script.Patience)
 	case scenario.StepCancel:
 		c.cancel(s.Job)
-	case scenario.StepCancelBackfill:
-		if r := script.CancelBackfill(c.ask(script.LatestBackfill(s.Job), script.Patience), s.Running); r != nil {
+	case scenario.StepCancelBackfill, scenario.StepRepair:
+		if r := script.Found(s, c.ask(script.Lookup(s), script.Patience)); r != nil {
 			c.cancelling = s.Job
 			c.ask(r, script.Patience)
 		}

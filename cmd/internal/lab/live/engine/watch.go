@@ -75,16 +75,17 @@ func (w *world) handleLedgerLine(l ledger.Line) {
 			}
 			p := &h.Processes[i]
 			p.Ended = w.at(l.At)
-			p.Result = orrery.Result{Succeeded: l.Code == 0, ExitCode: l.Code, Reason: orrery.ReasonExit}
+			p.Result = orrery.Result{Succeeded: l.Code == 0, ExitCode: l.Code, Reason: orrery.ReasonExit, Results: l.Pairs(ledger.Result)}
 		})
 		w.nemesis.trigger(scenario.Finishing, l.Job)
 		return
 	}
 	p := promise.Process{
 		Member: l.Member, Attempt: orrery.AttemptID{Execution: orrery.ExecutionID(l.Execution), Slot: l.Slot, N: l.Attempt},
-		Fence: orrery.Fence(l.Fence), Job: l.Job, Backfill: l.Cause == orrery.CauseBackfill.String(), Started: w.at(l.At), Ended: -1,
+		Fence: orrery.Fence(l.Fence), Job: l.Job, Params: l.Pairs(ledger.Param), Started: w.at(l.At), Ended: -1,
 	}
-	p.Date, _ = orrery.ParseDate(l.Date) // 0 unless the process got a valid one
+	p.Date, _ = orrery.ParseDate(l.Values.Get(ledger.Date))       // 0 unless the process got a valid one
+	_ = p.Cause.UnmarshalText([]byte(l.Values.Get(ledger.Cause))) // likewise
 	if !l.Due.IsZero() {
 		p.Due = w.at(l.Due)
 	}

@@ -101,7 +101,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*world, error) {
 	for _, m := range cluster.Members() {
 		w.machines[m.Name] = &machine{Member: m, world: w}
 		w.history.Members = append(w.history.Members, promise.Member{
-			Name: m.Name, Server: m.Server, Tags: m.Tags, Slots: w.slots(m.Name),
+			Name: m.Name, Server: m.Server, Tags: m.Tags, Slots: w.slots(m.Name).N, Resources: script.Amounts(w.slots(m.Name).Resources),
 		})
 	}
 	w.nemesis = newNemesis(w)
@@ -122,7 +122,10 @@ func (w *world) clusterOptions() live.Options {
 		o.Tags[t.Member][t.Key] = t.Value
 	}
 	for _, name := range s.Members.Names() {
-		o.Own[name] = map[string]any{"slots": cmp.Or(w.slots(name), manySlots)}
+		o.Own[name] = map[string]any{"slots": cmp.Or(w.slots(name).N, manySlots)}
+		if has := w.slots(name).Resources; has != nil { // previous releases do not know the key
+			o.Own[name]["resources"] = script.Values(has)
+		}
 	}
 	if slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return slices.Contains(verbsOf(f), scenario.DiskFull) }) {
 		o.Disk = 256 << 20
@@ -130,14 +133,14 @@ func (w *world) clusterOptions() live.Options {
 	return o
 }
 
-// slots returns how many attempts a member runs concurrently; 0: no limit.
-func (w *world) slots(member string) int {
+// slots returns the slots and resources of a member; the zero value has no limit.
+func (w *world) slots(member string) scenario.Slots {
 	for _, sl := range w.scenario.Slots {
 		if sl.Member == member {
-			return sl.N
+			return sl
 		}
 	}
-	return 0
+	return scenario.Slots{}
 }
 
 // manySlots is the number of slots for members without a limit. It is more than the jobs of most
@@ -295,6 +298,12 @@ func (w *world) command(j scenario.Job) string {
 	add("fails-first", j.FailsFirst)
 	add("hangs", int(j.Hangs))
 	add("output", j.Output)
+	for _, p := range j.Params {
+		words = append(words, "param="+p.Name)
+	}
+	for _, name := range j.Results {
+		words = append(words, "result="+name)
+	}
 	if j.IgnoresTerm {
 		words = append(words, "ignores-term")
 	}

@@ -1,6 +1,6 @@
 // Command job is the process that jobs run in a live cluster. It behaves as the scenario says and records that in the ledger.
 //
-//	job LEDGER SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES]
+//	job LEDGER SEED [takes=1s..3s] [fails=PPM] [fails-first=N] [hangs=PPM] [ignores-term] [output=BYTES] [param=NAME]... [result=NAME]...
 //
 // Its random choices depend only on the seed and the attempt. It is small, so that hundreds can start every second.
 package main
@@ -8,6 +8,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"os/signal"
 	"strconv"
@@ -30,11 +31,12 @@ func main() {
 
 // behavior holds the options from the scenario.
 type behavior struct {
-	lo, hi       time.Duration
-	fails, hangs uint32 // probabilities in parts per million
-	failsFirst   int
-	output       int
-	ignoresTerm  bool
+	lo, hi          time.Duration
+	fails, hangs    uint32 // probabilities in parts per million
+	failsFirst      int
+	output          int
+	ignoresTerm     bool
+	params, results []string // names
 }
 
 // run does what the arguments say and returns the exit code.
@@ -58,6 +60,9 @@ func run(args []string) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if l.Values, err = exchange(l, d); err != nil {
+		return 0, err
+	}
 	l.Kind, l.At = ledger.Begin, time.Now()
 	if err := ledger.Append(path, l); err != nil {
 		return 0, err
@@ -74,6 +79,21 @@ func run(args []string) (code int, err error) {
 	}
 	l.Kind, l.At = ledger.End, time.Now()
 	return l.Code, ledger.Append(path, l)
+}
+
+// exchange writes the results of the attempt. It returns them, with the variables that the process got.
+func exchange(l ledger.Line, d behavior) (url.Values, error) {
+	values := url.Values{ledger.Date: {os.Getenv("ORRERY_DATE")}, ledger.Cause: {os.Getenv("ORRERY_CAUSE")}}
+	for _, name := range d.params {
+		values.Add(ledger.Param, name+"="+os.Getenv(name))
+	}
+	for _, name := range d.results {
+		values.Add(ledger.Result, fmt.Sprintf("%s=%[1]s@%d.%d.%d", name, l.Execution, l.Slot, l.Attempt))
+	}
+	if len(d.results) == 0 {
+		return values, nil
+	}
+	return values, os.WriteFile(os.Getenv("ORRERY_RESULTS"), []byte(strings.Join(values[ledger.Result], "\n")), 0o600)
 }
 
 func parse(args []string) (d behavior, err error) {
@@ -96,6 +116,10 @@ func parse(args []string) (d behavior, err error) {
 			d.failsFirst, err = strconv.Atoi(value)
 		case "output":
 			d.output, err = strconv.Atoi(value)
+		case "param":
+			d.params = append(d.params, value)
+		case "result":
+			d.results = append(d.results, value)
 		case "ignores-term":
 			d.ignoresTerm = true
 		default:
@@ -115,7 +139,7 @@ func ppm(text string) (uint32, error) {
 
 // identify returns a ledger line for the attempt that the environment describes.
 func identify() (ledger.Line, error) {
-	l := ledger.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Date: os.Getenv("ORRERY_DATE"), Cause: os.Getenv("ORRERY_CAUSE"), Member: member()}
+	l := ledger.Line{PID: os.Getpid(), Job: os.Getenv("ORRERY_JOB"), Member: member()}
 	if l.Job == "" {
 		return l, errors.New("ORRERY_JOB is not set: expected to be started by a cluster")
 	}

@@ -5,6 +5,7 @@ package ledger
 import (
 	"bytes"
 	"fmt"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -30,10 +31,29 @@ type Line struct {
 	Slot      int
 	Attempt   int // from 1
 	Fence     uint64
-	Due       time.Time // of the execution; zero for manual runs and chains
-	Date      string    // ORRERY_DATE; "": none
-	Cause     string    // ORRERY_CAUSE
-	Code      int       // exit code; End only
+	Due       time.Time  // of the execution; zero for manual runs and chains
+	Values    url.Values // what else the process got or wrote, under the keys below
+	Code      int        // exit code; End only
+}
+
+// The keys of Values. Parameters and results have an entry name=value each.
+const (
+	Date   = "date"
+	Cause  = "cause"
+	Param  = "param"
+	Result = "result"
+)
+
+// Pairs returns the parameters or the results of the process, nil for none.
+func (l Line) Pairs(key string) (all map[string]string) {
+	for _, pair := range l.Values[key] {
+		if all == nil {
+			all = map[string]string{}
+		}
+		name, value, _ := strings.Cut(pair, "=")
+		all[name] = value
+	}
+	return all
 }
 
 // Append atomically adds the line to the ledger at path.
@@ -51,14 +71,14 @@ func Append(path string, l Line) error {
 
 // String returns the line in the format of the ledger, without a newline.
 func (l Line) String() string {
-	return fmt.Sprintf("%s %d %d %s %s %d %d %d %d %d %d date=%s cause=%s",
-		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot, l.Attempt, l.Fence, nanos(l.Due), l.Code, l.Date, l.Cause)
+	return fmt.Sprintf("%s %d %d %s %s %d %d %d %d %d %d ?%s",
+		l.Kind, l.At.UnixNano(), l.PID, l.Member, l.Job, l.Execution, l.Slot, l.Attempt, l.Fence, nanos(l.Due), l.Code, l.Values.Encode())
 }
 
 // Parse parses a line.
 func Parse(text string) (Line, error) {
 	f := strings.Fields(text)
-	if len(f) != 13 || f[0] != string(Begin) && f[0] != string(End) {
+	if len(f) != 12 || f[0] != string(Begin) && f[0] != string(End) {
 		return Line{}, fmt.Errorf("invalid ledger line %q", text)
 	}
 	var numbers [11]int64
@@ -75,12 +95,13 @@ func Parse(text string) (Line, error) {
 	l := Line{
 		Kind: Kind(f[0]), At: time.Unix(0, numbers[1]), PID: int(numbers[2]), Member: f[3], Job: f[4],
 		Execution: uint64(numbers[5]), Slot: int(numbers[6]), Attempt: int(numbers[7]), Fence: uint64(numbers[8]), Code: int(numbers[10]),
-		Date: strings.TrimPrefix(f[11], "date="), Cause: strings.TrimPrefix(f[12], "cause="),
 	}
 	if numbers[9] != 0 {
 		l.Due = time.Unix(0, numbers[9])
 	}
-	return l, nil
+	var err error
+	l.Values, err = url.ParseQuery(strings.TrimPrefix(f[11], "?"))
+	return l, err
 }
 
 // ParseAll parses all complete lines. rest is the start of a line that is still being written.

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -14,9 +15,9 @@ import (
 func TestConcurrentAppends(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger")
 	line := func(i int) ledger.Line {
-		l := ledger.Line{Kind: ledger.Begin, At: time.Unix(100, int64(i)), PID: i + 1, Member: "m1", Job: "job-1", Execution: 7, Slot: 2, Attempt: 3, Fence: 1 << 50}
+		l := ledger.Line{Kind: ledger.Begin, At: time.Unix(100, int64(i)), PID: i + 1, Member: "m1", Job: "job-1", Execution: 7, Slot: 2, Attempt: 3, Fence: 1 << 50, Values: url.Values{}}
 		if i%2 == 0 {
-			l.Kind, l.Code, l.Due, l.Date, l.Cause = ledger.End, 9, time.Unix(99, 1), "2026-01-05", "backfill"
+			l.Kind, l.Code, l.Due, l.Values = ledger.End, 9, time.Unix(99, 1), url.Values{ledger.Param: {"a=b c", "d=1"}}
 		}
 		return l
 	}
@@ -46,7 +47,7 @@ func TestConcurrentAppends(t *testing.T) {
 }
 
 func TestParseRejectsInvalidLines(t *testing.T) {
-	for _, text := range []string{"", "begin", "middle 1 2 m1 j 1 0 1 1 0 0 date= cause=", "begin x 2 m1 j 1 0 1 1 0 0 date= cause="} {
+	for _, text := range []string{"", "begin", "middle 1 2 m1 j 1 0 1 1 0 0 ?", "begin x 2 m1 j 1 0 1 1 0 0 ?"} {
 		if l, err := ledger.Parse(text); err == nil {
 			t.Errorf("%q was read as %+v", text, l)
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -11,12 +12,9 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// writeNamed writes, deletes or resumes a calendar or pause.
+// writeNamed writes, deletes or resumes a calendar, pause or resource.
 func writeNamed(w *orrerypb.WriteNamed) (q Question, err error) {
-	named := api.FromCalendar(wire.ToCalendar(w.GetNamed()))
-	if w.GetNamed().GetKind() == wire.KindPause {
-		named = api.FromPause(wire.ToPause(w.GetNamed()))
-	}
+	named := api.FromNamed(w.GetNamed())
 	q = Question{Path: "/v1/" + named.Kind() + "s/" + url.PathEscape(named.Name()), Header: ifMatch(w.GetCheckVersion()), read: parseEmpty}
 	switch {
 	case w.GetDelete():
@@ -31,11 +29,32 @@ func writeNamed(w *orrerypb.WriteNamed) (q Question, err error) {
 }
 
 func startBackfill(b *orrerypb.StartBackfillRequest) (Question, error) {
+	params := map[string]api.Scalar{}
+	for name, value := range b.GetValues().GetPlain() {
+		params[name] = api.Scalar(value)
+	}
 	body, err := encodeJSON(api.Backfill{
 		Jobs: b.GetNames(), From: orrery.Date(b.GetFromDate()).String(), To: orrery.Date(b.GetToDate()).String(),
-		Parallel: int(b.GetParallel()), LatestFirst: b.GetLatestFirst(),
+		Parallel: int(b.GetParallel()), LatestFirst: b.GetLatestFirst(), Params: params,
 	})
 	return Question{Method: "POST", Path: "/v1/backfills", Body: body, read: parseEmpty}, err
+}
+
+func book(b *orrerypb.BookRequest) (Question, error) {
+	query := url.Values{"key": {b.GetKey()}}
+	if b.GetAtNs() != 0 {
+		query.Set("at", wire.Time(b.GetAtNs()).Format(time.RFC3339Nano))
+	}
+	return post(pathOf(b.GetName())+"/bookings?"+query.Encode(), b.GetValues().GetPlain())
+}
+
+// post returns a request whose body has the values, if there are any.
+func post(path string, values map[string]string) (q Question, err error) {
+	q = Question{Method: "POST", Path: path, read: parseEmpty}
+	if len(values) > 0 {
+		q.Body, err = encodeJSON(values)
+	}
+	return q, err
 }
 
 // parseBackfill parses the latest backfill of a job, if it has one. It keeps only the id.

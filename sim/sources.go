@@ -1,0 +1,139 @@
+package sim
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/netsim"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+	"github.com/orrery-scheduler/orrery/sim/script"
+)
+
+// This file models folders and a broker. Both are outside the cluster and survive its faults; the history is their state.
+
+// changeSource performs a step that writes or deletes a file, or publishes a message.
+func (w *World) changeSource(s scenario.Step) {
+	w.note(Noted, "", "outside", nil, "%s", s)
+	h := w.history
+	if s.Verb == scenario.StepPutMessage {
+		h.Messages = append(h.Messages, promise.Message{
+			Topic: s.Source, Key: fmt.Sprintf("%s/%d", s.Source, len(h.Messages)), Values: script.Values(s.Values),
+			Published: w.now, Acked: map[string]time.Duration{},
+		})
+		return
+	}
+	for i, f := range h.Files {
+		if f.Path == s.Source && f.Deleted < 0 && slices.ContainsFunc(s.On, func(m string) bool { return slices.Contains(f.Members, m) }) {
+			h.Files[i].Deleted = w.now
+		}
+	}
+	if s.Verb == scenario.StepPutFile {
+		h.Files = append(h.Files, promise.File{Members: s.On, Path: s.Source, Size: sizeAfter(s.Takes), Begun: w.now, Complete: w.now + s.Takes, Deleted: -1})
+	}
+}
+
+// sizeAfter returns the size of a file that has been growing for d.
+func sizeAfter(d time.Duration) int64 { return 1 + d.Milliseconds() }
+
+// sourcesPort implements [actors.Sources] for one agent. Until the final heal, it does all that the port allows.
+type sourcesPort struct {
+	agent *modelAgent
+	open  map[uint64]*subscription
+}
+
+type subscription struct {
+	trigger *orrerypb.WatchedTrigger
+	last    int // the index of the message that was delivered last
+}
+
+// later calls f in the agent, after the time that a call takes.
+func (p sourcesPort) later(f func()) {
+	takes := netsim.Between(p.agent.member.world.chance("sources"), time.Millisecond, 200*time.Millisecond)
+	if p.rarely("source-is-slow") {
+		takes *= 20
+	}
+	p.agent.lane.after(takes, f)
+}
+
+func (p sourcesPort) rarely(what string) bool {
+	w := p.agent.member.world
+	return !w.nemesis.Stopped() && w.buggify(what)
+}
+
+func (p sourcesPort) answer(msg any) { p.agent.host.post(actors.WatcherName, msg) }
+
+func (p sourcesPort) Scan(ref uint64, pattern string) {
+	m, w := p.agent.member, p.agent.member.world
+	p.later(func() {
+		scanned := actors.Scanned{Ref: ref}
+		for _, f := range w.history.Files {
+			if matches, _ := path.Match(pattern, f.Path); matches && f.Deleted < 0 && slices.Contains(f.Members, m.name) && !p.rarely("scan-misses") {
+				written := min(w.now, f.Complete)
+				at := w.scenario.Starts.Add(written)
+				scanned.Files = append(scanned.Files, actors.File{Path: f.Path, Size: sizeAfter(written - f.Begun), Modified: at, Changed: at})
+			}
+		}
+		if p.rarely("scan-fails") {
+			scanned.Files, scanned.Err = nil, "stale file handle"
+		}
+		p.answer(scanned)
+	})
+}
+
+func (p sourcesPort) Listen(ref uint64, trigger *orrerypb.WatchedTrigger) {
+	p.open[ref] = &subscription{trigger: trigger}
+	p.later(func() {
+		p.answer(actors.Listening{Ref: ref})
+		p.poll(ref)
+	})
+}
+
+// poll delivers the oldest message that the job has not acknowledged, even if another member has it too.
+func (p sourcesPort) poll(ref uint64) {
+	s, messages := p.open[ref], p.agent.member.world.history.Messages
+	if s == nil {
+		return
+	}
+	s.last = slices.IndexFunc(messages, func(m promise.Message) bool {
+		_, acked := m.Acked[s.trigger.GetJob()]
+		return !acked && m.Topic == s.trigger.GetTrigger().GetOptions()["topic"]
+	})
+	if s.last < 0 {
+		p.later(func() { p.poll(ref) })
+		return
+	}
+	m := messages[s.last]
+	body, _ := json.Marshal(m.Values) // cannot fail for strings
+	values, err := wire.ToParams(s.trigger.GetParams()).Extract(body)
+	given := orrery.Given{Values: values}
+	if err != nil {
+		given = orrery.Unfit(err)
+	}
+	p.answer(actors.MessageArrived{Ref: ref, Key: m.Key, Source: m.Topic, Given: given})
+	if p.rarely("broker-hangs-up") {
+		p.Close(ref)
+		p.later(func() { p.answer(actors.ListenEnded{Ref: ref, Err: "the broker closed the connection"}) })
+	}
+}
+
+func (p sourcesPort) Ack(ref uint64) {
+	s, w := p.open[ref], p.agent.member.world
+	if s == nil {
+		return
+	}
+	acked := w.history.Messages[s.last].Acked
+	if _, known := acked[s.trigger.GetJob()]; !known && !p.rarely("ack-is-lost") {
+		acked[s.trigger.GetJob()] = w.now
+	}
+	p.later(func() { p.poll(ref) })
+}
+
+func (p sourcesPort) Close(ref uint64) { delete(p.open, ref) }
