@@ -9,27 +9,14 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults, and for
-// half of the salts calendars, pauses, dates and backfills. The workload fits its cluster, so any broken promise is worth
-// investigating. Equal salts give equal scenarios, and all pass check.
+// Random draws a scenario from the whole language: members, jobs with their options, clients, steps and faults. Half of
+// them have calendars, pauses and dates, and half have parameters, bookings and resources. The workload fits its cluster, so any broken
+// promise is worth investigating. Equal salts give equal scenarios, and all pass check.
 func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
-	s := randomWithoutDates(salt, check)
-	m := &mutator{chance: netsim.Stream(salt, "random/dates")} // its own stream, so that the rest does not depend on it
-	if m.half() {
-		return s
-	}
-	for range maxDateDraws {
-		if dated := m.withDates(s); dated != nil && check(dated) == nil {
-			return dated
-		}
-	}
-	return s
+	return runLines.addTo(dateLines.addTo(randomBase(salt, check), salt, check), salt, check)
 }
 
-// maxDateDraws limits the tries for a check that accepts no dates. Others accept about one draw in five.
-const maxDateDraws = 100
-
-func randomWithoutDates(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
+func randomBase(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
 	m := &mutator{chance: netsim.Stream(salt, "random")}
 	for {
 		s, err := scenario.Parse(fmt.Sprintf("random-%d", salt), []byte(m.cluster()+m.jobs()+m.clients()))

@@ -48,7 +48,7 @@ func (k *shrinker) removeLines() {
 	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) { s.Jobs = remaining(s.Jobs, gone) })
 	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) { s.Clients = remaining(s.Clients, gone) })
 	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) { s.Steps = remaining(s.Steps, gone) })
-	k.removeOf("without calendars and pauses", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) { s.Definitions = remaining(s.Definitions, gone) })
+	k.removeOf("without definitions", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) { s.Definitions = remaining(s.Definitions, gone) })
 	k.fewerMembers()
 	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) { s.Tags = remaining(s.Tags, gone) })
 	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) { s.Slots = remaining(s.Slots, gone) })
@@ -167,20 +167,23 @@ func dropMembers(s *scenario.Scenario, gone func(number int) bool) {
 	for i := range s.Slots {
 		s.Slots[i].Member = names[s.Slots[i].Member]
 	}
+	for i, st := range s.Steps {
+		s.Steps[i].On = renamed(st.On, names)
+	}
 	for i, f := range s.Faults {
 		s.Faults[i].Targets, s.Faults[i].Others = renamed(f.Targets, names), renamed(f.Others, names)
 	}
 }
 
 // renamed renames targets and removes those that are gone. A fault without targets is invalid and is dropped later.
-func renamed(targets []scenario.Target, names map[string]string) []scenario.Target {
-	var left []scenario.Target
+func renamed[T ~string](targets []T, names map[string]string) []T {
+	var left []T
 	for _, t := range targets {
 		switch {
-		case t.Member() == 0:
+		case scenario.Target(t).Member() == 0:
 			left = append(left, t)
 		case names[string(t)] != "":
-			left = append(left, scenario.Target(names[string(t)]))
+			left = append(left, T(names[string(t)]))
 		}
 	}
 	return left
@@ -225,8 +228,9 @@ var (
 		within(func(s *scenario.Step) *scenario.Job { return &s.Put }, jobChanges),
 		within(func(s *scenario.Step) *scenario.Definition { return &s.Definition }, definitionChanges),
 		within(func(s *scenario.Step) *scenario.Backfill { return &s.Backfill }, resets[scenario.Backfill]("Jobs", "From", "To")),
+		resets[scenario.Step]("When", "Verb", "Job", "Put", "Line", "Definition", "Backfill", "Source"),
 		[]func(*scenario.Step){
-			func(s *scenario.Step) { s.Date, s.Running = "", false },
+			func(s *scenario.Step) { s.On = first(s.On) },
 			func(s *scenario.Step) { s.Backfill.From = s.Backfill.To },
 			func(s *scenario.Step) { s.Backfill.Jobs = first(s.Backfill.Jobs) },
 		},
@@ -262,6 +266,8 @@ var jobDrops = append(resets[scenario.Job]("Name", "Times", "Schedule", "Line"),
 // jobLowerings reduce the remaining numbers and slow down the schedule.
 var jobLowerings = slices.Concat([]func(*scenario.Job){
 	func(j *scenario.Job) { j.On = first(j.On) },
+	func(j *scenario.Job) { j.Params = first(j.Params) },
+	func(j *scenario.Job) { j.Uses = first(j.Uses) },
 	func(j *scenario.Job) { j.WaitsFor = first(j.WaitsFor) },
 	func(j *scenario.Job) { j.Schedule.Needs = first(j.Schedule.Needs) },
 	func(j *scenario.Job) { j.Schedule.Needs = j.Schedule.Needs[max(len(j.Schedule.Needs)-1, 0):] },

@@ -11,28 +11,29 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
-// TestDatesOnlyAddToARandomScenario also checks that every word about dates is drawn, and that about half of the scenarios have none.
-func TestDatesOnlyAddToARandomScenario(t *testing.T) {
+// TestExtrasOnlyAddToARandomScenario also checks that all their words are drawn, and that about a quarter of the scenarios have none.
+func TestExtrasOnlyAddToARandomScenario(t *testing.T) {
 	const salts = 200
 	var all strings.Builder
-	dated := 0
+	extended := 0
 	for salt := range uint64(salts) {
-		s, plain := Random(salt, script.CheckJobs), randomWithoutDates(salt, script.CheckJobs)
+		s, plain := Random(salt, script.CheckJobs), randomBase(salt, script.CheckJobs)
 		all.Write(scenario.Print(s))
 		if len(s.Definitions) > 0 {
-			dated++
+			extended++
 			s.Starts, s.Definitions, s.Jobs, s.Steps = plain.Starts, nil, s.Jobs[:len(plain.Jobs)], s.Steps[:len(plain.Steps)]
 		}
 		if diff := cmp.Diff(string(scenario.Print(plain)), string(scenario.Print(s))); diff != "" {
-			t.Fatalf("salt %d (-without dates +with):\n%s", salt, diff)
+			t.Fatalf("salt %d (-without extras +with):\n%s", salt, diff)
 		}
 	}
-	if dated < salts/3 || dated > 2*salts/3 {
-		t.Errorf("%d of %d scenarios have dates", dated, salts)
+	if extended < 2*salts/3 || extended > 5*salts/6 {
+		t.Errorf("%d of %d scenarios have extras", extended, salts)
 	}
 	for _, words := range []string{
 		"days only", "instead next", "instead previous", "for-date", "waits for", "finish-by", "scope", "members role", "missed all", "put calendar",
 		"delete calendar", "put pause", "resume pause", "delete pause", " date 2026", "latest-first", "parallel 2", "cancel backfill",
+		"uses db", "pause-after", "watches", "listens", "key k-*", " due ", "cancel booking", "repair sink", " done", "put resource", "put file", "put message",
 	} {
 		if !strings.Contains(all.String(), words) {
 			t.Errorf("no scenario has %q", words)
@@ -40,7 +41,7 @@ func TestDatesOnlyAddToARandomScenario(t *testing.T) {
 	}
 }
 
-func TestRandomEndsIfTheCheckRefusesDates(t *testing.T) {
+func TestRandomEndsIfTheCheckRefusesExtras(t *testing.T) {
 	for salt := range uint64(6) {
 		s := Random(salt, func(s *scenario.Scenario) error {
 			if len(s.Definitions) > 0 {
