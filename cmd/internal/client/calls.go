@@ -247,6 +247,11 @@ func (c *Client) Members(ctx context.Context) (members []api.Member, err error) 
 	return members, c.get(ctx, "/v1/members", nil, &members)
 }
 
+// MembersWithResources returns the members known to the leader, if there is one, since only it knows their resources.
+func (c *Client) MembersWithResources(ctx context.Context) (members []api.Member, err error) {
+	return members, c.get(ctx, "/v1/members", flag("resources", true), &members)
+}
+
 // RemoveMember removes a member that will not return.
 func (c *Client) RemoveMember(ctx context.Context, name string) error {
 	return c.do(ctx, http.MethodDelete, "/v1/members/"+url.PathEscape(name), nil, nil)

@@ -48,9 +48,16 @@ func (a *API) clockAhead() time.Duration {
 	return ahead.Round(time.Second)
 }
 
-func (a *API) members(c *call) error {
-	members := emptyNotNull(a.knownMembers())
-	return c.list(len(members), members)
+type membersParams struct {
+	Resources bool `query:"resources" doc:"ask the leader, which knows the members' resources"`
+}
+
+func (a *API) members(c *call, q membersParams) error {
+	members := a.knownMembers()
+	if q.Resources {
+		members = c.membersWithResources()
+	}
+	return c.list(len(members), emptyNotNull(members))
 }
 
 // knownMembers returns all members, on the leader with their resources.

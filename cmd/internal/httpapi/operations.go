@@ -103,7 +103,7 @@ var operations = slices.Concat([]operation{
 	{method: "GET", path: "/debug/pprof/", id: "profile", summary: "profiles of the process", scope: ScopeAdmin, media: anything, handler: plain((*API).profile)},
 
 	{method: "GET", path: "/v1", id: "agent", summary: "information about the member", scope: ScopeRead, response: typeOf[api.Agent](), common: prettyOnly, handler: plain((*API).showAgent)},
-	{method: "GET", path: "/v1/members", id: "members", summary: "all members", scope: ScopeRead, response: typeOf[[]api.Member](), common: prettyOnly, handler: plain((*API).members)},
+	{method: "GET", path: "/v1/members", id: "members", summary: "all members", scope: ScopeRead, response: typeOf[[]api.Member](), common: prettyOnly, handler: withParams((*API).members)},
 	{method: "DELETE", path: "/v1/members/{name}", id: "removeMember", summary: "remove a member that will not return", scope: ScopeAdmin, response: typeOf[api.Member](), handler: plain((*API).removeMember), auditAction: store.ActionRemoveMember},
 	{method: "POST", path: "/v1/members/{name}/drain", id: "drainMember", summary: "stop giving new work to a member; running jobs continue", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).drain), auditAction: store.ActionDrainMember},
 	{method: "DELETE", path: "/v1/members/{name}/drain", id: "undrainMember", summary: "give new work to a drained member again", scope: ScopeAdmin, response: typeOf[string](), handler: plain((*API).drain), auditAction: store.ActionUndrainMember},
