@@ -69,3 +69,24 @@ func TestBootJobsRunAfterThePauseOfTheirMember(t *testing.T) {
 		t.Error("it did not run after the pause")
 	}
 }
+
+func TestAPinnedRetryOutlastsThePauseOfItsMember(t *testing.T) {
+	k := working(t, orrery.Job{Targets: orrery.TargetsAll, Retry: orrery.Retry{Max: 1, Backoff: orrery.Backoff{Max: time.Second}}}, "m1")
+	id := k.trigger()
+	k.pauseMember("m1", time.Minute)
+	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
+	for range 62 {
+		k.give(BackoffElapsed{Term: k.term, Execution: id, N: 1})
+		k.passing(time.Second, "m1")
+	}
+	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
+}
+
+func TestMembersArePausedByTheStampOfAFire(t *testing.T) {
+	k := working(t, orrery.Job{}, "m1")
+	k.wall = k.wall.Add(time.Millisecond) // the Dispatcher's time does not follow
+	k.pauseMember("m1", time.Minute)
+	if now, then := k.d.candidates(), k.d.candidatesSince(k.wall); now[0].Drains || !then[0].Drains {
+		t.Errorf("just before the pause: %+v; at its start: %+v", now, then)
+	}
+}

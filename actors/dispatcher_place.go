@@ -56,7 +56,7 @@ const maxPlaces = 8192
 // candidates returns the members on which attempts can be placed now.
 func (d *Dispatcher) candidates() []orrery.Candidate { return d.candidatesSince(time.Time{}) }
 
-// candidatesSince is like candidates, for a command with an earlier stamp. A member in a pause is
+// candidatesSince is like candidates, for a command with its own stamp. A member in a pause is
 // treated as drained.
 func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 	if d.phase != dispatcherPlacing {
@@ -75,12 +75,16 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 	return all
 }
 
-// memberPauses returns the pauses of members that were in force at some time since a stamp; zero is now.
+// memberPauses returns the pauses of members that are in force now, at a stamp, or in between.
+// Zero is now. The Scheduler's stamp may be slightly ahead.
 func (d *Dispatcher) memberPauses(stamp time.Time) orrery.Pauses {
 	if d.catalog == nil || d.env.Knob(KnobPlaceOnPausedMember) {
 		return nil
 	}
 	now := d.clock.now()
+	if stamp.After(now) {
+		return d.catalog.MemberPauses(now, stamp)
+	}
 	return d.catalog.MemberPauses(cmp.Or(stamp, now), now)
 }
 

@@ -214,7 +214,7 @@ func (d *Dispatcher) reportStranded() {
 	for i := 0; i < len(d.retries); {
 		first, end := d.retriesOf(d.retries[i].execution)
 		if left := d.retries[first:end]; d.stranded(left) {
-			item := &orrerypb.AssignItem{Execution: uint64(left[0].execution)}
+			item := &orrerypb.AssignItem{Execution: uint64(left[0].execution), Paused: d.awaitPause(left)}
 			for _, r := range left {
 				item.Slots = append(item.Slots, &orrerypb.SlotAssignment{Slot: uint32(r.slot), N: uint32(r.n + 1)})
 				r.placed = true
@@ -234,5 +234,14 @@ func (d *Dispatcher) stranded(left []*retry) bool {
 		}
 	}
 	until, reported := left[0].read.StrandedUntil()
-	return !reported || !d.clock.now().Before(until)
+	return !reported || !d.clock.now().Before(until) && !d.awaitPause(left)
+}
+
+// awaitPause reports whether the member of any of the retries is in a pause.
+func (d *Dispatcher) awaitPause(retries []*retry) bool {
+	pauses := d.memberPauses(time.Time{})
+	return slices.ContainsFunc(retries, func(r *retry) bool {
+		m := d.members[r.read.Execution.GetSlots()[r.slot].GetMember()]
+		return m != nil && d.paused(m, pauses)
+	})
 }

@@ -25,7 +25,7 @@ func (c *transaction) assign(command *orrerypb.Assign) *orrerypb.Answer {
 		if x == nil || x.closed() {
 			continue
 		}
-		if len(item.Slots) == 0 && c.unplaced(x) || c.assignExecution(x, item.Slots) || c.strand(x, item.Slots) {
+		if len(item.Slots) == 0 && c.unplaced(x) || c.assignExecution(x, item.Slots) || c.strand(x, item.Slots, item.Paused) {
 			answer.Changed = true
 		}
 	}
@@ -438,18 +438,19 @@ func (c *transaction) missedStart(result *orrerypb.Result) bool {
 
 // An execution is stranded if its remaining attempts can only run on absent members: slots of a
 // job that runs on all members, and @reboot runs. It waits for its members but blocks nothing: it
-// ends when the job is due to run again, or after the job's maximum back-off.
+// ends when the job is due to run again, or after the job's maximum back-off unless a member is
+// only paused.
 
 // Strands reports whether a state of that version ends slots whose member does not return.
 func Strands(version uint32) bool { return version >= versionStranded }
 
 // strand handles the leader's report that the members of all remaining slots are absent. The
 // slots are given with their next attempt and no member.
-func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment) bool {
+func (c *transaction) strand(x *execution, slots []*orrerypb.SlotAssignment, paused bool) bool {
 	if !c.raisedTo(versionStranded) || !namesOpenSlots(x, slots) {
 		return false
 	}
-	if j := c.job(x.Uid); j.Waiting > j.Awaiting || c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
+	if j := c.job(x.Uid); j.Waiting > j.Awaiting || !paused && c.at >= after(waitsSince(x.ExecutionRecord), int64(x.def.Job.Retry.Patience())) {
 		c.giveUp(x)
 		return true
 	}

@@ -3433,6 +3433,7 @@ type AssignItem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     uint64                 `protobuf:"varint,1,opt,name=execution,proto3" json:"execution,omitempty"`
 	Slots         []*SlotAssignment      `protobuf:"bytes,2,rep,name=slots,proto3" json:"slots,omitempty"`
+	Paused        bool                   `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"` // version 6: slots without members wait for one that is in a pause, however long that takes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3479,6 +3480,13 @@ func (x *AssignItem) GetSlots() []*SlotAssignment {
 		return x.Slots
 	}
 	return nil
+}
+
+func (x *AssignItem) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
 }
 
 type SlotAssignment struct {
@@ -12800,11 +12808,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x14\n" +
 	"\x05child\x18\x02 \x01(\x04R\x05child\"5\n" +
 	"\x06Assign\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.AssignItemR\x05items\"[\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.AssignItemR\x05items\"s\n" +
 	"\n" +
 	"AssignItem\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12/\n" +
-	"\x05slots\x18\x02 \x03(\v2\x19.orrery.v1.SlotAssignmentR\x05slots\"Z\n" +
+	"\x05slots\x18\x02 \x03(\v2\x19.orrery.v1.SlotAssignmentR\x05slots\x12\x16\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"Z\n" +
 	"\x0eSlotAssignment\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\f\n" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +

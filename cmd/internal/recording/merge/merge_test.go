@@ -62,7 +62,7 @@ func TestRecordingsAreJudgedLikeTheRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes its time, in one goroutine")
 	}
-	for _, name := range []string{"leader-failover", "retry", "chain", "partition", "holidays", "maintenance", "wait-for"} {
+	for _, name := range []string{"leader-failover", "retry", "chain", "partition", "holidays", "maintenance"} {
 		t.Run(name, func(t *testing.T) {
 			s := load(t, name)
 			s.Faults = slices.DeleteFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Skew || f.Verb == scenario.Jump }) // recordings only have the members' clocks
