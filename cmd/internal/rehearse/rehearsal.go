@@ -303,7 +303,7 @@ const DefaultDuration = time.Minute
 func MembersOf(all []api.Member) (members []Member) {
 	for _, m := range all {
 		if m.Status != api.MemberLeft && !m.Draining {
-			members = append(members, Member{Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors})
+			members = append(members, Member{Name: m.Name, Tags: m.Tags, Slots: m.Slots, Server: m.Server, Executors: m.Executors, Resources: m.Resources})
 		}
 	}
 	return members
