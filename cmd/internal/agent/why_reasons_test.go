@@ -41,6 +41,14 @@ type reasonCase struct {
 
 // reasonCases has, for each reason, steps that make an execution end for it.
 var reasonCases = map[orrery.Reason]reasonCase{
+	orrery.ReasonParameters: {
+		func(a *reasonAgent) { a.runParent(fields{"params": fields{"rows": fields{}}}) },
+		"It did not start: a parameter was missing or wrong. That is never retried." + output + "parameter rows: missing: no job in needs has the result rows, and there is no default",
+	},
+	orrery.ReasonResults: {
+		func(a *reasonAgent) { a.putAndRun(`echo rows > "$ORRERY_RESULTS"`, nil) },
+		"Attempt 1 of 1 failed on n1: its results could not be read." + noRetries + output + "results: line 1: expected name=value; for values of several lines, write one JSON object",
+	},
 	orrery.ReasonUnmet: {
 		func(a *reasonAgent) { a.waitForImport(fields{"start_deadline": "1s"}) },
 		"It was skipped because it waited in vain for import.\nThe job sets start_deadline: 1s.",
@@ -263,6 +271,80 @@ func TestWhyKnowsWhatHoldsRunsBack(t *testing.T) {
 				a.execution = "2"
 			},
 			"It is waiting for its turn: other runs of the job go first, and so do earlier ones of its backfill. It is the run for DATE in backfill 1.",
+		},
+	} {
+		t.Run(name, func(t *testing.T) { c.run(t, orrery.ReasonNone) })
+	}
+}
+
+// On a real agent, orrery why says what a run is for, and what it lacks.
+func TestWhyKnowsWhatARunIsFor(t *testing.T) {
+	t.Parallel()
+	const succeeded = "It succeeded on n1 with attempt 1 of 1. "
+	success := func(x api.Execution) bool { return x.State == "succeeded" }
+	for name, c := range map[string]reasonCase{
+		"values": {
+			func(a *reasonAgent) {
+				a.stopCleanly()
+				a.cfg.Encrypt, a.cfg.Insecure = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", false
+				a.restart()
+				a.put("parent", `echo rows=12 >> "$ORRERY_RESULTS"`, fields{"params": fields{"token": fields{"secret": true}}})
+				a.put("a", `test "$rows $format $token" = "12 pdf s3cret-value"`, fields{"schedule": "", "parent_job": "parent",
+					"params": fields{"rows": fields{}, "format": fields{"default": "pdf"}, "token": fields{"secret": true}}})
+				a.must("POST", "/v1/jobs/parent/run", fields{"token": "s3cret-value"})
+				a.execution = a.await("its end", func(x api.Execution) bool { return x.Closed() }).ID
+			},
+			succeeded + "It has format=pdf by default, rows=12 from parent 1, token=[redacted] from the first run of the chain.",
+		},
+		"booking": {
+			func(a *reasonAgent) {
+				a.put("a", "true", nil)
+				a.must("POST", "/v1/jobs/a/bookings?key=customer-42", fields{})
+				a.execution = a.await("its success", success).ID
+			},
+			succeeded + "It was booked, with the key customer-42.",
+		},
+		"held bookings": {
+			func(a *reasonAgent) {
+				a.put("a", "true", fields{"disabled": true})
+				a.must("POST", "/v1/jobs/a/bookings", fields{})
+				a.question = "/v1/jobs/a/why"
+			},
+			"The job has no due times: it only runs manually. Bookings that wait: 1, the first for TIME. They wait until the job is enabled.\nThe job sets schedule: @manually.",
+		},
+		"repaired": {
+			func(a *reasonAgent) {
+				a.putAndRun("exit 3", nil)
+				a.execution = a.awaitReason(orrery.ReasonExit).ID
+				a.must("POST", "/v1/executions/1/retry", nil)
+			},
+			"Attempt 1 of 1 failed on n1 with exit code 3. Execution 2 is its repair." + noRetries,
+		},
+		"marked as done": {
+			func(a *reasonAgent) {
+				a.putAndRun("exit 3", nil)
+				a.awaitReason(orrery.ReasonExit)
+				a.must("POST", "/v1/executions/1/done", fields{})
+				a.execution = "2"
+			},
+			"It was marked as done, and did not run. It is a repair of execution N.",
+		},
+		"pause_after": {
+			func(a *reasonAgent) {
+				a.put("a", "exit 3", fields{"schedule": "@every 1s", "pause_after": 1})
+				a.execution = a.await("the pause", func(x api.Execution) bool { return x.Pause != "" }).ID
+			},
+			"Attempt 1 of 1 failed on n1 with exit code 3. After this failure, pause_after began the pause failing-a, which lasts until a run succeeds or it is resumed." + noRetries,
+		},
+		"resource": {
+			func(a *reasonAgent) {
+				a.must("PUT", "/v1/resources/db1", fields{"resource": "db1", "capacity": 4})
+				a.startProcess(fields{"uses": fields{"db1": 3}})
+				a.run("a")
+				a.run("a")
+				a.execution = "3"
+			},
+			"It is waiting for 3 of db1: 3 of 4 are in use, by a 1; it is number 2 in line.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) { c.run(t, orrery.ReasonNone) })
